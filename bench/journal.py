@@ -26,9 +26,10 @@ from time import monotonic, sleep
 from typing import Any
 
 from clusters import Installed
+from cpu_time import cpu_s
 from hdfsd.minicluster.processes import pss_kib
 from journal_rows import DISTURBED, WRITERS, Figures, missed, page, table
-from machine_facts import cpu_s, facts
+from machine_facts import facts
 from tests.interop import hadoop
 from tests.interop.journals import HADOOP, HDFSD, JournalNodes
 

@@ -23,11 +23,11 @@ from functools import partial
 from pathlib import Path
 from statistics import median
 
+from cpu_time import cpu_s
 from failover import Measured, options_of, zookeeper
 from hdfsd.io.site import configuration_of
 from hdfsd.minicluster.processes import pss_kib
 from hdfsd.minicluster.record import ClusterRecord
-from machine_facts import cpu_s
 from tests.interop import hadoop
 from tests.interop.bookkeeper import bookkeeper, jars
 from tests.support.namenode_pair import NameNodePair, hdfsd

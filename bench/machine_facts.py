@@ -14,13 +14,6 @@ from hdfsd.namespace import tree
 from tests.interop import hadoop
 
 ROOT = Path(__file__).resolve().parents[1]
-TICKS_PER_S = os.sysconf("SC_CLK_TCK")
-
-
-def cpu_s(pid: int) -> float:
-    """CPU time of a process in seconds."""
-    fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
-    return (int(fields[11]) + int(fields[12])) / TICKS_PER_S
 
 
 def facts() -> dict[str, str]:

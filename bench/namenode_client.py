@@ -13,16 +13,13 @@ import uuid
 from typing import Any, NamedTuple, cast
 
 from hdfsd.base.ids import Address
-from hdfsd.wire.framing import FrameReader, delimited, frame, read_delimited, read_varint
+from hdfsd.wire.framing import FrameReader, delimited, frame, read_delimited
 from hdfsd.wire.messages import Message, ha_service, ipc_connection_context, rpc_header
 from hdfsd.wire.services import CLIENT_PROTOCOL, HA_SERVICE_PROTOCOL, PROTOCOLS, Method
 
 PREAMBLE = b"hrpc\x09\x00\x00"
 """Version 9, service class 0, no authentication."""
 CONTEXT_CALL_ID = -3
-CALL_ID_TAG, SUCCESS = b"\x08", b"\x10\x00"
-"""The header of a successful reply begins with these bytes, with the call id between them."""
-ONE_BYTE = [bytes((number,)) for number in range(128)]
 CONNECT_S = 2.0
 CALL_S = 10.0
 USER = os.environ.get("HADOOP_USER_NAME") or getpass.getuser()
@@ -48,10 +45,6 @@ class Answer(NamedTuple):
     def parse(cls, data: bytes) -> Answer:
         """Parses the content of one frame."""
         head, offset = read_delimited(data, 0)
-        if head[:1] == CALL_ID_TAG:
-            call_id, end = read_varint(head, 1)
-            if head[end : end + 2] == SUCCESS and call_id < 1 << 31:
-                return cls(call_id, None, data[offset:])
         header = rpc_header.RpcResponseHeaderProto.FromString(head)
         if header.status == rpc_header.RpcResponseHeaderProto.SUCCESS:
             return cls(header.callId, None, data[offset:])
@@ -88,11 +81,19 @@ class Requests:
         parts = (header.SerializeToString(), context.SerializeToString())
         return PREAMBLE + frame(*map(delimited, parts))
 
+    def header_tail(self) -> bytes:
+        """The fields of a call's header that follow the call id."""
+        tail = rpc_header.RpcRequestHeaderProto()
+        tail.CopyFrom(self._header)
+        for name in ("rpcKind", "rpcOp", "callId"):
+            tail.ClearField(name)
+        return tail.SerializePartialToString()
+
     def call(self, call_id: int, method: Method, request: bytes) -> bytes:
         """One call; `request` is the serialised message."""
         self._header.callId = call_id
         head = self._header.SerializeToString()
-        return frame(ONE_BYTE[len(head)], head, method.request_header, delimited(request))
+        return frame(delimited(head), method.request_header, delimited(request))
 
 
 class Connection(asyncio.Protocol):

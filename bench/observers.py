@@ -19,9 +19,9 @@ from statistics import median
 from typing import Any, cast
 
 from clusters import HdfsdCluster
+from cpu_time import cpu_s
 from full_namespace import ask
 from hdfsd.base.ids import Address
-from machine_facts import cpu_s
 from namenode_client import ha_state
 from quota import cores
 

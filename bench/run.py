@@ -27,8 +27,9 @@ from hdfs_native import Client
 import million
 import shell
 from clusters import Cluster, HadoopCluster, HdfsdCluster
+from cpu_time import cpu_s
 from load import BASE
-from machine_facts import cpu_s, facts
+from machine_facts import facts
 from outage import outage_s
 from rows import ALL_ROWS, MILLION_ROWS, Figures, missed, page, table
 from tests.interop.webhdfs_address import active_http_address
