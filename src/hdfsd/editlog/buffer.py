@@ -25,35 +25,29 @@ class Batch:
 class EditsDoubleBuffer:
     """Encoded ops of consecutive transactions that wait for the next flush."""
 
-    __slots__ = ("_bytes", "_first_txid", "_frames")
+    __slots__ = ("_count", "_first_txid", "_pieces")
 
     def __init__(self) -> None:
-        self._frames: list[bytes] = []
-        self._bytes = 0
+        self._pieces: list[bytes] = []
+        self._count = 0
         self._first_txid = 0
 
-    def append(self, frame: bytes, txid: int) -> None:
-        """Adds one encoded op; its txid must follow the one before it in this half."""
-        frames = self._frames
-        if not frames:
-            self._first_txid = txid
-        elif txid != self._first_txid + len(frames):
-            raise InvariantBroken(f"P1: txid {txid} after {self._first_txid + len(frames) - 1}")
-        frames.append(frame)
-        self._bytes += len(frame)
+    def append(self, frames: bytes, first_txid: int, count: int = 1) -> None:
+        """Adds `count` encoded ops; their txids must follow those before them in this half."""
+        if not self._count:
+            self._first_txid = first_txid
+        elif first_txid != self._first_txid + self._count:
+            last_txid = self._first_txid + self._count - 1
+            raise InvariantBroken(f"P1: txid {first_txid} after {last_txid}")
+        self._pieces.append(frames)
+        self._count += count
 
     def take(self) -> Batch:
         """Everything appended since the last `take`. Must not be called when there is nothing."""
-        frames, first_txid = self._frames, self._first_txid
-        ensure("P1", bool(frames), "took a batch from an empty buffer")
-        self._frames, self._bytes = [], 0
-        count = len(frames)
-        return Batch(TxId(first_txid), TxId(first_txid + count - 1), count, b"".join(frames))
+        pieces, first_txid, count = self._pieces, self._first_txid, self._count
+        ensure("P1", count > 0, "took a batch from an empty buffer")
+        self._pieces, self._count = [], 0
+        return Batch(TxId(first_txid), TxId(first_txid + count - 1), count, b"".join(pieces))
 
     def __len__(self) -> int:
-        return len(self._frames)
-
-    @property
-    def byte_count(self) -> int:
-        """Number of waiting bytes, for drivers that keep batches small."""
-        return self._bytes
+        return self._count

@@ -125,10 +125,11 @@ class Committer:
 
     # --- called by handlers, synchronously ---
 
-    def append(self, frame: bytes) -> TxId:
-        """Buffers an encoded op. The caller has applied it, and encoded it for the next txid."""
-        txid = TxId(self.last_txid + 1)
-        self._buffer.append(frame, txid)
+    def append(self, frames: bytes, count: int = 1) -> TxId:
+        """Buffers `count` encoded ops and returns the txid of the last. The caller has applied them
+        and encoded them for the next txids; `op_bytes_max` limits each op, not their sum."""
+        self._buffer.append(frames, self.last_txid + 1, count)
+        txid = TxId(self.last_txid + count)
         self.last_txid = txid
         self._wake.set()
         return txid

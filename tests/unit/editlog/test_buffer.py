@@ -14,11 +14,18 @@ def test_a_batch_holds_everything_since_the_last_one() -> None:
     buffer = EditsDoubleBuffer()
     buffer.append(b"one", 7)
     buffer.append(b"three", 8)
-    assert (len(buffer), buffer.byte_count) == (2, 8)
+    assert len(buffer) == 2
     assert buffer.take() == Batch(7, 8, 2, b"onethree")
-    assert (len(buffer), buffer.byte_count) == (0, 0)
+    assert len(buffer) == 0
     buffer.append(b"x", 9)
     assert buffer.take() == Batch(9, 9, 1, b"x")
+
+
+def test_several_ops_can_be_appended_at_once() -> None:
+    buffer = EditsDoubleBuffer()
+    buffer.append(b"abc", 7, 3)
+    buffer.append(b"d", 10)
+    assert buffer.take() == Batch(7, 10, 4, b"abcd")
 
 
 def test_txids_must_follow_one_another() -> None:

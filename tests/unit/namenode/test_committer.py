@@ -183,6 +183,17 @@ def test_the_first_failure_is_the_cause_when_both_flushes_fail() -> None:
     asyncio.run(play())
 
 
+def test_several_ops_appended_at_once_become_durable_together() -> None:
+    async def run(committer: Committer, local: Local, shared: Shared) -> None:
+        assert committer.append(codec.encode(op("/a"), 12) + codec.encode(op("/b"), 13), 2) == 13
+        assert committer.log(op("/c")) == 14
+        await committer.durable()
+        assert committer.durable_txid == 14
+        assert [txid for _, txid in ops_of(shared.segments[11])] == [11, 12, 13, 14]
+
+    scenario(run)
+
+
 def test_nothing_pending_nothing_held() -> None:
     async def run(committer: Committer, local: Local, shared: Shared) -> None:
         assert not committer.hold(Replier(), ANSWER)
