@@ -48,7 +48,8 @@ help:
 
 setup: $(READY)
 
-$(READY): requirements.lock pyproject.toml hatch_build.py $(shell find proto -name '*.proto')
+$(READY): requirements.lock pyproject.toml hatch_build.py $(shell find proto -name '*.proto') \
+  $(wildcard native/Cargo.* native/src/*.rs)
 	scripts/make-venv $(VENV)
 	@touch $@
 

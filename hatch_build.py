@@ -2,6 +2,9 @@
 
 With HDFSD_COMPILED=1 a wheel has the cores that calls spend their time in as machine code beside
 their source: mypyc makes it of the modules that pyproject.toml lists under tool.hdfsd.
+
+The extension in native/ is built if a Rust compiler can do so (D19). HDFSD_NATIVE=1 insists on it,
+HDFSD_NATIVE=0 leaves it out, and HDFSD_PLATFORM builds it for one of PLATFORMS.
 """
 
 import importlib.resources
@@ -10,11 +13,20 @@ import pathlib
 import shutil
 import subprocess
 import sys
+import sysconfig
 import tomllib
 
 from hatchling.builders.hooks.plugin.interface import BuildHookInterface
 
 ROOT = pathlib.Path(__file__).resolve().parent
+EXTENSION = "hdfsd/base/_native.abi3.so"
+PLATFORMS = {
+    "manylinux_2_17_x86_64": "x86_64-unknown-linux-gnu.2.17",
+    "manylinux_2_17_aarch64": "aarch64-unknown-linux-gnu.2.17",
+    "musllinux_1_2_x86_64": "x86_64-unknown-linux-musl",
+    "musllinux_1_2_aarch64": "aarch64-unknown-linux-musl",
+}
+"""The tag of a wheel → the target of cargo-zigbuild."""
 
 
 def compile_protos(root: pathlib.Path = ROOT) -> None:
@@ -43,7 +55,7 @@ def compile_protos(root: pathlib.Path = ROOT) -> None:
 def compile_cores(out: pathlib.Path, root: pathlib.Path = ROOT) -> list[pathlib.Path]:
     """Copies the package to `out` and compiles there; gives the libraries that came of it."""
     shutil.rmtree(out, ignore_errors=True)
-    shutil.copytree(root / "src/hdfsd", out / "hdfsd")
+    shutil.copytree(root / "src/hdfsd", out / "hdfsd", ignore=shutil.ignore_patterns("*.so"))
     # A process of its own: setuptools and mypyc look at the directory that they are started in.
     command = [sys.executable, str(pathlib.Path(__file__).resolve()), "cores", str(root)]
     subprocess.run(command, cwd=out, check=True)
@@ -64,12 +76,50 @@ def compile_here(root: pathlib.Path) -> None:
     setup(name="hdfsd-cores", ext_modules=modules, script_args=arguments)
 
 
+def compile_extension(platform: str | None) -> pathlib.Path | None:
+    """The library, or None if the package has to do without it."""
+    wanted = "1" if platform else os.environ.get("HDFSD_NATIVE")
+    if wanted == "0":
+        return None
+    out = ROOT / "native/target"
+    command = ["cargo", "zigbuild" if platform else "build", "-q", "--release", "--locked"]
+    command += ["--target-dir", str(out)]
+    if platform:
+        command += ["--target", PLATFORMS[platform]]
+        out /= PLATFORMS[platform].partition(".")[0]
+    try:
+        subprocess.run(command, cwd=ROOT / "native", check=True)
+        return (out / "release/libhdfsd_native.so").resolve(strict=True)
+    except (OSError, subprocess.CalledProcessError) as error:
+        reason = f"The extension can't be built; it needs Rust 1.85 or newer: {error}"
+        if wanted == "1":
+            raise SystemExit(reason) from error
+        sys.stderr.write(f"{reason}\nhdfsd works without it, more slowly.\n")
+        return None
+
+
+def add_extension(build_data: dict, *, editable: bool) -> None:
+    platform = os.environ.get("HDFSD_PLATFORM")
+    library = compile_extension(platform)
+    if editable:
+        # Running processes have the old file mapped, so it must not be overwritten.
+        (ROOT / "src" / EXTENSION).unlink(missing_ok=True)
+        if library is not None:
+            shutil.copy(library, ROOT / "src" / EXTENSION)
+    elif library is not None:
+        build_data["pure_python"] = False
+        build_data["tag"] = f"cp311-abi3-{platform or sysconfig.get_platform().replace('-', '_')}"
+        build_data["force_include"][str(library)] = EXTENSION
+
+
 class BuildHook(BuildHookInterface):
     def initialize(self, version: str, build_data: dict) -> None:
         compile_protos()
+        add_extension(build_data, editable=version == "editable")
         if version != "editable" and os.environ.get("HDFSD_COMPILED") == "1":
             out = ROOT / "build/compiled"
             build_data["pure_python"] = False
+            build_data.pop("tag", None)  # Compiled cores fit one version of Python only.
             build_data["infer_tag"] = True
             for library in compile_cores(out):
                 build_data["force_include"][str(library)] = str(library.relative_to(out))

@@ -19,6 +19,7 @@ from typing import Any
 import hypothesis
 import pytest
 
+from hdfsd.base import native
 from tests.support.commands import run_hdfsd
 from tests.support.ports import cluster_ports
 
@@ -66,6 +67,24 @@ def missing(what: str) -> None:
     if os.environ.get("CI") == "true":
         pytest.fail(f"{what}, and CI=true lets nothing be skipped")
     pytest.skip(what)
+
+
+@pytest.fixture(scope="session")
+def extension() -> None:
+    """For tests of the extension in Rust."""
+    if os.environ.get("HDFSD_NATIVE") == "0":
+        pytest.skip("this run is without the extension")
+    if not native.AVAILABLE:
+        missing(f"no extension: {native.WHY_MISSING}")
+
+
+@pytest.fixture(params=["Rust", "Python"])
+def both_twins(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The test runs with the extension, then without it."""
+    if request.param == "Rust":
+        request.getfixturevalue("extension")
+    else:
+        monkeypatch.setattr(native, "AVAILABLE", False)
 
 
 @pytest.fixture(scope="session")

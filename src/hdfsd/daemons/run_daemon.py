@@ -16,6 +16,7 @@ from typing import Any
 import uvloop
 
 from hdfsd import __version__
+from hdfsd.base import native
 from hdfsd.io.collector import collect_while_busy, sparing_collector
 from hdfsd.io.logs import reopen_logs
 
@@ -36,6 +37,8 @@ def run_daemon(serve: Callable[[], Coroutine[Any, Any, None]], name: str = "hdfs
     sys.setswitchinterval(SWITCH_S)
     allow_descriptors()
     log.info("STARTUP_MSG: Starting %s, hdfsd %s, pid %d", name, __version__, os.getpid())
+    if not native.AVAILABLE:
+        log.info("running without the native extension, which is slower: %s", native.WHY_MISSING)
     # As a JVM does: operators send it to a daemon that answers nothing any more.
     faulthandler.register(signal.SIGQUIT, STANDARD_ERROR)
     try:

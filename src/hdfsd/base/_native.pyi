@@ -1,0 +1,3 @@
+"""The interface of the extension in native/."""
+
+VERSION: str
