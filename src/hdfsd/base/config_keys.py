@@ -21,6 +21,7 @@ hdfsd.ha.election.yield	obeyed ms	0	How long this NameNode leaves a free lock to
 hdfsd.ha.zkfc.http-address	obeyed address	0.0.0.0:8018	Address of the web server of a failover controller, with TLS if `dfs.http.policy` is `HTTPS_ONLY`
 hdfsd.ha.election.eligible	obeyed bool	true	`false`: this NameNode is never elected
 hdfsd.httpfs.shutdown.timeout	obeyed ms	30s	Time that running requests get to end when `hdfsd httpfs` is stopped
+hdfsd.namenode.edits.local-sync.delay	obeyed ms	100	With several JournalNodes, the NameNode's own copy of an edit is written before the reply and synced this much later; 0: replies wait for that sync too, as Hadoop's do
 hdfsd.shared.directory.timeout	obeyed ms	20s	Time limit for each access to a shared directory of edits (`file://`). An active NameNode ends after it
 hdfsd.unprotected.accepted	obeyed list		Keys of protections that hdfsd lacks and that you do without; daemons start then
 """)

@@ -310,6 +310,7 @@ class NameNodeSettings:
     name_dirs: tuple[str, ...]
     edits_dirs: tuple[str, ...]
     edits_dirs_min: int = setting("dfs.namenode.edits.dir.minimum")
+    local_sync_delay_ms: int = setting("hdfsd.namenode.edits.local-sync.delay")
     journal: SharedEdits | None
     shared_edits: str
     """dfs.namenode.shared.edits.dir as written, from which `journal` was made; "" if unset."""

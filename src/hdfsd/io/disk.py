@@ -26,8 +26,9 @@ T = TypeVar("T")
 
 LOCK_NAME = "in_use.lock"
 LOCK_TEXT_BYTES_MAX = 512
-QUICK_S = 0.001
-"""Longest duration of a fast sync: it blocks the loop no longer than a large request does."""
+QUICK_S = 0.005
+"""Longest duration of a fast sync: it blocks the loop no longer than a large request does. On a
+busy machine, this includes some milliseconds of waiting for a core."""
 QUICK_IN_A_ROW = 3
 """After this many fast syncs, the next one is expected to be fast as well."""
 

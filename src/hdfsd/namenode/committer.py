@@ -2,7 +2,8 @@
 
 A flush writes all buffered operations to the local edits directories and the shared journal in
 parallel, and then releases the replies that were held for them. The next flush may start before it
-ends, so that calls are executed while the disks are busy. Flushes end in order.
+ends, so that calls are executed while the disks are busy. Flushes end in order. Callbacks start and
+end them; the task of `run` takes over only for what must wait: a roll, a pause, a failure.
 
 If the quorum or the epoch is lost, `run` raises the cause and the process ends: a NameNode that may
 no longer be the writer must not answer any call. After the process was paused (SIGSTOP, a frozen
@@ -14,11 +15,11 @@ from __future__ import annotations
 
 import asyncio
 from collections import deque
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass
 from typing import Protocol
 
-from hdfsd.base.errors import StandbyError, ensure
+from hdfsd.base.errors import HdfsdError, StandbyError, ensure
 from hdfsd.base.ids import TxId
 from hdfsd.editlog import codec
 from hdfsd.editlog.buffer import Batch, EditsDoubleBuffer
@@ -55,6 +56,8 @@ class EditsDirectories(Protocol):
 
     async def write(self, data: bytes) -> None: ...
 
+    def write_behind(self, data: bytes, sync_delay_ms: int) -> None: ...
+
     async def finalize_segment(self, first_txid: TxId, last_txid: TxId) -> None: ...
 
 
@@ -67,17 +70,13 @@ class Followers(Protocol):
     def write(self, first_txid: TxId, count: int, data: bytes) -> None: ...
 
 
-Results = list[BaseException | None]
-"""The outcome of each of several writes: None or its exception."""
-
-
 @dataclass(slots=True)
 class _Flush:
     """A flush in progress."""
 
     batch: Batch
     began_ns: int
-    done: asyncio.Future[Results]
+    done: asyncio.Future[None]
 
     @property
     def began_ms(self) -> int:
@@ -96,7 +95,12 @@ class Committer:
         on_segment: Callable[[TxId], Awaitable[None]] | None = None,
         followers: Followers | None = None,
         counts: EditCounts | None = None,
+        local_sync_delay_ms: int = 0,
     ) -> None:
+        """`local_sync_delay_ms`: above 0, replies wait for the shared journal alone, and the local
+        copy is synced that much later."""
+        self._local_sync_delay_ms = local_sync_delay_ms
+        self._loop = asyncio.get_running_loop()
         self._followers = followers
         self._counts = counts or EditCounts()
         self._local = local
@@ -106,6 +110,10 @@ class Committer:
         self._waiters: deque[tuple[TxId, asyncio.Future[None]]] = deque()
         self._flushes: deque[_Flush] = deque()
         self._wake = asyncio.Event()
+        self._is_steady = False
+        """Whether `run` has nothing to do, and leaves the flushes to `_advance`."""
+        self._failure: Exception | None = None
+        """An error of `_advance`, for `run` to raise."""
         self._roll: asyncio.Future[TxId] | None = None
         self._next_first_txid: TxId | None = None
         """First txid of the next segment while the open one is being closed."""
@@ -128,10 +136,11 @@ class Committer:
     def append(self, frames: bytes, count: int = 1) -> TxId:
         """Buffers `count` encoded ops and returns the txid of the last. The caller has applied them
         and encoded them for the next txids; `op_bytes_max` limits each op, not their sum."""
+        if not self._buffer:
+            self._loop.call_soon(self._advance)
         self._buffer.append(frames, self.last_txid + 1, count)
         txid = TxId(self.last_txid + count)
         self.last_txid = txid
-        self._wake.set()
         return txid
 
     def log(self, op: EditOp) -> TxId:
@@ -154,7 +163,7 @@ class Committer:
     async def durable(self) -> None:
         """Returns when every transaction logged so far is durable."""
         if self.durable_txid < self.last_txid:
-            waiter: asyncio.Future[None] = asyncio.get_running_loop().create_future()
+            waiter: asyncio.Future[None] = self._loop.create_future()
             self._waiters.append((self.last_txid, waiter))
             await waiter
 
@@ -176,6 +185,7 @@ class Committer:
         last_txid = self.log(EndLogSegmentOp())
         self._start_flush()
         self._next_first_txid = self.log(StartLogSegmentOp())
+        self._wake_run()
         return last_txid
 
     async def roll(self) -> TxId:
@@ -184,8 +194,8 @@ class Committer:
         if self._closing is not None:
             raise StandbyError("this NameNode stops being active: its edit log is being closed")
         if self._roll is None:
-            self._roll = asyncio.get_running_loop().create_future()
-            self._wake.set()
+            self._roll = self._loop.create_future()
+            self._wake_run()
         return await asyncio.shield(self._roll)
 
     # --- lifecycle ---
@@ -201,13 +211,15 @@ class Committer:
         transactions can't be made durable."""
         try:
             while True:
+                self._is_steady = not self._wake.is_set()
+                self._advance()
                 await self._wake.wait()
                 self._wake.clear()
+                if self._failure is not None:
+                    raise self._failure
                 await self._release_completed()
                 if self._roll is not None or self._next_first_txid is not None:
                     await self._roll_segment()
-                if len(self._flushes) < FLUSHES_MAX:
-                    self._start_flush()
                 if self._closing is not None:
                     await self._end_segment()
                     self._closing.set_result(None)
@@ -217,6 +229,7 @@ class Committer:
                 self._closing.set_exception(error)
             raise
         finally:
+            self._is_steady = False
             for flush in self._flushes:
                 flush.done.cancel()
 
@@ -241,9 +254,13 @@ class Committer:
     async def close(self) -> None:
         """Makes `run` flush the buffer, end the segment and return. Nothing may be logged after
         this call. Raises what `run` raises."""
-        self._closing = asyncio.get_running_loop().create_future()
-        self._wake.set()
+        self._closing = self._loop.create_future()
+        self._wake_run()
         await self._closing
+
+    def _wake_run(self) -> None:
+        self._is_steady = False
+        self._wake.set()
 
     async def _end_segment(self) -> None:
         self.log(EndLogSegmentOp())
@@ -269,7 +286,7 @@ class Committer:
         starts = [self._local.start_segment(first_txid)]
         if self._shared is not None:
             starts.append(self._shared.start_segment(first_txid))
-        _raise_first(await asyncio.gather(*starts, return_exceptions=True))
+        await _raise_first(asyncio.gather(*starts, return_exceptions=True))
         self.segment_first_txid = first_txid
         if self._followers is not None:
             self._followers.start_segment(first_txid)
@@ -284,28 +301,57 @@ class Committer:
         ends = [self._local.finalize_segment(first, last)]
         if self._shared is not None:
             ends.append(self._shared.finalize_segment(first, last))
-        _raise_first(await asyncio.gather(*ends, return_exceptions=True))
+        await _raise_first(asyncio.gather(*ends, return_exceptions=True))
         self.segment_first_txid = TxId(0)
 
     # --- flushes ---
 
+    def _advance(self, ended: asyncio.Future[None] | None = None) -> None:
+        """Releases the replies of the flushes that have ended, and starts the next flush."""
+        if ended is not None and (ended.cancelled() or ended.exception() is not None):
+            self._wake_run()
+        flushes = self._flushes
+        try:
+            while self._is_steady and flushes and flushes[0].done.done():
+                if self._clock.now_ms() - flushes[0].began_ms >= CONFIRMED_MS:
+                    self._wake_run()
+                else:
+                    self._end_oldest_flush()
+                    self._release()
+            if self._is_steady and len(flushes) < FLUSHES_MAX:
+                self._start_flush()
+        except Exception as error:  # noqa: BLE001 - raised by `run`
+            self._failure = error
+            self._wake_run()
+
     def _start_flush(self) -> None:
         """Starts a flush unless the buffer is empty."""
-        if not len(self._buffer):
+        if not self._buffer:
             return
         batch = self._buffer.take()
         before = self._flushes[-1].batch.last_txid if self._flushes else self.durable_txid
         ensure("P1", batch.first_txid == before + 1, batch.first_txid, before)
         began_ns = self._clock.now_ns()
-        writes: list[Awaitable[None]] = [self._local.write(batch.data)]
-        if self._shared is not None:
-            writes.append(self._shared.write(batch.first_txid, batch.count, batch.data))
-        done = asyncio.gather(*writes, return_exceptions=True)
-        done.add_done_callback(self._flush_ended)
+        done = self._write(batch)
+        done.add_done_callback(self._advance)
         self._flushes.append(_Flush(batch, began_ns, done))
 
-    def _flush_ended(self, _: asyncio.Future[Results]) -> None:
-        self._wake.set()
+    def _write(self, batch: Batch) -> asyncio.Future[None]:
+        """The future is done when the batch is durable."""
+        if self._shared is None:
+            return asyncio.ensure_future(self._local.write(batch.data))
+        shared = self._shared.write(batch.first_txid, batch.count, batch.data)
+        if not self._local_sync_delay_ms:
+            both = asyncio.gather(self._local.write(batch.data), shared, return_exceptions=True)
+            return asyncio.ensure_future(_raise_first(both))
+        try:
+            self._local.write_behind(batch.data, self._local_sync_delay_ms)
+        except HdfsdError as error:
+            shared.cancel()
+            failed = self._loop.create_future()
+            failed.set_exception(error)
+            return failed
+        return shared
 
     async def _release_completed(self) -> None:
         while self._flushes and self._flushes[0].done.done():
@@ -322,9 +368,17 @@ class Committer:
     async def _await_oldest_flush(self) -> None:
         """Waits for the oldest flush and releases the replies held for it.
         Raises the error of the flush."""
-        flush = self._flushes[0]
-        _raise_first(await flush.done)
-        self._flushes.popleft()
+        await self._flushes[0].done
+        self._end_oldest_flush()
+        if not self._is_confirmed():
+            # The process was paused during the flush: the held replies may be outdated.
+            await self._confirm()
+        self._release()
+
+    def _end_oldest_flush(self) -> None:
+        """Records that it is durable, or raises its error."""
+        self._flushes[0].done.result()
+        flush = self._flushes.popleft()
         self._counts.transactions += flush.batch.count
         self._counts.syncs += 1
         self._counts.sync_nanos += self._clock.now_ns() - flush.began_ns
@@ -332,10 +386,6 @@ class Committer:
         if self._followers is not None:
             self._followers.write(flush.batch.first_txid, flush.batch.count, flush.batch.data)
         self._confirmed_ms = max(self._confirmed_ms, flush.began_ms)
-        if not self._is_confirmed():
-            # The process was paused during the flush: the held replies may be outdated.
-            await self._confirm()
-        self._release()
 
     def _release(self) -> None:
         durable, held, waiters = self.durable_txid, self._held, self._waiters
@@ -351,7 +401,7 @@ class Committer:
                 waiter.set_result(None)
 
 
-def _raise_first(results: Results) -> None:
-    for result in results:
+async def _raise_first(results: Awaitable[Sequence[BaseException | None]]) -> None:
+    for result in await results:
         if isinstance(result, BaseException):
             raise result

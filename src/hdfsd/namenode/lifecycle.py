@@ -26,7 +26,7 @@ from hdfsd.namenode.committer import Committer
 from hdfsd.namenode.gate import Category, HAState, gate_for, refusal
 from hdfsd.namenode.image_check import checker
 from hdfsd.namenode.images import Images
-from hdfsd.namenode.local_edits import LocalEdits
+from hdfsd.namenode.local_edits import LocalEdits, may_sync_late
 from hdfsd.namenode.monitors import Monitors
 from hdfsd.namenode.observer_reads import ObserverReads
 from hdfsd.namenode.retry_cache_loader import load_recent_calls
@@ -362,6 +362,7 @@ class Lifecycle:
         ensure("P4", applied == last, f"applied {applied} of {last} transactions")
 
     async def _open_segment(self) -> None:
+        is_late = may_sync_late(self._settings.journal)
         committer = Committer(
             local=self._local,
             shared=self._writer,
@@ -369,6 +370,7 @@ class Lifecycle:
             on_segment=self._storage.write_seen_txid,
             followers=self.subordinates,
             counts=self._state.edit_counts,
+            local_sync_delay_ms=self._settings.local_sync_delay_ms if is_late else 0,
         )
         await committer.open(self._state.applied_txid)
         self._state.applied_txid = committer.last_txid

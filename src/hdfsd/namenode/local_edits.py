@@ -14,6 +14,7 @@ from dataclasses import dataclass
 
 from hdfsd.base.errors import CorruptData, HdfsdError
 from hdfsd.base.ids import NAMENODE_LAYOUT_VERSION, TxId
+from hdfsd.base.nameservices import JournalAddress, SharedEdits
 from hdfsd.editlog import files, segment
 from hdfsd.namenode.storage import CURRENT, NameStorage
 from hdfsd.ports.disk import AppendFile, Disk
@@ -25,12 +26,27 @@ class EditsLost(HdfsdError):
     """Too few edits directories are left; the message names each failed one with its reason."""
 
 
+def may_sync_late(journal: SharedEdits | None) -> bool:
+    """Whether a reply may precede the sync of the local copy: only if two or more JournalNodes have
+    synced the edit by then."""
+    return isinstance(journal, JournalAddress) and len(journal.nodes) > 1
+
+
 @dataclass(slots=True)
 class _OpenSegment:
     directory: str
     file: AppendFile
-    end: int
-    """Bytes of header and operations; padding follows up to the file's size."""
+    end: int = 0
+    """Bytes of header and operations; padding follows up to `size`."""
+    size: int = 0
+
+    def append(self, data: bytes) -> None:
+        """Extends the file by whole blocks of padding if `data` does not fit."""
+        while self.end + len(data) > self.size:
+            self.file.write_at(self.size, segment.PADDING * segment.PREALLOCATION_BYTES)
+            self.size += segment.PREALLOCATION_BYTES
+        self.file.write_at(self.end, data)
+        self.end += len(data)
 
 
 class LocalEdits:
@@ -41,49 +57,81 @@ class LocalEdits:
         self._storage = storage
         self._directories_min = directories_min
         self._open: list[_OpenSegment] = []
-        self._first_txid = TxId(0)
+        self._sync_timer: asyncio.TimerHandle | None = None
+        self._late_sync: asyncio.Task[None] | None = None
+        """The last sync that `_sync_timer` has started."""
 
     # --- writing ---
 
     async def start_segment(self, first_txid: TxId) -> None:
         """Opens `edits_inprogress_N` everywhere with its header, preallocated and durable."""
-        self._first_txid = first_txid
         header = segment.header(NAMENODE_LAYOUT_VERSION)
         for directory in self._storage.edits_dirs:
             current = f"{directory}/{CURRENT}"
             path = f"{current}/{files.inprogress_name(first_txid)}"
             try:
                 await self._disk.remove(path)
-                file = self._disk.create(path)
-                _write_padded(file, 0, header)
-                await file.sync()
+                part = _OpenSegment(directory, self._disk.create(path))
+                part.append(header)
+                await part.file.sync()
                 await self._disk.sync_dir(current)
             except OSError as error:
                 self._fail(directory, error)
                 continue
-            self._open.append(_OpenSegment(directory, file, len(header)))
+            self._open.append(part)
         self._require_enough()
 
     async def write(self, data: bytes) -> None:
         """Appends whole frames and makes them durable."""
+        self._append(data)
+        await self._sync()
+        self._require_enough()
+
+    def write_behind(self, data: bytes, sync_delay_ms: int) -> None:
+        """Appends whole frames, which then survive the end of this process, and syncs them later.
+        If that sync loses too many directories, the next write raises EditsLost."""
+        self._append(data)
+        self._require_enough()
+        if self._sync_timer is None:
+            self._sync_after(sync_delay_ms)
+
+    def _sync_after(self, delay_ms: int) -> None:
+        def start() -> None:
+            if self._late_sync is None or self._late_sync.done():
+                self._sync_timer = None
+                self._late_sync = asyncio.ensure_future(self._sync())
+            else:
+                self._sync_after(delay_ms)
+
+        self._sync_timer = asyncio.get_running_loop().call_later(delay_ms / 1000, start)
+
+    def _cancel_sync_timer(self) -> None:
+        if self._sync_timer is not None:
+            self._sync_timer.cancel()
+            self._sync_timer = None
+
+    def _append(self, data: bytes) -> None:
         for part in list(self._open):
             try:
-                _write_padded(part.file, part.end, data)
+                part.append(data)
             except OSError as error:
                 self._drop(part, error)
-            else:
-                part.end += len(data)
-        written = list(self._open)
-        results = await asyncio.gather(*(p.file.sync() for p in written), return_exceptions=True)
-        for part, result in zip(written, results, strict=True):
-            if isinstance(result, OSError):
-                self._drop(part, result)
-            elif isinstance(result, BaseException):
-                raise result
-        self._require_enough()
+
+    async def _sync(self) -> None:
+        await asyncio.gather(*map(self._sync_one, self._open))
+
+    async def _sync_one(self, part: _OpenSegment) -> None:
+        try:
+            if part in self._open:
+                await part.file.sync()
+        except OSError as error:
+            self._drop(part, error)
 
     async def finalize_segment(self, first_txid: TxId, last_txid: TxId) -> None:
         """Removes the padding and gives the segment its final name."""
+        self._cancel_sync_timer()
+        if self._late_sync is not None:
+            await self._late_sync
         for part in list(self._open):
             current = f"{part.directory}/{CURRENT}"
             try:
@@ -100,6 +148,10 @@ class LocalEdits:
 
     def close(self) -> None:
         """Leaves the open segment as it is, as a crash would."""
+        self._cancel_sync_timer()
+        if self._late_sync is not None:
+            self._late_sync.cancel()
+            self._late_sync = None
         for part in self._open:
             part.file.close()
         self._open = []
@@ -164,12 +216,3 @@ class LocalEdits:
             if found.last_txid is None or found.last_txid >= first_txid:
                 data = self._disk.read(path, limit=self._disk.size(path))
                 yield path, data, found.last_txid
-
-
-def _write_padded(file: AppendFile, offset: int, data: bytes) -> None:
-    """Writes at `offset`, first extending the file by whole preallocation blocks of 0xFF."""
-    missing = offset + len(data) - file.size()
-    if missing > 0:
-        blocks = -(-missing // segment.PREALLOCATION_BYTES)
-        file.write_at(file.size(), b"\xff" * (blocks * segment.PREALLOCATION_BYTES))
-    file.write_at(offset, data)

@@ -23,7 +23,6 @@ from google.protobuf.unknown_fields import UnknownFieldSet
 
 from hdfsd.base.errors import EditsCacheMiss, HdfsdError, JournalOutOfSync, RemoteFault
 from hdfsd.base.ids import INVALID_TXID, Address, Epoch, NodeId, StorageInfo, TxId
-from hdfsd.ports.clock import Clock
 from hdfsd.ports.dice import Dice
 from hdfsd.ports.network import Network
 from hdfsd.rpc.client import RpcClient
@@ -42,6 +41,25 @@ JOINED_BYTES_MAX = 1 << 20
 BuildRequest = Callable[[qjournal.RequestInfoProto], Message]
 
 
+class EncodedBatch:
+    """A batch of edits, serialised once for all journals."""
+
+    __slots__ = ("data", "fields", "first_txid", "last_txid", "queued_ms", "segment_txid")
+
+    def __init__(
+        self, segment_txid: TxId, first_txid: TxId, count: int, data: bytes, queued_ms: int
+    ) -> None:
+        self.segment_txid = segment_txid
+        self.first_txid = first_txid
+        self.last_txid = TxId(first_txid + count - 1)
+        self.data = data
+        self.queued_ms = queued_ms
+        self.fields = qjournal.JournalRequestProto(
+            firstTxnId=first_txid, numTxns=count, records=data, segmentTxnId=segment_txid
+        ).SerializePartialToString()
+        """The request without `reqInfo`, which differs between journals."""
+
+
 @dataclass(slots=True, eq=False)
 class _Request:
     """One request in the queue. If `edits` is set, it is a batch and may be joined with later ones.
@@ -55,9 +73,7 @@ class _Request:
     deadline_ms: int
     future: asyncio.Future[Any] | None
     generation: int
-    edits: qjournal.JournalRequestProto | None = None
-    queued_ms: int = 0
-    size: int = 0
+    edits: EncodedBatch | None = None
     settled: bool = False
 
     def done(self) -> bool:
@@ -81,7 +97,6 @@ class JournalChannel:
         journal_id: str,
         *,
         network: Network,
-        clock: Clock,
         dice: Dice,
         user: str,
         nameservice_id: str | None,
@@ -107,9 +122,8 @@ class JournalChannel:
         self.http_url: str | None = None
         """Scheme, host and port; known after an answer that contains them."""
         self.on_change: Callable[[], None] = _do_nothing
-        """Called when a batch is acknowledged or the journal falls out of sync."""
+        """Called when the journal acknowledges an uncommitted batch or falls out of sync."""
         self._client = RpcClient(network, address, QJOURNAL_PROTOCOL, user=user, dice=dice)
-        self._clock = clock
         self._queue_bytes_max = queue_bytes_max
         self._write_ms = write_ms
         self._waiting: deque[_Request] = deque()
@@ -119,7 +133,9 @@ class JournalChannel:
         self._generation = 0
         self._started_generation = 0
         """Of the last segment that the journal did start."""
-        self._info = qjournal.RequestInfoProto()
+        self._batch_head = qjournal.JournalRequestProto()
+        """What precedes the fields of a batch."""
+        self._info = self._batch_head.reqInfo
         self._info.journalId.identifier = journal_id
         if nameservice_id is not None:
             self._info.nameServiceId = nameservice_id
@@ -232,33 +248,23 @@ class JournalChannel:
             deadline_ms,
         )
 
-    def send_edits(self, segment_txid: TxId, first_txid: TxId, count: int, data: bytes) -> None:
+    def send_edits(self, edits: EncodedBatch) -> None:
         """Queues a batch; the result shows in `acked_txid` and `out_of_sync`."""
         if self.out_of_sync:
             return
-        size = len(data)
+        size = len(edits.data)
         if self.queued_bytes and self.queued_bytes + size > self._queue_bytes_max:
             reason = f"too far behind: {self.queued_bytes} bytes are queued"
             self._mark_out_of_sync(reason, self._generation)
             return
         self.queued_bytes += size
-        edits = qjournal.JournalRequestProto(
-            firstTxnId=first_txid, numTxns=count, records=data, segmentTxnId=segment_txid
+        request = _Request(
+            self._settle, "journal", None, self._write_ms, None, self._generation, edits
         )
-        self._waiting.append(
-            _Request(
-                self._settle,
-                "journal",
-                None,
-                self._write_ms,
-                None,
-                self._generation,
-                edits,
-                self._clock.now_ms(),
-                size,
-            )
-        )
-        self._send_queued()
+        if self._waiting or len(self._in_flight) >= self._window:
+            self._waiting.append(request)
+        else:
+            self._send(request)
 
     def heartbeat(self) -> None:
         """Sends the committed txid if no other request carries it."""
@@ -282,7 +288,7 @@ class JournalChannel:
         """When the oldest unacknowledged batch was queued."""
         for request in (*self._in_flight, *self._waiting):
             if request.edits is not None:
-                return request.queued_ms
+                return request.edits.queued_ms
         return None
 
     async def close(self) -> None:
@@ -294,25 +300,22 @@ class JournalChannel:
         while self._waiting and len(self._in_flight) < self._window:
             request = self._waiting.popleft()
             if request.edits is not None:
-                self._join_following(request)
+                request.edits = self._join_following(request.edits)
             self._send(request)
 
-    def _join_following(self, request: _Request) -> None:
-        edits = request.edits
-        assert edits is not None
-        pieces, count = [edits.records], edits.numTxns
-        while self._waiting and request.size < JOINED_BYTES_MAX:
-            following = self._waiting[0]
-            other = following.edits
-            if other is None or other.segmentTxnId != edits.segmentTxnId:
+    def _join_following(self, first: EncodedBatch) -> EncodedBatch:
+        last, pieces, size = first, [first.data], len(first.data)
+        while self._waiting and size < JOINED_BYTES_MAX:
+            following = self._waiting[0].edits
+            if following is None or following.segment_txid != first.segment_txid:
                 break
             self._waiting.popleft()
-            pieces.append(other.records)
-            count += other.numTxns
-            request.size += following.size
-        if len(pieces) > 1:
-            edits.records = b"".join(pieces)
-            edits.numTxns = count
+            pieces.append(following.data)
+            last, size = following, size + len(following.data)
+        if last is first:
+            return first
+        count, data = last.last_txid - first.first_txid + 1, b"".join(pieces)
+        return EncodedBatch(first.segment_txid, first.first_txid, count, data, first.queued_ms)
 
     def _send(self, request: _Request) -> None:
         self._info.ipcSerialNumber = self._serial
@@ -320,13 +323,11 @@ class JournalChannel:
         if self.committed_txid > INVALID_TXID:
             self._info.committedTxId = self.committed_txid
             self.sent_committed_txid = self.committed_txid
-        message: Message
         if request.edits is not None:
-            request.edits.reqInfo.CopyFrom(self._info)
-            message = request.edits
+            message = self._batch_head.SerializePartialToString() + request.edits.fields
         else:
             assert request.build is not None
-            message = request.build(self._info)
+            message = request.build(self._info).SerializeToString()
         self._in_flight.append(request)
         try:
             self._client.send_now(
@@ -345,23 +346,20 @@ class JournalChannel:
                 request.future.set_result(answer)
             else:
                 request.future.set_exception(error)
-        self._send_queued()
+        if self._waiting:
+            self._send_queued()
 
     def _settle_edits(
-        self,
-        request: _Request,
-        edits: qjournal.JournalRequestProto,
-        error: BaseException | None,
+        self, request: _Request, edits: EncodedBatch, error: BaseException | None
     ) -> None:
-        self.queued_bytes -= request.size
-        if error is None:
-            self.acked_txid = max(self.acked_txid, TxId(edits.firstTxnId + edits.numTxns - 1))
-            self.on_change()
-        else:
-            last = edits.firstTxnId + edits.numTxns - 1
-            self._mark_out_of_sync(
-                f"write of txns {edits.firstTxnId}-{last} failed: {error}", request.generation
-            )
+        self.queued_bytes -= len(edits.data)
+        if error is not None:
+            reason = f"write of txns {edits.first_txid}-{edits.last_txid} failed: {error}"
+            self._mark_out_of_sync(reason, request.generation)
+        elif edits.last_txid > self.acked_txid:
+            self.acked_txid = edits.last_txid
+            if self.acked_txid > self.committed_txid:
+                self.on_change()
 
     def _mark_out_of_sync(self, reason: str, generation: int) -> None:
         """Marks the journal as out of sync until the next segment and drops all unsent batches."""
@@ -371,7 +369,7 @@ class JournalChannel:
         self.out_of_sync = reason
         self.needs_segment.set()
         kept = deque(request for request in self._waiting if request.edits is None)
-        self.queued_bytes -= sum(r.size for r in self._waiting if r.edits is not None)
+        self.queued_bytes -= sum(len(r.edits.data) for r in self._waiting if r.edits is not None)
         self._waiting = kept
         self.on_change()
 

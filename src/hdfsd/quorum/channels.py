@@ -64,7 +64,6 @@ class JournalChannels:
                 address,
                 journal_id,
                 network=network,
-                clock=clock,
                 dice=dice,
                 user=user,
                 nameservice_id=nameservice_id,

@@ -44,6 +44,24 @@ class _Batch:
         return TxId(self.first_txid + self.count - 1)
 
 
+@dataclass(slots=True)
+class _Attempt:
+    """One writer's attempt to make a batch durable (rpc.client.Waiter)."""
+
+    writer: QuorumWriter
+    batch: _Batch
+    on_end: Callable[[QuorumWriter, _Batch, BaseException | None], None]
+
+    def done(self) -> bool:
+        return False
+
+    def set_result(self, result: None) -> None:
+        self.on_end(self.writer, self.batch, None)
+
+    def set_exception(self, exception: BaseException) -> None:
+        self.on_end(self.writer, self.batch, exception)
+
+
 class ReconnectingWriter:
     """Implements ports.journal.JournalWriter; replaces its QuorumWriter after each loss."""
 
@@ -161,13 +179,11 @@ class ReconnectingWriter:
 
     def _send(self, batch: _Batch) -> None:
         writer = self._writer
-        sent = writer.write(batch.first_txid, batch.count, batch.data)
-        sent.add_done_callback(lambda done: self._sent(writer, batch, done))
+        writer.send(batch.first_txid, batch.count, batch.data, _Attempt(writer, batch, self._sent))
 
-    def _sent(self, writer: QuorumWriter, batch: _Batch, sent: asyncio.Future[None]) -> None:
-        if sent.cancelled() or writer is not self._writer:
+    def _sent(self, writer: QuorumWriter, batch: _Batch, error: BaseException | None) -> None:
+        if writer is not self._writer:
             return
-        error = sent.exception()
         if error is None:
             ensure("Q4", self._pending.popleft() is batch, batch.first_txid)
             _finish(batch, None)

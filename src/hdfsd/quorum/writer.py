@@ -12,11 +12,12 @@ from hdfsd.base.errors import IOFault, JournalNotFormatted, LinkError, QuorumLos
 from hdfsd.base.ids import INVALID_TXID, NAMENODE_LAYOUT_VERSION, Epoch, NamespaceInfo, TxId
 from hdfsd.ports.journal import JournalHealth
 from hdfsd.quorum import takeover, tally
-from hdfsd.quorum.channel import JournalChannel
+from hdfsd.quorum.channel import EncodedBatch, JournalChannel
 from hdfsd.quorum.channels import JournalChannels, Replies
 from hdfsd.quorum.rejoin import RejoinBackoff
 from hdfsd.quorum.takeover import RETRY_S
 from hdfsd.quorum.writer_state import PendingBatch, WriterState
+from hdfsd.rpc.client import Waiter
 from hdfsd.wire.messages import qjournal
 from hdfsd.wire.storage_info import namespace_message
 
@@ -34,11 +35,11 @@ class QuorumWriter:
     def __init__(self, channels: JournalChannels) -> None:
         self._channels = channels
         self._journals = tuple(channels.by_journal.values())
-        self._state: WriterState[asyncio.Future[None]] = WriterState()
+        self._state: WriterState[Waiter] = WriterState()
         self._lost: QuorumLost | None = None
         self._write_timer: asyncio.TimerHandle | None = None
         self._deadline: Deadline | None = None
-        self._deadline_batch: PendingBatch[asyncio.Future[None]] | None = None
+        self._deadline_batch: PendingBatch[Waiter] | None = None
         """The oldest batch when `_deadline` was set."""
         self._heartbeat_timer: asyncio.TimerHandle | None = None
         self._rejoin_backoff = RejoinBackoff()
@@ -89,16 +90,21 @@ class QuorumWriter:
 
     def write(self, first_txid: TxId, count: int, data: bytes) -> asyncio.Future[None]:
         future: asyncio.Future[None] = asyncio.get_running_loop().create_future()
+        self.send(first_txid, count, data, future)
+        return future
+
+    def send(self, first_txid: TxId, count: int, data: bytes, waiter: Waiter) -> None:
+        """Like `write`; `waiter` gets the outcome without another iteration of the event loop."""
         if self._lost is not None:
-            future.set_exception(QuorumLost("write after the loss", self._lost.reasons))
-            return future
-        state = self._state
-        state.batch(first_txid, count, future)
+            waiter.set_exception(QuorumLost("write after the loss", self._lost.reasons))
+            return
+        state, now_ms = self._state, self._channels.clock.now_ms()
+        state.batch(first_txid, count, waiter)
+        edits = EncodedBatch(state.segment_first, first_txid, count, data, now_ms)
         for channel in self._journals:
-            channel.send_edits(state.segment_first, first_txid, count, data)
+            channel.send_edits(edits)
         if self._write_timer is None:
             self._check_deadline()
-        return future
 
     async def confirm(self) -> None:
         self._check_not_lost()
@@ -240,9 +246,9 @@ class QuorumWriter:
         journals, state = self._journals, self._state
         committed = tally.committed([channel.acked_txid for channel in journals])
         released = state.commit(committed)
-        for future in released:
-            if not future.done():
-                future.set_result(None)
+        for waiter in released:
+            if not waiter.done():
+                waiter.set_result(None)
         if released:
             for channel in journals:
                 channel.committed_txid = state.committed
@@ -251,8 +257,8 @@ class QuorumWriter:
         newest = state.newest
         if newest is None or self._lost is not None:
             return
-        able = sum(not c.out_of_sync or c.acked_txid >= newest.last_txid for c in journals)
-        if able < self._channels.majority:
+        unable = [c for c in journals if c.out_of_sync and c.acked_txid < newest.last_txid]
+        if len(journals) - len(unable) < self._channels.majority:
             self._lose(QuorumLost(f"write of txns up to {newest.last_txid}", self._reasons()))
 
     def _reasons(self) -> Mapping[str, str]:
@@ -268,9 +274,9 @@ class QuorumWriter:
             return
         log.log(level, "%s", error)
         self._lost = error
-        for future in self._state.lose():
-            if not future.done():
-                future.set_exception(QuorumLost(error.what, error.reasons))
+        for waiter in self._state.lose():
+            if not waiter.done():
+                waiter.set_exception(QuorumLost(error.what, error.reasons))
 
     def _check_not_lost(self) -> None:
         if self._lost is not None:

@@ -63,7 +63,7 @@ def segment_to_recover(newest_segments: Iterable[TxId | None]) -> TxId | None:
     return max((first for first in newest_segments if first is not None), default=None)
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(slots=True)
 class PendingBatch(Generic[T]):
     """A batch that waits for its majority; `waiter` belongs to the driver."""
 
@@ -100,7 +100,8 @@ class WriterState(Generic[T]):
 
     def batch(self, first_txid: TxId, count: int, waiter: T) -> PendingBatch[T]:
         """Records a batch; the caller sends it."""
-        self._transition(WriterStep.WRITE)
+        if self.phase is not Phase.IN_SEGMENT:
+            self._transition(WriterStep.WRITE)
         if first_txid != self.next_txid or count <= 0:
             ensure("Q4", False, first_txid, self.describe())
         batch = PendingBatch(first_txid, TxId(first_txid + count - 1), waiter)

@@ -8,6 +8,7 @@ call; the callers of rpc.retry decide whether to repeat it.
 from __future__ import annotations
 
 import asyncio
+import math
 from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any, Protocol, cast
@@ -63,18 +64,16 @@ class Waiter(Protocol):
     def set_exception(self, exception: BaseException) -> None: ...
 
 
+@dataclass(slots=True)
 class _Pending:
     """A call that waits for its reply."""
 
-    __slots__ = ("due_s", "method", "reads", "timer", "waiter")
-
-    def __init__(self, method: Method, waiter: Waiter, reads: int) -> None:
-        self.method = method
-        self.waiter = waiter
-        self.reads = reads
-        """The value of the connection's `_reads` when the call was sent."""
-        self.due_s = 0.0
-        self.timer: asyncio.TimerHandle | None = None
+    method: Method
+    waiter: Waiter
+    reads: int
+    """The value of the connection's `_reads` when the call was sent."""
+    deadline_ms: int
+    due_s: float
 
 
 class RpcClient:
@@ -167,13 +166,14 @@ class RpcClient:
             call_id = self.next_call_id()
         future: asyncio.Future[Any] = asyncio.get_running_loop().create_future()
         link = self._current_link(min(self.limits.connect_ms, deadline_ms))
-        link.send(self._methods[method], request, deadline_ms, call_id, retry_count, future)
+        payload = request.SerializeToString()
+        link.send(self._methods[method], payload, deadline_ms, call_id, retry_count, future)
         return future
 
-    def send_now(self, method: str, request: Message, *, deadline_ms: int, waiter: Waiter) -> None:
-        """Like `send`, for a single call that no other follows soon: the frame is written at once
-        instead of being batched, and `waiter` gets the outcome without another iteration of the
-        event loop. Raises ConnectFailed."""
+    def send_now(self, method: str, request: bytes, *, deadline_ms: int, waiter: Waiter) -> None:
+        """Like `send`, for a serialised request that no other follows soon: the frame is written at
+        once instead of being batched, and `waiter` gets the outcome without another iteration of
+        the event loop. Raises ConnectFailed."""
         if self._closed:
             raise ConnectFailed(f"{self.address}: the client is closed")
         link = self._current_link(min(self.limits.connect_ms, deadline_ms))
@@ -214,7 +214,10 @@ class _Link(asyncio.Protocol):
     __slots__ = (
         "_client",
         "_core",
+        "_deadline_s",
+        "_deadline_timer",
         "_flush_scheduled",
+        "_loop",
         "_opening",
         "_out",
         "_out_ids",
@@ -227,12 +230,16 @@ class _Link(asyncio.Protocol):
     )
 
     def __init__(self, client: RpcClient) -> None:
-        loop = asyncio.get_running_loop()
+        self._loop = loop = asyncio.get_running_loop()
         self._client = client
         self._core = ClientConnection(client.client_id, client.limits.frame_bytes_max)
         self._transport: asyncio.Transport | None = None
         self._opening: asyncio.Task[None] | None = None
         self._pending: dict[int, _Pending] = {}
+        self._deadline_timer: asyncio.TimerHandle | None = None
+        """One for all calls: setting and cancelling a timer costs as much as sending a call."""
+        self._deadline_s = math.inf
+        """When that timer fires: no call is due earlier."""
         self._reads = 0
         """Number of reads that returned data."""
         self._out: list[bytes] = []
@@ -279,7 +286,7 @@ class _Link(asyncio.Protocol):
     def send(
         self,
         method: Method,
-        request: Message,
+        payload: bytes,
         deadline_ms: int,
         call_id: int,
         retry_count: int,
@@ -287,12 +294,12 @@ class _Link(asyncio.Protocol):
         *,
         now: bool = False,
     ) -> None:
-        payload = request.SerializeToString()
-        pending = _Pending(method, waiter, self._reads)
         if call_id in self._pending:
             raise ValueError(f"call id {call_id} is in use on this connection")
-        self._pending[call_id] = pending
-        self._set_deadline(pending, call_id, deadline_ms)
+        due_s = self._loop.time() + deadline_ms / 1000
+        self._pending[call_id] = _Pending(method, waiter, self._reads, deadline_ms, due_s)
+        if due_s < self._deadline_s:
+            self._set_timer(due_s)
         frame = self._core.request(
             method,
             payload,
@@ -300,13 +307,16 @@ class _Link(asyncio.Protocol):
             retry_count=retry_count,
             state_id=self._client.state_id if self._client.aligned else None,
         )
+        if now and not self._out and self._transport is not None:
+            self._transport.write(frame)
+            return
         self._out.append(frame)
         self._out_ids.append(call_id)
         if now:
             self._flush()
         elif self._transport is not None and not self._flush_scheduled:
             self._flush_scheduled = True
-            asyncio.get_running_loop().call_soon(self._flush_scheduled_frames)
+            self._loop.call_soon(self._flush_scheduled_frames)
 
     def _flush_scheduled_frames(self) -> None:
         self._flush_scheduled = False
@@ -318,19 +328,30 @@ class _Link(asyncio.Protocol):
             self._out.clear()
             self._out_ids.clear()
 
-    def _set_deadline(self, pending: _Pending, call_id: int, deadline_ms: int) -> None:
-        loop = asyncio.get_running_loop()
-        pending.due_s = loop.time() + deadline_ms / 1000
-        pending.timer = loop.call_at(pending.due_s, self._expire, call_id, deadline_ms)
+    def _set_timer(self, due_s: float) -> None:
+        if self._deadline_timer is not None:
+            self._deadline_timer.cancel()
+        self._deadline_s = due_s
+        self._deadline_timer = self._loop.call_at(due_s, self._expire_due_calls)
 
-    def _expire(self, call_id: int, deadline_ms: int) -> None:
+    def _expire_due_calls(self) -> None:
+        # A timer may fire early by the resolution of the loop's clock.
+        now_s = max(self._loop.time(), self._deadline_s)
+        self._deadline_s = math.inf
+        for call_id in [key for key, call in self._pending.items() if call.due_s <= now_s]:
+            self._expire(call_id, now_s)
+        if self._pending:
+            self._set_timer(min(call.due_s for call in self._pending.values()))
+
+    def _expire(self, call_id: int, now_s: float) -> None:
         pending = self._pending.pop(call_id, None)
         if pending is None or pending.waiter.done():
             return
-        if asyncio.get_running_loop().time() - pending.due_s > SUSPENDED_S:
+        deadline_ms = pending.deadline_ms
+        if now_s - pending.due_s > SUSPENDED_S:
             # The reply may have arrived meanwhile: the socket is read only after this callback.
+            pending.due_s = now_s + deadline_ms / 1000
             self._pending[call_id] = pending
-            self._set_deadline(pending, call_id, deadline_ms)
             return
         what = f"{pending.method.name} to {self._client.address}"
         if call_id in self._out_ids:
@@ -370,8 +391,6 @@ class _Link(asyncio.Protocol):
         pending = self._pending.pop(response.call_id, None)
         if pending is None:
             return  # its deadline has passed
-        if pending.timer is not None:
-            pending.timer.cancel()
         if pending.waiter.done():
             return  # its caller was cancelled
         if response.fault is not None:
@@ -387,8 +406,7 @@ class _Link(asyncio.Protocol):
     # -- pings
 
     def _schedule_ping(self) -> None:
-        loop = asyncio.get_running_loop()
-        self._ping_timer = loop.call_later(self._client.limits.ping_ms / 1000, self._ping)
+        self._ping_timer = self._loop.call_later(self._client.limits.ping_ms / 1000, self._ping)
 
     def _ping(self) -> None:
         if self._transport is None:
@@ -418,16 +436,15 @@ class _Link(asyncio.Protocol):
             self.opened.set_exception(
                 error if isinstance(error, ConnectFailed) else ConnectFailed(str(error))
             )
-        if self._ping_timer is not None:
-            self._ping_timer.cancel()
+        for timer in (self._ping_timer, self._deadline_timer):
+            if timer is not None:
+                timer.cancel()
         if self._transport is not None:
             self._transport.abort()
             self._transport = None
         unsent = frozenset(self._out_ids)
         pending, self._pending = self._pending, {}
         for call_id, call in pending.items():
-            if call.timer is not None:
-                call.timer.cancel()
             if not call.waiter.done():
                 call.waiter.set_exception(
                     ConnectFailed(f"{self._client.address}: {error}")

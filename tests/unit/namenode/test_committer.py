@@ -11,6 +11,7 @@ from hdfsd.base.ids import TxId
 from hdfsd.editlog import codec
 from hdfsd.editlog.ops import DeleteOp, EndLogSegmentOp, StartLogSegmentOp
 from hdfsd.namenode.committer import FLUSHES_MAX, Committer
+from hdfsd.namenode.local_edits import EditsLost
 from hdfsd.wire.messages import client_namenode
 from hdfsd.wire.services import CLIENT_PROTOCOL, DATANODE_PROTOCOL, HA_SERVICE_PROTOCOL, PROTOCOLS
 from tests.support.clocks import ManualClock
@@ -297,6 +298,74 @@ def test_a_lost_quorum_ends_run_and_no_reply_is_sent() -> None:
         shared.waiting.pop().set_exception(QuorumLost("write", {"jn1": "gone", "jn2": "gone"}))
         with pytest.raises(QuorumLost):
             await task
+        assert caller.got == []
+
+    asyncio.run(play())
+
+
+class SlowLocal(Local):
+    """Syncs end only while `synced` is set."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.synced = asyncio.Event()
+        self.synced.set()
+        self.is_lost = False
+
+    async def write(self, data: bytes) -> None:
+        self.write_behind(data, 0)
+        await self.synced.wait()
+
+    def write_behind(self, data: bytes, sync_delay_ms: int) -> None:
+        if self.is_lost:
+            raise EditsLost("no directory is left")
+        self.segments[self._open] += data
+
+
+@pytest.mark.parametrize("delay_ms", [0, 100])
+def test_a_reply_needs_the_local_write_and_without_a_delay_its_sync(delay_ms: int) -> None:
+    async def play() -> None:
+        local = SlowLocal()
+        shared: Any = Shared()
+        committer = Committer(
+            local=local, shared=shared, clock=ManualClock(), local_sync_delay_ms=delay_ms
+        )
+        await committer.open(TxId(0))
+        running = asyncio.ensure_future(committer.run())
+        local.synced.clear()
+        first, second = Replier(), Replier()
+        committer.log(op("/a"))
+        committer.hold(first, ANSWER)
+        await turns()
+        assert local.segments == shared.segments
+        assert first.got == ([ANSWER] if delay_ms else [])
+        local.synced.set()
+        await committer.durable()
+        local.is_lost = True
+        committer.log(op("/b"))
+        committer.hold(second, ANSWER)
+        with pytest.raises(EditsLost):
+            await running
+        assert (first.got, second.got) == ([ANSWER], [])
+
+    asyncio.run(play())
+
+
+def test_a_flush_that_outlasts_a_pause_releases_no_reply_of_a_replaced_writer() -> None:
+    async def play() -> None:
+        shared, clock, caller = Shared(), ManualClock(), Replier()
+        committer = Committer(local=Local(), shared=shared, clock=clock)  # type: ignore[arg-type]
+        await committer.open(TxId(0))
+        running = asyncio.ensure_future(committer.run())
+        shared.waiting = []
+        committer.log(op("/a"))
+        committer.hold(caller, ANSWER)
+        await turns()
+        clock.ms += 10_000
+        shared.superseded = True
+        shared.waiting.pop().set_result(None)
+        with pytest.raises(QuorumLost):
+            await running
         assert caller.got == []
 
     asyncio.run(play())

@@ -3,11 +3,12 @@ import pathlib
 
 import pytest
 
-from hdfsd.base.ids import NamespaceInfo, StorageInfo, TxId
+from hdfsd.base.ids import Address, NamespaceInfo, StorageInfo, TxId
+from hdfsd.base.nameservices import JournalAddress, SharedDirectory
 from hdfsd.editlog import codec, segment
 from hdfsd.editlog.ops import DeleteOp, StartLogSegmentOp
-from hdfsd.io.disk import RealDisk
-from hdfsd.namenode.local_edits import EditsLost, LocalEdits
+from hdfsd.io.disk import RealDisk, RealFile
+from hdfsd.namenode.local_edits import EditsLost, LocalEdits, may_sync_late
 from hdfsd.namenode.storage import NameStorage
 
 INFO = NamespaceInfo(StorageInfo(-67, 77, 1234, "CID-x"), "BP-1-127.0.0.1-1234")
@@ -39,6 +40,42 @@ def test_a_segment_is_preallocated_then_cut_to_size(tmp_path: pathlib.Path) -> N
         for directory in ("d0", "d1"):
             stored = (tmp_path / directory / "current" / final).read_bytes()
             assert stored == segment.header() + data
+
+    asyncio.run(run())
+
+
+def test_only_several_journalnodes_allow_a_late_sync() -> None:
+    nodes = tuple(Address(f"jn{number}", 8485) for number in range(3))
+    assert may_sync_late(JournalAddress("ns", nodes))
+    for journal in (None, JournalAddress("ns", nodes[:1]), SharedDirectory("/nas")):
+        assert not may_sync_late(journal)
+
+
+def test_late_syncs_are_shared_and_a_failed_one_stops_the_next_write(
+    tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    async def run() -> None:
+        edits, _ = await made(tmp_path, 1)
+        await edits.start_segment(TxId(5))
+        syncs: asyncio.Queue[asyncio.Future[None]] = asyncio.Queue()
+
+        async def sync(file: RealFile) -> None:
+            outcome = asyncio.get_running_loop().create_future()
+            syncs.put_nowait(outcome)
+            await outcome
+
+        monkeypatch.setattr(RealFile, "sync", sync)
+        edits.write_behind(frames(5), 1)
+        edits.write_behind(frames(6), 1)
+        assert frames(5, 6) in (tmp_path / "d0/current" / FIRST).read_bytes()
+        running = await syncs.get()
+        assert syncs.empty()
+        edits.write_behind(frames(7), 1)
+        running.set_result(None)
+        (await syncs.get()).set_exception(OSError("broken disk"))
+        await asyncio.sleep(0)
+        with pytest.raises(EditsLost, match="broken disk"):
+            edits.write_behind(frames(8), 1)
 
     asyncio.run(run())
 

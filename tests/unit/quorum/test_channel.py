@@ -14,7 +14,7 @@ from hdfsd.io.clock import RealClock
 from hdfsd.io.dice import RealDice
 from hdfsd.io.network import TcpNetwork
 from hdfsd.journal.service import IN_ORDER_MARK
-from hdfsd.quorum.channel import JournalChannel
+from hdfsd.quorum.channel import EncodedBatch, JournalChannel
 from hdfsd.rpc.server import DEFERRED, RpcServer
 from hdfsd.wire.messages import Message, qjournal
 from hdfsd.wire.services import QJOURNAL_PROTOCOL
@@ -88,7 +88,7 @@ class Rig:
 
     def send(self, first: int, last: int) -> None:
         data = b"x" * (last - first + 1)
-        self.channel.send_edits(TxId(1), TxId(first), last - first + 1, data)
+        self.channel.send_edits(EncodedBatch(TxId(1), TxId(first), len(data), data, 0))
 
     async def changed(self) -> None:
         async with asyncio.timeout(20):
@@ -105,7 +105,6 @@ def play(story: Callable[[Rig], Awaitable[None]], *, in_order: bool = True) -> N
             server.address,
             "ns 1",
             network=TcpNetwork(),
-            clock=RealClock(),
             dice=RealDice(),
             user="tester",
             nameservice_id="ns1",

@@ -14,6 +14,7 @@ from hdfsd.base.errors import QuorumLost
 from hdfsd.base.ids import Epoch, TxId
 from hdfsd.quorum.reconnecting_writer import ReconnectingWriter
 from hdfsd.quorum.writer import QuorumWriter
+from hdfsd.rpc.client import Waiter
 from tests.support.journal_rig import SETTINGS, Rig, frames, play, read_all
 
 PATIENCE_MS = 20_000
@@ -127,14 +128,12 @@ class Torn:
     async def start_segment(self, first_txid: TxId, layout_version: int = 0) -> None:
         pass
 
-    def write(self, first_txid: TxId, count: int, data: bytes) -> asyncio.Future[None]:
-        done: asyncio.Future[None] = asyncio.get_running_loop().create_future()
+    def send(self, first_txid: TxId, count: int, data: bytes, waiter: Waiter) -> None:
         if self.fails:
-            done.set_exception(QuorumLost("write", {}))
+            waiter.set_exception(QuorumLost("write", {}))
         else:
             self.written.append((first_txid, count, data))
-            done.set_result(None)
-        return done
+            asyncio.get_running_loop().call_soon(waiter.set_result, None)
 
     committed_txid = TxId(2)
 

@@ -299,6 +299,19 @@ def test_a_connection_that_stayed_silent_until_a_deadline_is_given_up() -> None:
     run(story)
 
 
+def test_each_call_has_its_own_deadline_in_any_order() -> None:
+    async def story(world: World) -> None:
+        patient = world.send("/patient", deadline_ms=3_600_000)
+        await turns()
+        for call in [world.send("/a", deadline_ms=ms) for ms in (40, 20, 60)]:
+            with pytest.raises(DeadlineExceeded):
+                await call
+        world.peer.answer(world.peer.requests[0])
+        assert await patient == EMPTY
+
+    run(story)
+
+
 def test_a_connection_is_kept_while_others_wait_or_are_answered_on_it() -> None:
     async def story(world: World) -> None:
         slow, patient = world.send("/slow", deadline_ms=20), world.send("/patient")
