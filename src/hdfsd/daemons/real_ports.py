@@ -18,7 +18,6 @@ from hdfsd.io.http import RealHttpClient, RealHttpServer
 from hdfsd.io.network import TcpNetwork
 from hdfsd.io.shared_files import RealSharedFiles
 from hdfsd.io.web_tls import ClientTls, server_tls
-from hdfsd.io.znodes import ZooKeeperZnodes
 from hdfsd.ports.clock import Clock
 from hdfsd.ports.dice import Dice
 from hdfsd.ports.disk import Disk
@@ -43,6 +42,8 @@ class RealPorts:
     """By their time limit."""
 
     def znodes(self, quorum: str, *, session_ms: int, patience_ms: int) -> Znodes:
+        from hdfsd.io.znodes import ZooKeeperZnodes  # Few daemons need kazoo.
+
         return ZooKeeperZnodes(quorum, session_timeout_ms=session_ms, patience_ms=patience_ms)
 
     def shared_files(self, timeout_ms: int) -> SharedFiles:

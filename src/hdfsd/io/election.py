@@ -12,7 +12,6 @@ from hdfsd.base.tls_settings import KeyFile
 from hdfsd.failover.acl import AUTH_KEY, parse_acl, parse_auth
 from hdfsd.io.credentials import resolved, secret
 from hdfsd.io.file_lock import FileLockCoordination
-from hdfsd.io.zookeeper import ZooKeeperCoordination
 from hdfsd.ports.coordination import Coordination
 
 
@@ -20,6 +19,8 @@ def coordination_of(settings: FailoverSettings) -> tuple[Coordination, str]:
     """The lock service that the configuration names, and its directory. Raises ConfigError."""
     zookeeper = settings.zookeeper
     if zookeeper is not None:
+        from hdfsd.io.zookeeper import ZooKeeperCoordination  # The file lock needs no kazoo.
+
         directory = f"{zookeeper.parent_znode.rstrip('/')}/{settings.nameservice}"
         lock = ZooKeeperCoordination(
             zookeeper.quorum,

@@ -16,7 +16,8 @@ from pathlib import Path
 from hdfsd.base.errors import ConfigError, HdfsdError, StorageError
 from hdfsd.base.ids import Address
 from hdfsd.io.file_lock import BREADCRUMB_NAME
-from hdfsd.minicluster.launcher import Launcher, enter_session, preload, run_child
+from hdfsd.minicluster.launcher import MODULES, Launcher, enter_session, run_child
+from hdfsd.minicluster.preload import preload
 from hdfsd.minicluster.processes import (
     ProcessId,
     free_ports,
@@ -77,7 +78,6 @@ def up(directory: str, requested: Mapping[str, object], port_base: int | None) -
     try:
         record = _record_for(directory, requested, port_base)
         _write_files(record)
-        preload()
         _launch(record)
     finally:
         os.close(lock)
@@ -204,6 +204,7 @@ def _launch(record: ClusterRecord) -> None:
 
 def _run_launcher(record: ClusterRecord, notify_fd: int) -> int:
     enter_session(f"{record.plan.directory}/logs/launcher.log")
+    preload(MODULES.values())
     return Launcher(record, notify_fd).run()
 
 

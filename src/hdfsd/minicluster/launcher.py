@@ -7,7 +7,6 @@ that doubles each time; if the launcher itself dies, the kernel ends the daemons
 from __future__ import annotations
 
 import ctypes
-import gc
 import json
 import logging
 import os
@@ -68,14 +67,6 @@ class _Child:
     """When to start it again, if it is not running."""
 
 
-def preload() -> None:
-    """Imports what the daemons need, so that forked children share it."""
-    for module in MODULES.values():
-        import_module(module)
-    gc.collect()
-    gc.freeze()
-
-
 class Launcher:
     """Runs the daemons of one cluster until a signal stops it."""
 
@@ -114,31 +105,31 @@ class Launcher:
 
     def _start_all(self) -> None:
         journals = [self._child_of(d) for d in self._plan.of_role("journalnode")]
-        for child in journals:
-            self._start(child)
-        self._await_ports(journals)
+        self._start(*journals)
         first, *others = self._plan.of_role("namenode")
         controllers = self._plan.of_role("zkfc")
-        fresh = not self._record.formatted
-        if fresh:
-            self._format(first, controllers[0])
+        if self._record.formatted:
+            self._await_ports(journals)
+        else:
+            self._format(first, controllers[0], journals)
         self._start(self._child_of(first))
         datanodes = [self._child_of(d) for d in self._plan.of_role("datanode")]
         self._await_ports([self._child_of(first)])
-        for child in (self._child_of(controllers[0]), *datanodes):
-            self._start(child)
+        self._start(self._child_of(controllers[0]), *datanodes)
         for namenode, controller in zip(others, controllers[1:], strict=True):
             if not _has_version(namenode):
                 arguments = ["-bootstrapStandby", "-force", "-nonInteractive"]
                 self._run_once(namenode, "bootstrap", arguments)
-            self._start(self._child_of(namenode))
-            self._start(self._child_of(controller))
+            self._start(self._child_of(namenode), self._child_of(controller))
 
-    def _format(self, namenode: ClusterDaemon, controller: ClusterDaemon) -> None:
+    def _format(
+        self, namenode: ClusterDaemon, controller: ClusterDaemon, journals: Sequence[_Child]
+    ) -> None:
         # Nothing was ever written to this cluster: any data is left from an interrupted start.
+        self._run_once(controller, "formatZK", ["-formatZK", "-force", "-nonInteractive"])
+        self._await_ports(journals)
         identity = ["-clusterid", self._record.cluster_id]
         self._run_once(namenode, "format", ["-format", *identity, "-force", "-nonInteractive"])
-        self._run_once(controller, "formatZK", ["-formatZK", "-force", "-nonInteractive"])
         self._save(replace(self._record, formatted=True))
 
     def _run_once(self, daemon: ClusterDaemon, what: str, arguments: Sequence[str]) -> None:
@@ -175,10 +166,10 @@ class Launcher:
     def _child_of(self, daemon: ClusterDaemon) -> _Child:
         return self._children[daemon.id]
 
-    def _start(self, child: _Child) -> None:
-        pid = self._fork(child.daemon, child.daemon.id, ())
-        child.process = ProcessId.of(pid)
-        child.started_s = time.monotonic()
+    def _start(self, *children: _Child) -> None:
+        for child in children:
+            child.process = ProcessId.of(self._fork(child.daemon, child.daemon.id, ()))
+            child.started_s = time.monotonic()
         self._save_running()
 
     def _fork(self, daemon: ClusterDaemon, log_name: str, arguments: Sequence[str]) -> int:

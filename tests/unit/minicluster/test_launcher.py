@@ -133,10 +133,9 @@ def test_first_start_formats_and_later_ones_do_not(
     assert first.record().formatted
     first.stop()
     asked = [line for line in first.diary() if "asked" in line]
-    assert asked[:4] == [
-        "jn1 asked",
+    assert sorted(asked[:2]) == ["jn1 asked", "zkfc1 asked -formatZK -force -nonInteractive"]
+    assert asked[2:4] == [
         "nn1 asked -format -clusterid CID-test -force -nonInteractive",
-        "zkfc1 asked -formatZK -force -nonInteractive",
         "nn1 asked",
     ]
     assert "nn2 asked -bootstrapStandby -force -nonInteractive" in asked
