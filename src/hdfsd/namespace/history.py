@@ -8,7 +8,9 @@ freed row by row, in any order and between other changes (`release_version`; S1,
 
 from __future__ import annotations
 
+from array import array
 from collections.abc import Iterator, Sequence
+from itertools import chain
 
 from hdfsd.base.ids import Block, BlockId, InodeId
 from hdfsd.namespace import snapshot_copies, usage
@@ -131,7 +133,7 @@ def snapshottable_below(ns: Namespace, row: int) -> Iterator[tuple[int, Snapshot
 
 def tree_at(ns: Namespace, row: int, snapshot_id: int) -> Iterator[tuple[int, int]]:
     """(row, snapshot copy) of the row and everything below it, in a snapshot that contains it."""
-    stack = [row]
+    stack = array("i", [row])
     while stack:
         row = stack.pop()
         copy = ns.snapshots.version_at(row, snapshot_id)
@@ -155,9 +157,9 @@ def subtree_with_deleted(ns: Namespace, row: int) -> Iterator[tuple[int, int]]:
             newest_snapshot_in(ns, directory, newest_id, row) if known else newest_snapshot(ns, row)
         )
         yield row, newest_id
-        below = (*ns.children.rows.get(row, ()), *ns.snapshots.deleted_children.get(row, ()))
-        if below:
-            stack.append((row, newest_id, iter(below)))
+        present, deleted = ns.children.rows.get(row, ()), ns.snapshots.deleted_children.get(row, ())
+        if present or deleted:
+            stack.append((row, newest_id, chain(present[:], list(deleted))))
 
 
 def replication(ns: Namespace, row: int) -> int:

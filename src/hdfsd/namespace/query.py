@@ -530,9 +530,12 @@ def _count_file(ns: Namespace, row: int, counts: _Counts) -> None:
     counts.files += 1
     counts.length += ns.blocks.length(row)
     counts.space += size * replication
+    policy_id = attributes.effective_policy(ns, row)
+    if not policy_id:
+        return
     # Hadoop counts only the current file by storage type, not what snapshots hold.
     own, raw = ns.layouts[ns.layout_of[row]].replication or 1, usage.raw_bytes(ns, row)
-    by_type = usage.by_type(attributes.effective_policy(ns, row), raw, raw * own)
+    by_type = usage.by_type(policy_id, raw, raw * own)
     for ordinal, consumed in enumerate(by_type):
         counts.types[ordinal] += consumed
 

@@ -6,6 +6,8 @@ SnapshotDiffInfo, SnapshotDiffListingInfo.)
 
 from __future__ import annotations
 
+import sys
+from array import array
 from collections.abc import Generator, Iterable, Iterator
 from heapq import merge
 from typing import NamedTuple
@@ -119,7 +121,7 @@ def changes(ns: Namespace, asked: Comparison, start: Names = ()) -> Iterator[Cha
     earlier, later = asked.earlier, asked.later
     there = (_member_at(ns, asked.scope, earlier), _member_at(ns, asked.scope, later))
     stack: list[Iterator[_Pair]] = [] if NO_ROW in there else [iter((_Pair(*there, ()),))]
-    looked, step = 0, ns.limits.summary_step
+    looked, step = 0, _step(ns)
     while stack:
         pair = next(stack[-1], None)
         if pair is None:
@@ -131,6 +133,8 @@ def changes(ns: Namespace, asked: Comparison, start: Names = ()) -> Iterator[Cha
             yield None
             _require(ns, asked)
         row, later_row, path = pair
+        if start and _is_before(path, start):
+            continue
         before = ns.snapshots.version_at(row, earlier)
         after = ns.snapshots.version_at(later_row, later)
         if ns.kinds[row] != DIRECTORY:
@@ -143,12 +147,21 @@ def changes(ns: Namespace, asked: Comparison, start: Names = ()) -> Iterator[Cha
         if before != after:
             below = yield from _compared(ns, asked, (before, after), path, created, deleted)
         is_above = len(path) < len(start) and start[: len(path)] == path
-        if is_above:
-            name = start[len(path)]
-            below = (each for each in below if not comes_before(each.path[-1], name))
-        elif created or deleted or _directory_differs(ns, row, asked, after):
+        if not is_above and (created or deleted or _directory_differs(ns, row, asked, after)):
             yield Change(row, path, created, deleted)
         stack.append(iter(below))
+
+
+def _step(ns: Namespace) -> int:
+    """The number of inodes between two pauses."""
+    return ns.limits.summary_step or sys.maxsize
+
+
+def _is_before(path: Names, start: Names) -> bool:
+    """Whether the path is an earlier sibling of `start` or of one of its ancestors."""
+    depth = len(path) - 1
+    is_sibling = 0 <= depth < len(start) and path[:depth] == start[:depth]
+    return is_sibling and comes_before(path[depth], start[depth])
 
 
 class _Pair(NamedTuple):
@@ -172,25 +185,28 @@ def _compared(
     path: Names,
     created: list[Child],
     deleted: list[Child],
-) -> Generator[None, None, list[_Pair]]:
+) -> Generator[None, None, Iterator[_Pair]]:
     """Adds to `created` and `deleted`; returns the children that exist in both states."""
-    below = []
-    step = ns.limits.summary_step
+    # Columns, because freeing a million pairs at once would delay other calls.
+    rows, later_rows, names = array("i"), array("i"), []
+    step = _step(ns)
     for count, (old, new) in enumerate(_side_by_side(ns, *states), 1):
-        if old == new:
-            below.append(_Pair(old, new, (*path, ns.names[old])))
-        elif new != NO_ROW:
+        stays = new if old == new else NO_ROW
+        if old == NO_ROW:
             created.append(_child(ns, new))
-        else:
-            stays = _renamed_to(ns, asked, old)
-            target = _path_at(ns, stays, asked)
+        elif new == NO_ROW:
+            renamed = _renamed_to(ns, asked, old)
+            target = _path_at(ns, renamed, asked)
             deleted.append(_child(ns, old, target))
-            if target is not None:
-                below.append(_Pair(old, stays, (*path, ns.names[old])))
+            stays = NO_ROW if target is None else renamed
+        if stays != NO_ROW:
+            rows.append(old)
+            later_rows.append(stays)
+            names.append(ns.names[old])
         if count % step == 0:
             yield
             _require(ns, asked)
-    return below
+    return map(_Pair, rows, later_rows, ((*path, name) for name in names))
 
 
 def _side_by_side(ns: Namespace, first: int, second: int) -> Iterator[tuple[int, int]]:
@@ -312,10 +328,12 @@ def report(
     answer.snapshotRoot = ns.path_of_row(asked.root)
     found = yield from _sorted_changes(ns, asked)
     renames = _renames(found)
-    for count, change in enumerate(found, 1):
-        answer.diffReportEntries.add(fullpath=_joined(change.path), modificationLabel=_MODIFY)
-        _report_children(answer, change, renames, asked.from_earlier)
-        if count % ns.limits.summary_step == 0:
+    entries = (each for change in found for each in _entries(change, renames, asked.from_earlier))
+    for count, (label, source, target) in enumerate(entries, 1):
+        entry = answer.diffReportEntries.add(fullpath=_joined(source), modificationLabel=label)
+        if target is not None:
+            entry.targetPath = _joined(target)
+        if count % _step(ns) == 0:
             yield
     return answer
 
@@ -324,7 +342,7 @@ def _sorted_changes(ns: Namespace, asked: Comparison) -> Generator[None, None, l
     """The list may be long, so it is sorted in parts, with pauses, and then merged."""
     parts: list[list[tuple[tuple[int, list[bytes]], Change]]] = [[]]
     for change in changes(ns, asked):
-        if change is None or len(parts[-1]) == ns.limits.summary_step:
+        if change is None or len(parts[-1]) == _step(ns):
             parts[-1].sort(key=_first)
             parts.append([])
             yield
@@ -334,7 +352,7 @@ def _sorted_changes(ns: Namespace, asked: Comparison) -> Generator[None, None, l
     found = []
     for _, change in merge(*parts, key=_first):
         found.append(change)
-        if len(found) % ns.limits.summary_step == 0:
+        if len(found) % _step(ns) == 0:
             yield
     return found
 
@@ -370,27 +388,21 @@ def _renames(found: list[Change]) -> dict[int, tuple[Names, Names]]:
     return renames
 
 
-def _report_children(
-    answer: hdfs.SnapshotDiffReportProto,
-    change: Change,
-    renames: dict[int, tuple[Names, Names]],
-    from_earlier: bool,
-) -> None:
-    entries = answer.diffReportEntries
+def _entries(
+    change: Change, renames: dict[int, tuple[Names, Names]], from_earlier: bool
+) -> Iterator[tuple[str, Names, Names | None]]:
+    """The label, the path and the target of a rename: for the inode, then for its children."""
+    yield _MODIFY, change.path, None
     came, went = (_CREATE, _DELETE) if from_earlier else (_DELETE, _CREATE)
     for child in change.created:
         if child.inode_id not in renames:
-            entries.add(fullpath=_joined((*change.path, child.name)), modificationLabel=came)
+            yield came, (*change.path, child.name), None
     for child in change.deleted:
         if child.inode_id in renames:
             source, target = renames[child.inode_id]
-            if not from_earlier:
-                source, target = target, source
-            entries.add(
-                fullpath=_joined(source), modificationLabel=_RENAME, targetPath=_joined(target)
-            )
+            yield (_RENAME, source, target) if from_earlier else (_RENAME, target, source)
         else:
-            entries.add(fullpath=_joined((*change.path, child.name)), modificationLabel=went)
+            yield went, (*change.path, child.name), None
 
 
 def _joined(names: Names) -> bytes:
@@ -450,9 +462,8 @@ class _Page:
                 isReference=is_directory,
             )
         count = len(change.created)
-        for index, child in enumerate((*change.created, *change.deleted)):
-            if index < first:
-                continue
+        for index in range(max(first, 0), count + len(change.deleted)):
+            child = change.created[index] if index < count else change.deleted[index - count]
             if not self._left:
                 return self._stop(change, index)
             self._left -= 1

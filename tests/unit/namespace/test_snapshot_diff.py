@@ -116,3 +116,22 @@ def test_a_listing_of_nothing(changed: Any) -> None:
     page = finished(snapshot_diff.listing(changed.ns, changed.hdfs, "/d", ("s1", "s1"), START))
     assert not page.modifiedEntries
     assert (page.isFromEarlier, page.cursor.startPath, page.cursor.index) == (False, b"", -1)
+
+
+def test_a_report_without_pauses(new_world: Any, changed: Any) -> None:
+    world = prepare(new_world(Limits(summary_step=0, block_size_min=1)))
+    assert labels(world, "s1", "s2") == labels(changed, "s1", "s2")
+
+
+def test_pauses_within_a_large_directory(new_world: Any) -> None:
+    world = new_world(Limits(summary_step=10))
+    world.mkdir("/d")
+    world.do(mutate_snapshots.allow, "/d")
+    world.do(mutate_snapshots.create, "/d", "empty")
+    for number in range(100):
+        world.mkdir(f"/d/{number}")
+    world.do(mutate_snapshots.create, "/d", "full")
+    # The children are compared first; then they are reported, or skipped up to the cursor.
+    report = snapshot_diff.report(world.ns, None, "/d", "empty", "")
+    page = snapshot_diff.listing(world.ns, None, "/d", ("full", ""), Cursor(b"99", -1))
+    assert (len(list(report)), len(list(page))) == (20, 20)
