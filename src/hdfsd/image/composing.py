@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from functools import reduce
 from typing import Final, NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
 
-from hdfsd.image.cursors import JOINED, VARINT_BITS, WORD, Numbers, Positions
+from hdfsd.image.cursors import JOINED, WORD, Numbers, Positions
 
 _CONTINUED: Final = np.uint64(0x0080_8080_8080_8080)
 
@@ -52,13 +53,16 @@ def only(chosen: NDArray[np.bool_], fields: Sequence[Field]) -> list[Field]:
 
 
 def size_of(fields: Sequence[Field]) -> Positions:
-    total: Positions = np.sum([sizes for _, sizes in fields], axis=0, dtype=np.int64)
+    total: Positions = reduce(np.add, (sizes for _, sizes in fields))
     return total
 
 
 def _varint(values: Numbers) -> tuple[Numbers, Positions]:
+    highest = int(values.max(initial=0))
     sizes = np.ones(len(values), np.int64)
-    for bits in range(7, VARINT_BITS, 7):
+    if highest < 0x80:
+        return values, sizes
+    for bits in range(7, highest.bit_length(), 7):
         sizes += values >> np.uint64(bits) != 0
     words = values
     for stay, move, by in reversed(JOINED):
@@ -90,4 +94,6 @@ def compose(
     for field in after:
         words[at] = field.words
         at += field.sizes
-    return table[np.arange(width) < sizes[:, None]].tobytes(), sizes
+    narrow = np.min_scalar_type(width)
+    used = np.arange(width, dtype=narrow) < sizes.astype(narrow)[:, None]
+    return table[used].tobytes(), sizes

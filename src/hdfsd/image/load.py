@@ -26,7 +26,7 @@ from hdfsd.image.packing import StringTable
 from hdfsd.image.sections import ImageHeader, ImageReader
 from hdfsd.image.string_table import read_strings
 from hdfsd.namespace import inode_records, usage
-from hdfsd.namespace.inode import COLUMNS_FROM
+from hdfsd.namespace.inode import BATCH_ROWS, COLUMNS_FROM
 from hdfsd.namespace.retained import BUILT_IN_EC_NAMES, EcPolicyRecord
 from hdfsd.namespace.tree import Namespace
 from hdfsd.wire.integers import int64
@@ -35,7 +35,7 @@ from hdfsd.wire.messages import fsimage as pb
 
 REQUIRED_SECTIONS = (sections.NS_INFO, sections.STRING_TABLE, sections.INODE, sections.INODE_DIR)
 
-STEP_INODES = 1 << 15
+STEP_INODES = BATCH_ROWS
 STEP_DIRECTORIES = 1_000
 
 Field = Literal["file", "directory", "symlink"]
@@ -223,11 +223,6 @@ class _InodeLoader:
         self._has_root = False
         self.count = 0
         self._last_id = 0
-        self._restore: dict[int, tuple[Field, Callable[[pb.INodeSection.INode], None]]] = {
-            pb.INodeSection.INode.FILE: ("file", self._file),
-            pb.INodeSection.INode.DIRECTORY: ("directory", self._directory),
-            pb.INodeSection.INode.SYMLINK: ("symlink", self._symlink),
-        }
 
     def run(self) -> Generator[tuple[int, int], None, None]:
         records = self._records
@@ -258,13 +253,13 @@ class _InodeLoader:
         """Restores the next inode."""
         records = self._records
         inode = records.take(pb.INodeSection.INode)
-        field, restore_inode = self._restore[inode.type]
+        field, restore_inode = _RESTORE[inode.type]
         if not inode.HasField(field) or inode.id > self._last_id:
             raise records.corrupt(
                 f"inode {inode.id} has no {field} data, or is above the last id {self._last_id}"
             )
         try:
-            restore_inode(inode)
+            restore_inode(self, inode)
         except (KeyError, ValueError, OverflowError) as error:
             raise records.corrupt(
                 f"inode {inode.id} has an invalid value ({type(error).__name__}: {error})"
@@ -288,6 +283,14 @@ class _InodeLoader:
     def _symlink(self, inode: pb.INodeSection.INode) -> None:
         row = self.unpacker.symlink(inode.id, inode.name, inode.symlink)
         inode_records.restore_symlink(self._namespace, row)
+
+
+_RESTORE: dict[int, tuple[Field, Callable[[_InodeLoader, pb.INodeSection.INode], None]]] = {
+    pb.INodeSection.INode.FILE: ("file", _InodeLoader._file),
+    pb.INodeSection.INode.DIRECTORY: ("directory", _InodeLoader._directory),
+    pb.INodeSection.INode.SYMLINK: ("symlink", _InodeLoader._symlink),
+}
+"""Bound methods in the loader would form a cycle that keeps the whole image in memory."""
 
 
 def _load_directories(

@@ -13,7 +13,7 @@ from hdfsd.image.sections import NO_CODEC, ImageHeader, delimited
 from hdfsd.image.string_table import string_records
 from hdfsd.namespace import inode_records, saved_snapshots
 from hdfsd.namespace.cache_pools import sorted_names
-from hdfsd.namespace.inode import COLUMNS_FROM, FileRow
+from hdfsd.namespace.inode import COLUMNS_FROM, DIRECTORY, FileRow
 from hdfsd.namespace.tree import Namespace
 from hdfsd.wire.integers import uint64
 from hdfsd.wire.messages import client_namenode
@@ -37,7 +37,7 @@ def _sections(namespace: Namespace, header: ImageHeader) -> Iterator[tuple[str, 
     yield sections.NS_INFO, _ns_info(namespace, header)
     yield sections.ERASURE_CODING, _erasure_coding(namespace)
     yield sections.INODE, _inodes(namespace, packer)
-    yield sections.INODE_DIR, snapshots.directories()
+    yield sections.INODE_DIR, snapshots.directories(_directory_rows(namespace))
     yield sections.FILES_UNDERCONSTRUCTION, _files_under_construction(namespace)
     yield sections.SNAPSHOT, snapshots.snapshots()
     if namespace.snapshots.count:
@@ -94,13 +94,21 @@ def _inodes(namespace: Namespace, packer: InodePacker) -> Iterator[bytes]:
             record = record._replace(blocks=saved_snapshots.last_blocks(namespace, row))
         return delimited(packer.inode(record))
 
-    rows = saved_snapshots.all_rows(namespace)
     if count < COLUMNS_FROM:
-        yield from map(encoded, rows)
+        yield from map(encoded, saved_snapshots.all_rows(namespace))
         return
     from hdfsd.image.save_columns import InodeEncoder
 
-    yield from InodeEncoder(namespace, packer.permission, encoded).records(rows)
+    yield from InodeEncoder(namespace, packer.permission, encoded).records()
+
+
+def _directory_rows(namespace: Namespace) -> Iterator[int]:
+    if namespace.inode_count < COLUMNS_FROM:
+        rows = saved_snapshots.all_rows(namespace)
+        return (row for row in rows if namespace.kinds[row] == DIRECTORY)
+    from hdfsd.image.save_columns import saved_directories
+
+    return saved_directories(namespace)
 
 
 def _files_under_construction(namespace: Namespace) -> Iterator[bytes]:

@@ -14,12 +14,29 @@ from numpy.typing import NDArray
 from hdfsd.image import inode_tags as tags
 from hdfsd.image.composing import Field, compose, constant, fixed64, message, only, varint
 from hdfsd.image.cursors import VARINT_BITS, Numbers
+from hdfsd.namespace import saved_snapshots
 from hdfsd.namespace.file_blocks import NO_BLOCK
-from hdfsd.namespace.inode import DIRECTORY, FILE, FREE
+from hdfsd.namespace.inode import BATCH_ROWS, DIRECTORY, FILE, FREE
+from hdfsd.namespace.inode_columns import indexed_rows
 from hdfsd.namespace.tree import Namespace
 
-BATCH = 1 << 15
 Rows = NDArray[np.int64]
+
+
+def saved_rows(ns: Namespace) -> Iterator[Rows]:
+    """`saved_snapshots.all_rows` in batches."""
+    if not ns.detached and not ns.snapshots.deleted_inodes:
+        yield from indexed_rows(ns)
+        return
+    rows = saved_snapshots.all_rows(ns)
+    while (batch := np.fromiter(islice(rows, BATCH_ROWS), np.int64)).size:
+        yield batch
+
+
+def saved_directories(ns: Namespace) -> Iterator[int]:
+    """The directories among these rows."""
+    for rows in saved_rows(ns):
+        yield from rows[np.frombuffer(ns.kinds, np.uint8)[rows] == DIRECTORY].tolist()
 
 
 class InodeEncoder:
@@ -46,20 +63,20 @@ class InodeEncoder:
         self._block_sizes = _numbers(layout.block_size for layout in ns.layouts)
         self._policies = _numbers(layout.storage_policy_id for layout in ns.layouts)
 
-    def records(self, rows: Iterator[int]) -> Iterator[bytes]:
-        """The records of these rows in their order, many in each piece."""
-        while (batch := np.fromiter(islice(rows, BATCH), np.int64)).size:
+    def records(self) -> Iterator[bytes]:
+        """The records of all inodes by ascending id, many in each piece."""
+        for batch in saved_rows(self._ns):
             yield from self._batch(batch)
 
     def _batch(self, rows: Rows) -> Iterator[bytes]:
         kinds = self._kinds(rows)
         permissions, alone = self._in_order(rows, kinds)
-        encoded: dict[int, tuple[bytes, list[int]]] = {}
+        encoded: dict[int, tuple[bytes, Rows]] = {}
         for kind, encode in ((FILE, self._files), (DIRECTORY, self._directories)):
             chosen = kinds == kind
             data, sizes = encode(rows[chosen], permissions[chosen])
-            encoded[kind] = data, [0, *np.cumsum(sizes).tolist()]
-        encoded[FREE] = b"".join(alone), [0, *np.cumsum(list(map(len, alone))).tolist()]
+            encoded[kind] = data, np.append(0, np.cumsum(sizes))
+        encoded[FREE] = b"".join(alone), np.cumsum([0, *map(len, alone)])
         taken = dict.fromkeys(encoded, 0)
         bounds = [*np.flatnonzero(np.diff(kinds, prepend=255)).tolist(), len(kinds)]
         for start, end in pairwise(bounds):
@@ -148,7 +165,7 @@ class InodeEncoder:
 
 
 def _numbers(values: Iterable[int]) -> Numbers:
-    return np.array(list(values), np.uint64)
+    return np.fromiter(values, np.uint64)
 
 
 def _is_small(values: Numbers) -> NDArray[np.bool_]:

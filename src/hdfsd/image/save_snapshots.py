@@ -30,12 +30,10 @@ class SnapshotSaver:
         self._packer = packer
         self._references: list[bytes] = []
 
-    def directories(self) -> Iterator[bytes]:
-        """INODE_DIR."""
+    def directories(self, rows: Iterator[int]) -> Iterator[bytes]:
+        """INODE_DIR; `rows` are all directories, by ascending id."""
         ns = self._namespace
-        for row in saved_snapshots.all_rows(ns):
-            if ns.kinds[row] != DIRECTORY:
-                continue
+        for row in rows:
             children = saved_snapshots.last_children(ns, row)
             if children:
                 inodes, references = self._refer(children)

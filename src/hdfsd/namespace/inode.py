@@ -19,6 +19,8 @@ DIRECTORY: Final = 2
 SYMLINK: Final = 3
 """Kinds of rows: INodeSection.INode.Type of the image, and 0 for a free row."""
 
+BATCH_ROWS: Final = 1 << 13
+"""Rows that numpy handles at once. Larger batches miss the processor's cache and need new pages."""
 COLUMNS_FROM: Final = 10_000
 """Number of inodes from which on it pays off to import numpy for work on all of them."""
 

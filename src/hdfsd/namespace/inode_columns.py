@@ -1,16 +1,16 @@
-"""Core. Loads many ordinary inodes at once, from columns. Only large images need this module, which
+"""Core. Handles many inodes at once, as columns. Only large images need this module, which
 imports numpy."""
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from dataclasses import dataclass
-from itertools import repeat
 
 import numpy as np
 from numpy.typing import NDArray
 
 from hdfsd.base.id_pages import set_rows
-from hdfsd.namespace.inode import FREE, NO_ROW
+from hdfsd.namespace.inode import BATCH_ROWS, FREE, NO_ROW
 from hdfsd.namespace.inode_index import PAGE_BITS
 from hdfsd.namespace.tree import Namespace
 
@@ -34,6 +34,18 @@ class InodeColumns:
     lengths: NDArray[np.int64]
 
 
+def indexed_rows(ns: Namespace) -> Iterator[NDArray[np.int64]]:
+    """The rows of the index by ascending id, in batches."""
+    pages = [page for _, page in sorted(ns.index.pages.items())]
+    waiting = np.zeros(0, np.int64)
+    for page in pages:
+        rows = np.frombuffer(page, np.int32)
+        waiting = np.concatenate((waiting, rows[rows != NO_ROW]))
+        if len(waiting) >= BATCH_ROWS or page is pages[-1]:
+            yield waiting
+            waiting = waiting[:0]
+
+
 def restore(ns: Namespace, columns: InodeColumns) -> bool:
     """Adds the inodes to a namespace that is being loaded. Those that are restored on their own are
     next. Returns False, without any change, if an id occurs twice."""
@@ -45,7 +57,7 @@ def restore(ns: Namespace, columns: InodeColumns) -> bool:
     ):
         return False
     ns.names.extend(columns.names)
-    ns.parents.extend(repeat(NO_ROW, len(used)))
+    ns.parents.frombytes(np.full(len(used), NO_ROW, np.int32).tobytes())
     ns.ids.frombytes(columns.ids.tobytes())
     ns.kinds.frombytes(columns.kinds.tobytes())
     ns.perms.frombytes(columns.permissions.tobytes())

@@ -172,8 +172,8 @@ def restore_children(ns: Namespace, parent: InodeId, children: Sequence[InodeId]
 
 def check_restored(ns: Namespace) -> None:
     """Checks that every inode is in a directory (CorruptData). Call `usage.count_all` next."""
-    for row in range(1, len(ns.ids)):
-        if ns.parents[row] != NO_ROW or ns.kinds[row] == FREE:
+    for row, parent in enumerate(ns.parents):
+        if parent != NO_ROW or ns.kinds[row] == FREE:
             continue
-        if ns.ids[row] != ROOT_INODE_ID:  # Snapshot copies of the root have no parent.
+        if ns.ids[row] != ROOT_INODE_ID:  # The root and its snapshot copies have no parent.
             raise CorruptData("image", None, f"inode {ns.ids[row]} is in no directory")

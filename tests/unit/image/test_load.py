@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import gc
+import sys
 from collections.abc import Callable, Iterator
 from typing import Any
 
@@ -310,3 +312,17 @@ def test_a_section_cut_after_each_of_its_records(name: str) -> None:
 def test_an_open_file_keeps_its_lease_without_its_entry() -> None:
     namespace, _ = loaded(changed(lambda image: image.pop("FILES_UNDERCONSTRUCTION")))
     assert [holder for _, holder in namespace.leases.open_files()] == ["client"]
+
+
+def test_no_cycle_keeps_the_image() -> None:
+    """A daemon freezes what survives a long collection, so a cycle would never be freed."""
+    data = written(parts())
+    loaded(written(parts()))  # Imports numpy, whose exceptions may keep frames.
+    before = sys.getrefcount(data)
+    gc.disable()
+    try:
+        loaded(data)
+        after = sys.getrefcount(data)
+    finally:
+        gc.enable()
+    assert after == before

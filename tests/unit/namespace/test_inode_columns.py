@@ -7,6 +7,7 @@ import numpy as np
 from hdfsd.base.ids import Block, BlockId, GenStamp, InodeId
 from hdfsd.namespace import inode_records
 from hdfsd.namespace.inode import (
+    BATCH_ROWS,
     DIRECTORY,
     FILE,
     FREE,
@@ -16,7 +17,7 @@ from hdfsd.namespace.inode import (
     Permission,
     SymlinkRow,
 )
-from hdfsd.namespace.inode_columns import InodeColumns, restore
+from hdfsd.namespace.inode_columns import InodeColumns, indexed_rows, restore
 from hdfsd.namespace.tree import Namespace
 
 OWNER = Permission("ann", "staff", 0o750)
@@ -65,3 +66,12 @@ def test_an_id_that_occurs_twice_changes_nothing() -> None:
         ns = fresh()
         assert not restore(ns, columns(ns, ids))
         assert (len(ns.ids), ns.inode_count, ns.row_of(16385)) == (1, 1, ROOT)
+
+
+def test_batches_of_rows_are_in_the_order_of_ids() -> None:
+    ns = fresh()
+    for row in range(1, 3 * BATCH_ROWS):
+        ns.index.add(1_000_000 - 3 * row, row)
+    batches = list(indexed_rows(ns))
+    assert len(batches) == 3
+    assert np.concatenate(batches).tolist() == list(ns.index.rows())
