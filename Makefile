@@ -26,7 +26,7 @@ unexport PYTHONDONTWRITEBYTECODE
 export HDFSD_HADOOP_LIB ?= $(abspath $(HADOOP)/lib)
 export HDFSD_BOOKKEEPER_LIB ?= $(abspath $(HADOOP)/bookkeeper)
 
-.PHONY: help setup lint check test test-sim sim sim-part sim-journal sim-pairs fuzz chaos interop compiled test-compiled bench bench-journal demo docs lock clean
+.PHONY: help setup lint check test test-sim sim sim-part sim-journal sim-pairs fuzz chaos interop compiled test-compiled bench bench-check bench-slopes bench-journal demo docs lock clean
 
 help:
 	@echo "make demo     start a local cluster, write a file, kill the active NameNode, read the file"
@@ -43,6 +43,8 @@ help:
 	@echo "make interop  tests with Apache Hadoop (downloads its jars, needs Java)"
 	@echo "make compiled compile the cores to $(COMPILED); run them with PYTHONPATH=$(COMPILED) hdfsd ..."
 	@echo "make bench    compare hdfsd with Apache Hadoop on this machine (BENCH=--quick: one round)"
+	@echo "make bench-check    the same, and fail if a ratio is worse than in the last full run"
+	@echo "make bench-slopes   costs from 10,000 to 10 M files, and up to 2,000 connections"
 	@echo "make bench-journal  compare only the JournalNodes, with the same writers"
 	@echo "make docs     write the generated pages under docs/"
 
@@ -145,6 +147,12 @@ $(HADOOP)/clients/.ready: scripts/make-clients $(wildcard tests/interop/clients/
 
 bench: $(COMPILED)/.ready $(HADOOP)/lib/.complete
 	PYTHONPATH=$(abspath $(COMPILED)):. $(BIN)/python bench/run.py $(BENCH)
+
+bench-check:
+	$(MAKE) bench BENCH="--check $(BENCH)"
+
+bench-slopes: $(COMPILED)/.ready $(HADOOP)/lib/.complete
+	PYTHONPATH=$(abspath $(COMPILED)):. $(BIN)/python bench/slopes.py $(BENCH)
 
 bench-journal: $(READY) $(HADOOP)/lib/.complete
 	PYTHONPATH=. $(BIN)/python bench/journal.py $(BENCH)

@@ -10,23 +10,47 @@ import subprocess
 import sys
 import tempfile
 from abc import ABC, abstractmethod
+from collections.abc import Mapping
+from contextlib import suppress
 from pathlib import Path
 from time import monotonic, sleep
 
 from hdfs_native import Client
 
+from cpu_time import own_cpu_s
 from hdfsd.base.ids import Address
 from hdfsd.minicluster.faults import ProcessFaults
 from hdfsd.minicluster.processes import pss_kib
 from hdfsd.minicluster.record import ClusterRecord
 from hdfsd.wire.messages import acl, client_namenode
 from namenode_client import CLIENT_METHODS, Connection, Refused, ha_state
+from single_namenode import java
 from tests.interop import hadoop
 
 WRITABLE_S = 120.0
 POLL_S = 0.02
-CLIENT_JVM = ("-Xmx1g",)
-"""The client's JVM. Daemons use Java's defaults, as in an installation."""
+JVM = ("-Xmx1g",)
+EQUAL_SETTINGS = {
+    # As `hdfsd cluster up` sets them.
+    "ha.health-monitor.check-interval.ms": "500",
+    "ha.health-monitor.connect-retry-interval.ms": "100",
+    "ha.health-monitor.sleep-after-disconnect.ms": "100",
+    "dfs.ha.tail-edits.in-progress": "true",
+    "dfs.ha.tail-edits.period": "100ms",
+    "dfs.namenode.redundancy.interval.seconds": "1s",
+    "dfs.namenode.redundancy.considerLoad": "false",
+    "dfs.datanode.round-robin-volume-choosing-policy.additional-available-space": "0",
+    "dfs.client.failover.random.order": "false",
+    "dfs.client.failover.sleep.base.millis": "50",
+    "dfs.client.failover.sleep.max.millis": "500",
+    "dfs.client.failover.max.attempts": "100",
+    # Hadoop's defaults: with shorter times, a pause of a JVM under load would count as a failure.
+    "ha.health-monitor.rpc-timeout.ms": "45000",
+    "ha.failover-controller.graceful-fence.rpc-timeout.ms": "5000",
+    "dfs.namenode.heartbeat.recheck-interval": "300000",
+    "dfs.namenode.stale.datanode.interval": "30000",
+}
+"""The settings in which the two clusters would differ, other than addresses and the election."""
 
 
 class Cluster(ABC):
@@ -121,6 +145,14 @@ class Cluster(ABC):
         """Memory of all processes; shared pages are divided among the processes that share them."""
         return sum(pss_kib(pid) or 0 for pid in self.pids()) / 1024
 
+    def cpu_times(self) -> dict[int, float]:
+        """CPU seconds of the daemons that are running, by process id."""
+        found = {}
+        for pid in self.pids():
+            with suppress(OSError):
+                found[pid] = own_cpu_s(pid)
+        return found
+
     async def _first_write(self) -> None:
         request = client_namenode.MkdirsRequestProto(
             src="/bench", masked=acl.FsPermissionProto(perm=0o777), createParent=True
@@ -159,10 +191,12 @@ class HdfsdCluster(Cluster):
 
     name = "hdfsd"
 
-    def __init__(self, *options: str) -> None:
+    def __init__(self, *options: str, settings: Mapping[str, str] | None = None) -> None:
         """`options` of `hdfsd cluster up`."""
         super().__init__()
-        self._options = options
+        self._options = list(options)
+        for key, value in (settings or {}).items():
+            self._options += ["-D", f"{key}={value}"]
 
     def launch(self) -> None:
         self._hdfsd("cluster", "up", "--dir", str(self.directory / "cluster"), *self._options)
@@ -238,9 +272,7 @@ class Installed(hadoop.Hadoop):
     def command(
         self, conf: Path, main_class: str, *arguments: str, heap: str = "256m"
     ) -> list[str]:
-        opens = [f"--add-opens=java.base/{name}=ALL-UNNAMED" for name in hadoop.OPENED_PACKAGES]
-        class_path = f"{conf}:{self.lib}/*"
-        return ["java", *CLIENT_JVM, *opens, "-cp", class_path, main_class, *arguments]
+        return java(conf, *JVM, main_class, *arguments)
 
 
 class _Measured(hadoop.HadoopCluster):
@@ -255,15 +287,16 @@ class HadoopCluster(Cluster):
 
     name = "Hadoop"
 
-    def __init__(self) -> None:
+    def __init__(self, *, settings: Mapping[str, str] | None = None) -> None:
         super().__init__()
+        self._settings = settings
         lib = hadoop.jars()
         if lib is None:
             raise SystemExit("Hadoop's jars or java are missing: make bench gets the jars")
         self._hadoop = Installed(lib, self.directory)
 
     def launch(self) -> None:
-        self._cluster = _Measured(self._hadoop)
+        self._cluster = _Measured(self._hadoop, overrides=self._settings)
         self.conf = self._cluster.conf
         self._ids = {
             Address(hadoop.HOST, ports["rpc"]): name

@@ -1,6 +1,6 @@
 """Adapter. Files through hdfs-native: a big one written and read, small ones one after another.
 
-    python bench/files.py CONF write|read|small PATH [--bytes N] [--seconds S]
+    python bench/files.py CONF write|read|small|many PATH [--bytes N] [--seconds S] [--count N]
 
 A program of its own, so that a run starts with nothing cached. Prints one line of JSON.
 """
@@ -10,12 +10,14 @@ from __future__ import annotations
 import argparse
 import json
 import os
+from concurrent.futures import ThreadPoolExecutor
 from time import perf_counter
 
 from hdfs_native import Client
 
 CHUNK_BYTES = 8 << 20
 SMALL_BYTES = 4096
+WRITERS = 16
 
 
 def write(client: Client, options: argparse.Namespace) -> dict[str, float]:
@@ -49,17 +51,33 @@ def small(client: Client, options: argparse.Namespace) -> dict[str, float]:
     return {"per_second": count / (perf_counter() - began), "count": count}
 
 
+def many(client: Client, options: argparse.Namespace) -> dict[str, float]:
+    """Writes `count` small files, several at a time."""
+    content = os.urandom(SMALL_BYTES)
+
+    def write_one(number: int) -> None:
+        with client.create(f"{options.path}{number}") as target:
+            target.write(content)
+
+    with ThreadPoolExecutor(WRITERS) as pool:
+        return {"count": len(list(pool.map(write_one, range(options.count))))}
+
+
+WORK = {"write": write, "read": read, "small": small, "many": many}
+
+
 def main() -> None:
     """Runs one of the measurements."""
     made = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     made.add_argument("conf")
-    made.add_argument("work", choices=("write", "read", "small"))
+    made.add_argument("work", choices=WORK)
     made.add_argument("path")
     made.add_argument("--bytes", type=int, default=512 << 20)
     made.add_argument("--seconds", type=float, default=5.0)
+    made.add_argument("--count", type=int, default=1000)
     options = made.parse_args()
     client = Client(config_dir=options.conf)
-    print(json.dumps({"write": write, "read": read, "small": small}[options.work](client, options)))
+    print(json.dumps(WORK[options.work](client, options)))
 
 
 if __name__ == "__main__":

@@ -33,7 +33,7 @@ from hdfsd.namespace.apply import apply
 from hdfsd.namespace.inode import Limits, Permission
 from hdfsd.namespace.tree import Namespace
 from hdfsd.wire.messages import Message, client_namenode
-from million import NOW_MS, make_ops
+from many_files import NOW_MS, ManyFiles
 from namenode_client import CLIENT_METHODS, USER, Connection, Refused
 from outage import outage_s
 
@@ -65,8 +65,8 @@ class Laden:
         self._reports = 0
         """Number of full reports that the NameNodes must have accepted."""
 
-    def fill(self, count: int, open_count: int) -> None:
-        """Replaces the NameNodes' image by one with this many files."""
+    def fill(self, many: ManyFiles) -> None:
+        """Replaces the NameNodes' image by one with these files."""
         asyncio.run(ask(self.cluster.active(), "rollEdits"))
         names = ("zkfc1", "zkfc2", "nn1", "nn2")
         for name in names:
@@ -79,7 +79,7 @@ class Laden:
         (begun,) = Path(journal.dirs[0]).glob("*/current/edits_inprogress_*")
         txid = TxId(int(begun.name.rpartition("_")[2]))
         directories = [Path(node.dirs[0], "current") for node in record.plan.of_role("namenode")]
-        write_image(directories, txid, count, open_count)
+        write_image(directories, txid, many)
         for name in reversed(names):
             self._faults.release(name)
         self._reports = 2 * STAND_INS
@@ -159,12 +159,12 @@ class Laden:
         return [line.partition("lifecycle: ")[2] for line in sorted(told)[-count:]]
 
 
-def write_image(directories: list[Path], txid: TxId, count: int, open_count: int) -> None:
+def write_image(directories: list[Path], txid: TxId, many: ManyFiles) -> None:
     """Writes fsimage_`txid`: the first image, which the format wrote, with all the ops applied."""
     first = directories[0] / files.image_name(TxId(0))
     namespace = Namespace(Limits(), Permission(USER, "supergroup", 0o755), NOW_MS)
     header = load(first.read_bytes(), namespace, str(first))
-    for op in make_ops(count, open_count):
+    for op in many.ops():
         apply(namespace, op, NOW_MS)
     name = files.image_name(txid)
     data = b"".join(save(namespace, ImageHeader(header.namespace_id, txid)))
@@ -237,7 +237,7 @@ def main() -> int:
     try:
         measure(laden, "empty namespace", asked.rounds)
         began = monotonic()
-        laden.fill(asked.files, asked.open)
+        laden.fill(ManyFiles(asked.files, asked.open))
         print(f"filled in {monotonic() - began:.0f} s", flush=True)
         with stand_ins(laden, asked.files):
             laden.wait_ready()

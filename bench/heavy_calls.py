@@ -20,7 +20,7 @@ from hdfsd.base.ids import Address
 from hdfsd.minicluster.record import ClusterRecord
 from hdfsd.wire.messages import Message, acl, hdfs
 from hdfsd.wire.messages import client_namenode as c
-from million import PER_DIRECTORY
+from many_files import PER_DIRECTORY, ManyFiles
 from namenode_client import CLIENT_METHODS, Connection
 from outage import outage_s
 
@@ -158,7 +158,7 @@ def main() -> int:
     asked = parser.parse_args()
     laden = Laden(early=False)
     try:
-        laden.fill(asked.files, 0)
+        laden.fill(ManyFiles(asked.files))
         with stand_ins(laden, asked.files):
             laden.wait_ready()
             prepare(laden.cluster.active(), asked.files)

@@ -21,7 +21,7 @@ from hdfsd.image.sections import ImageHeader
 from hdfsd.namespace.apply import apply
 from hdfsd.namespace.inode import Limits, Permission
 from hdfsd.namespace.tree import Namespace
-from million import make_ops
+from many_files import ManyFiles
 from tests.interop import hadoop
 
 COMMANDS = {
@@ -32,7 +32,7 @@ COMMANDS = {
 
 def write_image(path: Path, count: int) -> None:
     namespace = Namespace(Limits(), Permission("root", "supergroup", 0o755), 0)
-    for op in make_ops(count):
+    for op in ManyFiles(count).ops():
         apply(namespace, op, 0)
     with open(path, "wb") as target:
         target.writelines(save(namespace, ImageHeader(1, TxId(1))))

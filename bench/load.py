@@ -139,7 +139,7 @@ def _periods(load: Load) -> tuple[float, int, float, int]:
     """The most seconds and calls of the warm-up, then those of the measured period."""
     calls = load.count if load.operation == "prepare" else load.calls
     if calls:
-        return PATIENCE_S, calls // 2, PATIENCE_S, calls - calls // 2
+        return PATIENCE_S, calls // 5, PATIENCE_S, calls - calls // 5
     calls = load.count if load.operation == "delete" else ENDLESS
     return load.warmup, calls // 2, load.seconds, calls - calls // 2
 
@@ -180,7 +180,7 @@ def parser() -> argparse.ArgumentParser:
     made.add_argument("--depth", type=int, help="calls in flight per connection")
     made.add_argument("--warmup", type=float)
     made.add_argument("--seconds", type=float)
-    made.add_argument("--calls", type=int, help="instead of times; the first half is the warm-up")
+    made.add_argument("--calls", type=int, help="instead of times; the first fifth is the warm-up")
     made.add_argument("--label", help="keeps runs apart; delete takes create's")
     made.add_argument("--count", type=int, help="of the paths to read, prepare or delete")
     made.add_argument("--files", help="the paths to read or prepare, without their number")

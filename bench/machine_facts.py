@@ -10,6 +10,7 @@ from datetime import UTC, datetime
 from importlib.metadata import version
 from pathlib import Path
 
+from hdfsd.base import native
 from hdfsd.namespace import tree
 from tests.interop import hadoop
 
@@ -27,8 +28,9 @@ def facts() -> dict[str, str]:
         f" {memory_kib / (1 << 20):.0f} GiB, Linux {platform.release().partition('-')[0]}",
         "hdfsd": f"{version('hdfsd')} ({_output('git', '-C', str(ROOT), 'describe', '--always')}),"
         f" Python {platform.python_version()}, protobuf {version('protobuf')}, "
-        + ("compiled cores" if tree.__file__.endswith(".so") else "from source"),
-        "Hadoop": f"{_hadoop_version()}, {_output('java', '-version')}, heap limit 1 GiB a daemon",
+        + ("compiled cores" if tree.__file__.endswith(".so") else "from source")
+        + (", with the extension" if native.AVAILABLE else ", without the extension"),
+        "Hadoop": f"{_hadoop_version()}, {_output('java', '-version')}",
         "hdfs-native": version("hdfs-native"),
     }
 

@@ -3,7 +3,7 @@
     python bench/stand_in_datanode.py COUNT NODES NAMENODE...
 
 They use the actors of a real DataNode, with a list instead of disks. Each of NODES has one replica
-of each of COUNT blocks, numbered as in bench/million.py.
+of each of COUNT blocks, numbered as in bench/many_files.py.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ from hdfsd.rpc.client import RpcClient
 from hdfsd.wire.messages import datanode, hdfs_server
 from hdfsd.wire.replica_state import ReplicaState
 from hdfsd.wire.services import DATANODE_PROTOCOL
-from million import BLOCK_FILE_BYTES, FIRST_BLOCK, FIRST_STAMP
+from many_files import BLOCK_FILE_BYTES, FIRST_BLOCK, FIRST_STAMP
 
 HOST = "127.0.0.1"
 FIRST_PORT = 40_000

@@ -9,7 +9,7 @@ import argparse
 import asyncio
 import json
 import sys
-from time import perf_counter
+from time import perf_counter, process_time
 from typing import cast
 
 import uvloop
@@ -95,9 +95,10 @@ async def run(options: argparse.Namespace) -> dict[str, object]:
         await loop.create_connection(lambda: WebConnection(tally, request), host, int(port))
     await asyncio.sleep(options.warmup)
     tally.latencies.clear()
-    before, began = tally.answered, perf_counter()
+    before, began, cpu_began = tally.answered, perf_counter(), process_time()
     await asyncio.sleep(options.seconds)
     rate = (tally.answered - before) / (perf_counter() - began)
+    cpu_us = (process_time() - cpu_began) / max(tally.answered - before, 1) * 1e6
     latencies = sorted(tally.latencies)
     tally.stopping = True
     await asyncio.wait_for(tally.done.wait(), DRAIN_S)
@@ -105,6 +106,7 @@ async def run(options: argparse.Namespace) -> dict[str, object]:
         "per_second": rate,
         "p50_ms": latencies[len(latencies) // 2] * 1000 if latencies else 0.0,
         "p99_ms": latencies[len(latencies) * 99 // 100] * 1000 if latencies else 0.0,
+        "client_cpu_us": cpu_us,
         "answered": tally.answered,
         "errors": tally.errors,
         "first_error": tally.first_error,

@@ -2,26 +2,15 @@
 
 from __future__ import annotations
 
-import importlib.util
-import sys
-from pathlib import Path
 from types import ModuleType
 from typing import Any
 
 import pytest
 
-BENCH = Path(__file__).resolve().parents[2] / "bench"
-
 
 @pytest.fixture(scope="module")
-def rows() -> ModuleType:
-    spec = importlib.util.spec_from_file_location("bench_rows", BENCH / "rows.py")
-    assert spec is not None
-    assert spec.loader is not None
-    module = importlib.util.module_from_spec(spec)
-    sys.modules[spec.name] = module  # `dataclass` looks the module up here.
-    spec.loader.exec_module(module)
-    return module
+def rows(bench: Any) -> Any:
+    return bench("rows")
 
 
 def figures(rows: ModuleType, **values: float) -> Any:
@@ -42,7 +31,9 @@ def row(rows: ModuleType, key: str) -> Any:
         ("stat", 10_000, 29_999, 2.9999, False),
         ("create_one", 2.0, 1.0, 2, True),
         ("create_one", 2.0, 1.5, 4 / 3, False),
-        ("kill", 4.0, 0.3, 40 / 3, True),
+        ("kill", 4.0, 0.1, 40, True),
+        ("cores", 2.0, 1.5, 0.75, True),
+        ("cores", 0.5, 1.0, 2, False),
         ("kill", 0.2, 0.31, 0.2 / 0.31, False),
         ("memory_idle", 200, 100, 2, None),
     ],
@@ -79,3 +70,23 @@ def test_a_reached_row_is_not_missed(rows: ModuleType) -> None:
     missed = rows.missed(figures(rows, kill=4.0), figures(rows, kill=0.1))
     assert row(rows, "kill").title not in missed
     assert row(rows, "stat").title in missed, "a row without figures is not reached"
+
+
+def test_costs_of_both_sides(rows: ModuleType) -> None:
+    theirs, ours = rows.Figures(), rows.Figures()
+    theirs.add("stat", 1000, 30, 4)
+    ours.add("stat", 9000, 2, 0.5)
+    ours.add_cost("stat", 3, 200)
+    line = rows.table(theirs, ours, ["stat"])[-1]
+    assert line.endswith("| – / 3.00 | – / 200 | 30.0 / 2.00 | 4.00 / 0.50 |")
+
+
+def test_a_regression_is_a_lower_ratio_not_a_slower_machine(rows: ModuleType, bench: Any) -> None:
+    baseline = bench("baseline")
+    stored = baseline.ratios(figures(rows, stat=100, load=4), figures(rows, stat=400, load=1))
+    theirs = figures(rows, stat=10, load=40)
+    assert baseline.regressions(stored, theirs, figures(rows, stat=35, load=10)) == []
+    assert baseline.regressions(stored, theirs, figures(rows, load=20)) == [
+        "stat: 4.0× before, not measured",
+        "load: 4.0× before, 2.0× now",
+    ]

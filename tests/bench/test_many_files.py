@@ -1,0 +1,19 @@
+"""Edits that are copied from templates equal those that are encoded one by one."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from hdfsd.editlog import codec, segment
+
+
+@pytest.mark.parametrize("shape", [(1, 0, 1000), (2345, 3, 1000), (2345, 0, 777), (2000, 0, 2000)])
+def test_the_segment_has_all_ops(bench: Any, shape: tuple[int, ...], tmp_path: Path) -> None:
+    many = bench("many_files").ManyFiles(*shape)
+    frames = [codec.encode(op, txid) for txid, op in enumerate(many.ops(), 1)]
+    path = many.write_segment(tmp_path)
+    assert path.read_bytes() == b"".join([segment.header(), *frames])
+    assert int(path.name.rpartition("-")[2]) == len(frames)
