@@ -1,6 +1,26 @@
 //! `hdfsd.base._native`: the optional extension. Everything here has a twin in Python, which
 //! defines the behaviour (docs/NATIVE.md).
 
+mod access;
+mod block_changes;
+mod column;
+mod editor;
+mod edits;
+mod input;
+mod locations;
+mod messages;
+mod objects;
+mod outcome;
+mod output;
+mod reads;
+mod replay;
+mod requests;
+mod retry_cache;
+mod run;
+mod status;
+mod tree;
+mod writes;
+
 use pyo3::exceptions::PyImportError;
 use pyo3::prelude::*;
 
@@ -10,5 +30,12 @@ fn _native(module: &Bound<PyModule>) -> PyResult<()> {
         return Err(PyImportError::new_err("HDFSD_NATIVE=0 turns it off"));
     }
     module.add("VERSION", env!("CARGO_PKG_VERSION"))?;
+    module.add_class::<retry_cache::RetryCache>()?;
+    module.add_function(wrap_pyfunction!(replay::replay, module)?)?;
+    module.add_function(wrap_pyfunction!(requests::split_calls, module)?)?;
+    module.add_function(wrap_pyfunction!(reads::get_file_info, module)?)?;
+    module.add_function(wrap_pyfunction!(reads::get_listing, module)?)?;
+    module.add_function(wrap_pyfunction!(reads::get_block_locations, module)?)?;
+    module.add_function(wrap_pyfunction!(writes::change, module)?)?;
     Ok(())
 }

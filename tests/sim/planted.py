@@ -131,6 +131,7 @@ def forget_retries_of_the_former_active(patch: pytest.MonkeyPatch) -> None:
         self.applied_txid = txid
 
     patch.setattr(NameNodeState, "replay", replay)
+    patch.setattr(Lifecycle, "_replay_run", lambda self, edits: (edits.offset, 0))
 
 
 def serve_before_catching_up(patch: pytest.MonkeyPatch) -> None:

@@ -101,9 +101,9 @@ class FrameLog:
         self.op_bytes_max = codec.OP_BYTES_MAX
         self.frames: list[bytes] = []
 
-    def append(self, frame: bytes) -> TxId:
-        self.frames.append(frame)
-        self.last_txid = TxId(self.last_txid + 1)
+    def append(self, frames: bytes, count: int = 1) -> TxId:
+        self.frames.append(frames)
+        self.last_txid = TxId(self.last_txid + count)
         return self.last_txid
 
     def ops(self) -> list[EditOp]:

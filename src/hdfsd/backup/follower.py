@@ -17,6 +17,7 @@ from hdfsd.base.ids import TxId
 from hdfsd.editlog import codec, segment
 from hdfsd.editlog.frames import Run, offset_of
 from hdfsd.namenode.local_edits import EditsLost, LocalEdits
+from hdfsd.namenode.native_replay import replay_run
 from hdfsd.namenode.state import NameNodeState
 from hdfsd.namenode.storage import NameStorage
 from hdfsd.ports.clock import Clock
@@ -180,6 +181,7 @@ async def apply_contiguous(state: NameNodeState, local: LocalEdits, clock: Clock
             next_txid=next_txid,
             where=path,
             apply=lambda op, txid: state.replay(op, txid, now_ms),
+            apply_run=lambda edits: replay_run(state, edits, now_ms),
             # Decoding what is applied already would take long in a large segment.
             offset=offset + offset_of(data[offset:], first[1], next_txid),
             last_txid=last_txid,

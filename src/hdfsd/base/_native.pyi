@@ -1,3 +1,42 @@
 """The interface of the extension in native/."""
 
+from collections.abc import Callable
+from typing import Generic, TypeAlias, TypeVar
+
+from hdfsd.base.ids import BlockId
+
 VERSION: str
+
+_T = TypeVar("_T")
+_Block: TypeAlias = tuple[int, int, int]
+"""Id, length, generation stamp."""
+_BlockChanges: TypeAlias = tuple[
+    list[bytes], list[tuple[int, _Block, int]], list[tuple[int, _Block]], list[BlockId]
+]
+"""New complete blocks as columns, new ones being written, completed ones, removed ones."""
+_Answered: TypeAlias = tuple[int, bytes]
+"""The number of answered calls, and the frames of their replies."""
+_Reading: TypeAlias = tuple[object, object, int | None]
+"""The namespace, the caller, and on an observer its last transaction."""
+
+class RetryCache(Generic[_T]):
+    found_count: int
+    added_count: int
+    def __init__(
+        self, life_ms: int, entries_max: int, known_call: Callable[..., _T], created: type
+    ) -> None: ...
+    def __len__(self) -> int: ...
+    def find(self, client_id: bytes, call_id: int, now_ms: int) -> _T | None: ...
+    def add(self, client_id: bytes, call_id: int, answer: object, now_ms: int) -> None: ...
+    def expire(self, now_ms: int) -> bool: ...
+
+def replay(
+    edits: object, namespace: object, rules: object, retry: object, now_ms: int
+) -> tuple[int, int, _BlockChanges] | None: ...
+def split_calls(data: bytes, frame_bytes_max: int, request: type, events: list[_T]) -> int: ...
+def get_file_info(run: object, reading: _Reading) -> _Answered: ...
+def get_listing(run: object, reading: _Reading) -> _Answered: ...
+def get_block_locations(
+    run: object, reading: _Reading, blocks: object, address: str, atime_min_ms: int | None
+) -> _Answered: ...
+def change(run: object, writing: object) -> tuple[_Answered, bytes, int, list[BlockId]]: ...

@@ -8,6 +8,7 @@ removed, so anything that outlives a call must store block ids.
 from __future__ import annotations
 
 from array import array
+from bisect import bisect_right
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 from enum import Enum, IntEnum
@@ -229,6 +230,30 @@ class BlockMap:
                 self._recount(row)
         return rows
 
+    def add_complete(
+        self, ids: bytes, stamps: bytes, lengths: bytes, inodes: bytes, replications: bytes
+    ) -> None:
+        """Like `add_rows`, but it fills free rows first, and the pages. The ids must be new,
+        ascending and within the sequential range."""
+        id_of, stamp_of, length_of, inode_of = (
+            array("q", c) for c in (ids, stamps, lengths, inodes)
+        )
+        replication_of = array("h", replications)
+        reused = min(len(self._free), len(id_of))
+        for at in range(reused):
+            block = Block(BlockId(id_of[at]), length_of[at], GenStamp(stamp_of[at]))
+            self.add(InodeId(inode_of[at]), block, replication_of[at], BlockState.COMPLETE)
+        columns = (id_of, stamp_of, length_of, inode_of, replication_of)
+        row = self.add_rows(*[column[reused:].tobytes() for column in columns]).start
+        start = reused
+        while start < len(id_of):
+            end = bisect_right(id_of, id_of[start] | PAGE_MASK)
+            page = self.extended_page(id_of[start] >> PAGE_BITS, end - start)
+            for block_id in id_of[start:end]:
+                row += 1
+                page[block_id & PAGE_MASK] = row
+            start = end
+
     def remove(self, row: int) -> None:
         """Removes the block and all of its replicas."""
         for storage in self.holders(row):
@@ -279,6 +304,11 @@ class BlockMap:
             del self._pages[number], self._page_counts[number]
 
     # --- columns -------------------------------------------------------------------------------
+
+    def tables(self) -> tuple[object, ...]:
+        """What the extension reads to locate blocks (native/src/locations.rs)."""
+        columns = (self._stamps, self._lengths, self._slots)
+        return self._pages, *columns, self._extra, self.corrupt, self.open
 
     def block(self, row: int) -> Block:
         return Block(self.block_id(row), self._lengths[row], self.gen_stamp(row))

@@ -8,13 +8,24 @@ DatanodeManager.
 
 from __future__ import annotations
 
+from array import array
 from collections.abc import Collection, Generator, Iterator, Mapping, Sequence
+from typing import NamedTuple
 
 from hdfsd.base.errors import InvalidReportLease, IOFault, NotReplicatedYet, UnregisteredNode
-from hdfsd.base.ids import Block, BlockId, GenStamp, InodeId, NamespaceInfo, is_legacy
+from hdfsd.base.ids import (
+    FIRST_BLOCK_ID,
+    Block,
+    BlockId,
+    GenStamp,
+    InodeId,
+    NamespaceInfo,
+    is_legacy,
+)
 from hdfsd.blocks import located
 from hdfsd.blocks.blockmap import (
     NO_ROW,
+    SEQUENTIAL_END,
     BlockMap,
     BlockState,
     CorruptReason,
@@ -50,6 +61,22 @@ FIRST_DATANODE_MS = 10_000
 """How long a restarted NameNode without any DataNode asks writers to try again. DataNodes register
 with their next heartbeat, and a failover may come first."""
 _OPEN = (BlockState.UNDER_CONSTRUCTION, BlockState.UNDER_RECOVERY)
+_AVOIDED_DISTANCE = 8
+"""Added for a node that readers should try last; more than any distance in the network."""
+
+
+class BlockRules(NamedTuple):
+    """Which blocks can be added and completed in bulk, with the same result as one by one."""
+
+    first_id: int
+    end_id: int
+    reported_early: Collection[BlockId]
+    """Not these: their queued messages have to be processed after each edit."""
+
+
+def _is_offered(storage: Storage) -> bool:
+    """Whether readers are sent to it."""
+    return not (storage.failed or storage.node.in_maintenance)
 
 
 class BlockManager:
@@ -103,6 +130,20 @@ class BlockManager:
         if targets:
             self.set_expected(block.block_id, targets)
         self._reconciler.replay(block.block_id)
+
+    def rules(self) -> BlockRules:
+        reconciler = self._reconciler
+        # Where old blocks have random ids, even an id above all others may be taken.
+        end_id = 0 if reconciler.legacy_limit else SEQUENTIAL_END
+        first_id = max(FIRST_BLOCK_ID, reconciler.block_id_seen + 1)
+        return BlockRules(first_id, end_id, reconciler.queued_messages.block_ids)
+
+    def add_complete_blocks(self, ids: bytes, stamps: bytes, *others: bytes) -> None:
+        """Blocks that follow the `rules`, as the columns of `BlockMap.add_complete`."""
+        if ids:
+            self.blocks.add_complete(ids, stamps, *others)
+            last_id, stamp = array("q", ids)[-1], max(array("q", stamps))
+            self.note_block(Block(BlockId(last_id), 0, GenStamp(stamp)))
 
     def note_block(self, block: Block) -> None:
         """The namespace has this block: newer ones, by id or generation stamp, are from the
@@ -649,7 +690,7 @@ class BlockManager:
             if marks:
                 corrupt = len(marks) == len(storages)
                 storages = [s for s in storages if corrupt or s.index not in marks]
-        storages = [s for s in storages if not (s.failed or s.node.in_maintenance)]
+        storages = list(filter(_is_offered, storages))
         self._sort_for_reader(storages, reader)
         answer = hdfs.LocatedBlockProto() if into is None else into
         self._located.fill(answer, self.blocks.block(row), offset, storages, corrupt=corrupt)
@@ -658,24 +699,34 @@ class BlockManager:
     def _sort_for_reader(self, storages: list[Storage], reader: str | None) -> None:
         """NetworkTopology.sortByDistance: own node, own rack, the rest; random among equals."""
         self._dice.shuffle(storages)
-        rack = self._racks.get(reader, DEFAULT_RACK) if reader else None
-        avoid_stale = self.settings.avoid_read_stale
+        storages.sort(key=lambda storage: self._distance(storage.node, reader))
 
-        def distance(storage: Storage) -> tuple[bool, int]:
-            node = storage.node
-            has_left = (
-                not node.in_service and node.admin_state == hdfs.DatanodeInfoProto.DECOMMISSIONED
+    def _distance(self, node: DataNode, reader: str | None) -> int:
+        is_avoided = (
+            (not node.in_service and node.admin_state == hdfs.DatanodeInfoProto.DECOMMISSIONED)
+            or not node.connected
+            or (
+                self.settings.avoid_read_stale
+                and self.datanodes.is_stale(node, self.datanodes.now_ms)
             )
-            stale = (
-                has_left
-                or not node.connected
-                or (avoid_stale and self.datanodes.is_stale(node, self.datanodes.now_ms))
-            )
-            if reader and reader in (node.ip, node.host):
-                return stale, 0
-            return stale, 2 if node.location == rack else 4
+        )
+        least = _AVOIDED_DISTANCE if is_avoided else 0
+        if reader and reader in (node.ip, node.host):
+            return least
+        is_near = reader and node.location == self._racks.get(reader, DEFAULT_RACK)
+        return least + (2 if is_near else 4)
 
-        storages.sort(key=distance)
+    def for_locating(self) -> tuple[str, int, tuple[object, ...]]:
+        """For the extension: the pool, a seed for the order of replicas, and the block map."""
+        return self._pool, int(self._dice.fraction() * 2**53), self.blocks.tables()
+
+    def prepared_location(self, index: int, reader: str) -> tuple[int, bytes, int, str] | None:
+        """For the extension: distance, node, type and id of a storage that is offered."""
+        storage = self.datanodes.storages[index]
+        if not _is_offered(storage):
+            return None
+        node = located.node_info(storage.node).SerializeToString()
+        return self._distance(storage.node, reader), node, storage.storage_type, storage.storage_id
 
     def new_located_block(
         self, block: Block, targets: Sequence[Storage], offset: int

@@ -5,7 +5,7 @@ Behaviour: Hadoop's PendingDataNodeMessages.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from dataclasses import dataclass
 
 from hdfsd.base.ids import Block, BlockId
@@ -40,6 +40,11 @@ class QueuedMessages:
         """Total size of the queued replicas."""
         self.last_number = 0
         self._is_closed = False
+
+    @property
+    def block_ids(self) -> Collection[BlockId]:
+        """The blocks that have messages."""
+        return self._by_block
 
     def close(self) -> None:
         """Call this when no more edits will be applied: drops all messages, accepts no new ones."""

@@ -490,15 +490,19 @@ def iter_ops(
     op nor a clean end, and where txids are not consecutive.
     """
     check_layout(layout_version, where)
-    expected: int | None = None
-    size = len(data)
-    while offset < size:
-        if data[offset] == ops.OPCODE_INVALID and at_clean_end(data, offset):
-            return
-        op, txid, next_offset = decode_frame(data, offset, layout_version, where)
-        if expected is not None and txid != expected:
-            raise CorruptData(where, offset, f"txid {txid} instead of {expected}")
+    txid: TxId | None = None
+    while not at_clean_end(data, offset):
+        op, txid, offset = next_op(data, offset, layout_version, where, txid)
         yield op, txid
         if txid == last_txid:
             return
-        expected, offset = txid + 1, next_offset
+
+
+def next_op(
+    data: bytes, offset: int, layout_version: int, where: str, previous_txid: int | None
+) -> tuple[EditOp, TxId, int]:
+    """Like `decode_frame`; the op must also follow the previous one, if there is one."""
+    op, txid, end = decode_frame(data, offset, layout_version, where)
+    if previous_txid is not None and txid != previous_txid + 1:
+        raise CorruptData(where, offset, f"txid {txid} instead of {previous_txid + 1}")
+    return op, txid, end

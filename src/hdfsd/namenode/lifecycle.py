@@ -28,6 +28,7 @@ from hdfsd.namenode.image_check import checker
 from hdfsd.namenode.images import Images
 from hdfsd.namenode.local_edits import LocalEdits, may_sync_late
 from hdfsd.namenode.monitors import Monitors
+from hdfsd.namenode.native_replay import replay_run
 from hdfsd.namenode.observer_reads import ObserverReads
 from hdfsd.namenode.retry_cache_loader import load_recent_calls
 from hdfsd.namenode.rollback_images import RollbackImages
@@ -45,6 +46,7 @@ from hdfsd.ports.snapshot import SnapshotWriter
 from hdfsd.rpc.client import RpcClient
 from hdfsd.rpc.policy import CallPolicy
 from hdfsd.standby.checkpointer import Checkpointer
+from hdfsd.standby.replay import Edits
 from hdfsd.standby.roller import Roller
 from hdfsd.standby.tailer import Tailer
 
@@ -483,6 +485,7 @@ class Lifecycle:
         return Tailer(
             reader=self._reader,
             apply=self._replay,
+            apply_run=self._replay_run,
             applied_txid=lambda: self._state.applied_txid,
             clock=self._clock,
             settings=self._settings.tail,
@@ -496,6 +499,12 @@ class Lifecycle:
         if self._reads:
             self._reads.reached(txid)
         return self.rolling_upgrade.replayed(op)
+
+    def _replay_run(self, edits: Edits) -> tuple[int, int]:
+        replayed = replay_run(self._state, edits, self._clock.now_ms())
+        if self._reads:
+            self._reads.reached(self._state.applied_txid)
+        return replayed
 
     def _new_checkpointer(self) -> Checkpointer:
         return Checkpointer(

@@ -20,6 +20,7 @@ from hdfsd.editlog import segment
 from hdfsd.image import load as image_load
 from hdfsd.image.sections import ImageHeader
 from hdfsd.namenode.local_edits import LocalEdits
+from hdfsd.namenode.native_replay import replay_run
 from hdfsd.namenode.startup_progress import Phase, StartupProgress, Step
 from hdfsd.namenode.state import NameNodeState
 from hdfsd.namenode.storage import NameStorage
@@ -171,6 +172,7 @@ async def replay_local(
             next_txid=state.applied_txid + 1,
             where=path,
             apply=lambda op, txid: state.replay(op, txid, now_ms),
+            apply_run=lambda edits: replay_run(state, edits, now_ms),
             offset=offset,
             last_txid=last_txid,
         )

@@ -56,7 +56,7 @@ class Monitors:
         while True:
             await asyncio.sleep(self._settings.replication.redundancy_interval_ms / 1000)
             await run_in_steps(self._state.blocks.tick(self._clock.now_ms()), self._state)
-            await run_in_steps(self._state.retry.forget_expired(self._clock.now_ms()), self._state)
+            await run_in_steps(self._state.forget_expired_calls(self._clock.now_ms()), self._state)
             self._log_future_replicas()
 
     async def watch_safe_mode(self) -> None:

@@ -3,13 +3,13 @@
 The key is (client id, call id), as in Hadoop's RetryCache (docs/PROTOCOL.md#retry-cache). An entry
 is created when the call's transaction is logged, or when a standby replays it from the journal; in
 the latter case the reply may be unknown, and is created if a retry asks for it. There may be
-hundreds of thousands of entries, so each is only a key and a tuple.
+hundreds of thousands of entries, so each is only a key and a tuple. The extension has a twin that
+needs a quarter of the memory.
 """
 
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Generator
 from typing import Generic, NamedTuple, TypeVar
 
 from hdfsd.rpc.repeats import CLIENT_ID_BYTES
@@ -60,7 +60,7 @@ class RetryCache(Generic[T]):
         if not _identifies(client_id, call_id):
             return
         if now_ms >= self._next_expiry_ms:
-            self._expire(now_ms)
+            self.expire(now_ms)
         key = _key(client_id, call_id)
         known = self._entries.get(key)
         if known is not None:
@@ -72,12 +72,7 @@ class RetryCache(Generic[T]):
         self._order.append(key)
         self.added_count += 1
 
-    def forget_expired(self, now_ms: int) -> Generator[None, None, None]:
-        """Removes expired entries in steps, for times without calls of `add`."""
-        while not self._expire(now_ms):
-            yield
-
-    def _expire(self, now_ms: int) -> bool:
+    def expire(self, now_ms: int) -> bool:
         """Removes some of the expired entries; returns True if none is left."""
         for _ in range(EXPIRED_MAX):
             if not self._order or self._entries[self._order[0]].expires_ms > now_ms:

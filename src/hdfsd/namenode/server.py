@@ -21,6 +21,7 @@ from hdfsd.namenode.loader import load_in_steps, load_with_settings, replay_loca
 from hdfsd.namenode.local_edits import LocalEdits
 from hdfsd.namenode.local_reader import LocalReader
 from hdfsd.namenode.monitors import Monitors
+from hdfsd.namenode.native_calls import run_handlers
 from hdfsd.namenode.operator_files import OperatorFiles
 from hdfsd.namenode.peer_service import PeerService
 from hdfsd.namenode.pending_upgrade import PendingUpgrade
@@ -180,6 +181,7 @@ class NameNodeServer:
             settings, self._groups, ports.clock, self._user, self._policy
         )
         context = handler_context(settings, state, ports.clock, principals, self._policy)
+        self._policy.runs = run_handlers(context)
         handler = self._make_handler(context, storage, lifecycle)
         if self._startup is None:
             await self._serve_pages(handler)

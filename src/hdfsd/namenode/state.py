@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Generator, Iterable
 from typing import Protocol
 
+from hdfsd.base import native
 from hdfsd.base.caching_settings import CachingSettings
 from hdfsd.base.errors import IllegalArgument, InvariantBroken, NotBuilt, StandbyError
 from hdfsd.base.ids import InodeId, NamespaceInfo, TxId
@@ -16,11 +17,18 @@ from hdfsd.blocks.blockmap import NO_ROW
 from hdfsd.blocks.manager import BlockManager
 from hdfsd.editlog import codec
 from hdfsd.editlog.ops import NO_CALL_ID, NO_CLIENT_ID, EditOp
-from hdfsd.namenode.answers import Remembered, is_still_known, known_from, packed, recalled_from
+from hdfsd.namenode.answers import (
+    Created,
+    Remembered,
+    is_still_known,
+    known_from,
+    packed,
+    recalled_from,
+)
 from hdfsd.namenode.caching import Caching
 from hdfsd.namenode.edit_counts import EditCounts
 from hdfsd.namenode.gate import HAState
-from hdfsd.namenode.retrycache import RetryCache
+from hdfsd.namenode.retrycache import KnownCall, RetryCache
 from hdfsd.namenode.startup_progress import StartupProgress
 from hdfsd.namespace import history, removal
 from hdfsd.namespace.apply import apply, free_next
@@ -39,6 +47,8 @@ from hdfsd.namespace.tree import Namespace
 from hdfsd.wire.messages import Message
 
 RETRY_ENTRIES_MAX = 300_000
+NATIVE_RETRY_ENTRIES_MAX = 1_000_000
+"""With the extension, entries are smaller and arrive faster."""
 LOADED_INODES = 10_000
 """Inodes whose blocks are loaded in one step."""
 
@@ -51,7 +61,15 @@ class Log(Protocol):
     segment_first_txid: TxId
     op_bytes_max: int
 
-    def append(self, frame: bytes) -> TxId: ...
+    def append(self, frames: bytes, count: int = 1) -> TxId: ...
+
+
+def _new_retry_cache(
+    life_ms: int,
+) -> RetryCache[Remembered] | native.extension.RetryCache[KnownCall[Remembered]]:
+    if native.AVAILABLE:
+        return native.extension.RetryCache(life_ms, NATIVE_RETRY_ENTRIES_MAX, KnownCall, Created)
+    return RetryCache(life_ms=life_ms, entries_max=RETRY_ENTRIES_MAX)
 
 
 class NameNodeState:
@@ -73,9 +91,7 @@ class NameNodeState:
         self.caching = Caching(namespace, blocks, info.block_pool_id, caching)
         self.applied_txid = applied_txid
         """The last transaction in memory: first that of the image, then of each edit."""
-        self.retry: RetryCache[Remembered] = RetryCache(
-            life_ms=retry_life_ms, entries_max=RETRY_ENTRIES_MAX
-        )
+        self.retry = _new_retry_cache(retry_life_ms)
         self.ha_state = HAState.INITIALIZING
         self.in_transition = False
         self.unfit: str | None = None
@@ -186,6 +202,11 @@ class NameNodeState:
     def remember(self, client_id: bytes, call_id: int, answer: Message, now_ms: int) -> None:
         """Keeps the answer to an at-most-once call that was just committed."""
         self.retry.add(client_id, call_id, packed(answer), now_ms)
+
+    def forget_expired_calls(self, now_ms: int) -> Generator[None, None, None]:
+        """Shrinks the retry cache in steps, for times without new calls."""
+        while not self.retry.expire(now_ms):
+            yield
 
     def free_waiting(self) -> Generator[None, None, None]:
         """Frees deleted trees in steps: inodes, leases and blocks."""

@@ -39,7 +39,7 @@ from hdfsd.namespace.inode import (
 )
 from hdfsd.namespace.snapshot import NO_SNAPSHOT, QUOTA_MAX, Snapshot, SnapshottableDirectory
 from hdfsd.namespace.storage_policy import with_policy
-from hdfsd.namespace.tree import Namespace, OpenRecord
+from hdfsd.namespace.tree import Namespace
 
 _NOTHING: tuple[Effect, ...] = ()
 
@@ -59,6 +59,11 @@ def free_next(namespace: Namespace) -> Sequence[Effect]:
     freed = Freed()
     removal.step(namespace, freed)
     return freed.effects(namespace)
+
+
+def is_settled(namespace: Namespace) -> bool:
+    """Whether no work in steps is in progress that edits have to take into account."""
+    return not namespace.watches and not removal.is_waiting(namespace)
 
 
 # ---- finding the rows that an op refers to
@@ -148,16 +153,11 @@ def _add(ns: Namespace, op: ops.AddOp, now_ms: int) -> Sequence[Effect]:
     if op.blocks:
         ns.blocks.set(row, op.blocks)
         effects = (*effects, BlocksAdded(_id(ns, row), op.replication, op.blocks, True))
-    _open(ns, row, op.client_name, op.client_machine, bool(op.blocks), now_ms)
+    ns.open_file(row, op.client_name, op.client_machine, bool(op.blocks), now_ms)
     ns.totals.add(directory, inodes=1)
     if op.blocks:
         usage.change(ns, row, (0, 0))
     return effects
-
-
-def _open(ns: Namespace, row: int, client: str, machine: str, last_open: bool, now_ms: int) -> None:
-    ns.open_files[row] = OpenRecord(client, machine, last_open)
-    ns.leases.add(client, _id(ns, row), now_ms)
 
 
 def _reopen_by_add(ns: Namespace, op: ops.AddOp, row: int, now_ms: int) -> Sequence[Effect]:
@@ -166,7 +166,7 @@ def _reopen_by_add(ns: Namespace, op: ops.AddOp, row: int, now_ms: int) -> Seque
         raise _mismatch(op, f"{op.path} exists and is not a file")
     history.record_modification(ns, row)
     if row not in ns.open_files:
-        _open(ns, row, op.client_name, op.client_machine, False, now_ms)
+        ns.open_file(row, op.client_name, op.client_machine, False, now_ms)
     ns.mtimes[row], ns.atimes[row] = op.mtime, op.atime
     return _update_blocks(ns, op, row, op.blocks, closing=False)
 
@@ -329,8 +329,7 @@ def _update_blocks(
     if record is not None and len(old) != len(new):
         record.last_open = len(new) > len(old)
     if closing and record is not None:
-        del ns.open_files[row]
-        ns.leases.remove(inode_id)
+        ns.close_file(row)
     usage.change(ns, row, before)
     return effects
 
@@ -383,7 +382,7 @@ def _append(ns: Namespace, op: ops.AppendOp, now_ms: int) -> Sequence[Effect]:
     last = ns.blocks.last(row)
     block_size = ns.layouts[ns.layout_of[row]].block_size
     reopened = last is not None and not op.new_block and last.num_bytes != block_size
-    _open(ns, row, op.client_name, op.client_machine, reopened, now_ms)
+    ns.open_file(row, op.client_name, op.client_machine, reopened, now_ms)
     usage.change(ns, row, before)
     if reopened and last is not None:
         return (BlockReopened(_id(ns, row), last),)
@@ -404,7 +403,7 @@ def _truncate(ns: Namespace, op: ops.TruncateOp, now_ms: int) -> Sequence[Effect
         effects.extend(_removed(history.release_blocks(ns, row, kept)))
         ns.blocks.set(row, old[:kept])
     if length != op.new_length and op.truncate_block is not None:
-        _open(ns, row, op.client_name, op.client_machine, True, now_ms)
+        ns.open_file(row, op.client_name, op.client_machine, True, now_ms)
         ns.gen_stamp = GenStamp(max(ns.gen_stamp, op.truncate_block.gen_stamp))
         effects.extend(_cut(ns, op, row, old[kept - 1], length - op.new_length))
     usage.change(ns, row, before)

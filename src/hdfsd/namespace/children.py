@@ -89,28 +89,40 @@ class Children:
         """Raises InvariantBroken if the directory has a child of that name."""
         name = self._names[row]
         rows = self.rows.get(directory)
-        if not name.isascii():
+        if rows is None:
+            self.insert_at(directory, 0, row)
+        elif comes_before(self._names[rows[-1]], name):
+            self.insert_at(directory, len(rows), row)
+        elif self.find(directory, name) == NO_ROW:
+            self.insert_at(directory, self._seen_at, row)
+        else:
+            raise InvariantBroken(f"tree: directory {directory} has two children {name!r}")
+
+    def insert_at(self, directory: int, at: int, row: int) -> None:
+        """`at`: the index at which the row's name belongs."""
+        if not self._names[row].isascii():
             self._beyond_ascii.add(directory)
+        rows = self.rows.get(directory)
         if rows is None:
             self.rows[directory] = array("i", (row,))
-        elif comes_before(self._names[rows[-1]], name):
-            rows.append(row)
         else:
-            if self.find(directory, name) != NO_ROW:
-                raise InvariantBroken(f"tree: directory {directory} has two children {name!r}")
-            rows.insert(self._seen_at, row)
+            rows.insert(at, row)
+        self._seen_directory = NO_ROW
+
+    def forget_search(self) -> None:
+        """Call this after changing `rows` directly, as the extension does."""
         self._seen_directory = NO_ROW
 
     def remove(self, directory: int, row: int) -> None:
         """Raises InvariantBroken if the row is no child of the directory."""
         if self.find(directory, self._names[row]) != row:
             raise InvariantBroken(f"tree: {self._names[row]!r} is not in directory {directory}")
-        self._remove_at(directory, self._seen_at)
+        self.remove_at(directory, self._seen_at)
 
     def remove_last(self, directory: int) -> None:
-        self._remove_at(directory, len(self.rows[directory]) - 1)
+        self.remove_at(directory, len(self.rows[directory]) - 1)
 
-    def _remove_at(self, directory: int, at: int) -> None:
+    def remove_at(self, directory: int, at: int) -> None:
         rows = self.rows[directory]
         if len(rows) == 1:
             self.clear(directory)

@@ -65,7 +65,8 @@ class OpenRecord:
 class Namespace:
     """All inodes, leases and counters.
 
-    Only `apply` changes it (and `inode_records`, while an image is loaded into a new one).
+    Only `apply` and its twin in the extension change it (and `inode_records`, while an image is
+    loaded into a new one). The extension finds columns and side tables by their names.
     """
 
     def __init__(self, limits: Limits, root: Permission, now_ms: int) -> None:
@@ -117,7 +118,7 @@ class Namespace:
         self.extra_rows = 0
         """Number of rows whose inode has another row: snapshot copies, and deleted rows left by
         renames."""
-        self._free = array("i")
+        self.free_rows = array("i")
         self._directories: dict[str, int] = {}
         """Cache: path → row of a directory."""
         self.new_row(ROOT_INODE_ID, b"", DIRECTORY, self.intern_permission(*root), now_ms, 0)
@@ -129,7 +130,7 @@ class Namespace:
     @property
     def inode_count(self) -> int:
         """Number of inodes, including those only in snapshots and those still to be freed."""
-        return len(self.ids) - len(self._free) - self.extra_rows
+        return len(self.ids) - len(self.free_rows) - self.extra_rows
 
     # ---- rows
 
@@ -137,8 +138,8 @@ class Namespace:
         self, inode_id: int, name: bytes, kind: int, permission: int, mtime_ms: int, atime_ms: int
     ) -> int:
         """A row in no directory and not in the index."""
-        if self._free:
-            row = self._free.pop()
+        if self.free_rows:
+            row = self.free_rows.pop()
             self.ids[row] = inode_id
             self.names[row] = name
             self.kinds[row] = kind
@@ -162,7 +163,7 @@ class Namespace:
 
     def take_next(self, rows: Sequence[int]) -> None:
         """The next new inodes take these free rows, in this order."""
-        self._free.extend(reversed(rows))
+        self.free_rows.extend(reversed(rows))
 
     def free_row(self, row: int) -> None:
         """For a row in no directory and not in the index, without attributes (`clear_row`)."""
@@ -172,14 +173,13 @@ class Namespace:
         self.parents[row] = NO_ROW
         self.layout_of[row] = 0
         self.blocks.clear(row)
-        self._free.append(row)
+        self.free_rows.append(row)
 
     def clear_row(self, row: int) -> None:
         """Removes an inode from the side tables."""
         if self.kinds[row] == FILE:
             if row in self.open_files:
-                del self.open_files[row]
-                self.leases.remove(InodeId(self.ids[row]))
+                self.close_file(row)
         elif self.kinds[row] == DIRECTORY:
             self.children.clear(row)
             self.directory_policies.pop(row, None)
@@ -207,6 +207,18 @@ class Namespace:
             index = self._layout_index[layout] = len(self.layouts)
             self.layouts.append(layout)
         return index
+
+    def intern_plain_layout(self, replication: int, block_size: int) -> int:
+        """That of a replicated file without a storage policy."""
+        return self.intern_layout(FileLayout(replication, block_size, 0, 0))
+
+    def open_file(self, row: int, client: str, machine: str, last_open: bool, now_ms: int) -> None:
+        self.open_files[row] = OpenRecord(client, machine, last_open)
+        self.leases.add(client, InodeId(self.ids[row]), now_ms)
+
+    def close_file(self, row: int) -> None:
+        del self.open_files[row]
+        self.leases.remove(InodeId(self.ids[row]))
 
     # ---- lookup by id
 

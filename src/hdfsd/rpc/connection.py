@@ -13,6 +13,7 @@ from dataclasses import dataclass
 from enum import Enum
 from typing import NamedTuple, TypeVar
 
+from hdfsd.base import native
 from hdfsd.base.errors import (
     NoSuchMethod,
     NoSuchProtocol,
@@ -230,6 +231,7 @@ class ServerConnection:
     """The server's end. `receive` never raises; after a Disconnect it returns no more events."""
 
     __slots__ = (
+        "_frame_bytes_max",
         "_frames",
         "_head",
         "_last",
@@ -253,6 +255,7 @@ class ServerConnection:
         """The one that the connection context names."""
         self._head = b""
         self._frames = FrameReader(frame_bytes_max)
+        self._frame_bytes_max = frame_bytes_max
         self._sasl = SaslNegotiation()
         self._reply_key: tuple[bytes, int] | None = None
         self._reply_tail = b""
@@ -267,7 +270,10 @@ class ServerConnection:
         events: list[ServerEvent] = []
         if self.state is State.HEADER:
             data = self._receive_header(data, events)
-        if self.closed or not data:
+        elif native.AVAILABLE and self.state is State.OPEN and not self._frames.waiting:
+            size = native.extension.split_calls(data, self._frame_bytes_max, Request, events)
+            data = data[size:]
+        if not data or self.closed:
             return events
         for body in self._frames.feed(data):
             if not self._receive_frame(body, events):

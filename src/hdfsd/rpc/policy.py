@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Awaitable, Callable, Collection, Generator
+from collections.abc import Awaitable, Callable, Collection, Generator, Mapping
 from typing import Any, Protocol, TypeAlias
 
 from hdfsd.base.ids import Address
 from hdfsd.rpc.call_counts import CallCounts
 from hdfsd.rpc.connection import Caller
 from hdfsd.rpc.impersonation import Impersonation
+from hdfsd.rpc.runs import RunHandler
 from hdfsd.wire.messages import Message
 from hdfsd.wire.services import Method
 
@@ -57,6 +58,7 @@ class CallPolicy:
         "impersonation",
         "look_up",
         "repeat",
+        "runs",
         "servers",
         "wait_for_state",
     )
@@ -80,5 +82,8 @@ class CallPolicy:
         self.hold: Callable[[HeldCall, Message | Exception], bool] | None = None
         """Called before each reply is sent. True means that it took the reply over and will send it
         later through the call (P6: what is not durable yet must not be visible)."""
+        self.runs: Mapping[tuple[str, str], RunHandler] = {}
+        """By protocol and method; set before the servers start. All hooks apply to a run as a
+        whole, except `wait_for_state`: its handler must leave the calls that have to wait."""
         self.direct: DirectCaller | None = None
         """Makes calls of ClientProtocol from within this process; None until it serves them."""

@@ -19,11 +19,11 @@ class Repeats:
     """The calls that clients of one server have retried, and how often."""
 
     def __init__(self) -> None:
-        self._retries: dict[tuple[bytes, int], int] = {}
+        self.retries: dict[tuple[bytes, int], int] = {}
         """Client id and call id → the highest retry count received."""
 
     def __bool__(self) -> bool:
-        return bool(self._retries)
+        return bool(self.retries)
 
     def is_late(self, request: Request) -> bool:
         """Whether the client has already retried this call.
@@ -36,10 +36,10 @@ class Repeats:
         if count < 0 or len(request.client_id) != CLIENT_ID_BYTES:
             return False
         key = request.client_id, request.call_id
-        newest = self._retries.get(key, 0)
+        newest = self.retries.get(key, 0)
         if count > newest:
-            self._retries.pop(key, None)
-            self._retries[key] = count
-            if len(self._retries) > REPEATED_MAX:
-                del self._retries[next(iter(self._retries))]
+            self.retries.pop(key, None)
+            self.retries[key] = count
+            if len(self.retries) > REPEATED_MAX:
+                del self.retries[next(iter(self.retries))]
         return count < newest

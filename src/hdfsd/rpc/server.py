@@ -53,6 +53,7 @@ from hdfsd.rpc.connection import (
 from hdfsd.rpc.meta import ProtocolMetaInfo
 from hdfsd.rpc.policy import CallPolicy, Work
 from hdfsd.rpc.repeats import Repeats
+from hdfsd.rpc.runs import Run, RunHandler
 from hdfsd.wire.framing import FRAME_BYTES_MAX
 from hdfsd.wire.messages import DecodeError, EncodeError, Message, rpc_engine, rpc_header
 from hdfsd.wire.services import PROTOCOL_META_INFO, PROTOCOLS, Method
@@ -74,6 +75,8 @@ DEFERRED: Final = Deferred.DEFERRED
 Result: TypeAlias = Message | Deferred | Awaitable[Message] | Work
 Handler = Callable[[Any, "Call"], Result]
 
+_IN_THE_FRAMES = rpc_header.RpcResponseHeaderProto()
+"""Stands for the replies of a held run, which are serialised already."""
 ROUTES_MAX = 4096
 """Request headers to cache. Further ones are parsed on each call, so the cache stays bounded."""
 
@@ -157,6 +160,25 @@ class _Route:
     method: Method
     parse: Callable[[bytes], Message]
     handler: Handler
+    run_handler: RunHandler | None
+
+
+@dataclass(slots=True)
+class _HeldRun:
+    """The replies to a run, which are held and released like one reply (rpc.policy.HeldCall)."""
+
+    connection: _ServerProtocol
+    method: Method
+    count: int
+    frames: bytes
+    counts: MethodCounts
+    began_ns: int
+
+    def reply(self, message: Message) -> None:
+        self.connection.release(self)
+
+    def fail(self, error: Exception) -> None:
+        self.connection.abort()  # Its client retries all calls.
 
 
 def handlers_of(protocol: str, service: object) -> Mapping[str, Handler]:
@@ -326,7 +348,9 @@ class RpcServer:
         method = table.methods.get(header.methodName)
         if method is None:
             raise NoSuchMethod(f"Unknown method {header.methodName} called on {protocol} protocol.")
-        return _Route(method, method.request.FromString, handlers.get(method.name) or _not_built)
+        run_handler = self.policy.runs.get((protocol, method.name))
+        handler = handlers.get(method.name) or _not_built
+        return _Route(method, method.request.FromString, handler, run_handler)
 
     # -- idle connections
 
@@ -556,29 +580,27 @@ class _ServerProtocol(asyncio.Protocol):
 
     def _process(self, events: list[ServerEvent], *, known: bool = False) -> None:
         self._dispatching = True
-        for index, event in enumerate(events):
+        end = 0
+        while end < len(events):
+            index, event, end = end, events[end], end + 1
             if isinstance(event, Request):
                 if not self._admitted and not self._may_use_protocol(events, index):
                     break
                 if not known and self._must_look_up(events, index):
                     break
                 known = True
-                counts, now_ns = self._dispatch(event), self._now_ns()
-                if counts is not None:
-                    counts.calls += 1
-                    counts.nanos += now_ns - self._mark_ns
-                self._mark_ns = now_ns
+                end = index + self._serve(event, events, index)
             elif isinstance(event, Output):
                 self._send(event.data)
             elif isinstance(event, ProxyContext):
-                if not self._is_authorized(event.caller, events[index + 1 :]):
+                if not self._is_authorized(event.caller, events[end:]):
                     break
             else:
                 self._disconnect(event.reason)
             if self._out_bytes >= self._server.limits.output_bytes_max:
                 self._flush()
                 if self._peer_slow:
-                    self._backlog = events[index + 1 :]
+                    self._backlog = events[end:]
                     break
         if self._batch_work:
             batch_work, self._batch_work = self._batch_work, {}
@@ -589,19 +611,19 @@ class _ServerProtocol(asyncio.Protocol):
         if self.unanswered >= self._server.limits.unanswered_max:
             self._update_reading()
 
-    def _dispatch(self, request: Request) -> MethodCounts | None:
-        """Returns the counts of the method if the call is answered now."""
-        server, policy = self._server, self._policy
-        caller = self._core.caller
+    def _serve(self, request: Request, events: list[ServerEvent], index: int) -> int:
+        """Serves the request at this index, or a run that begins with it; returns the number of
+        served calls."""
+        server, caller = self._server, self._core.caller
         assert caller is not None
         try:
             route = server.route(request.header)
         except RemoteFault as fault:
             self._send_failure(request, fault)
-            return None
+            return 1
         if (request.retry_count > 0 or server.repeats) and server.repeats.is_late(request):
             self._send_failure(request, IOFault(TOO_LATE))
-            return None
+            return 1
         method = route.method
         if self._services is not None and method.protocol not in (
             self._core.protocol,
@@ -610,14 +632,61 @@ class _ServerProtocol(asyncio.Protocol):
             # Hadoop's clients have a connection for each protocol; it was authorised for one.
             refusal = AuthorizationFailed(f"This connection is for {self._core.protocol}")
             self._send_failure(request, refusal)
-            return None
+            return 1
         counted = self._begin_counting(caller) if self._counts is None else self._counts
         counts = counted[method.name]
         if self._mark_ns != self._received_ns:
             server.counts.queued_nanos += self._mark_ns - self._received_ns
+        if route.run_handler is not None and not server.is_broken:
+            state_id = None if server.state_id is None else server.state_id()
+            retried, bytes_max = server.repeats.retries, server.limits.output_bytes_max
+            run = Run(caller, events, index, request.header, retried, state_id, bytes_max)
+            if served := self._dispatch_run(route.run_handler, method, run, counts):
+                return served
         call = Call(self, caller, method, request)
+        self._end_dispatch(counts, self._dispatch(route, call, request.parameter, counts))
+        return 1
+
+    def _dispatch_run(
+        self, handler: RunHandler, method: Method, run: Run, counts: MethodCounts
+    ) -> int:
+        """Returns the number of calls that the handler has taken."""
+        policy = self._policy
         try:
-            message = _parse(route, request.parameter)
+            if policy.gate is not None:
+                policy.gate(method)
+            count, frames = handler(run)
+        except RemoteFault:
+            return 0  # The ordinary dispatch meets the same fault, and answers with it.
+        except Exception as error:  # noqa: BLE001 - edits may be applied without being logged
+            broken = InvariantBroken(f"P1: a run of {method.name} failed half-way: {error!r}")
+            broken.__cause__ = error
+            self._server.broken(broken)
+            return len(run.events) - run.start
+        if count:
+            held = _HeldRun(self, method, count, frames, counts, self._mark_ns)
+            if policy.hold is not None and policy.hold(held, _IN_THE_FRAMES):
+                self.unanswered += count
+                self._end_dispatch(counts, 0)
+            else:
+                self._send(frames)
+                self._end_dispatch(counts, count)
+        return count
+
+    def _end_dispatch(self, counts: MethodCounts, answered: int) -> None:
+        now_ns = self._now_ns()
+        if answered:
+            counts.calls += answered
+            counts.nanos += now_ns - self._mark_ns
+        self._mark_ns = now_ns
+
+    def _dispatch(
+        self, route: _Route, call: Call, parameter: bytes | None, counts: MethodCounts
+    ) -> bool:
+        """Returns whether the call is answered now."""
+        server, policy, method = self._server, self._policy, route.method
+        try:
+            message = _parse(route, parameter)
             if policy.gate is not None:
                 policy.gate(method)
             if policy.wait_for_state is None or not method.coordinated:
@@ -634,20 +703,20 @@ class _ServerProtocol(asyncio.Protocol):
             else:
                 counts.failures += 1
                 self._send_failure(call, error)
-                return counts
-            return None
+                return True
+            return False
         if type(result) is method.response:
             if policy.hold is None or not policy.hold(call, result):
                 self._send_success(call, result)
-                return counts
+                return True
             self._defer(call, counts)
-            return None
+            return False
         self._defer(call, counts)
         if isinstance(result, Generator):
             result = self._repeat(route, message, call)
         if result is not DEFERRED:
             server.spawn(result, call)  # type: ignore[arg-type]
-        return None
+        return False
 
     def _begin_counting(self, caller: Caller) -> UserCounts:
         self._server.counts.admitted += 1
@@ -707,10 +776,15 @@ class _ServerProtocol(asyncio.Protocol):
         self._send_failure(call, error)
         self._flush_soon()
 
-    def _count_reply(self, call: Call) -> None:
-        call.counts.calls += 1
-        call.counts.nanos += self._now_ns() - call.began_ns
-        self.unanswered -= 1
+    def release(self, run: _HeldRun) -> None:
+        self._count_reply(run, run.count)
+        self._send(run.frames)
+        self._flush_soon()
+
+    def _count_reply(self, call: Call | _HeldRun, count: int = 1) -> None:
+        call.counts.calls += count
+        call.counts.nanos += count * (self._now_ns() - call.began_ns)
+        self.unanswered -= count
         assert self.unanswered >= 0, "a call was answered twice"
         if not self._reading:
             self._update_reading()

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
+from typing import NamedTuple
 
 from hdfsd.base.errors import CorruptData, NotBuilt
 from hdfsd.base.ids import NAMENODE_LAYOUT_VERSION, TxId
@@ -11,9 +12,25 @@ from hdfsd.editlog.ops import EditOp
 
 STEP_TXNS = 500
 """Transactions per step: a few milliseconds, so that health checks in between are not delayed."""
+RUN_PAUSE_TXNS_MAX = 64
+"""After each run that is empty, twice as many ops are applied singly, up to this number."""
 
 Apply = Callable[[EditOp, TxId], bool | None]
 """True ends the step: the caller has something to do before the next transaction."""
+
+
+class Edits(NamedTuple):
+    """Encoded ops of the current layout, of which at most `count_max` may be applied."""
+
+    data: bytes
+    offset: int
+    first_txid: int
+    count_max: int
+
+
+ApplyRun = Callable[[Edits], tuple[int, int]]
+"""Applies some of the first ops at once, or none; returns the offset after them and their number.
+It leaves every op that is damaged or unusual."""
 
 
 def replay(
@@ -23,6 +40,7 @@ def replay(
     next_txid: int,
     where: str,
     apply: Apply,
+    apply_run: ApplyRun | None = None,
     offset: int = 0,
     last_txid: TxId | None = None,
 ) -> Iterator[None]:
@@ -36,14 +54,29 @@ def replay(
             f"{where} have the layout version {layout_version} of a newer Hadoop; hdfsd reads"
             f" {NAMENODE_LAYOUT_VERSION}"
         )
-    applied = 0
-    for op, txid in codec.iter_ops(data, layout_version, offset, where, last_txid):
-        if txid < next_txid:
-            continue
-        if txid != next_txid:
-            raise CorruptData(where, None, f"transaction {next_txid} is missing before {txid}")
-        ends_step = apply(op, TxId(txid))
-        next_txid += 1
-        applied += 1
-        if ends_step or applied % STEP_TXNS == 0:
+    codec.check_layout(layout_version, where)
+    if layout_version != NAMENODE_LAYOUT_VERSION:
+        apply_run = None
+    txid: int | None = None  # That of the last op that was read.
+    step_end, run_txid, pause = next_txid + STEP_TXNS, next_txid, 1
+    while (txid is None or txid != last_txid) and not codec.at_clean_end(data, offset):
+        ends_step: bool | None = False
+        if apply_run is not None and next_txid >= run_txid and txid in (None, next_txid - 1):
+            end_txid = step_end if last_txid is None else min(step_end, last_txid + 1)
+            offset, count = apply_run(Edits(data, offset, next_txid, end_txid - next_txid))
+            next_txid += count
+            if count:
+                txid, pause = next_txid - 1, 1
+            if next_txid != end_txid or not count:
+                run_txid, pause = next_txid + pause, min(2 * pause, RUN_PAUSE_TXNS_MAX)
+        else:
+            op, txid, offset = codec.next_op(data, offset, layout_version, where, txid)
+            if txid < next_txid:
+                continue
+            if txid != next_txid:
+                raise CorruptData(where, None, f"transaction {next_txid} is missing before {txid}")
+            ends_step = apply(op, TxId(txid))
+            next_txid += 1
+        if ends_step or next_txid == step_end:
+            step_end = next_txid + STEP_TXNS
             yield

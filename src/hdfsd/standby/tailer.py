@@ -12,7 +12,7 @@ from hdfsd.base.ids import TxId
 from hdfsd.base.settings import TailSettings
 from hdfsd.ports.clock import Clock
 from hdfsd.ports.journal import JournalReader
-from hdfsd.standby.replay import Apply, replay
+from hdfsd.standby.replay import Apply, ApplyRun, replay
 
 log = logging.getLogger(__name__)
 
@@ -31,12 +31,14 @@ class Tailer:
         on_caught_up: Callable[[], None],
         prepare: Callable[[], Awaitable[None]],
         between_steps: Callable[[], Awaitable[None]] | None = None,
+        apply_run: ApplyRun | None = None,
     ) -> None:
         """`on_caught_up` is called whenever the journal has nothing more, `prepare` before the
         journal is read; its errors are treated like those of the journal. `between_steps` is called
         while no transaction is applied."""
         self._reader = reader
         self._apply = apply
+        self._apply_run = apply_run
         self._applied_txid = applied_txid
         self._clock = clock
         self._settings = settings
@@ -95,6 +97,7 @@ class Tailer:
                 next_txid=next_txid,
                 where=where,
                 apply=self._apply,
+                apply_run=self._apply_run,
             ):
                 await asyncio.sleep(0)
                 if self._between_steps is not None:

@@ -1,11 +1,17 @@
 import pytest
 
-from hdfsd.namenode.retrycache import EXPIRED_MAX, RetryCache
+from hdfsd.base import native
+from hdfsd.namenode.answers import Created
+from hdfsd.namenode.retrycache import EXPIRED_MAX, KnownCall, RetryCache
+
+pytestmark = pytest.mark.usefixtures("both_twins")
 
 CLIENT = b"0123456789abcdef"
 
 
 def cache(entries_max: int = 10) -> RetryCache[str]:
+    if native.AVAILABLE:
+        return native.extension.RetryCache(1000, entries_max, KnownCall, Created)
     return RetryCache(life_ms=1000, entries_max=entries_max)
 
 
@@ -63,7 +69,7 @@ def test_a_quiet_time_forgets_all_in_steps() -> None:
     retry = cache(entries_max=10_000)
     for call_id in range(2 * EXPIRED_MAX + 1):
         retry.add(CLIENT, call_id, "x", now_ms=0)
-    assert list(retry.forget_expired(999)) == []
+    assert retry.expire(999)
     assert len(retry) == 2 * EXPIRED_MAX + 1
-    assert len(list(retry.forget_expired(1000))) == 2
+    assert [retry.expire(1000) for _ in range(3)] == [False, False, True]
     assert len(retry) == 0

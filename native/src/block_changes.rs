@@ -1,0 +1,88 @@
+//! What a run of edits means for the block map, which Python changes afterwards
+//! (`namenode.native_replay`). A block that is added and completed in one run is added as complete.
+
+use pyo3::prelude::*;
+use pyo3::types::{PyBytes, PyDict};
+
+use crate::column::packed;
+use crate::edits::Block;
+use crate::outcome::{Outcome, require};
+
+/// `blocks.manager.BlockRules`
+#[derive(FromPyObject)]
+pub struct BlockRules<'py> {
+    first_id: i64,
+    end_id: i64,
+    reported_early: Bound<'py, PyDict>,
+}
+
+struct NewBlock {
+    block: Block,
+    inode_id: i64,
+    replication: i16,
+    is_complete: bool,
+}
+
+/// Id, length, generation stamp.
+type BlockValues = (i64, i64, i64);
+
+pub struct BlockChanges<'py> {
+    rules: BlockRules<'py>,
+    /// By ascending id.
+    added: Vec<NewBlock>,
+    /// Blocks of earlier runs, after the ids of their inodes.
+    pub completed: Vec<(i64, BlockValues)>,
+}
+
+impl<'py> BlockChanges<'py> {
+    pub fn new(rules: BlockRules<'py>) -> Self {
+        Self { rules, added: vec![], completed: vec![] }
+    }
+
+    pub fn check(&self, completed: Option<&Block>, added: &[Block]) -> Outcome {
+        let rules = &self.rules;
+        let mut next_id = self.added.last().map_or(rules.first_id, |last| last.block.id + 1);
+        for block in added {
+            require((next_id..rules.end_id).contains(&block.id) && block.stamp >= 0)?;
+            next_id = block.id + 1;
+        }
+        for block in added.iter().chain(completed) {
+            require(rules.reported_early.is_empty() || !rules.reported_early.contains(block.id)?)?;
+        }
+        Ok(())
+    }
+
+    pub fn add(&mut self, inode_id: i64, block: Block, replication: i16, is_complete: bool) {
+        self.added.push(NewBlock { block, inode_id, replication, is_complete });
+    }
+
+    pub fn complete(&mut self, inode_id: i64, block: Block) {
+        match self.added.binary_search_by_key(&block.id, |new| new.block.id) {
+            Ok(at) => self.added[at] = NewBlock { block, is_complete: true, ..self.added[at] },
+            Err(_) => self.completed.push((inode_id, values(block))),
+        }
+    }
+
+    /// The new complete blocks, as the columns of `BlockMap.add_rows`.
+    pub fn complete_columns(&self, py: Python<'py>) -> [Bound<'py, PyBytes>; 5] {
+        let complete = || self.added.iter().filter(|new| new.is_complete);
+        let column = |of: fn(&NewBlock) -> i64| packed(py, &Vec::from_iter(complete().map(of)));
+        [
+            column(|new| new.block.id),
+            column(|new| new.block.stamp),
+            column(|new| new.block.length),
+            column(|new| new.inode_id),
+            packed(py, &Vec::from_iter(complete().map(|new| new.replication))),
+        ]
+    }
+
+    /// Inode id, block and replication of the new blocks that are being written.
+    pub fn being_written(&self) -> Vec<(i64, BlockValues, i16)> {
+        let open = self.added.iter().filter(|new| !new.is_complete);
+        open.map(|new| (new.inode_id, values(new.block), new.replication)).collect()
+    }
+}
+
+fn values(block: Block) -> BlockValues {
+    (block.id, block.length, block.stamp)
+}

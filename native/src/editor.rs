@@ -1,0 +1,326 @@
+//! Applies ordinary edits to the tree. Twin: `namespace.apply`.
+//!
+//! Each edit is checked before anything changes. Totals, leases and counters are collected here
+//! and passed to Python by `finish`: a file that is opened and closed in one run needs no lease.
+
+use hashbrown::HashMap;
+use pyo3::intern;
+use pyo3::prelude::*;
+use pyo3::types::{PyBytes, PyString};
+
+use crate::column::{Column, packed};
+use crate::edits::{Block, NewFile, NewInode};
+use crate::objects::{Object, attr, call};
+use crate::outcome::{Outcome, present, require};
+use crate::tree::{
+    DIRECTORY, FILE, MANY_BLOCKS, NO_BLOCK, Place, Row, SideTable, Tree, total_length,
+};
+
+/// `inode_index.PAGE_BITS`
+const INDEX_PAGE_BITS: u32 = 12;
+
+/// Inodes, bytes of one replica, bytes of all replicas.
+type Usage = [i64; 3];
+
+struct Writer<'py> {
+    client_name: Bound<'py, PyString>,
+    client_machine: Bound<'py, PyString>,
+    last_open: bool,
+}
+
+pub struct Editor<'py> {
+    pub tree: Tree<'py>,
+    pub last_inode_id: i64,
+    /// Blocks of deleted files, which the caller removes from the block map.
+    pub removed_blocks: Vec<i64>,
+    lease_ms: i64,
+    children: Object<'py>,
+    free_rows: Object<'py>,
+    /// Rows that were renamed out of a snapshot; `None` while there are no snapshots.
+    renamed: Option<SideTable<'py>>,
+    /// Ids and rows that are not in the index yet, ascending.
+    new_inodes: Vec<(i64, Row)>,
+    new_writers: HashMap<Row, Writer<'py>>,
+    new_block_count: usize,
+    usage: HashMap<Row, Usage>,
+    texts: HashMap<String, Bound<'py, PyString>>,
+    last_permission: Option<(String, String, u16, u32)>,
+    layouts: HashMap<(i16, i64), u32>,
+}
+
+impl<'py> Editor<'py> {
+    /// No work in steps may be in progress (`apply.is_settled`).
+    pub fn of(ns: &Object<'py>, lease_ms: i64) -> PyResult<Self> {
+        let has_snapshots = attr!(ns.snapshots.count).is_truthy()?;
+        let renamed = SideTable::of(attr!(ns.snapshots.renamed_from))?;
+        Ok(Self {
+            tree: Tree::of(ns)?,
+            last_inode_id: attr!(ns.last_inode_id).extract()?,
+            removed_blocks: vec![],
+            lease_ms,
+            children: attr!(ns.children),
+            free_rows: attr!(ns.free_rows),
+            renamed: has_snapshots.then_some(renamed),
+            new_inodes: vec![],
+            new_writers: HashMap::new(),
+            new_block_count: 0,
+            usage: HashMap::new(),
+            texts: HashMap::new(),
+            last_permission: None,
+            layouts: HashMap::new(),
+        })
+    }
+
+    /// Declines where a snapshot may have to keep the old state, or usage counts by storage type.
+    pub fn place<'a>(&mut self, path: &'a str) -> Outcome<Place<'a>> {
+        let tree = &mut self.tree;
+        let place = tree.place(path)?;
+        require(tree.inherited(&tree.policies, place.directory)?.is_none())?;
+        if let Some(renamed) = &self.renamed {
+            for row in tree.upwards(place.row.unwrap_or(place.directory)) {
+                require(!renamed.has(row)?)?;
+                if let Some(directory) = tree.snapshottable.get(row)? {
+                    require(attr!(directory.snapshots).is_empty()?)?;
+                }
+            }
+        }
+        Ok(place)
+    }
+
+    // --- edits ---
+
+    pub fn add_file(&mut self, place: &Place, file: &NewFile) -> Outcome<Row> {
+        require(file.inode.id > self.last_inode_id)?;
+        if place.row.is_some() {
+            require(file.overwrite)?;
+            self.delete_file(place, file.inode.time_ms)?;
+        }
+        let row = self.add_inode(place, &file.inode, FILE)?;
+        let layout = self.intern_layout(file)?;
+        self.tree.layout_of.set(row, layout);
+        self.tree.atimes.set(row, file.inode.time_ms);
+        let (client_name, client_machine) =
+            (self.text(file.client_name), self.text(file.client_machine));
+        self.new_writers.insert(row, Writer { client_name, client_machine, last_open: false });
+        Ok(row)
+    }
+
+    pub fn add_directory(&mut self, place: &Place, inode: &NewInode) -> Outcome {
+        require(inode.id > self.last_inode_id && place.row.is_none())?;
+        self.add_inode(place, inode, DIRECTORY)?;
+        Ok(())
+    }
+
+    pub fn delete_file(&mut self, place: &Place, time_ms: i64) -> Outcome {
+        let row = self.tree.file_at(place)?;
+        let usage = self.current_usage(row)?;
+        self.pass_inodes()?;
+        self.unlink(place)?;
+        self.charge(place.directory, usage, -1);
+        self.touch(place.directory, time_ms);
+        self.removed_blocks
+            .extend(call!(self.tree.namespace, free_inode(row)).extract::<Vec<i64>>()?);
+        Ok(())
+    }
+
+    pub fn rename_file(&mut self, source: &Place, target: &Place, time_ms: i64) -> Outcome {
+        require(target.row.is_none())?;
+        let row = self.tree.file_at(source)?;
+        let usage = self.current_usage(row)?;
+        self.unlink(source)?;
+        self.link(&self.tree.find(target.directory, target.name)?, row)?;
+        for (directory, sign) in [(source.directory, -1), (target.directory, 1)] {
+            self.charge(directory, usage, sign);
+            self.touch(directory, time_ms);
+        }
+        Ok(())
+    }
+
+    /// Replaces the blocks of an open file by as many or more. Unless the file is being closed,
+    /// its last block is being written.
+    pub fn grow_file(
+        &mut self,
+        place: &Place,
+        old: &[Block],
+        new: &[Block],
+        closing: bool,
+    ) -> Outcome {
+        let row = self.tree.file_at(place)?;
+        let before = self.usage_of(row, old, present(self.is_last_open(row)?)?)?;
+        let after = self.usage_of(row, new, !closing)?;
+        self.charge(place.directory, before, -1);
+        self.charge(place.directory, after, 1);
+        self.new_block_count += new.len() - old.len();
+        self.set_blocks(row, new)?;
+        if closing {
+            if self.new_writers.remove(&row).is_none() {
+                call!(self.tree.namespace, close_file(row));
+            }
+        } else if let Some(writer) = self.new_writers.get_mut(&row) {
+            writer.last_open = true;
+        } else if let Some(record) = self.tree.open_files.get(row)? {
+            record.setattr(intern!(record.py(), "last_open"), true)?;
+        }
+        Ok(())
+    }
+
+    // --- rows ---
+
+    fn add_inode(&mut self, place: &Place, inode: &NewInode, kind: u8) -> PyResult<Row> {
+        let permission = self.intern_permission(inode)?;
+        let tree = &mut self.tree;
+        let row = if self.free_rows.is_empty()? {
+            tree.names.append(None::<()>)?;
+            tree.ids.len()
+        } else {
+            call!(self.free_rows, pop()).extract()?
+        };
+        tree.ids.set(row, inode.id);
+        tree.kinds.set(row, kind);
+        tree.perms.set(row, permission);
+        tree.mtimes.set(row, inode.time_ms);
+        tree.atimes.set(row, 0);
+        tree.layout_of.set(row, 0);
+        self.set_blocks(row, &[])?; // For a directory, these columns hold its totals.
+        self.link(place, row)?;
+        self.charge(place.directory, [1, 0, 0], 1);
+        self.touch(place.directory, inode.time_ms);
+        self.new_inodes.push((inode.id, row));
+        self.last_inode_id = inode.id;
+        Ok(row)
+    }
+
+    fn link(&mut self, place: &Place, row: Row) -> PyResult<()> {
+        self.tree.names.set_item(row, PyBytes::new(self.children.py(), place.name))?;
+        self.tree.parents.set(row, place.directory as i32);
+        match self.tree.children.get(place.directory)? {
+            Some(rows) if place.name.is_ascii() => call!(rows, insert(place.index, row)),
+            _ => call!(self.children, insert_at(place.directory, place.index, row)),
+        };
+        Ok(())
+    }
+
+    fn unlink(&mut self, place: &Place) -> PyResult<()> {
+        call!(self.children, remove_at(place.directory, place.index));
+        Ok(())
+    }
+
+    fn set_blocks(&mut self, row: Row, blocks: &[Block]) -> PyResult<()> {
+        let (id, length, stamp) = match blocks {
+            [] => (NO_BLOCK, 0, 0),
+            [only] => (only.id, only.length, only.stamp),
+            many => {
+                let numbers: Vec<_> =
+                    many.iter().flat_map(|of| [of.id, of.stamp, of.length]).collect();
+                let ns = &self.tree.namespace;
+                let array = attr!(ns.ids).get_type().call1(("q", packed(ns.py(), &numbers)))?;
+                self.tree.many_blocks.0.set_item(row, array)?;
+                (MANY_BLOCKS, 0, 0)
+            }
+        };
+        self.tree.block_ids.set(row, id);
+        self.tree.block_lengths.set(row, length);
+        self.tree.block_stamps.set(row, stamp);
+        Ok(())
+    }
+
+    fn touch(&mut self, directory: Row, time_ms: i64) {
+        self.tree.mtimes.set(directory, time_ms.max(self.tree.mtimes.get(directory)));
+    }
+
+    // --- usage; twin: `namespace.usage` ---
+
+    /// `None` for a closed file.
+    fn is_last_open(&self, file: Row) -> PyResult<Option<bool>> {
+        if let Some(writer) = self.new_writers.get(&file) {
+            return Ok(Some(writer.last_open));
+        }
+        self.tree.open_files.get(file)?.map(|record| attr!(record.last_open).extract()).transpose()
+    }
+
+    fn current_usage(&mut self, file: Row) -> Outcome<Usage> {
+        self.usage_of(file, &self.tree.blocks(file)?, self.is_last_open(file)? == Some(true))
+    }
+
+    fn usage_of(&mut self, file: Row, blocks: &[Block], last_open: bool) -> Outcome<Usage> {
+        let layout = self.tree.layout(file)?;
+        require(layout.policy_id == 0 && layout.replication > 0)?;
+        let size = match blocks {
+            [complete @ .., _] if last_open => {
+                total_length(complete).wrapping_add(layout.block_size)
+            }
+            _ => total_length(blocks),
+        };
+        Ok([1, size, size.wrapping_mul(layout.replication.into())])
+    }
+
+    fn charge(&mut self, directory: Row, usage: Usage, sign: i64) {
+        for (total, part) in self.usage.entry(directory).or_default().iter_mut().zip(usage) {
+            *total = total.wrapping_add(part.wrapping_mul(sign));
+        }
+    }
+
+    // --- values that many inodes share ---
+
+    fn intern_permission(&mut self, inode: &NewInode) -> PyResult<u32> {
+        if let Some((user, group, mode, index)) = &self.last_permission {
+            if (user.as_str(), group.as_str(), *mode) == (inode.user, inode.group, inode.mode) {
+                return Ok(*index);
+            }
+        }
+        let ns = &self.tree.namespace;
+        let index = call!(ns, intern_permission(inode.user, inode.group, inode.mode)).extract()?;
+        self.last_permission = Some((inode.user.into(), inode.group.into(), inode.mode, index));
+        Ok(index)
+    }
+
+    fn intern_layout(&mut self, file: &NewFile) -> PyResult<u32> {
+        let key = (file.replication, file.block_size);
+        if let Some(index) = self.layouts.get(&key) {
+            return Ok(*index);
+        }
+        let index = call!(self.tree.namespace, intern_plain_layout(key.0, key.1)).extract()?;
+        Ok(*self.layouts.entry(key).or_insert(index))
+    }
+
+    fn text(&mut self, text: &str) -> Bound<'py, PyString> {
+        let py = self.children.py();
+        self.texts.entry_ref(text).or_insert_with(|| PyString::new(py, text)).clone()
+    }
+
+    // --- passing the changes to Python ---
+
+    fn pass_inodes(&mut self) -> PyResult<()> {
+        self.tree.flush()?;
+        let ns = &self.tree.namespace;
+        let page_of = |(id, _): &(i64, Row)| id >> INDEX_PAGE_BITS;
+        for inodes in self.new_inodes.chunk_by(|one, next| page_of(one) == page_of(next)) {
+            let page = call!(attr!(ns.index), extended_page(page_of(&inodes[0]), inodes.len()));
+            let mut page = Column::of(page)?;
+            for (id, row) in inodes {
+                page.set(*id as usize % page.len(), *row as i32);
+            }
+        }
+        for (_, row) in self.new_inodes.drain(..) {
+            if let Some(writer) = self.new_writers.remove(&row) {
+                let Writer { client_name, client_machine, last_open } = writer;
+                call!(ns, open_file(row, client_name, client_machine, last_open, self.lease_ms));
+            }
+        }
+        Ok(())
+    }
+
+    /// Afterwards Python sees all edits so far. More edits may follow.
+    pub fn finish(&mut self) -> PyResult<()> {
+        self.pass_inodes()?;
+        let ns = &self.tree.namespace;
+        let (py, blocks) = (ns.py(), attr!(ns.blocks));
+        for (directory, [inodes, size, space]) in self.usage.drain() {
+            call!(attr!(ns.totals), add(directory, inodes, size, space));
+        }
+        let added = std::mem::take(&mut self.new_block_count);
+        blocks.setattr(intern!(py, "total"), attr!(blocks.total).add(added)?)?;
+        call!(self.children, forget_search());
+        ns.setattr(intern!(py, "last_inode_id"), self.last_inode_id)
+    }
+}

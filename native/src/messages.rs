@@ -1,0 +1,89 @@
+//! The requests of ClientProtocol that the extension answers; proto/ defines them.
+//!
+//! Required fields are options here, because a request that lacks one must be declined.
+
+use prost::Message;
+
+use crate::outcome::{Outcome, present};
+
+#[derive(Message)]
+pub struct GetFileInfo {
+    #[prost(string, optional, tag = "1")]
+    pub src: Option<String>,
+}
+
+#[derive(Message)]
+pub struct GetListing {
+    #[prost(string, optional, tag = "1")]
+    pub src: Option<String>,
+    #[prost(bytes, optional, tag = "2")]
+    pub start_after: Option<Vec<u8>>,
+    #[prost(bool, optional, tag = "3")]
+    pub need_location: Option<bool>,
+}
+
+#[derive(Message)]
+pub struct GetBlockLocations {
+    #[prost(string, optional, tag = "1")]
+    pub src: Option<String>,
+    #[prost(int64, optional, tag = "2")]
+    pub offset: Option<i64>,
+    #[prost(int64, optional, tag = "3")]
+    pub length: Option<i64>,
+}
+
+#[derive(Message)]
+pub struct Create {
+    #[prost(string, optional, tag = "1")]
+    pub src: Option<String>,
+    #[prost(message, optional, tag = "2")]
+    pub masked: Option<Mode>,
+    #[prost(string, optional, tag = "3")]
+    pub client_name: Option<String>,
+    #[prost(uint32, optional, tag = "4")]
+    pub flags: Option<u32>,
+    #[prost(bool, optional, tag = "5")]
+    pub create_parent: Option<bool>,
+    #[prost(uint32, optional, tag = "6")]
+    pub replication: Option<u32>,
+    #[prost(int64, optional, tag = "7")]
+    pub block_size: Option<i64>,
+    #[prost(int32, repeated, packed = "false", tag = "8")]
+    pub crypto_versions: Vec<i32>,
+    #[prost(message, optional, tag = "9")]
+    pub unmasked: Option<Mode>,
+}
+
+#[derive(Message)]
+pub struct Mkdirs {
+    #[prost(string, optional, tag = "1")]
+    pub src: Option<String>,
+    #[prost(message, optional, tag = "2")]
+    pub masked: Option<Mode>,
+    #[prost(bool, optional, tag = "3")]
+    pub create_parent: Option<bool>,
+    #[prost(message, optional, tag = "4")]
+    pub unmasked: Option<Mode>,
+}
+
+#[derive(Message)]
+pub struct Delete {
+    #[prost(string, optional, tag = "1")]
+    pub src: Option<String>,
+    #[prost(bool, optional, tag = "2")]
+    pub recursive: Option<bool>,
+}
+
+#[derive(Clone, Copy, Message)]
+pub struct Mode {
+    #[prost(uint32, optional, tag = "1")]
+    perm: Option<u32>,
+}
+
+/// The mode of a new inode. The unmasked one counts only below a default ACL, but must be valid.
+pub fn mode_of(masked: Option<Mode>, unmasked: Option<Mode>) -> Outcome<u16> {
+    if let Some(unmasked) = unmasked {
+        present(unmasked.perm)?;
+    }
+    Ok(present(present(masked)?.perm)? as u16 & 0o1777)
+}

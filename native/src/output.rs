@@ -1,0 +1,60 @@
+//! Writes protobuf fields straight into a reply, so that no message has to be built first.
+
+pub trait Output {
+    fn varint(&mut self, value: u64);
+    fn number(&mut self, field: u64, value: i64);
+    fn bytes(&mut self, field: u64, value: &[u8]);
+    /// What `write` adds, after its length.
+    fn delimited<R>(&mut self, write: impl FnOnce(&mut Self) -> R) -> R;
+    fn message<R>(&mut self, field: u64, write: impl FnOnce(&mut Self) -> R) -> R;
+}
+
+const DELIMITED: u64 = 2;
+
+impl Output for Vec<u8> {
+    #[inline]
+    fn varint(&mut self, mut value: u64) {
+        while value >= 0x80 {
+            self.push(value as u8 | 0x80);
+            value >>= 7;
+        }
+        self.push(value as u8);
+    }
+
+    #[inline]
+    fn number(&mut self, field: u64, value: i64) {
+        self.varint(field << 3);
+        self.varint(value as u64);
+    }
+
+    #[inline]
+    fn bytes(&mut self, field: u64, value: &[u8]) {
+        self.varint(field << 3 | DELIMITED);
+        self.varint(value.len() as u64);
+        self.extend_from_slice(value);
+    }
+
+    #[inline]
+    fn delimited<R>(&mut self, write: impl FnOnce(&mut Self) -> R) -> R {
+        let start = self.len();
+        self.push(0);
+        let result = write(self);
+        let end = self.len();
+        let size = end - start - 1;
+        self[start] = size as u8;
+        if size >= 0x80 {
+            // The length needs more than the one byte that was kept for it.
+            self[start] |= 0x80;
+            self.varint(size as u64 >> 7);
+            let more = self.len() - end;
+            self[start + 1..].rotate_right(more);
+        }
+        result
+    }
+
+    #[inline]
+    fn message<R>(&mut self, field: u64, write: impl FnOnce(&mut Self) -> R) -> R {
+        self.varint(field << 3 | DELIMITED);
+        self.delimited(write)
+    }
+}

@@ -1,0 +1,74 @@
+//! Splits what a connection has received into calls. Twin: `rpc.connection.ServerConnection`.
+
+use prost::Message;
+use pyo3::prelude::*;
+use pyo3::types::{PyBytes, PyList, PyTuple};
+
+use crate::input::Input;
+use crate::objects::{Object, attr};
+
+const RPC_PROTOCOL_BUFFER: i32 = 2;
+const RPC_FINAL_PACKET: i32 = 0;
+const RETRY_COUNT_NONE: i32 = -1;
+
+/// RpcRequestHeaderProto
+#[derive(Message)]
+struct Header {
+    #[prost(int32, optional, tag = "1")]
+    kind: Option<i32>,
+    #[prost(int32, optional, tag = "2")]
+    operation: Option<i32>,
+    #[prost(sint32, optional, tag = "3")]
+    call_id: Option<i32>,
+    #[prost(bytes, optional, tag = "4")]
+    client_id: Option<Vec<u8>>,
+    #[prost(sint32, optional, tag = "5")]
+    retry_count: Option<i32>,
+    #[prost(int64, optional, tag = "8")]
+    state_id: Option<i64>,
+}
+
+/// The message, unless it has further fields, repeats one, or is longer than it has to be.
+pub fn exactly<M: Message + Default>(data: &[u8]) -> Option<M> {
+    M::decode(data).ok().filter(|message| message.encoded_len() == data.len())
+}
+
+/// Appends a `request` to `events` for each whole, ordinary call at the start of `data`.
+/// Returns the number of bytes that they take.
+#[pyfunction]
+pub fn split_calls(
+    data: &[u8],
+    frame_bytes_max: usize,
+    request: &Object,
+    events: &Bound<PyList>,
+) -> PyResult<usize> {
+    let py = request.py();
+    let tuple = py.get_type::<PyTuple>();
+    let new_tuple = attr!(tuple.__new__); // That of a named tuple is a function in Python.
+    let (mut input, mut size) = (Input(data), 0);
+    let (mut last_client, mut last_method) = (PyBytes::new(py, b""), PyBytes::new(py, b""));
+    while let Some((header, method, parameter)) = next_call(&mut input, frame_bytes_max) {
+        let client = header.client_id();
+        for (last, now) in [(&mut last_client, client), (&mut last_method, method)] {
+            if last.as_bytes() != now {
+                *last = PyBytes::new(py, now);
+            }
+        }
+        let retries = header.retry_count.unwrap_or(RETRY_COUNT_NONE);
+        let fields =
+            (header.call_id, &last_client, retries, header.state_id, &last_method, parameter);
+        events.append(new_tuple.call1((request, fields))?)?;
+        size = data.len() - input.0.len();
+    }
+    Ok(size)
+}
+
+fn next_call<'a>(input: &mut Input<'a>, bytes_max: usize) -> Option<(Header, &'a [u8], &'a [u8])> {
+    let size = input.u32()? as usize;
+    let mut body = Input(input.take(size).filter(|_| size <= bytes_max)?);
+    let header: Header = exactly(body.delimited()?)?;
+    let is_call = (header.kind?, header.operation?) == (RPC_PROTOCOL_BUFFER, RPC_FINAL_PACKET)
+        && header.call_id? >= 0
+        && header.client_id.is_some();
+    is_call.then_some((header, body.delimited()?, body.delimited()?))
+}

@@ -1,0 +1,203 @@
+//! Replies to at-most-once calls, in 70 bytes each. Twin: `namenode.retrycache`. Enforces P4.
+
+use std::collections::VecDeque;
+use std::hash::BuildHasher;
+
+use hashbrown::{DefaultHashBuilder, HashTable};
+use pyo3::prelude::*;
+
+use crate::edits::CallId;
+use crate::objects::{Object, attr};
+use crate::tree::{Row, Tree};
+
+/// The index has many tables, so that none of them takes long to grow (P7).
+const TABLES: usize = 64;
+const EXPIRY_INTERVAL_MS: i64 = 1000;
+const EXPIRED_MAX: usize = 1000;
+
+type Key = ([u8; 16], u32);
+
+pub enum Answer {
+    Object(Py<PyAny>),
+    /// The values from which the reply to a create is made if it is needed again.
+    Created {
+        inode_id: i64,
+        time_ms: i64,
+        permission: Py<PyAny>,
+        layout: Py<PyAny>,
+    },
+}
+
+impl Answer {
+    pub fn created(tree: &Tree, file: Row) -> PyResult<Self> {
+        let ns = &tree.namespace;
+        Ok(Answer::Created {
+            inode_id: tree.ids.get(file),
+            time_ms: tree.mtimes.get(file),
+            permission: attr!(ns.permissions).get_item(tree.perms.get(file))?.unbind(),
+            layout: attr!(ns.layouts).get_item(tree.layout_of.get(file))?.unbind(),
+        })
+    }
+}
+
+struct Entry {
+    key: Key,
+    expires_ms: i64,
+    answer: Answer,
+}
+
+/// Entries, oldest first. They are numbered as they arrive; the numbers wrap around.
+#[derive(Default)]
+struct Queue {
+    entries: VecDeque<Entry>,
+    first: u32,
+}
+
+impl Queue {
+    fn position(&self, number: &u32) -> usize {
+        number.wrapping_sub(self.first) as usize
+    }
+
+    fn key(&self, number: &u32) -> Key {
+        self.entries[self.position(number)].key
+    }
+}
+
+#[pyclass]
+pub struct RetryCache {
+    life_ms: i64,
+    entries_max: usize,
+    known_call: Py<PyAny>,
+    created: Py<PyAny>,
+    queue: Queue,
+    tables: Vec<HashTable<u32>>,
+    hasher: DefaultHashBuilder,
+    next_expiry_ms: i64,
+    #[pyo3(get)]
+    found_count: u64,
+    #[pyo3(get)]
+    added_count: u64,
+}
+
+#[pymethods]
+impl RetryCache {
+    #[new]
+    fn new(life_ms: i64, entries_max: usize, known_call: Py<PyAny>, created: Py<PyAny>) -> Self {
+        Self {
+            life_ms,
+            entries_max,
+            known_call,
+            created,
+            queue: Queue::default(),
+            tables: vec![HashTable::new(); TABLES],
+            hasher: DefaultHashBuilder::default(),
+            next_expiry_ms: 0,
+            found_count: 0,
+            added_count: 0,
+        }
+    }
+
+    fn __len__(&self) -> usize {
+        self.queue.entries.len()
+    }
+
+    fn find<'py>(
+        &mut self,
+        py: Python<'py>,
+        client_id: &[u8],
+        call_id: i32,
+        now_ms: i64,
+    ) -> PyResult<Option<Object<'py>>> {
+        let position = self.position(CallId { client: client_id, number: call_id });
+        let entry = position.map(|position| &self.queue.entries[position]);
+        let Some(entry) = entry.filter(|entry| entry.expires_ms > now_ms) else { return Ok(None) };
+        self.found_count += 1;
+        let answer = match &entry.answer {
+            Answer::Object(answer) => answer.clone_ref(py),
+            Answer::Created { inode_id, time_ms, permission, layout } => {
+                let (policy_id, has_acl) = (0, false);
+                let values = (inode_id, time_ms, time_ms, permission, layout, policy_id, has_acl);
+                self.created.call1(py, values)?
+            }
+        };
+        self.known_call.bind(py).call1((answer, entry.expires_ms)).map(Some)
+    }
+
+    fn add(&mut self, client_id: &[u8], call_id: i32, answer: Py<PyAny>, now_ms: i64) {
+        self.remember(
+            CallId { client: client_id, number: call_id },
+            Answer::Object(answer),
+            now_ms,
+        );
+    }
+
+    /// Removes some of the expired entries; returns true if none is left.
+    fn expire(&mut self, now_ms: i64) -> bool {
+        for _ in 0..EXPIRED_MAX {
+            let entries = &mut self.queue.entries;
+            if entries.front().is_none_or(|oldest| oldest.expires_ms > now_ms) {
+                if entries.len() < entries.capacity() / 4 {
+                    entries.shrink_to_fit();
+                }
+                self.next_expiry_ms = now_ms + EXPIRY_INTERVAL_MS;
+                return true;
+            }
+            self.remove_oldest();
+        }
+        false
+    }
+}
+
+impl RetryCache {
+    /// Whether the call has an entry, even an expired one.
+    pub fn knows(&self, call: CallId) -> bool {
+        self.position(call).is_some()
+    }
+
+    pub fn remember(&mut self, call: CallId, answer: Answer, now_ms: i64) {
+        let Some(key) = key_of(call) else { return };
+        if now_ms >= self.next_expiry_ms {
+            self.expire(now_ms);
+        }
+        if let Some(position) = self.position(call) {
+            self.queue.entries[position].answer = answer;
+            return;
+        }
+        if self.queue.entries.len() >= self.entries_max {
+            self.remove_oldest();
+        }
+        let number = self.queue.first.wrapping_add(self.queue.entries.len() as u32);
+        let expires_ms = now_ms.saturating_add(self.life_ms);
+        self.queue.entries.push_back(Entry { key, expires_ms, answer });
+        let (table, hash) = self.slot(key);
+        let hash_of = |number: &u32| self.hasher.hash_one(self.queue.key(number));
+        self.tables[table].insert_unique(hash, number, hash_of);
+        self.added_count += 1;
+    }
+
+    fn position(&self, call: CallId) -> Option<usize> {
+        let key = key_of(call)?;
+        let (table, hash) = self.slot(key);
+        let number = self.tables[table].find(hash, |number| self.queue.key(number) == key)?;
+        Some(self.queue.position(number))
+    }
+
+    fn remove_oldest(&mut self) {
+        let Some(oldest) = self.queue.entries.pop_front() else { return };
+        let (table, hash) = self.slot(oldest.key);
+        let found = self.tables[table].find_entry(hash, |number| *number == self.queue.first);
+        found.expect("every entry is in the index").remove();
+        self.queue.first = self.queue.first.wrapping_add(1);
+    }
+
+    /// A table uses the lowest and the highest bits of a hash, so those between choose it.
+    fn slot(&self, key: Key) -> (usize, u64) {
+        let hash = self.hasher.hash_one(key);
+        ((hash >> 32) as usize % TABLES, hash)
+    }
+}
+
+/// `None` for ids that identify no call.
+fn key_of(call: CallId) -> Option<Key> {
+    Some((call.client.try_into().ok()?, call.number.try_into().ok()?))
+}

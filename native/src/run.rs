@@ -1,0 +1,99 @@
+//! Answers consecutive calls of one method (`rpc.runs`). Twin: the dispatch in `rpc.server`.
+
+use pyo3::prelude::*;
+use pyo3::types::{PyBytes, PyDict, PyList};
+
+use crate::edits::CallId;
+use crate::outcome::{Outcome, attempted, present, require};
+use crate::output::Output;
+
+const SUCCESS: i64 = 0;
+const IPC_VERSION: i64 = 9;
+
+type Bytes<'py> = Bound<'py, PyBytes>;
+/// `rpc.connection.Request`
+type Request<'py> = (i32, Bytes<'py>, i32, Option<i64>, Bytes<'py>, Bytes<'py>);
+/// The number of answered calls, and the frames of their replies.
+pub type Answered<'py> = (usize, Bytes<'py>);
+
+/// `rpc.runs.Run`
+#[derive(FromPyObject)]
+pub struct Run<'py> {
+    events: Bound<'py, PyList>,
+    start: usize,
+    header: Bytes<'py>,
+    retried: Bound<'py, PyDict>,
+    state_id: Option<i64>,
+    bytes_max: usize,
+}
+
+pub struct Call<'a> {
+    pub id: CallId<'a>,
+    pub state_id: Option<i64>,
+    pub parameter: &'a [u8],
+}
+
+pub trait Handler {
+    /// Writes the fields of the response.
+    fn handle(&mut self, call: &Call, response: &mut Vec<u8>) -> Outcome;
+
+    /// The last transaction that this handler has logged.
+    fn logged_txid(&self) -> Option<i64> {
+        None
+    }
+}
+
+impl<'py> Run<'py> {
+    /// Answers up to the first call that is declined.
+    pub fn answer(&self, handler: &mut impl Handler) -> PyResult<Answered<'py>> {
+        let (mut replies, mut response) = (Vec::with_capacity(1024), Vec::with_capacity(1024));
+        let mut index = self.start;
+        while index < self.events.len() && replies.len() < self.bytes_max {
+            let Some(request) = attempted(self.request(index))? else { break };
+            let (number, client, retry_count, state_id, _, parameter) = request;
+            let id = CallId { client: client.as_bytes(), number };
+            let call = Call { id, state_id, parameter: parameter.as_bytes() };
+            response.clear();
+            let Some(()) = attempted(handler.handle(&call, &mut response))? else { break };
+            let state_id = self.state_id.map(|before| handler.logged_txid().unwrap_or(before));
+            write_reply(&mut replies, id, retry_count, state_id, &response);
+            index += 1;
+        }
+        Ok((index - self.start, PyBytes::new(self.events.py(), &replies)))
+    }
+
+    /// Declines other events, other methods, and all attempts of a call that was retried.
+    fn request(&self, index: usize) -> Outcome<Request<'py>> {
+        let request: Request = present(self.events.get_item(index)?.extract().ok())?;
+        let (number, client, retry_count, _, header, _) = &request;
+        require(header.as_bytes() == self.header.as_bytes() && *retry_count <= 0)?;
+        require(self.retried.is_empty() || !self.retried.contains((client, number))?)?;
+        Ok(request)
+    }
+}
+
+/// Twin: `rpc.connection.success_frame`.
+fn write_reply(
+    out: &mut Vec<u8>,
+    id: CallId,
+    retries: i32,
+    state_id: Option<i64>,
+    response: &[u8],
+) {
+    let start = out.len();
+    out.extend([0; 4]);
+    out.delimited(|header| {
+        header.number(1, id.number.into());
+        header.number(2, SUCCESS);
+        header.number(3, IPC_VERSION);
+        header.bytes(7, id.client);
+        header.number(8, (((retries << 1) ^ (retries >> 31)) as u32).into());
+        if let Some(state_id) = state_id {
+            header.number(9, state_id);
+        }
+    });
+    out.varint(response.len() as u64);
+    out.extend_from_slice(response);
+    let size = (out.len() - start - 4) as u32;
+    out[start..start + 4].copy_from_slice(&size.to_be_bytes());
+}

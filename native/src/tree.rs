@@ -1,0 +1,261 @@
+//! A view of Python's `namespace.tree.Namespace`. It lives for one run of calls or edits, so
+//! nothing that it remembers can become outdated.
+
+use std::cmp::Ordering;
+use std::iter::successors;
+use std::rc::Rc;
+
+use hashbrown::HashMap;
+use pyo3::prelude::*;
+use pyo3::types::{PyBytes, PyDict, PyList};
+
+use crate::column::Column;
+use crate::edits::Block;
+use crate::objects::{Object, attr};
+use crate::outcome::{Outcome, present, require};
+
+pub type Row = usize;
+pub const ROOT: Row = 0;
+pub const FILE: u8 = 1;
+pub const DIRECTORY: u8 = 2;
+pub const NO_BLOCK: i64 = 0;
+pub const MANY_BLOCKS: i64 = -1;
+/// A path of this size is within all of Hadoop's limits on length and depth.
+const PATH_BYTES_MAX: usize = 1000;
+
+pub struct Permission {
+    pub user: String,
+    pub group: String,
+    pub mode: u16,
+}
+
+#[derive(Clone, Copy, Default)]
+pub struct Layout {
+    pub replication: i16,
+    pub block_size: i64,
+    pub policy_id: i8,
+}
+
+/// A dictionary by row, for what few inodes have.
+pub struct SideTable<'py>(pub Bound<'py, PyDict>);
+
+impl<'py> SideTable<'py> {
+    pub fn of(dictionary: Object<'py>) -> PyResult<Self> {
+        Ok(Self(dictionary.cast_into()?))
+    }
+
+    pub fn get(&self, row: Row) -> PyResult<Option<Object<'py>>> {
+        if self.0.is_empty() { Ok(None) } else { self.0.get_item(row) }
+    }
+
+    pub fn has(&self, row: Row) -> PyResult<bool> {
+        Ok(self.get(row)?.is_some())
+    }
+}
+
+/// A name in a directory that exists.
+#[derive(Clone, Copy)]
+pub struct Place<'a> {
+    pub directory: Row,
+    pub name: &'a [u8],
+    /// Where the name is, or belongs, among the children.
+    pub index: usize,
+    pub child_count: usize,
+    pub row: Option<Row>,
+}
+
+pub struct Tree<'py> {
+    pub namespace: Object<'py>,
+    pub ids: Column<'py, i64>,
+    pub parents: Column<'py, i32>,
+    pub names: Bound<'py, PyList>,
+    pub kinds: Column<'py, u8>,
+    pub perms: Column<'py, u32>,
+    pub mtimes: Column<'py, i64>,
+    pub atimes: Column<'py, i64>,
+    pub layout_of: Column<'py, u32>,
+    pub block_ids: Column<'py, i64>,
+    pub block_stamps: Column<'py, i64>,
+    pub block_lengths: Column<'py, i64>,
+    pub many_blocks: SideTable<'py>,
+    pub children: SideTable<'py>,
+    pub open_files: SideTable<'py>,
+    pub acls: SideTable<'py>,
+    pub xattrs: SideTable<'py>,
+    pub policies: SideTable<'py>,
+    pub snapshottable: SideTable<'py>,
+    permissions: HashMap<u32, Rc<Permission>>,
+    layouts: HashMap<u32, Layout>,
+    /// The last one that was looked up. The extension neither moves nor removes directories.
+    last_directory: (String, Row),
+}
+
+impl<'py> Tree<'py> {
+    pub fn of(ns: &Object<'py>) -> PyResult<Self> {
+        let blocks = attr!(ns.blocks);
+        Ok(Self {
+            namespace: ns.clone(),
+            ids: Column::of(attr!(ns.ids))?,
+            parents: Column::of(attr!(ns.parents))?,
+            names: attr!(ns.names).cast_into()?,
+            kinds: Column::of(attr!(ns.kinds))?,
+            perms: Column::of(attr!(ns.perms))?,
+            mtimes: Column::of(attr!(ns.mtimes))?,
+            atimes: Column::of(attr!(ns.atimes))?,
+            layout_of: Column::of(attr!(ns.layout_of))?,
+            block_ids: Column::of(attr!(blocks.ids))?,
+            block_stamps: Column::of(attr!(blocks.stamps))?,
+            block_lengths: Column::of(attr!(blocks.lengths))?,
+            many_blocks: SideTable::of(attr!(blocks.many))?,
+            children: SideTable::of(attr!(ns.children.rows))?,
+            open_files: SideTable::of(attr!(ns.open_files))?,
+            acls: SideTable::of(attr!(ns.acls))?,
+            xattrs: SideTable::of(attr!(ns.xattrs))?,
+            policies: SideTable::of(attr!(ns.directory_policies))?,
+            snapshottable: SideTable::of(attr!(ns.snapshots.directories))?,
+            permissions: HashMap::new(),
+            layouts: HashMap::new(),
+            last_directory: (String::new(), ROOT),
+        })
+    }
+
+    /// Appends the new rows to Python's columns.
+    pub fn flush(&mut self) -> PyResult<()> {
+        self.ids.flush()?;
+        self.parents.flush()?;
+        self.kinds.flush()?;
+        self.perms.flush()?;
+        self.mtimes.flush()?;
+        self.atimes.flush()?;
+        self.layout_of.flush()?;
+        self.block_ids.flush()?;
+        self.block_stamps.flush()?;
+        self.block_lengths.flush()
+    }
+
+    // --- paths ---
+
+    /// Declines the root, paths that are not in their plain form, and missing parents.
+    pub fn place<'a>(&mut self, path: &'a str) -> Outcome<Place<'a>> {
+        require(path.starts_with('/') && path.len() <= PATH_BYTES_MAX)?;
+        let (parent, name) = present(path.rsplit_once('/'))?;
+        if parent != self.last_directory.0 {
+            let mut row = ROOT;
+            for name in parent.split('/').skip(1) {
+                row = present(self.find(row, plain(name)?)?.row)?;
+                require(self.kinds.get(row) == DIRECTORY)?;
+            }
+            self.last_directory = (parent.to_owned(), row);
+        }
+        Ok(self.find(self.last_directory.1, plain(name)?)?)
+    }
+
+    /// The file at a place; declines if there is none.
+    pub fn file_at(&self, place: &Place) -> Outcome<Row> {
+        present(place.row.filter(|row| self.kinds.get(*row) == FILE))
+    }
+
+    pub fn find<'a>(&self, directory: Row, name: &'a [u8]) -> PyResult<Place<'a>> {
+        let mut place = Place { directory, name, index: 0, child_count: 0, row: None };
+        let Some(children) = self.children_of(directory)? else { return Ok(place) };
+        place.child_count = children.len();
+        let mut end = children.len();
+        while place.index < end {
+            // The last name is tried first, because files are often created in ascending order.
+            let index = if end == children.len() { end - 1 } else { place.index.midpoint(end) };
+            let row = children.get(index) as Row;
+            match name_order(self.name(row)?.as_bytes(), name) {
+                Ordering::Less => place.index = index + 1,
+                Ordering::Greater => end = index,
+                Ordering::Equal => return Ok(Place { index, row: Some(row), ..place }),
+            }
+        }
+        Ok(place)
+    }
+
+    /// `None` for an empty directory.
+    pub fn children_of(&self, directory: Row) -> PyResult<Option<Column<'py, i32>>> {
+        self.children.get(directory)?.map(Column::of).transpose()
+    }
+
+    pub fn parent(&self, row: Row) -> Option<Row> {
+        self.parents.get(row).try_into().ok()
+    }
+
+    /// The row, then its ancestors.
+    pub fn upwards(&self, row: Row) -> impl Iterator<Item = Row> {
+        successors(Some(row), |row| self.parent(*row))
+    }
+
+    /// The entry of the row, or of its nearest ancestor that has one.
+    pub fn inherited(&self, table: &SideTable<'py>, row: Row) -> PyResult<Option<Object<'py>>> {
+        self.upwards(row).find_map(|row| table.get(row).transpose()).transpose()
+    }
+
+    // --- attributes ---
+
+    pub fn name(&self, row: Row) -> PyResult<Bound<'py, PyBytes>> {
+        Ok(self.names.get_item(row)?.cast_into()?)
+    }
+
+    pub fn permission(&mut self, row: Row) -> Outcome<Rc<Permission>> {
+        let (ns, index) = (&self.namespace, self.perms.get(row));
+        if let Some(known) = self.permissions.get(&index) {
+            return Ok(known.clone());
+        }
+        let (user, group, mode) = present(attr!(ns.permissions).get_item(index)?.extract().ok())?;
+        Ok(self
+            .permissions
+            .entry(index)
+            .or_insert(Rc::new(Permission { user, group, mode }))
+            .clone())
+    }
+
+    pub fn layout(&mut self, file: Row) -> Outcome<Layout> {
+        let (ns, index) = (&self.namespace, self.layout_of.get(file));
+        if let Some(known) = self.layouts.get(&index) {
+            return Ok(*known);
+        }
+        let values = attr!(ns.layouts).get_item(index)?.extract::<(_, _, _, i8)>();
+        let (replication, block_size, policy_id, _) = present(values.ok())?;
+        Ok(*self.layouts.entry(index).or_insert(Layout { replication, block_size, policy_id }))
+    }
+
+    pub fn blocks(&self, file: Row) -> Outcome<Vec<Block>> {
+        Ok(match self.block_ids.get(file) {
+            NO_BLOCK => vec![],
+            MANY_BLOCKS => Column::<i64>::of(present(self.many_blocks.get(file)?)?)?
+                .cells()
+                .chunks_exact(3)
+                .map(|of| Block { id: of[0].get(), stamp: of[1].get(), length: of[2].get() })
+                .collect(),
+            id => {
+                let (length, stamp) = (self.block_lengths.get(file), self.block_stamps.get(file));
+                vec![Block { id, length, stamp }]
+            }
+        })
+    }
+
+    pub fn length(&self, file: Row) -> Outcome<i64> {
+        Ok(match self.block_ids.get(file) {
+            NO_BLOCK => 0,
+            MANY_BLOCKS => total_length(&self.blocks(file)?),
+            _ => self.block_lengths.get(file),
+        })
+    }
+}
+
+/// Impossible lengths overflow as they do in Java.
+pub fn total_length(blocks: &[Block]) -> i64 {
+    blocks.iter().fold(0, |sum, block| sum.wrapping_add(block.length))
+}
+
+fn plain(name: &str) -> Outcome<&[u8]> {
+    require(!matches!(name, "" | "." | ".." | ".snapshot" | ".reserved") && !name.contains(':'))?;
+    Ok(name.as_bytes())
+}
+
+/// Hadoop compares bytes as signed (DFSUtilClient.compareBytes).
+fn name_order(one: &[u8], other: &[u8]) -> Ordering {
+    one.iter().map(|byte| *byte as i8).cmp(other.iter().map(|byte| *byte as i8))
+}

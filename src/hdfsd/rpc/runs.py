@@ -1,0 +1,36 @@
+"""Data. A run: consecutive calls of one method that a connection has received together.
+
+A run handler answers as many of them as it can in one go, without an object for each call (D19).
+The first call that it leaves goes to the method's ordinary handler.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass
+from typing import TypeAlias
+
+from hdfsd.rpc.connection import Caller, ServerEvent
+
+
+@dataclass(slots=True)
+class Run:
+    caller: Caller
+    events: list[ServerEvent]
+    start: int
+    """Index of its first call."""
+    header: bytes
+    """It ends before the first event that is no request with this header."""
+    retried: Mapping[tuple[bytes, int], int]
+    """Calls that the handler must leave, because they may be late (rpc.repeats)."""
+    state_id: int | None
+    """For the replies; None if they have none."""
+    bytes_max: int
+    """The handler stops when its replies have reached this size."""
+
+
+Answered: TypeAlias = tuple[int, bytes]
+"""The number of answered calls, and the frames of their replies."""
+NONE_ANSWERED: Answered = (0, b"")
+RunHandler: TypeAlias = Callable[[Run], Answered]
+"""May raise RemoteFault before it has changed anything; that leaves all calls."""

@@ -1,0 +1,13 @@
+"""The extension and Python agree, while the namespace changes and DataNodes come and go."""
+
+import pytest
+
+from tests.support.twin_seeds import compare_calls, compare_replay
+
+pytestmark = [pytest.mark.sim, pytest.mark.usefixtures("extension")]
+
+
+@pytest.mark.parametrize("first", range(100, 250, 10))
+def test_replies_edits_and_state_are_equal(first: int) -> None:
+    natively = [compare_replay(seed, compare_calls(seed)) for seed in range(first, first + 10)]
+    assert any(natively)

@@ -1,0 +1,168 @@
+"""Driver. Random calls of clients and events of DataNodes, to compare the extension with Python.
+
+Paths have few names, so that calls often meet what earlier ones have made.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from random import Random
+
+from hdfsd.base.ids import Block
+from hdfsd.blocks.located import located_block
+from hdfsd.namespace.inode import DIRECTORY, FILE
+from hdfsd.wire.messages import Message, acl, hdfs, xattr
+from hdfsd.wire.messages import client_namenode as c
+from tests.support.small_namenode import POOL, HandlerRig, extended
+
+NODES = ("dn1", "dn2", "dn3", "dn4")
+USERS = ("hdfs", "hdfs", "ann", "bob")
+NAMES = ("a", "b", "c", "d", "aa", "é", ".e")
+ODD_NAMES = ("", ".", "..", ".snapshot", ".snapshot/s", ".reserved", "x:y", "😀", "\0", "n" * 256)
+MODES = (0o777, 0o777, 0o777, 0o1777, 0o1777, 0o755, 0o770, 0o707, 0o711, 0o666, 0o7777)
+FREQUENT = ("getFileInfo", "getListing", "getBlockLocations", "create", "mkdirs", "delete")
+WRITING = ("create", "addBlock", "addBlock", "complete", "complete", "rename", "rename2")
+RARE = (
+    *("setPermission", "setOwner", "setTimes", "setQuota", "setStoragePolicy", "modifyAclEntries"),
+    *("setXAttr", "allowSnapshot", "createSnapshot", "createSnapshot", "deleteSnapshot", "append"),
+)
+LONG_MAX = (1 << 63) - 1
+
+
+class RandomCalls:
+    def __init__(self, seed: int, rig: HandlerRig) -> None:
+        """Requests refer to what `rig` has at the time."""
+        self.random = Random(seed)
+        self._ns = rig.state.namespace
+
+    def method(self) -> str:
+        return self.random.choice(self.random.choices((FREQUENT, WRITING, RARE), (5, 4, 1.5))[0])
+
+    def request(self, method: str) -> Message:
+        if method in ("addBlock", "complete"):
+            return self._writing(method)
+        return self._frequent(method) if method in FREQUENT else self._other(method)
+
+    def _frequent(self, method: str) -> Message:
+        pick, path, flag = self.random.choice, self._path(), self.random.random() < 0.5
+        match method:
+            case "getFileInfo":
+                return c.GetFileInfoRequestProto(src=path)
+            case "getListing":
+                after = pick(("", "", "/", *NAMES)).encode()
+                return c.GetListingRequestProto(src=path, startAfter=after, needLocation=False)
+            case "getBlockLocations":
+                offset, length = pick((0, 0, 7, 10, 99)), pick((0, 3, 10, LONG_MAX, LONG_MAX + 1))
+                path = self._usually(self._existing(FILE), path)
+                return c.GetBlockLocationsRequestProto(src=path, offset=offset, length=length)
+            case "mkdirs":
+                return c.MkdirsRequestProto(src=path, masked=self._mode(), createParent=flag)
+            case "delete":
+                return c.DeleteRequestProto(src=path, recursive=self._usually(False, True))
+        return c.CreateRequestProto(
+            src=path,
+            masked=self._mode(),
+            unmasked=pick((None, self._mode())),
+            clientName=self._usually("one", "two", "😀"),
+            createFlag=self._usually(pick((1, 3)), 0, 2, 0x11, 0x81),
+            createParent=flag,
+            replication=self._usually(3, 0, 1, 4, 513),
+            blockSize=self._usually(10, 0, 1 << 62, 1 << 63),
+            cryptoProtocolVersion=pick(([], [2])),
+            storagePolicy=self._usually(None, "COLD", ""),
+        )
+
+    def _writing(self, method: str) -> Message:
+        ns = self._ns
+        rows = sorted(row for row in ns.open_files if ns.is_current(row))
+        row = self.random.choice(rows) if rows else None
+        path = self._path() if row is None else ns.path_of_row(row)
+        last = None if row is None else ns.blocks.last(row)
+        block = last and extended(written(last))
+        if method == "addBlock":
+            return c.AddBlockRequestProto(src=path, clientName="one", previous=block)
+        return c.CompleteRequestProto(src=path, clientName="one", last=block)
+
+    def _other(self, method: str) -> Message:
+        pick, path, ns = self.random.choice, self._path(), self._ns
+        root = ns.path_of_row(pick(sorted(ns.snapshots.directories)))
+        entry = acl.AclEntryProto(type=0, scope=pick((0, 1)), permissions=pick((0, 7)), name="ann")
+        secret = xattr.XAttrProto(namespace=2, name="hdfs.unreadable.by.superuser")
+        return {
+            "rename": c.RenameRequestProto(src=path, dst=self._path()),
+            "rename2": c.Rename2RequestProto(src=path, dst=self._path(), overwriteDest=True),
+            "append": c.AppendRequestProto(src=path, clientName="one"),
+            "setPermission": c.SetPermissionRequestProto(src=path, permission=self._mode()),
+            "setOwner": c.SetOwnerRequestProto(src=path, groupname=pick(("ann-group", "g" * 128))),
+            "setTimes": c.SetTimesRequestProto(src=path, mtime=pick((5, 2**64 - 1)), atime=6),
+            "setQuota": c.SetQuotaRequestProto(
+                path=path, namespaceQuota=pick((3, 9)), storagespaceQuota=LONG_MAX
+            ),
+            "setStoragePolicy": c.SetStoragePolicyRequestProto(src=path, policyName="ALL_SSD"),
+            "modifyAclEntries": acl.ModifyAclEntriesRequestProto(src=path, aclSpec=[entry]),
+            "setXAttr": xattr.SetXAttrRequestProto(src=path, xAttr=secret, flag=3),
+            "allowSnapshot": c.AllowSnapshotRequestProto(snapshotRoot=path),
+            "createSnapshot": c.CreateSnapshotRequestProto(snapshotRoot=root, snapshotName="s"),
+            "deleteSnapshot": c.DeleteSnapshotRequestProto(snapshotRoot=root, snapshotName="s"),
+        }[method]
+
+    def event(self) -> Callable[[HandlerRig], None]:
+        """Something that changes what readers are shown, without an edit."""
+        name, kind = self.random.choice(NODES), self.random.randrange(12)
+        admin_state = self.random.choice(hdfs.DatanodeInfoProto.AdminState.values())
+
+        def happen(rig: HandlerRig) -> None:
+            blocks = rig.state.blocks
+            node = blocks.node(rig.nodes[name].datanodeID.datanodeUuid)
+            (storage,) = node.storages.values()
+            if kind == 0:
+                node.set_admin_state(admin_state)
+            elif kind == 1:
+                node.connected = False
+            elif kind == 2:
+                storage.failed = True
+            elif kind == 3 and (held := list(map(blocks.blocks.block, storage.rows))):
+                newest = max(held, key=lambda block: block.block_id)
+                blocks.report_bad_blocks([located_block(newest, POOL, 0, [storage])])
+            else:
+                node.set_admin_state(hdfs.DatanodeInfoProto.NORMAL)
+                rig.heartbeat(name)
+
+        return happen
+
+    def _usually(self, usual: object, *others: object) -> object:
+        return usual if self.random.random() < 0.92 else self.random.choice(others)
+
+    def _mode(self) -> acl.FsPermissionProto:
+        return acl.FsPermissionProto(perm=self.random.choice(MODES))
+
+    def _existing(self, *kinds: int) -> str:
+        rows = [row for row in self._ns.rows_by_id() if self._ns.kinds[row] in kinds]
+        return self._ns.path_of_row(self.random.choice(rows)) if rows else "/"
+
+    def _path(self) -> str:
+        if self.random.random() < 0.4:
+            return self._existing(FILE, DIRECTORY)
+        name = self._usually(self.random.choice(NAMES), *ODD_NAMES, "a/b", "a/", "/a")
+        return f"{self._existing(DIRECTORY).rstrip('/')}/{name}"
+
+
+def written(block: Block) -> Block:
+    """The block with its final length."""
+    return Block(block.block_id, (10, 10, 7, 10, 0)[block.block_id % 5], block.gen_stamp)
+
+
+def report_written(rig: HandlerRig) -> None:
+    """One to four DataNodes report each block that is being written."""
+    blocks = rig.state.blocks.blocks
+    for block in list(map(blocks.block, blocks.open)):
+        rig.received(written(block), *NODES[: (3, 1, 3, 4)[block.block_id % 4]])
+
+
+def damaged(data: bytes, random: Random) -> bytes:
+    """With a byte changed, or a few bytes left out or repeated."""
+    at = random.randrange(len(data))
+    changed = data[:at] + random.randbytes(1) + data[at + 1 :]
+    return random.choice(
+        (changed, changed, data[:at], data[:at] + data[at + 2 :], data + data[at:])
+    )

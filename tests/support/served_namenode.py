@@ -1,0 +1,100 @@
+"""Driver. The handlers of a NameNode behind an RPC server, with or without the extension."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Sequence
+from functools import partial
+from unittest.mock import patch
+
+from hdfsd.base import native
+from hdfsd.namenode.answers import Created, packed
+from hdfsd.namenode.background_work import repeat
+from hdfsd.namenode.native_calls import run_handlers
+from hdfsd.namespace import inode_records
+from hdfsd.rpc.connection import ClientConnection, Response
+from hdfsd.rpc.runs import Answered, Run, RunHandler
+from hdfsd.rpc.server import RpcServer
+from hdfsd.wire.services import CLIENT_PROTOCOL, PROTOCOLS
+from tests.support.child_ids import child_ids
+from tests.support.random_calls import NODES
+from tests.support.recording_transport import OneAddress, RecordingTransport
+from tests.support.small_namenode import CLIENT, HandlerRig
+from tests.support.usage_from_scratch import used_below
+
+METHODS = PROTOCOLS[CLIENT_PROTOCOL].methods
+
+
+class ServedNameNode(HandlerRig):
+    def __init__(self, *, extension: bool, active: bool = True, **keys: str) -> None:
+        self.answered_natively: Counter[str] = Counter()
+        self._switch = patch.object(native, "AVAILABLE", extension)
+        with self._switch:
+            super().__init__(active=active, **keys)
+            handlers = run_handlers(self.context)
+        self.add_nodes(*NODES)
+        self.server = RpcServer(
+            {CLIENT_PROTOCOL: self.client},
+            clock=self.clock,
+            state_id=lambda: self.state.applied_txid,
+        )
+        self.server.policy.repeat = partial(repeat, self.state)
+        self.server.policy.runs = {
+            key: partial(self._counted, key[1], handler) for key, handler in handlers.items()
+        }
+        self._network = OneAddress()
+
+    def _counted(self, method: str, handler: RunHandler, run: Run) -> Answered:
+        count, frames = handler(run)
+        self.answered_natively[method] += count
+        return count, frames
+
+    async def connect(self, user: str = "hdfs") -> RecordingTransport:
+        if self._network.factory is None:
+            await self.server.start(self._network, self._network.address)
+        transport = RecordingTransport()
+        transport.protocol = self._network.factory()
+        transport.protocol.connection_made(transport)
+        self.send(transport, [ClientConnection(CLIENT).opening(CLIENT_PROTOCOL, user, None)])
+        return transport
+
+    def send(self, transport: RecordingTransport, frames: Sequence[bytes]) -> list[Response]:
+        """Sends the frames in one piece; returns the replies since the last call."""
+        with self._switch:
+            transport.protocol.data_received(b"".join(frames))
+        written, transport.writes = transport.writes, []
+        return ClientConnection(CLIENT).receive(b"".join(written))
+
+    def contents(self, call_ids: range) -> dict[str, object]:
+        """All state, except which rows hold it."""
+        state, ns, blocks = self.state, self.state.namespace, self.state.blocks.blocks
+        assert all(blocks.row(blocks.block_id(row)) == row for row in blocks.rows())
+        return {
+            "inodes": list(inode_records.all_records(ns)),
+            "shared": (ns.permissions, ns.layouts),
+            "children": child_ids(ns),
+            "usage": used_below(ns),
+            "versions": dict(ns.snapshots.versions.items()),
+            "counters": (ns.last_inode_id, ns.gen_stamp, ns.last_block_id, state.applied_txid),
+            "totals": (ns.inode_count, ns.blocks.total, blocks.complete_count, blocks.safe_count),
+            "leases": list(ns.leases.open_files()),
+            "blocks": {
+                blocks.block(row): (
+                    *(blocks.inode_id(row), blocks.replication(row), blocks.state(row)),
+                    [storage.storage_id for storage in blocks.holders(row)],
+                )
+                for row in blocks.rows()
+            },
+            "reports": (state.blocks.rules().first_id, state.blocks.queued_message_count),
+            "retries": [self._remembered(call_id) for call_id in call_ids],
+        }
+
+    def _remembered(self, call_id: int) -> object:
+        known = self.state.retry.find(CLIENT, call_id, self.clock.now_ms())
+        if self.state.is_active and known is not None and isinstance(known.answer, Created):
+            return known._replace(answer=packed(known.answer.answer()))
+        return known
+
+
+def frame_of(method: str, parameter: bytes, call_id: int, **header: int) -> bytes:
+    return ClientConnection(CLIENT).request(METHODS[method], parameter, call_id=call_id, **header)

@@ -1,0 +1,118 @@
+"""Driver. One seed of random work has equal results with the extension and without it."""
+
+from __future__ import annotations
+
+import asyncio
+from collections import Counter
+from random import Random
+
+from hdfsd.base.ids import NAMENODE_LAYOUT_VERSION
+from hdfsd.editlog import ops
+from hdfsd.namenode.native_replay import replay_run
+from hdfsd.rpc.connection import Response
+from hdfsd.standby.replay import replay
+from hdfsd.wire.messages import client_namenode
+from tests.support import random_calls
+from tests.support.random_calls import FREQUENT, USERS, RandomCalls
+from tests.support.served_namenode import ServedNameNode, frame_of
+
+RUNS = 250
+CALLS_PER_RUN_MAX = 4
+CALL_IDS = range(RUNS * CALLS_PER_RUN_MAX)
+KEYS = (
+    {},
+    {"dfs__ls__limit": "2", "dfs__namenode__fs_limits__max_directory_items": "4"},
+    {"dfs__permissions__enabled": "false", "dfs__namenode__accesstime__precision": "50"},
+)
+
+
+def compare_calls(seed: int) -> ServedNameNode:
+    """Compares every reply, the edit log and the state; returns the NameNode with the extension."""
+    keys = KEYS[seed % len(KEYS)]
+    rust, python = (ServedNameNode(extension=extension, **keys) for extension in (True, False))
+    asyncio.run(_call(RandomCalls(seed, python), rust, python))
+    assert b"".join(rust.log.frames) == b"".join(python.log.frames)
+    assert rust.contents(CALL_IDS) == python.contents(CALL_IDS)
+    return rust
+
+
+async def _call(calls: RandomCalls, *twins: ServedNameNode) -> None:
+    random, frames, method = calls.random, [], ""
+    for first_id in CALL_IDS[::CALLS_PER_RUN_MAX]:
+        if not frames or random.random() > 0.05:  # Otherwise the calls are repeated.
+            method = calls.method()
+            ids = range(first_id, first_id + random.randint(1, CALLS_PER_RUN_MAX))
+            frames = [frame_of(method, _parameter(calls, method), call_id) for call_id in ids]
+        user, event, replies = random.choice(USERS), calls.event(), []
+        for twin in twins:
+            twin.clock.ms += 1
+            twin.state.blocks._dice._random.seed(first_id)  # The twins draw differently.
+            event(twin)
+            random_calls.report_written(twin)
+            # A node's description shows its number of blocks as of its first use.
+            twin.state.blocks.datanode_report(client_namenode.ALL, twin.clock.ms)
+            answered = twin.send(await twin.connect(user), frames)
+            replies.append([_comparable(twin, method, reply) for reply in answered])
+        assert replies[0] == replies[1], (user, frames)
+    await asyncio.gather(*(twin.server.stop() for twin in twins))
+
+
+def _parameter(calls: RandomCalls, method: str) -> bytes:
+    parameter = calls.request(method).SerializeToString()
+    is_damaged = method in FREQUENT and calls.random.random() < 0.1
+    return random_calls.damaged(parameter, calls.random) if is_damaged else parameter
+
+
+def _comparable(twin: ServedNameNode, method: str, reply: Response) -> object:
+    """Without the order of equally near replicas, which is random."""
+    if reply.fault is not None:
+        return reply._replace(fault=(reply.fault.wire_class, reply.fault.message))
+    if method != "getBlockLocations":
+        return reply
+    located = client_namenode.GetBlockLocationsResponseProto.FromString(reply.payload).locations
+    assert located.IsInitialized()
+    replicas = []
+    for block in [*located.blocks, located.lastBlock]:
+        nodes = [twin.state.blocks.node(node.id.datanodeUuid) for node in block.locs]
+        replicas.append([twin.state.blocks._distance(node, "10.1.2.3") for node in nodes])
+        replicas.append(dict(zip(block.storageIDs, map(str, block.locs), strict=True)))
+        del block.locs[:], block.storageIDs[:]
+    return reply._replace(payload=(located, replicas))
+
+
+def replay_into(standby: ServedNameNode, data: bytes, *, extension: bool) -> Counter[type]:
+    """Returns the kinds of ops that Python has applied."""
+    state, singly = standby.state, Counter()
+
+    def apply(op: ops.EditOp, txid: int) -> None:
+        singly[type(op)] += 1
+        state.replay(op, txid, 7)
+
+    for _ in replay(
+        data,
+        NAMENODE_LAYOUT_VERSION,
+        next_txid=state.applied_txid + 1,
+        where="edits",
+        apply=apply,
+        apply_run=(lambda edits: replay_run(state, edits, 7)) if extension else None,
+    ):
+        pass
+    return singly
+
+
+def compare_replay(seed: int, active: ServedNameNode) -> Counter[type]:
+    """Replays the log in pieces, with reports of DataNodes before and after the edits of their
+    blocks. Returns the kinds of ops that the extension has applied."""
+    random, frames, natively = Random(seed), active.log.frames, Counter()
+    blocks = [op.blocks[-1] for op in active.log.ops() if isinstance(op, ops.AddBlockOp)]
+    rust, python = (ServedNameNode(extension=each, active=False) for each in (True, False))
+    while frames:
+        count = random.choice((1, 5, 30, 200))
+        data, frames = b"".join(frames[:count]), frames[count:]
+        for block in random.sample(blocks, min(2, len(blocks))):
+            for standby in (rust, python):
+                standby.received(random_calls.written(block), "dn1")
+        natively += replay_into(python, data, extension=False)
+        natively -= replay_into(rust, data, extension=True)
+        assert rust.contents(CALL_IDS) == python.contents(CALL_IDS)
+    return natively
