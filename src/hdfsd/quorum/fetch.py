@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import AsyncIterator
 
-from hdfsd.base.errors import CorruptData, IOFault
+from hdfsd.base.errors import CorruptData, IOFault, LinkError
 from hdfsd.base.ids import TxId
 from hdfsd.editlog.frames import FrameScanner, Run, offset_of
 from hdfsd.ports.http import HttpClient, HttpReply
@@ -53,6 +53,23 @@ class SegmentStream:
                 continue
             return self._cut(run, max(since_txid, run.first_txid), max_txns)
         return None
+
+    async def take_many(self, since_txid: TxId, max_txns: int, bytes_max: int) -> Run | None:
+        """Like `take`, but goes on until about one of the limits is reached. An error after the
+        first transactions only ends the run."""
+        pieces: list[bytes] = []
+        count = size = 0
+        try:
+            while count < max_txns and size < bytes_max:
+                run = await self.take(TxId(since_txid + count), max_txns - count)
+                if run is None or run.first_txid != since_txid + count:
+                    break
+                pieces.append(run.data)
+                count, size = count + run.count, size + len(run.data)
+        except (LinkError, CorruptData):
+            if not count:
+                raise
+        return Run(since_txid, count, b"".join(pieces)) if count else None
 
     def _cut(self, run: Run, first_txid: TxId, max_txns: int) -> Run:
         last = min(run.last_txid, self.last_txid, TxId(first_txid + max_txns - 1))

@@ -18,7 +18,7 @@ from hdfsd.base.errors import (
     RemoteFault,
 )
 from hdfsd.base.ids import NAMENODE_LAYOUT_VERSION, NodeId, TxId
-from hdfsd.editlog.frames import Run
+from hdfsd.editlog.frames import Run, offset_of
 from hdfsd.editlog.segment import HEADER_BYTES, read_header
 from hdfsd.ports.http import HttpClient
 from hdfsd.ports.journal import EditsChunk, SegmentInfo
@@ -32,6 +32,9 @@ from hdfsd.wire.messages import qjournal
 
 log = logging.getLogger(__name__)
 
+READ_AHEAD_BYTES = 16 << 20
+"""Of each copy of an unfinished segment."""
+
 
 class QuorumReader:
     """Implements ports.journal.JournalReader."""
@@ -41,6 +44,8 @@ class QuorumReader:
         self._http = http
         self._stream: SegmentStream | None = None
         """The finalized segment that is being read."""
+        self._ahead: EditsChunk | None = None
+        """Durable transactions of an unfinished segment that were read but not returned yet."""
 
     async def manifest(
         self, since_txid: TxId, in_progress_ok: bool = False
@@ -56,6 +61,9 @@ class QuorumReader:
         return await newest_txid(self._channels)
 
     async def edits(self, since_txid: TxId, max_txns: int = 5000) -> EditsChunk:
+        ahead, self._ahead = self._ahead, None
+        if ahead is not None and ahead.first_txid == since_txid:
+            return self._first_of(ahead, max_txns)
         chunk = await self._from_open_stream(since_txid, max_txns)
         if chunk is not None:
             return chunk
@@ -151,14 +159,19 @@ class QuorumReader:
         )
 
     async def _from_unfinished(self, source: Source, since_txid: TxId, max_txns: int) -> EditsChunk:
-        """Compares several copies: a single one may come from a fenced writer."""
+        """Compares several copies: a single one may come from a fenced writer.
+
+        A copy can only be read from its start. So that catching up does not take quadratic time,
+        this reads as far ahead as it has to skip.
+        """
+        wanted = max(max_txns, since_txid - source.segment.first_txid)
         reasons: dict[str, str] = {}
         runs, layout_version = [], NAMENODE_LAYOUT_VERSION
         for journal in source.journals:
             try:
                 stream = await self._open_stream(journal, source.segment)
                 try:
-                    run = await stream.take(since_txid, max_txns)
+                    run = await stream.take_many(since_txid, wanted, READ_AHEAD_BYTES)
                 finally:
                     await stream.close()
             except (RemoteFault, LinkError, CorruptData) as error:
@@ -171,7 +184,17 @@ class QuorumReader:
         if tail.run is None:
             log.debug("nothing agreed from %s on in the open segment: %s", since_txid, reasons)
             return EditsChunk(since_txid, 0, b"", layout_version)
-        return EditsChunk(since_txid, tail.run.count, tail.run.data, layout_version)
+        chunk = EditsChunk(since_txid, tail.run.count, tail.run.data, layout_version)
+        return self._first_of(chunk, max_txns)
+
+    def _first_of(self, chunk: EditsChunk, count: int) -> EditsChunk:
+        """Keeps the rest for the next call."""
+        if chunk.count <= count:
+            return chunk
+        next_txid, layout = TxId(chunk.first_txid + count), chunk.layout_version
+        end = offset_of(chunk.data, chunk.first_txid, next_txid)
+        self._ahead = EditsChunk(next_txid, chunk.count - count, chunk.data[end:], layout)
+        return EditsChunk(chunk.first_txid, count, chunk.data[:end], layout)
 
     async def _open_stream(self, journal: NodeId, segment: RemoteSegment) -> SegmentStream:
         channels = self._channels

@@ -5,12 +5,14 @@ from __future__ import annotations
 import asyncio
 from dataclasses import replace
 from pathlib import Path
+from typing import Any
 
 import pytest
 
 from hdfsd.base.errors import CorruptData
 from hdfsd.base.ids import TxId
 from hdfsd.ports.journal import SegmentInfo
+from hdfsd.quorum.fetch import SegmentStream
 from tests.support.edit_frames import frame, frames
 from tests.support.journal_rig import SETTINGS, Rig, play, read_all, settled, write
 
@@ -62,6 +64,30 @@ def test_reading_without_tailing_goes_over_http(tmp_path: Path) -> None:
         assert await read_all(reader, max_txns=8) == frames(1, 60)
         assert await read_all(reader, 55) == frames(55, 60)
 
+    play(tmp_path, story, tailing=False)
+
+
+def test_a_long_unfinished_segment_is_not_fetched_again_for_each_piece(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    fetched: list[str] = []
+    open_stream = SegmentStream.open
+
+    async def counted(stream: SegmentStream, http: Any, **limits: int) -> None:
+        fetched.append(stream.url)
+        await open_stream(stream, http, **limits)
+
+    async def story(rig: Rig) -> None:
+        journal = await rig.writer()
+        await write(journal, 1, 64)
+        await settled(journal)
+        reader = rig.journal()
+        assert await read_all(reader, max_txns=2) == frames(1, 64)
+        assert len(fetched) <= 3 * 6
+        for txid in (40, 42, 7):
+            assert (await reader.edits(TxId(txid), 2)).data == frames(txid, txid + 1)
+
+    monkeypatch.setattr(SegmentStream, "open", counted)
     play(tmp_path, story, tailing=False)
 
 
