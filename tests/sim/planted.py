@@ -11,7 +11,6 @@ import pytest
 
 from hdfsd.base.errors import RemoteFault
 from hdfsd.base.ids import Epoch, TxId
-from hdfsd.editlog.frames import Run
 from hdfsd.editlog.ops import EditOp
 from hdfsd.failover import elector, policy
 from hdfsd.failover.candidate import Candidate
@@ -181,9 +180,7 @@ def serve_unsynced_edits(patch: pytest.MonkeyPatch) -> None:
         for batch in written:
             self.acceptor.synced(batch.last_txid)
             if self._cache is not None:
-                count = batch.last_txid - batch.first_txid + 1
-                run = Run(batch.first_txid, count, batch.data)
-                self._cache.store(run, self.store.layout_version)
+                self._cache.store(batch, self.store.layout_version)
         if written:
             written.clear()
             if not self.store.sync_now():

@@ -13,6 +13,8 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any
 
+from hdfsd.io.memory import return_free_pages
+
 THRESHOLDS = (10_000, 1, 1)
 """The first is above the number of objects that calls in flight have. All three together start a
 full pass after 40,000 new objects, which takes some 20 ms."""
@@ -21,6 +23,8 @@ CHECK_S = 0.25
 BUSY_NS = 100_000_000
 """CPU time of the loop's thread after which `collect_while_busy` starts a pass. This limits how
 many new objects a pass has to examine."""
+QUIET_NS = 25_000_000
+"""With less CPU time between two checks, a burst of work is over."""
 
 
 @contextmanager
@@ -57,10 +61,17 @@ async def collect_while_busy() -> None:
     Python counts new objects minus freed ones. While many old objects are freed, as many new ones
     can accumulate before it starts a pass, and that pass is long (72 ms, during the deletion of a
     snapshot).
+
+    When the work is over, the memory that it has freed goes back to the system.
     """
-    collected_ns = 0
+    collected_ns = checked_ns = returned_ns = 0
     while True:
         await asyncio.sleep(CHECK_S)
-        if time.thread_time_ns() - collected_ns > BUSY_NS:
+        now_ns = time.thread_time_ns()
+        if now_ns - collected_ns > BUSY_NS:
             gc.collect()
             collected_ns = time.thread_time_ns()
+        elif returned_ns < collected_ns and now_ns - checked_ns < QUIET_NS:
+            return_free_pages()
+            returned_ns = now_ns
+        checked_ns = now_ns

@@ -1,4 +1,4 @@
-"""Adapter. How the C library handles large blocks of memory (glibc's mallopt)."""
+"""Adapter. Makes the C library return freed memory to the system (glibc only)."""
 
 from __future__ import annotations
 
@@ -20,3 +20,10 @@ def return_large_blocks(from_bytes: int = LARGE_BYTES) -> None:
     mallopt = getattr(ctypes.CDLL(None), "mallopt", None)
     if mallopt is not None:
         mallopt(M_MMAP_THRESHOLD, from_bytes)
+
+
+def return_free_pages() -> None:
+    """Returns the free pages between small blocks. glibc itself returns only those at the end."""
+    trim = getattr(ctypes.CDLL(None), "malloc_trim", None)
+    if trim is not None:
+        trim(ctypes.c_size_t(0))

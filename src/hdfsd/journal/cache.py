@@ -2,22 +2,36 @@
 
 The size is limited in bytes, and the oldest transactions are dropped first; the content is always
 one range without gaps. Several journals may also share a limit: the journal whose last batch is the
-oldest then loses transactions first.
+oldest then loses transactions first. So that a journal takes little memory while its tailers keep
+up, transactions that all of them have read may be dropped early.
 """
 
 from __future__ import annotations
 
 from bisect import bisect_right
 from collections import deque
+from dataclasses import dataclass
 
 from hdfsd.base.errors import EditsCacheMiss
 from hdfsd.base.ids import TxId
 from hdfsd.editlog.codec import LAYOUT_WITH_LENGTH
-from hdfsd.editlog.frames import Run, offset_of
+from hdfsd.editlog.frames import offset_of
 from hdfsd.editlog.segment import header
+from hdfsd.journal.effects import Append
 
 MERGED_BYTES = 4096
 """Smaller batches are joined: each alone would take several times its size in memory."""
+READERS_MAX = 64
+"""Tailers whose position is remembered."""
+
+
+@dataclass(slots=True)
+class _Piece:
+    """Consecutive transactions; the newest piece grows."""
+
+    first_txid: TxId
+    last_txid: TxId
+    data: bytes
 
 
 class SharedLimit:
@@ -32,6 +46,8 @@ class SharedLimit:
         """Call after adding to a cache: drops old transactions until the limit is met."""
         self._caches.pop(cache, None)
         self._caches[cache] = None
+        if len(self._caches) == 1 and cache.size_bytes <= self._capacity_bytes:
+            return
         excess = sum(each.size_bytes for each in self._caches) - self._capacity_bytes
         while excess > 0:
             oldest = next(iter(self._caches))
@@ -44,12 +60,22 @@ class SharedLimit:
 class EditsCache:
     """Batches as they were appended; small ones are joined."""
 
-    def __init__(self, capacity_bytes: int, shared_limit: SharedLimit | None = None) -> None:
+    def __init__(
+        self,
+        capacity_bytes: int,
+        shared_limit: SharedLimit | None = None,
+        *,
+        kept_bytes: int | None = None,
+    ) -> None:
+        """`kept_bytes`: beyond this size, it keeps only what a known tailer has not read yet."""
+        self._kept_bytes = capacity_bytes if kept_bytes is None else kept_bytes
+        self._positions: dict[bytes, TxId] = {}
+        """What each tailer has asked for last; the most recent request comes last."""
         self.capacity_bytes = capacity_bytes
         self._shared_limit = shared_limit
         self._merged_bytes = min(MERGED_BYTES, capacity_bytes // 256)
         self.size_bytes = 0
-        self._runs: deque[Run] = deque()
+        self._runs: deque[_Piece] = deque()
         self._layout_version = 0
 
     @property
@@ -57,22 +83,39 @@ class EditsCache:
         """The oldest transaction in the cache; 0 when it is empty."""
         return self._runs[0].first_txid if self._runs else TxId(0)
 
-    def store(self, run: Run, layout_version: int) -> None:
+    def store(self, batch: Append, layout_version: int) -> None:
         """Adds a durable batch; a gap or a new layout version clears the cache first."""
-        follows = not self._runs or run.first_txid == self._runs[-1].last_txid + 1
+        runs = self._runs
+        follows = not runs or batch.first_txid == runs[-1].last_txid + 1
         if not follows or layout_version != self._layout_version:
             self.clear()
         self._layout_version = layout_version
-        self.size_bytes += len(run.data)
-        mergeable = layout_version <= LAYOUT_WITH_LENGTH
-        if self._runs and mergeable and len(self._runs[-1].data) < self._merged_bytes:
-            last = self._runs.pop()
-            run = Run(last.first_txid, last.count + run.count, last.data + run.data)
-        self._runs.append(run)
+        self.size_bytes += len(batch.data)
+        if (
+            runs
+            and layout_version <= LAYOUT_WITH_LENGTH
+            and len(runs[-1].data) < self._merged_bytes
+        ):
+            runs[-1].data += batch.data
+            runs[-1].last_txid = batch.last_txid
+        else:
+            runs.append(_Piece(batch.first_txid, batch.last_txid, batch.data))
         while self.size_bytes > self.capacity_bytes:
             self.drop_oldest()
         if self._shared_limit is not None:
             self._shared_limit.stored(self)
+
+    def note_position(self, reader: bytes, since_txid: TxId) -> None:
+        """A tailer needs nothing before `since_txid`. One that is behind the cache holds nothing
+        back: it has stopped, or it reads segment files."""
+        positions = self._positions
+        positions.pop(reader, None)
+        positions[reader] = since_txid
+        if len(positions) > READERS_MAX:
+            del positions[next(iter(positions))]
+        needed = min((txid for txid in positions.values() if txid >= self.first_txid), default=0)
+        while self.size_bytes > self._kept_bytes and self._runs[0].last_txid < needed:
+            self.drop_oldest()
 
     def drop_oldest(self) -> int:
         """Drops the oldest batch and returns its size in bytes."""
@@ -91,9 +134,8 @@ class EditsCache:
             run = self._runs.pop()
             self.size_bytes -= len(run.data)
             if run.first_txid < first_txid:
-                count = first_txid - run.first_txid
                 kept = run.data[: offset_of(run.data, run.first_txid, first_txid)]
-                self._runs.append(Run(run.first_txid, count, kept))
+                self._runs.append(_Piece(run.first_txid, TxId(first_txid - 1), kept))
                 self.size_bytes += len(kept)
 
     def retrieve(self, since_txid: TxId, max_txns: int) -> tuple[int, bytes]:

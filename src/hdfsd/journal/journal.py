@@ -17,7 +17,6 @@ from typing import Any, Protocol
 
 from hdfsd.base.errors import EditsCacheMiss, HdfsdError, IOFault, RemoteFault
 from hdfsd.base.ids import INVALID_TXID, TxId
-from hdfsd.editlog.frames import Run
 from hdfsd.journal.acceptor import Acceptor
 from hdfsd.journal.cache import EditsCache
 from hdfsd.journal.effects import (
@@ -177,8 +176,11 @@ class HostedJournal:
         self.submit(method, request, waiting)
         await waiting.done
 
-    def journaled_edits(self, since_txid: TxId, max_txns: int) -> tuple[int, bytes]:
-        """Durable transactions from the cache, with a segment header. Raises RemoteFault."""
+    def journaled_edits(
+        self, since_txid: TxId, max_txns: int, reader: bytes = b""
+    ) -> tuple[int, bytes]:
+        """Durable transactions from the cache, with a segment header. `reader` tells the tailers
+        apart. Raises RemoteFault."""
         if self._cache is None:
             raise IOFault(TAILING_OFF)
         count, data = 0, b""
@@ -188,6 +190,7 @@ class HostedJournal:
             except EditsCacheMiss:
                 self.metrics.missed(max(self._cache.first_txid - since_txid, 0))
                 raise
+        self._cache.note_position(reader, since_txid)
         self.metrics.served(count, len(data))
         return count, data
 
@@ -235,13 +238,13 @@ class HostedJournal:
         return True
 
     async def _execute(self, method: str, request: Request, caller: JournalCaller) -> None:
-        answer: Callable[[], None] | None = None
+        answer: Reply | Refuse | None = None
         if isinstance(request, qjournal.AcceptRecoveryRequestProto):
             self.acceptor.source_is_us = self.is_own_url(request.fromURL)
         try:
             for effect in step(self.acceptor, method, request):
                 if isinstance(effect, ANSWERS):
-                    answer = _answer(caller, effect)
+                    answer = effect
                     continue
                 if isinstance(effect, FetchSegment | SetAside) and self._cache is not None:
                     # Cached transactions of this segment may be about to be replaced.
@@ -257,12 +260,12 @@ class HostedJournal:
         if method in REPLACING and self._cache is not None:
             self._cache.clear()
         assert answer is not None
-        answer()
+        _answer(caller, answer)
 
     def _append_group(self) -> Waits:
         """Writes all batches at the head of the queue, syncs once, and answers them."""
         callers: list[JournalCaller] = []
-        answers: list[Callable[[], None]] = []
+        answers: list[tuple[JournalCaller, Reply | Refuse]] = []
         written: list[Append] = []
         size = 0
         try:
@@ -278,7 +281,7 @@ class HostedJournal:
                     elif isinstance(effect, NoteCommitted):
                         self.store.note_committed(effect.txid)
                     elif isinstance(effect, ANSWERS):
-                        answers.append(_answer(caller, effect))
+                        answers.append((caller, effect))
                     else:
                         # Rare: a new promise, or an abort. Sync the earlier appends first.
                         yield from self._sync(written)
@@ -287,8 +290,8 @@ class HostedJournal:
         except Exception as error:  # noqa: BLE001 - outermost: memory and disk now differ
             self._fail_and_reload(error, callers)
             return
-        for answer in answers:
-            answer()
+        for caller, answer in answers:
+            _answer(caller, answer)
 
     def _count_batch(self, batch: Append) -> None:
         lagging = batch.last_txid <= self.acceptor.state.committed
@@ -298,19 +301,17 @@ class HostedJournal:
     def _sync(self, written: list[Append]) -> Waits:
         if not written:
             return
-        loop = asyncio.get_running_loop()
-        begun_s = loop.time()
+        clock = self.store.clock
+        begun_ns = clock.now_ns()
         if not self.store.sync_now():
             yield self.store.sync
-        micros = int((loop.time() - begun_s) * 1_000_000)
-        self.metrics.synced(micros, self.store.clock.now_ms())
-        self.metrics.last_journal_wall_ms = self.store.clock.wall_ms()
+        now_ns = clock.now_ns()
+        self.metrics.synced((now_ns - begun_ns) // 1000, now_ns // 1_000_000)
+        self.metrics.last_journal_wall_ms = clock.wall_ms()
         self.acceptor.synced(written[-1].last_txid)
         if self._cache is not None:
             for batch in written:
-                count = batch.last_txid - batch.first_txid + 1
-                run = Run(batch.first_txid, count, batch.data)
-                self._cache.store(run, self.store.layout_version)
+                self._cache.store(batch, self.store.layout_version)
         written.clear()
 
     def _discard_state(self) -> None:
@@ -344,9 +345,8 @@ async def _finish_in_task(work: Waits, waits_for: Callable[[], Awaitable[Any]]) 
         return
 
 
-def _answer(caller: JournalCaller, effect: Reply | Refuse) -> Callable[[], None]:
+def _answer(caller: JournalCaller, effect: Reply | Refuse) -> None:
     if isinstance(effect, Reply):
-        message = effect.message
-        return lambda: caller.reply(message)
-    fault = effect.fault
-    return lambda: caller.fail(fault)
+        caller.reply(effect.message)
+    else:
+        caller.fail(effect.fault)

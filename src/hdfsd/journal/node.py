@@ -23,6 +23,8 @@ log = logging.getLogger(__name__)
 
 EDIT_CACHE_BYTES = 8 << 20
 """Default of dfs.journalnode.edit-cache-size.bytes: about 40,000 transactions per journal."""
+EDIT_CACHE_KEPT_BYTES = 1 << 20
+"""What a cache of the default size shrinks to while its tailers keep up."""
 EDIT_CACHES_BYTES = 2 * EDIT_CACHE_BYTES
 """Limit for all journals together, unless that key allows more for each."""
 
@@ -108,7 +110,9 @@ class JournalNode:
         if self._cache_bytes is None:
             return None
         shared = self._cache_bytes <= EDIT_CACHE_BYTES
-        return EditsCache(self._cache_bytes, self._shared_cache_limit if shared else None)
+        limit = self._shared_cache_limit if shared else None
+        kept_bytes = EDIT_CACHE_KEPT_BYTES if self._cache_bytes == EDIT_CACHE_BYTES else None
+        return EditsCache(self._cache_bytes, limit, kept_bytes=kept_bytes)
 
     def _is_own_url(self, url: str) -> bool:
         parts = urlsplit(url)

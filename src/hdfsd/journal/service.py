@@ -149,7 +149,8 @@ class JournalService:
     ) -> Message | Awaitable[Message]:
         def answer(journal: HostedJournal) -> qjournal.GetJournaledEditsResponseProto:
             journal.acceptor.check_formatted()
-            count, data = journal.journaled_edits(TxId(request.sinceTxId), request.maxTxns)
+            since_txid = TxId(request.sinceTxId)
+            count, data = journal.journaled_edits(since_txid, request.maxTxns, call.client_id)
             reply = qjournal.GetJournaledEditsResponseProto(txnCount=count)
             if count:
                 reply.editLog = data

@@ -334,7 +334,8 @@ class JournalStore:
             file = self._disk.create(path)
         self._file = file
         self.layout_version = layout_version
-        file.write_at(0, header(layout_version) + self._padding_block[HEADER_BYTES:])
+        file.write_at(0, header(layout_version))
+        file.write_at(HEADER_BYTES, memoryview(self._padding_block)[HEADER_BYTES:])
         self._offset, self._size = HEADER_BYTES, len(self._padding_block)
         await file.sync()
         await self._disk.sync_dir(self.current)

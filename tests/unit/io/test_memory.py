@@ -8,13 +8,14 @@ import sys
 
 import pytest
 
-PROGRAM = """
-import sys
-from hdfsd.io.memory import return_large_blocks
-
+RESIDENT = """
 def resident_kib():
     with open("/proc/self/statm") as statm:
         return int(statm.read().split()[1]) * 4
+"""
+PROGRAM = """
+import sys
+from hdfsd.io.memory import return_large_blocks
 
 if sys.argv[1] == "returned":
     return_large_blocks()
@@ -32,7 +33,22 @@ print(resident_kib() - before)
 @pytest.mark.skipif(platform.libc_ver()[0] != "glibc", reason="of glibc")
 def test_large_blocks_do_not_stay() -> None:
     def kept_kib(how: str) -> int:
-        command = [sys.executable, "-c", PROGRAM, how]
+        command = [sys.executable, "-c", RESIDENT + PROGRAM, how]
         return int(subprocess.run(command, capture_output=True, text=True, check=True).stdout)
 
     assert kept_kib("returned") < 4096 < kept_kib("kept")
+
+
+SCATTERED = """
+from hdfsd.io.memory import return_free_pages
+
+blocks = [b"x" * (64 << 10) for _ in range(512)][63::64]
+before = resident_kib()
+return_free_pages()
+print(before - resident_kib())
+"""
+
+
+@pytest.mark.skipif(platform.libc_ver()[0] != "glibc", reason="of glibc")
+def test_pages_between_small_blocks_are_returned() -> None:
+    assert int(subprocess.check_output([sys.executable, "-c", RESIDENT + SCATTERED])) > 16 << 10

@@ -10,16 +10,16 @@ from hypothesis import strategies as st
 
 from hdfsd.base.errors import EditsCacheMiss
 from hdfsd.base.ids import TxId
-from hdfsd.editlog.frames import Run
 from hdfsd.journal.cache import EditsCache, SharedLimit
+from hdfsd.journal.effects import Append
 from tests.support.edit_frames import frame
 
 HEADER = bytes.fromhex("ffffffbd00000000")
 
 
-def run(first: int, last: int) -> Run:
+def run(first: int, last: int) -> Append:
     data = b"".join(frame(txid) for txid in range(first, last + 1))
-    return Run(TxId(first), last - first + 1, data)
+    return Append(TxId(first), TxId(last), data)
 
 
 @settings(derandomize=True, deadline=None, max_examples=200)
@@ -44,6 +44,22 @@ def test_against_a_list(counts: list[int], since: int, max_txns: int) -> None:
     wanted = [txid for txid in have if txid >= since][:max_txns]
     expected = HEADER + b"".join(map(frame, wanted))
     assert cache.retrieve(TxId(since), max_txns) == (len(wanted), expected)
+
+
+def test_what_all_tailers_have_read_is_dropped_early() -> None:
+    cache = EditsCache(17 * 20, kept_bytes=17 * 3)
+    for txid in range(1, 16):
+        cache.store(run(txid, txid), -67)
+    assert cache.first_txid == 1, "no tailer is known"
+    cache.note_position(b"slow", TxId(4))
+    cache.note_position(b"fast", TxId(16))
+    assert cache.first_txid == 4
+    for txid in range(16, 25):
+        cache.store(run(txid, txid), -67)
+    cache.note_position(b"fast", TxId(20))
+    assert cache.first_txid == 20, "the slow one is behind the cache"
+    cache.note_position(b"fast", TxId(25))
+    assert cache.first_txid == 22
 
 
 def test_misses_say_what_is_there() -> None:
