@@ -15,6 +15,9 @@ from hdfsd.ports.clock import Clock
 
 log = logging.getLogger(__name__)
 
+CLIENTS_FIRST_S = 0.02
+"""A NameNode that has just become active serves the waiting clients before this controller."""
+
 
 @dataclass(frozen=True, slots=True)
 class Attempt:
@@ -72,6 +75,7 @@ class History:
         self, failover: Failover, transitions: Callable[[], Awaitable[Sequence[str]]]
     ) -> None:
         """Adds the NameNode's own record of its last transition."""
+        await asyncio.sleep(CLIENTS_FIRST_S)
         try:
             found = await transitions()
         except HdfsdError as error:

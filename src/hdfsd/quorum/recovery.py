@@ -89,6 +89,14 @@ def decide(answers: Sequence[PrepareAnswer]) -> RecoveryDecision:
     return RecoveryDecision(segment, best.journal, _explain(best, segment, holders), seen_epoch)
 
 
+def is_finalized_everywhere(answers: Sequence[PrepareAnswer], journal_count: int) -> bool:
+    """Whether a recovery would change nothing, as after a graceful failover. A journal that reports
+    an accepted recovery has not finalized its own copy yet."""
+    return len(answers) == journal_count and all(
+        a.segment is not None and a.segment.finalized and not a.accepted_epoch for a in answers
+    )
+
+
 def _rank(answer: PrepareAnswer, segment: SegmentCopy) -> tuple[bool, Epoch, TxId]:
     # A finalized copy is already decided; otherwise the newest epoch wins, then the longest copy.
     if segment.finalized:

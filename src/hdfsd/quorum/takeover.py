@@ -102,11 +102,14 @@ async def _promises_after(
 
 async def recover_segment(channels: JournalChannels, first_txid: TxId) -> TxId:
     """Finalizes the segment on a majority and returns its last txid."""
-    decision = await _decide(channels, first_txid)
+    prepared = await _prepare(channels, first_txid)
+    decision = recovery.decide(prepared)
     log.info("recovery of the segment at %s: %s", first_txid, decision.reason)
     if decision.segment is None or decision.source is None:
         return await newest_txid(channels)
     first, last = decision.segment.first_txid, decision.segment.last_txid
+    if recovery.is_finalized_everywhere(prepared, len(channels.by_journal)):
+        return last
     url = await _url_of(channels, decision.source, first)
     if decision.seen_epoch is not None:
         url += f"&seenEpoch={decision.seen_epoch}"
@@ -135,7 +138,7 @@ async def recover_segment(channels: JournalChannels, first_txid: TxId) -> TxId:
     return last
 
 
-async def _decide(channels: JournalChannels, first_txid: TxId) -> recovery.RecoveryDecision:
+async def _prepare(channels: JournalChannels, first_txid: TxId) -> list[recovery.PrepareAnswer]:
     answers = await _ask_majority(
         channels,
         "prepareRecovery",
@@ -146,7 +149,7 @@ async def _decide(channels: JournalChannels, first_txid: TxId) -> recovery.Recov
     prepared = [_prepare_answer(journal, answer) for journal, answer in answers.items()]
     for answer in prepared:
         log.info("prepareRecovery(%s): %s", first_txid, answer.describe())
-    return recovery.decide(prepared)
+    return prepared
 
 
 async def _ask_majority(
