@@ -6,7 +6,9 @@ mod block_changes;
 mod column;
 mod editor;
 mod edits;
+mod frames;
 mod input;
+mod journal;
 mod locations;
 mod messages;
 mod objects;
@@ -31,6 +33,7 @@ fn _native(module: &Bound<PyModule>) -> PyResult<()> {
     }
     module.add("VERSION", env!("CARGO_PKG_VERSION"))?;
     module.add_class::<retry_cache::RetryCache>()?;
+    module.add_function(wrap_pyfunction!(journal::read_batch, module)?)?;
     module.add_function(wrap_pyfunction!(replay::replay, module)?)?;
     module.add_function(wrap_pyfunction!(requests::split_calls, module)?)?;
     module.add_function(wrap_pyfunction!(reads::get_file_info, module)?)?;

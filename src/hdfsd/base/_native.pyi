@@ -3,7 +3,7 @@
 from collections.abc import Callable
 from typing import Generic, TypeAlias, TypeVar
 
-from hdfsd.base.ids import BlockId
+from hdfsd.base.ids import BlockId, Epoch, TxId
 
 VERSION: str
 
@@ -16,6 +16,8 @@ _BlockChanges: TypeAlias = tuple[
 """New complete blocks as columns, new ones being written, completed ones, removed ones."""
 _Answered: TypeAlias = tuple[int, bytes]
 """The number of answered calls, and the frames of their replies."""
+_Batch: TypeAlias = tuple[str, tuple[Epoch, int, TxId, TxId], tuple[TxId, TxId, bytes]]
+"""The id of the journal, a journal.acceptor.BatchHead, and the fields of an Append."""
 _Reading: TypeAlias = tuple[object, object, int | None]
 """The namespace, the caller, and on an observer its last transaction."""
 
@@ -33,6 +35,7 @@ class RetryCache(Generic[_T]):
 def replay(
     edits: object, namespace: object, rules: object, retry: object, now_ms: int
 ) -> tuple[int, int, _BlockChanges] | None: ...
+def read_batch(run: object) -> tuple[_Batch, _Answered] | None: ...
 def split_calls(data: bytes, frame_bytes_max: int, request: type, events: list[_T]) -> int: ...
 def get_file_info(run: object, reading: _Reading) -> _Answered: ...
 def get_listing(run: object, reading: _Reading) -> _Answered: ...

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from functools import partial
 
+from hdfsd.base import native
 from hdfsd.base.config_review import Daemon
 from hdfsd.base.errors import ConfigError
 from hdfsd.base.settings import JournalNodeSettings
@@ -16,10 +18,12 @@ from hdfsd.io.memory import return_large_blocks
 from hdfsd.io.process_figures import this_process
 from hdfsd.io.site import arrives_at, configuration_of, current_user
 from hdfsd.journal.server import JournalNodeServer
+from hdfsd.journal.single_batches import answer_single_batch
 from hdfsd.rpc.impersonation import Impersonation
 from hdfsd.rpc.policy import CallPolicy
 from hdfsd.web.common_beans import CommonBeans
 from hdfsd.web.journalnode_pages import JournalNodePages
+from hdfsd.wire.services import QJOURNAL_PROTOCOL
 
 USAGE = """\
 Usage: hdfsd journalnode [--config DIR] [-D key=value] ...
@@ -45,6 +49,8 @@ class JournalNodeDaemon(JournalNodeServer):
             user=current_user(),
             policy=policy,
         )
+        if native.AVAILABLE:
+            policy.runs = {(QJOURNAL_PROTOCOL, "journal"): partial(answer_single_batch, self.node)}
 
 
 async def serve(

@@ -45,18 +45,18 @@ class DirectFile(RealFile):
 
     def write_at(self, offset: int, data: BytesLike) -> None:
         size = len(data)
-        if not (self._holds(offset, size) or self._move_to(offset, size)):
+        is_held = self._start <= offset and offset + size <= self._end
+        if not (is_held or self._move_to(offset, size)):
             self._write_cached(offset, data)
             return
         low = offset - self._start
         self._view[low : low + size] = data
         self._low, self._high = min(self._low, low), max(self._high, low + size)
 
-    def _holds(self, offset: int, size: int) -> bool:
-        return self._start <= offset and offset + size <= self._end
-
     def _move_to(self, offset: int, size: int) -> bool:
         """Moves the piece to cover these bytes; False if they are not in existing blocks."""
+        if self._length < BLOCK_BYTES:
+            return False
         start = offset - offset % BLOCK_BYTES
         end = min(start + PIECE_BYTES, self._length - self._length % BLOCK_BYTES)
         if offset + size > end or not self._pace.in_line or not self._may_be_direct():

@@ -59,6 +59,9 @@ ASSERTION_ERROR = "java.lang.AssertionError"
 
 _JOURNAL_RESPONSE = qjournal.JournalResponseProto()
 
+BatchHead = tuple[Epoch, int, TxId, TxId]
+"""Of a `journal` request: epoch, IPC serial, committed txid, first txid of the segment."""
+
 
 class Acceptor:
     """The state of one journal between requests. `root` is its directory, used in messages."""
@@ -113,6 +116,26 @@ class Acceptor:
         self.state.segments[self.open_first] = Segment(self.open_first, last, False)
         self.next_txid = TxId(last + 1)
         return _JOURNAL_RESPONSE
+
+    def continues(self, head: BatchHead, batch: Append) -> bool:
+        """Whether `journal` would accept this batch of valid frames with no other effect than
+        NoteCommitted and its Append (J1, J2)."""
+        epoch, serial, committed, segment_txid = head
+        state = self.state
+        return (
+            epoch == state.promised == state.writer_epoch
+            and serial > self._ipc_serial
+            and committed >= state.committed
+            and segment_txid == self.open_first
+            and batch.first_txid == self.next_txid
+            and not state.upgrading
+        )
+
+    def continued(self, head: BatchHead, batch: Append) -> None:
+        """A batch that `continues` was appended."""
+        _, self._ipc_serial, self.state.committed, segment_txid = head
+        self.state.segments[segment_txid] = Segment(segment_txid, batch.last_txid, False)
+        self.next_txid = TxId(batch.last_txid + 1)
 
     def heartbeat(
         self, request: qjournal.HeartbeatRequestProto, effects: list[Effect]

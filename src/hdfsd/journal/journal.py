@@ -17,7 +17,7 @@ from typing import Any, Protocol
 
 from hdfsd.base.errors import EditsCacheMiss, HdfsdError, IOFault, RemoteFault
 from hdfsd.base.ids import INVALID_TXID, TxId
-from hdfsd.journal.acceptor import Acceptor
+from hdfsd.journal.acceptor import Acceptor, BatchHead
 from hdfsd.journal.cache import EditsCache
 from hdfsd.journal.effects import (
     Append,
@@ -170,6 +170,26 @@ class HostedJournal:
         if not self._working:
             caller.after_batch(self._start_work)
 
+    def append_now(self, head: BatchHead, batch: Append) -> bool:
+        """Makes a batch of valid frames durable, if it is the next one and nothing has to be waited
+        for. Otherwise its request must be submitted. Raises IOFault."""
+        acceptor, store = self._acceptor, self.store
+        if self._working or self._queue or acceptor is None or not acceptor.continues(head, batch):
+            return False
+        begun_ns = store.clock.now_ns()
+        try:
+            if not store.append_now(batch.data):
+                return False
+            acceptor.continued(head, batch)
+            store.note_committed(acceptor.state.committed)
+        except OSError as error:
+            raise self._fail_and_reload(error, []) from error
+        self._count_batch(batch)
+        self._synced([batch], begun_ns)
+        if self._lagging_since_ms is not None or acceptor.state.committed > batch.last_txid:
+            self.note_lag()
+        return True
+
     async def perform(self, method: str, request: Request) -> None:
         """Queues a request of this process. Raises the error that an RPC caller would get."""
         waiting = _Waiting()
@@ -301,10 +321,14 @@ class HostedJournal:
     def _sync(self, written: list[Append]) -> Waits:
         if not written:
             return
-        clock = self.store.clock
-        begun_ns = clock.now_ns()
+        begun_ns = self.store.clock.now_ns()
         if not self.store.sync_now():
             yield self.store.sync
+        self._synced(written, begun_ns)
+        written.clear()
+
+    def _synced(self, written: list[Append], begun_ns: int) -> None:
+        clock = self.store.clock
         now_ns = clock.now_ns()
         self.metrics.synced((now_ns - begun_ns) // 1000, now_ns // 1_000_000)
         self.metrics.last_journal_wall_ms = clock.wall_ms()
@@ -312,7 +336,6 @@ class HostedJournal:
         if self._cache is not None:
             for batch in written:
                 self._cache.store(batch, self.store.layout_version)
-        written.clear()
 
     def _discard_state(self) -> None:
         """Drops the state in memory; the next request loads it from disk."""
@@ -320,8 +343,9 @@ class HostedJournal:
         if self._cache is not None:
             self._cache.clear()
 
-    def _fail_and_reload(self, error: Exception, callers: list[JournalCaller]) -> None:
-        """The disk failed during a request: drop the state in memory, and fail the callers."""
+    def _fail_and_reload(self, error: Exception, callers: list[JournalCaller]) -> Exception:
+        """The disk failed during a request: drop the state in memory, and fail the callers.
+        Returns their error."""
         log.error("journal %s: %s: reloading it", self.journal_id, error)
         self._discard_state()
         fault = error
@@ -329,6 +353,7 @@ class HostedJournal:
             fault = IOFault(f"{error} ; journal id: {self.journal_id}")
         for caller in callers:
             caller.fail(fault)
+        return fault
 
 
 async def _finish_in_task(work: Waits, waits_for: Callable[[], Awaitable[Any]]) -> None:

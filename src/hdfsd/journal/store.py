@@ -88,6 +88,8 @@ class JournalStore:
         self._file: AppendFile | None = None
         self._offset = 0
         self._size = 0
+        self._is_quick = False
+        """Whether the last sync needed no waiting."""
         self._committed_file: AppendFile | None = None
 
     @property
@@ -308,6 +310,18 @@ class JournalStore:
         file.write_at(self._offset, data)
         self._offset += len(data)
 
+    def append_now(self, data: bytes) -> bool:
+        """Writes and syncs a batch, if that needs no waiting. Otherwise the caller must `append`
+        the same batch: it may be in the file already."""
+        file, end = self._file, self._offset + len(data)
+        if file is None or end > self._size or not self._is_quick:
+            return False
+        file.write_at(self._offset, data)
+        if not file.sync_now():
+            return False
+        self._offset = end
+        return True
+
     async def sync(self) -> None:
         """Makes all appends so far durable."""
         assert self._file is not None, "no segment is open"
@@ -316,7 +330,8 @@ class JournalStore:
     def sync_now(self) -> bool:
         """Whether the appends are durable already: a fast disk can sync without waiting."""
         assert self._file is not None, "no segment is open"
-        return self._file.sync_now()
+        self._is_quick = self._file.sync_now()
+        return self._is_quick
 
     def note_committed(self, txid: TxId) -> None:
         if self._committed_file is None:

@@ -1,0 +1,28 @@
+"""Driver. The short way for the usual request: one batch for an idle journal on a fast disk (D19).
+
+The extension reads the request, checks its edits and prepares the reply. The journal appends and
+syncs at once, without its queue. Every other case is left to journal.service.
+"""
+
+from __future__ import annotations
+
+from hdfsd.base import native
+from hdfsd.base.errors import RemoteFault
+from hdfsd.journal.effects import Append
+from hdfsd.journal.node import JournalNode
+from hdfsd.rpc.connection import Request, failure_frame
+from hdfsd.rpc.runs import NONE_ANSWERED, Answered, Run
+
+
+def answer_single_batch(node: JournalNode, run: Run) -> Answered:
+    """Handles runs of `journal`. Leaves batches that arrive together: they share a sync."""
+    if len(run.events) > 1 or (found := native.extension.read_batch(run)) is None:
+        return NONE_ANSWERED
+    (journal_id, head, edits), answered = found
+    try:
+        is_durable = node.journal(journal_id).append_now(head, Append(*edits))
+    except RemoteFault as fault:
+        call = run.events[0]
+        assert isinstance(call, Request)
+        return 1, failure_frame(call.call_id, call.client_id, call.retry_count, fault)
+    return answered if is_durable else NONE_ANSWERED
