@@ -9,6 +9,7 @@ mod edits;
 mod frames;
 mod input;
 mod journal;
+mod listing;
 mod locations;
 mod messages;
 mod objects;
@@ -37,7 +38,7 @@ fn _native(module: &Bound<PyModule>) -> PyResult<()> {
     module.add_function(wrap_pyfunction!(replay::replay, module)?)?;
     module.add_function(wrap_pyfunction!(requests::split_calls, module)?)?;
     module.add_function(wrap_pyfunction!(reads::get_file_info, module)?)?;
-    module.add_function(wrap_pyfunction!(reads::get_listing, module)?)?;
+    module.add_function(wrap_pyfunction!(listing::get_listing, module)?)?;
     module.add_function(wrap_pyfunction!(reads::get_block_locations, module)?)?;
     module.add_function(wrap_pyfunction!(writes::change, module)?)?;
     Ok(())

@@ -1,34 +1,27 @@
-//! getFileInfo, getListing and getBlockLocations. Twin: `namenode.client_reads`.
+//! getFileInfo and getBlockLocations. Twin: `namenode.client_reads`.
 
 use pyo3::prelude::*;
 
-use crate::access::{EXECUTE, Principal, READ};
+use crate::access::{Principal, READ};
 use crate::locations::Locator;
-use crate::messages::{GetBlockLocations, GetFileInfo, GetListing};
-use crate::objects::{Object, attr};
+use crate::messages::{GetBlockLocations, GetFileInfo};
+use crate::objects::Object;
 use crate::outcome::{Outcome, present, require};
 use crate::output::Output;
 use crate::requests::exactly;
 use crate::run::{Answered, Call, Handler, Run};
-use crate::status::{policy_below, write_status};
-use crate::tree::{DIRECTORY, Place, Row, Tree, total_length};
+use crate::status::{policy_below, write_unnamed};
+use crate::tree::{Place, Tree, total_length};
 
 /// Python locates more blocks than this in steps.
 const BLOCKS_MAX: usize = 1000;
 
 /// The namespace, the caller, and on an observer its last transaction.
-type Reading<'py> = (Object<'py>, Principal<'py>, Option<i64>);
+pub type Reading<'py> = (Object<'py>, Principal<'py>, Option<i64>);
 
 #[pyfunction]
 pub fn get_file_info<'py>(run: Run<'py>, reading: Reading<'py>) -> PyResult<Answered<'py>> {
     run.answer(&mut FileInfo(Reader::of(reading)?))
-}
-
-#[pyfunction]
-pub fn get_listing<'py>(run: Run<'py>, reading: Reading<'py>) -> PyResult<Answered<'py>> {
-    let ns = &reading.0;
-    let limit = attr!(ns.limits.list_limit).extract()?;
-    run.answer(&mut Listing { reader: Reader::of(reading)?, limit })
 }
 
 #[pyfunction]
@@ -43,18 +36,18 @@ pub fn get_block_locations<'py>(
     run.answer(&mut BlockLocations { reader: Reader::of(reading)?, locator, atime_min_ms })
 }
 
-struct Reader<'py> {
-    tree: Tree<'py>,
-    who: Principal<'py>,
+pub struct Reader<'py> {
+    pub tree: Tree<'py>,
+    pub who: Principal<'py>,
     observed_txid: Option<i64>,
 }
 
 impl<'py> Reader<'py> {
-    fn of((namespace, who, observed_txid): Reading<'py>) -> PyResult<Self> {
+    pub fn of((namespace, who, observed_txid): Reading<'py>) -> PyResult<Self> {
         Ok(Self { tree: Tree::of(&namespace)?, who, observed_txid })
     }
 
-    fn resolve<'a>(&mut self, call: &Call, path: &'a str) -> Outcome<Place<'a>> {
+    pub fn resolve<'a>(&mut self, call: &Call, path: &'a str) -> Outcome<Place<'a>> {
         if let Some(observed_txid) = self.observed_txid {
             require(present(call.state_id)? <= observed_txid)?;
         }
@@ -72,38 +65,7 @@ impl Handler for FileInfo<'_> {
         let place = self.0.resolve(call, request.src())?;
         let Some(row) = place.row else { return Ok(()) };
         let policy = policy_below(&self.0.tree, place.directory)?;
-        response.message(1, |out| write_status(out, &mut self.0.tree, row, b"", policy))
-    }
-}
-
-struct Listing<'py> {
-    reader: Reader<'py>,
-    limit: usize,
-}
-
-impl Handler for Listing<'_> {
-    fn handle(&mut self, call: &Call, response: &mut Vec<u8>) -> Outcome {
-        let request: GetListing = present(exactly(call.parameter))?;
-        let start_after = present(request.start_after.as_deref())?;
-        require(request.need_location == Some(false) && !start_after.starts_with(b"/"))?;
-        let directory = present(self.reader.resolve(call, request.src())?.row)?;
-        let Reader { tree, who, .. } = &mut self.reader;
-        require(tree.kinds.get(directory) == DIRECTORY)?;
-        who.check(tree, directory, READ | EXECUTE)?;
-
-        let policy = policy_below(tree, directory)?;
-        let start = tree.find(directory, start_after)?;
-        let first = start.index + usize::from(start.row.is_some());
-        let children = tree.children_of(directory)?;
-        let rest = children.as_ref().map_or(&[][..], |children| &children.cells()[first..]);
-        response.message(1, |listing| {
-            for row in rest.iter().take(self.limit).map(|row| row.get() as Row) {
-                let name = tree.name(row)?;
-                listing.message(1, |out| write_status(out, tree, row, name.as_bytes(), policy))?;
-            }
-            listing.number(2, rest.len().saturating_sub(self.limit) as i64);
-            Ok(())
-        })
+        write_unnamed(response, &mut self.0.tree, row, policy)
     }
 }
 

@@ -23,12 +23,13 @@ pub struct Run<'py> {
     start: usize,
     header: Bytes<'py>,
     retried: Bound<'py, PyDict>,
-    state_id: Option<i64>,
+    pub state_id: Option<i64>,
     bytes_max: usize,
 }
 
 pub struct Call<'a> {
     pub id: CallId<'a>,
+    retry_count: i32,
     pub state_id: Option<i64>,
     pub parameter: &'a [u8],
 }
@@ -47,19 +48,31 @@ impl<'py> Run<'py> {
     /// Answers up to the first call that is declined.
     pub fn answer(&self, handler: &mut impl Handler) -> PyResult<Answered<'py>> {
         let (mut replies, mut response) = (Vec::with_capacity(1024), Vec::with_capacity(1024));
-        let mut index = self.start;
-        while index < self.events.len() && replies.len() < self.bytes_max {
+        let count = self.each_call(|call| {
+            response.clear();
+            handler.handle(call, &mut response)?;
+            let state_id = self.state_id.map(|before| handler.logged_txid().unwrap_or(before));
+            Ok(write_frame(&mut replies, |out| {
+                call.write_header(out, state_id);
+                out.varint(response.len() as u64);
+                out.extend_from_slice(&response);
+            }))
+        })?;
+        Ok((count, PyBytes::new(self.events.py(), &replies)))
+    }
+
+    /// `serve` returns the size of its reply. Returns the number of calls that it has served.
+    pub fn each_call(&self, mut serve: impl FnMut(&Call) -> Outcome<usize>) -> PyResult<usize> {
+        let (mut index, mut bytes) = (self.start, 0);
+        while index < self.events.len() && bytes < self.bytes_max {
             let Some(request) = attempted(self.request(index))? else { break };
             let (number, client, retry_count, state_id, _, parameter) = request;
             let id = CallId { client: client.as_bytes(), number };
-            let call = Call { id, state_id, parameter: parameter.as_bytes() };
-            response.clear();
-            let Some(()) = attempted(handler.handle(&call, &mut response))? else { break };
-            let state_id = self.state_id.map(|before| handler.logged_txid().unwrap_or(before));
-            write_reply(&mut replies, id, retry_count, state_id, &response);
-            index += 1;
+            let call = Call { id, retry_count, state_id, parameter: parameter.as_bytes() };
+            let Some(size) = attempted(serve(&call))? else { break };
+            (index, bytes) = (index + 1, bytes + size);
         }
-        Ok((index - self.start, PyBytes::new(self.events.py(), &replies)))
+        Ok(index - self.start)
     }
 
     /// Declines other events, other methods, and all attempts of a call that was retried.
@@ -72,28 +85,29 @@ impl<'py> Run<'py> {
     }
 }
 
-/// Twin: `rpc.connection.success_frame`.
-fn write_reply(
-    out: &mut Vec<u8>,
-    id: CallId,
-    retries: i32,
-    state_id: Option<i64>,
-    response: &[u8],
-) {
+impl Call<'_> {
+    /// The header of its reply. Twin: `rpc.connection.success_frame`.
+    pub fn write_header(&self, out: &mut Vec<u8>, state_id: Option<i64>) {
+        let zigzag = (self.retry_count << 1) ^ (self.retry_count >> 31);
+        out.delimited(|header| {
+            header.number(1, self.id.number.into());
+            header.number(2, SUCCESS);
+            header.number(3, IPC_VERSION);
+            header.bytes(7, self.id.client);
+            header.number(8, (zigzag as u32).into());
+            if let Some(state_id) = state_id {
+                header.number(9, state_id);
+            }
+        });
+    }
+}
+
+/// Puts a length before what `write` adds, and returns that length.
+pub fn write_frame(out: &mut Vec<u8>, write: impl FnOnce(&mut Vec<u8>)) -> usize {
     let start = out.len();
     out.extend([0; 4]);
-    out.delimited(|header| {
-        header.number(1, id.number.into());
-        header.number(2, SUCCESS);
-        header.number(3, IPC_VERSION);
-        header.bytes(7, id.client);
-        header.number(8, (((retries << 1) ^ (retries >> 31)) as u32).into());
-        if let Some(state_id) = state_id {
-            header.number(9, state_id);
-        }
-    });
-    out.varint(response.len() as u64);
-    out.extend_from_slice(response);
-    let size = (out.len() - start - 4) as u32;
-    out[start..start + 4].copy_from_slice(&size.to_be_bytes());
+    write(out);
+    let size = out.len() - start - 4;
+    out[start..start + 4].copy_from_slice(&(size as u32).to_be_bytes());
+    size
 }

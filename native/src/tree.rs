@@ -3,7 +3,7 @@
 
 use std::cmp::Ordering;
 use std::iter::successors;
-use std::rc::Rc;
+use std::sync::Arc;
 
 use hashbrown::HashMap;
 use pyo3::prelude::*;
@@ -84,7 +84,7 @@ pub struct Tree<'py> {
     pub xattrs: SideTable<'py>,
     pub policies: SideTable<'py>,
     pub snapshottable: SideTable<'py>,
-    permissions: HashMap<u32, Rc<Permission>>,
+    permissions: HashMap<u32, Arc<Permission>>,
     layouts: HashMap<u32, Layout>,
     /// The last one that was looked up. The extension neither moves nor removes directories.
     last_directory: (String, Row),
@@ -198,7 +198,7 @@ impl<'py> Tree<'py> {
         Ok(self.names.get_item(row)?.cast_into()?)
     }
 
-    pub fn permission(&mut self, row: Row) -> Outcome<Rc<Permission>> {
+    pub fn permission(&mut self, row: Row) -> Outcome<Arc<Permission>> {
         let (ns, index) = (&self.namespace, self.perms.get(row));
         if let Some(known) = self.permissions.get(&index) {
             return Ok(known.clone());
@@ -207,7 +207,7 @@ impl<'py> Tree<'py> {
         Ok(self
             .permissions
             .entry(index)
-            .or_insert(Rc::new(Permission { user, group, mode }))
+            .or_insert(Arc::new(Permission { user, group, mode }))
             .clone())
     }
 

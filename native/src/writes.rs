@@ -15,7 +15,7 @@ use crate::output::Output;
 use crate::requests::exactly;
 use crate::retry_cache::{Answer, RetryCache};
 use crate::run::{Answered, Call, Handler, Run};
-use crate::status::write_status;
+use crate::status::write_unnamed;
 use crate::tree::{DIRECTORY, Place};
 
 /// Bits of CreateFlagProto.
@@ -125,7 +125,7 @@ impl Writer<'_> {
         self.log(&frame);
         let tree = &mut self.editor.tree;
         self.given.retry.remember(call.id, Answer::created(tree, row)?, self.given.now_ms);
-        response.message(1, |out| write_status(out, tree, row, b"", 0))
+        write_unnamed(response, tree, row, 0)
     }
 
     fn mkdirs(&mut self, call: &Call) -> Outcome {

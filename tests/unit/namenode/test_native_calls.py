@@ -45,6 +45,18 @@ def test_replies_edits_and_state_are_those_of_python() -> None:
     assert {method for method, count in answered.items() if count > 10} == set(FREQUENT)
 
 
+def test_large_listings_that_other_threads_encode_are_whole_and_in_order() -> None:
+    listing, replies = c.GetListingRequestProto(src="/d", startAfter=b"", needLocation=False), []
+    for extension in (False, True):
+        node = ServedNameNode(extension=extension)
+        for number in range(1200):
+            path, mode = f"/d/{number:0{number % 200}}", acl.FsPermissionProto(perm=number // 3)
+            node.ask("mkdirs", c.MkdirsRequestProto(src=path, masked=mode, createParent=True))
+        replies.append(ask(node, "getListing", listing, times=20))
+    assert replies[0] == replies[1]
+    assert node.answered_natively["getListing"] == 20
+
+
 def test_a_repeated_create_gets_its_first_reply() -> None:
     node = ServedNameNode(extension=True)
     first = ask(node, "create", CREATE)

@@ -1,0 +1,143 @@
+//! getListing. Twin: `namespace.query.listing`.
+//!
+//! The event loop copies the entries of each page from the tree. Encoding them takes longer, and
+//! needs neither the tree nor the GIL: other cores do it while the loop copies the next page.
+//! The run ends when all pages are encoded, so its replies are held and sent like any others (P6).
+
+use std::io::Write;
+use std::sync::{Arc, OnceLock};
+
+use pyo3::prelude::*;
+use pyo3::types::PyBytes;
+
+use crate::access::{EXECUTE, READ};
+use crate::messages::GetListing;
+use crate::objects::attr;
+use crate::outcome::{Outcome, present, require};
+use crate::output::Output;
+use crate::reads::{Reader, Reading};
+use crate::requests::exactly;
+use crate::run::{Answered, Call, Run, write_frame};
+use crate::status::{Status, policy_below};
+use crate::tree::{DIRECTORY, Permission, Row};
+
+/// An encoded status without its texts has about this size.
+const STATUS_BYTES: usize = 56;
+/// Waking another thread takes longer than encoding a smaller page.
+const SHARED_BYTES_MIN: usize = 16 << 10;
+
+#[pyfunction]
+pub fn get_listing<'py>(run: Run<'py>, reading: Reading<'py>) -> PyResult<Answered<'py>> {
+    let ns = reading.0.clone();
+    let limit = attr!(ns.limits.list_limit).extract()?;
+    let mut reader = Reader::of(reading)?;
+    let mut pages: Vec<Arc<Page>> = vec![];
+    let count = run.each_call(|call| {
+        if let Some(page) = pages.last().filter(|page| page.size >= SHARED_BYTES_MIN) {
+            encode_elsewhere(page);
+        }
+        let page = Page::copy(&mut reader, call, limit, run.state_id)?;
+        let size = page.size;
+        pages.push(Arc::new(page));
+        Ok(size)
+    })?;
+    // The other threads have begun with the first pages, so this one begins with the last.
+    let size = pages.iter().rev().map(|page| page.frame().len()).sum();
+    let frames = PyBytes::new_with(ns.py(), size, |mut out| {
+        Ok(pages.iter().try_for_each(|page| out.write_all(page.frame()))?)
+    })?;
+    Ok((count, frames))
+}
+
+/// Does nothing on a machine with one core, or if no threads can be started.
+fn encode_elsewhere(page: &Arc<Page>) {
+    /// More threads would wait for the event loop, which copies the pages.
+    const THREADS_MAX: usize = 3;
+    static POOL: OnceLock<Option<rayon_core::ThreadPool>> = OnceLock::new();
+    let pool = POOL.get_or_init(|| {
+        let others = std::thread::available_parallelism().ok()?.get() - 1;
+        let builder = rayon_core::ThreadPoolBuilder::new().thread_name(|_| "listing".into());
+        (others > 0).then(|| builder.num_threads(others.min(THREADS_MAX)).build().ok())?
+    });
+    if let Some(pool) = pool {
+        // A page whose reply has left is freed, even if its turn has not come.
+        let page = Arc::downgrade(page);
+        pool.spawn(move || _ = page.upgrade().as_deref().map(Page::frame));
+    }
+}
+
+#[derive(Default)]
+struct Page {
+    header: Vec<u8>,
+    /// With the end of the name in `names`, and an index into `permissions`.
+    entries: Vec<(Status, usize, usize)>,
+    names: Vec<u8>,
+    permissions: Vec<Arc<Permission>>,
+    remaining: usize,
+    /// An estimate of the size of `frame`.
+    size: usize,
+    frame: OnceLock<Vec<u8>>,
+}
+
+impl Page {
+    fn copy(
+        reader: &mut Reader,
+        call: &Call,
+        limit: usize,
+        state_id: Option<i64>,
+    ) -> Outcome<Self> {
+        let request: GetListing = present(exactly(call.parameter))?;
+        let start_after = present(request.start_after.as_deref())?;
+        require(request.need_location == Some(false) && !start_after.starts_with(b"/"))?;
+        let directory = present(reader.resolve(call, request.src())?.row)?;
+        let Reader { tree, who, .. } = reader;
+        require(tree.kinds.get(directory) == DIRECTORY)?;
+        who.check(tree, directory, READ | EXECUTE)?;
+
+        let policy = policy_below(tree, directory)?;
+        let start = tree.find(directory, start_after)?;
+        let first = start.index + usize::from(start.row.is_some());
+        let children = tree.children_of(directory)?;
+        let rest = children.as_ref().map_or(&[][..], |children| &children.cells()[first..]);
+        let (shown, remaining) = rest.split_at(rest.len().min(limit));
+
+        let mut page = Page { remaining: remaining.len(), ..Page::default() };
+        call.write_header(&mut page.header, state_id);
+        page.entries.reserve(shown.len());
+        let mut last_permission = None;
+        for row in shown.iter().map(|row| row.get() as Row) {
+            if last_permission.replace(tree.perms.get(row)) != last_permission {
+                page.permissions.push(tree.permission(row)?);
+            }
+            let permission = page.permissions.len() - 1;
+            let Permission { user, group, .. } = &*page.permissions[permission];
+            page.size += STATUS_BYTES + user.len() + group.len();
+            page.names.extend_from_slice(tree.name(row)?.as_bytes());
+            page.entries.push((Status::of(tree, row, policy)?, page.names.len(), permission));
+        }
+        page.size += page.header.len() + page.names.len();
+        Ok(page)
+    }
+
+    /// The first thread that asks for the reply encodes it.
+    fn frame(&self) -> &[u8] {
+        self.frame.get_or_init(|| {
+            let mut frame = Vec::with_capacity(self.size);
+            write_frame(&mut frame, |out| {
+                out.extend_from_slice(&self.header);
+                out.delimited(|response| response.message(1, |listing| self.write(listing)));
+            });
+            frame
+        })
+    }
+
+    fn write(&self, listing: &mut Vec<u8>) {
+        let mut start = 0;
+        for (status, end, permission) in &self.entries {
+            let (name, permission) = (&self.names[start..*end], &self.permissions[*permission]);
+            listing.message(1, |out| status.write(out, name, permission));
+            start = *end;
+        }
+        listing.number(2, self.remaining as i64);
+    }
+}
