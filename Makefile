@@ -26,7 +26,7 @@ unexport PYTHONDONTWRITEBYTECODE
 export HDFSD_HADOOP_LIB ?= $(abspath $(HADOOP)/lib)
 export HDFSD_BOOKKEEPER_LIB ?= $(abspath $(HADOOP)/bookkeeper)
 
-.PHONY: help setup lint check test test-sim sim sim-part sim-journal sim-pairs fuzz chaos interop compiled test-compiled bench bench-check bench-slopes bench-journal demo docs lock clean
+.PHONY: help setup lint check test test-sim sim sim-part sim-journal sim-pairs fuzz chaos interop compiled test-compiled test-python lint-rust wheels bench bench-check bench-slopes bench-journal demo docs lock clean
 
 help:
 	@echo "make demo     start a local cluster, write a file, kill the active NameNode, read the file"
@@ -42,6 +42,9 @@ help:
 	@echo "make chaos    CHAOS=$(CHAOS) seconds of faults in a real cluster, chosen by SEED=$(SEED)"
 	@echo "make interop  tests with Apache Hadoop (downloads its jars, needs Java)"
 	@echo "make compiled compile the cores to $(COMPILED); run them with PYTHONPATH=$(COMPILED) hdfsd ..."
+	@echo "make test-python    tests without the native extension (all: HDFSD_NATIVE=0 make test)"
+	@echo "make lint-rust      format and lint of the code in Rust"
+	@echo "make wheels   wheels with the extension for x86-64 and ARM, in dist/ (docs/NATIVE.md)"
 	@echo "make bench    compare hdfsd with Apache Hadoop on this machine (BENCH=--quick: one round)"
 	@echo "make bench-check    the same, and fail if a ratio is worse than in the last full run"
 	@echo "make bench-slopes   costs from 10,000 to 10 M files, and up to 2,000 connections"
@@ -60,6 +63,11 @@ lint: $(READY)
 	$(BIN)/ruff check .
 	$(BIN)/mypy
 	$(BIN)/lint-imports
+
+lint-rust:
+	for crate in native bench/caller; do \
+	  (cd $$crate && cargo fmt --check && cargo clippy -q --release --locked -- -D warnings) || exit; \
+	done
 
 check: lint
 	$(PYTEST) -q -n auto -m "not slow and not sim" tests/style tests/unit
@@ -119,6 +127,17 @@ test-compiled: $(COMPILED)/.ready
 	HDFSD_COMPILED=1 PYTHONPATH=$(abspath $(COMPILED)) $(PYTEST) -q -n auto -m "not sim" tests/style/test_compiled.py \
 	  $(addprefix tests/unit/,base wire editlog namespace blocks image rpc namenode standby) tests/golden
 
+# The packages that use the extension, and a real cluster.
+test-python: $(READY)
+	HDFSD_NATIVE=0 $(PYTEST) -q -n $(WORKERS) $(SPREAD) -m "not sim and not slow" \
+	  $(addprefix tests/unit/,wire editlog rpc namenode standby journal datanode) tests/golden \
+	  tests/formats tests/system/test_failover.py tests/system/test_hdfs_native.py
+
+wheels: $(READY)
+	for machine in x86_64 aarch64; do \
+	  HDFSD_PLATFORM=manylinux_2_17_$$machine $(BIN)/python -m hatchling build -t wheel || exit; \
+	done
+
 $(HADOOP)/lib/.complete: tests/interop/pom.xml
 	scripts/need java default-jre-headless "Apache Hadoop"
 	scripts/need mvn maven "the download of Apache Hadoop's jars"
@@ -171,4 +190,4 @@ lock: $(READY)
 	  --universal --python-version 3.11 --custom-compile-command "make lock" -q -o requirements.lock
 
 clean:
-	rm -rf $(VENV) $(HADOOP) .mypy_cache .pytest_cache .ruff_cache .hypothesis
+	rm -rf $(VENV) $(HADOOP) .mypy_cache .pytest_cache .ruff_cache .hypothesis native/target

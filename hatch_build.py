@@ -23,8 +23,6 @@ EXTENSION = "hdfsd/base/_native.abi3.so"
 PLATFORMS = {
     "manylinux_2_17_x86_64": "x86_64-unknown-linux-gnu.2.17",
     "manylinux_2_17_aarch64": "aarch64-unknown-linux-gnu.2.17",
-    "musllinux_1_2_x86_64": "x86_64-unknown-linux-musl",
-    "musllinux_1_2_aarch64": "aarch64-unknown-linux-musl",
 }
 """The tag of a wheel → the target of cargo-zigbuild."""
 

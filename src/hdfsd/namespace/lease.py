@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from hdfsd.base.ids import InodeId
+from hdfsd.base.shrinking import shrink
 
 
 class _Lease:
@@ -48,6 +49,8 @@ class Leases:
         del lease.files[inode_id]
         if not lease.files:
             del self._leases[holder]
+        shrink(self._holders)
+        shrink(lease.files or self._leases)
 
     def renew(self, holder: str, now_ms: int) -> None:
         """Does nothing when the holder has no lease, as in Hadoop."""

@@ -24,6 +24,7 @@ from collections.abc import Iterator, Sequence
 
 from hdfsd.base.errors import ensure
 from hdfsd.base.ids import FIRST_BLOCK_ID, ROOT_INODE_ID, Block, BlockId, GenStamp, InodeId
+from hdfsd.base.shrinking import shrink
 from hdfsd.editlog.ops import AclEntry, XAttr
 from hdfsd.namespace.children import Children
 from hdfsd.namespace.directory_totals import DirectoryTotals
@@ -218,6 +219,7 @@ class Namespace:
 
     def close_file(self, row: int) -> None:
         del self.open_files[row]
+        shrink(self.open_files)
         self.leases.remove(InodeId(self.ids[row]))
 
     # ---- lookup by id
