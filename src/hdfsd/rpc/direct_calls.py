@@ -69,7 +69,7 @@ class DirectCalls:
         self._server = server
         self._policy: CallPolicy = server.policy
         self._methods = PROTOCOLS[protocol].methods
-        self._handlers = {name: server.handler(protocol, name) for name in self._methods}
+        self._handlers = {name: server.routes.handler(protocol, name) for name in self._methods}
 
     async def __call__(self, caller: Caller, name: str, request: Message) -> Any:
         """The response. Raises RemoteFault. The caller must have been authorised to act for the

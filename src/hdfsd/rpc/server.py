@@ -18,26 +18,18 @@ import logging
 from collections import Counter
 from collections.abc import Awaitable, Callable, Collection, Generator, Hashable, Mapping
 from dataclasses import dataclass
-from enum import Enum
-from typing import Any, Final, TypeAlias, cast
+from typing import cast
 
 from hdfsd.base.errors import (
     AuthorizationFailed,
-    HdfsdError,
-    InvalidProtocolBuffer,
     InvariantBroken,
     IOFault,
-    NoSuchMethod,
-    NoSuchProtocol,
-    NotBuilt,
     RemoteFault,
-    RpcVersionMismatch,
-    Unsupported,
 )
 from hdfsd.base.ids import Address
-from hdfsd.base.missing_features import refusal
 from hdfsd.ports.clock import Clock
 from hdfsd.ports.network import Listener, Network
+from hdfsd.rpc.call import DEFERRED, Call, Deferred, Handler, HeldRun, Result, fault_of
 from hdfsd.rpc.call_counts import CallCounts, MethodCounts, UserCounts
 from hdfsd.rpc.connection import (
     Caller,
@@ -47,38 +39,36 @@ from hdfsd.rpc.connection import (
     ServerConnection,
     ServerEvent,
     failure_frame,
-    missing_fields,
     success_frame,
 )
 from hdfsd.rpc.meta import ProtocolMetaInfo
-from hdfsd.rpc.policy import CallPolicy, Work
+from hdfsd.rpc.policy import CallPolicy
 from hdfsd.rpc.repeats import Repeats
+from hdfsd.rpc.routes import Route, Routes, handlers_of, parse_parameter
 from hdfsd.rpc.runs import Run, RunHandler
 from hdfsd.wire.framing import FRAME_BYTES_MAX
-from hdfsd.wire.messages import DecodeError, EncodeError, Message, rpc_engine, rpc_header
-from hdfsd.wire.services import PROTOCOL_META_INFO, PROTOCOLS, Method
-from hdfsd.wire.strings import bad_string
+from hdfsd.wire.messages import EncodeError, Message, rpc_header
+from hdfsd.wire.services import PROTOCOL_META_INFO, Method
+
+__all__ = [
+    "DEFERRED",
+    "Call",
+    "Deferred",
+    "Handler",
+    "Result",
+    "RpcServer",
+    "ServerLimits",
+    "fault_of",
+    "handlers_of",
+]
 
 log = logging.getLogger(__name__)
 
 TOO_LATE = "The client has already retried this call: this attempt is not executed"
 
 
-class Deferred(Enum):
-    """Returned by a handler that will reply later."""
-
-    DEFERRED = "deferred"
-
-
-DEFERRED: Final = Deferred.DEFERRED
-
-Result: TypeAlias = Message | Deferred | Awaitable[Message] | Work
-Handler = Callable[[Any, "Call"], Result]
-
 _IN_THE_FRAMES = rpc_header.RpcResponseHeaderProto()
 """Stands for the replies of a held run, which are serialised already."""
-ROUTES_MAX = 4096
-"""Request headers to cache. Further ones are parsed on each call, so the cache stays bounded."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -93,102 +83,6 @@ class ServerLimits:
     """Twice ipc.client.connection.maxidletime: a connection idle for this long may be closed."""
     idle_connections_min: int = 4000
     """ipc.client.idlethreshold: with fewer connections, idle ones stay open."""
-
-
-class Call:
-    """One call while it is served. A handler that returned DEFERRED replies exactly once."""
-
-    __slots__ = (
-        "_connection",
-        "began_ns",
-        "call_id",
-        "caller",
-        "client_id",
-        "counts",
-        "found",
-        "method",
-        "retry_count",
-        "state_id",
-    )
-
-    began_ns: int
-    """When it was dispatched. It and `counts` are only set for a call that is answered later."""
-    counts: MethodCounts
-
-    def __init__(
-        self, connection: _ServerProtocol, caller: Caller, method: Method, request: Request
-    ) -> None:
-        self._connection = connection
-        self.caller = caller
-        self.method = method
-        self.call_id = request.call_id
-        self.client_id = request.client_id
-        self.retry_count = request.retry_count
-        self.state_id = request.state_id
-        self.found: object = None
-        """The result of the work that the handler returned when it ran before."""
-
-    def reply(self, message: Message) -> None:
-        """Replies to a deferred call; does nothing if the connection is closed."""
-        self._connection.reply(self, message)
-
-    def fail(self, error: Exception) -> None:
-        """Fails a deferred call, by the same rules as for a raised error."""
-        self._connection.fail(self, error)
-
-    @property
-    def connection(self) -> object:
-        """Identifies the connection: all of its calls return the same object."""
-        return self._connection
-
-    def on_disconnect(self, key: Hashable, listener: Callable[[], None]) -> None:
-        """Calls `listener` when the connection ends. Each key has one listener: the last."""
-        self._connection.on_disconnect(key, listener)
-
-    def after_batch(self, work: Callable[[], None]) -> None:
-        """Runs `work` once, after all calls received with this one have been dispatched."""
-        self._connection.after_batch(work)
-
-    def __repr__(self) -> str:
-        return f"Call({self.method.name}#{self.call_id} of {self.caller.user})"
-
-
-@dataclass(frozen=True, slots=True)
-class _Route:
-    """Method and handler for calls with one request header."""
-
-    method: Method
-    parse: Callable[[bytes], Message]
-    handler: Handler
-    run_handler: RunHandler | None
-
-
-@dataclass(slots=True)
-class _HeldRun:
-    """The replies to a run, which are held and released like one reply (rpc.policy.HeldCall)."""
-
-    connection: _ServerProtocol
-    method: Method
-    count: int
-    frames: bytes
-    counts: MethodCounts
-    began_ns: int
-
-    def reply(self, message: Message) -> None:
-        self.connection.release(self)
-
-    def fail(self, error: Exception) -> None:
-        self.connection.abort()  # Its client retries all calls.
-
-
-def handlers_of(protocol: str, service: object) -> Mapping[str, Handler]:
-    """The handlers that `service` has for a protocol, by the method's name on the wire."""
-    found = {}
-    for name, method in PROTOCOLS[protocol].methods.items():
-        handler = getattr(service, method.handler, None)
-        if handler is not None:
-            found[name] = handler
-    return found
 
 
 class RpcServer:
@@ -217,8 +111,7 @@ class RpcServer:
         self.state_id = state_id
         self._on_broken = on_broken
         self._services = {**services, PROTOCOL_META_INFO: ProtocolMetaInfo(tuple(services))}
-        self._handlers = {p: handlers_of(p, s) for p, s in self._services.items()}
-        self._routes: dict[bytes, _Route] = {}
+        self.routes = Routes(self._services, self.policy)
         self._listener: Listener | None = None
         self._connections: dict[_ServerProtocol, None] = {}
         self._tasks: dict[asyncio.Task[None], None] = {}
@@ -284,19 +177,6 @@ class RpcServer:
     def remove_connection(self, connection: _ServerProtocol) -> None:
         self._connections.pop(connection, None)
 
-    def route(self, header: bytes) -> _Route:
-        """Finds method and handler for a request header; raises RemoteFault if there are none."""
-        route = self._routes.get(header)
-        if route is None:
-            route = self._find_route(header)
-            if len(self._routes) < ROUTES_MAX:
-                self._routes[header] = route
-        return route
-
-    def handler(self, protocol: str, name: str) -> Handler:
-        """The handler of a method; one that refuses the call if there is none."""
-        return self._handlers[protocol].get(name) or _not_built
-
     def held(self, call: Call, outcome: Message | Exception) -> bool:
         """Whether `hold` took the reply over; a violated invariant is never held back."""
         hold = self.policy.hold
@@ -332,26 +212,6 @@ class RpcServer:
     def is_broken(self) -> bool:
         return self._broken is not None
 
-    # -- routes
-
-    def _find_route(self, data: bytes) -> _Route:
-        header = _parse_request_header(data)
-        protocol = header.declaringClassProtocolName
-        table, handlers = PROTOCOLS.get(protocol), self._handlers.get(protocol)
-        if table is None or handlers is None:
-            raise NoSuchProtocol(f"Unknown protocol: {protocol}")
-        if header.clientProtocolVersion != table.version:
-            raise RpcVersionMismatch(
-                f"Protocol {protocol} version mismatch. "
-                f"(client = {header.clientProtocolVersion}, server = {table.version})"
-            )
-        method = table.methods.get(header.methodName)
-        if method is None:
-            raise NoSuchMethod(f"Unknown method {header.methodName} called on {protocol} protocol.")
-        run_handler = self.policy.runs.get((protocol, method.name))
-        handler = handlers.get(method.name) or _not_built
-        return _Route(method, method.request.FromString, handler, run_handler)
-
     # -- idle connections
 
     def _schedule_idle_scan(self) -> None:
@@ -371,20 +231,6 @@ class RpcServer:
     def _abort_connections(self) -> None:
         for connection in list(self._connections):
             connection.abort()
-
-
-def _not_built(request: Message, call: Call) -> Message:
-    raise Unsupported(refusal(call.method.name))
-
-
-def _parse_request_header(data: bytes) -> rpc_engine.RequestHeaderProto:
-    try:
-        header = rpc_engine.RequestHeaderProto.FromString(data)
-    except DecodeError as error:
-        raise InvalidProtocolBuffer(str(error)) from error
-    if not header.IsInitialized():
-        raise InvalidProtocolBuffer(missing_fields(header))
-    return header
 
 
 class _ServerProtocol(asyncio.Protocol):
@@ -617,7 +463,7 @@ class _ServerProtocol(asyncio.Protocol):
         server, caller = self._server, self._core.caller
         assert caller is not None
         try:
-            route = server.route(request.header)
+            route = server.routes.find(request.header)
         except RemoteFault as fault:
             self._send_failure(request, fault)
             return 1
@@ -664,7 +510,7 @@ class _ServerProtocol(asyncio.Protocol):
             self._server.broken(broken)
             return len(run.events) - run.start
         if count:
-            held = _HeldRun(self, method, count, frames, counts, self._mark_ns)
+            held = HeldRun(self, method, count, frames, counts, self._mark_ns)
             if policy.hold is not None and policy.hold(held, _IN_THE_FRAMES):
                 self.unanswered += count
                 self._end_dispatch(counts, 0)
@@ -681,12 +527,12 @@ class _ServerProtocol(asyncio.Protocol):
         self._mark_ns = now_ns
 
     def _dispatch(
-        self, route: _Route, call: Call, parameter: bytes | None, counts: MethodCounts
+        self, route: Route, call: Call, parameter: bytes | None, counts: MethodCounts
     ) -> bool:
         """Returns whether the call is answered now."""
         server, policy, method = self._server, self._policy, route.method
         try:
-            message = _parse(route, parameter)
+            message = parse_parameter(route, parameter)
             if policy.gate is not None:
                 policy.gate(method)
             if policy.wait_for_state is None or not method.coordinated:
@@ -729,7 +575,7 @@ class _ServerProtocol(asyncio.Protocol):
         call.counts, call.began_ns = counts, self._mark_ns
 
     def _handle_admitted(
-        self, waiting: Awaitable[None] | None, route: _Route, message: Message, call: Call
+        self, waiting: Awaitable[None] | None, route: Route, message: Message, call: Call
     ) -> Result:
         """`waiting`: what the call must wait for before its handler runs."""
         if waiting is None:
@@ -737,14 +583,14 @@ class _ServerProtocol(asyncio.Protocol):
         return self._handle_after(waiting, route, message, call)
 
     async def _handle_after(
-        self, waiting: Awaitable[None], route: _Route, message: Message, call: Call
+        self, waiting: Awaitable[None], route: Route, message: Message, call: Call
     ) -> Message:
         await waiting
         if self._policy.gate is not None:
             self._policy.gate(route.method)
         return await _message(route.handler(message, call))
 
-    async def _repeat(self, route: _Route, message: Message, call: Call) -> Message:
+    async def _repeat(self, route: Route, message: Message, call: Call) -> Message:
         policy = self._policy
 
         def attempt(found: object) -> Result:
@@ -776,12 +622,12 @@ class _ServerProtocol(asyncio.Protocol):
         self._send_failure(call, error)
         self._flush_soon()
 
-    def release(self, run: _HeldRun) -> None:
+    def release(self, run: HeldRun) -> None:
         self._count_reply(run, run.count)
         self._send(run.frames)
         self._flush_soon()
 
-    def _count_reply(self, call: Call | _HeldRun, count: int = 1) -> None:
+    def _count_reply(self, call: Call | HeldRun, count: int = 1) -> None:
         call.counts.calls += count
         call.counts.nanos += count * (self._now_ns() - call.began_ns)
         self.unanswered -= count
@@ -852,7 +698,11 @@ class _ServerProtocol(asyncio.Protocol):
 
     def _flush_soon(self) -> None:
         # Many deferred calls are released together: one write sends all their replies.
-        if not self._flush_scheduled and not self._dispatching:
+        if self._dispatching:
+            return
+        if not self.unanswered:
+            self._flush()
+        elif not self._flush_scheduled:
             self._flush_scheduled = True
             self._loop.call_soon(self._flush_scheduled_output)
 
@@ -911,30 +761,3 @@ async def _message(result: Result) -> Message:
         return result
     assert isinstance(result, Awaitable), result
     return await result
-
-
-def _parse(route: _Route, parameter: bytes | None) -> Message:
-    if parameter is None:
-        raise InvalidProtocolBuffer("the frame ends before the parameter of the call")
-    try:
-        message = route.parse(parameter)
-    except DecodeError as error:
-        raise InvalidProtocolBuffer(str(error)) from error
-    if not message.IsInitialized():
-        raise InvalidProtocolBuffer(missing_fields(message))
-    if field := bad_string(message, parameter):
-        raise InvalidProtocolBuffer(f"String field {field} is not UTF-8")
-    return message
-
-
-def fault_of(error: Exception, call: Call | Request) -> RemoteFault:
-    """The error to send for an exception in a handler; bugs are logged with a traceback."""
-    if isinstance(error, RemoteFault):
-        return error
-    if isinstance(error, NotBuilt):
-        return Unsupported(f"{error} (see docs/COVERAGE.md)")
-    if isinstance(error, HdfsdError | OSError):
-        log.warning("%s: %s", call, error)
-        return IOFault(str(error))
-    log.error("%s: unexpected error", call, exc_info=error)
-    return RemoteFault(f"{type(error).__name__}: {error}", "java.lang.RuntimeException")

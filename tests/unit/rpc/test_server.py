@@ -919,10 +919,10 @@ def test_invented_headers_are_not_remembered_for_ever() -> None:
             body, rest = header("getFileInfo")[1:], b"\x03\x0a\x01/"
             talk.say(frame(RPC_HEADER + delimited(body + extra) + rest))
         assert all(answer.fault is None for answer in talk.answers())
-        assert len(world.server._routes) == 8
+        assert len(world.server.routes._routes) == 8
 
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr("hdfsd.rpc.server.ROUTES_MAX", 8)
+        patch.setattr("hdfsd.rpc.routes.ROUTES_MAX", 8)
         run(story)
 
 

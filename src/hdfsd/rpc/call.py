@@ -1,0 +1,139 @@
+"""Driver. A call while it is served: what its handler gets, and what the handler may return."""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Awaitable, Callable, Hashable
+from dataclasses import dataclass
+from enum import Enum
+from typing import Any, Final, Protocol, TypeAlias
+
+from hdfsd.base.errors import (
+    HdfsdError,
+    IOFault,
+    NotBuilt,
+    RemoteFault,
+    Unsupported,
+)
+from hdfsd.rpc.call_counts import MethodCounts
+from hdfsd.rpc.connection import (
+    Caller,
+    Request,
+)
+from hdfsd.rpc.policy import Work
+from hdfsd.wire.messages import Message
+from hdfsd.wire.services import Method
+
+log = logging.getLogger(__name__)
+
+
+class Deferred(Enum):
+    """Returned by a handler that will reply later."""
+
+    DEFERRED = "deferred"
+
+
+DEFERRED: Final = Deferred.DEFERRED
+
+Result: TypeAlias = Message | Deferred | Awaitable[Message] | Work
+Handler = Callable[[Any, "Call"], Result]
+
+
+class Replier(Protocol):
+    """The connection on which a call has arrived (rpc.server)."""
+
+    def reply(self, call: Call, message: Message) -> None: ...
+    def fail(self, call: Call, error: Exception) -> None: ...
+    def release(self, run: HeldRun) -> None: ...
+    def abort(self) -> None: ...
+    def on_disconnect(self, key: Hashable, listener: Callable[[], None]) -> None: ...
+    def after_batch(self, work: Callable[[], None]) -> None: ...
+
+
+class Call:
+    """One call while it is served. A handler that returned DEFERRED replies exactly once."""
+
+    __slots__ = (
+        "_connection",
+        "began_ns",
+        "call_id",
+        "caller",
+        "client_id",
+        "counts",
+        "found",
+        "method",
+        "retry_count",
+        "state_id",
+    )
+
+    began_ns: int
+    """When it was dispatched. It and `counts` are only set for a call that is answered later."""
+    counts: MethodCounts
+
+    def __init__(
+        self, connection: Replier, caller: Caller, method: Method, request: Request
+    ) -> None:
+        self._connection = connection
+        self.caller = caller
+        self.method = method
+        self.call_id = request.call_id
+        self.client_id = request.client_id
+        self.retry_count = request.retry_count
+        self.state_id = request.state_id
+        self.found: object = None
+        """The result of the work that the handler returned when it ran before."""
+
+    def reply(self, message: Message) -> None:
+        """Replies to a deferred call; does nothing if the connection is closed."""
+        self._connection.reply(self, message)
+
+    def fail(self, error: Exception) -> None:
+        """Fails a deferred call, by the same rules as for a raised error."""
+        self._connection.fail(self, error)
+
+    @property
+    def connection(self) -> object:
+        """Identifies the connection: all of its calls return the same object."""
+        return self._connection
+
+    def on_disconnect(self, key: Hashable, listener: Callable[[], None]) -> None:
+        """Calls `listener` when the connection ends. Each key has one listener: the last."""
+        self._connection.on_disconnect(key, listener)
+
+    def after_batch(self, work: Callable[[], None]) -> None:
+        """Runs `work` once, after all calls received with this one have been dispatched."""
+        self._connection.after_batch(work)
+
+    def __repr__(self) -> str:
+        return f"Call({self.method.name}#{self.call_id} of {self.caller.user})"
+
+
+@dataclass(slots=True)
+class HeldRun:
+    """The replies to a run, which are held and released like one reply (rpc.policy.HeldCall)."""
+
+    connection: Replier
+    method: Method
+    count: int
+    frames: bytes
+    counts: MethodCounts
+    began_ns: int
+
+    def reply(self, message: Message) -> None:
+        self.connection.release(self)
+
+    def fail(self, error: Exception) -> None:
+        self.connection.abort()  # Its client retries all calls.
+
+
+def fault_of(error: Exception, call: Call | Request) -> RemoteFault:
+    """The error to send for an exception in a handler; bugs are logged with a traceback."""
+    if isinstance(error, RemoteFault):
+        return error
+    if isinstance(error, NotBuilt):
+        return Unsupported(f"{error} (see docs/COVERAGE.md)")
+    if isinstance(error, HdfsdError | OSError):
+        log.warning("%s: %s", call, error)
+        return IOFault(str(error))
+    log.error("%s: unexpected error", call, exc_info=error)
+    return RemoteFault(f"{type(error).__name__}: {error}", "java.lang.RuntimeException")

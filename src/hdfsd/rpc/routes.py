@@ -1,0 +1,113 @@
+"""Driver. Finds the method and the handlers that the header of a request names."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass
+
+from hdfsd.base.errors import (
+    InvalidProtocolBuffer,
+    NoSuchMethod,
+    NoSuchProtocol,
+    RpcVersionMismatch,
+    Unsupported,
+)
+from hdfsd.base.missing_features import refusal
+from hdfsd.rpc.call import Call, Handler
+from hdfsd.rpc.connection import (
+    missing_fields,
+)
+from hdfsd.rpc.policy import CallPolicy
+from hdfsd.rpc.runs import RunHandler
+from hdfsd.wire.messages import DecodeError, Message, rpc_engine
+from hdfsd.wire.services import PROTOCOLS, Method
+from hdfsd.wire.strings import bad_string
+
+ROUTES_MAX = 4096
+"""Request headers to cache. Further ones are parsed on each call, so the cache stays bounded."""
+
+
+@dataclass(frozen=True, slots=True)
+class Route:
+    """Method and handler for calls with one request header."""
+
+    method: Method
+    parse: Callable[[bytes], Message]
+    handler: Handler
+    run_handler: RunHandler | None
+
+
+def handlers_of(protocol: str, service: object) -> Mapping[str, Handler]:
+    """The handlers that `service` has for a protocol, by the method's name on the wire."""
+    found = {}
+    for name, method in PROTOCOLS[protocol].methods.items():
+        handler = getattr(service, method.handler, None)
+        if handler is not None:
+            found[name] = handler
+    return found
+
+
+class Routes:
+    def __init__(self, services: Mapping[str, object], policy: CallPolicy) -> None:
+        self._handlers = {p: handlers_of(p, s) for p, s in services.items()}
+        self._policy = policy
+        self._routes: dict[bytes, Route] = {}
+
+    def find(self, header: bytes) -> Route:
+        """Finds method and handler for a request header; raises RemoteFault if there are none."""
+        route = self._routes.get(header)
+        if route is None:
+            route = self._find_route(header)
+            if len(self._routes) < ROUTES_MAX:
+                self._routes[header] = route
+        return route
+
+    def handler(self, protocol: str, name: str) -> Handler:
+        """The handler of a method; one that refuses the call if there is none."""
+        return self._handlers[protocol].get(name) or _not_built
+
+    def _find_route(self, data: bytes) -> Route:
+        header = _parse_request_header(data)
+        protocol = header.declaringClassProtocolName
+        table, handlers = PROTOCOLS.get(protocol), self._handlers.get(protocol)
+        if table is None or handlers is None:
+            raise NoSuchProtocol(f"Unknown protocol: {protocol}")
+        if header.clientProtocolVersion != table.version:
+            raise RpcVersionMismatch(
+                f"Protocol {protocol} version mismatch. "
+                f"(client = {header.clientProtocolVersion}, server = {table.version})"
+            )
+        method = table.methods.get(header.methodName)
+        if method is None:
+            raise NoSuchMethod(f"Unknown method {header.methodName} called on {protocol} protocol.")
+        run_handler = self._policy.runs.get((protocol, method.name))
+        handler = self.handler(protocol, method.name)
+        return Route(method, method.request.FromString, handler, run_handler)
+
+
+def _not_built(request: Message, call: Call) -> Message:
+    raise Unsupported(refusal(call.method.name))
+
+
+def _parse_request_header(data: bytes) -> rpc_engine.RequestHeaderProto:
+    try:
+        header = rpc_engine.RequestHeaderProto.FromString(data)
+    except DecodeError as error:
+        raise InvalidProtocolBuffer(str(error)) from error
+    if not header.IsInitialized():
+        raise InvalidProtocolBuffer(missing_fields(header))
+    return header
+
+
+def parse_parameter(route: Route, parameter: bytes | None) -> Message:
+    if parameter is None:
+        raise InvalidProtocolBuffer("the frame ends before the parameter of the call")
+    try:
+        message = route.parse(parameter)
+    except DecodeError as error:
+        raise InvalidProtocolBuffer(str(error)) from error
+    if not message.IsInitialized():
+        raise InvalidProtocolBuffer(missing_fields(message))
+    if field := bad_string(message, parameter):
+        raise InvalidProtocolBuffer(f"String field {field} is not UTF-8")
+    return message
