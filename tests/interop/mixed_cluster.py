@@ -171,8 +171,13 @@ class MixedCluster:
             f"{which} out of safe mode",
             lambda: "OFF" in self.shell.run(*self._admin(which), "-safemode", "get").out,
         )
+        wait_for(f"{which} has all block reports", lambda: self._has_all_reports(which))
+
+    def _has_all_reports(self, which: str) -> bool:
+        """A DataNode is live once it has registered; its space and its replicas arrive later."""
+        report = self.shell.run(*self._admin(which), "-report", "-live").out
         all_live = f"Live datanodes ({len(self.site.datanode_ports)})"
-        wait_for(all_live, lambda: all_live in self.shell.run(*self._admin(which), "-report").out)
+        return all_live in report and "Last Block Report: Never" not in report
 
     def hand_over(self, old: str, new: str) -> None:
         self.shell.must("haadmin", "-transitionToStandby", old)

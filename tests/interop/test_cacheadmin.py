@@ -199,7 +199,10 @@ def test_both_viewers_show_the_pools_of_an_image(cluster: MixedCluster) -> None:
 
 def test_everything_is_the_same_and_survives_failovers(cluster: MixedCluster) -> None:
     wait_for("ours has it cached", lambda: is_cached(cluster))
-    assert "Cache Used: 4096 (4 KB)" in cluster.shell.must("dfsadmin", "-report")
+    wait_for(
+        "a heartbeat after the cache report",
+        lambda: "Cache Used: 4096 (4 KB)" in cluster.shell.must("dfsadmin", "-report"),
+    )
     ours = transcript(cluster, by_hadoop), transcript(cluster, by_hdfsd)
     lists = [["-listPools", "-stats"], ["-listDirectives", "-stats"]]
     before = [by_hadoop(cluster, SUPERUSER, words) for words in lists]

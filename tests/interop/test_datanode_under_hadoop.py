@@ -329,11 +329,17 @@ def _write_through_both_kinds(world: World) -> None:
 
 def _compare_capacities(world: World) -> None:
     """All data directories are on one file system, of which each node reserves the same amount."""
-    done = world.hadoop.run(world.cluster.conf, hadoop.DFS_ADMIN, "-report")
-    lines = done.stdout.decode().splitlines()
-    capacities = [line for line in lines if line.startswith("Configured Capacity")][1:]
-    assert len(capacities) == DATANODES
-    assert len(set(capacities)) == 1, capacities
+
+    def capacities() -> list[str]:
+        done = world.hadoop.run(world.cluster.conf, hadoop.DFS_ADMIN, "-report")
+        lines = done.stdout.decode().splitlines()
+        return [line for line in lines if line.startswith("Configured Capacity")][1:]
+
+    def are_equal() -> bool:
+        found = capacities()
+        return len(found) == DATANODES and len(set(found)) == 1
+
+    wait_for("every node has sent the same capacity", are_equal, details=capacities)
 
 
 def test_a_failed_volume_is_counted_and_its_blocks_are_copied(world: World) -> None:

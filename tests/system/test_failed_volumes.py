@@ -59,9 +59,12 @@ def test_its_blocks_are_replicated_again(cluster: Any) -> None:
         wait_for_replicas(cluster, path, 3)
         assert read_whole(client, path) == FILES[path]
     active = cluster.wait_for_active()["id"]
-    state = bean(cluster, active, "Hadoop:service=NameNode,name=FSNamesystemState")
-    assert state["VolumeFailuresTotal"] == 1
-    assert state["EstimatedCapacityLostTotal"] > 0
+
+    def state() -> Any:
+        return bean(cluster, active, "Hadoop:service=NameNode,name=FSNamesystemState")
+
+    wait_for("a heartbeat with the failure", lambda: state()["VolumeFailuresTotal"] == 1)
+    assert state()["EstimatedCapacityLostTotal"] > 0
 
     with client.create("/after") as target:
         target.write(b"still there")

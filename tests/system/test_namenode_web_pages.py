@@ -60,6 +60,8 @@ def test_the_broken_datanode_is_found(cluster: Any, page: Page) -> None:
         ]
 
     wait_for("dn1 leaves the volume out", failed)
+    state = (cluster.wait_for_active()["id"], "Hadoop:service=NameNode,name=FSNamesystemState")
+    wait_for("a heartbeat with the failure", lambda: bean(cluster, *state)["VolumeFailuresTotal"])
     page.get_by_role("link", name="Volume failures").click()
     row = page.get_by_role("row").filter(has_text=str(broken.ports["data"]))
     expect(row).to_contain_text(broken.dirs[0])
