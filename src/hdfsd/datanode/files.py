@@ -17,11 +17,14 @@ from hdfsd.base.errors import CorruptData
 from hdfsd.base.ids import BlockId
 from hdfsd.datanode import layout
 from hdfsd.datanode.reconciling import BlockFiles
+from hdfsd.datanode.writeback import start_writeback
 from hdfsd.wire.checksum import META_HEADER_BYTES, BytesLike, ChunkChecksum
 
 _VECTORS_MAX = 512
 """Fewer than the system's IOV_MAX."""
 _COPY_BYTES = 1 << 20
+WRITEBACK_BYTES = 4 << 20
+"""The steps in which the disk gets data for which a sync is expected."""
 P = ParamSpec("P")
 T = TypeVar("T")
 ErrorHandler = Callable[[OSError], None]
@@ -113,6 +116,10 @@ class ReplicaFiles:
     checksum: ChunkChecksum
     path: str
     was_synced: bool = False
+    is_durable: bool = False
+    """Nothing has changed since the last sync."""
+    expects_sync: bool = False
+    """The disk starts to write data while more is arriving, so that the sync has little left."""
     on_error: ErrorHandler = ignore_error
     """Called with every OSError of a read, write or sync, so that the disk is checked."""
     on_timed: Callable[[str, float], None] | None = None
@@ -164,11 +171,14 @@ class ReplicaFiles:
     @_reports_errors
     def write(self, offset: int, parts: Sequence[BytesLike], crcs: BytesLike) -> None:
         """Writes data at `offset`, and the checksums of its chunks. Raises OSError."""
+        self.is_durable = False
         at = offset
         for first in range(0, len(parts), _VECTORS_MAX):
             at += _write_all(self.data, at, list(parts[first : first + _VECTORS_MAX]))
         if len(crcs):
             _write_all(self.meta, self.checksum.crc_offset(offset), [crcs])
+        if self.expects_sync and (step_end := at - at % WRITEBACK_BYTES) > offset:
+            start_writeback(self.data, step_end)
 
     @_reports_errors
     def read(self, offset: int, count: int) -> bytes:
@@ -222,6 +232,7 @@ class ReplicaFiles:
         if start < new_length:
             whole = min(self.checksum.bytes_per_checksum, old_length - start)
             tail = self.read_verified(start, whole)[: new_length - start]
+        self.is_durable = False
         os.ftruncate(self.data, new_length)
         os.ftruncate(self.meta, self.checksum.meta_bytes(new_length))
         if tail:
@@ -242,9 +253,10 @@ class ReplicaFiles:
     @_reports_errors
     def sync(self) -> None:
         """Both files are durable when this returns."""
+        start_writeback(self.meta)  # The disk works on both files at once.
         os.fdatasync(self.data)
         os.fdatasync(self.meta)
-        self.was_synced = True
+        self.was_synced = self.is_durable = True
 
     def close(self) -> None:
         """Closes both; closing twice does nothing."""

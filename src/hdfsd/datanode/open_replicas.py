@@ -12,7 +12,7 @@ import errno
 import logging
 import threading
 from collections.abc import Callable, Iterator
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 
 from hdfsd.base.errors import IOFault
 from hdfsd.base.ids import Block, BlockId, GenStamp
@@ -100,6 +100,9 @@ class OpenReplicas:
         self._volumes = volumes
         self._listener = listener
         self._sync_on_close = sync_on_close
+        self._expects_sync = sync_on_close
+        """Whether the last finished replica was synced. Some clients request that for every block,
+        but only with its last packet; the others should not have to wait for the disk."""
         self._open: dict[BlockId, OpenReplica] = {}
 
     def writers(self) -> list[Writer]:
@@ -241,13 +244,14 @@ class OpenReplicas:
             files.path = volume.paths_of(new)[0]
             opened = self._add(new, files, writer, reservation)
         opened.last_crc = last_crc
-        if old.state is ReplicaState.FINALIZED:
-            self._notify(new, BlockStatus.RECEIVING)
+        # This also replaces a change with the old stamp that has not been reported yet.
+        self._notify(new, BlockStatus.RECEIVING)
         return opened
 
     def _add(
         self, replica: Replica, files: ReplicaFiles, writer: Writer, reservation: Reservation
     ) -> OpenReplica:
+        files.expects_sync = self._expects_sync
         opened = OpenReplica(replica, files, writer, reservation)
         self._replicas.set(replica)
         self._open[replica.block_id] = opened
@@ -260,14 +264,14 @@ class OpenReplicas:
         with self._lock:
             self._check_owner(opened)
             opened.last_crc = last_crc
-            self._update(opened, replace(opened.replica, on_disk=on_disk))
+            self._update(opened, opened.replica.with_lengths(on_disk, opened.replica.acked))
 
     def acknowledge(self, opened: OpenReplica, acked: int) -> None:
         """Records that this node and every node downstream have `acked` bytes."""
         with self._lock:
             self._check_owner(opened)
             if acked > opened.replica.acked:
-                self._update(opened, replace(opened.replica, acked=acked))
+                self._update(opened, opened.replica.with_lengths(opened.replica.on_disk, acked))
 
     def _update(self, opened: OpenReplica, replica: Replica) -> None:
         opened.replica = replica
@@ -278,11 +282,11 @@ class OpenReplicas:
 
     def finalize(self, opened: OpenReplica, delete_hint: str = "") -> Replica:
         """Finalizes a complete replica and notifies the listener."""
-        is_durable = opened.files.was_synced or self._sync_on_close
-        if is_durable:
+        wants_sync = self._expects_sync = opened.files.was_synced or self._sync_on_close
+        if wants_sync and not opened.files.is_durable:
             opened.files.sync()
         new = self._end(opened, ReplicaEvent.FINALIZE)
-        if is_durable:
+        if wants_sync:
             volume = self._replicas.volume_of(new)
             with volume.reporting_errors(new.block_id):
                 sync_directory(volume.directory_of(new.block_id, new.state))
@@ -298,7 +302,7 @@ class OpenReplicas:
         with self._lock:
             self._check_owner(opened)
             old = opened.replica
-            new = replace(old.after(event), acked=old.on_disk)
+            new = old.after(event).with_lengths(old.on_disk, old.on_disk)
             self._replicas.volume_of(old).move(old, new)
             self._replicas.set(new)
             opened.replica = new

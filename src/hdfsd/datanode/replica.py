@@ -100,6 +100,20 @@ class Replica:
             f"{self.on_disk} bytes on disk, {self.acked} acknowledged"
         )
 
+    def with_lengths(self, on_disk: int, acked: int) -> Replica:
+        """Called for every packet, where `dataclasses.replace` would take twice as long."""
+        return Replica(
+            self.block_id,
+            self.gen_stamp,
+            self.state,
+            on_disk,
+            acked,
+            self.storage_id,
+            self.corrupt,
+            self.recovery_id,
+            self.original,
+        )
+
     def after(self, event: ReplicaEvent) -> Replica:
         """The replica in the state after `event`; raises IOFault if the
         current state does not allow it."""

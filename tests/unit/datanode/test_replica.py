@@ -1,7 +1,8 @@
 from __future__ import annotations
 
 import itertools
-from dataclasses import replace
+from dataclasses import fields, replace
+from typing import Any
 
 import pytest
 
@@ -178,3 +179,9 @@ def test_update_refused() -> None:
         check_update(under, BLOCK, GenStamp(NEW + 1), 700)
     with pytest.raises(IOFault, match="newlength = 1001"):
         check_update(under, BLOCK, NEW, 1001)
+
+
+def test_new_lengths_keep_every_other_field() -> None:
+    values: list[Any] = [field.name for field in fields(Replica)]
+    old = Replica(*values)
+    assert old.with_lengths(9, 8) == replace(old, on_disk=9, acked=8)
