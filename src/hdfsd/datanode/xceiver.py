@@ -23,6 +23,7 @@ from hdfsd.base.ids import Address, Block
 from hdfsd.base.missing_features import refusal
 from hdfsd.datanode.block_copy import BlockCopy
 from hdfsd.datanode.block_write import BlockWrite
+from hdfsd.datanode.connection_threads import ConnectionThreads
 from hdfsd.datanode.dataset import Copier
 from hdfsd.datanode.messages import extended_block_of
 from hdfsd.datanode.open_replicas import Writer
@@ -47,7 +48,6 @@ from hdfsd.wire.replica_state import ReplicaState
 
 log = logging.getLogger(__name__)
 LISTEN_BACKLOG = 1024
-ACCEPT_PAUSE_MS = 1_000
 READ_WAIT_ATTEMPTS = 30
 READ_WAIT_MS = 100
 """Pause between attempts to read: a reader may know of bytes that have not reached this
@@ -72,7 +72,7 @@ class XceiverServer(Copier):
         self._store = store
         self._peers = peers
         self._settings = peers.settings
-        self._listener: socket.socket | None = None
+        self._threads: ConnectionThreads | None = None
         self._lock = threading.Lock()
         self._streams: dict[int, ReplicaStream] = {}
         self._copies = 0
@@ -81,7 +81,7 @@ class XceiverServer(Copier):
         """Listens; returns the address with its real port. Raises ConfigError."""
         family = socket.AF_INET6 if ":" in address.host else socket.AF_INET
         try:
-            self._listener = socket.create_server(
+            listener = socket.create_server(
                 (address.host, address.port), family=family, backlog=LISTEN_BACKLOG
             )
         except OSError as error:
@@ -89,16 +89,15 @@ class XceiverServer(Copier):
                 f"dfs.datanode.address: can't listen on {address}: {error.strerror}; "
                 "stop what uses the port or choose another one"
             ) from error
-        port = self._listener.getsockname()[1]
-        threading.Thread(target=self._accept, args=(self._listener,), daemon=True).start()
-        return Address(address.host, port)
+        self._threads = ConnectionThreads(listener, self._serve)
+        self._threads.start()
+        return Address(address.host, listener.getsockname()[1])
 
     def stop(self) -> None:
         """Stops accepting and interrupts every transfer; stopping twice does nothing more."""
-        listener, self._listener = self._listener, None
-        if listener is not None:
-            listener.shutdown(socket.SHUT_RDWR)
-            listener.close()
+        threads, self._threads = self._threads, None
+        if threads is not None:
+            threads.stop()
         with self._lock:
             streams = list(self._streams.values())
         for stream in streams:
@@ -143,20 +142,7 @@ class XceiverServer(Copier):
             with self._lock:
                 self._copies -= 1
 
-    def _accept(self, listener: socket.socket) -> None:
-        while True:
-            try:
-                self._take_connection(listener)
-            except (OSError, RuntimeError) as error:
-                if self._listener is None:
-                    return
-                # No descriptor or thread is available: other connections have to end first.
-                log.error("can't accept a connection on the data port: %s", error)
-                time.sleep(ACCEPT_PAUSE_MS / 1000)
-
-    def _take_connection(self, listener: socket.socket) -> None:
-        """Accepts one connection. Raises OSError, and RuntimeError if no thread can be started."""
-        sock, peer = listener.accept()
+    def _serve(self, sock: socket.socket, peer: str) -> None:
         if len(self._streams) >= self._settings.transfers_max:
             log.error(
                 "Xceiver count %d exceeds the limit of concurrent xceivers: %d "
@@ -165,16 +151,8 @@ class XceiverServer(Copier):
                 self._settings.transfers_max,
                 peer,
             )
-            sock.close()
             return
-        stream = ReplicaStream(sock, f"{peer[0]}:{peer[1]}", self._settings.timeout_ms)
-        try:
-            threading.Thread(target=self._serve, args=(stream,), daemon=True).start()
-        except RuntimeError:
-            stream.close()
-            raise
-
-    def _serve(self, stream: ReplicaStream) -> None:
+        stream = ReplicaStream(sock, peer, self._settings.timeout_ms)
         with self._lock:
             self._streams[id(stream)] = stream
         try:

@@ -73,7 +73,7 @@ def test_the_data_port_accepts_connections_again_after_a_lack_of_descriptors(
             raise OSError(failures.pop(), "from the test")
         return accept(listener)
 
-    monkeypatch.setattr("hdfsd.datanode.xceiver.ACCEPT_PAUSE_MS", 1)
+    monkeypatch.setattr("hdfsd.datanode.connection_threads.ACCEPT_PAUSE_MS", 1)
     monkeypatch.setattr(socket.socket, "accept", short_of_descriptors)
     lab.write([node], lab.block(), DATA)
     assert lab.read(node, lab.block(), 0, 10).data[:10] == DATA[:10]
@@ -272,6 +272,7 @@ def test_a_rebuilt_pipeline_continues_after_the_acknowledged_bytes(lab: Any) -> 
     second.send(512, DATA[512:2000])
     second.finish(2000)
     for node in nodes:
+        assert [change.block.gen_stamp for change in node.listener.changes] == [1001, 1002, 1002]
         replica = node.store.find(ID)
         assert (replica.gen_stamp, replica.state) == (1002, ReplicaState.FINALIZED)
         assert lab.read(node, lab.block(stamp=1002), 0, 2000).data == DATA[:2000]
