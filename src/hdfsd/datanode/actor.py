@@ -158,7 +158,7 @@ class Actor:
         )
         self._absence = Absence()
         self._wake = asyncio.Event()
-        self._oldest_change_ms = 0
+        self._changes_due_ms = 0
         self._lease_id = 0
         self._reports_sent = 0
         self._corrupt: dict[tuple[str, Block], None] = {}
@@ -186,8 +186,9 @@ class Actor:
 
     def replica_changed(self, change: BlockChange) -> None:
         """Queues a change for the next incremental report."""
-        if not self._pending.changes:
-            self._oldest_change_ms = self._clock.now_ms()
+        due_ms = self._clock.now_ms() + change.delay_ms(self._settings.incremental_ms)
+        if not self._pending.changes or due_ms < self._changes_due_ms:
+            self._changes_due_ms = due_ms
         if len(self._pending.changes) >= CHANGES_MAX:
             self._pending.take()
             self._schedule.full_report_wanted(self._clock.now_ms())
@@ -204,7 +205,7 @@ class Actor:
     def report_now(self, *, incremental: bool) -> None:
         """Schedules a report at once: an administrator requested it
         (triggerBlockReport), or a volume failed."""
-        self._oldest_change_ms = self._clock.now_ms() - self._settings.incremental_ms
+        self._changes_due_ms = self._clock.now_ms()
         if not incremental:
             self._schedule.full_report_wanted(self._clock.now_ms())
         self._wake.set()
@@ -263,7 +264,7 @@ class Actor:
                 await self._heartbeat(self._registration)
             elif self._corrupt and self._accepts_corrupt:
                 await self._report_corrupt(self._registration)
-            elif self._changes_due(now_ms):
+            elif self._pending.changes and now_ms >= self._changes_due_ms:
                 await self._report_changes(self._registration)
             elif self._lease_id:
                 await self._report_all(self._registration)
@@ -273,17 +274,13 @@ class Actor:
     async def _pause(self, now_ms: int) -> None:
         until = self._schedule.next_heartbeat
         if self._pending.changes:
-            until = min(until, self._oldest_change_ms + self._settings.incremental_ms)
+            until = min(until, self._changes_due_ms)
         self._wake.clear()
+        timer = asyncio.get_running_loop().call_later((until - now_ms) / 1000, self._wake.set)
         try:
-            async with asyncio.timeout(max(0, until - now_ms) / 1000):
-                await self._wake.wait()
-        except TimeoutError:
-            return
-
-    def _changes_due(self, now_ms: int) -> bool:
-        waited_ms = now_ms - self._oldest_change_ms
-        return bool(self._pending.changes) and waited_ms >= self._settings.incremental_ms
+            await self._wake.wait()
+        finally:
+            timer.cancel()
 
     async def _heartbeat(self, registered: datanode.DatanodeRegistrationProto) -> None:
         now_ms = self._clock.now_ms()

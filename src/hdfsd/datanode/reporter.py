@@ -14,6 +14,10 @@ from hdfsd.base.ids import Block, BlockId
 from hdfsd.datanode.replica import Replica
 from hdfsd.wire.framing import varint
 
+RECEIVING_DELAY_MS = 20
+"""How long the report of a new replica waits: that of a small file is finished by then, and needs
+only one report. Hadoop waits until the next heartbeat."""
+
 
 class BlockStatus(IntEnum):
     """ReceivedDeletedBlockInfoProto.BlockStatus."""
@@ -44,6 +48,12 @@ class BlockChange:
         was_corrupt: bool = False,
     ) -> BlockChange:
         return cls(replica.storage_id, status, replica.block, delete_hint, was_corrupt)
+
+    def delay_ms(self, interval_ms: int) -> int:
+        """How long its report may wait, if changes are collected for `interval_ms`."""
+        if self.status is BlockStatus.RECEIVING:
+            return max(interval_ms, RECEIVING_DELAY_MS)
+        return interval_ms
 
 
 @dataclass(slots=True)

@@ -282,6 +282,30 @@ INVALIDATE = datanode.BlockCommandProto.INVALIDATE
 TRANSFER = datanode.BlockCommandProto.TRANSFER
 
 
+def test_a_replica_that_is_finished_soon_is_reported_once(monkeypatch: pytest.MonkeyPatch) -> None:
+    async def act(scene: Scene) -> None:
+        await scene.one.wait(lambda: "report" in scene.one.names())
+        scene.nameservice.replica_changed(BlockChange("DS-1", BlockStatus.RECEIVING, BLOCK))
+        await scene.wait_for_beats(scene.one)
+        assert "changes" not in scene.one.names()
+        scene.nameservice.replica_changed(BlockChange("DS-1", BlockStatus.RECEIVED, BLOCK))
+        await scene.one.wait(lambda: "changes" in scene.one.names())
+        (line,) = scene.one.last("changes").blocks[0].blocks
+        assert line.status == BlockStatus.RECEIVED
+
+    monkeypatch.setattr("hdfsd.datanode.reporter.RECEIVING_DELAY_MS", 3_600_000)
+    play(act)
+
+
+def test_an_unfinished_replica_is_reported_before_the_next_heartbeat() -> None:
+    async def act(scene: Scene) -> None:
+        await scene.one.wait(lambda: "report" in scene.one.names())
+        scene.nameservice.replica_changed(BlockChange("DS-1", BlockStatus.RECEIVING, BLOCK))
+        await scene.one.wait(lambda: "changes" in scene.one.names())
+
+    play(act, heartbeat_ms=3_600_000)
+
+
 def test_registration_then_heartbeat_then_full_report() -> None:
     async def act(scene: Scene) -> None:
         for node in (scene.one, scene.two):
