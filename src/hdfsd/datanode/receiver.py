@@ -1,7 +1,7 @@
 """Adapter. Receives one block from a client or another DataNode.
 
-There is one thread per node, which waits for its two neighbours with poll. The bytes of all packets
-that one system call returned are forwarded to the next node as they are, then written to disk, then
+There is one thread per node, which waits for its two neighbours with poll. All packets that one
+system call completed are forwarded to the next node as they are, then written to disk, then
 acknowledged together. Source: Hadoop's BlockReceiver.
 """
 
@@ -59,7 +59,7 @@ class BlockReceiver:
         BadChecksum; a client that waits has been sent an error status for the last two.
         The caller finalizes copies."""
         try:
-            self._handle_packets(self._upstream.start)
+            self._handle_packets()
             while not self._responder.over:
                 self._receive_next()
         except BadChecksum:
@@ -107,16 +107,13 @@ class BlockReceiver:
     def _receive_packets(self) -> None:
         stream = self._upstream
         stream.make_room(packet_bytes_wanted(stream.view, stream.start, stream.end))
-        before = stream.end
         stream.fill()
-        self._handle_packets(before)
+        self._handle_packets()
         self._received_s = time.monotonic()
 
-    def _handle_packets(self, fresh: int) -> None:
-        """Handles all complete packets; bytes from `fresh` on have not been forwarded yet."""
+    def _handle_packets(self) -> None:
+        """Handles all complete packets. A part of one would wake the next node for nothing."""
         stream = self._upstream
-        if stream.end > fresh:
-            self._responder.forward(stream.view[fresh : stream.end])
         packets: list[Packet] = []
         while (packet := scan_packet(stream.view, stream.start, stream.end)) is not None:
             packets.append(packet)
@@ -125,4 +122,5 @@ class BlockReceiver:
                 self._last_received = True
                 break
         if packets:
+            self._responder.forward(stream.view[packets[0].start : stream.start])
             self._responder.written(self._writer.write(packets, stream.view))

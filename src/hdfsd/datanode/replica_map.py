@@ -23,6 +23,7 @@ from hdfsd.wire.checksum import ChunkChecksum
 from hdfsd.wire.replica_state import ReplicaState
 
 log = logging.getLogger(__name__)
+_USUAL_CHECKSUM = ChunkChecksum()
 
 
 class ReplicaMap:
@@ -151,4 +152,4 @@ def delete_files(paths: Sequence[str]) -> None:
 
 
 def _bytes_of(replica: Replica) -> int:
-    return replica.on_disk + ChunkChecksum().meta_bytes(replica.on_disk)
+    return replica.on_disk + _USUAL_CHECKSUM.meta_bytes(replica.on_disk)

@@ -214,19 +214,18 @@ class Volume:
         """The directory for the files of a replica in that state (RUR keeps the
         one of its original state)."""
         if state is ReplicaState.TEMPORARY:
-            return os.path.join(self._pool, layout.TMP)
+            return f"{self._pool}/{layout.TMP}"
         if state is ReplicaState.FINALIZED:
-            below = layout.subdirs(block_id)
-            return os.path.join(self._pool, layout.CURRENT, layout.FINALIZED, below)
-        return os.path.join(self._pool, layout.CURRENT, layout.RBW)
+            return f"{self._pool}/{layout.CURRENT}/{layout.FINALIZED}/{layout.subdirs(block_id)}"
+        return f"{self._pool}/{layout.CURRENT}/{layout.RBW}"
 
     def paths_of(self, replica: Replica) -> tuple[str, str]:
         """The paths of the block file and the meta file."""
         state = replica.state if replica.original is None else replica.original
         directory = self.directory_of(replica.block_id, state)
         return (
-            os.path.join(directory, layout.block_name(replica.block_id)),
-            os.path.join(directory, layout.meta_name(replica.block_id, replica.gen_stamp)),
+            f"{directory}/{layout.block_name(replica.block_id)}",
+            f"{directory}/{layout.meta_name(replica.block_id, replica.gen_stamp)}",
         )
 
     def create_files(self, replica: Replica, checksum: ChunkChecksum) -> ReplicaFiles:

@@ -7,6 +7,7 @@ connections, because fresh memory costs more than copying the data into it.
 from __future__ import annotations
 
 import math
+import mmap
 import socket
 import struct
 from collections.abc import Callable
@@ -29,7 +30,7 @@ PER_NODE_MS = 5_000
 """Added to a timeout for each node further down the pipeline, so that the neighbour of a silent
 node is the first to notice (Hadoop's READ_TIMEOUT_EXTENSION and WRITE_TIMEOUT_EXTENSION)."""
 _SPARE_BUFFERS_MAX = 8
-_spare_buffers: list[bytearray] = []
+_spare_buffers: list[memoryview] = []
 
 
 class Stream:
@@ -41,9 +42,10 @@ class Stream:
     def __init__(self, sock: socket.socket, peer: str, timeout_ms: int) -> None:
         self._sock = sock
         self.peer = peer
-        self.buffer = _spare_buffers.pop() if _spare_buffers else bytearray(BUFFER_BYTES)
+        self.buffer = _spare_buffers.pop() if _spare_buffers else _new_buffer(BUFFER_BYTES)
         self.view = memoryview(self.buffer)
         self.start = self.end = 0
+        self.receive_ms = self._send_ms = 0
         sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         # The kernel's timeouts keep the socket in blocking mode: one system call per read.
         self.set_timeouts(timeout_ms, timeout_ms)
@@ -63,10 +65,11 @@ class Stream:
 
     def set_timeouts(self, receive_ms: int, send_ms: int) -> None:
         """Sets the timeouts of each call that receives or sends; 0: none."""
+        if receive_ms != self.receive_ms:
+            self._sock.setsockopt(socket.SOL_SOCKET, socket.SO_RCVTIMEO, _timeval(receive_ms))
+        if send_ms != self._send_ms:
+            self._sock.setsockopt(socket.SOL_SOCKET, socket.SO_SNDTIMEO, _timeval(send_ms))
         self.receive_ms, self._send_ms = receive_ms, send_ms
-        for option, ms in ((socket.SO_RCVTIMEO, receive_ms), (socket.SO_SNDTIMEO, send_ms)):
-            value = struct.pack("ll", ms // 1000, ms % 1000 * 1000)
-            self._sock.setsockopt(socket.SOL_SOCKET, option, value)
 
     @property
     def receive_limit_s(self) -> float:
@@ -108,7 +111,7 @@ class Stream:
         rest = bytes(self.view[self.start : self.end])
         if wanted > len(self.buffer):
             self.view.release()
-            self.buffer = bytearray(wanted)
+            self.buffer = _new_buffer(wanted)
             self.view = memoryview(self.buffer)
         self.view[: len(rest)] = rest
         self.start, self.end = 0, len(rest)
@@ -179,7 +182,16 @@ class Stream:
         self.view.release()
         if len(self.buffer) == BUFFER_BYTES and len(_spare_buffers) < _SPARE_BUFFERS_MAX:
             _spare_buffers.append(self.buffer)
-        self.buffer = bytearray()
+        self.buffer = memoryview(b"")
+
+
+def _new_buffer(size_bytes: int) -> memoryview:
+    """Its pages take memory only once they are used, and return to the system with it."""
+    return memoryview(mmap.mmap(-1, size_bytes, flags=mmap.MAP_PRIVATE))
+
+
+def _timeval(ms: int) -> bytes:
+    return struct.pack("ll", ms // 1000, ms % 1000 * 1000)
 
 
 def _connected(address: Address, timeout_ms: int, on_socket: OnSocket | None) -> socket.socket:

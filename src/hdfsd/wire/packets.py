@@ -9,6 +9,7 @@ from __future__ import annotations
 import struct
 from collections.abc import Sequence
 from enum import IntEnum
+from functools import lru_cache
 from typing import NamedTuple, TypeVar
 
 from hdfsd.base.errors import PeerError
@@ -124,6 +125,7 @@ class Packet(NamedTuple):
 _LENGTHS = struct.Struct(">iH")
 _HEADER = struct.Struct("<BqBqBBBi")
 _HEADER_TAGS = (0x09, 0x11, 0x18, 0x25)
+_SEQNO_TAG = b"\x08"
 _SYNC_TAIL = b"\x28\x01"
 
 
@@ -189,10 +191,15 @@ class Ack(NamedTuple):
 
 def ack_message(seqno: int, statuses: Sequence[int]) -> bytes:
     """A delimited PipelineAckProto; the flags say "no congestion, no slow node known"."""
-    message = data_transfer.PipelineAckProto(seqno=seqno)
-    message.reply.extend(statuses)  # type: ignore[arg-type]
-    message.flag.extend(statuses)
-    return delimited(message)
+    number = framing.varint(seqno << 1 ^ seqno >> 63)  # A sint64.
+    return framing.delimited(_SEQNO_TAG + number + _status_fields(tuple(statuses)))
+
+
+@lru_cache(maxsize=64)
+def _status_fields(statuses: tuple[int, ...]) -> bytes:
+    """The rest of an acknowledgement, which is the same for nearly all packets."""
+    message = data_transfer.PipelineAckProto(reply=statuses, flag=statuses)  # type: ignore[arg-type]
+    return message.SerializePartialToString()
 
 
 def scan_acks(data: BytesLike, start: int, end: int) -> tuple[list[Ack], int]:
