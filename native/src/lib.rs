@@ -15,6 +15,7 @@ mod messages;
 mod objects;
 mod outcome;
 mod output;
+mod packets;
 mod reads;
 mod replay;
 mod requests;
@@ -41,5 +42,6 @@ fn _native(module: &Bound<PyModule>) -> PyResult<()> {
     module.add_function(wrap_pyfunction!(listing::get_listing, module)?)?;
     module.add_function(wrap_pyfunction!(reads::get_block_locations, module)?)?;
     module.add_function(wrap_pyfunction!(writes::change, module)?)?;
+    module.add_function(wrap_pyfunction!(packets::chunk_crcs, module)?)?;
     Ok(())
 }

@@ -16,7 +16,7 @@ CODE = [
     for folder in ("src", "tests", "scripts", "bench", "proto")
     for path in sorted((ROOT / folder).rglob("*"))
     if path.suffix in (".py", ".proto", ".java")
-    and not {"pb", "data"} & set(path.parts)
+    and not {"pb", "data"} & set(path.relative_to(ROOT).parts)
     and path.name not in ("test_citations.py", "test_docs.py")
 ]
 

@@ -3,7 +3,8 @@
 CRCs are linear: the CRC of two joined pieces follows from their CRCs and the length of the second.
 So a run of chunks is checked with *one* CRC over all of its bytes, compared with the stored chunk
 CRCs combined by table look-ups. Only if they differ are the chunks checked one by one. 64 KiB take
-5 µs this way instead of 25 µs, and a single bad chunk is always found.
+5 µs this way instead of 25 µs, and a single bad chunk is always found. The extension needs none of
+this, and no numpy: it computes the CRC of every chunk.
 Source: docs/PROTOCOL.md#data-packets, #block-checksums and #datanode-volumes; Hadoop's DataChecksum
 and CrcUtil.
 """
@@ -20,6 +21,7 @@ from functools import lru_cache
 
 import google_crc32c
 
+from hdfsd.base import native
 from hdfsd.base.errors import CorruptData, PeerError
 
 BytesLike = bytes | bytearray | memoryview
@@ -122,6 +124,8 @@ class ChunkChecksum:
         """The checksums of data that starts at a chunk boundary, big-endian, joined."""
         if self.kind is ChecksumType.NULL:
             return b""
+        if native.AVAILABLE:
+            return native.extension.chunk_crcs(self.kind, self.bytes_per_checksum, data)
         # The C modules are fastest with `bytes`, and unpacking splits data into them fastest.
         step, crc = self.bytes_per_checksum, self._crc_of_bytes
         whole = len(data) // step
@@ -139,7 +143,7 @@ class ChunkChecksum:
             raise ValueError(f"{len(crcs)} bytes of checksums for {len(data)} bytes of data")
         if self.kind is ChecksumType.NULL:
             return None
-        if len(data) < _FOLDED_BYTES_MIN:
+        if native.AVAILABLE or len(data) < _FOLDED_BYTES_MIN:
             return self._first_bad_chunk(data, crcs)
         from hdfsd.wire import crc_folding
 
@@ -173,7 +177,7 @@ class ChunkChecksum:
 
     def _first_bad_chunk(self, data: BytesLike, crcs: BytesLike) -> int | None:
         expected = self.crcs(data)
-        if expected == crcs:
+        if expected == bytes(crcs):  # A memoryview would be compared item by item.
             return None
         pairs = zip(struct.iter_unpack(">I", expected), struct.iter_unpack(">I", crcs), strict=True)
         return next((i for i, (mine, theirs) in enumerate(pairs) if mine != theirs), None)

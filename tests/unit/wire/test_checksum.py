@@ -16,6 +16,8 @@ from hdfsd.wire.checksum import (
     block_md5,
 )
 
+pytestmark = pytest.mark.usefixtures("both_twins")
+
 KINDS = [ChecksumType.CRC32, ChecksumType.CRC32C]
 CHUNKS = [1, 16, 512, 4096, 9000]
 
@@ -148,3 +150,13 @@ def test_meta_files_that_hadoop_wrote(pytestconfig: pytest.Config) -> None:
 
 def test_block_md5() -> None:
     assert block_md5(b"").hex() == "d41d8cd98f00b204e9800998ecf8427e"
+
+
+@pytest.mark.parametrize("kind", KINDS)
+@pytest.mark.parametrize("size", [0, 1, 513, 70_000])
+def test_data_may_be_anywhere_in_a_receive_buffer(kind: ChecksumType, size: int) -> None:
+    checksum = ChunkChecksum(kind)
+    data = memoryview(bytearray(range(251)) * 300)[3 : 3 + size]
+    crcs = plain_crcs(checksum, bytes(data))
+    assert checksum.crcs(data) == crcs
+    assert checksum.first_mismatch(data, memoryview(crcs)) is None
