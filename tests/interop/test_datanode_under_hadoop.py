@@ -18,6 +18,7 @@ import pytest
 from hdfs_native import Client, WriteOptions
 
 from tests.interop import hadoop
+from tests.support.commands import run_hdfsd
 from tests.support.files import files_in
 from tests.support.waiting import wait_for
 
@@ -119,6 +120,12 @@ class World:
         for index in list(self.ours):
             self.kill_ours(index)
         self.hadoop.close()
+
+    def request_block_reports(self) -> None:
+        for *_, port in self.cluster.datanode_ports:
+            order = ("dfsadmin", "-triggerBlockReport", f"{hadoop.HOST}:{port}")
+            done = run_hdfsd("--config", str(self.cluster.conf), *order)
+            assert done.returncode == 0, done.stderr.decode()
 
     def rolling_upgrade(self, action: str) -> str:
         done = self.hadoop.run(self.cluster.conf, hadoop.DFS_ADMIN, "-rollingUpgrade", action)
@@ -377,6 +384,9 @@ def test_the_new_active_namenode_is_obeyed(world: World) -> None:
     world.put("/failover", data)
     world.admin("-transitionToStandby", "nn1")
     world.admin("-transitionToActive", "nn2")
+    # Hadoop's standby keeps reports of outdated replicas until it becomes active. Then it forgets
+    # the good replicas that have replaced them, up to the next full report.
+    world.request_block_reports()
     assert world.get("/failover") == data
     world.put("/after", data)
     assert world.get("/after") == data
