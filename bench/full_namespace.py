@@ -21,6 +21,7 @@ from statistics import median
 from time import monotonic, sleep
 from urllib.request import urlopen
 
+import million
 from clusters import HdfsdCluster
 from hdfsd.base.ids import Address, TxId
 from hdfsd.editlog import files
@@ -29,13 +30,13 @@ from hdfsd.image.save import save
 from hdfsd.image.sections import ImageHeader
 from hdfsd.minicluster.faults import ProcessFaults
 from hdfsd.minicluster.record import ClusterRecord
-from hdfsd.namespace.apply import apply
 from hdfsd.namespace.inode import Limits, Permission
 from hdfsd.namespace.tree import Namespace
 from hdfsd.wire.messages import Message, client_namenode
 from many_files import NOW_MS, ManyFiles
 from namenode_client import CLIENT_METHODS, USER, Connection, Refused
 from outage import outage_s
+from single_namenode import HdfsdSide
 
 READY_S = 900.0
 POLL_S = 0.5
@@ -47,6 +48,8 @@ OPTIONS = (
     *("--datanodes", "1"),
     # The stand-ins send no heartbeats while they build their reports; they must not count as dead.
     *("-D", "dfs.namenode.heartbeat.recheck-interval=300000"),
+    # Another load on the machine must not cause a failover.
+    *("-D", "ha.health-monitor.rpc-timeout.ms=45000"),
 )
 
 
@@ -160,18 +163,24 @@ class Laden:
 
 
 def write_image(directories: list[Path], txid: TxId, many: ManyFiles) -> None:
-    """Writes fsimage_`txid`: the first image, which the format wrote, with all the ops applied."""
-    first = directories[0] / files.image_name(TxId(0))
-    namespace = Namespace(Limits(), Permission(USER, "supergroup", 0o755), NOW_MS)
-    header = load(first.read_bytes(), namespace, str(first))
-    for op in many.ops():
-        apply(namespace, op, NOW_MS)
+    """Writes fsimage_`txid` with these files, for the namespace that the format has created."""
+    header, _ = _loaded(directories[0] / files.image_name(TxId(0)))
+    with HdfsdSide.formatted() as side:
+        many.write_segment(side.current)
+        with side.running():
+            asyncio.run(million.save(side.address, "/"))
+        _, namespace = _loaded(max(side.current.glob("fsimage_*.md5")).with_suffix(""))
     name = files.image_name(txid)
     data = b"".join(save(namespace, ImageHeader(header.namespace_id, txid)))
     digest = md5(data, usedforsecurity=False).hexdigest()
     for directory in directories:
         (directory / files.md5_name(name)).write_text(files.md5_line(digest, name))
         (directory / name).write_bytes(data)
+
+
+def _loaded(image: Path) -> tuple[ImageHeader, Namespace]:
+    namespace = Namespace(Limits(), Permission(USER, "supergroup", 0o755), NOW_MS)
+    return load(image.read_bytes(), namespace, str(image)), namespace
 
 
 async def ask(address: Address, method: str, request: Message | None = None) -> object:

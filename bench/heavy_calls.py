@@ -1,9 +1,9 @@
 """Adapter. Calls that have much to look at: `python bench/heavy_calls.py`.
 
-A million files, and a client that writes all the time. For each call: after what time it was
-answered and all was done, the longest time between two acknowledged writes meanwhile, and the
-longest time that the event loop of either NameNode did not come round, with the name of what held
-it up. What is printed goes into docs/BENCHMARKS-failover.md.
+A tree of a million files, and a client that writes all the time. For each call: after what time it
+was answered and all was done, the longest time between two acknowledged writes meanwhile, the
+longest health check of either NameNode, and the longest time that one of their event loops did not
+come round, with the name of what held it up. What is printed goes into docs/SCALE.md.
 """
 
 from __future__ import annotations
@@ -12,6 +12,7 @@ import argparse
 import asyncio
 import json
 import sys
+from contextlib import closing
 from time import monotonic, time
 from urllib.request import urlopen
 
@@ -20,11 +21,13 @@ from hdfsd.base.ids import Address
 from hdfsd.minicluster.record import ClusterRecord
 from hdfsd.wire.messages import Message, acl, hdfs
 from hdfsd.wire.messages import client_namenode as c
+from hdfsd.wire.services import HA_SERVICE_PROTOCOL, PROTOCOLS
 from many_files import PER_DIRECTORY, ManyFiles
 from namenode_client import CLIENT_METHODS, Connection
 from outage import outage_s
 
 PATIENCE_S = 900.0
+HEALTH_PAUSE_S = 0.01
 STRANGER = "stranger"
 """A user who is no superuser."""
 UNLIMITED = (1 << 63) - 1
@@ -65,7 +68,10 @@ def difference(path: str) -> tuple[str, Message]:
 
 SETTLED = "getQuotaUsage", c.GetQuotaUsageRequestProto(path="/")
 """This call is answered after the NameNode has processed what snapshots show of deleted files."""
+DELETE = "delete", c.DeleteRequestProto(src="/bench", recursive=True)
+LISTING = "getListing", c.GetListingRequestProto(src="/bench/d0", startAfter=b"", needLocation=True)
 CALLS: tuple[tuple[str, str | None, Calls], ...] = (
+    ("a page of a listing, with locations", None, (LISTING,)),
     ("a quota", None, (quota("/bench"),)),
     ("a quota by storage type", None, (quota("/bench", storageType=hdfs.SSD),)),
     (
@@ -90,7 +96,7 @@ CALLS: tuple[tuple[str, str | None, Calls], ...] = (
     (
         "the deletion of all, by no superuser, shown by a snapshot",
         STRANGER,
-        (("delete", c.DeleteRequestProto(src="/bench", recursive=True)),),
+        (DELETE,),
     ),
     ("the content summary with a snapshot", None, (summary("/"),)),
     ("the difference, all deleted", None, (difference("/"),)),
@@ -102,11 +108,21 @@ CALLS: tuple[tuple[str, str | None, Calls], ...] = (
 )
 
 
-def prepare(active: Address, files: int) -> None:
-    """Sets a quota elsewhere, allows snapshots, and gives all users access to the directories."""
-    directories = ["/", "/bench", *(f"/bench/d{n}" for n in range(-(-files // PER_DIRECTORY)))]
+SNAPSHOT_AT = next(at for at, (what, _, _) in enumerate(CALLS) if what == "a snapshot")
+WITHOUT_SNAPSHOT = (
+    *CALLS[:SNAPSHOT_AT],
+    ("the deletion of all, by no superuser", STRANGER, (DELETE,)),
+)
+
+
+def prepare(active: Address, many: ManyFiles) -> None:
+    """Moves the empty files out of the tree, sets a quota elsewhere, allows snapshots, and gives
+    all users access to the directories."""
+    in_tree = -(-many.blocks // many.per_directory)
+    directories = ["/", "/bench", *(f"/bench/d{n}" for n in range(in_tree))]
     calls: list[tuple[str, Message]] = [
         ("mkdirs", c.MkdirsRequestProto(src="/other", masked=FULL, createParent=True)),
+        *(rename(f"/bench/d{n}", f"/other/d{n}") for n in range(in_tree, many.directories)),
         quota("/other"),
         ("allowSnapshot", c.AllowSnapshotRequestProto(snapshotRoot="/")),
     ]
@@ -114,6 +130,19 @@ def prepare(active: Address, files: int) -> None:
         request = c.SetPermissionRequestProto(src=path, permission=FULL)
         calls.append(("setPermission", request))
     asyncio.run(ask_as(active, None, *calls))
+
+
+async def longest_health_check_s(address: Address, work: asyncio.Future[float]) -> float:
+    """Checks the NameNode's health until the work is done."""
+    method = PROTOCOLS[HA_SERVICE_PROTOCOL].methods["monitorHealth"]
+    longest = 0.0
+    with closing(await Connection.open(address, HA_SERVICE_PROTOCOL)) as connection:
+        while not work.done():
+            began = monotonic()
+            await connection.call(method, method.request(), PATIENCE_S)
+            longest = max(longest, monotonic() - began)
+            await asyncio.sleep(HEALTH_PAUSE_S)
+    return longest
 
 
 def worst_stall(laden: Laden, since_ms: float) -> tuple[int, str]:
@@ -141,29 +170,38 @@ def measure(laden: Laden, what: str, user: str | None, calls: Calls) -> None:
         asyncio.run(ask_as(active, None, SETTLED))
         moments.append(monotonic() - began)
 
+    async def watch() -> list[float]:
+        nodes = laden.cluster.namenodes
+        writes = asyncio.ensure_future(
+            outage_s(nodes, active, call, disturbs=False, patience_s=PATIENCE_S)
+        )
+        return await asyncio.gather(
+            writes, *(longest_health_check_s(node, writes) for node in nodes)
+        )
+
     since_ms = time() * 1000
-    longest = asyncio.run(
-        outage_s(laden.cluster.namenodes, active, call, disturbs=False, patience_s=PATIENCE_S)
-    )
+    write_s, *health_s = asyncio.run(watch())
+    seconds = " | ".join(f"{each:.3f}" for each in (*moments, write_s, max(health_s)))
     stall_ms, name = worst_stall(laden, since_ms)
-    print(
-        f"| {what} | {moments[0]:.3f} | {moments[1]:.1f} | {longest:.3f} | {stall_ms} | {name} |",
-        flush=True,
-    )
+    print(f"| {what} | {seconds} | {stall_ms} | {name} |", flush=True)
 
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--files", type=int, default=1_000_000)
+    parser.add_argument("--per-directory", type=int, default=PER_DIRECTORY)
+    parser.add_argument("--others", type=int, default=0, help="empty files outside of the tree")
+    parser.add_argument("--no-snapshot", action="store_true")
     asked = parser.parse_args()
+    many = ManyFiles(asked.files + asked.others, 0, asked.per_directory, asked.others)
     laden = Laden(early=False)
     try:
-        laden.fill(ManyFiles(asked.files))
+        laden.fill(many)
         with stand_ins(laden, asked.files):
             laden.wait_ready()
-            prepare(laden.cluster.active(), asked.files)
-            print("| what | answered (s) | done (s) | writes (s) | loop (ms) | at |")
-            for what, user, calls in CALLS:
+            prepare(laden.cluster.active(), many)
+            print("| what | answered (s) | done (s) | writes (s) | health (s) | loop (ms) | at |")
+            for what, user, calls in WITHOUT_SNAPSHOT if asked.no_snapshot else CALLS:
                 measure(laden, what, user, calls)
     finally:
         laden.cluster.close()

@@ -34,6 +34,8 @@ class ManyFiles:
     count: int
     open_count: int = 0
     per_directory: int = PER_DIRECTORY
+    empty_count: int = 0
+    """So many of the closed files, the last ones, have no block."""
 
     @property
     def total(self) -> int:
@@ -42,6 +44,11 @@ class ManyFiles:
     @property
     def directories(self) -> int:
         return -(-self.total // self.per_directory)
+
+    @property
+    def blocks(self) -> int:
+        """The number of complete blocks."""
+        return self.count - self.empty_count
 
     def path(self, number: int) -> str:
         return f"{DIRECTORIES}{number // self.per_directory}/file-{number}"
@@ -82,7 +89,7 @@ class ManyFiles:
         yield ops.EndLogSegmentOp()
 
     def _closed_file(self, number: int) -> tuple[EditOp, EditOp]:
-        blocks = (_block(number, BLOCK_FILE_BYTES),)
+        blocks = (_block(number, BLOCK_FILE_BYTES),) if number < self.blocks else ()
         close = ops.CloseOp(0, self.path(number), *_ATTRIBUTES, blocks, _STATUS)
         return self._add(number, (), "bench"), close
 
@@ -95,7 +102,8 @@ class ManyFiles:
 
     def _batches(self) -> Iterator[range]:
         """Closed files of the same directory whose numbers differ only in the last three digits."""
-        starts = {10, 100, *range(0, self.count, BATCH), *range(0, self.count, self.per_directory)}
+        starts = {10, 100, self.blocks}
+        starts |= {*range(0, self.count, BATCH), *range(0, self.count, self.per_directory)}
         bounds = [*sorted(start for start in starts if start < self.count), self.count]
         return (range(start, end) for start, end in pairwise(bounds))
 
@@ -105,9 +113,10 @@ class ManyFiles:
         adds = _Copies(codec.encode(add, txid), self.path(numbers.start), numbers)
         adds.count_up(TXID_AT + 8)
         closes = _Copies(codec.encode(close, txid + 1), self.path(numbers.start), numbers)
-        block_at = closes.frame.rindex((FIRST_BLOCK + numbers.start).to_bytes(8))
-        closes.count_up(block_at)
-        closes.count_up(block_at + 16)
+        if numbers.start < self.blocks:
+            block_at = closes.frame.rindex((FIRST_BLOCK + numbers.start).to_bytes(8))
+            closes.count_up(block_at)
+            closes.count_up(block_at + 16)
         return np.hstack([adds.with_checksums(), closes.with_checksums()]).tobytes()
 
 

@@ -42,7 +42,7 @@ def measured(kind: type[Side], many: ManyFiles, edits: Path, figures: Figures) -
         with side.running(last) as seconds:
             add("replay", seconds - empty_s, empty_cpu_s)
             before_s = cpu_s(side.pid)
-            seconds, stall_s = asyncio.run(_save(side.address, many.path(0)))
+            seconds, stall_s = asyncio.run(save(side.address, many.path(0)))
             add("save", seconds, before_s)
             figures.add("stall", stall_s * 1000)
         with side.running(last) as seconds:
@@ -51,7 +51,7 @@ def measured(kind: type[Side], many: ManyFiles, edits: Path, figures: Figures) -
             yield side
 
 
-async def _save(address: Address, path: str) -> tuple[float, float]:
+async def save(address: Address, path: str) -> tuple[float, float]:
     """The duration of saveNamespace and the longest wait of another call during it, in seconds."""
     connection, other = await Connection.open(address), await Connection.open(address)
     try:

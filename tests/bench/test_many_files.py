@@ -10,7 +10,7 @@ import pytest
 from hdfsd.editlog import codec, segment
 
 
-@pytest.mark.parametrize("shape", [(1, 0, 1000), (2345, 3, 1000), (2345, 0, 777), (2000, 0, 2000)])
+@pytest.mark.parametrize("shape", [(1,), (2345, 3), (2345, 0, 777, 500), (2000, 0, 2000)])
 def test_the_segment_has_all_ops(bench: Any, shape: tuple[int, ...], tmp_path: Path) -> None:
     many = bench("many_files").ManyFiles(*shape)
     frames = [codec.encode(op, txid) for txid, op in enumerate(many.ops(), 1)]

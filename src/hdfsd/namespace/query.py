@@ -68,6 +68,8 @@ _PROTO_OF_STORAGE_TYPE = (4, 2, 1, 3, 5, 6)
 """StorageTypeProto by the edit log's ordinal (RAM_DISK, SSD, DISK, ARCHIVE, PROVIDED, NVDIMM)."""
 _REPLICATED_POLICY_NAME = "Replicated"
 _OPEN_FILES_STEP = 1000
+_DELETED_COST = 5
+"""Counting an inode that only snapshots contain takes so many times as long as another one."""
 
 
 class LocatedFile(NamedTuple):
@@ -480,14 +482,14 @@ def _count(
         return counts, deleted
     yield from _count_all(ns, who, ns.subtree(at.row), counts)
     if ns.snapshots.count:
-        yield from _count_all(ns, None, _only_in_snapshots(ns, at.row), deleted)
+        yield from _count_all(ns, None, _only_in_snapshots(ns, at.row), deleted, _DELETED_COST)
     return counts, deleted
 
 
 def _count_all(
-    ns: Namespace, who: Principal | None, rows: Iterable[int], counts: _Counts
+    ns: Namespace, who: Principal | None, rows: Iterable[int], counts: _Counts, cost: int = 1
 ) -> Generator[None, None, None]:
-    step = ns.limits.summary_step
+    step = -(-ns.limits.summary_step // cost)
     for number, row in enumerate(rows, 1):
         if row != NO_ROW:
             _count_one(ns, who, row, counts)
