@@ -94,7 +94,7 @@ class Laden:
             try:
                 self.cluster.active()
                 modes = [asyncio.run(in_safe_mode(node)) for node in self.cluster.namenodes]
-                if not any(modes) and (self._early or self._reported() >= self._reports):
+                if (self._reported() >= self._reports or self._early) and not any(modes):
                     return
             except (OSError, TimeoutError, Refused):
                 modes = []
@@ -103,7 +103,10 @@ class Laden:
             sleep(POLL_S)
 
     def _reported(self) -> int:
-        return self.log.read_text().count("full report to") if self.log.exists() else 0
+        text = self.log.read_text() if self.log.exists() else ""
+        if "Traceback" in text:
+            raise RuntimeError(f"the stand-ins have failed: {text[-1000:]}")
+        return text.count("full block report to")
 
     def kill(self) -> float:
         """Seconds without an acknowledged write. The killed NameNode is restarted only afterwards,

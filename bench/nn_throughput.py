@@ -8,6 +8,7 @@ import subprocess
 from cpu_time import cpu_s
 from rows import Figures
 from single_namenode import PATIENCE_S, Side, java
+from tests.interop import hadoop
 
 MAIN_CLASS = "org.apache.hadoop.hdfs.server.namenode.NNThroughputBenchmark"
 THREADS = 16
@@ -28,7 +29,8 @@ def measure(side: Side, operation: str, count: int, figures: Figures) -> None:
         print(f"log4j.logger.{MAIN_CLASS}=INFO", file=logging)
     options = OPERATIONS[operation]
     words = ("-op", operation, "-threads", str(THREADS), *options, str(count), "-keepResults")
-    command = java(side.conf, MAIN_CLASS, "-fs", f"hdfs://{side.address}", *words)
+    # The second compiler would take most of the machine during such a short run.
+    command = java(side.conf, *hadoop.JVM, MAIN_CLASS, "-fs", f"hdfs://{side.address}", *words)
     before_s = cpu_s(side.pid)
     done = subprocess.run(
         command, capture_output=True, text=True, timeout=PATIENCE_S, check=False, cwd=side.directory

@@ -20,6 +20,7 @@ from hdfsd.datanode.actor import Actor, ActorSettings
 from hdfsd.datanode.dataset import StorageUsage
 from hdfsd.datanode.messages import DataNodeAddresses
 from hdfsd.datanode.replica import Replica
+from hdfsd.datanode.replica_cache import NoCache
 from hdfsd.datanode.volume_health import VolumeFailure
 from hdfsd.io.logs import set_up_logging
 from hdfsd.io.site import current_user
@@ -88,6 +89,7 @@ class IgnoringCallbacks:
     """Implements datanode.actor.NameserviceCallbacks, and executes no commands."""
 
     copies_running = transfers_running = 0
+    cache = NoCache()
 
     def __init__(self, port: int) -> None:
         self.addresses = DataNodeAddresses(HOST, HOST, port, port + 1, port + 2)
