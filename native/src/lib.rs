@@ -3,6 +3,7 @@
 
 mod access;
 mod block_changes;
+mod client;
 mod column;
 mod editor;
 mod edits;
@@ -36,6 +37,9 @@ fn _native(module: &Bound<PyModule>) -> PyResult<()> {
     module.add("VERSION", env!("CARGO_PKG_VERSION"))?;
     module.add_class::<retry_cache::RetryCache>()?;
     module.add_function(wrap_pyfunction!(journal::read_batch, module)?)?;
+    module.add_function(wrap_pyfunction!(client::call_frame, module)?)?;
+    module.add_function(wrap_pyfunction!(client::split_replies, module)?)?;
+    module.add_function(wrap_pyfunction!(frames::walk_frames, module)?)?;
     module.add_function(wrap_pyfunction!(replay::replay, module)?)?;
     module.add_function(wrap_pyfunction!(requests::split_calls, module)?)?;
     module.add_function(wrap_pyfunction!(reads::get_file_info, module)?)?;

@@ -10,6 +10,7 @@ import struct
 import zlib
 from dataclasses import dataclass
 
+from hdfsd.base import native
 from hdfsd.base.errors import CorruptData
 from hdfsd.base.ids import TxId
 
@@ -171,6 +172,8 @@ def _walk(data: bytes, position: int, txid: int) -> tuple[int, int]:
     speed: it reads a checksum and the head of the next frame in one call, and copies small pieces,
     which takes less time than creating views of them.
     """
+    if native.AVAILABLE:
+        return native.extension.walk_frames(data, position, txid)
     crc32, link = zlib.crc32, _LINK.unpack_from
     last = len(data) - _LINK.size
     if position > len(data) - FRAME_BYTES_MIN:

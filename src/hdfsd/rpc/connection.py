@@ -578,10 +578,12 @@ ClientEvent = Response | Refused | Disconnect
 class ClientConnection:
     """The client's end, SIMPLE authentication without SASL. `receive` never raises."""
 
-    __slots__ = ("_closed", "_frames", "_request_tail")
+    __slots__ = ("_client_id", "_closed", "_frame_bytes_max", "_frames", "_request_tail")
 
     def __init__(self, client_id: bytes, frame_bytes_max: int = FRAME_BYTES_MAX) -> None:
         self._frames = FrameReader(frame_bytes_max)
+        self._frame_bytes_max = frame_bytes_max
+        self._client_id = client_id
         self._request_tail = b"\x22" + delimited(client_id) + b"\x28"
         self._closed = False
 
@@ -608,6 +610,10 @@ class ClientConnection:
         state_id: int | None = None,
     ) -> bytes:
         """The frame of one call."""
+        if native.AVAILABLE:
+            return native.extension.call_frame(
+                method.request_header, payload, self._client_id, call_id, retry_count, state_id
+            )
         body = method.request_header + varint(len(payload)) + payload
         return self._frame(call_id, retry_count, state_id, body)
 
@@ -629,6 +635,10 @@ class ClientConnection:
         events: list[ClientEvent] = []
         if self._closed:
             return events
+        if native.AVAILABLE and not self._frames.waiting:
+            size = native.extension.split_replies(data, self._frame_bytes_max, Response, events)
+            if not (data := data[size:]):
+                return events
         for body in self._frames.feed(data):
             event = _response(body)
             events.append(event)

@@ -13,6 +13,8 @@ from hdfsd.base.ids import TxId
 from hdfsd.editlog.frames import FRAME_BYTES_MAX, FrameScanner, Run, check_run, offset_of
 from tests.support.edit_frames import frame
 
+pytestmark = pytest.mark.usefixtures("both_twins")
+
 HEADER = bytes.fromhex("ffffffbd00000000")
 
 

@@ -29,6 +29,8 @@ from hdfsd.rpc.connection import (
 from hdfsd.wire.messages import Message, client_namenode
 from hdfsd.wire.services import CLIENT_PROTOCOL
 
+pytestmark = pytest.mark.usefixtures("both_twins")
+
 ADDRESS = Address("nn1.example", 8020)
 FileInfo = client_namenode.GetFileInfoRequestProto
 EMPTY = client_namenode.GetFileInfoResponseProto()
