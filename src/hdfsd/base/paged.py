@@ -7,6 +7,7 @@ again for every other dict with the same keys. This one has pages, and moves a f
 from __future__ import annotations
 
 from collections.abc import Iterator
+from itertools import chain
 from typing import Generic, TypeVar, overload
 
 V = TypeVar("V")
@@ -31,8 +32,7 @@ class PagedDict(Generic[V]):
         return sum([len(page) for page in self._pages.values()])
 
     def __iter__(self) -> Iterator[int]:
-        for page in self._pages.values():
-            yield from page
+        return chain.from_iterable(self._pages.values())
 
     def __contains__(self, key: int) -> bool:
         page = self._pages.get(key >> _PAGE_BITS)

@@ -92,7 +92,7 @@ class SnapshotManager:
         current file still has the block, its own entry is used instead."""
         self.copied_quotas: dict[int, Quotas] = {}
         """By snapshot copy of a directory."""
-        self.deleted_children: dict[int, dict[int, None]] = {}
+        self.deleted_children: dict[int, PagedDict[None]] = {}
         """Row of a directory → its former children: deleted rows, and deleted trees that snapshots
         may contain and that are not fully removed yet."""
         self.deleted_snapshots: dict[int, None] = {}
@@ -109,7 +109,10 @@ class SnapshotManager:
         rows[row] = None
 
     def add_deleted_child(self, directory: int, row: int) -> None:
-        self.deleted_children.setdefault(directory, {})[row] = None
+        rows = self.deleted_children.get(directory)
+        if rows is None:
+            rows = self.deleted_children[directory] = PagedDict()
+        rows[row] = None
 
     def remove_deleted_child(self, directory: int, row: int) -> None:
         rows = self.deleted_children[directory]
