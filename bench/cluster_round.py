@@ -33,7 +33,8 @@ WARMUP_BYTES = 128 << 20
 NEEDED_BY = {"create": "delete", "write": "read", "web_write": "web_read"}
 """Rows whose files another row uses."""
 WRITES = ("mkdirs", "create", "delete")
-READ_FILES = f"{BASE}/prepared/f"
+READ_DIRECTORIES = f"{BASE}/prepared"
+READ_FILES = f"{READ_DIRECTORIES}0/f"
 
 
 @dataclass(frozen=True, slots=True)
@@ -105,7 +106,9 @@ class Round:
             self._row(key, partial(self._rate, key))
         self._row("stat_one", lambda: self._latency("stat"))
         self._row("create_one", lambda: self._latency("create"))
-        self._row("cores", self._more_cores)
+        self._row("cores", lambda: self._more_cores("cores", "locations", depth=128))
+        listed = {"files": READ_DIRECTORIES, "count": 1, "depth": 16}
+        self._row("cores_list", lambda: self._more_cores("cores_list", "list", **listed))
         self._row("web_list", self._list_by_http)
         self._row("small", self._small_files)
         for work in ("write", "read"):
@@ -193,14 +196,15 @@ class Round:
             f"{operation}_one", found.p50_ms, found.server_cpu_us, found.client_cpu_us
         )
 
-    def _more_cores(self) -> None:
+    def _more_cores(self, key: str, operation: str, **options: Any) -> None:
         """Many calls in flight make the client cheap: it shares the cores with the NameNode."""
-        reads = partial(self._load, "locations", connections=8, depth=128)
+        reads = partial(self._load, operation, connections=8, **options)
+        reads()  # Starts the NameNode's threads, and warms the JVM up.
         with on_one_core(self._cluster.namenode_pid(self._cluster.active())):
             one = reads()
         every = reads()
         gain = every.per_second / one.per_second
-        self._figures.add("cores", gain, every.server_cpu_us, every.client_cpu_us)
+        self._figures.add(key, gain, every.server_cpu_us, every.client_cpu_us)
 
     def _list_by_http(self) -> None:
         active = self._cluster.active()

@@ -59,6 +59,7 @@ ROWS: Sequence[Row] = (
     Row("stat_one", "getFileInfo, one in flight (p50)", "ms", ratio_min=1.2),
     Row("create_one", "create, one in flight (p50)", "ms", ratio_min=2),
     Row("cores", "getBlockLocations, rate on all cores over rate on one", "×", True, least=1.1),
+    Row("cores_list", "the same for getListing of 500 entries", "×", True, least=1.1),
     Row("web_list", "WebHDFS LISTSTATUS of 20 entries, 16 connections", "/s", True, 2),
     Row("kill", "write outage: kill -9 of the active", "s", most=0.1),
     Row("failover", "write outage: haadmin -failover", "s", most=0.05),
