@@ -4,8 +4,11 @@ from __future__ import annotations
 
 import ctypes
 
-M_MMAP_THRESHOLD = -3
+M_TRIM_THRESHOLD, M_MMAP_THRESHOLD = -1, -3
 LARGE_BYTES = 128 << 10
+SPARE_BLOCKS = 8
+"""The heap keeps room for this many of its largest blocks. Otherwise it would shrink and grow with
+every batch of large replies, and page faults would take half of their time."""
 
 
 def return_large_blocks(from_bytes: int = LARGE_BYTES) -> None:
@@ -20,6 +23,7 @@ def return_large_blocks(from_bytes: int = LARGE_BYTES) -> None:
     mallopt = getattr(ctypes.CDLL(None), "mallopt", None)
     if mallopt is not None:
         mallopt(M_MMAP_THRESHOLD, from_bytes)
+        mallopt(M_TRIM_THRESHOLD, SPARE_BLOCKS * from_bytes)
 
 
 def return_free_pages() -> None:
