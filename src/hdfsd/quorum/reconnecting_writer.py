@@ -73,6 +73,7 @@ class ReconnectingWriter:
         self._segment_first = TxId(0)
         """First txid of the segment that is open on the journals; 0 if none is."""
         self._next_txid = TxId(0)
+        self._first_own_txid = TxId(0)
         self._pending: deque[_Batch] = deque()
         self._recovering: asyncio.Task[None] | None = None
         self._lost: QuorumLost | None = None
@@ -90,7 +91,7 @@ class ReconnectingWriter:
 
     async def recover(self) -> TxId:
         last = await self._writer.recover()
-        self._next_txid = TxId(last + 1)
+        self._first_own_txid = self._next_txid = TxId(last + 1)
         return last
 
     async def start_segment(
@@ -237,6 +238,10 @@ class ReconnectingWriter:
             writer = self._make_writer()
             try:
                 last = await writer.recover(successor_of=epoch, timeout_ms=left_ms)
+                if self._is_predecessors(last):
+                    log.error("the recovery kept transactions of an earlier writer, up to %d", last)
+                    await writer.close()
+                    break
                 self._complete_durable(last)
                 if self._segment_first:
                     await writer.start_segment(TxId(last + 1))
@@ -252,9 +257,19 @@ class ReconnectingWriter:
                 return writer
         raise lost
 
+    @property
+    def _first_pending_txid(self) -> TxId:
+        return self._pending[0].first_txid if self._pending else self._next_txid
+
+    def _is_predecessors(self, last_txid: TxId) -> bool:
+        """Until a majority has our first transaction, a recovery may keep unacknowledged ones that
+        an earlier writer left on another journal. This NameNode has not applied them. Its first
+        batch can't be mistaken for them: it holds only the start of the segment, as theirs does."""
+        return self._first_pending_txid == self._first_own_txid and last_txid >= self._next_txid
+
     def _complete_durable(self, last_txid: TxId) -> None:
         """Completes the batches that the recovery found, and trims one that was partly written."""
-        known = self._pending[0].first_txid if self._pending else self._next_txid
+        known = self._first_pending_txid
         ensure("P1", known - 1 <= last_txid < self._next_txid, known, last_txid, self._next_txid)
         while self._pending and self._pending[0].last_txid <= last_txid:
             _finish(self._pending.popleft(), None)

@@ -179,3 +179,21 @@ def test_a_segment_that_can_not_be_started_loses_the_quorum() -> None:
                 await writer.start_segment(TxId(1))
 
     asyncio.run(story())
+
+
+@pytest.mark.parametrize("first", [Unwilling, Torn], ids=["at the start", "at the first write"])
+def test_a_writer_gives_up_when_a_recovery_keeps_transactions_of_its_predecessor(
+    first: type[Torn],
+) -> None:
+    written: list[tuple[int, int, bytes]] = []
+    journals: list[Any] = [Torn(written, fails=False), first(written, fails=True)]
+
+    async def story() -> None:
+        writer = ReconnectingWriter(journals.pop, PATIENCE_MS)
+        await writer.recover()
+        with pytest.raises(QuorumLost):
+            await writer.start_segment(TxId(1))
+            await writer.write(TxId(1), 1, frames(1, 1))
+
+    asyncio.run(story())
+    assert written == journals == []
