@@ -8,6 +8,7 @@ use crate::input::Input;
 use crate::objects::{Object, attr};
 use crate::output::Output;
 use crate::requests::exactly;
+use crate::run::write_frame;
 
 const RPC_PROTOCOL_BUFFER: i64 = 2;
 const RPC_FINAL_PACKET: i64 = 0;
@@ -41,22 +42,21 @@ pub fn call_frame(
     state_id: Option<i64>,
 ) -> Vec<u8> {
     let mut out = Vec::with_capacity(64 + method.len() + payload.len());
-    out.extend([0; 4]);
-    out.delimited(|header| {
-        header.number(1, RPC_PROTOCOL_BUFFER);
-        header.number(2, RPC_FINAL_PACKET);
-        prost::encoding::sint32::encode(3, &call_id, header);
-        header.bytes(4, client_id);
-        prost::encoding::sint32::encode(5, &retry_count, header);
-        if let Some(state_id) = state_id {
-            header.number(8, state_id);
-        }
+    write_frame(&mut out, |out| {
+        out.delimited(|header| {
+            header.number(1, RPC_PROTOCOL_BUFFER);
+            header.number(2, RPC_FINAL_PACKET);
+            prost::encoding::sint32::encode(3, &call_id, header);
+            header.bytes(4, client_id);
+            prost::encoding::sint32::encode(5, &retry_count, header);
+            if let Some(state_id) = state_id {
+                header.number(8, state_id);
+            }
+        });
+        out.extend_from_slice(method);
+        out.varint(payload.len() as u64);
+        out.extend_from_slice(payload);
     });
-    out.extend_from_slice(method);
-    out.varint(payload.len() as u64);
-    out.extend_from_slice(payload);
-    let size = (out.len() - 4) as u32;
-    out[..4].copy_from_slice(&size.to_be_bytes());
     out
 }
 

@@ -27,7 +27,7 @@ from hdfsd.namespace.inode import (
     SymlinkRow,
 )
 from hdfsd.namespace.storage_policy import STORAGE_TYPE_COUNT
-from hdfsd.namespace.tree import Namespace, OpenRecord
+from hdfsd.namespace.tree import Namespace
 
 # ---- saving
 
@@ -101,8 +101,8 @@ def restore_file(ns: Namespace, record: FileRow) -> None:
     row = _new_row(ns, record.inode_id, record.name, FILE, record.permission)
     fill(ns, row, record)
     if record.writer is not None:
-        ns.open_files[row] = OpenRecord(*record.writer, last_open=bool(record.blocks))
-        ns.leases.add(record.writer[0], record.inode_id, 0)
+        client, machine = record.writer
+        ns.open_file(row, client, machine, bool(record.blocks), 0)
 
 
 def restore_directory(ns: Namespace, record: DirectoryRow) -> None:
