@@ -19,6 +19,8 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from xml.sax.saxutils import escape
 
+from tests.support.started import wait_for_namenode
+
 HOST = "127.0.0.1"
 NAMESERVICE = "mycluster"
 PORT_FIRST, PORT_END = 10_000, 20_000
@@ -382,7 +384,7 @@ class HadoopCluster:
         self.start_namenode("nn1")
         for index in range(len(self.datanode_ports)):
             self.start_datanode(index)
-        wait_for_port(self.namenode_ports["nn1"]["rpc"])
+        wait_for_namenode(self.namenode_ports["nn1"]["rpc"])
         if fresh:
             second = self.namenode_conf("nn2")
             self.prepare(second, NAMENODE, "-bootstrapStandby", "-force", "-nonInteractive")

@@ -22,6 +22,7 @@ from hdfsd.wire.messages import client_namenode, hdfs
 from tests.interop import hadoop
 from tests.interop.snapshot_servers import SETTINGS
 from tests.interop.snapshot_side import Side
+from tests.support.started import wait_for_namenode
 
 NO_DATANODE = {"dfs.namenode.safemode.threshold-pct": "0"}
 COMPLAINTS = ("Exception", " ERROR ", " FATAL ", "at org.apache.hadoop")
@@ -92,7 +93,7 @@ def hadoop_on(lib: Path, root: Path) -> Iterator[HadoopNameNode]:
     java = hadoop.Hadoop(lib, root)
     try:
         daemon = java.start("namenode", conf, hadoop.NAMENODE)
-        hadoop.wait_for_port(rpc)
+        wait_for_namenode(rpc)
         yield HadoopNameNode(conf, daemon.log, root / "name")
     finally:
         java.close()

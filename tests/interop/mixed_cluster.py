@@ -19,6 +19,7 @@ from tests.interop.hadoop import (
     wait_for_port,
 )
 from tests.interop.java_shell import SUPERUSER, JavaShell
+from tests.support.started import wait_for_namenode
 from tests.support.waiting import wait_for
 
 HADOOP, HDFSD = "hadoop", "hdfsd"
@@ -96,7 +97,7 @@ class MixedCluster:
             start_new_session=True,
         )
         log.close()
-        wait_for_port(port)
+        (wait_for_namenode if role == "namenode" else wait_for_port)(port)
 
     def command(self, kind: str, role: str, conf: Path, *arguments: str) -> list[str]:
         if kind == HADOOP:

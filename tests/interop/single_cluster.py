@@ -10,8 +10,9 @@ from collections.abc import Mapping
 from pathlib import Path
 
 from hdfsd.editlog import files
-from tests.interop.hadoop import HOST, NAMENODE, Hadoop, free_ports, wait_for_port, write_conf
+from tests.interop.hadoop import HOST, NAMENODE, Hadoop, free_ports, write_conf
 from tests.interop.java_shell import SUPERUSER, JavaShell
+from tests.support.started import wait_for_namenode
 
 HADOOP, HDFSD = "hadoop", "hdfsd"
 DEADLINE_SECONDS = 90
@@ -77,7 +78,7 @@ class SingleCluster:
         assert done.returncode == 0, done.stderr.decode("utf-8", "replace")[-4000:]
 
     def start(self, role: str) -> None:
-        """Returns when it listens on its RPC port."""
+        """Returns when it answers on its RPC port."""
         option = () if role == "namenode" else (f"-{role}",)
         (self.root / role).mkdir(exist_ok=True)  # Hadoop's BackupNode does not create it.
         with open(self.root / f"{role}.log", "ab") as log:
@@ -90,7 +91,7 @@ class SingleCluster:
                 cwd=self.root,
                 start_new_session=True,
             )
-        wait_for_port(self.ports[role][0])
+        wait_for_namenode(self.ports[role][0])
 
     def kill(self, role: str, number: signal.Signals = signal.SIGKILL) -> None:
         process = self.processes.pop(role)

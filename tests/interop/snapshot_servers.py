@@ -12,6 +12,7 @@ from pathlib import Path
 from hdfs_native import Client
 
 from tests.interop import hadoop
+from tests.support.started import wait_for_namenode
 
 SETTINGS = {
     "dfs.replication": "1",
@@ -48,7 +49,7 @@ def hadoop_server(
         assert done.returncode == 0, done.stderr.decode()[-3000:]
         java.start("namenode", conf, hadoop.NAMENODE)
         java.start("datanode", conf, hadoop.DATANODE)
-        hadoop.wait_for_port(rpc)
+        wait_for_namenode(rpc)
         wait_for_write(conf)
         yield conf
     finally:

@@ -20,6 +20,7 @@ from hdfs_native import Client, WriteOptions
 from tests.interop import hadoop
 from tests.support.commands import run_hdfsd
 from tests.support.files import files_in
+from tests.support.started import wait_for_namenode
 from tests.support.waiting import wait_for
 
 pytestmark = [pytest.mark.interop, pytest.mark.timeout(600)]
@@ -70,10 +71,10 @@ class World:
         first, second = (self.cluster.namenode_conf(name) for name in ("nn1", "nn2"))
         self._namenode(first, "-format", "-force", "-nonInteractive")
         self.cluster.start_namenode("nn1")
-        hadoop.wait_for_port(self.cluster.namenode_ports["nn1"]["rpc"])
+        wait_for_namenode(self.cluster.namenode_ports["nn1"]["rpc"])
         self._namenode(second, "-bootstrapStandby", "-force", "-nonInteractive")
         self.cluster.start_namenode("nn2")
-        hadoop.wait_for_port(self.cluster.namenode_ports["nn2"]["rpc"])
+        wait_for_namenode(self.cluster.namenode_ports["nn2"]["rpc"])
         self.admin("-transitionToActive", "nn1")
         for index in range(DATANODES):
             self.start_ours(index)
@@ -428,7 +429,7 @@ def test_a_rolled_back_rolling_upgrade_brings_every_block_back(world: World) -> 
     own = {"dfs.ha.namenode.id": "nn2", "dfs.namenode.redundancy.interval.seconds": "3600"}
     conf = world.cluster.conf_of("nn2", own)
     world.hadoop.start("nn2", conf, hadoop.NAMENODE, "-rollingUpgrade", "rollback")
-    hadoop.wait_for_port(world.cluster.namenode_ports["nn2"]["rpc"])
+    wait_for_namenode(world.cluster.namenode_ports["nn2"]["rpc"])
     # nn1 is gone and can't confirm that it is not active.
     world.admin("-transitionToActive", "--forceactive", "nn2")
     world.wait_healthy()

@@ -18,6 +18,7 @@ from kazoo.client import KazooClient
 
 from tests.interop.hadoop import JVM, free_ports, with_archive
 from tests.support.commands import run_hdfsd
+from tests.support.started import wait_for_namenode
 from tests.support.waiting import wait_for
 
 pytestmark = [pytest.mark.interop, pytest.mark.timeout(600)]
@@ -183,7 +184,7 @@ class Cluster:
     def start_namenode(self, name: str) -> None:
         conf = self.conf(name)
         self.spawn(name, self.java(conf, NAMENODE), conf)
-        wait_for(f"{name} listens", lambda: listens(self.rpc[name]))
+        wait_for_namenode(self.rpc[name])
 
     def start_ours(self, name: str) -> None:
         self.spawn(f"zkfc-{name}", self.hdfsd("zkfc"), self.conf(name))

@@ -29,6 +29,7 @@ from hdfsd.wire.services import HA_SERVICE_PROTOCOL
 from tests.interop.hadoop import JVM, free_ports, with_archive
 from tests.interop.journals import NAMESPACE, new_journal
 from tests.support.edit_frames import frame, frames
+from tests.support.started import wait_for_namenode
 from tests.support.waiting import wait_for
 
 pytestmark = [pytest.mark.interop, pytest.mark.timeout(600)]
@@ -148,7 +149,7 @@ class Cluster:
 
     def start_namenode(self, name: str) -> None:
         self.spawn(name, self.java(self.conf(name), f"-Dproc_{name}", NAMENODE))
-        wait_for(name, lambda: listens(self.rpc_ports[name]))
+        wait_for_namenode(self.rpc_ports[name])
 
     def kill(self, name: str) -> None:
         process = self.processes.pop(name)

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import shutil
 from collections.abc import Iterator
-from contextlib import suppress
+from contextlib import closing, suppress
 from pathlib import Path
 
 import pytest
@@ -43,19 +43,19 @@ def cluster(hadoop_lib: Path, tmp_path_factory: pytest.TempPathFactory) -> Itera
         overrides=SETTINGS,
         files=list(certificates.glob("*.xml")),
     )
-    prepare_local(made.local)
-    for index in range(3):
-        made.start("journalnode", index, HDFSD if index < 2 else HADOOP)
-    made.prepare("nn1", HDFSD, "-format", "-force", "-nonInteractive")
-    made.start("namenode", "nn1", HDFSD)
-    for index in range(2):
-        made.start("datanode", index, HDFSD)
-    made.activate("nn1")
-    made.shell.must("dfs", "-mkdir", "/first")
-    made.prepare("nn2", HADOOP, "-bootstrapStandby", "-force", "-nonInteractive")
-    made.start("namenode", "nn2", HADOOP)
-    yield made
-    made.close()
+    with closing(made):
+        prepare_local(made.local)
+        for index in range(3):
+            made.start("journalnode", index, HDFSD if index < 2 else HADOOP)
+        made.prepare("nn1", HDFSD, "-format", "-force", "-nonInteractive")
+        made.start("namenode", "nn1", HDFSD)
+        for index in range(2):
+            made.start("datanode", index, HDFSD)
+        made.activate("nn1")
+        made.shell.must("dfs", "-mkdir", "/first")
+        made.prepare("nn2", HADOOP, "-bootstrapStandby", "-force", "-nonInteractive")
+        made.start("namenode", "nn2", HADOOP)
+        yield made
 
 
 def images(current: Path) -> set[str]:

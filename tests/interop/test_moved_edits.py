@@ -13,6 +13,7 @@ from hdfs_native import Client
 
 from tests.interop import hadoop
 from tests.support.namenode_pair import SERVICE, NameNodePair, hdfsd
+from tests.support.started import wait_for_namenode
 from tests.support.waiting import wait_for
 
 pytestmark = [pytest.mark.interop, pytest.mark.timeout(600)]
@@ -48,7 +49,7 @@ class Site(NameNodePair):
             subprocess.Popen(command, stdout=log, stderr=log, cwd=self.root) as process,
         ):
             try:
-                hadoop.wait_for_port(self.rpc[node])
+                wait_for_namenode(self.rpc[node])
                 if journal is not None:
                     self.wait_until_active(node)
                 yield self.client(node)
@@ -67,7 +68,7 @@ class Site(NameNodePair):
             subprocess.Popen(command, stdout=log, stderr=log, cwd=self.root) as process,
         ):
             try:
-                hadoop.wait_for_port(self.rpc["nn2"])
+                wait_for_namenode(self.rpc["nn2"])
                 wait_for(
                     "its end", lambda: not self.becomes_active("nn2") and process.poll() is not None
                 )

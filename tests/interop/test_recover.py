@@ -12,9 +12,10 @@ from pathlib import Path
 import pytest
 
 from tests.interop import hadoop
-from tests.interop.hadoop import Hadoop, free_ports, wait_for_port, write_conf
+from tests.interop.hadoop import Hadoop, free_ports, write_conf
 from tests.interop.java_shell import SUPERUSER, JavaShell
 from tests.support.files import files_in
+from tests.support.started import wait_for_namenode
 
 pytestmark = [pytest.mark.interop, pytest.mark.timeout(300)]
 
@@ -65,7 +66,7 @@ class Site:
                 self.command(kind), stdin=subprocess.DEVNULL, stdout=log, stderr=log
             )
         try:
-            wait_for_port(self.port)
+            wait_for_namenode(self.port)
             before = self.shell.must("dfs", "-ls", "-C", "/")
             for path in paths:
                 self.shell.must("dfs", "-mkdir", path)

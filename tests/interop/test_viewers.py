@@ -17,10 +17,11 @@ from xml.etree import ElementTree
 import pytest
 
 from hdfsd.editlog import codec, ops, segment, xml
-from tests.interop.hadoop import DFS_ADMIN, NAMENODE, Hadoop, free_ports, wait_for_port, write_conf
+from tests.interop.hadoop import DFS_ADMIN, NAMENODE, Hadoop, free_ports, write_conf
 from tests.interop.java_shell import SUPERUSER
 from tests.interop.mixed_cluster import HDFSD, MixedCluster
 from tests.interop.namespace_work import prepare_local, work
+from tests.support.started import wait_for_namenode
 from tests.support.waiting import wait_for
 
 pytestmark = [pytest.mark.interop, pytest.mark.timeout(300)]
@@ -125,7 +126,7 @@ def saved_by_hadoop(cluster: MixedCluster, image: Path) -> Path:
     )
     cluster.hadoop.start("alone", conf, NAMENODE)
     try:
-        wait_for_port(rpc)
+        wait_for_namenode(rpc)
         # The NameNode has no DataNode and never leaves safe mode.
         done = cluster.hadoop.run(conf, DFS_ADMIN, "-saveNamespace")
         assert done.returncode == 0, done.stderr.decode()
