@@ -78,6 +78,12 @@ class PagedDict(Generic[V]):
         for page in self._pages.values():
             yield from page.values()
 
+    def keys_while_changing(self) -> Iterator[int]:
+        """The keys, for a caller that lets entries come and go between two of them. It copies one
+        page at a time, and leaves out pages that are added meanwhile."""
+        for page in list(self._pages.values()):
+            yield from list(page)
+
     def last(self) -> int:
         """The last key in the order of iteration. Raises KeyError if there is none."""
         for page in reversed(self._pages.values()):

@@ -22,6 +22,7 @@ from hdfsd.namenode.images import Images
 from hdfsd.namenode.operator_files import OperatorFiles
 from hdfsd.namenode.pending_upgrade import PendingUpgrade
 from hdfsd.namenode.rolling_upgrade import RollingUpgrade
+from hdfsd.namespace.snapshot_diff import Bookmarks
 
 
 class ClientService(
@@ -59,3 +60,4 @@ class ClientService(
         self._events = events
         self._files = files or OperatorFiles()
         self._groups_of = groups_of
+        self._bookmarks = Bookmarks()

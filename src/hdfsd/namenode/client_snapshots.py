@@ -8,7 +8,7 @@ from hdfsd.namenode.answers import snapshot_created
 from hdfsd.namenode.background_work import in_steps
 from hdfsd.namenode.handler_context import HandlerContext
 from hdfsd.namespace import mutate_snapshots, query_snapshots, snapshot_diff
-from hdfsd.namespace.snapshot_diff import Cursor
+from hdfsd.namespace.snapshot_diff import Bookmarks, Cursor
 from hdfsd.rpc.server import Call
 from hdfsd.wire.messages import client_namenode
 
@@ -17,6 +17,7 @@ class ClientSnapshots:
     """Handlers are named after the wire methods; wire.services lists the requests and responses."""
 
     _context: HandlerContext
+    _bookmarks: Bookmarks
 
     def allow_snapshot(
         self, request: client_namenode.AllowSnapshotRequestProto, call: Call
@@ -126,5 +127,6 @@ class ClientSnapshots:
             request.snapshotRoot,
             (request.fromSnapshot, request.toSnapshot),
             Cursor(request.cursor.startPath, request.cursor.index),
+            self._bookmarks,
         )
         return client_namenode.GetSnapshotDiffReportListingResponseProto(diffReport=report)

@@ -70,6 +70,11 @@ class Children:
             return bisect_left(rows, name, key=names.__getitem__)
         return bisect_left(rows, name_order(name), key=lambda row: name_order(names[row]))
 
+    def index_from(self, directory: int, name: bytes) -> int:
+        """Index of the first child whose name does not come before this one."""
+        rows = self.rows.get(directory)
+        return 0 if rows is None or not name else self._place(directory, rows, name)
+
     def index_after(self, directory: int, name: bytes) -> int:
         """Index of the first child whose name comes after this one."""
         rows = self.rows.get(directory)

@@ -10,7 +10,6 @@ from __future__ import annotations
 
 from array import array
 from collections.abc import Iterator, Sequence
-from itertools import chain
 
 from hdfsd.base.ids import Block, BlockId, InodeId
 from hdfsd.namespace import snapshot_copies, usage
@@ -139,27 +138,6 @@ def tree_at(ns: Namespace, row: int, snapshot_id: int) -> Iterator[tuple[int, in
         copy = ns.snapshots.version_at(row, snapshot_id)
         yield row, copy
         stack.extend(ns.children.rows.get(copy, ()))
-
-
-def subtree_with_deleted(ns: Namespace, row: int) -> Iterator[tuple[int, int]]:
-    """The row and everything below it, including inodes that only snapshots contain, parents first,
-    each with the newest snapshot that contains it. The tree may change between two items."""
-    stack = [(NO_ROW, NO_SNAPSHOT, iter((row,)))]
-    while stack:
-        directory, newest_id, rows = stack[-1]
-        row = next(rows, NO_ROW)
-        if row == NO_ROW:
-            stack.pop()
-            continue
-        # The newest snapshot of the first row's directory is not known yet.
-        known = directory != NO_ROW
-        newest_id = (
-            newest_snapshot_in(ns, directory, newest_id, row) if known else newest_snapshot(ns, row)
-        )
-        yield row, newest_id
-        present, deleted = ns.children.rows.get(row, ()), ns.snapshots.deleted_children.get(row, ())
-        if present or deleted:
-            stack.append((row, newest_id, chain(present[:], list(deleted))))
 
 
 def replication(ns: Namespace, row: int) -> int:

@@ -6,7 +6,7 @@ All functions raise RemoteFault with Hadoop's class and text. `who` None skips p
 
 from __future__ import annotations
 
-from collections.abc import Collection, Generator, Iterable, Iterator, Sequence
+from collections.abc import Collection, Generator, Sequence
 from functools import lru_cache
 from typing import NamedTuple
 
@@ -21,7 +21,7 @@ from hdfsd.base.errors import (
 )
 from hdfsd.base.ids import Block, InodeId
 from hdfsd.editlog.ops import XATTR_SECURITY, AclEntry, XAttr
-from hdfsd.namespace import attributes, history, permission, usage
+from hdfsd.namespace import attributes, permission, tree_counts, usage
 from hdfsd.namespace.children import comes_before, name_order
 from hdfsd.namespace.inode import (
     DIRECTORY,
@@ -46,7 +46,7 @@ from hdfsd.namespace.resolve import (
     require_file,
     resolve,
 )
-from hdfsd.namespace.snapshot import CURRENT, NO_SNAPSHOT
+from hdfsd.namespace.snapshot import CURRENT
 from hdfsd.namespace.storage_policy import QUOTA_STORAGE_TYPES, STORAGE_TYPE_COUNT
 from hdfsd.namespace.tree import Namespace
 from hdfsd.wire.messages import acl, client_namenode, hdfs, xattr
@@ -68,8 +68,6 @@ _PROTO_OF_STORAGE_TYPE = (4, 2, 1, 3, 5, 6)
 """StorageTypeProto by the edit log's ordinal (RAM_DISK, SSD, DISK, ARCHIVE, PROVIDED, NVDIMM)."""
 _REPLICATED_POLICY_NAME = "Replicated"
 _OPEN_FILES_STEP = 1000
-_DELETED_COST = 5
-"""Counting an inode that only snapshots contain takes so many times as long as another one."""
 
 
 class LocatedFile(NamedTuple):
@@ -460,88 +458,6 @@ def storage_policy(namespace: Namespace, who: Principal | None, path: str) -> in
 # ---- counts
 
 
-class _Counts:
-    """Totals of a tree. `types`: bytes by storage type, where a policy is set."""
-
-    __slots__ = ("directories", "files", "length", "space", "types")
-
-    def __init__(self) -> None:
-        self.length = self.files = self.directories = self.space = 0
-        self.types = [0] * STORAGE_TYPE_COUNT
-
-
-def _count(
-    ns: Namespace, who: Principal | None, at: Resolved
-) -> Generator[None, None, tuple[_Counts, _Counts]]:
-    """Counts of the tree, and of what only snapshots contain of it. Yields now and then; each inode
-    is counted as it is when the walk reaches it."""
-    counts, deleted = _Counts(), _Counts()
-    if at.snapshot_id != CURRENT:
-        rows = (copy for _, copy in history.tree_at(ns, at.row, at.snapshot_id))
-        yield from _count_all(ns, who, rows, counts)
-        return counts, deleted
-    yield from _count_all(ns, who, ns.subtree(at.row), counts)
-    if ns.snapshots.count:
-        yield from _count_all(ns, None, _only_in_snapshots(ns, at.row), deleted, _DELETED_COST)
-    return counts, deleted
-
-
-def _count_all(
-    ns: Namespace, who: Principal | None, rows: Iterable[int], counts: _Counts, cost: int = 1
-) -> Generator[None, None, None]:
-    step = -(-ns.limits.summary_step // cost)
-    for number, row in enumerate(rows, 1):
-        if row != NO_ROW:
-            _count_one(ns, who, row, counts)
-        if step > 0 and number % step == 0:
-            yield
-
-
-def _only_in_snapshots(ns: Namespace, row: int) -> Iterator[int]:
-    """Each inode once, as the newest snapshot contains it (ContentSummaryComputationContext);
-    NO_ROW for each row that adds nothing."""
-    known: set[int] = set()
-    for below, newest_id in history.subtree_with_deleted(ns, row):
-        if newest_id == NO_SNAPSHOT or ns.is_current(below):
-            yield NO_ROW
-            continue
-        for member, copy in history.tree_at(ns, below, newest_id):
-            inode_id = ns.ids[member]
-            is_there = ns.is_below(ns.row_of(inode_id), row)
-            if is_there or inode_id in known:
-                yield NO_ROW
-                continue
-            known.add(inode_id)
-            yield copy
-
-
-def _count_one(ns: Namespace, who: Principal | None, row: int, counts: _Counts) -> None:
-    kind = ns.kinds[row]
-    if kind == DIRECTORY:
-        if who is not None:
-            permission.check(ns, who, row, _READ_EXECUTE)
-        counts.directories += 1
-    elif kind == SYMLINK:
-        counts.files += 1
-    elif kind == FILE:
-        _count_file(ns, row, counts)
-
-
-def _count_file(ns: Namespace, row: int, counts: _Counts) -> None:
-    size, replication = usage.held_bytes(ns, row)
-    counts.files += 1
-    counts.length += ns.blocks.length(row)
-    counts.space += size * replication
-    policy_id = attributes.effective_policy(ns, row)
-    if not policy_id:
-        return
-    # Hadoop counts only the current file by storage type, not what snapshots hold.
-    own, raw = ns.layouts[ns.layout_of[row]].replication or 1, usage.raw_bytes(ns, row)
-    by_type = usage.by_type(policy_id, raw, raw * own)
-    for ordinal, consumed in enumerate(by_type):
-        counts.types[ordinal] += consumed
-
-
 def _sum(first: list[int], second: list[int]) -> list[int]:
     return [a + b for a, b in zip(first, second, strict=True)]
 
@@ -565,7 +481,7 @@ def content_summary(
     at = resolve(namespace, who, path, follow=False, reading=True)
     if at.row < 0:
         raise FileNotFound(f"File does not exist: {at.path}")
-    counts, deleted = yield from _count(namespace, who, at)
+    counts, deleted = yield from tree_counts.count(namespace, who, at)
     limits = attributes.quotas_of(namespace, at.row)
     is_file = namespace.kinds[at.row] == FILE
     return hdfs.ContentSummaryProto(
@@ -599,7 +515,7 @@ def quota_usage(
         )
     quotas = ns.quotas.get(at.row)
     if quotas is None:
-        counts, deleted = yield from _count(ns, who, at)
+        counts, deleted = yield from tree_counts.count(ns, who, at)
         types = _sum(counts.types, deleted.types)
         return hdfs.QuotaUsageProto(
             fileAndDirectoryCount=counts.files

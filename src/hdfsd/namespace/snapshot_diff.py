@@ -1,41 +1,36 @@
 """Core. What changed between two states of a tree: getSnapshotDiffReport and its listing in pages.
 
-A state is a snapshot's id, or CURRENT. (DirectorySnapshottableFeature.computeDiff,
-SnapshotDiffInfo, SnapshotDiffListingInfo.)
+A state is a snapshot's id, or CURRENT. `snapshot_changes` finds the differences. (SnapshotDiffInfo,
+SnapshotDiffListingInfo.)
 """
 
 from __future__ import annotations
 
-import sys
-from array import array
-from collections.abc import Generator, Iterable, Iterator
+from collections.abc import Generator, Iterator
 from heapq import merge
 from typing import NamedTuple
 
 from hdfsd.base.errors import SnapshotFault
-from hdfsd.namespace import attributes, history, permission
-from hdfsd.namespace.children import comes_before, name_order
-from hdfsd.namespace.inode import DIRECTORY, FILE, NO_ROW
+from hdfsd.namespace import permission
+from hdfsd.namespace.children import name_order
+from hdfsd.namespace.inode import DIRECTORY, NO_ROW
 from hdfsd.namespace.permission import READ, Principal
 from hdfsd.namespace.resolve import Resolved, require_directory, resolve
 from hdfsd.namespace.snapshot import CURRENT, SnapshottableDirectory
+from hdfsd.namespace.snapshot_changes import (
+    Child,
+    Comparison,
+    Names,
+    Pair,
+    Search,
+    member_at,
+    step_of,
+)
 from hdfsd.namespace.tree import Namespace
 from hdfsd.wire.messages import hdfs
 
-Names = tuple[bytes, ...]
-"""A path, relative to the directory of the report."""
 _CREATE, _MODIFY, _DELETE, _RENAME = "+", "M", "-", "R"
 """SnapshotDiffReport.DiffType.getLabel."""
-
-
-class Child(NamedTuple):
-    """A child that was added or removed. `target`: path of a removed child in the later state."""
-
-    inode_id: int
-    name: bytes
-    is_reference: bool
-    """It was renamed while snapshots contained it."""
-    target: Names | None = None
 
 
 class Change(NamedTuple):
@@ -45,18 +40,6 @@ class Change(NamedTuple):
     path: Names
     created: list[Child]
     deleted: list[Child]
-
-
-class Comparison(NamedTuple):
-    """The directory and the two states to compare."""
-
-    scope: int
-    root: int
-    """The snapshottable directory: the scope or one above it."""
-    earlier: int
-    later: int
-    from_earlier: bool
-    """Whether the report goes forward in time."""
 
 
 # ---- the request
@@ -75,7 +58,7 @@ def start_comparison(
     first, last = (_state(ns, root, record, name) for name in (start, end))
     if who is not None and not who.is_unrestricted:
         for state in (first, last):
-            there = _member_at(ns, scope, state)
+            there = member_at(ns, scope, state)
             if there != NO_ROW:
                 yield from permission.check_subtree_in_steps(
                     ns, who, there, READ, ignore_empty=False
@@ -109,211 +92,6 @@ def _state(ns: Namespace, root: int, record: SnapshottableDirectory, name: str) 
     return snapshot.snapshot_id
 
 
-# ---- the changes
-
-
-def changes(ns: Namespace, asked: Comparison, start: Names = ()) -> Iterator[Change | None]:
-    """Yields changes in the order of the earlier tree, directories before their contents; nothing
-    when the directory isn't in both states.
-
-    `start`: skips what comes before this path. Yields None now and then, where the caller may
-    pause. Raises SnapshotFault when one of the snapshots was deleted during a pause."""
-    earlier, later = asked.earlier, asked.later
-    there = (_member_at(ns, asked.scope, earlier), _member_at(ns, asked.scope, later))
-    stack: list[Iterator[_Pair]] = [] if NO_ROW in there else [iter((_Pair(*there, ()),))]
-    looked, step = 0, _step(ns)
-    while stack:
-        pair = next(stack[-1], None)
-        if pair is None:
-            stack.pop()
-            continue
-        looked += 1
-        if looked == step:
-            looked = 0
-            yield None
-            _require(ns, asked)
-        row, later_row, path = pair
-        if start and _is_before(path, start):
-            continue
-        before = ns.snapshots.version_at(row, earlier)
-        after = ns.snapshots.version_at(later_row, later)
-        if ns.kinds[row] != DIRECTORY:
-            if ns.kinds[row] == FILE and _file_differs(ns, before, after):
-                yield Change(row, path, [], [])
-            continue
-        created: list[Child] = []
-        deleted: list[Child] = []
-        below: Iterable[_Pair] = _unchanged(ns, before, path)
-        if before != after:
-            below = yield from _compared(ns, asked, (before, after), path, created, deleted)
-        is_above = len(path) < len(start) and start[: len(path)] == path
-        if not is_above and (created or deleted or _directory_differs(ns, row, asked, after)):
-            yield Change(row, path, created, deleted)
-        stack.append(iter(below))
-
-
-def _step(ns: Namespace) -> int:
-    """The number of inodes between two pauses."""
-    return ns.limits.summary_step or sys.maxsize
-
-
-def _is_before(path: Names, start: Names) -> bool:
-    """Whether the path is an earlier sibling of `start` or of one of its ancestors."""
-    depth = len(path) - 1
-    is_sibling = 0 <= depth < len(start) and path[:depth] == start[:depth]
-    return is_sibling and comes_before(path[depth], start[depth])
-
-
-class _Pair(NamedTuple):
-    """An inode that is in both states, with its path in the earlier one."""
-
-    row: int
-    later_row: int
-    path: Names
-
-
-def _unchanged(ns: Namespace, directory: int, path: Names) -> Iterator[_Pair]:
-    """The children of a directory that has the same ones in both states."""
-    for child in ns.children.rows.get(directory, ()):
-        yield _Pair(child, child, (*path, ns.names[child]))
-
-
-def _compared(
-    ns: Namespace,
-    asked: Comparison,
-    states: tuple[int, int],
-    path: Names,
-    created: list[Child],
-    deleted: list[Child],
-) -> Generator[None, None, Iterator[_Pair]]:
-    """Adds to `created` and `deleted`; returns the children that exist in both states."""
-    # Columns, because freeing a million pairs at once would delay other calls.
-    rows, later_rows, names = array("i"), array("i"), []
-    step = _step(ns)
-    for count, (old, new) in enumerate(_side_by_side(ns, *states), 1):
-        stays = new if old == new else NO_ROW
-        if old == NO_ROW:
-            created.append(_child(ns, new))
-        elif new == NO_ROW:
-            renamed = _renamed_to(ns, asked, old)
-            target = _path_at(ns, renamed, asked)
-            deleted.append(_child(ns, old, target))
-            stays = NO_ROW if target is None else renamed
-        if stays != NO_ROW:
-            rows.append(old)
-            later_rows.append(stays)
-            names.append(ns.names[old])
-        if count % step == 0:
-            yield
-            _require(ns, asked)
-    return map(_Pair, rows, later_rows, ((*path, name) for name in names))
-
-
-def _side_by_side(ns: Namespace, first: int, second: int) -> Iterator[tuple[int, int]]:
-    """Children of two states of a directory, in the order of their names: (row, row) for those in
-    both, (row, NO_ROW) and (NO_ROW, row) for the others."""
-    old, new = iter(ns.children.rows.get(first, ())), iter(ns.children.rows.get(second, ()))
-    left, right = next(old, NO_ROW), next(new, NO_ROW)
-    while left != NO_ROW or right != NO_ROW:
-        if left == right:
-            yield left, right
-            left, right = next(old, NO_ROW), next(new, NO_ROW)
-        elif left == NO_ROW or (right != NO_ROW and comes_before(ns.names[right], ns.names[left])):
-            yield NO_ROW, right
-            right = next(new, NO_ROW)
-        else:
-            yield left, NO_ROW
-            left = next(old, NO_ROW)
-
-
-def _require(ns: Namespace, asked: Comparison) -> None:
-    """Raises SnapshotFault when a snapshot was deleted in a pause: its data may be gone."""
-    record = ns.snapshots.directories.get(asked.root)
-    known = [] if record is None else record.snapshots
-    ids = {CURRENT, *(snapshot.snapshot_id for snapshot in known)}
-    if not {asked.earlier, asked.later} <= ids:
-        raise SnapshotFault("Cannot find the snapshot: it was deleted while it was compared")
-
-
-def _child(ns: Namespace, row: int, target: Names | None = None) -> Child:
-    snapshots = ns.snapshots
-    moved = row in snapshots.renamed_from or row in snapshots.renamed_to
-    return Child(ns.ids[row], ns.names[row], moved, target)
-
-
-def _member_at(ns: Namespace, row: int, state: int) -> int:
-    """The row that represents an inode in a state; NO_ROW when the inode isn't in it."""
-    members = ns.snapshots.all_rows(row)
-    if state == CURRENT:
-        return members[0] if ns.is_current(members[0]) else NO_ROW
-    for member in members:
-        if history.is_in_snapshot(ns, member, state):
-            return member
-    return NO_ROW
-
-
-def _renamed_to(ns: Namespace, asked: Comparison, row: int) -> int:
-    """Row in the later state of a child that left its directory; NO_ROW when it was deleted."""
-    if row not in ns.snapshots.renamed_to:
-        return NO_ROW
-    return _member_at(ns, row, asked.later)
-
-
-def _path_at(ns: Namespace, row: int, asked: Comparison) -> Names | None:
-    """Relative path in the later state; None for rows outside of the compared directory."""
-    names: list[bytes] = []
-    scope = _member_at(ns, asked.scope, asked.later)
-    while row != NO_ROW:
-        if row == scope:
-            return tuple(reversed(names))
-        names.append(ns.names[row])
-        row = _holder_at(ns, row, asked.later)
-    return None
-
-
-def _holder_at(ns: Namespace, row: int, state: int) -> int:
-    parent = ns.parents[row]
-    if state == CURRENT or parent == NO_ROW:
-        return parent
-    for holder in ns.snapshots.earlier_rows(parent):
-        if history.has_child(ns, holder, state, row) and history.is_in_snapshot(ns, holder, state):
-            return holder
-    return NO_ROW
-
-
-def _same_attributes(ns: Namespace, first: int, second: int) -> bool:
-    return (
-        ns.perms[first] == ns.perms[second]
-        and ns.acls.get(first) == ns.acls.get(second)
-        and ns.xattrs.get(first) == ns.xattrs.get(second)
-    )
-
-
-def _file_differs(ns: Namespace, first: int, second: int) -> bool:
-    return (
-        ns.blocks.length(first) != ns.blocks.length(second)
-        or ns.layout_of[first] != ns.layout_of[second]
-        or not _same_attributes(ns, first, second)
-    )
-
-
-def _directory_differs(ns: Namespace, row: int, asked: Comparison, after: int) -> bool:
-    """Also true when the directory was changed and changed back (DirectoryWithSnapshotFeature)."""
-    states = [
-        copy
-        for member in ns.snapshots.all_rows(row)
-        for snapshot_id, copy in ns.snapshots.versions.get(member, ())
-        if asked.earlier <= snapshot_id < asked.later
-    ]
-    first = ns.snapshots.version_at(row, asked.earlier)
-    return any(_attributes_differ(ns, first, other) for other in (*states, after))
-
-
-def _attributes_differ(ns: Namespace, first: int, second: int) -> bool:
-    same_quotas = attributes.quotas_of(ns, first) == attributes.quotas_of(ns, second)
-    return not same_quotas or not _same_attributes(ns, first, second)
-
-
 # ---- the report as a whole
 
 
@@ -333,16 +111,39 @@ def report(
         entry = answer.diffReportEntries.add(fullpath=_joined(source), modificationLabel=label)
         if target is not None:
             entry.targetPath = _joined(target)
-        if count % _step(ns) == 0:
+        if count % step_of(ns) == 0:
             yield
     return answer
+
+
+def changes(ns: Namespace, asked: Comparison) -> Iterator[Change | None]:
+    """All changes, in the order of `Search.changed`; None where the caller may pause."""
+    search = Search(ns, asked)
+    for pair in search.changed():
+        if pair is None:
+            yield None
+            continue
+        created: list[Child] = []
+        deleted: list[Child] = []
+        if ns.kinds[pair.row] == DIRECTORY:
+            yield from _collect(search.created(pair), created)
+            yield from _collect(search.deleted(pair), deleted)
+        yield Change(pair.row, pair.path, created, deleted)
+
+
+def _collect(children: Iterator[Child | None], into: list[Child]) -> Iterator[None]:
+    for child in children:
+        if child is None:
+            yield None
+        else:
+            into.append(child)
 
 
 def _sorted_changes(ns: Namespace, asked: Comparison) -> Generator[None, None, list[Change]]:
     """The list may be long, so it is sorted in parts, with pauses, and then merged."""
     parts: list[list[tuple[tuple[int, list[bytes]], Change]]] = [[]]
     for change in changes(ns, asked):
-        if change is None or len(parts[-1]) == _step(ns):
+        if change is None or len(parts[-1]) == step_of(ns):
             parts[-1].sort(key=_first)
             parts.append([])
             yield
@@ -352,7 +153,7 @@ def _sorted_changes(ns: Namespace, asked: Comparison) -> Generator[None, None, l
     found = []
     for _, change in merge(*parts, key=_first):
         found.append(change)
-        if len(found) % _step(ns) == 0:
+        if len(found) % step_of(ns) == 0:
             yield
     return found
 
@@ -421,64 +222,132 @@ class Cursor(NamedTuple):
     child: int
 
 
+class Bookmark(NamedTuple):
+    """A child in a directory's lists of created and deleted children."""
+
+    number: int
+    """As `Cursor.child`."""
+    is_deleted: bool
+    name: bytes
+
+
+_FIRST_CHILD = Bookmark(0, False, b"")
+
+
+class Bookmarks:
+    """Where recent pages have ended. Hadoop's cursor has only the number of a child: without its
+    name, each page would count the changes of the directory from the first one."""
+
+    SIZE_MAX = 256
+
+    def __init__(self) -> None:
+        self._known: dict[tuple[Comparison, Cursor], Bookmark] = {}
+
+    def find(self, asked: Comparison, cursor: Cursor) -> Bookmark:
+        """The child at the cursor if it is known, else the first one."""
+        return self._known.get((asked, cursor), _FIRST_CHILD)
+
+    def add(self, asked: Comparison, cursor: Cursor, bookmark: Bookmark) -> None:
+        self._known.pop((asked, cursor), None)
+        self._known[asked, cursor] = bookmark
+        if len(self._known) > self.SIZE_MAX:
+            del self._known[next(iter(self._known))]
+
+
 def listing(
-    ns: Namespace, who: Principal | None, path: str, names: tuple[str, str], cursor: Cursor
+    ns: Namespace,
+    who: Principal | None,
+    path: str,
+    names: tuple[str, str],
+    cursor: Cursor,
+    bookmarks: Bookmarks | None = None,
 ) -> Generator[None, None, hdfs.SnapshotDiffReportListingProto]:
     """getSnapshotDiffReportListing, in steps. `names`: the two snapshots."""
     asked = yield from start_comparison(ns, who, path, *names)
     answer = hdfs.SnapshotDiffReportListingProto(
         isFromEarlier=asked is not None and asked.from_earlier
     )
-    page = _Page(answer, ns.limits.snapshot_diff_page_max)
-    start = tuple(cursor.path.split(b"/")) if cursor.path else ()
-    for change in changes(ns, asked, start) if asked is not None else ():
-        if change is None:
-            yield
-        elif not page.add(ns, change, cursor.child if change.path == start else -1):
-            return answer
-    answer.cursor.startPath, answer.cursor.index = b"", -1
+    following = None
+    if asked is not None:
+        following = yield from _Page(ns, asked, answer, bookmarks or Bookmarks()).fill(cursor)
+    answer.cursor.startPath, answer.cursor.index = following or (b"", -1)
     return answer
 
 
 class _Page:
-    def __init__(self, answer: hdfs.SnapshotDiffReportListingProto, limit: int) -> None:
-        self._answer = answer
-        self._left = limit
+    """The methods that add entries return the start of the next page when this one is full."""
 
-    def add(self, ns: Namespace, change: Change, first: int) -> bool:
-        """Adds a change from the child `first` on; -1 includes the directory itself. Returns False
-        when the page is full; the cursor is then the start of the next page."""
-        answer = self._answer
-        is_directory = ns.kinds[change.row] == DIRECTORY
-        directory_id = ns.ids[change.row]
+    def __init__(
+        self,
+        ns: Namespace,
+        asked: Comparison,
+        answer: hdfs.SnapshotDiffReportListingProto,
+        bookmarks: Bookmarks,
+    ) -> None:
+        self._ns = ns
+        self._asked = asked
+        self._search = Search(ns, asked)
+        self._answer = answer
+        self._bookmarks = bookmarks
+        self._left = ns.limits.snapshot_diff_page_max
+
+    def fill(self, cursor: Cursor) -> Generator[None, None, Cursor | None]:
+        start = tuple(cursor.path.split(b"/")) if cursor.path else ()
+        for pair in self._search.changed(start, is_start_changed=cursor.child >= 0):
+            if pair is None:
+                yield
+            elif following := (
+                yield from self._add(pair, cursor.child if pair.path == start else -1)
+            ):
+                return following
+        return None
+
+    def _add(self, pair: Pair, first: int) -> Generator[None, None, Cursor | None]:
+        """Adds a change from the child `first` on; -1 includes the inode itself."""
+        path, inode_id = _joined(pair.path), self._ns.ids[pair.row]
+        is_directory = self._ns.kinds[pair.row] == DIRECTORY
         if first < 0:
             if not self._left:
-                return self._stop(change, -1)
+                return Cursor(path, -1)
             self._left -= 1
-            answer.modifiedEntries.add(
-                fullpath=_joined(change.path),
-                dirId=directory_id,
-                fileId=directory_id,
-                isReference=is_directory,
+            self._answer.modifiedEntries.add(
+                fullpath=path, dirId=inode_id, fileId=inode_id, isReference=is_directory
             )
-        count = len(change.created)
-        for index in range(max(first, 0), count + len(change.deleted)):
-            child = change.created[index] if index < count else change.deleted[index - count]
-            if not self._left:
-                return self._stop(change, index)
-            self._left -= 1
-            entries = answer.createdEntries if index < count else answer.deletedEntries
-            entry = entries.add(
-                fullpath=_joined((*change.path, child.name)),
-                dirId=directory_id,
-                fileId=child.inode_id,
-                isReference=child.is_reference if index < count else child.target is not None,
-            )
-            if child.target is not None:
-                entry.targetPath = _joined(child.target)
-        return True
+        if not is_directory:
+            return None
+        begin = self._bookmarks.find(self._asked, Cursor(path, first))
+        number = begin.number
+        for is_deleted, child in self._children(pair, begin):
+            if child is None:
+                yield
+                continue
+            if number >= first:
+                if not self._left:
+                    following = Cursor(path, number)
+                    self._bookmarks.add(
+                        self._asked, following, Bookmark(number, is_deleted, child.name)
+                    )
+                    return following
+                self._add_child(pair, child, is_deleted=is_deleted)
+            number += 1
+        return None
 
-    def _stop(self, change: Change, index: int) -> bool:
-        self._answer.cursor.startPath = _joined(change.path)
-        self._answer.cursor.index = index
-        return False
+    def _children(self, pair: Pair, begin: Bookmark) -> Iterator[tuple[bool, Child | None]]:
+        """The created children, then the deleted ones; each with whether it is deleted."""
+        if not begin.is_deleted:
+            for child in self._search.created(pair, begin.name):
+                yield False, child
+        for child in self._search.deleted(pair, begin.name if begin.is_deleted else b""):
+            yield True, child
+
+    def _add_child(self, pair: Pair, child: Child, *, is_deleted: bool) -> None:
+        self._left -= 1
+        entries = self._answer.deletedEntries if is_deleted else self._answer.createdEntries
+        entry = entries.add(
+            fullpath=_joined((*pair.path, child.name)),
+            dirId=self._ns.ids[pair.row],
+            fileId=child.inode_id,
+            isReference=child.target is not None if is_deleted else child.is_reference,
+        )
+        if child.target is not None:
+            entry.targetPath = _joined(child.target)

@@ -9,8 +9,8 @@ import pytest
 from hdfsd.base.errors import AccessControl, PathIsNotDirectory, SnapshotFault
 from hdfsd.namespace import mutate, mutate_snapshots, snapshot_diff
 from hdfsd.namespace.inode import Limits
-from hdfsd.namespace.snapshot_diff import Cursor
-from tests.support.steps import finished
+from hdfsd.namespace.snapshot_diff import Bookmarks, Cursor
+from tests.support.steps import counted, finished
 
 START = Cursor(b"", -1)
 
@@ -131,7 +131,54 @@ def test_pauses_within_a_large_directory(new_world: Any) -> None:
     for number in range(100):
         world.mkdir(f"/d/{number}")
     world.do(mutate_snapshots.create, "/d", "full")
-    # The children are compared first; then they are reported, or skipped up to the cursor.
+    # The children are compared in ten parts, each followed by a pause.
     report = snapshot_diff.report(world.ns, None, "/d", "empty", "")
-    page = snapshot_diff.listing(world.ns, None, "/d", ("full", ""), Cursor(b"99", -1))
-    assert (len(list(report)), len(list(page))) == (20, 20)
+    page = snapshot_diff.listing(world.ns, None, "/d", ("full", ""), START)
+    assert min(len(list(report)), len(list(page))) >= 10
+
+
+def changed_children(new_world: Any, change: str, count: int) -> Any:
+    world = new_world(Limits(summary_step=10, snapshot_diff_page_max=10))
+    paths = [f"/d/{number}" for number in range(count)]
+    for path in ["/d"] if change == "created" else paths:
+        world.mkdir(path)
+    world.do(mutate_snapshots.allow, "/d")
+    world.do(mutate_snapshots.create, "/d", "s")
+    for path in paths:
+        if change == "created":
+            world.mkdir(path)
+        elif change == "deleted":
+            world.do(mutate.delete, path, True)
+        else:
+            world.do(mutate.set_permission, path, 0o700)
+    return world
+
+
+def paged(world: Any, bookmarks: Bookmarks | None) -> tuple[list[Any], int]:
+    """All pages, and the number of pauses that they took."""
+    cursor, pages, pauses = START, [], 0
+    while not pages or cursor != START:
+        page, more = counted(
+            snapshot_diff.listing(world.ns, None, "/d", ("s", ""), cursor, bookmarks)
+        )
+        pages.append(page)
+        pauses += more
+        cursor = Cursor(page.cursor.startPath, page.cursor.index)
+    return pages, pauses
+
+
+@pytest.mark.parametrize("change", ["created", "deleted", "modified"])
+def test_the_work_of_all_pages_grows_linearly(new_world: Any, change: str) -> None:
+    small, large = (changed_children(new_world, change, count) for count in (100, 400))
+    pages, pauses = paged(large, Bookmarks())
+    assert pauses <= 5 * paged(small, Bookmarks())[1]
+    assert pages == paged(large, None)[0], "another NameNode continues without bookmarks"
+
+
+def test_only_recent_bookmarks_are_kept(changed: Any) -> None:
+    asked = finished(snapshot_diff.start_comparison(changed.ns, None, "/d", "s1", "s2"))
+    assert asked is not None
+    bookmarks = Bookmarks()
+    for number in range(1, Bookmarks.SIZE_MAX + 2):
+        bookmarks.add(asked, Cursor(b"", number), snapshot_diff.Bookmark(number, False, b"name"))
+    assert [bookmarks.find(asked, Cursor(b"", number)).number for number in (1, 2)] == [0, 2]
