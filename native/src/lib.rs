@@ -3,6 +3,7 @@
 
 mod access;
 mod block_changes;
+mod block_map;
 mod client;
 mod column;
 mod editor;
@@ -19,6 +20,7 @@ mod output;
 mod packets;
 mod reads;
 mod replay;
+mod reports;
 mod requests;
 mod retry_cache;
 mod run;
@@ -46,6 +48,7 @@ fn _native(module: &Bound<PyModule>) -> PyResult<()> {
     module.add_function(wrap_pyfunction!(listing::get_listing, module)?)?;
     module.add_function(wrap_pyfunction!(reads::get_block_locations, module)?)?;
     module.add_function(wrap_pyfunction!(writes::change, module)?)?;
+    module.add_function(wrap_pyfunction!(reports::take_replicas, module)?)?;
     module.add_function(wrap_pyfunction!(packets::chunk_crcs, module)?)?;
     Ok(())
 }

@@ -8,15 +8,11 @@ use pyo3::prelude::*;
 use pyo3::pybacked::PyBackedStr;
 use pyo3::types::PyBytes;
 
-use crate::column::Column;
+use crate::block_map::{BlockMap, WIDTH};
 use crate::objects::{Object, call};
 use crate::outcome::{Outcome, present, require};
 use crate::output::Output;
-use crate::tree::SideTable;
 
-/// `blockmap.WIDTH` and `blockmap.PAGE_BITS`
-const WIDTH: usize = 3;
-const PAGE_BITS: u32 = 10;
 /// TokenProto with four empty fields.
 const NO_TOKEN: &[u8] = b"\x0a\0\x12\0\x1a\0\x22\0";
 
@@ -31,29 +27,19 @@ pub struct Locator<'py> {
     manager: Object<'py>,
     reader: Object<'py>,
     pool: PyBackedStr,
-    pages: SideTable<'py>,
-    stamps: Column<'py, i64>,
-    lengths: Column<'py, i64>,
-    slots: Column<'py, i32>,
-    /// Blocks with further replicas, with corrupt ones, and those that are being written.
-    unusual: [SideTable<'py>; 3],
+    blocks: BlockMap<'py>,
     prepared: HashMap<i32, Location<'py>>,
     random: fastrand::Rng,
 }
 
 impl<'py> Locator<'py> {
     pub fn of(manager: Object<'py>, reader: Object<'py>) -> PyResult<Self> {
-        let (pool, seed, (pages, stamps, lengths, slots, extra, corrupt, open)) =
-            call!(manager, for_locating()).extract()?;
+        let (pool, seed, tables) = call!(manager, for_locating()).extract()?;
         Ok(Self {
             manager,
             reader,
             pool,
-            pages: SideTable(pages),
-            stamps: Column::of(stamps)?,
-            lengths: Column::of(lengths)?,
-            slots: Column::of(slots)?,
-            unusual: [extra, corrupt, open].map(SideTable),
+            blocks: BlockMap::of(&tables)?,
             prepared: HashMap::new(),
             random: fastrand::Rng::with_seed(seed),
         })
@@ -61,9 +47,8 @@ impl<'py> Locator<'py> {
 
     /// A LocatedBlockProto. Declines a block without replicas.
     pub fn locate(&mut self, block_id: i64, offset: i64) -> Outcome<Vec<u8>> {
-        let row = self.row(block_id)?;
-        let slots = (0..WIDTH).map(|slot| self.slots.get(row * WIDTH + slot));
-        let storages: Vec<_> = slots.filter(|slot| *slot > 0).map(|slot| slot - 1).collect();
+        let row = self.blocks.row(block_id)?;
+        let storages: Vec<_> = self.blocks.holders(row).collect();
         require(!storages.is_empty())?;
         storages.iter().try_for_each(|storage| self.prepare(*storage))?;
         let mut locations: Vec<_> =
@@ -75,8 +60,8 @@ impl<'py> Locator<'py> {
         out.message(1, |block| {
             block.bytes(1, self.pool.as_bytes());
             block.number(2, block_id);
-            block.number(3, self.stamps.get(row));
-            block.number(4, self.lengths.get(row));
+            block.number(3, self.blocks.stamps.get(row));
+            block.number(4, self.blocks.lengths.get(row));
         });
         out.number(2, offset);
         locations.iter().for_each(|location| out.bytes(3, location.node.as_bytes()));
@@ -86,16 +71,6 @@ impl<'py> Locator<'py> {
         locations.iter().for_each(|location| out.number(7, location.storage_type));
         locations.iter().for_each(|location| out.bytes(8, location.storage_id.as_bytes()));
         Ok(out)
-    }
-
-    fn row(&self, block_id: i64) -> Outcome<usize> {
-        let id = present(usize::try_from(block_id).ok())?;
-        let page = Column::<i32>::of(present(self.pages.get(id >> PAGE_BITS)?)?)?;
-        let row = present(usize::try_from(page.get(id % page.len()) - 1).ok())?;
-        for table in &self.unusual {
-            require(!table.has(row)?)?;
-        }
-        Ok(row)
     }
 
     fn prepare(&mut self, storage: i32) -> Outcome {

@@ -9,10 +9,11 @@ from __future__ import annotations
 
 from array import array
 from bisect import bisect_right
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass, field
 from enum import Enum, IntEnum
 
+from hdfsd.base import native
 from hdfsd.base.errors import ensure
 from hdfsd.base.ids import FIRST_BLOCK_ID, Block, BlockId, GenStamp, InodeId
 from hdfsd.blocks.datanodes import DataNode, Storage
@@ -131,6 +132,18 @@ class UnderConstruction:
 
     def forget(self, storage: Storage) -> None:
         self.replicas = [r for r in self.replicas if r.storage is not storage]
+
+
+@dataclass(slots=True)
+class ReportRules:
+    """Which replicas of a full report need nothing but their entry in the map."""
+
+    count_max: int
+    may_add: bool
+    """Whether this includes replicas that the map does not have yet."""
+    stamp_max: int
+    queued: Collection[BlockId]
+    """Not these: they have queued messages."""
 
 
 class BlockMap:
@@ -306,8 +319,8 @@ class BlockMap:
     # --- columns -------------------------------------------------------------------------------
 
     def tables(self) -> tuple[object, ...]:
-        """What the extension reads to locate blocks (native/src/locations.rs)."""
-        columns = (self._stamps, self._lengths, self._slots)
+        """What the extension works on (native/src/block_map.rs)."""
+        columns = (self._stamps, self._lengths, self._states, self._slots)
         return self._pages, *columns, self._extra, self.corrupt, self.open
 
     def block(self, row: int) -> Block:
@@ -396,6 +409,24 @@ class BlockMap:
         self._add_holder(row, storage.index)
         self._recount(row)
         return result
+
+    def take_reported(
+        self, storage: Storage, data: bytes, start: int, rules: ReportRules
+    ) -> tuple[int, int]:
+        """Lets the extension do what `add_replica` does, for the replicas of a full report from a
+        position on. It stops at the first one that is not ordinary (native/src/reports.rs).
+        Returns the position after the replicas that it took, and their number."""
+        blocks = self.tables(), self._storages, self._safe_replication
+        end, packed, became_safe = native.extension.take_replicas(
+            data, start, rules, storage, blocks
+        )
+        rows = array("I", packed)
+        if rows:
+            storage.rows.add_all(rows)
+            if storage.scan is not None:
+                storage.scan.add_all(rows)
+            self.safe_count += became_safe
+        return end, len(rows)
 
     def remove_replica(self, row: int, storage: Storage) -> bool:
         """False when it was not there."""

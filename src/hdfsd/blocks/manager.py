@@ -41,7 +41,6 @@ from hdfsd.blocks.queued_messages import QueuedMessage
 from hdfsd.blocks.reconcile import Reconciler
 from hdfsd.blocks.recovery import assign_recovery, participants
 from hdfsd.blocks.redundancy import Redundancy
-from hdfsd.blocks.reports import replicas_of
 from hdfsd.blocks.safemode import SafeMode
 from hdfsd.blocks.settings import BlockSettings
 from hdfsd.blocks.slow_datanodes import SlowDataNodes
@@ -923,7 +922,7 @@ class BlockManager:
         for report in request.reports:
             storage = self.datanodes.storage(node, report.storage)
             if not storage.failed:
-                yield from self._reconciler.full_report(storage, replicas_of(report))
+                yield from self._reconciler.full_report(storage, report)
         node.last_report_ms, node.last_report_wall_ms = now_ms, wall_ms
         node.info = None
         if context.curRpc >= context.totalRpcs - 1:

@@ -12,6 +12,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 
+from hdfsd.base import native
 from hdfsd.base.errors import UnregisteredNode
 from hdfsd.base.ids import Block, BlockId, GenStamp, is_legacy, is_striped
 from hdfsd.blocks.blockmap import (
@@ -19,13 +20,15 @@ from hdfsd.blocks.blockmap import (
     BlockMap,
     BlockState,
     CorruptReason,
+    ReportRules,
     WrittenReplica,
 )
 from hdfsd.blocks.datanodes import DataNode, Storage
 from hdfsd.blocks.queued_messages import QueuedMessage, QueuedMessages
 from hdfsd.blocks.redundancy import Redundancy
-from hdfsd.blocks.reports import Reported
+from hdfsd.blocks.reports import replicas_of
 from hdfsd.blocks.rowset import RowSet
+from hdfsd.wire.messages import datanode
 from hdfsd.wire.replica_state import ReplicaState
 
 STEP_REPLICAS = 1_000
@@ -227,7 +230,9 @@ class Reconciler:
 
     # --- full reports --------------------------------------------------------------------------
 
-    def full_report(self, storage: Storage, replicas: Iterable[Reported]) -> Iterator[None]:
+    def full_report(
+        self, storage: Storage, report: datanode.StorageBlockReportProto
+    ) -> Iterator[None]:
         """Processes all replicas of a storage. Those that are in the map but not in the report are
         removed, and queued messages that it does not renew are dropped. Yields every STEP_REPLICAS.
         Raises UnregisteredNode when the node has died, registered again or begun another report of
@@ -238,6 +243,19 @@ class Reconciler:
         missing = storage.deleted_replicas.copy()
         last_number = self.queued_messages.last_number
         budget = STEP_REPLICAS
+
+        def take_ordinary(data: bytes, start: int) -> tuple[int, int]:
+            nonlocal budget
+            # While there are no commands to give, a new replica has no consequences.
+            may_add = not (self._redundancy.populating or missing or storage.node.invalidate)
+            queued = self.queued_messages.block_ids
+            # The last replica of a step is left to the loop, which then pauses.
+            rules = ReportRules(budget - 1, may_add, self.gen_stamp_seen, queued)
+            end, count = self._blocks.take_reported(storage, data, start, rules)
+            budget -= count
+            return end, count
+
+        replicas = replicas_of(report, take_ordinary if native.AVAILABLE else None)
         for block_id, length, stamp, state in replicas:
             if not self._is_known(storage, scan, block_id, length, stamp, state):
                 block = Block(BlockId(block_id), length, GenStamp(stamp))
@@ -289,7 +307,7 @@ class Reconciler:
             or blocks.gen_stamp(row) != stamp
             or blocks.length(row) != length
             or blocks.is_corrupt(row, storage)
-            or self.queued_messages.count
+            or block_id in self.queued_messages.block_ids
         ):
             return False
         scan.add(row)

@@ -6,7 +6,7 @@ form in longs).
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 
 from hdfsd.base.errors import IOFault
 from hdfsd.wire.integers import int64
@@ -19,23 +19,39 @@ VARINT_BITS_MAX = 64
 
 Reported = tuple[int, int, int, int]
 """Block id, length in bytes, generation stamp, ReplicaState."""
+Shortcut = Callable[[bytes, int], tuple[int, int]]
+"""Processes some encoded replicas from a position on; returns their end and their number."""
+SHORTCUT_PAUSE = 8
+"""After a shortcut has taken nothing, so many replicas are decoded before it is tried again."""
 
 
-def replicas_of(report: datanode.StorageBlockReportProto) -> Iterator[Reported]:
-    """The replicas of a storage, decoded while iterating. Raises IOFault, with the storage and the
-    position, for an invalid report."""
+def replicas_of(
+    report: datanode.StorageBlockReportProto, shortcut: Shortcut | None = None
+) -> Iterator[Reported]:
+    """The replicas of a storage, decoded while iterating, except those that the shortcut takes.
+    Raises IOFault, with the storage and the position, for an invalid report."""
     where = f"block report of storage {report.storage.storageUuid}"
     if report.HasField("numberOfBlocks"):
-        return decode_buffers(b"".join(report.blocksBuffers), report.numberOfBlocks, where)
+        data = b"".join(report.blocksBuffers)
+        return decode_buffers(data, report.numberOfBlocks, where, shortcut)
     return decode_longs(report.blocks, where)
 
 
-def decode_buffers(data: bytes, count: int, where: str) -> Iterator[Reported]:
+def decode_buffers(
+    data: bytes, count: int, where: str, shortcut: Shortcut | None = None
+) -> Iterator[Reported]:
     """Four varints per replica: zigzag id, length, stamp, state. A buffer may end anywhere, so
     `data` is all of them joined."""
     position, end, seen = 0, len(data), 0
     fields = [0, 0, 0, 0]
+    shortcut_from = 0
     while position < end:
+        if shortcut is not None and seen >= shortcut_from:
+            position, taken = shortcut(data, position)
+            seen += taken
+            shortcut_from = seen if taken else seen + SHORTCUT_PAUSE
+            if position == end:
+                break
         start = position
         for field in range(4):
             value = shift = 0

@@ -6,6 +6,7 @@ cluster holds few of them, and needs a few bytes for each of its own.
 
 from __future__ import annotations
 
+from array import array
 from collections.abc import Iterator
 
 from pyroaring import BitMap
@@ -30,6 +31,10 @@ class RowSet:
         self._rows.add(row)
         self.count += 1
         return True
+
+    def add_all(self, rows: array[int]) -> None:
+        self._rows.update(rows)
+        self.count = len(self._rows)
 
     def discard(self, row: int) -> bool:
         """False when it was not there."""

@@ -1,0 +1,55 @@
+//! A view of Python's `blocks.blockmap.BlockMap`, for blocks of the ordinary kind.
+
+use pyo3::prelude::*;
+
+use crate::column::Column;
+use crate::objects::Object;
+use crate::outcome::{Outcome, present, require};
+use crate::tree::{Row, SideTable};
+
+/// `blockmap.WIDTH` and `blockmap.PAGE_BITS`
+pub const WIDTH: usize = 3;
+const PAGE_BITS: u32 = 10;
+
+pub struct BlockMap<'py> {
+    pages: SideTable<'py>,
+    pub stamps: Column<'py, i64>,
+    pub lengths: Column<'py, i64>,
+    pub states: Column<'py, u8>,
+    /// `WIDTH` for each row: the index of a storage + 1, or 0. Empty ones come last.
+    pub slots: Column<'py, i32>,
+    /// Blocks with further replicas, with corrupt ones, and those that are not complete.
+    unusual: [SideTable<'py>; 3],
+}
+
+impl<'py> BlockMap<'py> {
+    /// `tables`: the result of `BlockMap.tables`.
+    pub fn of(tables: &Object<'py>) -> PyResult<Self> {
+        let (pages, stamps, lengths, states, slots, extra, corrupt, open) = tables.extract()?;
+        Ok(Self {
+            pages: SideTable(pages),
+            stamps: Column::of(stamps)?,
+            lengths: Column::of(lengths)?,
+            states: Column::of(states)?,
+            slots: Column::of(slots)?,
+            unusual: [extra, corrupt, open].map(SideTable),
+        })
+    }
+
+    /// Declines a block that is unknown or unusual, or has a random id.
+    pub fn row(&self, block_id: i64) -> Outcome<Row> {
+        let id = present(usize::try_from(block_id).ok())?;
+        let page = Column::<i32>::of(present(self.pages.get(id >> PAGE_BITS)?)?)?;
+        let row = present(usize::try_from(page.get(id % page.len()) - 1).ok())?;
+        for table in &self.unusual {
+            require(!table.has(row)?)?;
+        }
+        Ok(row)
+    }
+
+    /// The indexes of the storages that have a replica.
+    pub fn holders(&self, row: Row) -> impl Iterator<Item = i32> {
+        let slots = (0..WIDTH).map(move |slot| self.slots.get(row * WIDTH + slot));
+        slots.filter(|slot| *slot > 0).map(|slot| slot - 1)
+    }
+}

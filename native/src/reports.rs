@@ -1,0 +1,103 @@
+//! The ordinary replicas of a full block report. Twin: `blocks.reconcile.Reconciler.full_report`.
+
+use prost::encoding::decode_varint;
+use pyo3::prelude::*;
+use pyo3::types::{PyBytes, PyList};
+
+use crate::block_map::{BlockMap, WIDTH};
+use crate::column::packed;
+use crate::objects::{Object, attr};
+use crate::outcome::{Outcome, attempted, present, require};
+use crate::tree::Row;
+
+/// `ReplicaState.FINALIZED`
+const FINALIZED: u64 = 0;
+/// `blockmap.SAFE`
+const SAFE: u8 = 0x80;
+
+/// `blocks.blockmap.ReportRules`
+#[derive(FromPyObject)]
+pub struct Rules<'py> {
+    count_max: usize,
+    may_add: bool,
+    stamp_max: i64,
+    queued: Object<'py>,
+}
+
+/// Takes the replicas from `start` on, up to the first one that is declined. Returns the position
+/// after them, their rows, and the number of blocks that have become safe.
+#[pyfunction]
+pub fn take_replicas<'py>(
+    data: &[u8],
+    start: usize,
+    rules: Rules<'py>,
+    storage: Object<'py>,
+    blocks: (Object<'py>, Bound<'py, PyList>, i64),
+) -> PyResult<(usize, Bound<'py, PyBytes>, usize)> {
+    let (tables, storages, safe_replication) = blocks;
+    let mut report = Report {
+        blocks: BlockMap::of(&tables)?,
+        index: attr!(storage.index).extract()?,
+        node: attr!(storage.node),
+        rules,
+        storages,
+        safe_replication,
+        became_safe: 0,
+    };
+    let (mut rest, mut rows) = (data.get(start..).unwrap_or_default(), vec![]);
+    while rows.len() < report.rules.count_max {
+        let mut after = rest;
+        let Some(row) = attempted(report.take(&mut after))? else { break };
+        rows.push(row as u32);
+        rest = after;
+    }
+    Ok((data.len() - rest.len(), packed(storage.py(), &rows), report.became_safe))
+}
+
+struct Report<'py> {
+    blocks: BlockMap<'py>,
+    index: i32,
+    node: Object<'py>,
+    rules: Rules<'py>,
+    storages: Bound<'py, PyList>,
+    safe_replication: i64,
+    became_safe: usize,
+}
+
+impl Report<'_> {
+    /// A finalized replica that equals its complete block.
+    fn take(&mut self, input: &mut &[u8]) -> Outcome<Row> {
+        let mut field = || present(decode_varint(input).ok());
+        let (zigzag, length, stamp, state) = (field()?, field()?, field()?, field()?);
+        // Python handles flags in the upper bits of the length, and of the state.
+        require(state == FINALIZED && length >> 48 == 0 && stamp >> 63 == 0)?;
+        let id = (zigzag >> 1) as i64 ^ -((zigzag & 1) as i64);
+        let row = self.blocks.row(id)?;
+        require(self.blocks.stamps.get(row) == stamp as i64)?;
+        require(self.blocks.lengths.get(row) == length as i64)?;
+        require(!self.rules.queued.is_truthy()? || !self.rules.queued.contains(id)?)?;
+        if !self.blocks.holders(row).any(|holder| holder == self.index) {
+            require(self.rules.may_add && stamp as i64 <= self.rules.stamp_max)?;
+            self.add(row)?;
+        }
+        Ok(row)
+    }
+
+    /// Declines a replica that does not fit into the row, or has moved within its DataNode.
+    fn add(&mut self, row: Row) -> Outcome {
+        let mut count = 0;
+        for holder in self.blocks.holders(row) {
+            let other = self.storages.get_item(holder as usize)?;
+            require(!attr!(other.node).is(&self.node))?;
+            count += 1;
+        }
+        require(count < WIDTH)?;
+        self.blocks.slots.set(row * WIDTH + count, self.index + 1);
+        let flags = self.blocks.states.get(row);
+        if flags & SAFE == 0 && count as i64 + 1 >= self.safe_replication {
+            self.blocks.states.set(row, flags | SAFE);
+            self.became_safe += 1;
+        }
+        Ok(())
+    }
+}
