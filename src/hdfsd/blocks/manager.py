@@ -377,7 +377,13 @@ class BlockManager:
             self.redundancy.expire_pending(now_ms)
             yield from self.redundancy.rescan_postponed()
         if self.sends_commands:
-            self.redundancy.schedule(now_ms)
+            yield from self._schedule_copies(now_ms)
+
+    def _schedule_copies(self, now_ms: int) -> Iterator[None]:
+        for _ in self.redundancy.schedule(now_ms):
+            yield
+            if not self.sends_commands:
+                return
 
     @property
     def sends_commands(self) -> bool:

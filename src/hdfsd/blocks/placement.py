@@ -37,7 +37,7 @@ class Placement:
         """At most `count` further storages, in pipeline order from the writer. `chosen` already
         have the block; `excluded` are node uuids. Nodes whose connection has ended are left out,
         unless fewer than `at_least` storages are found without them."""
-        choice = _Choice(self, block_size, now_ms, chosen, excluded, count)
+        choice = _Choice(self, self._datanodes.live(), block_size, now_ms, chosen, excluded, count)
         for node in favored:
             choice.take(iter([node]))
         if self._settings.avoid_write_stale:
@@ -52,10 +52,12 @@ class Placement:
         nodes = self._datanodes.at_host(host) if host else []
         return self._dice.pick(nodes) if nodes else None
 
-    def shuffled(self) -> list[DataNode]:
-        nodes = self._datanodes.live()
-        self._dice.shuffle(nodes)
-        return nodes
+    def in_random_order(self, nodes: list[DataNode]) -> Iterator[DataNode]:
+        """Empties the list. It draws one node at a time, because the first usually fits."""
+        while nodes:
+            at = self._dice.pick(range(len(nodes)))
+            nodes[at], nodes[-1] = nodes[-1], nodes[at]
+            yield nodes.pop()
 
     def storage_on(self, node: DataNode, block_size: int) -> Storage | None:
         """A disk of the node with room for the block, beside those already scheduled there."""
@@ -72,18 +74,15 @@ class Placement:
             return None
         return self._dice.pick(fitting)
 
-    def load_limit(self) -> float:
+    def load_limit(self, live: list[DataNode]) -> float:
         """Connections above which a node is left out (considerLoad); 0 for no limit."""
-        live = [node for node in self._datanodes.live() if node.in_service]
-        if not self._settings.consider_load or not live:
+        if not self._settings.consider_load:
             return 0
-        return self._settings.load_factor * sum(node.xceivers for node in live) / len(live)
+        loads = [node.xceivers for node in live if node.in_service]
+        return self._settings.load_factor * sum(loads) / len(loads) if loads else 0
 
     def is_stale(self, node: DataNode, now_ms: int) -> bool:
         return self._datanodes.is_stale(node, now_ms)
-
-    def rack_count(self) -> int:
-        return len({node.location for node in self._datanodes.live()})
 
 
 class _Choice:
@@ -92,6 +91,7 @@ class _Choice:
     def __init__(
         self,
         placement: Placement,
+        live: list[DataNode],
         block_size: int,
         now_ms: int,
         chosen: Sequence[Storage],
@@ -99,6 +99,7 @@ class _Choice:
         count: int,
     ) -> None:
         self._placement = placement
+        self._live = live
         self._block_size = block_size
         self._now_ms = now_ms
         self._count = count
@@ -106,8 +107,9 @@ class _Choice:
         self._all: list[Storage] = list(chosen)
         self._avoid_stale = False
         self._connected = True
-        self._load_limit = placement.load_limit()
-        self._rack_max = self._max_per_rack(len(chosen) + count, placement.rack_count())
+        self._load_limit = placement.load_limit(live)
+        racks = {node.location for node in live}
+        self._rack_max = self._max_per_rack(len(chosen) + count, len(racks))
         self.found: list[Storage] = []
 
     @staticmethod
@@ -148,13 +150,15 @@ class _Choice:
             else:
                 beside = racks[1] if new_block or writer is None else writer.location
                 yield self._nodes_in(beside)
-        yield iter(self._placement.shuffled())
+        yield self._placement.in_random_order(self._live.copy())
 
     def _nodes_in(self, rack: str) -> Iterator[DataNode]:
-        return (node for node in self._placement.shuffled() if node.location == rack)
+        nodes = [node for node in self._live if node.location == rack]
+        return self._placement.in_random_order(nodes)
 
     def _nodes_off(self, rack: str) -> Iterator[DataNode]:
-        return (node for node in self._placement.shuffled() if node.location != rack)
+        nodes = [node for node in self._live if node.location != rack]
+        return self._placement.in_random_order(nodes)
 
     def take(self, nodes: Iterator[DataNode]) -> bool:
         """Takes the first suitable node; False when there is none, or when enough were found."""

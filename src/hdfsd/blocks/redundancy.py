@@ -29,6 +29,8 @@ HIGHEST, VERY_LOW, LOW, BADLY_DISTRIBUTED, MISSING, MISSING_SINGLE = range(6)
 not repaired yet. The last one is our own, for missing blocks with a replication of 1: their number
 is queried often."""
 QUEUES = 6
+STEP_COPIES = 25
+"""Blocks for which targets are chosen in one step; each takes longer in a large cluster."""
 STEP_BLOCKS = 1_000
 
 
@@ -373,10 +375,10 @@ class Redundancy:
             self.timed_out_count += 1
             self._requeue_id(block_id)
 
-    def schedule(self, now_ms: int) -> int:
+    def schedule(self, now_ms: int) -> Iterator[None]:
         """Schedules one round of new copies: at most `work_multiplier` blocks per live node, those
-        with the fewest replicas first. Returns the number of blocks. A block that can't be copied
-        now goes to the end of its queue (BlockManager.computeReconstructionWorkForBlocks)."""
+        with the fewest replicas first. Yields every STEP_COPIES. A block that can't be copied now
+        goes to the end of its queue (BlockManager.computeReconstructionWorkForBlocks)."""
         budget = self._settings.work_multiplier * self._datanodes.live_count()
         scheduled = 0
         for queue in (HIGHEST, VERY_LOW, LOW):
@@ -388,8 +390,9 @@ class Redundancy:
                 elif block_id in waiting:
                     del waiting[block_id]
                     waiting[block_id] = None
+                if budget and budget % STEP_COPIES == 0:
+                    yield
         self.scheduled_count = scheduled
-        return scheduled
 
     def _schedule_block(self, block_id: BlockId, queue: int, now_ms: int) -> bool:
         row = self._blocks.row(block_id)

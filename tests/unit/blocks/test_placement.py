@@ -230,3 +230,10 @@ def test_readers_are_sent_elsewhere_first(world):
     for _ in range(9):
         located = world.manager.located_block(what.block_id, 0, reader="b")
         assert located.locs[2].id.hostName == "b"
+
+
+def test_every_node_is_chosen_about_equally_often(worlds):
+    world = build(worlds, RACKS, racks=RACKS)
+    placement = placement_of(world)
+    found = [name for _ in range(600) for name in names(placement.choose(3, MB, world.now_ms))]
+    assert all(110 < found.count(name) < 190 for name in RACKS)

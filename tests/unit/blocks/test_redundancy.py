@@ -2,7 +2,15 @@ from __future__ import annotations
 
 import pytest
 
-from hdfsd.blocks.redundancy import HIGHEST, LOW, MISSING, MISSING_SINGLE, VERY_LOW, priority
+from hdfsd.blocks.redundancy import (
+    HIGHEST,
+    LOW,
+    MISSING,
+    MISSING_SINGLE,
+    STEP_COPIES,
+    VERY_LOW,
+    priority,
+)
 from hdfsd.wire.messages import datanode
 
 MINUTE = 60_000
@@ -102,7 +110,8 @@ def test_a_round_is_bounded_and_the_most_endangered_come_first(worlds):
     spread(world, "ab", low)
     spread(world, "a", high)
     world.add_node("c")
-    assert world.manager.redundancy.schedule(world.now_ms) == 2
+    list(world.manager.redundancy.schedule(world.now_ms))
+    assert world.manager.redundancy.scheduled_count == 2
     waiting = world.manager.node("uuid-a").transfers
     assert waiting[0].block_id == high.block_id
 
@@ -403,3 +412,19 @@ def test_postponed_deletions_do_not_delay_others(worlds):
         ("b", deleted.block_id),
         *(("c", what.block_id) for what in waiting),
     ]
+
+
+def test_a_large_round_of_copies_pauses_and_ends_with_the_right_to_command(worlds):
+    world = worlds(work_multiplier=2 * STEP_COPIES, max_streams_hard_limit=1000)
+    for name in "ab":
+        world.add_node(name)
+    for number in range(4 * STEP_COPIES):
+        world.received("a", world.add_block(number, replication=2))
+    source = world.manager.node("uuid-a")
+    steps = world.manager.tick(world.now_ms)
+    while not source.transfers:
+        next(steps)
+    assert len(source.transfers) == STEP_COPIES
+    world.manager.enter_safe_mode()
+    list(steps)
+    assert len(source.transfers) == STEP_COPIES
