@@ -13,7 +13,7 @@ import sys
 import threading
 import time
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, field, replace
 from typing import Any
 
@@ -71,6 +71,10 @@ class Churn:
     """Path and digest of the acknowledged files that no request has deleted."""
     failures: list[str] = field(default_factory=list)
     written: int = 0
+    busy: threading.Lock = field(default_factory=threading.Lock)
+    """Held during a step."""
+    pause: threading.Lock = field(default_factory=threading.Lock)
+    """While another thread holds it, no step begins."""
 
     def step(self) -> None:
         path, data = f"/churn/{self.name}/{self.written}", f"{self.name} {self.written}\n".encode()
@@ -108,7 +112,10 @@ def churning(cluster: Any) -> Iterator[list[Churn]]:
 
     def work(writer: Churn) -> None:
         while not over.is_set():
-            writer.step()
+            with writer.pause:
+                pass
+            with writer.busy:
+                writer.step()
 
     threads = [threading.Thread(target=work, args=(writer,)) for writer in writers]
     for thread in threads:
@@ -119,6 +126,16 @@ def churning(cluster: Any) -> Iterator[list[Churn]]:
         over.set()
         for thread in threads:
             thread.join()
+
+
+@contextmanager
+def paused(writers: list[Churn]) -> Iterator[None]:
+    """No file is being written in this context."""
+    with ExitStack() as held:
+        for writer in writers:
+            held.enter_context(writer.pause)
+            held.enter_context(writer.busy)
+        yield
 
 
 def operator_of(cluster: Any) -> Operator:
@@ -142,7 +159,8 @@ def test_failovers_leave_nothing_behind(elected: Any) -> None:
             operator.fail_over()
             wait_for_writes(writers)
             if count >= WARM_UP and (count - WARM_UP) % max(1, FAILOVERS // ROWS) == 0:
-                readings[count - WARM_UP] = settled(elected)
+                with paused(writers):  # Each write holds descriptors of the DataNodes.
+                    readings[count - WARM_UP] = settled(elected)
     sys.stdout.write("\n" + "\n".join([*table(readings), *times(operator.seconds)]) + "\n")
     assert_all_kept(elected, writers)
     assert_journals_agree(elected)
@@ -159,7 +177,7 @@ def wait_for_writes(writers: list[Churn]) -> None:
 
 
 def settled(cluster: Any) -> Reading:
-    """The reading with the fewest descriptors out of ten: calls in progress hold some briefly."""
+    """The reading with the fewest descriptors out of ten: background work holds some briefly."""
     found = []
     for _ in range(10):
         found.append(reading(cluster))

@@ -18,7 +18,9 @@ from tests.system.witnesses import client_of, record_of
 pytestmark = [pytest.mark.system, pytest.mark.timeout(300)]
 
 VOLUME = Path("/dev/shm")
-"""A separate file system on every Linux; nn1 reserves half of its free space."""
+"""A separate file system on every Linux; nn1 reserves all of its free space but ROOM_BYTES."""
+ROOM_BYTES = 24 << 20
+"""The volume is memory, and containers have only 64 MiB of it."""
 
 
 @pytest.fixture(scope="module")
@@ -27,7 +29,7 @@ def cluster(start_cluster: Callable[..., Any]) -> Any:
         "check.interval": "300",
         "checked.volumes.hdfsd.nn1": str(VOLUME),
         "checked.volumes.minimum.hdfsd.nn1": "2",
-        "du.reserved.hdfsd.nn1": str(free_bytes() // 2),
+        "du.reserved.hdfsd.nn1": str(free_bytes() - ROOM_BYTES),
     }
     words = [f"dfs.namenode.resource.{key}={value}" for key, value in keys.items()]
     return start_cluster("--datanodes", "1", *(word for pair in words for word in ("-D", pair)))
@@ -80,7 +82,7 @@ def test_a_full_volume(cluster: Any) -> None:
     try:
         with writing(cluster):
             with ballast.open("wb") as file:
-                os.posix_fallocate(file.fileno(), 0, free_bytes() * 3 // 4)
+                os.posix_fallocate(file.fileno(), 0, 2 * ROOM_BYTES)
             wait_for("nn2 takes over", lambda: cluster.wait_for_active()["id"] == "nn2")
             refused = cluster.hdfsd("haadmin", "-checkHealth", "nn1")
             assert b"too few directories have room: /dev/shm has" in refused.stderr
