@@ -7,7 +7,6 @@ All daemons listen on 127.0.0.1 only.
 from __future__ import annotations
 
 import os
-import random
 import shutil
 import signal
 import socket
@@ -19,14 +18,11 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from xml.sax.saxutils import escape
 
+from tests.support.ports import free_ports
 from tests.support.started import wait_for_namenode
 
 HOST = "127.0.0.1"
 NAMESERVICE = "mycluster"
-PORT_FIRST, PORT_END = 10_000, 20_000
-"""Below the ports that `hdfsd cluster up` uses."""
-SLICES = 8
-"""Parallel tests use different slices: a port may be bound long after it was found free."""
 ROOT = Path(__file__).resolve().parents[2]
 
 NAMENODE = "org.apache.hadoop.hdfs.server.namenode.NameNode"
@@ -67,33 +63,6 @@ def jars() -> Path | None:
     lib = Path(os.environ.get("HDFSD_HADOOP_LIB") or ROOT / ".hadoop/lib").resolve()
     there = any(lib.glob("hadoop-hdfs-[0-9]*.jar")) and shutil.which("java") is not None
     return lib if there else None
-
-
-def free_ports(count: int) -> list[int]:
-    """Consecutive ports that are not in use."""
-    worker = int(os.environ.get("PYTEST_XDIST_WORKER", "gw0").removeprefix("gw")) % SLICES
-    size = (PORT_END - PORT_FIRST) // SLICES
-    begin = PORT_FIRST + worker * size
-    for _ in range(200):
-        first = random.randrange(begin, begin + size - count)
-        ports = list(range(first, first + count))
-        if all(_is_free(port) for port in ports):
-            return ports
-    raise RuntimeError(f"no {count} free ports in a row")
-
-
-def _is_free(port: int) -> bool:
-    with socket.socket() as probe:
-        probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-        return probe.connect_ex((HOST, port)) != 0 and _binds(probe, port)
-
-
-def _binds(probe: socket.socket, port: int) -> bool:
-    try:
-        probe.bind((HOST, port))
-    except OSError:
-        return False
-    return True
 
 
 def wait_for_port(port: int, seconds: float = 90) -> None:

@@ -1,40 +1,51 @@
-"""Adapter. Ports for clusters, such that no two tests at a time choose the same ones.
+"""Adapter. Ports for the daemons of tests, such that no two get the same one.
 
-A cluster keeps its ports while it is stopped, and then nothing shows that they are taken. So each
-worker of pytest has a range of its own, and uses it in turn.
+A port may be bound long after it was chosen, and a stopped cluster keeps its ports. Nothing shows
+then that they are taken. So each worker of pytest has a range of its own, and uses it in turn.
 """
 
 from __future__ import annotations
 
-import itertools
 import os
 import random
+from collections import deque
+from itertools import islice
 
-from hdfsd.minicluster.processes import PORT_END, PORT_FIRST, is_free
+from hdfsd.minicluster.processes import is_free
 
+PORT_FIRST, PORT_END = 10_000, 20_000
+"""Below the ports that `hdfsd cluster up` chooses by itself, and those of outgoing connections."""
 SLICES = 8
 BLOCK = 48
 """Ports for one cluster."""
 
 
-def _blocks() -> itertools.cycle[int]:
-    """The first port of each block, from a random one on: other test runs may use the machine."""
+def _own_ports() -> deque[int]:
+    """From a random one on: other test runs may use the machine."""
     worker = int(os.environ.get("PYTEST_XDIST_WORKER", "gw0").removeprefix("gw")) % SLICES
     size = (PORT_END - PORT_FIRST) // SLICES
     begin = PORT_FIRST + worker * size
-    firsts = list(range(begin, begin + size - BLOCK, BLOCK))
-    start = random.SystemRandom().randrange(len(firsts))
-    return itertools.cycle(firsts[start:] + firsts[:start])
+    ports = deque(range(begin, begin + size))
+    ports.rotate(random.SystemRandom().randrange(size))
+    return ports
 
 
-_FIRSTS = _blocks()
+_PORTS = _own_ports()
+"""Those that were given out last are at the end."""
+
+
+def free_ports(count: int) -> list[int]:
+    """Consecutive free ports."""
+    for _ in range(len(_PORTS)):
+        ports = list(islice(_PORTS, count))
+        if ports[-1] - ports[0] == count - 1 and all(map(is_free, ports)):
+            _PORTS.rotate(-count)
+            return ports
+        _PORTS.rotate(-1)
+    raise RuntimeError(f"no {count} free ports in a row for this worker")
 
 
 def cluster_ports(count: int = BLOCK) -> list[int]:
-    """Consecutive free ports."""
+    """Ports for `--port-base`: the cluster may use up to BLOCK of them."""
     assert count <= BLOCK
-    for first in itertools.islice(_FIRSTS, 200):
-        ports = list(range(first, first + count))
-        if all(map(is_free, ports)):
-            return ports
-    raise RuntimeError(f"no {count} free ports in a row for this worker")
+    return free_ports(BLOCK)[:count]

@@ -24,7 +24,6 @@ from tests.system.witnesses import (
 pytestmark = [pytest.mark.system, pytest.mark.timeout(300)]
 
 SYNCING = (
-    "--port-base=31000",
     "-D",
     "dfs.journalnode.sync.interval=500",
     "-D",

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from hdfsd.minicluster.processes import free_ports
+from tests.support.ports import free_ports
 from tests.support.waiting import wait_for
 
 pytestmark = pytest.mark.system

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import socket
 from collections.abc import Awaitable, Callable
 from dataclasses import replace
 from pathlib import Path
@@ -35,6 +34,7 @@ from hdfsd.rpc.client import RpcClient
 from hdfsd.wire.messages import qjournal
 from hdfsd.wire.services import QJOURNAL_PROTOCOL
 from tests.support.edit_frames import frames
+from tests.support.ports import free_ports
 from tests.support.waiting import until
 
 STORAGE = StorageInfo(-67, 4711, 1700000000000, "CID-a")
@@ -49,14 +49,6 @@ def written(first: int, last: int, *, finalize: bool = True) -> list[Effect]:
         CloseSegment(TxId(first), trim=finalize),
     ]
     return [*effects, FinalizeSegment(TxId(first), TxId(last))] if finalize else effects
-
-
-def free_ports(count: int) -> list[int]:
-    sockets = [socket.create_server(("127.0.0.1", 0)) for _ in range(count)]
-    ports = [s.getsockname()[1] for s in sockets]
-    for s in sockets:
-        s.close()
-    return ports
 
 
 def dotted(name: str) -> str:

@@ -15,9 +15,10 @@ from pathlib import Path
 
 import pytest
 
-from hdfsd.minicluster.processes import ProcessId, free_ports
+from hdfsd.minicluster.processes import ProcessId
 from hdfsd.minicluster.record import ClusterRecord
 from hdfsd.minicluster.topology import ClusterOptions, plan, port_names, site_files
+from tests.support.ports import free_ports
 
 OPTIONS = ClusterOptions(journalnodes=1, datanodes=1)
 
