@@ -14,6 +14,7 @@ from hdfsd.daemons.real_ports import RealPorts
 from hdfsd.quorum.channels import JournalChannels
 from hdfsd.quorum.journal import QuorumJournal
 from tests.support.edit_frames import frames
+from tests.support.ports import free_ports
 
 NAMESPACE = NamespaceInfo(StorageInfo(-67, 4711, 1700000000000, "CID-a"), "BP-1-127.0.0.1-1")
 SETTINGS = QuorumSettings.from_configuration(Configuration.parse([], {}))
@@ -26,8 +27,9 @@ class Rig:
         self.root = root
         self.tailing = tailing
         self.nodes: dict[int, JournalNodeDaemon] = {}
-        self.addresses = [Address("127.0.0.1", 0)] * 3
-        self.http = [0] * 3
+        # An outgoing connection could take a port of the system's choice while its node is stopped.
+        self.addresses = [Address("127.0.0.1", port) for port in free_ports(3)]
+        self.http = free_ports(3)
         self.opened: list[QuorumJournal] = []
         self.world = RealPorts()
 
@@ -43,8 +45,6 @@ class Rig:
             node = JournalNodeDaemon(settings, RealPorts())
             await node.startup()
             self.nodes[index] = node
-            self.addresses[index] = node.rpc.address
-            self.http[index] = node.node.http_address.port
 
     async def stop(self, *indexes: int) -> None:
         for index in indexes:

@@ -20,6 +20,7 @@ from hdfsd.wire.checksum import ChecksumType, ChunkChecksum, block_md5
 from hdfsd.wire.messages import data_transfer, hdfs
 from hdfsd.wire.packets import Op, Stage, Status, operation, packet_header
 from hdfsd.wire.replica_state import ReplicaState
+from tests.support.waiting import wait_for
 
 CRC = ChunkChecksum()
 DATA = random.Random(1).randbytes(300_000)
@@ -622,4 +623,4 @@ def test_evicted_writers_go_on_with_other_datanodes(lab: Any) -> None:
     assert writing.ack() == (-2, [Status.OOB_RESTART])
     with pytest.raises(LinkError):
         writing.ack()
-    assert not node.store.open_replicas.writers()
+    wait_for("the end of the writer", lambda: not node.store.open_replicas.writers())

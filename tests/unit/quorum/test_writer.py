@@ -14,6 +14,7 @@ from hdfsd.base.errors import InvariantBroken, IOFault, QuorumLost
 from hdfsd.base.ids import TxId
 from hdfsd.base.settings import QuorumSettings
 from hdfsd.ports.journal import EditsChunk
+from hdfsd.quorum.writer_state import MOVED_EPOCH
 from tests.support.edit_frames import frame, frames
 from tests.support.journal_rig import (
     NAMESPACE,
@@ -291,6 +292,9 @@ def test_after_a_move_nobody_becomes_the_writer_until_it_is_formatted(tmp_path: 
         assert not await mover.is_moved()
         await mover.recover()
         await mover.mark_moved("elsewhere")
+        # It returns after a majority. The third request must not arrive after the format below.
+        promises = [rig.current(index) / "last-promised-epoch" for index in range(3)]
+        await until(lambda: all(int(path.read_text()) == MOVED_EPOCH for path in promises))
         await rig.stop(0)
         late = rig.journal()
         with pytest.raises(QuorumLost, match="its edits were moved to another place"):
