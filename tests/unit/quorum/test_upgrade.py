@@ -37,6 +37,7 @@ async def written(rig: Rig, last: int) -> None:
     first = journal.committed_txid + 1
     await write(journal, first, last)
     await journal.finalize_segment(TxId(first), TxId(last))
+    await journal.close()  # Requests to a slow JournalNode must not arrive after a rollback.
 
 
 def test_the_way_there_and_back(tmp_path: Path) -> None:

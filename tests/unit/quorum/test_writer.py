@@ -14,7 +14,6 @@ from hdfsd.base.errors import InvariantBroken, IOFault, QuorumLost
 from hdfsd.base.ids import TxId
 from hdfsd.base.settings import QuorumSettings
 from hdfsd.ports.journal import EditsChunk
-from hdfsd.quorum.writer_state import MOVED_EPOCH
 from tests.support.edit_frames import frame, frames
 from tests.support.journal_rig import (
     NAMESPACE,
@@ -66,8 +65,8 @@ def test_a_takeover_recovers_the_open_segment_and_fences(tmp_path: Path) -> None
         await new.start_segment(TxId(6))
         await write(new, 6, 9)
         assert await read_all(rig.journal()) == frames(1, 9)
-        names = {path.name for path in rig.current(0).glob("edits*")}
-        assert "edits_0000000000000000001-0000000000000000005" in names
+        name = "edits_0000000000000000001-0000000000000000005"
+        assert sum((rig.current(index) / name).exists() for index in range(3)) >= 2
 
     play(tmp_path, story)
 
@@ -292,9 +291,9 @@ def test_after_a_move_nobody_becomes_the_writer_until_it_is_formatted(tmp_path: 
         assert not await mover.is_moved()
         await mover.recover()
         await mover.mark_moved("elsewhere")
-        # It returns after a majority. The third request must not arrive after the format below.
-        promises = [rig.current(index) / "last-promised-epoch" for index in range(3)]
-        await until(lambda: all(int(path.read_text()) == MOVED_EPOCH for path in promises))
+        # Their requests to a slow JournalNode must not arrive after the format below.
+        await old.close()
+        await mover.close()
         await rig.stop(0)
         late = rig.journal()
         with pytest.raises(QuorumLost, match="its edits were moved to another place"):
