@@ -36,6 +36,8 @@ def metadata(cluster: Any) -> list[Any]:
 def with_metadata_down(cluster: Any, *works: Callable[[Path], None]) -> None:
     """Applies changes to each metadata directory while all daemons that write to it are stopped."""
     faults, daemons = faults_of(cluster), metadata(cluster)
+    # The launcher waits longer before each restart, so a daemon may still be down.
+    wait_for("all daemons run", lambda: all(row["pid"] for row in cluster.status()))
     for daemon in daemons:
         faults.hold(daemon.id)
         faults.kill(daemon.id).wait_gone(10)
@@ -43,7 +45,7 @@ def with_metadata_down(cluster: Any, *works: Callable[[Path], None]) -> None:
         for directory in daemon.dirs:
             for work in works:
                 work(Path(directory))
-    for daemon in daemons:
+    for daemon in reversed(daemons):  # JournalNodes first.
         faults.release(daemon.id)
 
 

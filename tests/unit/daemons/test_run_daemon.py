@@ -8,6 +8,7 @@ import signal
 
 import pytest
 
+from hdfsd.base import native
 from hdfsd.base.errors import ConfigError
 from hdfsd.daemons.real_ports import RealPorts
 from hdfsd.daemons.run_daemon import run_daemon
@@ -36,7 +37,8 @@ def test_start_signal_and_end_are_logged(caplog: pytest.LogCaptureFixture) -> No
 
     with caplog.at_level("INFO"):
         run_daemon(serve, "NameNode")
-    started, signalled, stopped = caplog.messages
+    started, *about_the_extension, signalled, stopped = caplog.messages
+    assert len(about_the_extension) == (0 if native.AVAILABLE else 1)
     assert started.startswith("STARTUP_MSG: Starting NameNode, hdfsd ")
     assert signalled == "RECEIVED SIGNAL 15: SIGTERM"
     assert stopped.startswith("SHUTDOWN_MSG: Shutting down NameNode at ")
