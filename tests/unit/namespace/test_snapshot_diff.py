@@ -131,10 +131,11 @@ def test_pauses_within_a_large_directory(new_world: Any) -> None:
     for number in range(100):
         world.mkdir(f"/d/{number}")
     world.do(mutate_snapshots.create, "/d", "full")
-    # The children are compared in ten parts, each followed by a pause.
+    # A page begins at its cursor, so it does not look at the children before that.
     report = snapshot_diff.report(world.ns, None, "/d", "empty", "")
     page = snapshot_diff.listing(world.ns, None, "/d", ("full", ""), START)
-    assert min(len(list(report)), len(list(page))) >= 10
+    last = snapshot_diff.listing(world.ns, None, "/d", ("full", ""), Cursor(b"99", -1))
+    assert (len(list(report)), len(list(page)), len(list(last))) == (40, 60, 1)
 
 
 def changed_children(new_world: Any, change: str, count: int) -> Any:
