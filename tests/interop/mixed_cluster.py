@@ -84,7 +84,7 @@ class MixedCluster:
     # --- daemons ---
 
     def start(self, role: str, which: str | int, kind: str, *arguments: str) -> None:
-        """Starts a daemon of one implementation; returns when it listens on its port."""
+        """Starts a daemon of one implementation; returns when it listens, or a NameNode answers."""
         name, conf, port = self._place(role, which)
         log = open(self.hadoop.root / f"{name}.log", "ab")  # noqa: SIM115 - for the process
         self.processes[name] = subprocess.Popen(

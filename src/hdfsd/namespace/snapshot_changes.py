@@ -217,6 +217,8 @@ def _renamed_to(ns: Namespace, asked: Comparison, row: int) -> int:
 
 def _path_at(ns: Namespace, row: int, asked: Comparison) -> Names | None:
     """Relative path in the later state; None for rows outside of the compared directory."""
+    if row == NO_ROW:
+        return None
     names: list[bytes] = []
     scope = member_at(ns, asked.scope, asked.later)
     while row != NO_ROW:
