@@ -9,6 +9,7 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from hdfsd.base.errors import ConfigError
+from hdfsd.minicluster import cluster
 from hdfsd.minicluster.topology import ClusterPlan
 
 DEFAULT_DIRECTORY = "hdfsd-cluster"
@@ -67,8 +68,6 @@ def _parsers() -> tuple[argparse.ArgumentParser, ...]:
 
 
 def _up(options: argparse.Namespace) -> int:
-    from hdfsd.minicluster import cluster  # Only this subcommand needs the daemons' imports.
-
     names = ("namenodes", "journalnodes", "datanodes", "volumes", "zookeeper")
     requested = {
         name: getattr(options, name) for name in names if getattr(options, name) is not None
@@ -101,16 +100,12 @@ def _print_endpoints(plan: ClusterPlan, seconds: float) -> None:
 
 
 def _down(options: argparse.Namespace) -> int:
-    from hdfsd.minicluster import cluster
-
     stopped = cluster.down(options.dir)
     print("The cluster is down." if stopped else "The cluster was not running.")
     return 0
 
 
 def _status(options: argparse.Namespace) -> int:
-    from hdfsd.minicluster import cluster
-
     rows = cluster.status(options.dir)
     if options.json:
         print(json.dumps([row.to_json() for row in rows], indent=1))

@@ -17,6 +17,7 @@ from typing import NoReturn
 from hdfsd import __version__
 from hdfsd.base.errors import HdfsdError, InvariantBroken
 from hdfsd.cli.standard_output import ignore_output_errors, output_error
+from hdfsd.io.dataclass_cache import cached_dataclasses
 from hdfsd.io.logs import log_to_directory, set_up_logging
 
 log = logging.getLogger(__name__)
@@ -76,6 +77,7 @@ DAEMONS = frozenset(("namenode", "journalnode", "datanode", "zkfc", "secondaryna
 """Daemons log at level INFO, tools only warnings and errors."""
 LONG_OUTPUT = frozenset(("cluster", "sim", "journal", "oev", "oiv"))
 """These tools end when their output can't be written; the others go on, as Hadoop's do."""
+LONG_RUNNING = DAEMONS | LONG_OUTPUT - {"cluster"}
 HELP = frozenset(("-h", "-help", "--help"))
 
 
@@ -98,10 +100,9 @@ def main(arguments: Sequence[str] | None = None) -> int:
         print(import_module(COMMANDS[command][0]).USAGE)
         return 0
     set_up_logging(logging.INFO if command in DAEMONS else logging.WARNING)
-    if command in LONG_OUTPUT | DAEMONS:
-        return run(command, [*front, *words])
-    ignore_output_errors()
-    if arguments is None:
+    if command not in LONG_OUTPUT | DAEMONS:
+        ignore_output_errors()
+    if arguments is None and command not in LONG_RUNNING:
         # Looking for garbage would take longer than most commands have left to live.
         gc.set_threshold(GARBAGE_MIN)
         _end(run(command, [*front, *words]))
@@ -122,7 +123,8 @@ def run(command: str, arguments: Sequence[str]) -> int:
     one line and exit code 1."""
     module_name = COMMANDS[command][0]
     try:
-        module = import_module(module_name)
+        with cached_dataclasses():
+            module = import_module(module_name)
     except ModuleNotFoundError as error:
         if error.name != module_name:
             raise

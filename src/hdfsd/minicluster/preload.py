@@ -7,15 +7,18 @@ import os
 from collections.abc import Iterable
 from importlib import import_module
 
+from hdfsd.io.dataclass_cache import cached_dataclasses
+
 TRUSTED_FILE = "SSL_CERT_FILE"
 
 
 def preload(modules: Iterable[str]) -> None:
     """Only for a process that does nothing but fork daemons."""
     gc.disable()  # Imports leave little garbage, and looking for it takes a tenth of their time.
-    _import_aiohttp()
-    for module in modules:
-        import_module(module)
+    with cached_dataclasses():
+        _import_aiohttp()
+        for module in modules:
+            import_module(module)
     gc.freeze()
     gc.enable()
 
