@@ -9,6 +9,7 @@ mod column;
 mod editor;
 mod edits;
 mod frames;
+mod helpers;
 mod input;
 mod journal;
 mod listing;
@@ -24,6 +25,7 @@ mod reports;
 mod requests;
 mod retry_cache;
 mod run;
+mod sending;
 mod status;
 mod tree;
 mod writes;
@@ -38,6 +40,7 @@ fn _native(module: &Bound<PyModule>) -> PyResult<()> {
     }
     module.add("VERSION", env!("CARGO_PKG_VERSION"))?;
     module.add_class::<retry_cache::RetryCache>()?;
+    module.add_class::<sending::Replies>()?;
     module.add_function(wrap_pyfunction!(journal::read_batch, module)?)?;
     module.add_function(wrap_pyfunction!(client::call_frame, module)?)?;
     module.add_function(wrap_pyfunction!(client::split_replies, module)?)?;
@@ -46,7 +49,7 @@ fn _native(module: &Bound<PyModule>) -> PyResult<()> {
     module.add_function(wrap_pyfunction!(requests::split_calls, module)?)?;
     module.add_function(wrap_pyfunction!(reads::get_file_info, module)?)?;
     module.add_function(wrap_pyfunction!(listing::get_listing, module)?)?;
-    module.add_function(wrap_pyfunction!(reads::get_block_locations, module)?)?;
+    module.add_function(wrap_pyfunction!(locations::get_block_locations, module)?)?;
     module.add_function(wrap_pyfunction!(writes::change, module)?)?;
     module.add_function(wrap_pyfunction!(reports::take_replicas, module)?)?;
     module.add_function(wrap_pyfunction!(packets::chunk_crcs, module)?)?;

@@ -11,6 +11,7 @@ use pyo3::prelude::*;
 use pyo3::types::PyBytes;
 
 use crate::access::{EXECUTE, READ};
+use crate::helpers;
 use crate::messages::GetListing;
 use crate::objects::attr;
 use crate::outcome::{Outcome, present, require};
@@ -34,7 +35,7 @@ pub fn get_listing<'py>(run: Run<'py>, reading: Reading<'py>) -> PyResult<Answer
     let mut pages: Vec<Arc<Page>> = vec![];
     let count = run.each_call(|call| {
         if let Some(page) = pages.last().filter(|page| page.size >= SHARED_BYTES_MIN) {
-            encode_elsewhere(page);
+            helpers::offer(page, |page| _ = page.frame());
         }
         let page = Page::copy(&mut reader, call, limit, run.state_id)?;
         let size = page.size;
@@ -47,23 +48,6 @@ pub fn get_listing<'py>(run: Run<'py>, reading: Reading<'py>) -> PyResult<Answer
         Ok(pages.iter().try_for_each(|page| out.write_all(page.frame()))?)
     })?;
     Ok((count, frames))
-}
-
-/// Does nothing on a machine with one core, or if no threads can be started.
-fn encode_elsewhere(page: &Arc<Page>) {
-    /// More threads would wait for the event loop, which copies the pages.
-    const THREADS_MAX: usize = 3;
-    static POOL: OnceLock<Option<rayon_core::ThreadPool>> = OnceLock::new();
-    let pool = POOL.get_or_init(|| {
-        let others = std::thread::available_parallelism().ok()?.get() - 1;
-        let builder = rayon_core::ThreadPoolBuilder::new().thread_name(|_| "listing".into());
-        (others > 0).then(|| builder.num_threads(others.min(THREADS_MAX)).build().ok())?
-    });
-    if let Some(pool) = pool {
-        // A page whose reply has left is freed, even if its turn has not come.
-        let page = Arc::downgrade(page);
-        pool.spawn(move || _ = page.upgrade().as_deref().map(Page::frame));
-    }
 }
 
 #[derive(Default)]

@@ -21,6 +21,7 @@ from hdfsd.rpc.connection import (
     Request,
 )
 from hdfsd.rpc.policy import Work
+from hdfsd.rpc.runs import Frames
 from hdfsd.wire.messages import Message
 from hdfsd.wire.services import Method
 
@@ -115,7 +116,7 @@ class HeldRun:
     connection: Replier
     method: Method
     count: int
-    frames: bytes
+    frames: Frames
     counts: MethodCounts
     began_ns: int
 

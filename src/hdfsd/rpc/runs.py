@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
-from typing import TypeAlias
+from typing import Protocol, TypeAlias
 
 from hdfsd.rpc.connection import Caller, ServerEvent
 
@@ -29,7 +29,21 @@ class Run:
     """The handler stops when its replies have reached this size."""
 
 
-Answered: TypeAlias = tuple[int, bytes]
+class Replies(Protocol):
+    """Frames that are not encoded yet. They show the state at the time of their run."""
+
+    def start_sending(self, socket: int) -> None:
+        """Lets another core encode them and write them to this descriptor, as far as it takes them
+        at once. Nothing else may be written to it until `finish`."""
+        ...
+
+    def finish(self) -> tuple[int, bytes]:
+        """The number of bytes that were sent, and the rest, which the caller must send."""
+        ...
+
+
+Frames: TypeAlias = bytes | Replies
+Answered: TypeAlias = tuple[int, Frames]
 """The number of answered calls, and the frames of their replies."""
 NONE_ANSWERED: Answered = (0, b"")
 RunHandler: TypeAlias = Callable[[Run], Answered]

@@ -45,7 +45,7 @@ from hdfsd.rpc.meta import ProtocolMetaInfo
 from hdfsd.rpc.policy import CallPolicy
 from hdfsd.rpc.repeats import Repeats
 from hdfsd.rpc.routes import Route, Routes, handlers_of, parse_parameter
-from hdfsd.rpc.runs import Run, RunHandler
+from hdfsd.rpc.runs import Frames, Replies, Run, RunHandler
 from hdfsd.wire.framing import FRAME_BYTES_MAX
 from hdfsd.wire.messages import EncodeError, Message, rpc_header
 from hdfsd.wire.services import PROTOCOL_META_INFO, Method
@@ -256,6 +256,7 @@ class _ServerProtocol(asyncio.Protocol):
         "_policy",
         "_reading",
         "_received_ns",
+        "_sending",
         "_server",
         "_services",
         "_transport",
@@ -273,6 +274,8 @@ class _ServerProtocol(asyncio.Protocol):
         self._core: ServerConnection = ServerConnection("", server.limits.frame_bytes_max)
         self._out: list[bytes] = []
         self._out_bytes = 0
+        self._sending: Replies | None = None
+        """Replies that another core may be writing to the socket. They come before `_out`."""
         self._flush_scheduled = False
         self._dispatching = False
         self._batch_work: dict[Callable[[], None], None] = {}
@@ -328,6 +331,9 @@ class _ServerProtocol(asyncio.Protocol):
             self._backlog += events
         else:
             self._process(events)
+
+    def eof_received(self) -> None:
+        self._finish_sending()
 
     def pause_writing(self) -> None:
         self._peer_slow = True
@@ -445,9 +451,9 @@ class _ServerProtocol(asyncio.Protocol):
                 self._disconnect(event.reason)
             if self._out_bytes >= self._server.limits.output_bytes_max:
                 self._flush()
-                if self._peer_slow:
-                    self._backlog = events[end:]
-                    break
+            if self._peer_slow:
+                self._backlog = events[end:]
+                break
         if self._batch_work:
             batch_work, self._batch_work = self._batch_work, {}
             for work in batch_work:
@@ -515,7 +521,7 @@ class _ServerProtocol(asyncio.Protocol):
                 self.unanswered += count
                 self._end_dispatch(counts, 0)
             else:
-                self._send(frames)
+                self._send_frames(frames)
                 self._end_dispatch(counts, count)
         return count
 
@@ -624,7 +630,7 @@ class _ServerProtocol(asyncio.Protocol):
 
     def release(self, run: HeldRun) -> None:
         self._count_reply(run, run.count)
-        self._send(run.frames)
+        self._send_frames(run.frames)
         self._flush_soon()
 
     def _count_reply(self, call: Call | HeldRun, count: int = 1) -> None:
@@ -689,12 +695,44 @@ class _ServerProtocol(asyncio.Protocol):
         self._out.append(data)
         self._out_bytes += len(data)
 
+    def _send_frames(self, frames: Frames) -> None:
+        """Another core sends large replies while the event loop serves the other connections."""
+        if isinstance(frames, bytes):
+            self._send(frames)
+            return
+        self._finish_sending()
+        self._flush()
+        transport = self._transport
+        if transport is None or transport.is_closing():
+            return
+        self._sending = frames
+        socket = transport.get_extra_info("socket")
+        if socket is None or transport.get_write_buffer_size():
+            self._finish_sending()
+        else:
+            frames.start_sending(socket.fileno())
+            self._loop.call_soon(self._finish_sending)
+
+    def _finish_sending(self) -> None:
+        replies, self._sending = self._sending, None
+        if replies is not None:
+            sent_bytes, rest = replies.finish()
+            self._server.counts.sent_bytes += sent_bytes
+            if rest:
+                self._write(rest)
+
     def _flush(self) -> None:
-        if self._out and self._transport is not None and not self._transport.is_closing():
-            self._transport.write(b"".join(self._out))
-            self._server.counts.sent_bytes += self._out_bytes
-        self._out.clear()
+        if self._out:
+            if self._sending is not None:
+                self._finish_sending()
+            self._write(b"".join(self._out))
+            self._out.clear()
         self._out_bytes = 0
+
+    def _write(self, data: bytes) -> None:
+        if self._transport is not None and not self._transport.is_closing():
+            self._transport.write(data)
+            self._server.counts.sent_bytes += len(data)
 
     def _flush_soon(self) -> None:
         # Many deferred calls are released together: one write sends all their replies.
@@ -747,6 +785,7 @@ class _ServerProtocol(asyncio.Protocol):
 
     def close(self, reason: str) -> None:
         log.info("closing the connection of %s: %s", self._core.address, reason)
+        self._finish_sending()
         if self._transport is not None:
             self._transport.close()
 
