@@ -7,7 +7,7 @@ from collections.abc import Iterable, Sequence
 
 from hdfsd.base.errors import ConfigError
 
-_NAME = re.compile(r"(?:((?:EC)?DHE-(?:ECDSA|RSA|DSS))-)?(.+)")
+_NAME = re.compile(r"(?:((?:EC)?DHE-(?:ECDSA|RSA|DSS|PSK)|(?:RSA-)?PSK|SRP(?:-RSA|-DSS)?)-)?(.+)")
 
 
 def java_name(name: str) -> str:
@@ -19,7 +19,8 @@ def java_name(name: str) -> str:
     cipher = re.sub(r"(AES|ARIA|CAMELLIA)(\d+)", r"\1-\2", match[2])
     cipher = re.sub(r"(\d)-SHA", r"\1-CBC-SHA", cipher)
     cipher = cipher.replace("CCM8", "CCM-8").replace("POLY1305", "POLY1305-SHA256")
-    return f"TLS_{match[1] or 'RSA'}_WITH_{cipher}".replace("-", "_")
+    key_exchange = (match[1] or "RSA").replace("SRP", "SRP-SHA")
+    return f"TLS_{key_exchange}_WITH_{cipher}".replace("-", "_")
 
 
 def allowed(names: Iterable[str], included: Sequence[str], excluded: Sequence[str]) -> list[str]:

@@ -20,7 +20,9 @@ def test_the_names_of_all_suites_in_use() -> None:
         ["openssl", "ciphers", "-stdname", "ALL"], capture_output=True, text=True, check=True
     )
     known = {line.split()[2]: line.split()[0] for line in shown.stdout.splitlines()}
-    for suite in ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER).get_ciphers():
+    of_openssl = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    of_openssl.set_ciphers("DEFAULT")  # Debian's Python uses these instead of Python's own list.
+    for suite in ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER).get_ciphers() + of_openssl.get_ciphers():
         assert java_name(suite["name"]) == known[suite["name"]]
     assert java_name("ECDHE-ECDSA-AES128-CCM8") == "TLS_ECDHE_ECDSA_WITH_AES_128_CCM_8"
 
