@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import json
+import os
 import subprocess
 import sys
 from collections.abc import Callable
@@ -26,6 +27,8 @@ from tests.interop.webhdfs_address import active_http_address
 
 ROOT = Path(__file__).resolve().parents[1]
 COMMANDS = 2
+CORE_PAIRS = 3
+"""Single pairs of small reads on one core and on all vary more than the gain that they measure."""
 LISTED = 20
 """Entries of the directory that WebHDFS lists."""
 BIG_BYTES = 512 << 20
@@ -106,9 +109,9 @@ class Round:
             self._row(key, partial(self._rate, key))
         self._row("stat_one", lambda: self._latency("stat"))
         self._row("create_one", lambda: self._latency("create"))
-        self._row("cores", lambda: self._more_cores("cores", "locations", depth=128))
+        self._row("cores", lambda: self._more_cores("cores", "locations", CORE_PAIRS, depth=128))
         listed = {"files": READ_DIRECTORIES, "count": 1, "depth": 16}
-        self._row("cores_list", lambda: self._more_cores("cores_list", "list", **listed))
+        self._row("cores_list", lambda: self._more_cores("cores_list", "list", 1, **listed))
         self._row("web_list", self._list_by_http)
         self._row("small", self._small_files)
         for work in ("write", "read"):
@@ -125,6 +128,7 @@ class Round:
             self._attempt(key, measure)
 
     def _attempt(self, key: str, measure: Callable[[], None]) -> bool:
+        os.sync()  # What the last row has written would otherwise reach the disk during this one.
         began = monotonic()
         before = {} if key == "start" else self._cluster.cpu_times()
         try:
@@ -196,15 +200,16 @@ class Round:
             f"{operation}_one", found.p50_ms, found.server_cpu_us, found.client_cpu_us
         )
 
-    def _more_cores(self, key: str, operation: str, **options: Any) -> None:
+    def _more_cores(self, key: str, operation: str, pairs: int, **options: Any) -> None:
         """Many calls in flight make the client cheap: it shares the cores with the NameNode."""
         reads = partial(self._load, operation, connections=8, **options)
         reads()  # Starts the NameNode's threads, and warms the JVM up.
-        with on_one_core(self._cluster.namenode_pid(self._cluster.active())):
-            one = reads()
-        every = reads()
-        gain = every.per_second / one.per_second
-        self._figures.add(key, gain, every.server_cpu_us, every.client_cpu_us)
+        for _ in range(pairs):
+            with on_one_core(self._cluster.namenode_pid(self._cluster.active())):
+                one = reads()
+            every = reads()
+            gain = every.per_second / one.per_second
+            self._figures.add(key, gain, every.server_cpu_us, every.client_cpu_us)
 
     def _list_by_http(self) -> None:
         active = self._cluster.active()
