@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import hashlib
-import tarfile
 import time
 from collections import Counter
 from collections.abc import Callable, Iterator
@@ -26,6 +25,7 @@ from hdfsd.namespace.apply import apply
 from hdfsd.namespace.inode import Limits, Permission
 from hdfsd.namespace.tree import Namespace
 from hdfsd.ports.coordination import Breadcrumb
+from tests.support.archives import unpack
 from tests.support.image_records import records
 from tests.support.ports import cluster_ports
 
@@ -46,8 +46,7 @@ def version(request: pytest.FixtureRequest) -> Path:
 @pytest.fixture
 def stored(version: Path, tmp_path: Path) -> Path:
     """The directory of `hdfsd cluster` that the version left."""
-    with tarfile.open(version / "cluster.tar.xz") as archive:
-        archive.extractall(tmp_path, filter="data")
+    unpack(version / "cluster.tar.xz", tmp_path)
     return tmp_path
 
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import tarfile
 from pathlib import Path
 
 import pytest
@@ -12,6 +11,7 @@ from hdfsd.daemons import namenode
 from hdfsd.image.load import load
 from hdfsd.namespace.inode import Limits, Permission
 from hdfsd.namespace.tree import Namespace
+from tests.support.archives import unpack
 
 DATA = Path(__file__).parent / "data"
 OLD = {"/", "/gone", "/kept", "/kept/a", "/kept/deep", "/kept/deep/er", "/kept/later", "/kept/snap"}
@@ -52,8 +52,7 @@ def test_every_layout_is_upgraded(
 ) -> None:
     layout_version, expected = WRITTEN[name]
     archive = "hadoop-2.10.2" if name == "name" else "hadoop-3"
-    with tarfile.open(DATA / f"{archive}.tar.xz") as packed:
-        packed.extractall(tmp_path, filter="data")
+    unpack(DATA / f"{archive}.tar.xz", tmp_path)
     directory = tmp_path / name
     before = content(directory / "current")
     run(directory, "-metadataVersion")

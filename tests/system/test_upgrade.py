@@ -5,12 +5,12 @@ from __future__ import annotations
 import hashlib
 import subprocess
 import sys
-import tarfile
 from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 
+from tests.support.archives import unpack
 from tests.support.ports import free_ports
 from tests.support.waiting import wait_for
 
@@ -30,8 +30,7 @@ class OldCluster:
     """One NameNode and one DataNode on the files of Hadoop 2.10."""
 
     def __init__(self, root: Path) -> None:
-        with tarfile.open(GOLDEN) as archive:
-            archive.extractall(root, filter="data")
+        unpack(GOLDEN, root)
         rpc, http, data, data_http, ipc = free_ports(5)
         self.root = root
         self.running: list[subprocess.Popen[bytes]] = []
