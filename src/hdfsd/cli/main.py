@@ -77,7 +77,8 @@ DAEMONS = frozenset(("namenode", "journalnode", "datanode", "zkfc", "secondaryna
 """Daemons log at level INFO, tools only warnings and errors."""
 LONG_OUTPUT = frozenset(("cluster", "sim", "journal", "oev", "oiv"))
 """These tools end when their output can't be written; the others go on, as Hadoop's do."""
-LONG_RUNNING = DAEMONS | LONG_OUTPUT - {"cluster"}
+LONG_RUNNING = DAEMONS | (LONG_OUTPUT - {"cluster"})
+"""These commands collect garbage and exit in the usual way; the others skip both to save time."""
 HELP = frozenset(("-h", "-help", "--help"))
 
 
