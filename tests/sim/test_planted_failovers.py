@@ -31,7 +31,7 @@ LIVENESS = r"liveness: "
         (planted.leave_the_election_with_the_lock, range(60), LIVENESS),
         (planted.ignore_the_reported_state, range(120, 300), LIVENESS),
         (planted.follow_only_before_the_first_lead, range(40), LIVENESS),
-        (planted.checkpoint_again_and_again, range(10, 130), r"F4 at .* wrote \d+ images"),
+        (planted.checkpoint_again_and_again, range(140, 350), r"F4 at .* wrote \d+ images"),
         (planted.go_on_whoever_wrote_meanwhile, range(60), r"P[124]\b"),
         (planted.observe_from_the_past, range(60), r"F5 at .* is not on nn3"),
     ],

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Container, Mapping, Sequence
 from typing import Any
 
 from hdfsd.base.deadlines import TICK_MS, Deadline
@@ -102,6 +102,14 @@ class JournalChannels:
             journal: channel.request(method, build, timeout_ms)
             for journal, channel in self.by_journal.items()
         }
+
+    def notify_others(
+        self, left_out: Container[NodeId], method: str, build: BuildRequest, timeout_ms: int
+    ) -> None:
+        """Queues a writer's request whose outcome does not matter."""
+        for journal, channel in self.by_journal.items():
+            if journal not in left_out:
+                channel.request(method, build, timeout_ms).add_done_callback(_ignore_failure)
 
     async def journal_state(
         self, channel: JournalChannel, timeout_ms: int

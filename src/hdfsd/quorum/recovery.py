@@ -89,12 +89,17 @@ def decide(answers: Sequence[PrepareAnswer]) -> RecoveryDecision:
     return RecoveryDecision(segment, best.journal, _explain(best, segment, holders), seen_epoch)
 
 
+def finalized_on(answers: Sequence[PrepareAnswer]) -> set[NodeId]:
+    """The journals on which a recovery would change nothing. A journal that reports an accepted
+    recovery has not finalized its own copy yet."""
+    return {
+        a.journal for a in answers if a.segment and a.segment.finalized and not a.accepted_epoch
+    }
+
+
 def is_finalized_everywhere(answers: Sequence[PrepareAnswer], journal_count: int) -> bool:
-    """Whether a recovery would change nothing, as after a graceful failover. A journal that reports
-    an accepted recovery has not finalized its own copy yet."""
-    return len(answers) == journal_count and all(
-        a.segment is not None and a.segment.finalized and not a.accepted_epoch for a in answers
-    )
+    """Whether no journal needs a recovery, as after a graceful failover."""
+    return len(answers) == journal_count and all(finalized_on([answer]) for answer in answers)
 
 
 def _rank(answer: PrepareAnswer, segment: SegmentCopy) -> tuple[bool, Epoch, TxId]:

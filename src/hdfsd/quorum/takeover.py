@@ -116,25 +116,28 @@ async def recover_segment(channels: JournalChannels, first_txid: TxId) -> TxId:
     state = qjournal.SegmentStateProto(
         startTxId=first, endTxId=last, isInProgress=not decision.segment.finalized
     )
-    await _ask_majority(
-        channels,
-        "acceptRecovery",
-        f"{first}-{last}",
-        lambda info: qjournal.AcceptRecoveryRequestProto(
-            reqInfo=info, stateToAccept=state, fromURL=url
-        ),
-        channels.settings.accept_recovery_ms,
-    )
     # A journal that did not accept the recovery checks its own copy before it finalizes.
-    await _ask_majority(
-        channels,
-        "finalizeLogSegment",
-        f"{first}-{last}",
-        lambda info: qjournal.FinalizeLogSegmentRequestProto(
-            reqInfo=info, startTxId=first, endTxId=last
+    steps: dict[str, tuple[BuildRequest, int]] = {
+        "acceptRecovery": (
+            lambda info: qjournal.AcceptRecoveryRequestProto(
+                reqInfo=info, stateToAccept=state, fromURL=url
+            ),
+            channels.settings.accept_recovery_ms,
         ),
-        channels.settings.finalize_segment_ms,
-    )
+        "finalizeLogSegment": (
+            lambda info: qjournal.FinalizeLogSegmentRequestProto(
+                reqInfo=info, startTxId=first, endTxId=last
+            ),
+            channels.settings.finalize_segment_ms,
+        ),
+    }
+    finished = recovery.finalized_on(prepared)
+    for method, (build, timeout_ms) in steps.items():
+        if len(finished) >= channels.majority:
+            # Every later recovery finds a finalized copy (Q2), so only the others have work to do.
+            channels.notify_others(finished, method, build, timeout_ms)
+        else:
+            await _ask_majority(channels, method, f"{first}-{last}", build, timeout_ms)
     return last
 
 

@@ -6,6 +6,7 @@ import asyncio
 import shutil
 from dataclasses import replace
 from pathlib import Path
+from unittest.mock import patch
 
 import pytest
 
@@ -89,6 +90,32 @@ def test_a_journal_that_was_down_is_given_the_segment(tmp_path: Path) -> None:
         data = (rig.current(2) / finished).read_bytes()
         assert data.startswith(b"\xff\xff\xff\xbd\0\0\0\0" + frames(1, 9))
         assert list((rig.current(2) / "paxos").iterdir()) == []
+
+    play(tmp_path, story)
+
+
+def test_a_segment_that_a_majority_has_finalized_is_recovered_only_on_the_rest(
+    tmp_path: Path,
+) -> None:
+    async def story(rig: Rig) -> None:
+        old = await rig.writer()
+        await write(old, 1, 5)
+        await rig.stop(2)
+        await write(old, 6, 9)
+        await old.finalize_segment(TxId(1), TxId(9))
+        await rig.start(2)
+        first, _, lagging = (rig.nodes[index].node.journal("ns1") for index in range(3))
+        with (
+            patch.object(first, "submit", wraps=first.submit) as asked,
+            patch.object(lagging, "submit") as delayed,
+        ):
+            assert await rig.journal().recover() == 9
+        assert asked.mock_calls[-1].args[0] == "prepare_recovery"
+        for call in delayed.mock_calls:
+            lagging.submit(*call.args)
+        finished = rig.current(2) / "edits_0000000000000000001-0000000000000000009"
+        await until(finished.exists)
+        assert frames(1, 9) in finished.read_bytes()
 
     play(tmp_path, story)
 
