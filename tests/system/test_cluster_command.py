@@ -12,8 +12,10 @@ from typing import Any
 
 import pytest
 
+from hdfsd.minicluster.processes import is_listening
 from tests.support.ports import cluster_ports
 from tests.support.waiting import wait_for
+from tests.system.witnesses import record_of
 
 pytestmark = [pytest.mark.system, pytest.mark.timeout(300)]
 
@@ -56,6 +58,13 @@ def test_up_write_down_up_read(start_cluster: Start, tmp_path: Path) -> None:
     cluster.up()
     assert [row["rpc"] for row in cluster.status()] == [row["rpc"] for row in before]
     assert hdfsd(cluster, "dfs", "-cat", "/f").stdout == content
+
+
+def test_every_address_is_open_when_up_returns(start_cluster: Start) -> None:
+    cluster = start_cluster("--namenodes", "3", "--datanodes", "4")
+    daemons = record_of(cluster).plan.daemons
+    closed = [(d.id, name) for d in daemons for name in d.ports if not is_listening(d.ports[name])]
+    assert closed == []
 
 
 def test_two_side_by_side(start_cluster: Start) -> None:

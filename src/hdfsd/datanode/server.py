@@ -178,9 +178,9 @@ class DataNodeServer:
             policy=self._policy,
             limits=ServerLimits(frame_bytes_max=settings.rpc_frame_bytes_max),
         )
-        await self._rpc.start(ports.network, settings.ipc)
-        nameservice.addresses = replace(registered, ipc=self._rpc.address.port)
         await self._serve_pages(store, nameservice)
+        await self._rpc.start(ports.network, settings.ipc)
+        nameservice.addresses = replace(nameservice.addresses, ipc=self._rpc.address.port)
         nameservice.set_actors(
             [self._actor(store, nameservice, namenode) for namenode in self._namenodes]
         )

@@ -80,15 +80,15 @@ async def serve(
         clock=ports.clock,
         policy=CallPolicy(impersonation),
     )
-    await rpc.start(ports.network, settings.bind)
     pages = await _serve_pages(settings, ports, make_handler and make_handler(controller))
-    log.info(
-        "failover controller of %s up: RPC at %s%s",
-        describe(settings.namenode),
-        rpc.address,
-        f", HTTP at {pages.address}" if pages is not None else "",
-    )
     try:
+        await rpc.start(ports.network, settings.bind)
+        log.info(
+            "failover controller of %s up: RPC at %s%s",
+            describe(settings.namenode),
+            rpc.address,
+            f", HTTP at {pages.address}" if pages is not None else "",
+        )
         await controller.run()
     finally:
         await rpc.stop()

@@ -70,8 +70,9 @@ class DaemonStatus:
 def up(directory: str, requested: Mapping[str, object], port_base: int | None) -> ClusterPlan:
     """Starts the cluster of a directory, a new one if there is none, and waits until it is ready.
 
-    `requested` are the fields of ClusterOptions that the user gave. Returns when a first write
-    would succeed. Raises ConfigError or StorageError before anything is started, else HdfsdError.
+    `requested` are the fields of ClusterOptions that the user gave. Returns when the daemons listen
+    and a first write would succeed. Raises ConfigError or StorageError before anything is started,
+    else HdfsdError.
     """
     directory = os.path.abspath(directory)
     lock = _prepare_directory(directory)

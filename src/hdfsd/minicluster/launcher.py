@@ -121,6 +121,7 @@ class Launcher:
                 arguments = ["-bootstrapStandby", "-force", "-nonInteractive"]
                 self._run_once(namenode, "bootstrap", arguments)
             self._start(self._child_of(namenode), self._child_of(controller))
+        self._await_the_rest()
 
     def _format(
         self, namenode: ClusterDaemon, controller: ClusterDaemon, journals: Sequence[_Child]
@@ -162,6 +163,19 @@ class Launcher:
                 if child.restarts >= STARTUP_DEATHS_MAX:
                     line = self._last_log_line(child.daemon.id)
                     raise StartupFailed(f"{child.daemon.id} does not stay up: {line}")
+
+    def _await_the_rest(self) -> None:
+        """Waits until all addresses are open; every daemon opens that for RPC last. The cluster
+        works without a daemon that ends or takes too long, so neither is a failure."""
+        end = time.monotonic() + PORT_WAIT_S
+        for child in self._children.values():
+            while not child.restarts and not is_listening(child.daemon.ports["rpc"]):
+                if time.monotonic() > end:
+                    log.warning("%s is still starting", child.daemon.id)
+                    break
+                self._tick(PORT_POLL_S)
+                if self._stopping:
+                    raise StartupFailed("stopped before all daemons were running")
 
     def _child_of(self, daemon: ClusterDaemon) -> _Child:
         return self._children[daemon.id]

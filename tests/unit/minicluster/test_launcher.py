@@ -15,7 +15,7 @@ from pathlib import Path
 
 import pytest
 
-from hdfsd.minicluster.processes import ProcessId
+from hdfsd.minicluster.processes import ProcessId, is_listening
 from hdfsd.minicluster.record import ClusterRecord
 from hdfsd.minicluster.topology import ClusterOptions, plan, port_names, site_files
 from tests.support.ports import free_ports
@@ -24,7 +24,7 @@ OPTIONS = ClusterOptions(journalnodes=1, datanodes=1)
 
 PRETENDER = '''
     """Listens on its RPC port as the daemon would, and tells a diary what it was asked."""
-    import os, signal, socket, sys
+    import os, signal, socket, sys, time
     from hdfsd.io.site import configuration_of
 
     def main(arguments):
@@ -48,6 +48,8 @@ PRETENDER = '''
             found = [conf.get(f"dfs.namenode.rpc-address.hdfsd.{name}")]
         if name.startswith("zkfc"):
             found = [":" + conf.get(f"dfs.ha.zkfc.port.hdfsd.{name.replace('zkfc', 'nn')}")]
+        if os.path.exists(f"{root}/slow-{name}"):
+            time.sleep(0.5)
         server = socket.create_server(("127.0.0.1", int(found[0].rpartition(":")[2])))
         signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGTERM})
         signal.sigwait({signal.SIGTERM})
@@ -152,6 +154,24 @@ def test_first_start_formats_and_later_ones_do_not(
     second.stop()
     assert second.record().running == {}
     assert second.record().launcher is None
+
+
+@pytest.mark.parametrize("slow", ["nn2", "zkfc2", "dn1"])
+def test_up_is_reported_when_the_last_daemon_listens(
+    record: ClusterRecord, launch: Callable[[ClusterRecord], Running], slow: str
+) -> None:
+    Path(record.plan.directory, f"slow-{slow}").touch()
+    assert launch(record).told["event"] == "up"
+    assert [d.id for d in record.plan.daemons if not is_listening(d.ports["rpc"])] == []
+
+
+def test_up_does_not_wait_for_a_spare_daemon_that_ends(
+    record: ClusterRecord, launch: Callable[[ClusterRecord], Running]
+) -> None:
+    Path(record.plan.directory, "broken-zkfc2").touch()
+    running = launch(record)
+    assert running.told["event"] == "up"
+    assert "still starting" not in (running.directory / "launcher.log").read_text()
 
 
 def test_a_killed_daemon_is_started_again(
