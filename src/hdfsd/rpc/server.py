@@ -42,10 +42,11 @@ from hdfsd.rpc.connection import (
     success_frame,
 )
 from hdfsd.rpc.meta import ProtocolMetaInfo
+from hdfsd.rpc.outbox import Outbox
 from hdfsd.rpc.policy import CallPolicy
 from hdfsd.rpc.repeats import Repeats
 from hdfsd.rpc.routes import Route, Routes, handlers_of, parse_parameter
-from hdfsd.rpc.runs import Frames, Replies, Run, RunHandler
+from hdfsd.rpc.runs import Run, RunHandler
 from hdfsd.wire.framing import FRAME_BYTES_MAX
 from hdfsd.wire.messages import EncodeError, Message, rpc_header
 from hdfsd.wire.services import PROTOCOL_META_INFO, Method
@@ -250,13 +251,11 @@ class _ServerProtocol(asyncio.Protocol):
         "_loop",
         "_mark_ns",
         "_now_ns",
-        "_out",
-        "_out_bytes",
+        "_outbox",
         "_peer_slow",
         "_policy",
         "_reading",
         "_received_ns",
-        "_sending",
         "_server",
         "_services",
         "_transport",
@@ -272,10 +271,7 @@ class _ServerProtocol(asyncio.Protocol):
         self._loop = asyncio.get_running_loop()
         self._transport: asyncio.Transport | None = None
         self._core: ServerConnection = ServerConnection("", server.limits.frame_bytes_max)
-        self._out: list[bytes] = []
-        self._out_bytes = 0
-        self._sending: Replies | None = None
-        """Replies that another core may be writing to the socket. They come before `_out`."""
+        self._outbox = Outbox(server.counts)
         self._flush_scheduled = False
         self._dispatching = False
         self._batch_work: dict[Callable[[], None], None] = {}
@@ -300,6 +296,7 @@ class _ServerProtocol(asyncio.Protocol):
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         self._transport = cast(asyncio.Transport, transport)
+        self._outbox.attach(self._transport)
         peer = transport.get_extra_info("peername")
         self._core.address = str(peer[0]) if peer else ""
         self._received_ns = self._now_ns()
@@ -312,7 +309,7 @@ class _ServerProtocol(asyncio.Protocol):
         if self._lookup is not None:
             self._lookup.cancel()
         self._backlog.clear()
-        self._out.clear()
+        self._outbox.detach()
         self._server.remove_connection(self)
         listeners, self._disconnect_listeners = self._disconnect_listeners or {}, None
         for listener in listeners.values():
@@ -333,7 +330,7 @@ class _ServerProtocol(asyncio.Protocol):
             self._process(events)
 
     def eof_received(self) -> None:
-        self._finish_sending()
+        self._outbox.finish_sending()
 
     def pause_writing(self) -> None:
         self._peer_slow = True
@@ -427,7 +424,7 @@ class _ServerProtocol(asyncio.Protocol):
     def _refuse(self, fault: RemoteFault) -> None:
         self._server.counts.refused += 1
         self._backlog.clear()
-        self._send(self._core.refuse(fault))
+        self._outbox.add(self._core.refuse(fault))
         self._disconnect(fault.message)
 
     def _process(self, events: list[ServerEvent], *, known: bool = False) -> None:
@@ -443,14 +440,14 @@ class _ServerProtocol(asyncio.Protocol):
                 known = True
                 end = index + self._serve(event, events, index)
             elif isinstance(event, Output):
-                self._send(event.data)
+                self._outbox.add(event.data)
             elif isinstance(event, ProxyContext):
                 if not self._is_authorized(event.caller, events[end:]):
                     break
             else:
                 self._disconnect(event.reason)
-            if self._out_bytes >= self._server.limits.output_bytes_max:
-                self._flush()
+            if self._outbox.collected_bytes >= self._server.limits.output_bytes_max:
+                self._outbox.flush()
             if self._peer_slow:
                 self._backlog = events[end:]
                 break
@@ -459,7 +456,7 @@ class _ServerProtocol(asyncio.Protocol):
             for work in batch_work:
                 work()
         self._dispatching = False
-        self._flush()
+        self._outbox.flush()
         if self.unanswered >= self._server.limits.unanswered_max:
             self._update_reading()
 
@@ -521,7 +518,7 @@ class _ServerProtocol(asyncio.Protocol):
                 self.unanswered += count
                 self._end_dispatch(counts, 0)
             else:
-                self._send_frames(frames)
+                self._outbox.add_frames(frames)
                 self._end_dispatch(counts, count)
         return count
 
@@ -630,7 +627,7 @@ class _ServerProtocol(asyncio.Protocol):
 
     def release(self, run: HeldRun) -> None:
         self._count_reply(run, run.count)
-        self._send_frames(run.frames)
+        self._outbox.add_frames(run.frames)
         self._flush_soon()
 
     def _count_reply(self, call: Call | HeldRun, count: int = 1) -> None:
@@ -654,7 +651,7 @@ class _ServerProtocol(asyncio.Protocol):
             )
             return
         state_id = self._server.state_id
-        self._send(
+        self._outbox.add(
             success_frame(
                 call.call_id,
                 self._core.reply_tail(call.client_id, call.retry_count),
@@ -678,7 +675,7 @@ class _ServerProtocol(asyncio.Protocol):
         detail: rpc_header.RpcResponseHeaderProto.RpcErrorCodeProto | None = None,
     ) -> None:
         state_id = self._server.state_id
-        self._send(
+        self._outbox.add(
             failure_frame(
                 call.call_id,
                 call.client_id,
@@ -691,62 +688,19 @@ class _ServerProtocol(asyncio.Protocol):
 
     # -- bytes
 
-    def _send(self, data: bytes) -> None:
-        self._out.append(data)
-        self._out_bytes += len(data)
-
-    def _send_frames(self, frames: Frames) -> None:
-        """Another core sends large replies while the event loop serves the other connections."""
-        if isinstance(frames, bytes):
-            self._send(frames)
-            return
-        self._finish_sending()
-        self._flush()
-        transport = self._transport
-        if transport is None or transport.is_closing():
-            return
-        self._sending = frames
-        socket = transport.get_extra_info("socket")
-        if socket is None or transport.get_write_buffer_size():
-            self._finish_sending()
-        else:
-            frames.start_sending(socket.fileno())
-            self._loop.call_soon(self._finish_sending)
-
-    def _finish_sending(self) -> None:
-        replies, self._sending = self._sending, None
-        if replies is not None:
-            sent_bytes, rest = replies.finish()
-            self._server.counts.sent_bytes += sent_bytes
-            if rest:
-                self._write(rest)
-
-    def _flush(self) -> None:
-        if self._out:
-            if self._sending is not None:
-                self._finish_sending()
-            self._write(b"".join(self._out))
-            self._out.clear()
-        self._out_bytes = 0
-
-    def _write(self, data: bytes) -> None:
-        if self._transport is not None and not self._transport.is_closing():
-            self._transport.write(data)
-            self._server.counts.sent_bytes += len(data)
-
     def _flush_soon(self) -> None:
         # Many deferred calls are released together: one write sends all their replies.
         if self._dispatching:
             return
         if not self.unanswered:
-            self._flush()
+            self._outbox.flush()
         elif not self._flush_scheduled:
             self._flush_scheduled = True
             self._loop.call_soon(self._flush_scheduled_output)
 
     def _flush_scheduled_output(self) -> None:
         self._flush_scheduled = False
-        self._flush()
+        self._outbox.flush()
 
     def _update_reading(self) -> None:
         """Reads only while the peer reads its replies and not too many calls are unanswered."""
@@ -780,12 +734,12 @@ class _ServerProtocol(asyncio.Protocol):
         return not waits and self._received_ns < oldest_ms * 1_000_000
 
     def _disconnect(self, reason: str) -> None:
-        self._flush()
+        self._outbox.flush()
         self.close(reason)
 
     def close(self, reason: str) -> None:
         log.info("closing the connection of %s: %s", self._core.address, reason)
-        self._finish_sending()
+        self._outbox.finish_sending()
         if self._transport is not None:
             self._transport.close()
 

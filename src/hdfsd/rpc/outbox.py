@@ -1,0 +1,76 @@
+"""Driver. The output of one connection of an RPC server, in the order in which it was added.
+
+Small replies are collected and sent in one write. Another core sends large runs of replies while
+the event loop serves the other connections.
+"""
+
+from __future__ import annotations
+
+import asyncio
+
+from hdfsd.rpc.call_counts import CallCounts
+from hdfsd.rpc.runs import Frames, Replies
+
+
+class Outbox:
+    """Output is dropped while there is no open transport."""
+
+    __slots__ = ("_collected", "_counts", "_sending", "_transport", "collected_bytes")
+
+    def __init__(self, counts: CallCounts) -> None:
+        self.collected_bytes = 0
+        self._counts = counts
+        self._transport: asyncio.Transport | None = None
+        self._collected: list[bytes] = []
+        self._sending: Replies | None = None
+        """Replies that another core may be writing to the socket. They come before `_collected`."""
+
+    def attach(self, transport: asyncio.Transport) -> None:
+        self._transport = transport
+
+    def detach(self) -> None:
+        self._transport = None
+        self._collected.clear()
+
+    def add(self, data: bytes) -> None:
+        self._collected.append(data)
+        self.collected_bytes += len(data)
+
+    def add_frames(self, frames: Frames) -> None:
+        if isinstance(frames, bytes):
+            self.add(frames)
+            return
+        self.finish_sending()
+        self.flush()
+        transport = self._transport
+        if transport is None or transport.is_closing():
+            return
+        self._sending = frames
+        socket = transport.get_extra_info("socket")
+        if socket is None or transport.get_write_buffer_size():
+            self.finish_sending()
+        else:
+            frames.start_sending(socket.fileno())
+            asyncio.get_running_loop().call_soon(self.finish_sending)
+
+    def finish_sending(self) -> None:
+        """Waits for the other core, and hands what it has not sent to the transport."""
+        replies, self._sending = self._sending, None
+        if replies is not None:
+            sent_bytes, rest = replies.finish()
+            self._counts.sent_bytes += sent_bytes
+            if rest:
+                self._write(rest)
+
+    def flush(self) -> None:
+        if self._collected:
+            if self._sending is not None:
+                self.finish_sending()
+            self._write(b"".join(self._collected))
+            self._collected.clear()
+        self.collected_bytes = 0
+
+    def _write(self, data: bytes) -> None:
+        if self._transport is not None and not self._transport.is_closing():
+            self._transport.write(data)
+            self._counts.sent_bytes += len(data)
