@@ -113,14 +113,15 @@ class Launcher:
         else:
             self._format(first, controllers[0], journals)
         self._start(self._child_of(first))
-        datanodes = [self._child_of(d) for d in self._plan.of_role("datanode")]
         self._await_ports([self._child_of(first)])
-        self._start(self._child_of(controllers[0]), *datanodes)
+        self._start(self._child_of(controllers[0]))
         for namenode, controller in zip(others, controllers[1:], strict=True):
             if not _has_version(namenode):
                 arguments = ["-bootstrapStandby", "-force", "-nonInteractive"]
                 self._run_once(namenode, "bootstrap", arguments)
             self._start(self._child_of(namenode), self._child_of(controller))
+        # Last, so that they do not delay the standbys, and find them when they register.
+        self._start(*(self._child_of(d) for d in self._plan.of_role("datanode")))
         self._await_the_rest()
 
     def _format(
