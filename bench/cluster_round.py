@@ -58,7 +58,7 @@ class Mode:
     copied: int
     """Number of files that the shell copies."""
     failovers: int
-    """Failovers per round, in alternating directions."""
+    """Failovers of each kind per round, in alternating directions."""
     files: int
     """Number of files for the NameNode with a large namespace; 0: skip it."""
     rows: frozenset[str] = frozenset()
@@ -249,17 +249,17 @@ class Round:
         self._figures.add(f"web_{work}", found["mb_per_second"])
 
     def _kill(self) -> None:
-        active = self._cluster.active()
-        seconds = self._outage(lambda: self._cluster.kill(active))
-        self._figures.add("kill", seconds)
-        self._cluster.revive(active)
-        self._cluster.active()
+        for _ in range(self._mode.failovers):
+            active = self._cluster.active()
+            self._figures.add("kill", self._outage(partial(self._cluster.kill, active)))
+            self._cluster.revive(active)
+            self._cluster.active()
 
     def _fail_over(self) -> None:
         for _ in range(self._mode.failovers):
             active = self._cluster.active()
             other = self._cluster.other(active)
-            seconds = self._outage(lambda: self._cluster.fail_over(active, other))  # noqa: B023
+            seconds = self._outage(partial(self._cluster.fail_over, active, other))
             self._figures.add("failover", seconds)
 
     def _outage(self, disturb: Callable[[], None]) -> float:
