@@ -253,7 +253,7 @@ class Round:
             active = self._cluster.active()
             self._figures.add("kill", self._outage(partial(self._cluster.kill, active)))
             self._cluster.revive(active)
-            self._cluster.active()
+            self._cluster.wait_for_standby()
 
     def _fail_over(self) -> None:
         for _ in range(self._mode.failovers):

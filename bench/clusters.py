@@ -23,7 +23,7 @@ from hdfsd.minicluster.faults import ProcessFaults
 from hdfsd.minicluster.processes import pss_kib
 from hdfsd.minicluster.record import ClusterRecord
 from hdfsd.wire.messages import acl, client_namenode
-from namenode_client import CLIENT_METHODS, Connection, Refused, ha_state
+from namenode_client import CLIENT_METHODS, Connection, Refused, can_take_over, ha_state
 from single_namenode import java
 from tests.interop import hadoop
 
@@ -115,6 +115,14 @@ class Cluster(ABC):
                 return self.namenodes[states.index("active")]
             if monotonic() > end:
                 raise TimeoutError(f"the NameNodes are {states}")
+            sleep(POLL_S)
+
+    def wait_for_standby(self) -> None:
+        """Waits until the standby could take over at once. Raises TimeoutError."""
+        standby, end = self.other(self.active()), monotonic() + WRITABLE_S
+        while not asyncio.run(can_take_over(standby)):
+            if monotonic() > end:
+                raise TimeoutError(f"the standby at {standby} is not ready")
             sleep(POLL_S)
 
     def other(self, address: Address) -> Address:

@@ -156,13 +156,23 @@ class Connection(asyncio.Protocol):
 
 async def ha_state(address: Address) -> str:
     """`active`, `standby`, …; `down` when the NameNode does not answer."""
+    status = await _ha_status(address)
+    return "down" if status is None else ha_service.HAServiceStateProto.Name(status.state).lower()
+
+
+async def can_take_over(address: Address) -> bool:
+    """False while a NameNode that has just started replays edits or is in safe mode."""
+    status = await _ha_status(address)
+    return status is not None and status.readyToBecomeActive
+
+
+async def _ha_status(address: Address) -> Any | None:
     method = PROTOCOLS[HA_SERVICE_PROTOCOL].methods["getServiceStatus"]
     try:
         connection = await Connection.open(address, HA_SERVICE_PROTOCOL)
         try:
-            status = await connection.call(method, method.request())
+            return await connection.call(method, method.request())
         finally:
             connection.close()
     except (OSError, TimeoutError, Refused):
-        return "down"
-    return ha_service.HAServiceStateProto.Name(status.state).lower()
+        return None
