@@ -141,8 +141,7 @@ class World:
         return done.stdout
 
     def native(self) -> Client:
-        os.environ["HADOOP_CONF_DIR"] = str(self.cluster.conf)
-        return Client(f"hdfs://{hadoop.NAMESERVICE}")
+        return Client(f"hdfs://{hadoop.NAMESERVICE}", config_dir=str(self.cluster.conf))
 
     def put(self, path: str, data: bytes) -> None:
         options = WriteOptions(overwrite=True, block_size=BLOCK_BYTES)
