@@ -154,29 +154,30 @@ class Launcher:
     def _await_ports(self, children: Sequence[_Child]) -> None:
         end = time.monotonic() + PORT_WAIT_S
         for child in children:
-            port = child.daemon.ports["rpc"]
-            while not is_listening(port):
-                if time.monotonic() > end:
-                    raise StartupFailed(f"{child.daemon.id} does not listen on {port}")
-                self._tick(PORT_POLL_S)
-                if self._stopping:
-                    raise StartupFailed("stopped before all daemons were running")
-                if child.restarts >= STARTUP_DEATHS_MAX:
-                    line = self._last_log_line(child.daemon.id)
-                    raise StartupFailed(f"{child.daemon.id} does not stay up: {line}")
+            if self._await_port(child, end, STARTUP_DEATHS_MAX):
+                continue
+            name = child.daemon.id
+            if child.restarts >= STARTUP_DEATHS_MAX:
+                raise StartupFailed(f"{name} does not stay up: {self._last_log_line(name)}")
+            raise StartupFailed(f"{name} does not listen on {child.daemon.ports['rpc']}")
 
     def _await_the_rest(self) -> None:
-        """Waits until all addresses are open; every daemon opens that for RPC last. The cluster
+        """Waits until all addresses are open; every daemon opens its RPC port last. The cluster
         works without a daemon that ends or takes too long, so neither is a failure."""
         end = time.monotonic() + PORT_WAIT_S
         for child in self._children.values():
-            while not child.restarts and not is_listening(child.daemon.ports["rpc"]):
-                if time.monotonic() > end:
-                    log.warning("%s is still starting", child.daemon.id)
-                    break
-                self._tick(PORT_POLL_S)
-                if self._stopping:
-                    raise StartupFailed("stopped before all daemons were running")
+            if not self._await_port(child, end, deaths_max=1) and not child.restarts:
+                log.warning("%s is still starting", child.daemon.id)
+
+    def _await_port(self, child: _Child, end: float, deaths_max: int) -> bool:
+        """Whether its RPC port opens before `end`, and before it has died `deaths_max` times."""
+        while not is_listening(child.daemon.ports["rpc"]):
+            if child.restarts >= deaths_max or time.monotonic() > end:
+                return False
+            self._tick(PORT_POLL_S)
+            if self._stopping:
+                raise StartupFailed("stopped before all daemons were running")
+        return True
 
     def _child_of(self, daemon: ClusterDaemon) -> _Child:
         return self._children[daemon.id]
