@@ -167,6 +167,9 @@ def test_a_half_formatted_directory_is_finished(start_cluster: Start) -> None:
     path.write_text(json.dumps(record | {"formatted": False}))
     (cluster.directory / "data/nn1/current/VERSION").unlink()
     cluster.up()
+    versions = [cluster.directory / f"data/{name}/current/VERSION" for name in ("nn1", "nn2")]
+    lines = {line for version in versions for line in version.read_text().splitlines()}
+    assert sum(line.startswith("blockpoolID=") for line in lines) == 1
     hdfsd(cluster, "dfs", "-mkdir", "/d")
 
 

@@ -108,7 +108,8 @@ class Launcher:
         self._start(*journals)
         first, *others = self._plan.of_role("namenode")
         controllers = self._plan.of_role("zkfc")
-        if self._record.formatted:
+        was_formatted = self._record.formatted
+        if was_formatted:
             self._await_ports(journals)
         else:
             self._format(first, controllers[0], journals)
@@ -116,7 +117,7 @@ class Launcher:
         self._await_ports([self._child_of(first)])
         self._start(self._child_of(controllers[0]))
         for namenode, controller in zip(others, controllers[1:], strict=True):
-            if not _has_version(namenode):
+            if not was_formatted or not _has_version(namenode):
                 arguments = ["-bootstrapStandby", "-force", "-nonInteractive"]
                 self._run_once(namenode, "bootstrap", arguments)
             self._start(self._child_of(namenode), self._child_of(controller))
