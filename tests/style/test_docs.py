@@ -20,6 +20,7 @@ from hdfsd.wire.services import ALIAS_MAP_PROTOCOL, CLIENT_PROTOCOL, INTER_DATAN
 ROOT = Path(__file__).resolve().parents[2]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["coverage", "configuration"])
 def test_a_generated_page_is_fresh(name: str) -> None:
     command = [sys.executable, str(ROOT / f"scripts/{name}.py")]
@@ -45,6 +46,7 @@ class Idle(Command):
     SYNTAX = Syntax("-x", PATH)
 
 
+@pytest.mark.slow
 def test_probes_tell_what_is_there_from_what_is_not(
     probes: ModuleType, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -65,6 +67,7 @@ def test_probes_tell_what_is_there_from_what_is_not(
     assert probes.refusals()["NS_INFO"] == []
 
 
+@pytest.mark.slow
 def test_probes_find_who_serves_a_protocol(probes: ModuleType) -> None:
     served = {name: kind.__name__ for name, (_, kind) in probes.served().items()}
     assert served[CLIENT_PROTOCOL] == "ClientService"
@@ -84,6 +87,7 @@ CITED = re.compile(r'ensure\(\s*"(\w+)"|InvariantBroken\(\s*f?"([A-Z]\d+):|\b([P
 """Invariant numbers in code. B and E also start other names, so they count only in `ensure`."""
 
 
+@pytest.mark.slow
 def test_every_cited_invariant_is_explained() -> None:
     page = (ROOT / "docs/contributors/invariants.md").read_text()
     explained = set(re.findall(r"^\| (\w+) \|", page, re.MULTILINE))
@@ -99,6 +103,7 @@ def test_every_cited_invariant_is_explained() -> None:
     assert explained - cited == set(), "explained, but nobody holds it"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["invariants.md", "architecture.md", "decisions.md", "native.md"])
 def test_files_and_modules_that_are_named_exist(name: str) -> None:
     page = (ROOT / "docs/contributors" / name).read_text()

@@ -6,6 +6,8 @@ import ast
 from collections.abc import Iterator
 from pathlib import Path
 
+import pytest
+
 from hdfsd.config.keys import KEYS, Effect
 
 SOURCE = Path(__file__).resolve().parents[2] / "src/hdfsd"
@@ -33,6 +35,7 @@ VALUES = {
 """The Python type of each type of key."""
 
 
+@pytest.mark.slow
 def test_the_obeyed_keys_are_those_that_the_source_reads() -> None:
     read = {
         text
@@ -57,6 +60,7 @@ def strings(module: ast.Module) -> Iterator[str]:
             yield str(node.value)
 
 
+@pytest.mark.slow
 def test_every_setting_has_an_effect() -> None:
     """Each field is read from an object that has a name of its class, or by the class itself."""
     names = {(kind, name) for module in MODULES.values() for kind, name in declared(module)}

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import pytest
+
 from hdfsd.backup.checkpoint_node import CheckpointNode
 from hdfsd.backup.registration import Rejected
 from hdfsd.backup.stream_position import Phase
@@ -96,6 +98,7 @@ def test_it_loads_a_new_image_when_the_edits_are_gone() -> None:
     cluster.play(story)
 
 
+@pytest.mark.slow
 def test_its_checkpoints_end_with_a_segment_and_are_taken() -> None:
     cluster = SingleNameNode()
     copies = Copies(cluster)

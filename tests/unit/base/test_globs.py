@@ -75,6 +75,7 @@ def test_plain_wildcards_are_those_of_a_shell(pattern: str, text: str) -> None:
     assert bool(component_regex(pattern).fullmatch(text)) == fnmatch.fnmatchcase(text, pattern)
 
 
+@pytest.mark.slow
 @given(st.text(max_size=20))
 def test_any_text_is_a_pattern_or_refused(text: str) -> None:
     try:

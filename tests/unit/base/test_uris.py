@@ -33,6 +33,7 @@ def test_parts(text: str, expected: tuple[str, str, str]) -> None:
     assert uris.parse(text) == Location(*expected)
 
 
+@pytest.mark.slow
 @given(st.text(min_size=1))
 def test_any_name_stays_as_it_is(name: str) -> None:
     assert uris.parse(f"hdfs://n/{name}") == Location("hdfs", "n", f"/{name}")

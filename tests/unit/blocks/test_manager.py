@@ -262,6 +262,7 @@ def draw(chance):
     return (kind, *arguments.get(kind, ()))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("first", range(0, SEEDS, 80))
 def test_no_last_copy_is_deleted_and_all_heals(worlds, first):
     for seed in range(first, first + 80):

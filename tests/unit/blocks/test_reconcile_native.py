@@ -82,6 +82,7 @@ def history(worlds: Any, seed: int) -> list[object]:
     return seen
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(20))
 def test_both_ways_agree(worlds: Any, monkeypatch: pytest.MonkeyPatch, seed: int) -> None:
     monkeypatch.setattr(reconcile, "STEP_REPLICAS", 16)

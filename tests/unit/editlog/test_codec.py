@@ -109,6 +109,7 @@ def test_the_table_has_every_op_and_fills_all_its_fields() -> None:
         assert width == len(dataclasses.fields(kind)), kind  # type: ignore[arg-type]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", ops.OP_CLASSES, ids=lambda kind: kind.NAME)
 def test_every_opcode_both_ways(kind: type[EditOp]) -> None:
     @given(ops_of(kind), st.integers(1, 2**62))
@@ -178,6 +179,7 @@ def test_a_flipped_bit_is_found_and_nothing_else_is_raised(data: st.DataObject) 
     assert corrupt(bytes(frame)).offset == 0
 
 
+@pytest.mark.slow
 @given(st.integers(0, 255), st.binary(max_size=60), st.sampled_from([-67, -64, -57]))
 @settings(RULES, max_examples=1500)
 def test_fields_of_random_bytes_give_an_op_or_corrupt_data(

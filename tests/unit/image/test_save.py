@@ -165,6 +165,7 @@ def _restore_any(
         )
 
 
+@pytest.mark.slow
 @given(namespaces(), st.sampled_from([NO_CODEC, DEFAULT_CODEC]))
 @RULES
 def test_a_saved_namespace_loads_unchanged(namespace: Namespace, codec: str) -> None:

@@ -25,6 +25,7 @@ def reloaded(image: bytes) -> Namespace:
     return namespace
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(30))
 def test_snapshots_are_the_same_after_an_image(seed: int) -> None:
     walk = Walk(seed)

@@ -156,6 +156,7 @@ def test_first_start_formats_and_later_ones_do_not(
     assert second.record().launcher is None
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("slow", ["nn2", "zkfc2", "dn1"])
 def test_up_is_reported_when_the_last_daemon_listens(
     record: ClusterRecord, launch: Callable[[ClusterRecord], Running], slow: str

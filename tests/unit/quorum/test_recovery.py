@@ -366,6 +366,7 @@ class Model:
         return replace(world, decided=content)
 
 
+@pytest.mark.slow
 def test_no_committed_transaction_is_lost_and_decisions_agree() -> None:
     """Q1 and Q2 in every world that three writers and three transactions can reach."""
     assert Model(txns=3).explore() > 10_000

@@ -217,6 +217,7 @@ def test_percent_escapes_in_local_names(home: Path, capsys: pytest.CaptureFixtur
     assert (home / "new%20name").exists()
 
 
+@pytest.mark.slow
 def test_trees_deeper_than_the_stack(home: Path, capsys: pytest.CaptureFixture[str]) -> None:
     levels = sys.getrecursionlimit() + 100
     bottom = "/".join("a" * levels)

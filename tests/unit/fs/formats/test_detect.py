@@ -139,6 +139,7 @@ HELD = {"avro-snappy": 4, "avro-xz": 3}
 """Snappy has no pieces within a block of Avro, and xz has a dictionary of 8 MiB."""
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", SAMPLES)
 def test_a_long_text_is_never_in_memory(name: str) -> None:
     text = ("x" * 97 + "€") * 42_000

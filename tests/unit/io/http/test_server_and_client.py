@@ -271,6 +271,7 @@ def test_a_peer_that_takes_no_more_of_a_body_is_not_waited_for(headers: dict[str
     run(handler, story)
 
 
+@pytest.mark.slow
 def test_a_body_may_take_longer_than_any_wait_while_it_moves() -> None:
     async def slowly() -> AsyncIterator[bytes]:
         for _ in range(8):

@@ -9,6 +9,8 @@ import threading
 import time
 from typing import Any
 
+import pytest
+
 from hdfsd.io.process.loop_watch import COLLECTION, LoopWatch
 from hdfsd.ports.heartbeat import Beat
 from hdfsd.ports.stalls import Stall
@@ -98,6 +100,7 @@ def test_a_pass_of_the_garbage_collector_is_told_by_its_name() -> None:
     run(story)
 
 
+@pytest.mark.slow
 def test_beats_come_while_the_loop_is_held_up_and_say_so() -> None:
     async def story(told: Told) -> None:
         async with asyncio.timeout(PATIENCE_S):

@@ -41,6 +41,7 @@ def ask(
     return asyncio.run(play())
 
 
+@pytest.mark.slow
 def test_replies_edits_and_state_are_those_of_python() -> None:
     answered = sum((compare_calls(seed).answered_natively for seed in range(6)), Counter())
     assert {method for method, count in answered.items() if count > 10} == set(FREQUENT)

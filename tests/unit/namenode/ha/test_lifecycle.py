@@ -421,6 +421,7 @@ def test_an_observer_follows_and_answers_coordinated_reads() -> None:
     on_virtual_time_with_two(story)
 
 
+@pytest.mark.slow
 def test_there_and_back_a_thousand_times_leaves_nothing_behind() -> None:
     async def story(made: LivingNameNode) -> None:
         life = made.lifecycle

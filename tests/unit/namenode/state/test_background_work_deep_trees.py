@@ -207,6 +207,7 @@ AT_ONCE = [
 ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("walk", IN_STEPS + AT_ONCE, ids=lambda walk: walk.__name__)
 def test_work_is_linear(walk: Callable[[DeepTree], Work]) -> None:
     policies = walk.__name__.startswith("delete")
@@ -255,6 +256,7 @@ def peak_bytes(work: Callable[[], Any]) -> int:
         tracemalloc.stop()
 
 
+@pytest.mark.slow
 def test_memory_is_linear() -> None:
     """The paths of all directories of this tree have 36 MB."""
     tree = DeepTree(6000)

@@ -50,6 +50,7 @@ def outcome(frames: list[bytes], *, extension: bool) -> tuple[object, object]:
     return failure, standby.contents(range(3))
 
 
+@pytest.mark.slow
 def test_a_standby_has_the_same_state_as_with_python() -> None:
     kinds = sum((compare_replay(seed, compare_calls(seed)) for seed in range(6, 10)), Counter())
     assert set(kinds) == {ops.MkdirOp, ops.RenameOldOp, ops.TimesOp, *map(type, written_file(0))}

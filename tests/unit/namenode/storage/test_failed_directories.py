@@ -132,6 +132,7 @@ def test_a_directory_that_still_fails_stays_out(caplog: pytest.LogCaptureFixture
     play(story)
 
 
+@pytest.mark.slow
 def test_the_namenode_starts_after_a_crash_at_each_step() -> None:
     steps = [0]
 

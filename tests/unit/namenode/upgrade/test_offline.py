@@ -232,6 +232,7 @@ async def upgraded(site: Site) -> None:
     await site.write(4, 4)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("layout_version", "ha"), [(-63, False), (-67, True)])
 def test_an_upgrade_that_is_cut_anywhere_is_undone_or_done(
     tmp_path: Path, layout_version: int, ha: bool

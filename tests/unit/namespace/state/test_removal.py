@@ -130,6 +130,7 @@ def image(ns: Namespace) -> bytes:
     return b"".join(save(ns, ImageHeader(1, TxId(0))))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "seed", [*range(5), *(pytest.param(seed, marks=pytest.mark.sim) for seed in range(5, SEEDS))]
 )

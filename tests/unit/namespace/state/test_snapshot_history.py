@@ -9,6 +9,7 @@ from hdfsd.editlog import ops
 from tests.support.random_snapshots import Walk
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(40))
 def test_snapshots_show_what_was(seed: int) -> None:
     walk = Walk(seed)

@@ -350,6 +350,7 @@ def test_a_checksum_has_hadoops_form(play: Any) -> None:
     play(story)
 
 
+@pytest.mark.slow
 def test_a_corrupt_replica_is_never_taken_for_the_file(play: Any) -> None:
     async def story(world: World) -> None:
         await world.ask("PUT", "/f?op=CREATE", DATA)
