@@ -12,6 +12,8 @@ from hdfsd.base.command_syntax import Source, Syntax
 from hdfsd.base.errors import ConfigError
 from hdfsd.cli.common.argparse_syntax import syntax_of_parser
 from hdfsd.minicluster import cluster
+from hdfsd.minicluster.processes import ProcessId
+from hdfsd.minicluster.record import RunMode
 from hdfsd.minicluster.topology import ClusterPlan
 
 DEFAULT_DIRECTORY = "hdfsd-cluster"
@@ -56,6 +58,15 @@ def _parsers() -> tuple[argparse.ArgumentParser, ...]:
         "--port-base", type=int, metavar="N", help="first port; default: any free ports"
     )
     up.add_argument(
+        "--owner", type=int, metavar="PID", help="stop the cluster when this process ends"
+    )
+    up.add_argument(
+        "--temporary", action="store_true", help="with --owner: then delete the directory too"
+    )
+    up.add_argument(
+        "--faults", action="store_true", help="allow the faults that act inside of the daemons"
+    )
+    up.add_argument(
         "-D",
         action="append",
         default=[],
@@ -81,9 +92,20 @@ def _up(options: argparse.Namespace) -> int:
     if options.overrides:
         requested["overrides"] = _pairs(options.overrides)
     began = time.monotonic()
-    plan = cluster.up(options.dir, requested, options.port_base)
+    plan = cluster.up(options.dir, requested, options.port_base, _mode(options))
     _print_endpoints(plan, time.monotonic() - began)
     return 0
+
+
+def _mode(options: argparse.Namespace) -> RunMode:
+    owner = None if options.owner is None else ProcessId.of(options.owner)
+    if options.owner is not None and owner is None:
+        raise ConfigError(f"--owner {options.owner}: no process has this pid")
+    if options.temporary and owner is None:
+        raise ConfigError("--temporary needs --owner")
+    if options.temporary and Path(options.dir).is_dir() and any(Path(options.dir).iterdir()):
+        raise ConfigError(f"--temporary would delete the files in {options.dir}: use a new --dir")
+    return RunMode(owner, options.temporary, options.faults)
 
 
 def _pairs(settings: Sequence[str]) -> dict[str, str]:

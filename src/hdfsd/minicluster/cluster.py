@@ -26,7 +26,7 @@ from hdfsd.minicluster.processes import (
     require_free,
 )
 from hdfsd.minicluster.readiness import states_of, wait_for_first_write
-from hdfsd.minicluster.record import ClusterRecord, take_lock
+from hdfsd.minicluster.record import ClusterRecord, RunMode, take_lock
 from hdfsd.minicluster.topology import (
     HOST,
     NAMESERVICE,
@@ -67,7 +67,12 @@ class DaemonStatus:
         return asdict(self)
 
 
-def up(directory: str, requested: Mapping[str, object], port_base: int | None) -> ClusterPlan:
+def up(
+    directory: str,
+    requested: Mapping[str, object],
+    port_base: int | None,
+    mode: RunMode | None = None,
+) -> ClusterPlan:
     """Starts the cluster in a directory, creating it if necessary, and waits until it is ready.
 
     `requested` are the fields of ClusterOptions that the user gave. Returns when the daemons listen
@@ -77,7 +82,7 @@ def up(directory: str, requested: Mapping[str, object], port_base: int | None) -
     directory = os.path.abspath(directory)
     lock = _prepare_directory(directory)
     try:
-        record = _record_for(directory, requested, port_base)
+        record = replace(_record_for(directory, requested, port_base), mode=mode or RunMode())
         _write_files(record)
         _launch(record)
     finally:
@@ -172,8 +177,9 @@ def _write_files(record: ClusterRecord) -> None:
     directory = record.plan.directory
     try:
         record.save()
-        shutil.rmtree(Path(directory, "held"), ignore_errors=True)
-        names = {f"{directory}/logs", f"{directory}/lock", f"{directory}/tmp", f"{directory}/held"}
+        for name in ("held", "faults"):
+            shutil.rmtree(Path(directory, name), ignore_errors=True)
+        names = {f"{directory}/{name}" for name in ("logs", "lock", "tmp", "held", "faults")}
         names |= {path for daemon in record.plan.daemons for path in daemon.dirs}
         for name in sorted(names):
             os.makedirs(name, mode=0o700, exist_ok=True)

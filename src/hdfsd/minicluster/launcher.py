@@ -11,6 +11,7 @@ import json
 import logging
 import os
 import shlex
+import shutil
 import signal
 import sys
 import time
@@ -102,6 +103,8 @@ class Launcher:
         finally:
             self._stop_all()
             self._save(self._record.stopped())
+            if self._record.mode.temporary and self._has_lost_owner():
+                shutil.rmtree(self._plan.directory, ignore_errors=True)
         return 0
 
     # The daemons are started in the order of their dependencies.
@@ -221,6 +224,10 @@ class Launcher:
             signal.signal(number, signal.SIG_IGN if ignored else signal.SIG_DFL)
         signal.pthread_sigmask(signal.SIG_UNBLOCK, SIGNALS)
         set_up_logging()
+        if self._record.mode.faults and not arguments:
+            from hdfsd.injection.agent import install  # No other process ever imports it.
+
+            install(self._plan.directory, daemon.id, daemon.role)
         code = import_module(self._modules[daemon.role]).main(["--config", conf_dir, *arguments])
         return int(code)
 
@@ -233,8 +240,15 @@ class Launcher:
             self._stopping = True
         if found is not None and found.si_signo == signal.SIGHUP:
             self._reopen_logs()
+        if not self._stopping and self._has_lost_owner():
+            log.info("the process that owns the cluster has ended, so the cluster stops")
+            self._stopping = True
         for child in self._children.values():
             self._check_child(child)
+
+    def _has_lost_owner(self) -> bool:
+        owner = self._record.mode.owner
+        return owner is not None and not owner.is_alive
 
     def _reopen_logs(self) -> None:
         reopen_logs()

@@ -27,6 +27,18 @@ class Running:
 
 
 @dataclass(frozen=True, slots=True)
+class RunMode:
+    """The choices that hold from one `up` until the cluster stops. The next start forgets them."""
+
+    owner: ProcessId | None = None
+    """The process with which the cluster ends."""
+    temporary: bool = False
+    """Whether the launcher deletes the cluster's directory after the owner has ended."""
+    faults: bool = False
+    """Whether the daemons carry out the faults that tests inject (hdfsd.injection)."""
+
+
+@dataclass(frozen=True, slots=True)
 class ClusterRecord:
     plan: ClusterPlan
     cluster_id: str
@@ -34,6 +46,7 @@ class ClusterRecord:
     """Whether all storage has been formatted. It is never formatted a second time."""
     launcher: ProcessId | None = None
     running: Mapping[str, Running] = field(default_factory=dict)
+    mode: RunMode = field(default_factory=RunMode)
 
     @property
     def is_up(self) -> bool:
@@ -50,6 +63,7 @@ class ClusterRecord:
         found: dict[str, Any] = self.plan.to_json()
         found["cluster_id"] = self.cluster_id
         found["formatted"] = self.formatted
+        found["faults"] = self.mode.faults
         if self.launcher is not None:
             found["launcher"] = [self.launcher.pid, self.launcher.started_ticks]
         found["running"] = {
@@ -70,7 +84,8 @@ class ClusterRecord:
                 name: Running(ProcessId(pid, ticks), restarts)
                 for name, (pid, ticks, restarts) in found["running"].items()
             }
-            return cls(plan, found["cluster_id"], found["formatted"], launcher, running)
+            mode = RunMode(faults=found.get("faults", False))
+            return cls(plan, found["cluster_id"], found["formatted"], launcher, running, mode)
         except FileNotFoundError:
             return None
         except (ValueError, KeyError, TypeError, AttributeError) as error:

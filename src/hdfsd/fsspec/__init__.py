@@ -1,0 +1,1 @@
+"""Adapter. HDFS as a file system of fsspec."""

@@ -1,0 +1,1 @@
+"""Adapter. Faults inside the daemons of a local cluster that was started with `--faults`."""
