@@ -86,8 +86,8 @@ class DataNodes:
     @property
     def excluded(self) -> list[hdfs.DatanodeInfoProto]:
         since = time.monotonic() - self.settings.exclusion_ms / 1000
-        self._failed = {uuid: found for uuid, found in self._failed.items() if found[1] > since}
-        return [node for node, _ in self._failed.values()]
+        # Another thread may record a failure meanwhile, hence the copy.
+        return [node for node, failed_s in self._failed.copy().values() if failed_s > since]
 
     def forget_failures(self) -> None:
         self._failed.clear()

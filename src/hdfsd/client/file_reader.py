@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import logging
 import time
+from bisect import bisect_right
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from typing import Any
@@ -134,6 +135,48 @@ def _visible_length(
     return 0
 
 
+class FileRanges:
+    """A file as it was when it was opened. Several threads may read any ranges of it."""
+
+    def __init__(
+        self,
+        namenode: NameNode,
+        call_datanode: CallDataNode,
+        datanodes: DataNodes,
+        path: str,
+        located: hdfs.LocatedBlocksProto,
+    ) -> None:
+        located = with_last_locations(namenode, datanodes, path, located)
+        self._path = path
+        self._blocks = readable_blocks(call_datanode, datanodes, located)
+        self.length = max((block.offset + block.b.numBytes for block in self._blocks), default=0)
+
+    def read(
+        self, namenode: NameNode, datanodes: DataNodes, start: int, end: int
+    ) -> Iterator[bytes]:
+        """Yields the bytes from `start` up to `end` or the end of the file. Raises IOFault if no
+        DataNode delivers a block."""
+        end = min(end, self.length)
+        while start < end:
+            index = bisect_right(self._blocks, start, key=lambda block: block.offset) - 1
+            size = self._blocks[index].b.numBytes
+            part = _shortened(self._blocks[index], end - self._blocks[index].offset)
+            reader = BlockReader(namenode, datanodes, self._path, part, Span(start))
+            yield from reader.read()
+            start = part.offset + part.b.numBytes
+            if reader.block is not part:
+                # The replicas have moved or the token has expired, which also affects later ranges.
+                reader.block.b.numBytes = size
+                self._blocks[index] = reader.block
+
+
+def _shortened(block: hdfs.LocatedBlockProto, size_max: int) -> hdfs.LocatedBlockProto:
+    copy = hdfs.LocatedBlockProto()
+    copy.CopyFrom(block)
+    copy.b.numBytes = min(block.b.numBytes, size_max)
+    return copy
+
+
 class BlockReader:
     """Reads one block; if a DataNode fails, another one continues at the same offset."""
 
@@ -152,6 +195,11 @@ class BlockReader:
         self._offset = max(0, span.start - block.offset)
         self._verify = span.verify
         self._reasons: list[str] = []
+
+    @property
+    def block(self) -> hdfs.LocatedBlockProto:
+        """Returns the block with its newest known locations."""
+        return self._block
 
     def read(self) -> Iterator[bytes]:
         """Yields the bytes of the block from the start of the span."""

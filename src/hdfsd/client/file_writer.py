@@ -172,6 +172,23 @@ class FileWriter:
             if self._writing is not None:
                 self._writing.flush(sync=sync)
 
+    def update_length(self) -> None:
+        """Reports the flushed length to the NameNode, whose listings otherwise count only full
+        blocks until the file is closed (SyncFlag.UPDATE_LENGTH). Raises HdfsdError."""
+        if self._writing is not None:
+            length = self._writing.offset
+        elif self._previous is not None:
+            length = self._previous.numBytes
+        else:
+            return
+        request = client_namenode.FsyncRequestProto(
+            src=self._file.path,
+            client=self._datanodes.client_name,
+            lastBlockLength=length,
+            fileId=self._file.file_id,
+        )
+        self._namenode("fsync", request)
+
     def _send_rest(self) -> None:
         if self._packet is not None:
             self._unsent = bytes(memoryview(self._packet)[: self._filled])

@@ -3,10 +3,8 @@ scheme."""
 
 from __future__ import annotations
 
-import asyncio
 import functools
 import os
-import threading
 from collections.abc import Iterator, Sequence
 from typing import Any
 
@@ -16,8 +14,9 @@ from hdfsd.base.ids import Address
 from hdfsd.client.block_writer import WritableFile
 from hdfsd.client.datanodes import DataNodes
 from hdfsd.client.file_checksum import FileChecksum, file_checksum
-from hdfsd.client.file_reader import WHOLE, Span, read_file, readable_blocks
+from hdfsd.client.file_reader import WHOLE, FileRanges, Span, read_file, readable_blocks
 from hdfsd.client.file_writer import FileWriter
+from hdfsd.client.new_file import RPC_FLAGS, NewFile
 from hdfsd.client.proxy import NameNodeProxy, namenodes_behind
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.nameservices import namenodes
@@ -36,6 +35,7 @@ from hdfsd.fs.local_filesystem import LocalFileSystem, chunks_of
 from hdfsd.fs.mount_table import MountTable
 from hdfsd.fs.namenode_calls import ask_daemon, namenode_proxy
 from hdfsd.fs.native_files import NativeFiles
+from hdfsd.fs.runners import Runner, SerialRunner
 from hdfsd.fs.snapshots import Snapshots
 from hdfsd.fs.view_filesystem import ViewFileSystem
 from hdfsd.fs.webhdfs.filesystem import WebHdfsFileSystem
@@ -73,16 +73,22 @@ STORAGE_TYPES = ("RAM_DISK", *QUOTA_TYPES)
 class HdfsFileSystem:
     """The file system of one nameservice or NameNode."""
 
-    def __init__(self, conf: Configuration, settings: ClientSettings, authority: str) -> None:
+    def __init__(
+        self,
+        conf: Configuration,
+        settings: ClientSettings,
+        authority: str,
+        *,
+        user: str | None = None,
+        runner: Runner | None = None,
+    ) -> None:
         self.uri = f"hdfs://{authority}"
-        self.user = current_user()
+        self.user = user or current_user()
         self.home = f"{settings.home_prefix}/{self.user}"
         self._conf = conf
         self._settings = settings
         self._authority = authority
-        self._runner = asyncio.Runner()
-        self._calling = threading.Lock()
-        """The lock around each call, because a separate thread renews leases."""
+        self._runner = runner or SerialRunner()
         self._proxy: NameNodeProxy | None = None
         self.client_name = f"DFSClient_NONMAPREDUCE_{int.from_bytes(os.urandom(4), 'big')}_1"
         self._datanodes = DataNodes(settings.data, self.client_name)
@@ -101,10 +107,7 @@ class HdfsFileSystem:
     def call_namenode(self, address: Address, method: str, request: Message) -> Any:
         """Calls one NameNode in any HA state and returns its reply. Raises RemoteFault or
         LinkError."""
-        with self._calling:
-            return self._runner.run(
-                ask_daemon(self._settings, address, CLIENT_PROTOCOL, method, request)
-            )
+        return self._ask(address, CLIENT_PROTOCOL, method, request)
 
     def call_active(self, method: str, request: Message) -> Any:
         """Calls the NameNode that serves clients and returns its reply. Raises RemoteFault or
@@ -112,26 +115,26 @@ class HdfsFileSystem:
         return self._call(method, request)
 
     def _call_datanode(self, address: Address, method: str, request: Message) -> Any:
-        with self._calling:
-            return self._runner.run(
-                ask_daemon(self._settings, address, CLIENT_DATANODE_PROTOCOL, method, request)
-            )
+        return self._ask(address, CLIENT_DATANODE_PROTOCOL, method, request)
+
+    def _ask(self, address: Address, protocol: str, method: str, request: Message) -> Any:
+        call = ask_daemon(self._settings, address, protocol, method, request, user=self.user)
+        return self._runner.run(call)
 
     def _call(self, method: str, request: Message) -> Any:
-        with self._calling:
-            return self._runner.run(self._connected().call(method, request))
+        return self._runner.run(self._call_proxy(method, request))
 
-    def _connected(self) -> NameNodeProxy:
+    async def _call_proxy(self, method: str, request: Message) -> Any:
         if self._proxy is None:
             addresses, provider = namenodes_behind(self._authority, self._conf, self._settings)
-            self._proxy = namenode_proxy(addresses, self._settings, provider=provider)
-        return self._proxy
+            self._proxy = namenode_proxy(
+                addresses, self._settings, provider=provider, user=self.user
+            )
+        return await self._proxy.call(method, request)
 
     def close(self) -> None:
         """Closes the connections."""
-        if self._proxy is not None:
-            self._runner.run(self._proxy.close())
-        self._runner.close()
+        self._runner.close(None if self._proxy is None else self._proxy.close)
 
     def status(self, path: str) -> FileStatus:
         must_be_utf8(path)
@@ -169,6 +172,19 @@ class HdfsFileSystem:
             call, ask = self._call, self._call_datanode
             yield from read_file(call, ask, self._datanodes, path, located, span)
 
+    def open_ranges(self, path: str) -> FileRanges:
+        """Opens a file for `read_range`. Raises NotBuilt unless hdfsd's own client can read it."""
+        located = self._located(path)
+        if located.HasField("fileEncryptionInfo"):
+            raise NotBuilt(f"{path} is encrypted: encryption zones are not implemented")
+        if located.HasField("ecPolicy"):
+            raise _erasure_coded(path)
+        self._require_plain_transfers()
+        return FileRanges(self._call, self._call_datanode, self._datanodes, path, located)
+
+    def read_range(self, file: FileRanges, start: int, end: int) -> Iterator[bytes]:
+        return file.read(self._call, self._datanodes, start, end)
+
     def length(self, path: str) -> int:
         """Returns how much of a file can be read now, including what its writer has flushed."""
         located = self._located(path)
@@ -205,38 +221,76 @@ class HdfsFileSystem:
         if lazy_persist:
             # Hadoop's shell applies the umask even where a default ACL would replace it.
             mode &= ~self._settings.umask
-        request = client_namenode.CreateRequestProto(
-            src=path,
-            masked=acl.FsPermissionProto(perm=mode & ~self._settings.umask),
-            clientName=self._datanodes.client_name,
-            createFlag=flags | LAZY_PERSIST if lazy_persist else flags,
-            createParent=True,
-            replication=1 if lazy_persist else self._settings.replication,
-            blockSize=self._settings.block_size,
-            unmasked=acl.FsPermissionProto(perm=mode),
+            flags |= LAZY_PERSIST
+        masked = mode & ~self._settings.umask
+        status = self._create(
+            path, NewFile(flags, masked, mode, replication=1 if lazy_persist else None)
         )
-        status = self._call("create", request).fs
         if status.HasField("ecPolicy") or self._encrypts_transfers:
             self._native.write(path, chunks)
             return
-        with FileWriter(self._call, self._datanodes, _open_file(path, status)) as writer:
+        with self._writer(path, status) as writer:
             for chunk in chunks:
                 writer.write(chunk)
+
+    def create(self, path: str, new: NewFile) -> FileWriter:
+        """Creates a file and returns its writer, which the caller must keep alive and end. Raises
+        NotBuilt unless hdfsd's own client can write the file."""
+        self._require_plain_transfers()
+        status = self._create(path, new)
+        if status.HasField("ecPolicy"):
+            self.delete(path, recursive=False)
+            raise _erasure_coded(path)
+        return self._writer(path, status)
+
+    def _create(self, path: str, new: NewFile) -> hdfs.HdfsFileStatusProto:
+        request = client_namenode.CreateRequestProto(
+            src=path,
+            masked=acl.FsPermissionProto(perm=new.mode),
+            clientName=self._datanodes.client_name,
+            createFlag=new.flags & RPC_FLAGS,
+            createParent=new.create_parent,
+            replication=new.replication or self._settings.replication,
+            blockSize=new.block_size or self._settings.block_size,
+            unmasked=acl.FsPermissionProto(perm=new.unmasked_mode),
+        )
+        status: hdfs.HdfsFileStatusProto = self._call("create", request).fs
+        return status
 
     def append(self, path: str, chunks: Iterator[bytes], new_block: bool) -> None:
         """Appends to a file. With `new_block`, it starts a new block even if the last one is not
         full."""
+        with self.reopen(path, new_block=new_block) as writer:
+            for chunk in chunks:
+                writer.write(chunk)
+
+    def reopen(self, path: str, *, new_block: bool = False) -> FileWriter:
+        """Returns a writer that appends to a file, which the caller must keep alive and end."""
         request = client_namenode.AppendRequestProto(
             src=path,
             clientName=self._datanodes.client_name,
             flag=APPEND | NEW_BLOCK if new_block else APPEND,
         )
         answer = self._call("append", request)
-        with FileWriter(self._call, self._datanodes, _open_file(path, answer.stat)) as writer:
-            if answer.HasField("block"):
+        writer = self._writer(path, answer.stat)
+        if answer.HasField("block"):
+            try:
                 writer.continue_after(answer.block, new_block=new_block)
-            for chunk in chunks:
-                writer.write(chunk)
+            except BaseException:
+                writer.disconnect()
+                raise
+        return writer
+
+    def _writer(self, path: str, status: hdfs.HdfsFileStatusProto) -> FileWriter:
+        file = WritableFile(path, status.fileId, status.blocksize, status.block_replication)
+        return FileWriter(self._call, self._datanodes, file)
+
+    def _require_plain_transfers(self) -> None:
+        if self._encrypts_transfers:
+            raise NotBuilt(
+                "DataNodes require encrypted transfers (dfs.encrypt.data.transfer), which hdfsd's"
+                " own client does not implement"
+            )
 
     @functools.cached_property
     def _encrypts_transfers(self) -> bool:
@@ -461,5 +515,5 @@ def _status_of(row: Any, path: str) -> FileStatus:
     )
 
 
-def _open_file(path: str, status: hdfs.HdfsFileStatusProto) -> WritableFile:
-    return WritableFile(path, status.fileId, status.blocksize, status.block_replication)
+def _erasure_coded(path: str) -> NotBuilt:
+    return NotBuilt(f"{path}: hdfsd's own client does not implement erasure coding")

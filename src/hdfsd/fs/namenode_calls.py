@@ -23,6 +23,7 @@ def namenode_proxy(
     *,
     protocol: str = CLIENT_PROTOCOL,
     provider: ProxyProvider = CONFIGURED,
+    user: str | None = None,
 ) -> NameNodeProxy:
     """Returns a proxy that finds the serving NameNode as `settings` say. The caller must close
     it."""
@@ -31,14 +32,20 @@ def namenode_proxy(
         addresses,
         network=TcpNetwork(),
         dice=RealDice(),
-        user=current_user(),
+        user=user or current_user(),
         protocol=protocol,
         provider=provider,
     )
 
 
 async def ask_daemon(
-    settings: ClientSettings, address: Address, protocol: str, method: str, request: Message
+    settings: ClientSettings,
+    address: Address,
+    protocol: str,
+    method: str,
+    request: Message,
+    *,
+    user: str | None = None,
 ) -> Any:
     """Calls one daemon over a new connection and returns its reply. Raises RemoteFault or
     LinkError."""
@@ -46,7 +53,7 @@ async def ask_daemon(
         TcpNetwork(),
         address,
         protocol,
-        user=current_user(),
+        user=user or current_user(),
         dice=RealDice(),
         limits=limits_of(settings),
     )

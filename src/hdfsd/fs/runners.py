@@ -1,0 +1,120 @@
+"""Adapter. Event loops that run the calls of a synchronous file system."""
+
+from __future__ import annotations
+
+import asyncio
+import concurrent.futures
+import selectors
+import socket
+import threading
+from collections.abc import Callable, Coroutine
+from typing import Any, Protocol, TypeVar
+
+from hdfsd.base.errors import LinkError
+
+T = TypeVar("T")
+CleanUp = Callable[[], Coroutine[Any, Any, None]]
+
+
+class Runner(Protocol):
+    def run(self, call: Coroutine[Any, Any, T]) -> T:
+        """Waits for the result of a coroutine. Any thread may call this."""
+        ...
+
+    def close(self, clean_up: CleanUp | None) -> None:
+        """Runs `clean_up` as the last coroutine, and closes the event loop."""
+        ...
+
+
+class SerialRunner:
+    """A runner for commands. Each call runs in its caller's thread, one at a time."""
+
+    def __init__(self) -> None:
+        self._runner = asyncio.Runner()
+        self._calling = threading.Lock()
+
+    def run(self, call: Coroutine[Any, Any, T]) -> T:
+        with self._calling:
+            return self._runner.run(call)
+
+    def close(self, clean_up: CleanUp | None) -> None:
+        if clean_up is not None:
+            self._runner.run(clean_up())
+        self._runner.close()
+
+
+class ThreadRunner:
+    """A runner for other people's programs. Its event loop has a daemon thread, so calls may
+    overlap and callers may have event loops of their own. The first call starts the thread."""
+
+    def __init__(self) -> None:
+        self.thread: threading.Thread | None = None
+        self._loop: asyncio.AbstractEventLoop | None = None
+        self._is_closed = False
+        # The lock is reentrant because the garbage collector may close a file at any point.
+        self._lock = threading.RLock()
+
+    def run(self, call: Coroutine[Any, Any, T]) -> T:
+        """Waits for the result of a coroutine. Raises LinkError if the runner is closed first."""
+        with self._lock:
+            if self._is_closed:
+                call.close()
+                raise LinkError("Filesystem closed")
+            future = asyncio.run_coroutine_threadsafe(call, self._started_loop())
+        try:
+            return future.result()
+        except concurrent.futures.CancelledError:
+            raise LinkError("Filesystem closed") from None
+        finally:
+            # An interrupted caller must not leave a call behind that is still being retried.
+            future.cancel()
+            # The future and the traceback of its error would otherwise form a reference cycle.
+            del future
+
+    def _started_loop(self) -> asyncio.AbstractEventLoop:
+        if self._loop is None:
+            # Unlike epoll, poll has no state in the kernel that a forked child would share.
+            loop = _Loop(selectors.PollSelector())
+            self.thread = threading.Thread(target=loop.run_forever, name="hdfsd calls", daemon=True)
+            self.thread.start()
+            self._loop = loop
+        return self._loop
+
+    def close(self, clean_up: CleanUp | None) -> None:
+        with self._lock:
+            self._is_closed = True
+            loop, self._loop = self._loop, None
+        if loop is None or self.thread is None:
+            return
+        try:
+            asyncio.run_coroutine_threadsafe(_wind_up(clean_up), loop).result()
+        finally:
+            loop.call_soon_threadsafe(loop.stop)
+            self.thread.join()
+            loop.close()
+
+
+async def _wind_up(clean_up: CleanUp | None) -> None:
+    if clean_up is not None:
+        await clean_up()
+    others = asyncio.all_tasks() - {asyncio.current_task()}
+    for task in others:
+        task.cancel()
+    await asyncio.gather(*others, return_exceptions=True)
+
+
+class _Loop(asyncio.SelectorEventLoop):
+    async def getaddrinfo(self, host: Any, port: Any, **options: Any) -> Any:
+        """Resolves a name in a daemon thread. The default executor would delay the exit of the
+        process, and it refuses work once the main thread has ended."""
+        found: concurrent.futures.Future[Any] = concurrent.futures.Future()
+
+        def resolve() -> None:
+            if found.set_running_or_notify_cancel():
+                try:
+                    found.set_result(socket.getaddrinfo(host, port, **options))
+                except (OSError, UnicodeError) as error:
+                    found.set_exception(error)
+
+        threading.Thread(target=resolve, name="hdfsd resolver", daemon=True).start()
+        return await asyncio.wrap_future(found)

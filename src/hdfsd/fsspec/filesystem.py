@@ -1,0 +1,556 @@
+"""Adapter. The file system that fsspec opens for `hdfsd://`."""
+
+from __future__ import annotations
+
+import errno
+import io
+import os
+import stat
+import time
+import uuid
+import weakref
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from datetime import UTC, datetime
+from functools import partial
+from glob import has_magic
+from shutil import copyfileobj
+from typing import Any, Self
+
+from fsspec import AbstractFileSystem
+from fsspec.utils import stringify_path
+
+from hdfsd.base import uris
+from hdfsd.base.errors import ConfigError, NotBuilt
+from hdfsd.base.ids import Address
+from hdfsd.client.file_reader import FileRanges
+from hdfsd.client.new_file import FLAGS, NewFile
+from hdfsd.client.proxy import namenodes_behind
+from hdfsd.config.settings.client import ClientSettings
+from hdfsd.fs.filesystem_types import FileStatus, status_or_none
+from hdfsd.fs.filesystems import HdfsFileSystem
+from hdfsd.fsspec import locations
+from hdfsd.fsspec.files import ReadFile, WriteFile
+from hdfsd.fsspec.os_errors import os_errors
+from hdfsd.fsspec.session import Session
+from hdfsd.io.site import current_user, read_configuration
+
+StrPath = str | os.PathLike[str]
+Info = dict[str, Any]
+OnError = str | Callable[[OSError], None]
+_MISSING = (FileNotFoundError, NotADirectoryError)
+
+
+class _Environment:
+    """The variables that choose the cluster and the user. They are part of the key of fsspec's
+    instance cache, which would otherwise return the file system of an earlier cluster."""
+
+    def __get__(self, instance: object, owner: type) -> tuple[str | None, ...]:
+        return os.environ.get("HADOOP_CONF_DIR"), os.environ.get("HADOOP_USER_NAME")
+
+
+class _StripProtocol:
+    """The method `_strip_protocol`, which fsspec calls on both the class and its instances. Only an
+    instance can resolve a relative path, and refuse the URL of another cluster."""
+
+    def __get__(self, instance: HdfsdFileSystem | None, owner: type) -> Callable[[Any], Any]:
+        def strip(path: Any) -> Any:
+            if isinstance(path, list):
+                return [strip(item) for item in path]
+            if instance is None:
+                return locations.split(stringify_path(path))[2]
+            return instance._absolute(path)
+
+        return strip
+
+
+class HdfsdFileSystem(AbstractFileSystem):  # type: ignore[misc]
+    """HDFS through hdfsd's own client. Several threads may share an instance."""
+
+    protocol = locations.SCHEME
+    root_marker = "/"
+    _environment = _Environment()
+    _extra_tokenize_attributes = ("_environment",)
+    _strip_protocol = _StripProtocol()
+    _get_kwargs_from_urls = staticmethod(locations.options_of)
+
+    def __init__(
+        self,
+        host: str | None = None,
+        port: int | str | None = None,
+        *,
+        conf_dir: StrPath | None = None,
+        user: str | None = None,
+        settings: Mapping[str, object] | None = None,
+        replication: int | None = None,
+        block_size: int | str | None = None,
+        skip_instance_cache: bool = False,
+        use_listings_cache: bool = False,
+    ) -> None:
+        """Reads the configuration, but does not connect yet. Raises ValueError if it is unusable.
+
+        `host` is a nameservice or the host of a NameNode (default: fs.defaultFS). `conf_dir` has
+        the site files (default: $HADOOP_CONF_DIR), and `settings` override their keys. `user`
+        defaults to $HADOOP_USER_NAME, then to the user of the process. `replication` and
+        `block_size` apply to new files.
+        """
+        if use_listings_cache:
+            raise ValueError("use_listings_cache is not supported: listings are always current")
+        super().__init__()
+        chosen = {"dfs.replication": replication, "dfs.blocksize": block_size}
+        values = {**(settings or {}), **{k: v for k, v in chosen.items() if v is not None}}
+        try:
+            self._conf = read_configuration(
+                None if conf_dir is None else os.fspath(conf_dir)
+            ).with_overrides({key: str(value) for key, value in values.items()}, "settings")
+            self._settings = ClientSettings.from_configuration(self._conf)
+            self._authority = locations.authority_of(host, port, self._settings.default_fs)
+            self._namenodes = self._namenodes_of(self._authority)
+        except (ConfigError, NotBuilt) as error:
+            raise ValueError(str(error).replace("--config=", "conf_dir=")) from error
+        self.user: str = user or current_user()
+        self._sessions: dict[int, Session] = {}
+        """The session of each process id. A forked child never touches that of its parent."""
+        weakref.finalize(self, _close_forgotten, self._sessions)
+
+    def close(self) -> None:
+        """Closes the files that are being written, the connections and the threads. A later
+        operation connects again, because fsspec may share an instance between callers."""
+        if (session := self._sessions.pop(os.getpid(), None)) is not None:
+            session.close()
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    @property
+    def _session(self) -> Session:
+        pid = os.getpid()
+        return self._sessions.get(pid) or self._sessions.setdefault(
+            pid, Session(self._conf, self._settings, self._authority, self.user)
+        )
+
+    @contextmanager
+    def _at(self, path: StrPath) -> Iterator[tuple[HdfsFileSystem, str]]:
+        """Yields the client and the absolute path, and translates the client's errors."""
+        absolute = self._absolute(path)
+        with os_errors(absolute):
+            yield self._session.hdfs, absolute
+
+    # -- names
+
+    def _absolute(self, path: StrPath) -> str:
+        text = stringify_path(path)
+        _, authority, name = locations.split(text)
+        if authority not in ("", self._authority) and not self._is_own(authority):
+            raise ValueError(f"Wrong FS: {text}, expected: {self.unstrip_protocol('/')}")
+        try:
+            name.encode()
+        except UnicodeEncodeError:
+            raise _error(errno.EILSEQ, name, "HDFS has no names that are not UTF-8") from None
+        if name.startswith("/"):
+            return name
+        return uris.normalized(f"{self._settings.home_prefix}/{self.user}/{name}")
+
+    def _namenodes_of(self, authority: str) -> set[Address]:
+        return set(namenodes_behind(authority, self._conf, self._settings)[0])
+
+    def _is_own(self, authority: str) -> bool:
+        try:
+            return self._namenodes_of(authority) <= self._namenodes
+        except (ConfigError, NotBuilt):
+            return False
+
+    def unstrip_protocol(self, name: str) -> str:
+        """Returns the URL of a path, including the cluster."""
+        return f"{self.protocol}://{self._authority}{self._absolute(name)}"
+
+    @property
+    def fsid(self) -> str:
+        return f"{self.protocol}_{self._authority}"
+
+    # -- listings
+
+    def info(self, path: StrPath, **kwargs: Any) -> Info:
+        with self._at(path) as (hdfs, path):
+            status = status_or_none(hdfs, path)
+        if status is None:
+            raise _error(errno.ENOENT, path)
+        return _info_of(status)
+
+    def ls(self, path: StrPath, detail: bool = True, **kwargs: Any) -> list[Any]:
+        with self._at(path) as (hdfs, path):
+            return [_info_of(child) if detail else child.path for child in hdfs.children(path)]
+
+    def _type(self, path: StrPath) -> str | None:
+        """Returns "file", "directory" or None. The inherited tests would also take an unreachable
+        cluster for a missing file."""
+        try:
+            return str(self.info(path)["type"])
+        except _MISSING:
+            return None
+
+    def exists(self, path: StrPath, **kwargs: Any) -> bool:
+        return self._type(path) is not None
+
+    def isdir(self, path: StrPath) -> bool:
+        return self._type(path) == "directory"
+
+    def isfile(self, path: StrPath) -> bool:
+        return self._type(path) == "file"
+
+    def modified(self, path: StrPath) -> datetime:
+        return datetime.fromtimestamp(self.info(path)["mtime"], UTC)
+
+    def walk(
+        self,
+        path: StrPath,
+        maxdepth: int | None = None,
+        topdown: bool = True,
+        on_error: OnError = "omit",
+        **kwargs: Any,
+    ) -> Iterator[tuple[str, Any, Any]]:
+        """Walks a tree like os.walk. The default omits missing and forbidden directories, but
+        raises all other errors."""
+        # The inherited method passes only `kwargs` on to the walks of subdirectories.
+        on_error = kwargs.setdefault("inherited_on_error", on_error)
+        yield from super().walk(path, maxdepth, topdown, partial(_handle, on_error), **kwargs)
+
+    def find(
+        self,
+        path: StrPath,
+        maxdepth: int | None = None,
+        withdirs: bool = False,
+        detail: bool = False,
+        on_error: OnError = "raise",
+        **kwargs: Any,
+    ) -> Any:
+        """Lists the files of a tree. A forbidden directory raises PermissionError by default, so
+        that no copy or data set silently lacks a part."""
+        if maxdepth is not None and maxdepth < 1:
+            raise ValueError("maxdepth must be at least 1")
+        found: dict[str, Info] = {}
+        pending = [(self._absolute(path), 1)]
+        while pending:
+            directory, depth = pending.pop()
+            try:
+                children = self.ls(directory)
+                if withdirs and depth == 1:
+                    found[directory] = self.info(directory)
+            except _MISSING:
+                continue
+            except OSError as error:
+                _handle(on_error, error)
+                continue
+            for child in children:
+                is_directory = child["type"] == "directory"
+                if withdirs or not is_directory:
+                    found[child["name"]] = child
+                if is_directory and depth != maxdepth:
+                    pending.append((child["name"], depth + 1))
+        return dict(sorted(found.items())) if detail else sorted(found)
+
+    def glob(self, path: StrPath, maxdepth: int | None = None, **kwargs: Any) -> Any:
+        """Returns the matching paths. Like Python's glob, it omits forbidden directories."""
+        return super().glob(stringify_path(path), maxdepth, **{"on_error": "omit", **kwargs})
+
+    def du(
+        self,
+        path: StrPath,
+        total: bool = True,
+        maxdepth: int | None = None,
+        withdirs: bool = False,
+        **kwargs: Any,
+    ) -> Any:
+        """Returns the bytes of the files in a tree, without replicas and snapshots."""
+        if total and maxdepth is None:
+            with self._at(path) as (hdfs, path):
+                summary = hdfs.content_summary(path)
+            return summary.length - summary.snapshot_length
+        self.info(path)
+        found = self.find(path, maxdepth, withdirs, detail=True, **kwargs)
+        sizes = {name: info["size"] for name, info in found.items()}
+        return sum(sizes.values()) if total else sizes
+
+    # -- directories, deletion and renaming
+
+    def mkdir(
+        self, path: StrPath, create_parents: bool = True, permission: int = 0o777, **kwargs: Any
+    ) -> None:
+        with self._at(path) as (hdfs, path):
+            if self.exists(path):
+                raise _error(errno.EEXIST, path)
+            hdfs.make_directory(path, permission, create_parents)
+
+    def makedirs(self, path: StrPath, exist_ok: bool = False) -> None:
+        if not exist_ok:
+            self.mkdir(path)
+            return
+        with self._at(path) as (hdfs, path):
+            hdfs.make_directory(path, 0o777, with_parents=True)
+
+    def rmdir(self, path: StrPath) -> None:
+        if self.isfile(path):
+            raise _error(errno.ENOTDIR, self._absolute(path))
+        self._delete(path, recursive=False)
+
+    def rm_file(self, path: StrPath) -> None:
+        if self.isdir(path):
+            raise _error(errno.EISDIR, self._absolute(path))
+        self._delete(path, recursive=False)
+
+    def rm(
+        self,
+        path: StrPath | Sequence[StrPath],
+        recursive: bool = False,
+        maxdepth: int | None = None,
+    ) -> None:
+        """Deletes paths, bypassing the trash. A whole tree takes one atomic call."""
+        names = self._matches(path)
+        if recursive and maxdepth is not None:
+            trees = [self.find(name, maxdepth, withdirs=True) or [name] for name in names]
+            names, recursive = [name for tree in trees for name in tree], False
+        # Children come before their parents, with which they would otherwise be gone already.
+        for name in sorted(set(names), reverse=True):
+            self._delete(name, recursive=recursive)
+
+    def _delete(self, path: StrPath, *, recursive: bool) -> None:
+        with self._at(path) as (hdfs, path):
+            if path == "/":
+                raise _error(errno.EPERM, path, "the root directory can't be deleted")
+            if not hdfs.delete(path, recursive):
+                raise _error(errno.ENOENT, path)
+
+    def _matches(self, paths: StrPath | Sequence[StrPath]) -> list[str]:
+        """Expands patterns. An existing name such as `a[1]` means itself, and never `a1`."""
+        names = []
+        for path in [paths] if isinstance(paths, str | os.PathLike) else paths:
+            name = self._absolute(path)
+            is_pattern = has_magic(name) and not self.exists(name)
+            names += (self.glob(path) or [name]) if is_pattern else [name]
+        return names
+
+    def mv(
+        self,
+        path1: StrPath | Sequence[StrPath],
+        path2: StrPath | Sequence[StrPath],
+        recursive: bool = False,
+        maxdepth: int | None = None,
+        **kwargs: Any,
+    ) -> None:
+        """Renames files or whole directories, each atomically. A source replaces an existing file,
+        or moves into an existing directory. Missing parents are created."""
+        if maxdepth is not None:
+            raise ValueError("maxdepth is not supported: a rename moves a whole directory")
+        if not isinstance(path2, str | os.PathLike):
+            if isinstance(path1, str | os.PathLike) or len(path1) != len(path2):
+                raise ValueError("a list of targets needs a list of as many sources")
+            for old, new in zip(path1, path2):
+                self._rename(self._absolute(old), self._absolute(new))
+            return
+        sources, target = self._matches(path1), self._absolute(path2)
+        is_single = isinstance(path1, str | os.PathLike) and sources == [self._absolute(path1)]
+        into = not is_single or os.fspath(path2).endswith("/") or self.isdir(target)
+        for source in sources:
+            inside = f"{target.rstrip('/')}/{source.rpartition('/')[2]}"
+            self._rename(source, inside if into and source != target else target)
+
+    def _rename(self, source: str, target: str) -> None:
+        self.info(source)
+        if source == target:
+            return
+        if target.startswith(f"{source.rstrip('/')}/"):
+            raise _error(errno.EINVAL, source, f"a path can't be moved into itself ({target})")
+        if not self.exists(parent := self._parent(target)):
+            self.makedirs(parent, exist_ok=True)
+        with self._at(source) as (hdfs, _):
+            hdfs.move(source, target, overwrite=True)
+
+    # -- attributes
+
+    def touch(self, path: StrPath, truncate: bool = True, **kwargs: Any) -> None:
+        """Creates an empty file. Without `truncate`, an existing path only gets a new time."""
+        if truncate or not self.exists(path):
+            self.open(path, "wb" if truncate else "xb", **kwargs).close()
+            return
+        with self._at(path) as (hdfs, path):
+            hdfs.set_times(path, time.time_ns() // 1_000_000, -1)
+
+    def chmod(self, path: StrPath, mode: int) -> None:
+        with self._at(path) as (hdfs, path):
+            hdfs.set_mode(path, stat.S_IMODE(mode))
+
+    def chown(self, path: StrPath, owner: str | None = None, group: str | None = None) -> None:
+        with self._at(path) as (hdfs, path):
+            hdfs.set_owner(path, owner, group)
+
+    def set_replication(self, path: StrPath, replication: int) -> None:
+        """Changes the replication of a file. The cluster adds or removes replicas later."""
+        with self._at(path) as (hdfs, path):
+            if not hdfs.set_replication(path, _positive("replication", replication)):
+                raise _error(errno.EISDIR if self.isdir(path) else errno.ENOENT, path)
+
+    # -- content
+
+    def open(self, path: StrPath, mode: str = "rb", *args: Any, **kwargs: Any) -> Any:
+        """Opens a file with the mode r, w, a or x. A new file takes `replication`, `permission` and
+        `block_size`. For reading, `block_size` is the size of the buffer."""
+        file = super().open(path, mode, *args, **kwargs)
+        if isinstance(file, io.TextIOWrapper) and file.writable():
+            # `close` of the file system could not reach text that waits in the wrapper.
+            file.reconfigure(write_through=True)
+        return file
+
+    def _open(
+        self,
+        path: str,
+        mode: str = "rb",
+        block_size: int | None = None,
+        autocommit: bool = True,
+        cache_options: Mapping[str, Any] | None = None,
+        **kwargs: Any,
+    ) -> ReadFile | WriteFile:
+        path = self._absolute(path)
+        if mode == "rb":
+            ranges = self._ranges(path)
+            fetch = partial(self._read, path, ranges)
+            options = {"block_size": block_size, "cache_options": cache_options, **kwargs}
+            return ReadFile(self, path, ranges.length, fetch, **options)
+        if mode not in ("wb", "xb", "ab"):
+            raise NotImplementedError(f"HDFS has no mode {mode!r}: use r, w, a or x")
+        kwargs.pop("cache_type", None)
+        new = self._new_file(block_size, overwrite=mode == "wb", **kwargs)
+        if mode != "ab":
+            return self._create(path, mode, new, autocommit=autocommit)
+        if not autocommit:
+            raise NotImplementedError("an append can't be undone, so no transaction can have one")
+        try:
+            offset = self.size(path)
+        except FileNotFoundError:
+            return self._create(path, mode, new, autocommit=True)
+        session = self._session
+        with os_errors(path):
+            upload = session.upload(path, session.hdfs.reopen(path))
+        return WriteFile(self, path, mode, upload, offset=offset)
+
+    def _new_file(
+        self,
+        block_size: int | None,
+        *,
+        overwrite: bool,
+        replication: int | None = None,
+        permission: int = 0o666,
+    ) -> NewFile:
+        settings = self._settings
+        size = _positive("block_size", settings.block_size if block_size is None else block_size)
+        if size % settings.data.bytes_per_checksum:
+            raise ValueError(
+                f"the block size {size} is no multiple of dfs.bytes-per-checksum"
+                f" ({settings.data.bytes_per_checksum})"
+            )
+        return NewFile(
+            FLAGS["CREATE"] | (FLAGS["OVERWRITE"] if overwrite else 0),
+            mode=permission & ~settings.umask,
+            unmasked_mode=permission,
+            replication=None if replication is None else _positive("replication", replication),
+            block_size=size,
+        )
+
+    def _create(self, path: str, mode: str, new: NewFile, *, autocommit: bool) -> WriteFile:
+        written = path
+        if not autocommit:
+            if (kind := self._type(path)) == "directory" or (kind and mode == "xb"):
+                raise _error(errno.EEXIST if mode == "xb" else errno.EISDIR, path)
+            # Hadoop's jobs and Arrow's data sets skip names that begin with a dot.
+            written = f"{path.rpartition('/')[0]}/.{uuid.uuid4().hex}._COPYING_"
+        session = self._session
+        try:
+            with os_errors(path):
+                upload = session.upload(written, session.hdfs.create(written, new))
+        except OSError as error:
+            if mode == "xb" and error.errno in (errno.EISDIR, errno.EBUSY):
+                raise _error(errno.EEXIST, path, error.strerror) from error
+            raise
+        return WriteFile(self, path, mode, upload)
+
+    def _ranges(self, path: str) -> FileRanges:
+        with self._at(path) as (hdfs, path):
+            return hdfs.open_ranges(path)
+
+    def _read(self, path: str, ranges: FileRanges, start: int, end: int) -> bytes:
+        # Unlike a join, the buffer never holds the data twice.
+        data = io.BytesIO()
+        with os_errors(path):
+            data.writelines(self._session.hdfs.read_range(ranges, start, end))
+        return data.getvalue()
+
+    def cat_file(
+        self, path: StrPath, start: int | None = None, end: int | None = None, **kwargs: Any
+    ) -> bytes:
+        """Returns the bytes that the slice `[start:end]` of the content would have."""
+        path = self._absolute(path)
+        ranges = self._ranges(path)
+        start, end, _ = slice(start, end).indices(ranges.length)
+        return self._read(path, ranges, start, end)
+
+    def pipe_file(
+        self, path: StrPath, value: bytes, mode: str = "overwrite", **kwargs: Any
+    ) -> None:
+        """Writes a whole file. The mode "create" fails atomically if the file exists."""
+        if mode not in ("overwrite", "create"):
+            raise ValueError(f'mode is {mode!r}, but must be "overwrite" or "create"')
+        # A value of the wrong type is refused before the old content is lost.
+        view = memoryview(value)
+        with self.open(path, "xb" if mode == "create" else "wb", **kwargs) as file:
+            file.write(view)
+
+    def cp_file(self, path1: StrPath, path2: StrPath, **kwargs: Any) -> None:
+        """Copies a file through this process, because HDFS can't copy."""
+        source, target = self._absolute(path1), self._absolute(path2)
+        if self.isdir(source):
+            self.makedirs(target, exist_ok=True)
+            return
+        with self.open(source, "rb", cache_type="none") as reading:
+            if source == target:
+                raise _error(errno.EINVAL, source, "the source and the target are the same file")
+            with self.open(target, "wb", **kwargs) as writing:
+                copyfileobj(reading, writing, self.blocksize)
+
+
+def _close_forgotten(sessions: dict[int, Session]) -> None:
+    if (session := sessions.pop(os.getpid(), None)) is not None:
+        session.close_unasked(session.close)
+
+
+def _handle(on_error: OnError, error: OSError) -> None:
+    if callable(on_error):
+        on_error(error)
+    elif on_error == "raise" or not isinstance(error, (*_MISSING, PermissionError)):
+        raise error
+
+
+def _error(number: int, path: str, message: str | None = None) -> OSError:
+    return OSError(number, message or os.strerror(number), path)
+
+
+def _positive(name: str, value: int) -> int:
+    if not isinstance(value, int) or value < 1:
+        raise ValueError(f"{name} is {value!r}, but must be a positive int")
+    return value
+
+
+def _info_of(status: FileStatus) -> Info:
+    # The access time is left out because fsspec derives `ukey` and `checksum` from these values.
+    return {
+        "name": status.path,
+        "size": status.length,
+        "type": "directory" if status.is_directory else "file",
+        "mode": status.mode | (stat.S_IFDIR if status.is_directory else stat.S_IFREG),
+        "owner": status.owner,
+        "group": status.group,
+        "mtime": status.modified_ms / 1000,
+        "replication": status.replication,
+        "block_size": status.block_size,
+    }

@@ -1,0 +1,45 @@
+"""Core. Interprets the URLs and options that name a cluster and a path in it."""
+
+from __future__ import annotations
+
+from hdfsd.base import uris
+from hdfsd.base.errors import ConfigError
+
+SCHEME = "hdfsd"
+
+
+def split(text: str) -> tuple[str, str, str]:
+    """Returns the user, the authority and the normalized path of a URL or a plain path. `#`, `?`
+    and `%` are ordinary characters. A relative path is returned unchanged."""
+    location = uris.parse(text)
+    if location.scheme.lower() in (SCHEME, "hdfs"):
+        user, _, authority = location.authority.rpartition("@")
+        return user, authority, uris.normalized(location.path)
+    if location.scheme:
+        raise ValueError(f"Wrong FS: {text}, expected: {SCHEME}://")
+    return "", "", uris.normalized(text) if text[:1] in ("", "/") else text
+
+
+def options_of(url: str) -> dict[str, str | int]:
+    """Returns the arguments of the file system that a URL contains."""
+    user, host, _ = split(url)
+    options: dict[str, str | int] = {"user": user, "host": host}
+    name, _, port = host.rpartition(":")
+    if name and port.isascii() and port.isdigit():
+        options |= {"host": name, "port": int(port)}
+    return {key: value for key, value in options.items() if value != ""}
+
+
+def authority_of(host: str | None, port: int | str | None, default_fs: str) -> str:
+    """Returns the nameservice or the address to connect to. Raises ConfigError."""
+    if host:
+        return host if port is None else f"{host}:{port}"
+    if port is not None:
+        raise ConfigError(f"port={port} needs a host")
+    default = uris.default_filesystem(default_fs)
+    if default.scheme.lower() != "hdfs" or not default.authority:
+        raise ConfigError(
+            f"fs.defaultFS is {default_fs}, which names no HDFS cluster: set HADOOP_CONF_DIR or"
+            f" conf_dir to a directory with site files, or use {SCHEME}://HOST:PORT/PATH"
+        )
+    return default.authority
