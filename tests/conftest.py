@@ -14,9 +14,11 @@ import hypothesis
 import pytest
 
 from hdfsd.base import native
+from hdfsd.testing import Cluster
 from tests.support.real.mini_cluster import PATIENT, MiniCluster, StartCluster, clusters
 from tests.support.real.processes import Processes
 from tests.support.real.zookeeper import ZooKeeper
+from tests.support.waiting import PATIENCE_S
 
 ROOT = Path(__file__).resolve().parent.parent
 ZOOKEEPER_ENV = Path("/usr/share/zookeeper/bin/zkEnv.sh")
@@ -186,6 +188,16 @@ def start_own_cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Star
 def cluster(start_cluster: StartCluster) -> MiniCluster:
     """One ordinary cluster for the tests of a module."""
     return start_cluster()
+
+
+@pytest.fixture(scope="module")
+def hdfs_cluster(request: pytest.FixtureRequest) -> Iterator[Cluster]:
+    """The plugin's fixture, but for one module, because no process may outlast a module. The
+    module's HDFS_CLUSTER has further arguments."""
+    options = {"faults": True, **getattr(request.module, "HDFS_CLUSTER", {})}
+    options["settings"] = PATIENT | options.get("settings", {})
+    with Cluster(timeout=PATIENCE_S, **options) as started:
+        yield started
 
 
 @pytest.fixture(scope="module")

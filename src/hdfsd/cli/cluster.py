@@ -10,6 +10,7 @@ from pathlib import Path
 
 from hdfsd.base.command_syntax import Source, Syntax
 from hdfsd.base.errors import ConfigError
+from hdfsd.cli import cluster_faults
 from hdfsd.cli.common.argparse_syntax import syntax_of_parser
 from hdfsd.minicluster import cluster
 from hdfsd.minicluster.processes import ProcessId
@@ -22,6 +23,8 @@ DEFAULT_DIRECTORY = "hdfsd-cluster"
 def main(arguments: Sequence[str]) -> int:
     """Returns 0, or raises HdfsdError with a message that names the remedy."""
     options = _parsers()[0].parse_args(arguments)
+    if options.command in cluster_faults.SUBCOMMANDS:
+        return cluster_faults.run(options)
     if options.command == "up":
         return _up(options)
     if options.command == "down":
@@ -77,11 +80,12 @@ def _parsers() -> tuple[argparse.ArgumentParser, ...]:
     status = commands.add_parser("status", help="list the daemons and their state")
     status.add_argument("--json", action="store_true", help="print JSON")
     down = commands.add_parser("down", help="stop the cluster; its data is kept")
-    for command in (up, status, down):
+    parsers = (up, status, down, *cluster_faults.add_parsers(commands))
+    for command in parsers:
         command.add_argument(
             "--dir", default=DEFAULT_DIRECTORY, metavar="D", help=f"default: {DEFAULT_DIRECTORY}"
         )
-    return parser, up, status, down
+    return parser, *parsers
 
 
 def _up(options: argparse.Namespace) -> int:

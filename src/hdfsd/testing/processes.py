@@ -1,0 +1,54 @@
+"""Adapter. Ends and starts the process of one daemon, through the cluster's launcher."""
+
+from __future__ import annotations
+
+import signal
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+
+from hdfsd.injection.records import Kind
+from hdfsd.minicluster.processes import is_listening
+from hdfsd.testing.control import Control
+from hdfsd.testing.faults import ProcessFaults
+
+
+def end(control: Control, daemon_id: str, number: signal.Signals) -> None:
+    """Ends a daemon and keeps it down. Returns when its sockets are closed."""
+    ProcessFaults(str(control.directory)).hold(daemon_id)
+    signalled = set()
+
+    def has_ended() -> bool:
+        # The launcher forgets a process when it has reaped it, and its sockets live until then.
+        entry = control.record().running.get(daemon_id)
+        if entry is not None and entry.process not in signalled:
+            signalled.add(entry.process)
+            entry.process.send(number)
+            entry.process.send(signal.SIGCONT)
+        return entry is None or not Path(f"/proc/{entry.process.pid}").exists()
+
+    control.wait_for(f"the end of {daemon_id}", has_ended)
+
+
+def start(control: Control, daemon_id: str) -> None:
+    """Lets the launcher start a daemon, and waits until it listens. A daemon with a failed volume
+    or without a network may never listen, so that one is not waited for."""
+    ProcessFaults(str(control.directory)).release(daemon_id)
+    kinds = {record.kind for record in control.ledger.read().values() if record.daemon == daemon_id}
+    if kinds.isdisjoint((Kind.FAIL_VOLUME, Kind.PARTITION)):
+        port = control.address(daemon_id).port
+        control.wait_for(
+            f"{daemon_id} to listen", lambda: control.process(daemon_id) and is_listening(port)
+        )
+
+
+@contextmanager
+def stopped(control: Control, daemon_id: str) -> Iterator[None]:
+    """Stops a daemon for a block, and starts it afterwards unless a fault keeps it down."""
+    end(control, daemon_id, signal.SIGTERM)
+    try:
+        yield
+    finally:
+        records = control.ledger.read().values()
+        if not any(r.daemon == daemon_id and r.kind in (Kind.KILL, Kind.STOP) for r in records):
+            start(control, daemon_id)
