@@ -14,7 +14,7 @@ from hdfsd.cli import cluster_faults
 from hdfsd.cli.common.argparse_syntax import syntax_of_parser
 from hdfsd.minicluster import cluster
 from hdfsd.minicluster.processes import ProcessId
-from hdfsd.minicluster.record import RunMode
+from hdfsd.minicluster.record import ClusterRecord, RunMode
 from hdfsd.minicluster.topology import ClusterPlan
 
 DEFAULT_DIRECTORY = "hdfsd-cluster"
@@ -108,7 +108,10 @@ def _mode(options: argparse.Namespace) -> RunMode:
     if options.temporary and owner is None:
         raise ConfigError("--temporary needs --owner")
     if options.temporary and Path(options.dir).is_dir() and any(Path(options.dir).iterdir()):
-        raise ConfigError(f"--temporary would delete the files in {options.dir}: use a new --dir")
+        if (record := ClusterRecord.load(options.dir)) is None or not record.mode.temporary:
+            raise ConfigError(
+                f"--temporary would delete the files in {options.dir}: use a new --dir"
+            )
     return RunMode(owner, options.temporary, options.faults)
 
 

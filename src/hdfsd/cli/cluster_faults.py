@@ -68,6 +68,12 @@ def _list_faults(cluster: Cluster, options: Namespace) -> str:
     return json.dumps(rows, indent=1)
 
 
+def _wait(cluster: Cluster, options: Namespace) -> str:
+    if options.healthy:
+        cluster.wait_until_healthy()
+    return cluster.active.id
+
+
 def _chaos(cluster: Cluster, options: Namespace) -> None:
     """Prints each fault as it begins. SIGINT and SIGTERM heal the current one and end the run."""
     signal.signal(signal.SIGTERM, signal.default_int_handler)
@@ -175,7 +181,7 @@ SUBCOMMANDS: Mapping[str, Subcommand] = {
     "wait": Subcommand(
         "wait for an active NameNode, and print its id",
         (("--healthy", {"action": "store_true", "help": "wait for all daemons too"}),),
-        lambda c, o: (o.healthy and c.wait_until_healthy()) or c.active.id,
+        _wait,
     ),
 }
 

@@ -1,7 +1,7 @@
 """Adapter. Makes a daemon carry out the faults of its cluster's ledger (D21).
 
 The launcher calls `install` in a forked child before the daemon starts. It wraps the few classes
-through which the daemon reaches the network and its volumes, so the daemons have no code for faults.
+through which the daemon reaches the network and its volumes, so daemons have no code for faults.
 """
 
 from __future__ import annotations

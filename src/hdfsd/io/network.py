@@ -9,6 +9,7 @@ import re
 import socket
 import weakref
 from collections.abc import Callable
+from contextlib import suppress
 from typing import TypeVar, cast
 
 from hdfsd.base.errors import ConfigError, ConnectFailed, HostUnknown
@@ -136,7 +137,8 @@ class TcpNetwork:
             raise ConnectFailed(f"{address}: {_reason(error)}") from error
         connected = transport.get_extra_info("socket")
         if connected is not None:
-            _set_options(connected)
+            with suppress(OSError):  # The peer has reset it already, and the protocol knows that.
+                _set_options(connected)
         return protocol
 
 

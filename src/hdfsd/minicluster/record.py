@@ -64,6 +64,7 @@ class ClusterRecord:
         found["cluster_id"] = self.cluster_id
         found["formatted"] = self.formatted
         found["faults"] = self.mode.faults
+        found["temporary"] = self.mode.temporary
         if self.launcher is not None:
             found["launcher"] = [self.launcher.pid, self.launcher.started_ticks]
         found["running"] = {
@@ -84,7 +85,7 @@ class ClusterRecord:
                 name: Running(ProcessId(pid, ticks), restarts)
                 for name, (pid, ticks, restarts) in found["running"].items()
             }
-            mode = RunMode(faults=found.get("faults", False))
+            mode = RunMode(None, found.get("temporary", False), found.get("faults", False))
             return cls(plan, found["cluster_id"], found["formatted"], launcher, running, mode)
         except FileNotFoundError:
             return None

@@ -5,9 +5,10 @@ from __future__ import annotations
 import json
 import random
 import threading
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterator, Sequence
 from dataclasses import asdict, dataclass
 from datetime import datetime
+from functools import partial
 from itertools import islice
 from typing import TYPE_CHECKING, Self, cast
 
@@ -127,7 +128,9 @@ class Chaos:
         except ClusterError as error:  # The test may have deleted or closed the chosen file.
             outcome = f"{step.kind} was skipped: {error}"
         try:
-            event = ChaosEvent(self.seed, len(self.events) + 1, began, step.kind.value, str(outcome))
+            event = ChaosEvent(
+                self.seed, len(self.events) + 1, began, step.kind.value, str(outcome)
+            )
             self.events.append(event)
             with open(self._control.directory / "logs" / RECORD_NAME, "a") as record:
                 record.write(json.dumps(asdict(event)) + "\n")
@@ -141,7 +144,7 @@ class Chaos:
         cluster = self._cluster
         daemon = cluster.active if step.target in (ACTIVE, "") else cluster[step.target]
         node = cast(DataNode, daemon)
-        actions = {
+        actions: dict[Kind, Callable[[], Fault | str]] = {
             Kind.KILL: daemon.kill,
             Kind.STOP: daemon.stop,
             Kind.FREEZE: daemon.freeze,
@@ -150,14 +153,14 @@ class Chaos:
             Kind.DELAY: lambda: daemon.delay(step.delay_s),
             Kind.DROP_REPLIES: lambda: daemon.drop_replies(step.method),
             Kind.FAIL_CALLS: lambda: daemon.fail_calls(step.method, "StandbyException"),
-            Kind.FILL_VOLUME: lambda: node.fill_volume(),
-            Kind.FAIL_VOLUME: lambda: node.fail_volume(),
+            Kind.FILL_VOLUME: partial(DataNode.fill_volume, node),
+            Kind.FAIL_VOLUME: partial(DataNode.fail_volume, node),
             Kind.CORRUPT_REPLICA: lambda: node.corrupt_replica(self._replicated_file(step)),
             Kind.LOSE_REPLICA: lambda: node.lose_replica(self._replicated_file(step)),
             Kind.SAFE_MODE: cluster.enter_safe_mode,
             Kind.EXPIRE_LEASE: lambda: cluster.expire_lease(self._open_file(step)),
         }
-        return cast(Fault | str, actions[step.kind]())
+        return actions[step.kind]()
 
     def _replicated_file(self, step: Step) -> str:
         path = _pick(list(self._files()), step.position, "no file has any data")
@@ -180,7 +183,9 @@ class Chaos:
                     yield path
 
     def _open_file(self, step: Step) -> str:
-        request = client_namenode.ListOpenFilesRequestProto(id=0, path="/", types=["ALL_OPEN_FILES"])
+        request = client_namenode.ListOpenFilesRequestProto(
+            id=0, path="/", types=["ALL_OPEN_FILES"]
+        )
         entries = self._control.call_active("listOpenFiles", request).entries
         return _pick([entry.path for entry in entries], step.position, "no file is open")
 

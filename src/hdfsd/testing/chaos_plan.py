@@ -50,7 +50,7 @@ def targets_by_kind(
     actives = [ACTIVE] * max(1, len(datanodes))
     anyone = [*actives, *daemons["namenode"], *datanodes, *journalnodes]
     targets: dict[Kind, Sequence[str]] = dict.fromkeys(Kind, ("",))
-    targets |= dict.fromkeys((Kind.KILL, Kind.STOP), [*anyone, *daemons["zkfc"]])
+    targets |= dict.fromkeys((Kind.KILL, Kind.STOP), (*anyone, *daemons["zkfc"]))
     targets |= dict.fromkeys((Kind.FREEZE, Kind.PARTITION, Kind.DELAY), anyone)
     targets |= dict.fromkeys((Kind.DROP_REPLIES, Kind.FAIL_CALLS), (ACTIVE,))
     targets |= dict.fromkeys((Kind.FILL_VOLUME, Kind.FAIL_VOLUME), datanodes)

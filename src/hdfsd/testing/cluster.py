@@ -279,6 +279,7 @@ class Cluster:
         except ClusterTimeout as error:
             error.add_note(f"The last obstacle was that {obstacle}.")
             raise
+        self._control.was_disturbed = False
 
     def last_warnings(self) -> str:
         """Returns the last warnings and errors in each daemon's log."""
@@ -328,7 +329,7 @@ class Cluster:
         """Ends any chaos and heals all faults. If there were any, waits for a healthy cluster."""
         while self._chaos:
             self._chaos.pop().stop()
-        if faults := self.faults:
+        if (faults := self.faults) or self._control.was_disturbed:
             heal_all(faults)
             self.wait_until_healthy()
 

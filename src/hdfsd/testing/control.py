@@ -37,6 +37,8 @@ class Control:
         self.ledger = Ledger(str(directory))
         self.plan = self.record().plan
         self.user = current_user()
+        self.was_disturbed = False
+        """Whether this process has caused a fault since the cluster was last seen healthy."""
 
     def record(self) -> ClusterRecord:
         """Returns the current content of cluster.json."""

@@ -185,7 +185,9 @@ class Daemon:
 
 
 def _java_class(name: str) -> str:
-    known = {re.split(r"[.$]", full)[-1]: full for full in ("java.io.IOException", *RemoteFault.registry)}
+    known = {
+        re.split(r"[.$]", full)[-1]: full for full in ("java.io.IOException", *RemoteFault.registry)
+    }
     if name not in known and not JAVA_CLASS.fullmatch(name):
         raise ClusterError(f"{name!r} is not a known exception: give a Java class with its package")
     return known.get(name, name)

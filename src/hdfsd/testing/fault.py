@@ -69,6 +69,7 @@ def begin(control: Control, record: FaultRecord) -> Fault:
             f"{record.kind} acts inside of a daemon, so the cluster must ask for it:"
             " use Cluster(faults=True) or hdfsd cluster up --faults"
         )
+    control.was_disturbed = True
     name = control.ledger.add(record)
     if record.kind in INJECTED:
         _await_daemon(control, record.daemon, name, carries_out=True)

@@ -14,6 +14,7 @@ LEASE_HOLDER = "hdfsd-testing"
 def fail_over(control: Control, namenode_id: str) -> None:
     """Makes a NameNode active. Its controller refuses that until it takes part in the election."""
     controller, refusal = namenode_id.replace("nn", "zkfc"), ""
+    control.was_disturbed = True
 
     def is_active() -> bool:
         nonlocal refusal

@@ -37,7 +37,7 @@ def hdfs_cluster_options() -> dict[str, Any]:
 
 @pytest.fixture(scope="session")
 def hdfs_cluster(hdfs_cluster_options: dict[str, Any]) -> Iterator[Cluster]:
-    """An HDFS cluster that all tests of this process share. Its faults are healed after each test."""
+    """An HDFS cluster that the tests of this process share. Faults are healed after each test."""
     from hdfsd.testing.cluster import Cluster
 
     with Cluster(**{"faults": True, **hdfs_cluster_options}) as cluster:
@@ -73,6 +73,6 @@ def pytest_runtest_makereport(
             if warnings := last_warnings(directory, since):
                 report.sections.append(("Captured hdfsd warnings", warnings))
     cluster = getattr(item, "funcargs", {}).get("hdfs_cluster")
-    if call.when == "setup" and cluster in list(RUNNING):
+    if call.when == "setup" and cluster is not None and cluster in list(RUNNING):
         # The last finalizer runs first, so the test's own fixtures end with a healthy cluster.
         item.addfinalizer(cluster.heal)

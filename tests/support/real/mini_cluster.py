@@ -1,7 +1,12 @@
-"""Adapter. A cluster that `hdfsd cluster up` starts, and the faults that tests cause in it."""
+"""Adapter. A cluster of hdfsd.testing, with what only the project's own tests need.
+
+It is started through the fork server, which is faster. Tests may also look into cluster.json, and
+send signals after which the launcher restarts a daemon by itself.
+"""
 
 from __future__ import annotations
 
+import os
 import subprocess
 from collections.abc import Callable, Iterator, Mapping
 from concurrent.futures import ThreadPoolExecutor
@@ -15,6 +20,7 @@ from hdfsd.minicluster import cluster as local_cluster
 from hdfsd.minicluster.processes import ProcessId, is_listening
 from hdfsd.minicluster.record import ClusterRecord
 from hdfsd.minicluster.topology import ClusterDaemon
+from hdfsd.testing import Cluster, Daemon, Fault
 from hdfsd.testing.faults import ProcessFaults
 from tests.support.real.commands import run_hdfsd
 from tests.support.real.deployments import Deployment, defined
@@ -51,6 +57,13 @@ class MiniCluster(Deployment):
         self.faults = ProcessFaults(str(directory))
         self.processes = Processes(directory / "clients")
 
+    @property
+    def api(self) -> Cluster:
+        return Cluster.attach(self.directory, timeout=PATIENCE_S)
+
+    def __getitem__(self, daemon_id: str) -> Daemon:
+        return self.api[daemon_id]
+
     # The command `hdfsd cluster`.
 
     def command(
@@ -61,7 +74,7 @@ class MiniCluster(Deployment):
 
     def up(self, *options: str) -> None:
         """Starts the cluster, or starts it again."""
-        done = self.command("up", *options)
+        done = self.command("up", f"--owner={os.getpid()}", *options)
         assert done.returncode == 0, done.stderr.decode() + self.last_logs()
         self._assert_only_loopback()
 
@@ -181,24 +194,13 @@ class MiniCluster(Deployment):
     @contextmanager
     def without(self, *daemon_ids: str) -> Iterator[None]:
         """Kills the daemons and keeps them down. Afterwards, waits until they listen again."""
-        with ExitStack() as held:
-            for daemon_id in daemon_ids:
-                self.wait_for_process(daemon_id)
-                self.hold(daemon_id)
-                held.callback(self.release, daemon_id)
-                self.kill(daemon_id)
+        with ExitStack() as faults:
+            for fault in reversed([self[daemon_id].kill() for daemon_id in daemon_ids]):
+                faults.enter_context(fault)
             yield
-        for daemon_id in daemon_ids:
-            self.wait_until_listening(daemon_id)
 
-    @contextmanager
-    def frozen(self, daemon_id: str) -> Iterator[ProcessId]:
-        process = self.signal(daemon_id, Signals.SIGSTOP)
-        try:
-            self.wait_for(f"{daemon_id} is frozen", lambda: process.is_stopped)
-            yield process
-        finally:
-            process.send(Signals.SIGCONT)
+    def frozen(self, daemon_id: str) -> Fault:
+        return self[daemon_id].freeze()
 
     def kill_everything(self) -> None:
         """Kills every process with SIGKILL, the launcher first, so that it restarts none."""

@@ -114,14 +114,13 @@ def test_a_truncation_ends_although_all_daemons_restart_from_an_image(cluster: M
     must("dfs", "-createSnapshot", "/d", "s")
     must("dfs", "-put", "-", "/d/in-place", stdin=PIECE[:5000])
     for name in DATANODES:
-        cluster.hold(name)
-        cluster.kill(name)
+        cluster[name].kill()
     must("dfs", "-truncate", "100", "/d/copied", "/d/in-place")
     must("dfs", "-deleteSnapshot", "/d", "s")
     must("dfsadmin", "-saveNamespace")
     cluster.down()
     for name in DATANODES:
-        cluster.release(name)
+        cluster[name].start()
     cluster.up()
     for path in ("/d/copied", "/d/in-place"):
         request = client_namenode.IsFileClosedRequestProto(src=path)

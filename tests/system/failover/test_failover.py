@@ -62,13 +62,12 @@ def test_a_journalnode_killed_while_the_active_dies(cluster: MiniCluster) -> Non
     with Watch(cluster) as watch, writing(cluster, seed=2) as work:
         for journal in ("jn1", "jn2", "jn3"):
             watch.wait_for_states("ACTIVE", "STANDBY")
-            cluster.hold(journal)
-            cluster.kill(journal)
+            cluster[journal].kill()
             work.wait_for_more()
             with work.fault():
                 watch.kill_active()
                 work.wait_for_more(1)
-            cluster.release(journal)
+            cluster[journal].start()
             wait_for(f"{journal} in step again", lambda: journals_in_step(cluster))
         watch.wait_for_states("ACTIVE", "STANDBY")
     watch.assert_never_two_active()
@@ -81,7 +80,7 @@ def test_a_journalnode_frozen_while_the_active_dies(cluster: MiniCluster) -> Non
     with Watch(cluster) as watch, writing(cluster, seed=3) as work:
         watch.wait_for_states("ACTIVE", "STANDBY")
         wait_for("all journals in step", lambda: journals_in_step(cluster))
-        cluster.faults.freeze("jn2")
+        cluster["jn2"].freeze()
         try:
             work.wait_for_more()
             with work.fault():
@@ -89,7 +88,7 @@ def test_a_journalnode_frozen_while_the_active_dies(cluster: MiniCluster) -> Non
                 work.wait_for_more(1)
             work.wait_for_more()
         finally:
-            cluster.faults.thaw("jn2")
+            cluster["jn2"].thaw()
         work.wait_for_more()
         watch.wait_for_states("ACTIVE", "STANDBY")
     watch.assert_never_two_active()
@@ -164,8 +163,7 @@ def test_without_a_majority_of_journals_nothing_is_acknowledged(cluster: MiniClu
         work.wait_for_more()
         with work.fault():
             for journal in stopped:
-                cluster.hold(journal)
-                cluster.kill(journal)
+                cluster[journal].kill()
             # The active must not outlive its quorum (P2).
             wait_for("no active NameNode", lambda: "ACTIVE" not in watch.states().values())
             before = work.acknowledged_count
@@ -176,7 +174,7 @@ def test_without_a_majority_of_journals_nothing_is_acknowledged(cluster: MiniClu
                 ask_active(cluster, "mkdirs", request)
             assert work.acknowledged_count == before
             for journal in stopped:
-                cluster.release(journal)
+                cluster[journal].start()
             watch.wait_for_active()
             work.wait_for_more()
         watch.wait_for_states("ACTIVE", "STANDBY")

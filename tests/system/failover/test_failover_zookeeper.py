@@ -55,13 +55,12 @@ def test_a_controller_killed(cluster: MiniCluster, which: str) -> None:
         active = cluster.wait_for_election()
         victim = active if which == "of the active" else {"nn1": "nn2", "nn2": "nn1"}[active]
         with work.fault():
-            cluster.hold(controller_of(victim))
-            cluster.kill(controller_of(victim))
+            cluster[controller_of(victim)].kill()
             if victim == active:
                 # Nothing monitors the old active now: it is fenced, and the other one takes over.
                 watch.wait_for_active(other_than=active)
             work.wait_for_more()
-            cluster.release(controller_of(victim))
+            cluster[controller_of(victim)].start()
         watch.wait_for_states("ACTIVE", "STANDBY")
         if victim != active:
             assert watch.wait_for_active() == active

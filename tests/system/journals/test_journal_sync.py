@@ -70,14 +70,13 @@ def wait_until_whole(cluster: MiniCluster, journal: str) -> None:
 def test_a_journalnode_that_was_away_fetches_what_it_missed(cluster: MiniCluster) -> None:
     with Watch(cluster) as watch, writing(cluster, seed=1) as work:
         watch.wait_for_states("ACTIVE", "STANDBY")
-        cluster.hold("jn3")
-        cluster.kill("jn3")
+        cluster["jn3"].kill()
         before = finalized(cluster, "jn3")
         for _ in range(2):
             fail_over(watch, work)
         missed = finalized(cluster, "jn1").keys() - before.keys()
         assert len(missed) >= 2
-        cluster.release("jn3")
+        cluster["jn3"].start()
         wait_until_whole(cluster, "jn3")
         wait_for("jn3 in step again", lambda: journals_in_step(cluster))
     assert_all_there(cluster, work.writers)
@@ -90,11 +89,10 @@ def test_a_journalnode_that_lost_its_disk_formats_itself_and_then_carries_the_qu
     with Watch(cluster) as watch, writing(cluster, seed=2) as work:
         watch.wait_for_states("ACTIVE", "STANDBY")
         wait_for("all journals in step", lambda: journals_in_step(cluster))
-        cluster.hold("jn3")
-        cluster.kill("jn3")
+        cluster["jn3"].kill()
         shutil.rmtree(directory_of(cluster, "jn3"))
         work.wait_for_more()
-        cluster.release("jn3")
+        cluster["jn3"].start()
         wait_for("a format", lambda: list(directory_of(cluster, "jn3").glob("*/current/VERSION")))
         wait_until_whole(cluster, "jn3")
         learning = directory_of(cluster, "jn3") / "hdfsd/current/learning-until"
@@ -106,10 +104,9 @@ def test_a_journalnode_that_lost_its_disk_formats_itself_and_then_carries_the_qu
         }
         assert len(promised) == 1
         # From now on the only quorum left includes the restored JournalNode.
-        cluster.hold("jn1")
-        cluster.kill("jn1")
+        cluster["jn1"].kill()
         fail_over(watch, work)
-        cluster.release("jn1")
+        cluster["jn1"].start()
         wait_until_whole(cluster, "jn1")
     watch.assert_never_two_active()
     assert_all_there(cluster, work.writers)

@@ -102,8 +102,7 @@ def test_one_standby_stands_still_then_is_gone_then_comes_back(cluster: MiniClus
         lambda: receiver(cluster, standby, other)["Outcome"] == "not wanted",
         WAIT_S,
     )
-    cluster.hold(other)
-    cluster.kill(other)
+    cluster[other].kill()
     wait_for(
         "nobody listens there",
         lambda: receiver(cluster, standby, other)["Outcome"] == "unreachable",
@@ -111,7 +110,7 @@ def test_one_standby_stands_still_then_is_gone_then_comes_back(cluster: MiniClus
     )
     wait_for_images(cluster, active, 2)
     assert_no_loop(cluster, standby, active)
-    cluster.release(other)
+    cluster[other].start()
 
 
 def test_an_observer_is_given_images_and_makes_none(cluster: MiniCluster) -> None:

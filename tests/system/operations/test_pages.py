@@ -1,4 +1,4 @@
-"""The commands of README.md and Getting started, run as written in a copy of the checkout."""
+"""The commands of README.md and two pages for users, run as written in a copy of the checkout."""
 
 from __future__ import annotations
 
@@ -14,6 +14,7 @@ from tests.support.real.commands import run_hdfsd
 from tests.system.page_commands import ROOT, blocks_of, commands_of, files_of
 
 PAGES = ["README.md", "docs/users/getting-started.md"]
+TESTING_PAGE = "docs/users/tests.md"
 OWN = ("MAKE", "MFLAGS", "PYTEST", "HADOOP", "PYTHONPATH")
 """Beginnings of variables that belong to whoever runs the tests."""
 HADOOP = """\
@@ -69,7 +70,7 @@ def run(page: str, directory: Path, *, with_hadoop: bool = False, path: str = ""
 
 
 @pytest.mark.system
-@pytest.mark.parametrize("page", PAGES)
+@pytest.mark.parametrize("page", [*PAGES, TESTING_PAGE])
 def test_the_commands_work(page: str, tmp_path: Path) -> None:
     run(page, checkout(tmp_path / "hdfsd"))
 

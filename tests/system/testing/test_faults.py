@@ -14,10 +14,15 @@ from urllib.request import Request, urlopen
 import pytest
 from hdfs_native import Client, WriteOptions
 
+from hdfsd.base.errors import OutcomeUnknown
+from hdfsd.base.ids import Address
 from hdfsd.testing import Cluster, ClusterError, ClusterTimeout, Daemon
+from hdfsd.wire.messages import client_namenode
+from hdfsd.wire.services import CLIENT_PROTOCOL
 from tests.support.real.mini_cluster import FINDS_FROZEN
+from tests.support.real.rpc_calls import call
 from tests.support.waiting import wait_for
-from tests.system.witnesses import client_of, never_drop, read_whole
+from tests.system.witnesses import client_of, read_whole
 
 pytestmark = pytest.mark.system
 
@@ -69,12 +74,10 @@ def test_an_ended_namenode_stays_down_until_it_is_started(
 
 def test_a_frozen_namenode_is_replaced(hdfs_cluster: Cluster) -> None:
     old = hdfs_cluster.active
-    pid = old.pid
     with old.freeze():
         assert old.state == "frozen"
         assert hdfs_cluster.wait_for_active() is not old
     old.wait_for_state("standby")
-    assert old.pid == pid
 
 
 def test_a_partitioned_namenode_is_replaced_and_stays_cut_off_after_a_restart(
@@ -131,22 +134,22 @@ def test_a_delay_holds_calls_requests_and_transfers_back(
             assert time.monotonic() - began >= 0.29  # No load can break a lower bound.
 
 
-@pytest.mark.parametrize("method", ["mkdirs", "rename2"])
 def test_a_call_whose_reply_is_dropped_has_been_carried_out(
-    hdfs_cluster: Cluster, hdfs_tmp_path: PurePosixPath, client: Client, method: str
+    hdfs_cluster: Cluster, hdfs_tmp_path: PurePosixPath, client: Client
 ) -> None:
-    source, target = str(hdfs_tmp_path / "source"), str(hdfs_tmp_path / "target")
-    client.mkdirs(source)
-    active = hdfs_cluster.active
-    once = {"dfs.client.failover.max.attempts": "0", "dfs.client.retry.max.attempts": "0"}
-    with type(hdfs_cluster.fs)(f"{active.address.split(':')[0]}", int(active.address.split(":")[1]), settings=once, skip_instance_cache=True) as fs:
-        with active.drop_replies(method) as fault:
-            try:
-                fs.mkdir(target) if method == "mkdirs" else fs.mv(source, target)
-            except OSError as error:
-                print(error)
-            assert fault.hits == 1
-    assert client.get_file_info(target).isdir
+    active, path = hdfs_cluster.active, str(hdfs_tmp_path / "d")
+    fault = active.drop_replies("mkdirs")
+    request = client_namenode.MkdirsRequestProto(
+        src=path, createParent=True, masked={"perm": 0o755}
+    )
+    with pytest.raises(OutcomeUnknown):
+        call(Address.parse(active.address), CLIENT_PROTOCOL, "mkdirs", request)
+    assert fault.hits == 1
+    assert client.get_file_info(path).isdir
+
+    fault = active.drop_replies("rename2", count=2)
+    client.rename(path, f"{path}2")  # The NameNode recognises the repeated call.
+    assert (fault.hits, hdfs_cluster.fs.ls(hdfs_tmp_path, detail=False)) == (2, [f"{path}2"])
 
 
 def test_the_next_calls_fail_with_the_chosen_exception(

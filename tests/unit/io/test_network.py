@@ -192,3 +192,17 @@ def test_whoever_connects_just_before_the_end_is_hung_up_on(run: Any, turns: int
         gc.collect()
 
     run(story())
+
+
+def test_a_connection_that_ends_before_connect_returns_is_reported_to_its_protocol() -> None:
+    class Aborting(Recorder):
+        def connection_made(self, transport: asyncio.BaseTransport) -> None:
+            cast(asyncio.Transport, transport).abort()
+
+    async def story() -> None:
+        with socket.create_server(("127.0.0.1", 0)) as listener:
+            address = Address(*listener.getsockname())
+            protocol = await TcpNetwork().connect(address, Aborting, deadline_ms=60_000)
+            assert protocol.lost.done()
+
+    asyncio.run(story())

@@ -1,0 +1,85 @@
+"""hdfsd.testing.Cluster in a program of its own, in asyncio, and with a directory that is kept."""
+
+from __future__ import annotations
+
+import asyncio
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from hdfsd.testing import Cluster, ClusterError
+from tests.support.real.commands import run_hdfsd
+from tests.support.real.mini_cluster import PATIENT
+from tests.system.witnesses import processes_in
+
+pytestmark = pytest.mark.system
+
+OBSERVED = """
+import gc, logging, os, signal, sys, threading, time
+
+def settings():
+    handlers = [signal.getsignal(number) for number in signal.valid_signals()]
+    collector = gc.isenabled(), gc.get_threshold(), gc.get_freeze_count()
+    return handlers, collector, sys.getswitchinterval(), dict(os.environ), logging.root.handlers[:]
+
+forbidden = []
+sys.addaudithook(lambda event, _: event == "os.fork" and forbidden.append(event))
+signal.signal = lambda *arguments: forbidden.append(arguments)
+before = settings()
+
+from hdfsd.testing import Cluster
+
+with Cluster(namenodes=2, datanodes=3, settings={"dfs.replication": "2"}) as cluster:
+    cluster.fs.pipe_file("/a", b"hello")
+    old = cluster.active
+    old.kill()
+    assert cluster.wait_for_active().id != old.id
+    assert cluster.fs.cat_file("/a") == b"hello"
+    assert cluster.fs.info("/a")["replication"] == 2
+    print(cluster.directory)
+
+assert settings() == before and not forbidden, forbidden
+"""
+
+
+def test_a_cluster_changes_nothing_in_its_caller_and_leaves_nothing(tmp_path: Path) -> None:
+    command = ["env", f"TMPDIR={tmp_path}", sys.executable, "-Werror", "-c", OBSERVED]
+    done = subprocess.run(command, capture_output=True, text=True, check=False)
+    assert (done.returncode, done.stderr) == (0, "")
+    assert Path(done.stdout.strip()).parent == tmp_path
+    assert (list(tmp_path.iterdir()), processes_in(tmp_path)) == ([], {})
+
+
+def test_a_cluster_works_inside_an_event_loop_and_starts_again_with_its_data() -> None:
+    async def use() -> None:
+        async with Cluster(journalnodes=1, datanodes=1, settings=PATIENT) as cluster:
+            cluster.fs.pipe_file("/a", b"hello")
+            with pytest.raises(ClusterError, match=r"Cluster\(faults=True\)"):
+                cluster.active.partition()
+            assert not any(
+                "faults" in path.read_text() for path in cluster.directory.glob("logs/*")
+            )
+            cluster.stop()
+            with pytest.raises(ClusterError, match="is not running"):
+                cluster.wait_for_active()
+            cluster.start()
+            assert run_hdfsd("dfs", "-cat", f"{cluster.url}/a", env=cluster.env).stdout == b"hello"
+
+    asyncio.run(use())
+
+
+@pytest.mark.parametrize(
+    ("arguments", "reason"),
+    [
+        ({"journalnodes": 2}, "use an odd number"),
+        ({"settings": {"dfs.journalnode.edit-cache-size.bytes": "much"}}, "edit-cache-size"),
+    ],
+)
+def test_a_cluster_that_cannot_start_says_why(
+    arguments: dict[str, object], reason: str, tmp_path: Path
+) -> None:
+    with pytest.raises(ClusterError, match=reason), Cluster(directory=tmp_path, **arguments):
+        pass
+    assert processes_in(tmp_path) == {}
