@@ -13,7 +13,7 @@ from itertools import islice
 from typing import TYPE_CHECKING, Self, cast
 
 from hdfsd.base.errors import ConfigError
-from hdfsd.injection.records import Kind
+from hdfsd.injection.records import EXCLUSION_MS, Kind
 from hdfsd.minicluster.topology import ROLES
 from hdfsd.testing.chaos_plan import ACTIVE, Step, steps, targets_by_kind
 from hdfsd.testing.control import Control
@@ -139,6 +139,8 @@ class Chaos:
             if isinstance(outcome, Fault):
                 outcome.heal()
         self._cluster.wait_until_healthy()
+        if step.target.startswith("dn"):
+            self._stopping.wait(EXCLUSION_MS / 1000)  # Clients still avoid that DataNode.
 
     def _inject(self, step: Step) -> Fault | str:
         cluster = self._cluster

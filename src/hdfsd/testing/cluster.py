@@ -16,7 +16,7 @@ from collections.abc import Collection, Mapping, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Self
 
-from hdfsd.injection.records import FaultRecord, Kind
+from hdfsd.injection.records import CLIENT_SETTINGS, FaultRecord, Kind
 from hdfsd.minicluster import cluster as local_cluster
 from hdfsd.minicluster.topology import NAMESERVICE
 from hdfsd.testing import namespace, replicas
@@ -59,12 +59,13 @@ class Cluster:
         daemons. A given `directory` is kept, and the default one is deleted by `close`. `timeout`
         limits each wait, in seconds. `options` are further options of `hdfsd cluster up`.
         """
+        keys = {**CLIENT_SETTINGS, **(settings or {})}
         self._options = [
             f"--namenodes={namenodes}",
             f"--datanodes={datanodes}",
             f"--journalnodes={journalnodes}",
             f"--volumes={volumes}",
-            *(f"-D{key}={_text_of(value)}" for key, value in (settings or {}).items()),
+            *(f"-D{key}={_text_of(value)}" for key, value in keys.items()),
             *([f"--zookeeper={zookeeper}"] if zookeeper else []),
             *(["--faults"] if faults else []),
             *options,

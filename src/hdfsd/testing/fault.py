@@ -53,9 +53,7 @@ class Fault:
         self.heal()
 
     def __str__(self) -> str:
-        record = self._record
-        hits = f" ({self.hits} of {record.count} calls)" if record.kind in OF_CALLS else ""
-        return f"{record}{hits}"
+        return str(self._record)
 
     def __repr__(self) -> str:
         return f"<Fault {self}>"

@@ -148,7 +148,7 @@ def test_a_call_whose_reply_is_dropped_has_been_carried_out(
     assert client.get_file_info(path).isdir
 
     fault = active.drop_replies("rename2", count=2)
-    client.rename(path, f"{path}2")  # The NameNode recognises the repeated call.
+    hdfs_cluster.fs.mv(path, f"{path}2")  # The NameNode recognises the repeated call.
     assert (fault.hits, hdfs_cluster.fs.ls(hdfs_tmp_path, detail=False)) == (2, [f"{path}2"])
 
 
