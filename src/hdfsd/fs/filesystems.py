@@ -266,6 +266,7 @@ class HdfsFileSystem:
 
     def reopen(self, path: str, *, new_block: bool = False) -> FileWriter:
         """Returns a writer that appends to a file, which the caller must keep alive and end."""
+        self._require_plain_transfers()
         request = client_namenode.AppendRequestProto(
             src=path,
             clientName=self._datanodes.client_name,

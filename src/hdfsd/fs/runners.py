@@ -48,11 +48,17 @@ class ThreadRunner:
     overlap and callers may have event loops of their own. The first call starts the thread."""
 
     def __init__(self) -> None:
-        self.thread: threading.Thread | None = None
+        self._thread: threading.Thread | None = None
+        self._submitter: threading.Thread | None = None
         self._loop: asyncio.AbstractEventLoop | None = None
         self._is_closed = False
-        # The lock is reentrant because the garbage collector may close a file at any point.
         self._lock = threading.RLock()
+
+    @property
+    def needs_this_thread(self) -> bool:
+        """Returns whether the calls of other threads can't finish while this thread waits. A
+        finalizer must ask this, because the garbage collector runs it at any point."""
+        return threading.current_thread() in (self._thread, self._submitter)
 
     def run(self, call: Coroutine[Any, Any, T]) -> T:
         """Waits for the result of a coroutine. Raises LinkError if the runner is closed first."""
@@ -60,7 +66,11 @@ class ThreadRunner:
             if self._is_closed:
                 call.close()
                 raise LinkError("Filesystem closed")
-            future = asyncio.run_coroutine_threadsafe(call, self._started_loop())
+            self._submitter = threading.current_thread()
+            try:
+                future = asyncio.run_coroutine_threadsafe(call, self._started_loop())
+            finally:
+                self._submitter = None
         try:
             return future.result()
         except concurrent.futures.CancelledError:
@@ -75,8 +85,10 @@ class ThreadRunner:
         if self._loop is None:
             # Unlike epoll, poll has no state in the kernel that a forked child would share.
             loop = _Loop(selectors.PollSelector())
-            self.thread = threading.Thread(target=loop.run_forever, name="hdfsd calls", daemon=True)
-            self.thread.start()
+            self._thread = threading.Thread(
+                target=loop.run_forever, name="hdfsd calls", daemon=True
+            )
+            self._thread.start()
             self._loop = loop
         return self._loop
 
@@ -84,13 +96,13 @@ class ThreadRunner:
         with self._lock:
             self._is_closed = True
             loop, self._loop = self._loop, None
-        if loop is None or self.thread is None:
+        if loop is None or self._thread is None:
             return
         try:
             asyncio.run_coroutine_threadsafe(_wind_up(clean_up), loop).result()
         finally:
             loop.call_soon_threadsafe(loop.stop)
-            self.thread.join()
+            self._thread.join()
             loop.close()
 
 

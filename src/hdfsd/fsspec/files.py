@@ -35,6 +35,7 @@ class ReadFile(AbstractBufferedFile):  # type: ignore[misc]
         path: str,
         size: int,
         fetch: Callable[[int, int], bytes],
+        /,
         **options: Any,
     ) -> None:
         self._fetch_range = fetch

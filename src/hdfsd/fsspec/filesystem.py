@@ -54,14 +54,14 @@ class _StripProtocol:
     instance can resolve a relative path, and refuse the URL of another cluster."""
 
     def __get__(self, instance: HdfsdFileSystem | None, owner: type) -> Callable[[Any], Any]:
-        def strip(path: Any) -> Any:
-            if isinstance(path, list):
-                return [strip(item) for item in path]
-            if instance is None:
-                return locations.split(stringify_path(path))[2]
-            return instance._absolute(path)
+        return partial(self._strip, instance)
 
-        return strip
+    def _strip(self, instance: HdfsdFileSystem | None, path: Any) -> Any:
+        if isinstance(path, list):
+            return [self._strip(instance, item) for item in path]
+        if instance is None:
+            return locations.split(stringify_path(path))[2]
+        return instance._absolute(path)
 
 
 class HdfsdFileSystem(AbstractFileSystem):  # type: ignore[misc]
@@ -143,7 +143,9 @@ class HdfsdFileSystem(AbstractFileSystem):  # type: ignore[misc]
 
     def _absolute(self, path: StrPath) -> str:
         text = stringify_path(path)
-        _, authority, name = locations.split(text)
+        user, authority, name = locations.split(text)
+        if user not in ("", self.user):
+            raise ValueError(f"Wrong FS: {text}, because this file system acts as {self.user}")
         if authority not in ("", self._authority) and not self._is_own(authority):
             raise ValueError(f"Wrong FS: {text}, expected: {self.unstrip_protocol('/')}")
         try:
@@ -358,12 +360,14 @@ class HdfsdFileSystem(AbstractFileSystem):  # type: ignore[misc]
             self._rename(source, inside if into and source != target else target)
 
     def _rename(self, source: str, target: str) -> None:
-        self.info(source)
+        kind = self.info(source)["type"]
         if source == target:
             return
         if target.startswith(f"{source.rstrip('/')}/"):
             raise _error(errno.EINVAL, source, f"a path can't be moved into itself ({target})")
-        if not self.exists(parent := self._parent(target)):
+        if (replaced := self._type(target)) not in (None, kind):
+            raise _error(errno.EISDIR if kind == "file" else errno.ENOTDIR, target)
+        if replaced is None and not self.exists(parent := self._parent(target)):
             self.makedirs(parent, exist_ok=True)
         with self._at(source) as (hdfs, _):
             hdfs.move(source, target, overwrite=True)
@@ -505,6 +509,10 @@ class HdfsdFileSystem(AbstractFileSystem):  # type: ignore[misc]
         view = memoryview(value)
         with self.open(path, "xb" if mode == "create" else "wb", **kwargs) as file:
             file.write(view)
+
+    def put_file(self, lpath: StrPath, rpath: StrPath, *args: Any, **kwargs: Any) -> None:
+        # The inherited method would create the parents of a relative path under the root.
+        super().put_file(lpath, self._absolute(rpath), *args, **kwargs)
 
     def cp_file(self, path1: StrPath, path2: StrPath, **kwargs: Any) -> None:
         """Copies a file through this process, because HDFS can't copy."""

@@ -100,7 +100,7 @@ class Session:
             # Some versions of Python start no threads while the process exits.
             logged()
             return
-        if threading.current_thread() not in (self._runner.thread, *self._renewers):
+        if not (self._runner.needs_this_thread or threading.current_thread() in self._renewers):
             closing.join(UNASKED_CLOSE_S)
 
 

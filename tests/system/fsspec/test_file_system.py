@@ -1,0 +1,475 @@
+"""The fsspec file system on a real cluster, which all tests of this file share."""
+
+from __future__ import annotations
+
+import asyncio
+import errno
+import gc
+import os
+import pickle
+import random
+import subprocess
+import sys
+import threading
+import tracemalloc
+import uuid
+from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
+from datetime import UTC, datetime
+from functools import partial
+from pathlib import Path
+from typing import Any
+
+import fsspec
+import pytest
+from fsspec.tests import abstract
+
+from hdfsd.client import file_writer
+from hdfsd.fs.filesystems import HdfsFileSystem
+from hdfsd.fsspec import HdfsdFileSystem
+from tests.support.real.mini_cluster import MiniCluster, StartCluster
+from tests.support.waiting import wait_for
+
+pytestmark = pytest.mark.system
+
+MIB = 1 << 20
+DATA = random.Random(1).randbytes(2 * MIB + 1000)
+Connect = Callable[..., HdfsdFileSystem]
+
+
+@pytest.fixture(scope="module")
+def cluster(start_cluster: StartCluster) -> MiniCluster:
+    return start_cluster("--journalnodes", "1", "--datanodes", "2", keys={"dfs.replication": 2})
+
+
+@pytest.fixture(scope="module")
+def connect(cluster: MiniCluster) -> Connect:
+    # A client looks again soon if the NameNode does not know the replicas of a block yet.
+    settings = {"dfs.client.block.write.locateFollowingBlock.initial.delay.ms": 10}
+    settings["dfs.client.block.write.locateFollowingBlock.retries"] = 12
+    return partial(
+        HdfsdFileSystem, conf_dir=cluster.conf_dir, settings=settings, skip_instance_cache=True
+    )
+
+
+@pytest.fixture(scope="module")
+def fs(connect: Connect) -> Iterator[HdfsdFileSystem]:
+    with connect() as made:
+        yield made
+
+
+@pytest.fixture
+def top(fs: HdfsdFileSystem) -> str:
+    path = f"/{uuid.uuid4().hex}"
+    fs.mkdir(path)
+    return path
+
+
+@pytest.fixture
+def calls(monkeypatch: pytest.MonkeyPatch) -> list[str]:
+    """The methods that the NameNode has answered without an error."""
+    answered: list[str] = []
+    call = HdfsFileSystem._call_proxy
+
+    async def noted(self: HdfsFileSystem, method: str, request: Any) -> Any:
+        answer = await call(self, method, request)
+        answered.append(method)
+        return answer
+
+    monkeypatch.setattr(HdfsFileSystem, "_call_proxy", noted)
+    return answered
+
+
+class TestAbstractSuite(
+    abstract.AbstractCopyTests,
+    abstract.AbstractGetTests,
+    abstract.AbstractPutTests,
+    abstract.AbstractOpenTests,
+    abstract.AbstractPipeTests,
+    abstract.AbstractFixtures,
+):
+    @pytest.fixture
+    def fs(self, fs: HdfsdFileSystem) -> HdfsdFileSystem:
+        return fs
+
+    @pytest.fixture
+    def fs_path(self, top: str) -> str:
+        return top
+
+
+# -- names and attributes
+
+
+def test_listings_are_current(fs: HdfsdFileSystem, connect: Connect, top: str) -> None:
+    assert fs.ls(top) == []
+    with connect() as other:
+        other.pipe({f"{top}/a": b"1", f"{top}/d/b": b"22", f"{top}/d/e/c.csv": b"4444"})
+    assert fs.ls(top, detail=False) == [f"{top}/a", f"{top}/d"]
+    assert fs.ls(f"{top}/a") == [fs.info(f"{top}/a")]
+    assert fs.find(top) == [f"{top}/a", f"{top}/d/b", f"{top}/d/e/c.csv"]
+    assert fs.find(top, maxdepth=1, withdirs=True) == [top, f"{top}/a", f"{top}/d"]
+    assert fs.find(f"{top}/a", detail=True)[f"{top}/a"]["size"] == 1
+    assert fs.glob(f"hdfsd://{top}/**/*.csv") == [f"{top}/d/e/c.csv"]
+    assert [files for _, _, files in fs.walk(top)] == [["a"], ["b"], ["c.csv"]]
+    assert (fs.du(top), fs.du(top, maxdepth=2)) == (7, 3)
+    assert fs.du(f"{top}/d/e", total=False) == {f"{top}/d/e/c.csv": 4}
+    assert not fs.exists(f"{top}/a/below")
+
+
+def test_a_tree_is_renamed_and_deleted_in_one_call(
+    fs: HdfsdFileSystem, top: str, calls: list[str]
+) -> None:
+    fs.pipe({f"{top}/d/{name}": b"" for name in ("a", "e/b")})
+    calls.clear()
+    fs.mv(f"{top}/d", f"{top}/moved", recursive=True)
+    assert [call for call in calls if call != "getFileInfo"] == ["rename2"]
+    assert fs.find(top) == [f"{top}/moved/a", f"{top}/moved/e/b"]
+    with pytest.raises(OSError, match="non empty"):
+        fs.rm(f"{top}/moved", recursive=True, maxdepth=1)
+    calls.clear()
+    fs.rm(f"{top}/moved", recursive=True)
+    assert calls == ["delete"]
+    assert fs.ls(top) == []
+
+
+def test_mv_replaces_files_and_enters_directories(fs: HdfsdFileSystem, top: str) -> None:
+    fs.pipe({f"{top}/{name}": name.encode() for name in ("a", "b", "c1", "c2", "d")})
+    fs.mv(f"{top}/a", f"{top}/b")
+    fs.mv(f"{top}/c?", f"{top}/new/dir")
+    fs.mv(f"{top}/b", f"{top}/new")
+    fs.mv([f"{top}/d"], [f"{top}/e"])
+    fs.mv(f"{top}/new", f"{top}/new")
+    expected = {"e": b"d", "new/b": b"a", "new/dir/c1": b"c1", "new/dir/c2": b"c2"}
+    assert fs.cat(fs.find(top)) == {f"{top}/{name}": data for name, data in expected.items()}
+
+
+def test_odd_characters_are_part_of_a_name(fs: HdfsdFileSystem, top: str) -> None:
+    names = [f"{top}/{name}" for name in ("a b", "#?%20;&=+", "é😀", "a[1]", "a1", "*", "\\\n'")]
+    for name in names:
+        fs.pipe_file(f"hdfsd://{name}", name.encode())
+    assert fs.find(top) == sorted(names)
+    assert [fs.cat_file(Path(name)).decode() for name in names] == names
+    fs.mv(f"{top}/a[1]", f"{top}/b[1]")
+    fs.rm([f"{top}/*", f"{top}/b[1]"])
+    assert set(names) - set(fs.find(top)) == {f"{top}/*", f"{top}/a[1]"}
+
+
+def test_a_relative_path_is_in_the_home_directory(
+    fs: HdfsdFileSystem, top: str, tmp_path: Path
+) -> None:
+    (tmp_path / "f").write_bytes(b"x")
+    fs.put_file(tmp_path / "f", "relative/f")
+    assert fs.glob("relative/*") == [f"/user/{fs.user}/relative/f"]
+    assert not fs.exists("/relative")
+
+
+def test_attributes_are_set_and_shown(fs: HdfsdFileSystem, connect: Connect, top: str) -> None:
+    def shown(*keys: str) -> list[Any]:
+        return [fs.info(path)[key] for key in keys]
+
+    path = f"{top}/f"
+    with connect(replication=1, block_size="2m") as other:
+        other.touch(path)
+    assert shown("replication", "block_size", "mode") == [1, 2 * MIB, 0o100644]
+    fs.pipe_file(path, b"x", replication=1, block_size=MIB, permission=0o600)
+    assert shown("replication", "block_size", "mode") == [1, MIB, 0o100600]
+    fs.chmod(path, 0o640)
+    fs.chown(path, "bob", "staff")
+    fs.set_replication(path, 2)
+    assert shown("mode", "owner", "group", "replication") == [0o100640, "bob", "staff", 2]
+    fs._session.hdfs.set_times(path, 1500, -1)
+    assert fs.modified(path) == datetime(1970, 1, 1, 0, 0, 1, 500_000, UTC)
+    fs.touch(path, truncate=False)
+    assert fs.modified(path).year > 2000
+    assert fs.size(path) == 1
+
+
+# -- errors
+
+ERRORS: dict[str, int] = {
+    "info missing": errno.ENOENT,
+    "ls missing": errno.ENOENT,
+    "du missing": errno.ENOENT,
+    "cat_file missing": errno.ENOENT,
+    "rm missing": errno.ENOENT,
+    "rm missing*": errno.ENOENT,
+    "rmdir missing": errno.ENOENT,
+    "mv missing new": errno.ENOENT,
+    "cp_file missing new": errno.ENOENT,
+    "mkdir_only missing/d": errno.ENOENT,
+    "mkdir dir": errno.EEXIST,
+    "makedirs dir": errno.EEXIST,
+    "makedirs_ok file": errno.EEXIST,
+    "exclusive file": errno.EEXIST,
+    "exclusive dir": errno.EEXIST,
+    "exclusive open": errno.EEXIST,
+    "append open": errno.EBUSY,
+    "cat_file dir": errno.EISDIR,
+    "touch dir": errno.EISDIR,
+    "append dir": errno.EISDIR,
+    "rm_file dir": errno.EISDIR,
+    "rmdir file": errno.ENOTDIR,
+    "mkdir file/d": errno.ENOTDIR,
+    "touch file/f": errno.ENOTDIR,
+    "cat_file file/f": errno.ENOTDIR,
+    "mv dir file": errno.ENOTDIR,
+    "mv dir file/d": errno.ENOTDIR,
+    "rmdir dir": errno.ENOTEMPTY,
+    "rm dir": errno.ENOTEMPTY,
+    "mv other/dir .": errno.ENOTEMPTY,
+    "mv dir dir/below": errno.EINVAL,
+    "cp_file file file": errno.EINVAL,
+    "touch a:b": errno.EINVAL,
+    "touch \udcff": errno.EILSEQ,
+    f"touch {'x' * 256}": errno.ENAMETOOLONG,
+    "rm ..": errno.EPERM,
+}
+
+
+def test_errors_are_those_of_python(fs: HdfsdFileSystem, top: str) -> None:
+    special = {
+        "mkdir_only": partial(fs.mkdir, create_parents=False),
+        "makedirs_ok": partial(fs.makedirs, exist_ok=True),
+        "exclusive": partial(fs.open, mode="xb"),
+        "append": partial(fs.open, mode="ab"),
+    }
+
+    def number_of(line: str) -> object:
+        method, *names = line.split()
+        with pytest.raises(OSError) as raised:
+            (special.get(method) or getattr(fs, method))(*(f"{top}/{name}" for name in names))
+        return raised.value.errno if raised.value.errno == ERRORS[line] else str(raised.value)
+
+    fs.pipe({f"{top}/file": b"kept", f"{top}/dir/f": b"", f"{top}/other/dir/f": b""})
+    with fs.open(f"{top}/open", "wb"):
+        before = fs.find(top, withdirs=True, detail=True)
+        assert {line: number_of(line) for line in ERRORS} == ERRORS
+        assert fs.find(top, withdirs=True, detail=True) == before
+
+
+def test_bad_arguments_leave_the_file_alone(fs: HdfsdFileSystem, top: str) -> None:
+    fs.pipe_file(path := f"{top}/f", b"kept")
+    for kind, message, options in (
+        (NotImplementedError, "no mode 'r[+]b'", {"mode": "r+"}),
+        (ValueError, "no multiple of dfs.bytes-per-checksum", {"block_size": MIB + 1}),
+        (ValueError, "must be a positive int", {"replication": 0}),
+        (OSError, "exceeds maximum", {"replication": 1000}),
+        (TypeError, "replicas", {"replicas": 2}),
+    ):
+        with pytest.raises(kind, match=message):
+            fs.open(path, **{"mode": "wb", **options})
+    with pytest.raises(TypeError):
+        fs.pipe_file(path, "text")
+    assert fs.cat_file(path) == b"kept"
+
+
+def test_another_user_has_other_permissions(
+    fs: HdfsdFileSystem, connect: Connect, top: str
+) -> None:
+    fs.pipe({f"{top}/private/f": b"", f"{top}/public/f": b""})
+    fs.chmod(f"{top}/private", 0o700)
+    with connect(user="bob") as bob:
+        with pytest.raises(PermissionError, match="Permission denied: user=bob, access=WRITE"):
+            bob.touch(f"{top}/f")
+        with pytest.raises(PermissionError):
+            bob.find(top)
+        with pytest.raises(PermissionError):
+            list(bob.walk(top, on_error="raise"))
+        assert bob.glob(f"{top}/*/f") == [f"{top}/public/f"]
+
+
+def test_a_failed_write_is_reported_again_by_close(
+    fs: HdfsdFileSystem, cluster: MiniCluster, top: str
+) -> None:
+    cluster.must("dfsadmin", "-setSpaceQuota", "3m", top)
+    file = fs.open(f"{top}/f", "wb", block_size=MIB)
+    for step in (partial(file.write, DATA), file.flush, file.close):
+        with pytest.raises(OSError, match="DiskSpace quota") as raised:
+            step()
+        assert raised.value.errno == errno.EDQUOT
+    assert file.closed
+    fs.pipe_file(f"{top}/f", b"small", block_size=MIB)
+
+
+# -- content
+
+
+def test_ranges_are_slices_across_blocks(fs: HdfsdFileSystem, top: str) -> None:
+    fs.pipe_file(path := f"{top}/f", DATA, block_size=MIB)
+    ranges = [(None, None), (MIB - 3, 2 * MIB + 3), (MIB, MIB + 1), (-7, None), (-9, -2), (5, 2)]
+    for start, end in [*ranges, (2 * MIB, 9 * MIB), (9 * MIB, None), (-9 * MIB, 4)]:
+        assert fs.cat_file(path, start, end) == DATA[start:end]
+    with fs.open(path, block_size=1000) as file:
+        file.seek(MIB - 5)
+        assert file.read(10) == DATA[MIB - 5 : MIB + 5]
+        with pickle.loads(pickle.dumps(file)) as copy:
+            assert copy.read(10) == DATA[MIB + 5 : MIB + 15]
+            copy.fs.close()
+        file.seek(-4, os.SEEK_END)
+        assert (file.read(), file.read()) == (DATA[-4:], b"")
+
+
+def test_text_is_created_appended_and_read_by_lines(fs: HdfsdFileSystem, top: str) -> None:
+    lines = ["é\n", "x" * 9000 + "\n", "\n", "end"]
+    for line in lines:
+        with fs.open(f"{top}/f", "a", encoding="utf-8") as file:
+            file.write(line)
+    assert fs.read_text(f"{top}/f", encoding="utf-8") == "".join(lines)
+    with fs.open(f"{top}/f") as file:
+        assert file.readline(1) == b"\xc3"
+        file.seek(0)
+        assert [line.decode() for line in file] == lines
+    with fs.open(f"{top}/f", "ab") as file:
+        assert file.tell() == 9008
+
+
+def test_flush_shows_data_to_readers_and_fsync_to_listings(fs: HdfsdFileSystem, top: str) -> None:
+    with fs.open(path := f"{top}/f", "wb", block_size=MIB) as file:
+        for end in (5, 700, MIB, MIB + 5):
+            file.write(DATA[file.tell() : end])
+            file.flush()
+            assert fs.cat_file(path) == DATA[:end]
+            file.fsync()
+            assert fs.size(path) == end
+    with pytest.raises(ValueError, match="closed file"):
+        file.write(b"x")
+
+
+def test_large_files_pass_through_little_memory(fs: HdfsdFileSystem, top: str) -> None:
+    tracemalloc.start()
+    try:
+        with fs.open(f"{top}/f", "wb", replication=1) as file:
+            for _ in range(24):
+                file.write(DATA)
+        fs.cp_file(f"{top}/f", f"{top}/copy", replication=1)
+        with fs.open(f"{top}/copy") as file:
+            assert all(file.read(len(DATA)) == DATA for _ in range(24))
+        assert tracemalloc.get_traced_memory()[1] < 24 * MIB
+    finally:
+        tracemalloc.stop()
+        fs.rm(top, recursive=True)
+
+
+def test_a_transaction_shows_its_files_at_the_end_or_never(fs: HdfsdFileSystem, top: str) -> None:
+    fs.pipe_file(f"{top}/a", b"old")
+    with pytest.raises(NotImplementedError, match="append"), fs.transaction:
+        fs.pipe({f"{top}/a": b"lost", f"{top}/b": b"lost"})
+        fs.open(f"{top}/a", "ab")
+    assert fs.cat(fs.find(top)) == {f"{top}/a": b"old"}
+    with fs.transaction:
+        fs.pipe({f"{top}/a": b"new", f"{top}/b": b"b"})
+        assert fs.cat(f"{top}/[ab]") == {f"{top}/a": b"old"}
+    assert fs.cat(fs.find(top)) == {f"{top}/a": b"new", f"{top}/b": b"b"}
+
+
+# -- the caller's process
+
+
+def test_threads_and_event_loops_share_an_instance(connect: Connect, top: str) -> None:
+    async def round_trip(number: int) -> bytes:
+        shared.pipe_file(f"{top}/{number}", DATA[: number * 9000])
+        return shared.cat_file(f"{top}/{number}")
+
+    with connect() as shared, ThreadPoolExecutor(8) as pool:
+        read = list(pool.map(lambda number: asyncio.run(round_trip(number)), range(16)))
+    assert read == [DATA[: number * 9000] for number in range(16)]
+
+
+@pytest.mark.parametrize("is_closed", [True, False], ids=["closed", "forgotten"])
+def test_an_instance_finishes_its_files_and_leaves_nothing_behind(
+    fs: HdfsdFileSystem, connect: Connect, top: str, is_closed: bool
+) -> None:
+    def resources() -> set[object]:
+        return {*threading.enumerate(), *os.listdir("/proc/self/fd")}
+
+    gc.collect()
+    before = resources()
+    other = connect()
+    file = other.open(f"{top}/f", "wb")
+    file.write(DATA)
+    if is_closed:
+        other.close()
+        assert file.closed
+        assert other.exists(top)
+        other.close()
+        other.close()
+    else:
+        del other, file
+    wait_for("the end of threads and connections", lambda: resources() <= before)
+    assert fs.size(f"{top}/f") == len(DATA)
+
+
+def test_an_idle_file_keeps_its_lease_and_its_pipeline(
+    connect: Connect, top: str, calls: list[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(file_writer, "LEASE_RENEWAL_MS", 10)
+    with connect() as other:
+        other._session._heartbeat_s = 0.01
+        with other.open(f"{top}/f", "wb") as file:
+            file.write(DATA)
+            file.flush()
+            connection = file._upload.writer._writing._connection
+            connection._sent_s = long_ago_s = connection._sent_s - 3600
+            wait_for("a heartbeat", lambda: connection._sent_s > long_ago_s)
+            wait_for("two renewals", lambda: calls.count("renewLease") >= 2)
+        assert "updatePipeline" not in calls
+
+
+def run_program(name: str, url: str, **environment: str) -> str:
+    inherited = {key: value for key, value in os.environ.items() if key != "HADOOP_CONF_DIR"}
+    command = [sys.executable, "-P", "-Walways::ResourceWarning", Path(__file__).with_name(name)]
+    done = subprocess.run(
+        [*command, url], env=inherited | environment, capture_output=True, text=True, check=False
+    )
+    assert (done.returncode, done.stderr) == (0, "")
+    return done.stdout
+
+
+def test_a_program_without_site_files_forks_and_exits(
+    fs: HdfsdFileSystem, cluster: MiniCluster, top: str
+) -> None:
+    port = cluster.address(cluster.wait_for_active()["id"]).port
+    run_program("guest.py", f"hdfsd://localhost:{port}{top}")
+    expected = {"child": b"EBADF", "late": b"late", "left open": b"before, after"}
+    assert fs.cat(f"{top}/*") == {f"{top}/{name}": data for name, data in expected.items()}
+    assert fs.size(f"{top}/left open") == 13
+
+
+def test_urls_work_with_compression_and_caches(
+    fs: HdfsdFileSystem, cluster: MiniCluster, top: str, tmp_path: Path
+) -> None:
+    options = {"conf_dir": cluster.conf_dir, "skip_instance_cache": True}
+    with fsspec.open(f"hdfsd://{top}/f.gz", "wt", compression="infer", **options) as file:
+        file.write("text")
+    for cache in ("simplecache", "filecache"):
+        url = f"{cache}::{fs.unstrip_protocol(top)}/f.gz"
+        storage = {cache: {"cache_storage": str(tmp_path / cache), "skip_instance_cache": True}}
+        with fsspec.open(url, "rt", compression="gzip", hdfsd=options, **storage) as file:
+            assert file.read() == "text"
+
+
+def test_pandas_pyarrow_polars_and_duckdb(cluster: MiniCluster, top: str) -> None:
+    used = run_program("data_frames.py", f"hdfsd://{top}", HADOOP_CONF_DIR=str(cluster.conf_dir))
+    assert used.split() == ["use_pandas", "use_pyarrow", "use_polars", "use_duckdb"]
+
+
+# -- faults, which come last
+
+
+def test_files_continue_through_a_failover_and_the_loss_of_a_datanode(
+    fs: HdfsdFileSystem, cluster: MiniCluster, top: str, calls: list[str]
+) -> None:
+    fs.pipe_file(f"{top}/old", DATA, block_size=MIB)
+    with fs.open(f"{top}/old") as reading, fs.open(f"{top}/new", "wb", block_size=MIB) as writing:
+        writing.write(DATA)
+        writing.flush()
+        # Both DataNodes are in the pipeline, and the reader would ask this one first.
+        port = reading._fetch_range.args[1]._blocks[0].locs[0].id.xferPort
+        victim = next(n for n in cluster.ids("datanode") if cluster.address(n, "data").port == port)
+        for daemon in (victim, cluster.wait_for_active()["id"]):
+            cluster.hold(daemon)
+            cluster.kill(daemon)
+        assert reading.read() == DATA
+        writing.write(DATA)
+    assert "updatePipeline" in calls
+    assert fs.cat_file(f"{top}/new") == DATA + DATA
