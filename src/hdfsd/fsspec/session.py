@@ -102,6 +102,8 @@ class Session:
             return
         if not (self._runner.needs_this_thread or threading.current_thread() in self._renewers):
             closing.join(UNASKED_CLOSE_S)
+            if closing.is_alive() and (paths := sorted(each.path for each in self.uploads.copy())):
+                log.warning("the program left files open that are not closed yet: %s", paths)
 
 
 class Upload:
