@@ -327,7 +327,7 @@ class HdfsdFileSystem(AbstractFileSystem):  # type: ignore[misc]
 
     def _matches(self, paths: StrPath | Sequence[StrPath]) -> list[str]:
         """Expands patterns. An existing name such as `a[1]` means itself, and never `a1`."""
-        names = []
+        names: list[str] = []
         for path in [paths] if isinstance(paths, str | os.PathLike) else paths:
             name = self._absolute(path)
             is_pattern = has_magic(name) and not self.exists(name)
