@@ -1,6 +1,6 @@
 """Adapter. Command blocks and files of a documentation page, as a reader would use them.
 
-A `sh` block is run, and a `text` block is only shown. Any other is a file; a comment first has its
+A `sh` block is run. A block in another language is a file; its first line is a comment with the
 name. `<!-- not run: REASON -->` or `<!-- needs: hadoop -->` before a block limits where it runs.
 """
 
@@ -41,7 +41,7 @@ def blocks_of(page: str) -> list[Block]:
 def files_of(page: str) -> Iterator[tuple[str, str]]:
     """Name and content of each."""
     for block in blocks_of(page):
-        if block.language not in ("sh", "text"):
+        if block.language != "sh" and block.mark != "not run":
             assert block.title, f"{page}: a file without a name: {block.text[:60]}"
             yield block.title, block.text
 

@@ -113,11 +113,12 @@ class HdfsdFileSystem(AbstractFileSystem):  # type: ignore[misc]
         """The session of each process id. A forked child never touches that of its parent."""
         weakref.finalize(self, _close_forgotten, self._sessions)
 
-    def close(self) -> None:
-        """Closes the files that are being written, the connections and the threads. A later
+    def close(self, *, complete: bool = True) -> None:
+        """Closes the files that are being written, the connections and the threads. If `complete`
+        is false, those files stay open in HDFS, and nothing waits for the cluster. A later
         operation connects again, because fsspec may share an instance between callers."""
         if (session := self._sessions.pop(os.getpid(), None)) is not None:
-            session.close()
+            session.close(complete=complete)
 
     def __enter__(self) -> Self:
         return self

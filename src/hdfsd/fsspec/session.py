@@ -64,14 +64,14 @@ class Session:
             if uploads := self.uploads.copy():
                 uploads.pop().writer.renew_lease()
 
-    def close(self) -> None:
+    def close(self, *, complete: bool = True) -> None:
         """Closes the open files, then the connections and threads. Raises the first OSError of a
         file after all that."""
         failures = []
         try:
             for upload in self.uploads.copy():
                 try:
-                    upload.close()
+                    upload.close(complete=complete)
                 except OSError as error:
                     failures.append(error)
         finally:

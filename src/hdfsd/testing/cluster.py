@@ -142,7 +142,7 @@ class Cluster:
         finally:
             file_system, self._file_system = self._file_system, None
             if file_system is not None:
-                file_system.close()
+                file_system.close(complete=False)  # The test may have left no NameNode.
 
     def __enter__(self) -> Self:
         if self._is_own and self not in RUNNING:

@@ -66,6 +66,10 @@ def test_a_cluster_works_inside_an_event_loop_and_starts_again_with_its_data() -
                 cluster.wait_for_active()
             cluster.start()
             assert run_hdfsd("dfs", "-cat", f"{cluster.url}/a", env=cluster.env).stdout == b"hello"
+            left_open = cluster.fs.open("/open", "wb")
+            for namenode in cluster.namenodes:
+                namenode.freeze()
+        left_open.close()  # The end of the cluster has abandoned the file instead of waiting.
 
     asyncio.run(use())
 
