@@ -16,7 +16,7 @@ from hdfsd.failover.health import HealthState
 Json = Mapping[str, Any]
 ACTIVE = "active"
 STARTED_AGAIN = "its process was started again"
-REPLACED = "the lock was freed"
+REPLACED = "another NameNode took over"
 
 
 @dataclass(frozen=True, slots=True)
@@ -51,6 +51,9 @@ class _Event:
     why: str = ""
     free_since_ms: int = 0
     """When the change to a new active NameNode began. No other NameNode was active from then on."""
+    former: str = ""
+    former_ended_by: str = ""
+    """What the new active NameNode's controller found out about the `former` one."""
 
 
 def active_periods(nodes: Sequence[Json]) -> list[ActivePeriod]:
@@ -73,6 +76,8 @@ def active_periods(nodes: Sequence[Json]) -> list[ActivePeriod]:
             if last is not None and last.ended_wall_ms is not None:
                 gap_ms = max(0, event.wall_ms - last.ended_wall_ms)
             periods.append(ActivePeriod(event.namenode, event.wall_ms, event.why, None, "", gap_ms))
+        if event.former_ended_by and len(periods) > 1 and periods[-2].namenode == event.former:
+            periods[-2] = replace(periods[-2], ended_by=event.former_ended_by)
     return periods
 
 
@@ -104,4 +109,12 @@ def _begins_of_controller(name: str, controller: Json) -> Iterator[_Event]:
     for failover in controller.get("failovers", ()):
         if failover["succeeded"]:
             began_ms = failover["began_wall_ms"]
-            yield _Event(began_ms + failover["millis"], True, name, failover["cause"], began_ms)
+            yield _Event(
+                began_ms + failover["millis"],
+                True,
+                name,
+                failover["cause"],
+                began_ms,
+                failover.get("former", ""),
+                failover.get("former_ended_by", ""),
+            )

@@ -12,6 +12,7 @@ from collections.abc import Awaitable, Callable, Coroutine, Mapping
 from typing import Any, Protocol
 
 from hdfsd.base.errors import HdfsdError, LinkError
+from hdfsd.failover.causes import OWN_BREADCRUMB
 from hdfsd.failover.elector import (
     REST_MS,
     ElectionAction,
@@ -260,7 +261,9 @@ class Candidate:
         if lock is None or not lock.mine:
             return ElectionEvent(EventKind.LOCK_CHANGED, effect.ticket)
         if found is None or self.elector.is_own(found.data):
-            return ElectionEvent(EventKind.NO_OLD_ACTIVE, effect.ticket, breadcrumb=found)
+            detail = "" if found is None else OWN_BREADCRUMB
+            kind = EventKind.NO_OLD_ACTIVE
+            return ElectionEvent(kind, effect.ticket, detail=detail, breadcrumb=found)
         return ElectionEvent(EventKind.OLD_ACTIVE, effect.ticket, breadcrumb=found)
 
     async def _fence(self, effect: ElectionEffect) -> ElectionEvent:

@@ -7,7 +7,7 @@ active and why, what would happen now if something failed, and the last failover
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any
 
 from hdfsd.config.configuration import Configuration
@@ -16,8 +16,10 @@ from hdfsd.config.nameservices import NameNodeAddresses
 from hdfsd.config.settings.failover import HealthSettings
 from hdfsd.config.web_addresses import url_of
 from hdfsd.failover.active_periods import active_periods
+from hdfsd.failover.causes import OWN_BREADCRUMB, dead_process
 from hdfsd.failover.forecast import UNKNOWN, NodeView, Timing, forecast, obstacle_in_controller
 from hdfsd.failover.policy import ServiceState
+from hdfsd.failover.timeline import with_reason
 
 
 @dataclass(slots=True)
@@ -92,6 +94,7 @@ def explanation(
     nameservice: str, reports: Sequence[NodeReport], timing: Timing, now: int
 ) -> dict[str, Any]:
     """Returns the whole explanation, as `--json` prints it. `now` is in milliseconds since 1970."""
+    reports = [_with_restarts(node, reports) for node in reports]
     views = [node.view() for node in reports]
     namenodes = [node.as_json() for node in reports]
     return {
@@ -107,6 +110,37 @@ def explanation(
         "failovers": _failovers(reports),
         "active_periods": [period.as_json() for period in active_periods(namenodes)],
     }
+
+
+def _with_restarts(node: NodeReport, reports: Sequence[NodeReport]) -> NodeReport:
+    """Completes the causes of a controller's failovers. A NameNode that was killed and started
+    again in time answers while it is fenced, so only its own record shows that it died."""
+    if not node.controller.get("failovers"):
+        return node
+    records = {other.addresses.node_id: other.transition_records for other in reports}
+
+    def completed(failover: dict[str, Any]) -> dict[str, Any]:
+        former = failover.get("former", "")
+        if any(step["detail"] == OWN_BREADCRUMB for step in failover.get("steps", ())):
+            former = node.addresses.node_id
+        before = [
+            r for r in records.get(former, ()) if r["began_wall_ms"] < failover["began_wall_ms"]
+        ]
+        if failover.get("former_ended_by") or not _was_never_active(before):
+            return failover
+        ended_by = f"{dead_process(former)} and was started again"
+        cause = with_reason(failover["cause"], ended_by)
+        return {**failover, "cause": cause, "former": former, "former_ended_by": ended_by}
+
+    failovers = [completed(failover) for failover in node.controller["failovers"]]
+    return replace(node, controller={**node.controller, "failovers": failovers})
+
+
+def _was_never_active(records: Sequence[dict[str, Any]]) -> bool:
+    """Returns whether the transitions go back to the start of a process, and none made it
+    active."""
+    is_complete = bool(records) and records[0]["from"] == "initializing"
+    return is_complete and all(record["to"] != "active" for record in records)
 
 
 def _active(reports: Sequence[NodeReport]) -> dict[str, Any] | None:

@@ -144,13 +144,19 @@ class Fencer:
         return self._plan.methods
 
     async def fence(
-        self, namenode: NameNodeAddresses, no_answer_reason: Awaitable[str | None] | None = None
+        self,
+        namenode: NameNodeAddresses,
+        no_answer_reason: Awaitable[str | None] | None = None,
+        *,
+        on_asked: Callable[[str | None], None] = lambda _: None,
     ) -> str:
         """Fences a node and returns how. Raises FencingFailed with the result of every method.
 
         `no_answer_reason` returns why the NameNode will not answer, or None if that is unknown.
+        `on_asked` receives the result of `try_graceful` before any method runs.
         """
         refusal = await self.try_graceful(namenode, no_answer_reason)
+        on_asked(refusal)
         if refusal is None:
             return f"{describe(namenode)} became standby when it was asked"
         return await self.force((namenode, None))

@@ -14,6 +14,7 @@ from hdfsd.base.errors import CorruptData, HdfsdError, ServiceFailed, StorageErr
 from hdfsd.config.nameservices import NameNodeAddresses
 from hdfsd.config.settings.failover import FailoverSettings
 from hdfsd.failover.calls import RequestSource
+from hdfsd.failover.causes import FormerController, cause_of
 from hdfsd.failover.elector import ElectionState
 from hdfsd.failover.fencing import Fencer, FencingPlan, FencingPorts
 from hdfsd.failover.history import History
@@ -90,21 +91,33 @@ class NameNodeControl:
                 )
             log.info("fencing %s, which was active before", describe(target))
             self._history.timeline.add_cause(f"{describe(target)} was active before")
-            return await self._fencer.fence(target, self._known_not_to_answer(target))
+            controller, name = FormerController(), target.node_id
+
+            def record_cause(refusal: str | None) -> None:
+                self._history.timeline.add_former(name, cause_of(name, refusal, controller))
+
+            return await self._fencer.fence(
+                target, self._known_not_to_answer(target, controller), on_asked=record_cause
+            )
         except HdfsdError as error:
             status = f"Unable to fence old active: {error}"
             self._history.attempt_ended(succeeded=False, status=status)
             raise
 
-    async def _known_not_to_answer(self, target: NameNodeAddresses) -> str | None:
-        """Returns why the NameNode will not answer, if its own controller reports a reason.
-        Hadoop's controllers can't report that."""
+    async def _known_not_to_answer(
+        self, target: NameNodeAddresses, controller: FormerController
+    ) -> str | None:
+        """Returns why the NameNode will not answer, if its own controller reports a reason, and
+        stores the answer in `controller`. Hadoop's controllers can't report that."""
         extensions = self._clients.extensions(target.zkfc)
         try:
             health = json.loads(await extensions.call(EXPLAIN, deadline_ms=PEER_MS))["health"]
-            if health["is_mute"]:
-                return f"its controller reports that {health['reason']}"
+            controller.is_mute, controller.reason = health["is_mute"], str(health["reason"])
+            controller.health = health.get("state", "")
+            if controller.is_mute:
+                return f"its controller reports that {controller.reason}"
         except (HdfsdError, ValueError, KeyError, TypeError) as error:
+            controller.error = str(error)
             log.info("the controller of %s does not report its health: %s", describe(target), error)
         finally:
             await extensions.close()

@@ -33,6 +33,15 @@ LOCK_FOUND_FREE = "the lock was free when this controller checked it"
 LOCK_FOUND_OURS = "this controller held the lock already"
 
 
+def with_reason(cause: str, reason: str) -> str:
+    """Replaces the state of the lock in a failover's cause with the reason for that state. The
+    cause of a requested failover stays as it is."""
+    for lock in (LOCK_FREED, LOCK_FOUND_FREE, LOCK_FOUND_OURS):
+        if cause.startswith(lock):
+            return reason + cause.removeprefix(lock)
+    return cause
+
+
 @dataclass(frozen=True, slots=True)
 class Moment:
     """The current time on both clocks."""
@@ -66,6 +75,10 @@ class Failover:
     """Whether the NameNode became active; None while the failover is running."""
     namenode: str = ""
     """The NameNode's own record: its steps and the last transaction."""
+    former: str = ""
+    """The id of the NameNode that was fenced; "" if none was."""
+    former_ended_by: str = ""
+    """What had happened to that NameNode; "" if that is unknown."""
 
     def describe(self) -> str:
         """Describes the failover in one line, for the log."""
@@ -83,6 +96,8 @@ class Failover:
             "succeeded": self.succeeded,
             "outcome": self.outcome,
             "namenode_record": self.namenode,
+            "former": self.former,
+            "former_ended_by": self.former_ended_by,
             "steps": [
                 {"step": step.name, "millis": step.millis, "detail": step.detail}
                 for step in self.steps
@@ -118,6 +133,14 @@ class Timeline:
         """Adds details to the cause of the current failover."""
         if self._current is not None:
             self._current.cause = _clipped(f"{self._current.cause}; {cause}")
+
+    def add_former(self, namenode: str, ended_by: str) -> None:
+        """Records which NameNode the current failover replaces, and what happened to it."""
+        current = self._current
+        if current is not None:
+            current.former, current.former_ended_by = namenode, _clipped(ended_by)
+            if ended_by:
+                current.cause = _clipped(with_reason(current.cause, ended_by))
 
     def step(self, name: str, now: Moment, detail: str = "") -> None:
         """Adds a step that took the time since the previous one."""

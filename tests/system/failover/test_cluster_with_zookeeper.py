@@ -25,7 +25,9 @@ def elected(start_cluster: StartCluster, zookeeper: ZooKeeper) -> MiniCluster:
 
 def test_a_killed_namenode_is_replaced(elected: MiniCluster) -> None:
     elected.must("dfs", "-mkdir", "/one")
+    killed = elected.wait_for_active()["id"]
     elected.kill_active()
+    assert f"cause: the process of {killed} was dead" in elected.must("haadmin", "-explain")
     elected.must("dfs", "-mkdir", "/two")
     assert elected.hdfsd("dfs", "-ls", "-C", "/").stdout == b"/one\n/two\n"
 
@@ -37,6 +39,8 @@ def test_a_killed_controller_gives_up_the_lock(elected: MiniCluster) -> None:
     elected.signal(f"zkfc{first[-1]}", signal.SIGKILL)
     # The controller's session expires; the other one fences the NameNode, which is still active.
     elected.wait_for_state(other, "ACTIVE")
+    cause = f"cause: the process of the failover controller of {first} was dead"
+    assert cause in elected.must("haadmin", "-explain")
     elected.release(f"zkfc{first[-1]}")
     elected.must("dfs", "-mkdir", "/three")
 

@@ -95,3 +95,10 @@ def test_hadoops_namenode_reports_its_last_transition_only() -> None:
 
 def test_nobody_was_active() -> None:
     assert active_periods([node("nn1"), node("nn2", since_ms=5)]) == []
+
+
+def test_the_successor_knows_what_ended_a_period() -> None:
+    one = node("nn1", failovers=(failover(100, 0),), state=None)
+    found = {**failover(300, 25), "former": "nn1", "former_ended_by": "it died"}
+    two = node("nn2", record("standby", "active", 305, 10), failovers=(found,), state="active")
+    assert [period.ended_by for period in active_periods([one, two])] == ["it died", ""]

@@ -58,6 +58,8 @@ def test_a_frozen_namenode_is_found_by_the_time_out(world: World) -> None:
         # respond, so the other one skips the 5 s that a transition to standby may take.
         assert took_ms < 1000 + 1000 + 100
         assert len(world.shell.ran) == 1
+        (failover,) = (await world.controllers["nn2"].explain())["failovers"]
+        assert failover["cause"].startswith("nn1 stopped answering (it does not answer in time")
 
     world.run(scenario())
 
@@ -366,7 +368,10 @@ def test_a_controller_explains_itself(world: World) -> None:
         (failover,) = told["failovers"]
         assert failover["succeeded"] is True
         assert failover["namenode_record"] == "transition of nn2"
-        assert failover["cause"].endswith("NameNode at host1:8020 was active before")
+        assert failover["cause"] == (
+            "the process of nn1 was dead (killed, crashed or stopped);"
+            " NameNode at host1:8020 was active before"
+        )
         steps = {step["step"]: step["detail"] for step in failover["steps"]}
         asked = steps["fencing of NameNode at host1:8020: asked to become standby"]
         assert asked == "failed: connection refused"

@@ -2,11 +2,17 @@
 
 from __future__ import annotations
 
+from typing import Any
+
+import pytest
+
 from hdfsd.base.ids import Address
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.nameservices import NameNodeAddresses
+from hdfsd.failover.causes import OWN_BREADCRUMB
 from hdfsd.failover.explanation import NodeReport, explanation, timing_of
 from hdfsd.failover.policy import ServiceState
+from hdfsd.failover.timeline import LOCK_FREED
 
 ADDRESS = Address("nn1", 8020)
 
@@ -22,3 +28,42 @@ def test_a_namenode_reports_its_transactions_journals_and_page() -> None:
     assert (shown["applied_txid"], shown["journals"]) == (7, [journal])
     assert shown["page"] == "http://nn1:9870"
     assert [period["began_wall_ms"] for period in report["active_periods"]] == [5]
+
+
+def after_a_failover(records: list[tuple[str, str, int]], **failover: Any) -> dict[str, Any]:
+    """Explains a failover at 500 to the NameNode `to`, when nn1 has these transitions."""
+    winner = failover.pop("to", "nn2")
+    failover |= {"cause": LOCK_FREED, "began_wall_ms": 500, "millis": 9, "succeeded": True}
+    nodes = {
+        name: NodeReport(NameNodeAddresses("ns", name, ADDRESS, None, None, ADDRESS, ADDRESS))
+        for name in ("nn1", "nn2")
+    }
+    nodes["nn1"].transition_records = [
+        {"from": old, "to": new, "began_wall_ms": ms, "millis": 0} for old, new, ms in records
+    ]
+    nodes[winner].state = ServiceState.ACTIVE
+    nodes[winner].controller = {"election": {"state": "ACTIVE"}, "failovers": [failover]}
+    return explanation("ns", list(nodes.values()), timing_of(Configuration.defaults()), 900)
+
+
+def test_a_namenode_that_was_restarted_before_its_lock_expired_had_died() -> None:
+    dead = "the process of nn1 was dead (killed, crashed or stopped) and was started again"
+    started = [("initializing", "standby", 400)]
+    assert after_a_failover(started, former="nn1")["active"]["because"] == dead
+    again = after_a_failover(
+        [*started, ("standby", "active", 505)], to="nn1", steps=[{"detail": OWN_BREADCRUMB}]
+    )
+    assert again["active"]["because"] == dead
+
+
+@pytest.mark.parametrize(
+    "records",
+    [
+        [("initializing", "standby", 100), ("standby", "active", 110)],
+        [("initializing", "standby", 800)],
+        [("observer", "standby", 100)],
+    ],
+    ids=["it stayed alive", "it was restarted later", "its record is incomplete"],
+)
+def test_no_death_is_claimed_without_evidence(records: list[tuple[str, str, int]]) -> None:
+    assert after_a_failover(records, former="nn1")["active"]["because"] == LOCK_FREED
