@@ -113,6 +113,8 @@ class SecondaryNameNode:
         self.uncheckpointed_txns: int | None = None
         """The number of transactions since the NameNode's newest image; None while the NameNode
         does not answer."""
+        self.is_namenode_silent = False
+        """Whether the last check got no answer; False before the first check."""
 
     # --- lifecycle ---
 
@@ -168,7 +170,9 @@ class SecondaryNameNode:
             self.uncheckpointed_txns = count = await self.count_uncheckpointed()
         except (LinkError, RemoteFault) as error:
             log.warning("can't ask the NameNode whether a checkpoint is due: %s", error)
+            self.is_namenode_silent = True
             return
+        self.is_namenode_silent = False
         reason = self._plan.due(
             applied_txid=TxId(count), image_txid=TxId(0), now_ms=self._clock.now_ms()
         )

@@ -106,6 +106,7 @@ class SecondaryPages:
             "Running": progress
             and {"Step": progress.step.value, "Done": progress.done, "Total": progress.total},
             "UncheckpointedTransactions": secondary.uncheckpointed_txns,
+            "NameNodeIsSilent": secondary.is_namenode_silent,
             "Checkpoints": secondary.made,
             "CheckpointsFailed": secondary.failed,
             "MergeFailures": secondary.merge_failures,

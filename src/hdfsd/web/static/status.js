@@ -9,7 +9,7 @@ async function load() {
   const failed = made.FailedDirectories;
   head("SecondaryNameNode", `of ${info.HostAndPort}`,
     made.LastFailure ? state("bad", "last checkpoint failed") : state("good", made.Running ? "making a checkpoint" : "waiting"), " ",
-    made.UncheckpointedTransactions === null && state("warn", "NameNode does not answer"), " ",
+    made.NameNodeIsSilent && state("warn", "NameNode does not answer"), " ",
     failed.length > 0 && state("bad", "failed directory"));
   message("bad", made.LastFailure ? `The last checkpoint failed: ${made.LastFailure}` : "", "failure");
   show(
