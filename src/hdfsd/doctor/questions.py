@@ -9,7 +9,7 @@ from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass
 from email.utils import parsedate_to_datetime
 from typing import Any, TypeVar
-from urllib.parse import urlsplit
+from urllib.parse import quote, urlsplit
 
 from hdfsd.base.errors import (
     ConnectFailed,
@@ -252,7 +252,7 @@ class Questions:
         """Returns the JSON of a page, its headers, and the time at which they arrived."""
         reply = await self.http.request(
             "GET",
-            url,
+            f"{url}?user.name={quote(self.user, safe='')}",  # The page may be for administrators.
             headers={"Accept": accept},
             connect_ms=self.timeout_ms,
             read_ms=self.timeout_ms,

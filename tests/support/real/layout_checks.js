@@ -1,4 +1,4 @@
-// Complaints about a page: sideways scrolling, low contrast, texts over each other, controls without names.
+// Complaints about a page: sideways scrolling, wide tables on a phone, low contrast, texts over each other, controls without names.
 () => {
   const found = [];
   const name = (element) => `${element.tagName.toLowerCase()} ${JSON.stringify(element.textContent.trim().slice(0, 40))}`;
@@ -6,6 +6,9 @@
     const wide = [...document.querySelectorAll("main *, header *")].filter((each) =>
       each.getBoundingClientRect().right > innerWidth + 1 && !each.closest(".scroll, .unseen"));
     found.push(`the page scrolls sideways because of ${wide.slice(0, 3).map(name).join(", ")}`);
+  }
+  for (const each of innerWidth < 600 ? document.querySelectorAll(".scroll") : []) {
+    if (each.scrollWidth > each.clientWidth + 1) found.push(`the table ${name(each)} is wider than a phone`);
   }
   const rgb = (text) => (text.match(/[\d.]+/g) ?? [0, 0, 0, 0]).map(Number);
   const light = ([r, g, b]) => {

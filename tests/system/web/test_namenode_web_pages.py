@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import re
 from pathlib import Path
 from typing import Any
@@ -71,6 +72,37 @@ def test_the_broken_datanode_is_found(cluster: MiniCluster, page: Page) -> None:
     expect(page.locator("#state")).to_contain_text("1 failed volume")
     expect(page.get_by_role("alert")).to_contain_text(broken.dirs[0])
     assert layout_problems(page) == []
+
+
+def test_disks_are_equally_full_on_all_pages(cluster: MiniCluster, page: Page) -> None:
+    """Each disk has 1 % in blocks and 7 % in other files, and 64 % are reserved for root."""
+    disk = {"capacity": 1000, "used": 10, "nonDfsUsedSpace": 70, "remaining": 280}
+    sums = {"CapacityTotal": 1000, "CapacityUsed": 10, "CapacityRemaining": 280}
+    sums |= {"Capacity": 1000, "DfsUsed": 10, "Remaining": 280}
+    of_type = {"capacityTotal": 1000, "capacityUsed": 10, "capacityRemaining": 280}
+
+    def with_such_disks(route: Route) -> None:
+        answer = route.fetch().json()
+        for one in answer["beans"]:
+            one |= {key: value for key, value in sums.items() if key in one}
+            for row in one.get("StorageTypeStats", ()):
+                row["value"] |= of_type
+            if "LiveNodes" in one:
+                nodes = json.loads(one["LiveNodes"])
+                one["LiveNodes"] = json.dumps({name: row | disk for name, row in nodes.items()})
+        route.fulfill(json=answer)
+
+    page.route("**/jmx?*", with_such_disks)
+    page.goto(address(cluster))
+    expect(page.locator(".tile .figure").nth(1)).to_have_text("72.0 % full")
+    expect(page.locator("#overview .meter")).to_have_text(["72.0 % full", "72.0 %"])
+    page.get_by_role("link", name="DataNodes", exact=True).click()
+    expect(page.locator("#datanodes .meter")).to_have_text(["72.0 %", "72.0 %"])
+    expect(page.get_by_role("img", name="70\N{EN DASH}75 %: 2")).to_be_visible()
+    assert layout_problems(page) == []
+    page.locator("#datanodes").get_by_role("link").first.click()
+    expect(page.locator(".meter")).to_have_text("72.0 % full")
+    page.unroute_all(behavior="ignoreErrors")
 
 
 def test_a_file_with_a_strange_name(cluster: MiniCluster, page: Page, tmp_path: Path) -> None:
@@ -208,6 +240,8 @@ def test_a_failover_is_followed_live(cluster: MiniCluster, page: Page) -> None:
     expect(page.get_by_text(f"{standby['id']} is active")).to_be_visible()
     expect(page.get_by_role("heading", name=f"How {standby['id']} became active")).to_be_visible()
     expect(page.locator("#failovers")).to_contain_text("without an active NameNode")
+    expect(page.locator("#failovers")).to_contain_text(f"the process of {active['id']} was dead")
+    expect(page.locator("#failovers")).not_to_contain_text("the lock was freed")
     expect(page.locator(".timeline .gap").first).to_be_visible()
     expect(page.locator("#state")).to_contain_text("active")
 
@@ -215,8 +249,10 @@ def test_a_failover_is_followed_live(cluster: MiniCluster, page: Page) -> None:
 def test_the_checks_of_the_layout_find_faults(page: Page) -> None:
     page.set_content(
         "<p style='width: 900px'>wide</p><p style='color: #999; background: #fff'>pale</p>"
+        "<div class='scroll' style='overflow: auto'><p style='width: 900px'>table</p></div>"
         "<p style='position: absolute; top: 0; left: 0'>over it</p><button></button>"
     )
     found = "\n".join(layout_problems(page))
     for complaint in ("scrolls sideways", 'contrast of p "pale"', "overlaps", "has no name"):
         assert complaint in found
+    assert 'the table div "table" is wider than a phone' in found

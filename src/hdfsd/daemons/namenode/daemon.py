@@ -23,6 +23,7 @@ from hdfsd.daemons.namenode.format import new_cluster_id
 from hdfsd.daemons.namenode.fsck_repairs import FsckRepairs
 from hdfsd.daemons.namenode.import_checkpoint import import_into
 from hdfsd.daemons.namenode.operator_files import operator_files
+from hdfsd.daemons.namenode.overview import Overview
 from hdfsd.daemons.namenode.rolling_upgrade import is_rollback, undo_rolling_upgrade
 from hdfsd.daemons.namenode.upgrade import UpgradeOptions, parse_upgrade_options, upgrade
 from hdfsd.daemons.real_ports import RealPorts, ports_of, ports_with_conf_page
@@ -77,6 +78,7 @@ def name_node(
     impersonation: Impersonation | None = None,
     files: OperatorFiles | None = None,
     conf: Configuration | None = None,
+    overview: Overview | None = None,
 ) -> NameNodeServer:
     """Builds a NameNode for this machine. Its pages show `stalls`, and the page about failovers
     reads `conf`. `impersonation` decides which users may act for others; without it, none may.
@@ -123,7 +125,11 @@ def name_node(
             rolling_upgrade=lifecycle.rolling_upgrade,
             panels=[SubordinatePages(lifecycle.subordinates)] if lifecycle.subordinates else (),
             common=CommonBeans("NameNode", this_process(), policy.servers, ports.clock),
-            more={**failovers.routes(), **progress_route(context.state, ports.clock)},
+            more={
+                **failovers.routes(),
+                **progress_route(context.state, ports.clock),
+                **(overview.routes(context.state, policy.servers) if overview else {}),
+            },
         ).handle
 
     progress = StartupProgress()
@@ -179,7 +185,8 @@ async def serve(
     if upgrading is not None:
         await upgrade(settings, upgrading, ports, user)
     stalls = Stalls()
-    daemon = name_node(settings, ports, user, stalls, impersonation, files, conf)
+    overview = Overview(conf or Configuration.defaults(), ports.clock)
+    daemon = name_node(settings, ports, user, stalls, impersonation, files, conf, overview)
     try:
         await daemon.startup(rolling_upgrade_started=rolling_upgrade_started)
         if upgrading is not None and settings.ha:
@@ -188,7 +195,8 @@ async def serve(
         watch = watch_loop(settings, stalls)
         recording = asyncio.create_task(keep_recorded(daemon, settings, ports.disk))
         try:
-            await daemon.run()
+            async with overview.running():
+                await daemon.run()
         finally:
             recording.cancel()
             watch.stop()

@@ -8,8 +8,8 @@ are hidden.
 
 from __future__ import annotations
 
+import asyncio
 import json
-import re
 from collections.abc import Iterator
 from typing import Any
 from xml.sax.saxutils import escape
@@ -17,13 +17,12 @@ from xml.sax.saxutils import escape
 from hdfsd.config.configuration import Configuration
 from hdfsd.ports.http import HttpRequest, HttpResponse
 from hdfsd.web.server import text_responses as answers
+from hdfsd.web.server.hidden_values import hidden_key_test
 
 HIDDEN = "<redacted>"
+STEP_KEYS = 100
 JSON = {"Content-Type": "application/json; charset=utf-8"}
 XML = {"Content-Type": "text/xml; charset=utf-8"}
-_SENSITIVE_KEY = "hadoop.security.sensitive-config-keys"
-_LEDGER_PASSWORD = re.compile(r"\.digestPw$")
-"""The key of the ledgers' password, which Hadoop's default patterns do not match."""
 
 
 class ConfPage:
@@ -32,14 +31,8 @@ class ConfPage:
 
     def __init__(self, conf: Configuration) -> None:
         self._conf = conf
-        try:
-            self._sensitive = [
-                re.compile(pattern)
-                for pattern in re.split(r"[\s,]+", conf.get(_SENSITIVE_KEY) or "")
-                if pattern
-            ]
-        except re.error as error:
-            raise conf.bad_value(_SENSITIVE_KEY, f"regular expressions ({error})") from error
+        self._is_hidden = hidden_key_test(conf)
+        self._known: list[dict[str, Any]] = []
 
     async def handle(self, request: HttpRequest) -> HttpResponse:
         format_ = request.query.get("format") or (
@@ -48,7 +41,7 @@ class ConfPage:
         if format_ not in ("json", "xml"):
             return answers.text(400, f"Bad format: {format_}")
         name = request.query.get("name")
-        properties = [p for p in self.properties() if name in (None, "", p["key"])]
+        properties = [p for p in await self._all() if name in (None, "", p["key"])]
         if not properties:
             return answers.text(404, f"Property {name} not found")
         if format_ == "xml":
@@ -56,13 +49,24 @@ class ConfPage:
         content = {"property": properties[0]} if name else {"properties": properties}
         return HttpResponse(200, JSON, json.dumps(content).encode())
 
+    async def _all(self) -> list[dict[str, Any]]:
+        """Returns all properties. They are listed in steps and then kept, because each check for a
+        NameNode's overview asks for them."""
+        if not self._known:
+            found = []
+            for one in self.properties():
+                found.append(one)
+                if len(found) % STEP_KEYS == 0:
+                    await asyncio.sleep(0)
+            self._known = found
+        return self._known
+
     def properties(self) -> Iterator[dict[str, Any]]:
         """Yields every key that has a value, with the file that set it."""
         for key, value in self._conf.set_values():
-            hidden = any(p.search(key) for p in (_LEDGER_PASSWORD, *self._sensitive))
             yield {
                 "key": key,
-                "value": HIDDEN if hidden else value,
+                "value": HIDDEN if self._is_hidden(key) else value,
                 "isFinal": self._conf.is_final(key),
                 "resource": self._conf.source(key),
             }

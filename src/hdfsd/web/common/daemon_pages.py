@@ -24,6 +24,8 @@ from hdfsd.web.webhdfs.operations import ROOT as WEBHDFS
 
 HADOOP_METRICS = "hadoop.prometheus.endpoint.enabled"
 LAST_ERRORS = "/lastErrors"
+VERDICT, HISTORY = "/verdict", "/history"
+"""The pages of a NameNode that are made from /jmx and /conf, and so have their access rule."""
 NO_PROFILER = """The profiler servlet was disabled at startup.
 
 Hadoop's profiler reads Java processes, and this one runs Python. /stacks shows what it does now;
@@ -61,8 +63,9 @@ class DaemonPages:
     def around(self, handler: Handler) -> Handler:
         """Returns a handler that serves these pages, and passes all other requests to `handler`."""
         others = Route(handler, read_only=False)
+        guarded = Route(self._access.for_instrumentation(handler), read_only=False)
         numbers = {
-            "/jmx": Route(self._access.for_instrumentation(handler), read_only=False),
+            **dict.fromkeys(("/jmx", VERDICT, HISTORY), guarded),
             "/prom": others if self._shows_hadoop_metrics else Route(_no_hadoop_metrics),
         }
         router = Router({**self._routes, **numbers}, otherwise=others)

@@ -104,11 +104,12 @@ def _listing(request: HttpRequest, path: str, entries: Sequence[LogEntry]) -> by
             target = f"./{quote(name, errors='replace')}"
             yield (
                 f"<tr><td>{link(target, name)}</td>"
-                f'<td>{_time(entry.mtime_ms)}</td><td class="number">{size}</td></tr>'
+                f'<td data-title="Last modified">{_time(entry.mtime_ms)}</td>'
+                f'<td data-title="Bytes" class="number">{size}</td></tr>'
             )
 
     table = (
-        '<div class="panel"><div class="scroll"><table>',
+        '<div class="panel"><div class="scroll"><table class="cards">',
         f"<thead><tr>{''.join(heads())}</tr></thead>",
         "<tbody>",
         *rows(),

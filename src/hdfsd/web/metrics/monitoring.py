@@ -108,7 +108,7 @@ class _Pages:
 
         async def collect() -> bytes:
             records = [(bean, await self._read(bean)) for bean in self._beans() if bean.record]
-            return (await _in_steps(text_of_records(records))).encode()
+            return (await in_steps(text_of_records(records))).encode()
 
         return HttpResponse(200, _PROMETHEUS, await self._answers.get(request.path, collect))
 
@@ -118,7 +118,7 @@ class _Pages:
         async def collect() -> bytes:
             for collector in self._collectors:
                 if isinstance(collector, SteppedCollector):
-                    await _in_steps(collector.prepare())
+                    await in_steps(collector.prepare())
             return generate_latest(self._registry)
 
         return HttpResponse(200, _PROMETHEUS, await self._answers.get(request.path, collect))
@@ -138,17 +138,18 @@ class _Pages:
                 message = f"No attribute with name {attribute} was found."
                 yield json_text(shown | {"result": "ERROR", "message": message}, 1)
                 return
-            yield await _in_steps(object_text(shown, 1))
+            yield await in_steps(object_text(shown, 1))
 
     async def _read(self, bean: Bean) -> Attributes:
         await asyncio.sleep(0)  # Yield before each bean, because many small beans take long too.
         found = bean.read()
         if isinstance(found, Generator):
-            found = await _in_steps(found)
+            found = await in_steps(found)
         return {**found, **self._tags} if bean.record else found
 
 
-async def _in_steps(work: Generator[None, None, T]) -> T:
+async def in_steps(work: Generator[None, None, T]) -> T:
+    """Returns the value of a generator, and lets other tasks run between its steps."""
     while True:
         try:
             next(work)

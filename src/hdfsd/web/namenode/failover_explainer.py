@@ -32,6 +32,12 @@ class Explainer:
         """Asks all NameNodes and controllers at once."""
         return list(await asyncio.gather(*map(self._collect_from, nodes)))
 
+    async def states(self, nodes: Sequence[NameNodeAddresses]) -> list[NodeReport]:
+        """Asks all NameNodes only for their state and health, which costs them almost nothing."""
+        reports = [NodeReport(addresses) for addresses in nodes]
+        await asyncio.gather(*map(self._read_state, reports))
+        return reports
+
     async def _collect_from(self, addresses: NameNodeAddresses) -> NodeReport:
         report = NodeReport(addresses)
         await asyncio.gather(

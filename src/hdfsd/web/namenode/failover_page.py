@@ -1,4 +1,5 @@
-"""Driver. /failovers of a NameNode: what `haadmin -explain --json` prints, for its web page."""
+"""Driver. /failovers of a NameNode: what `haadmin -explain --json` prints, for its web page.
+/namenodes has only the NameNodes and their states, for the overview."""
 
 from __future__ import annotations
 
@@ -15,7 +16,7 @@ from hdfsd.web.server.response_cache import RecentAnswer
 from hdfsd.web.server.router import Route
 from hdfsd.web.server.text_responses import text
 
-FAILOVERS = "/failovers"
+FAILOVERS, NAMENODES = "/failovers", "/namenodes"
 JSON = {"Content-Type": "application/json; charset=utf-8", "Cache-Control": "no-store"}
 
 
@@ -35,7 +36,9 @@ class FailoverPage:
         self._conf = conf
         self._explainer = explainer
         self._clock = clock
+        self._nodes = sorted((settings.addresses, *settings.peers), key=lambda node: node.node_id)
         self._recent = RecentAnswer(self._explanation, clock)
+        self._recent_states = RecentAnswer(self._states, clock)
 
     async def handle(self, request: HttpRequest) -> HttpResponse:
         if not self._settings.ha:
@@ -46,13 +49,20 @@ class FailoverPage:
             return text(500, str(error))
 
     async def _explanation(self) -> bytes:
-        nodes = sorted(
-            (self._settings.addresses, *self._settings.peers), key=lambda node: node.node_id
-        )
         timing = timing_of(self._conf)
-        reports = await self._explainer.collect(nodes)
+        reports = await self._explainer.collect(self._nodes)
         found = explanation(self._settings.nameservice, reports, timing, self._clock.wall_ms())
         return json.dumps(found).encode()
 
+    async def namenodes(self, request: HttpRequest) -> HttpResponse:
+        if not self._settings.ha:
+            return await without_ha(request)
+        return HttpResponse(200, JSON, await self._recent_states.get())
+
+    async def _states(self) -> bytes:
+        rows = [report.as_json() for report in await self._explainer.states(self._nodes)]
+        keys = ("id", "address", "page", "state", "trouble")
+        return json.dumps({"namenodes": [{key: row[key] for key in keys} for row in rows]}).encode()
+
     def routes(self) -> dict[str, Route]:
-        return {FAILOVERS: Route(self.handle)}
+        return {FAILOVERS: Route(self.handle), NAMENODES: Route(self.namenodes)}

@@ -56,6 +56,7 @@ class NameNodePages:
         """Builds the routes. `stalls` records the stalls of the event loop. `webhdfs` and `fsck`
         are served only if they are given. `panels` add their beans and metrics, and `more` adds
         further paths."""
+        self._settings = settings
         self._panels = panels
         self._stalls = stalls or Stalls()
         self._state = state
@@ -125,6 +126,8 @@ class NameNodePages:
         writer = self._lifecycle.writer
         return {
             "name": "hdfsd:service=NameNode,name=Failover",
+            "Nameservice": self._settings.nameservice,
+            "NameNodeId": self._settings.node_id,
             "Unfit": self._state.unfit or "",
             "Timeline": [record.describe() for record in self._lifecycle.timeline],
             "Transitions": [record.as_json() for record in self._lifecycle.timeline],

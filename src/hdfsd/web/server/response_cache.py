@@ -41,10 +41,13 @@ class SharedAnswers:
 
 
 class RecentAnswer(Generic[T]):
-    """An answer from other daemons that is reused for FRESH_MS, so that many open pages don't keep
-    those daemons busy."""
+    """An answer from other daemons that is reused for `fresh_ms`, so that many open pages don't
+    keep those daemons busy."""
 
-    def __init__(self, ask: Callable[[], Awaitable[T]], clock: Clock) -> None:
+    def __init__(
+        self, ask: Callable[[], Awaitable[T]], clock: Clock, *, fresh_ms: int = FRESH_MS
+    ) -> None:
+        self._fresh_ms = fresh_ms
         self._ask = ask
         self._clock = clock
         self._turn = asyncio.Lock()
@@ -54,7 +57,7 @@ class RecentAnswer(Generic[T]):
     async def get(self) -> T:
         """Returns a recent answer. Errors of `ask` propagate and are not cached."""
         async with self._turn:
-            if self._known is None or self._clock.now_ms() - self._known[0] >= FRESH_MS:
+            if self._known is None or self._clock.now_ms() - self._known[0] >= self._fresh_ms:
                 answer = await self._ask()
                 self._known = self._clock.now_ms(), answer
             return self._known[1]

@@ -3,6 +3,7 @@
 import { ago, bytes, count, element, facts, json, meter, percent, Refused, show, state, time } from "/static/page.js";
 
 const SHOWN = 10;
+const LOGGED = "Last warnings and errors in the log";
 const KINDS = { WARNING: "warn", ERROR: "bad", CRITICAL: "bad" };
 
 export function panel(title, ...content) {
@@ -14,14 +15,37 @@ export function list(texts) {
   return element("ul", {}, texts.map((text) => element("li", { class: "code" }, text)));
 }
 
-// Shows how full a cluster or a DataNode is.
+// All pages use this one definition of "full". Hadoop's "non-DFS used" can't serve for it, because it
+// leaves out the space that a file system reserves for root, which HDFS can't use either.
+export const FULL = "Full is the share of the capacity that is not free for new blocks, whether HDFS, other files or a reserve takes it.";
+
+// Returns the share of the capacity that is not free, from 0 to 1.
+export function fullShare(total, free) {
+  return total > 0 ? Math.max(0, total - free) / total : 0;
+}
+
+export function fullText(total, free) {
+  return total > 0 ? percent(fullShare(total, free), 1) : "–";
+}
+
+// Draws how full disks are: first the part that HDFS uses, then the rest of what is not free.
+export function fullMeter(total, used, free, suffix = "") {
+  return meter(used, total, total > 0 ? fullText(total, free) + suffix : "no capacity", { other: Math.max(0, total - used - free) });
+}
+
+// Shows how the space of a cluster or a DataNode is used.
 export function space(total, used, free) {
-  const other = Math.max(0, total - used - free);
+  const named = (kind, name) => [element("span", { class: `key ${kind}` }), name];
   return [
-    meter(used, total, `${percent(used + other, total)} full`, { other }),
-    facts(["Configured", bytes(total)], ["Used by HDFS", `${bytes(used)} (${percent(used, total)})`],
-      ["Used by other programs", bytes(other)], ["Free", `${bytes(free)} (${percent(free, total)})`]),
+    fullMeter(total, used, free, " full"),
+    facts([named("used", "Used by HDFS"), bytes(used)], [named("other", "Other files, reserves"), bytes(Math.max(0, total - used - free))],
+      [named("free", "Free"), bytes(free)], ["Capacity", bytes(total)]),
+    note(FULL),
   ];
+}
+
+export function note(text) {
+  return element("p", { class: "muted note" }, text);
 }
 
 // Shows a point in time. A narrow column breaks it between date and time.
@@ -41,10 +65,10 @@ export function fromNow(milliseconds) {
 export async function showErrors() {
   try {
     const { errors } = await json("/lastErrors");
-    show("errors", panel("Last warnings and errors", entries(errors, described)));
+    show("errors", panel(LOGGED, entries(errors, described, "This process has logged none since its start.")));
   } catch (error) {
     if (!(error instanceof Refused)) throw error;
-    show("errors", panel("Last warnings and errors", element("p", { class: "muted" }, error.message)));
+    show("errors", panel(LOGGED, element("p", { class: "muted" }, error.message)));
   }
 }
 

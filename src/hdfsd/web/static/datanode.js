@@ -61,7 +61,7 @@ function volumes(used, failed) {
       cell: (row) => (row.failed ? [state("bad", "failed"), " ", when(row.since)] : state("good", "in use")),
     },
     { title: "Type", value: (row) => row.type ?? "–" },
-    { title: "Used", value: (row) => row.used, cell: size((row) => row.used), number: true },
+    { title: "Used by HDFS", value: (row) => row.used, cell: size((row) => row.used), number: true },
     { title: "Free", value: (row) => row.free, cell: size((row) => row.free), number: true },
     { title: "Reserved", value: (row) => row.reserved ?? 0, cell: size((row) => row.reserved), number: true },
     { title: "Blocks", value: (row) => row.blocks, cell: (row) => (row.failed ? "–" : count(row.blocks)), number: true },

@@ -1,7 +1,7 @@
 // The DataNode tabs of a NameNode's page: usage, nodes that are leaving, and failed volumes.
 
-import { panel } from "/static/daemon.js";
-import { ago, bytes, count, duration, element, inner, meter, percent, show, state, svg, table, time } from "/static/page.js";
+import { FULL, fullMeter, fullShare, note, panel } from "/static/daemon.js";
+import { ago, bytes, count, duration, element, inner, show, state, svg, table, time } from "/static/page.js";
 
 const BINS = 20;
 const HEIGHT = 90;
@@ -19,14 +19,19 @@ export function showDataNodes({ NameNodeInfo: info, NameNodeStatus: status }) {
   const live = rows(info.LiveNodes).map((node) => ({ ...node, alive: true }));
   const dead = rows(info.DeadNodes).map((node) => ({ ...node, alive: false }));
   live.sort((a, b) => (b.volfails > 0) - (a.volfails > 0)); // Nodes with failed volumes come first.
-  show(
-    "datanodes",
-    panel("DataNodes", dead.length > 0 && element("p", {}, state("bad", `${count(dead.length)} dead`)),
-      table("DataNodes", COLUMNS, [...dead, ...live], { caption: false, key: (node) => node.uuid || node.name, empty: "No DataNode has registered yet." })),
-    live.length > 0 && panel("How full the DataNodes are", histogram(live)),
+  const others = [
     panel("Decommissioning", leaving("Decommissioning DataNodes", rows(info.DecomNodes), "decommissionOnlyReplicas")),
     panel("Entering maintenance", leaving("DataNodes that enter maintenance", rows(info.EnteringMaintenanceNodes), "maintenanceOnlyReplicas")),
     panel("Slow DataNodes and disks", slow("Slow DataNodes", inner(status.SlowPeersReport, []), "SlowNode"), slow("Slow disks", inner(status.SlowDisksReport, []), "SlowDiskID")),
+  ];
+  show(
+    "datanodes",
+    panel("DataNodes", dead.length > 0 && element("p", {}, state("bad", `${count(dead.length)} dead`)),
+      table("DataNodes", COLUMNS, [...dead, ...live], { caption: false, key: (node) => node.uuid || node.name, empty: "No DataNode has registered yet." }),
+      live.length > 0 && note(FULL)),
+    live.length > 0 && panel("How full the DataNodes are", histogram(live)),
+    // Panels without tables need little room, and stand side by side.
+    element("div", { class: others.some((part) => part.querySelector("table")) ? false : "panels" }, others),
   );
 }
 
@@ -55,14 +60,14 @@ function link(node) {
   return element("a", { href: secure ? `https://${host}:${secure}/` : `http://${host}:${port}/` }, node.name);
 }
 
-const taken = (node) => (node.capacity > 0 ? (node.used + node.nonDfsUsedSpace) / node.capacity : 0);
+const taken = (node) => fullShare(node.capacity, node.remaining);
 
 const COLUMNS = [
   { title: "DataNode", value: (node) => node.name, cell: link, tight: true },
   { title: "State", value: (node) => stateOf(node)[1], cell: (node) => state(...stateOf(node)) },
-  { title: "Failed volumes", value: (node) => node.volfails ?? 0, cell: (node) => (node.volfails ? state("bad", node.volfails) : "0"), number: true },
+  { title: "Failed volumes", value: (node) => node.volfails ?? 0, cell: (node) => (node.volfails ? state("bad", node.volfails) : node.alive ? "0" : "–"), number: true },
   { title: "Last contact", value: (node) => node.lastContact, cell: (node) => ago(node.lastContact * 1000), number: true },
-  { title: "Full", value: (node) => (node.alive ? taken(node) : -1), cell: (node) => (node.alive ? meter(node.used, node.capacity, percent(node.used + node.nonDfsUsedSpace, node.capacity), { other: node.nonDfsUsedSpace }) : "–") },
+  { title: "Full", value: (node) => (node.alive ? taken(node) : -1), cell: (node) => (node.alive ? fullMeter(node.capacity, node.used, node.remaining) : "–") },
   { title: "Used by HDFS", value: (node) => node.used ?? -1, cell: (node) => (node.alive ? bytes(node.used) : "–"), number: true },
   { title: "Capacity", value: (node) => node.capacity ?? -1, cell: (node) => (node.alive ? bytes(node.capacity) : "–"), number: true },
   { title: "Blocks", value: (node) => node.numBlocks ?? -1, cell: (node) => (node.alive ? count(node.numBlocks) : "–"), number: true },
@@ -76,7 +81,7 @@ function histogram(live) {
   const bins = Array(BINS).fill(0);
   for (const node of live) bins[Math.min(BINS - 1, Math.max(0, Math.floor(taken(node) * BINS)))] += 1;
   const most = Math.max(...bins);
-  const all = Math.max(260, Math.min(900, document.getElementById("datanodes").clientWidth - 34));
+  const all = Math.max(260, Math.min(1180, document.getElementById("datanodes").clientWidth - 34));
   const step = all / BINS;
   const bars = bins.map((number, index) => {
     const height = (number / most) * HEIGHT;

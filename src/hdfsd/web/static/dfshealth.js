@@ -1,12 +1,15 @@
 // The NameNode's page: one part for each #tab-… of Hadoop's page.
 
-import { alsoAt, beans, element, head, json, message, state, tabs } from "/static/page.js";
+import { alsoAt, beans, element, head, json, message, oneAtATime, state, tabs } from "/static/page.js";
 import { showErrors } from "/static/daemon.js";
 import { showDataNodes, showVolumeFailures } from "/static/datanodes.js";
 import { showFailovers } from "/static/failovers.js";
+import { showGraphs } from "/static/graphs.js";
+import { showNameservice } from "/static/nameservice.js";
 import { showOverview } from "/static/overview.js";
 import { showSnapshots } from "/static/snapshots.js";
 import { showStartup } from "/static/startup.js";
+import { showVerdict } from "/static/verdict.js";
 
 const STATES = { active: "good", standby: "idle", observer: "idle", initializing: "warn" };
 
@@ -33,13 +36,25 @@ async function load(show, ...names) {
 }
 
 // If this NameNode stops, the page links to the other NameNodes, which show why.
-json("/failovers").then(({ namenodes }) => alsoAt(() => namenodes.filter((node) => node.page !== location.origin).map((node) => [
+json("/namenodes").then(({ namenodes }) => alsoAt(() => namenodes.filter((node) => node.page !== location.origin).map((node) => [
   element("a", { href: `${node.page}/dfshealth.html#tab-failover` }, `Look at ${node.id}`), " ",
 ])), () => {}); // Without HA there are no other NameNodes.
 
+// These parts ask other daemons, which may take seconds, so the rest of the overview does not wait for them.
+const [verdict, nameservice] = [showVerdict, showNameservice].map(oneAtATime);
+
+function overview() {
+  verdict();
+  const draw = (found) => {
+    nameservice(found);
+    showOverview(found);
+  };
+  return Promise.all([showErrors(), showGraphs(), load(draw, `${NAMENODE}NameNodeInfo`, `${NAMENODE}FSNamesystem`,
+    `${NAMENODE}FSNamesystemState`, `${NAMENODE}BlockStats`, "hdfsd:service=NameNode,name=*", "java.lang:type=Memory")]);
+}
+
 tabs({
-  "tab-overview": () => Promise.all([showErrors(), load(showOverview, `${NAMENODE}NameNodeInfo`, `${NAMENODE}FSNamesystem`,
-    `${NAMENODE}FSNamesystemState`, `${NAMENODE}BlockStats`, "hdfsd:service=NameNode,name=*", "java.lang:type=Memory")]),
+  "tab-overview": overview,
   "tab-datanode": () => load(showDataNodes, `${NAMENODE}NameNodeInfo`),
   "tab-datanode-volume-failures": () => load(showVolumeFailures, `${NAMENODE}NameNodeInfo`),
   "tab-snapshot": () => load(showSnapshots, `${NAMENODE}SnapshotInfo`),

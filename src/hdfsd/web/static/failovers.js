@@ -1,7 +1,7 @@
 // The failover tab of a NameNode's page: which NameNode was active when, and why that changed.
 
 import { panel } from "/static/daemon.js";
-import { count, duration, element, facts, json, message, show, state, svg, table, time } from "/static/page.js";
+import { count, duration, element, facts, json, message, plural, show, state, svg, table, time } from "/static/page.js";
 
 const RANGES = [["10 minutes", 600_000], ["1 hour", 3_600_000], ["1 day", 86_400_000], ["7 days", 604_800_000], ["everything", Infinity]];
 const ROW = 30;
@@ -73,7 +73,7 @@ function stepsOf({ began, gap_ms: gap, before, failover, record }) {
   const add = (who, name, from, millis, detail = "") => found.push({ who, name, from: Math.max(0, from - start), millis, detail });
   if (gap !== null) {
     const noticed = failover?.began_wall_ms ?? record?.began_wall_ms ?? began;
-    add("lock", `${before.namenode} is no longer active`, start, Math.max(0, noticed - start), before.ended_by);
+    add("", `${before.namenode} is no longer active`, start, Math.max(0, noticed - start), before.ended_by);
   }
   let at = failover?.began_wall_ms;
   for (const step of failover?.steps ?? []) {
@@ -147,23 +147,27 @@ function steps(change) {
   const bars = found.map((step) => {
     const from = (step.from / total) * 100;
     const bar = svg("svg", { class: "step", viewBox: "0 0 100 1", preserveAspectRatio: "none", "aria-hidden": "true" },
-      svg("rect", { class: step.who, x: Math.min(99, from), width: Math.max(1, (step.millis / total) * 100), height: 1 }));
+      svg("rect", { class: step.who || "outage", x: Math.min(99, from), width: Math.max(1, (step.millis / total) * 100), height: 1 }));
     return { ...step, bar };
   });
   const outage = change.gap_ms === null ? null : `${duration(change.gap_ms)} without an active NameNode`;
   return [
     facts(["When", time(change.began)], ["Outage", outage], ["Cause", change.cause || "no controller has a record of it"],
-      ["Former active", change.before && `${change.before.namenode}: ${change.before.ended_by}`]),
+      ["Former active", change.before && former(change)]),
     element("h3", {}, "Steps"),
     table(`Steps until ${change.namenode} was active`, [
-      { title: "Who", cell: (step) => step.who },
       { title: "Step", cell: (step) => step.name, long: true },
+      { title: "Who", cell: (step) => step.who },
       { title: "Start", cell: (step) => `+${duration(step.from)}`, number: true },
       { title: "Duration", cell: (step) => duration(step.millis), number: true },
       ...(all > 560 ? [{ title: "", cell: (step) => step.bar }] : []),
       { title: "Detail", cell: (step) => step.detail, long: true },
     ], bars, { caption: false, filter: false, empty: "No process has a record of the steps." }),
   ];
+}
+
+function former({ before, cause }) {
+  return cause.includes(before.ended_by) ? before.namenode : `${before.namenode}: ${before.ended_by}`;
 }
 
 // ---- Tables
@@ -186,17 +190,23 @@ function list(changes, chosen) {
   ], [...changes].reverse(), { caption: false, empty: "No process has a record of an active NameNode." });
 }
 
+// Builds the badge of a NameNode of /failovers or /namenodes.
+export function namenodeState(node) {
+  if (!node.state) return state("bad", "does not answer");
+  if (node.trouble) return state("warn", `${node.state}, unhealthy`);
+  return state(node.state === "active" ? "good" : "idle", node.state);
+}
+
 function nodes(report) {
   const newest = report.namenodes.find((node) => node.state === "active")?.applied_txid;
   const lag = (node) => (newest === undefined || newest === null || node.applied_txid === null ? null : Math.max(0, newest - node.applied_txid));
-  const kind = (node) => (!node.state ? "bad" : node.trouble ? "warn" : node.state === "active" ? "good" : "idle");
   const controller = ({ controller: { error, election, health } }) => error
-    ?? `${election.means} since ${time(election.since_wall_ms)}; the NameNode's health is ${health.state}: ${health.reason}`;
+    ?? `${election.means} since ${time(election.since_wall_ms)}. Last check of the NameNode: ${health.reason}`;
   return table("NameNodes and their failover controllers", [
     { title: "NameNode", tight: true, value: (node) => node.id, cell: (node) => element("a", { href: `${node.page}/dfshealth.html#tab-failover` }, node.id) },
-    { title: "State", value: (node) => node.state ?? "", cell: (node) => state(kind(node), node.state ?? "does not answer") },
+    { title: "State", value: (node) => node.state ?? "", cell: namenodeState },
     { title: "Last transaction", value: (node) => node.applied_txid ?? -1, cell: (node) => (node.applied_txid === null ? "–" : count(node.applied_txid)), number: true },
-    { title: "Lag", value: (node) => lag(node) ?? -1, cell: (node) => (lag(node) === null ? "–" : `${count(lag(node))} transactions`), number: true },
+    { title: "Lag", value: (node) => lag(node) ?? -1, cell: (node) => (lag(node) === null ? "–" : plural(lag(node), "transaction")), number: true },
     { title: "Controller", value: controller, long: true },
   ], report.namenodes, { caption: false });
 }
@@ -211,9 +221,9 @@ export function journalTable(name, rows, empty) {
   return table(name, [
     { title: "Journal", value: (row) => row.Journal, long: true },
     { title: "State", value: (row) => journalState(row)[1], cell: (row) => state(...journalState(row)) },
-    { title: "Last transaction", value: (row) => row.AckedTxId, number: true },
-    { title: "Lag", value: (row) => row.LagTxns, cell: (row) => `${count(row.LagTxns)} transactions, ${duration(row.LagMs)}`, number: true },
-    { title: "Reason", value: (row) => row.Reason ?? "", long: true },
+    { title: "Last transaction", value: (row) => row.AckedTxId, cell: (row) => count(row.AckedTxId), number: true },
+    { title: "Lag", value: (row) => row.LagTxns, cell: (row) => (row.LagTxns || row.LagMs ? `${plural(row.LagTxns, "transaction")}, ${duration(row.LagMs)}` : "none"), number: true },
+    ...(rows.some((row) => row.Reason) ? [{ title: "Reason", value: (row) => row.Reason ?? "", long: true }] : []),
   ], rows, { caption: false, empty });
 }
 

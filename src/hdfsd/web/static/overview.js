@@ -1,22 +1,30 @@
 // The overview tab of a NameNode's page: its state, and what needs attention in the cluster.
 
-import { panel, space } from "/static/daemon.js";
-import { bytes, count, element, facts, inner, message, percent, show, state, table, time } from "/static/page.js";
+import { fullMeter, fullShare, fullText, panel, space } from "/static/daemon.js";
+import { bytes, count, element, encoded, facts, inner, plural, show, state, table, time } from "/static/page.js";
 import { journalTable } from "/static/failovers.js";
+
+const NEARLY_FULL = 0.9;
+const CONTENTS = { IMAGE_AND_EDITS: "images and edits", IMAGE: "images", EDITS: "edits" };
 
 export function showOverview(found) {
   const { NameNodeInfo: info, NameNodeStatus: status, FSNamesystem: system } = found;
-  warn(info, system, status);
+  const isActive = status.State === "active";
+  show("summary", notices(info), element("div", { class: "tiles" }, tiles(system, isActive)), isActive && damagedFiles(info, system));
   show(
     "overview",
     element(
       "div",
       { class: "panels" },
-      panel("NameNode", about(info, status, system)),
       panel("Capacity", space(system.CapacityTotal, system.CapacityUsed, system.CapacityRemaining)),
-      panel("Files and blocks", objects(system)),
+      panel("Files and blocks", objects(system, isActive)),
       panel("DataNodes", nodes(system, found.FSNamesystemState)),
-      panel("Process", process(found["java.lang:type=Memory"], found.EventLoop)),
+    ),
+    element(
+      "div",
+      { class: "panels" },
+      panel("NameNode", about(info, status, system)),
+      panel("Process", process(info, found["java.lang:type=Memory"], found.EventLoop)),
     ),
     panel("Journals", journals(info, found.Failover)),
     panel("Storage directories", directories(info)),
@@ -24,36 +32,77 @@ export function showOverview(found) {
   );
 }
 
-function warn(info, system, status) {
-  message("warn", info.Safemode || "", "safe mode");
-  const files = inner(info.CorruptFiles, []);
-  const missing = status.State === "active" ? system.MissingBlocks : 0;
-  message("bad", missing ? [`${missing === 1 ? "1 block has" : `${count(missing)} blocks have`} no replica left. Files with such blocks:`, ...files].join("\n") : "", "missing");
+function notices(info) {
+  const notice = (kind, text) => element("p", { class: `message ${kind}`, role: "status" }, text);
   const rolling = info.RollingUpgradeStatus;
-  message("idle", rolling ? `A rolling upgrade has been in progress since ${time(rolling.startTime)}. `
-    + (rolling.createdRollbackImages ? "Its rollback image exists." : "Its rollback image does not exist yet.") : "", "upgrade");
-  message("warn", info.UpgradeFinalized === false && !rolling ? "An upgrade is not finalized." : "", "finalize");
+  return [
+    Boolean(info.Safemode) && notice("warn", info.Safemode),
+    rolling && notice("idle", `A rolling upgrade has been in progress since ${time(rolling.startTime)}. `
+      + (rolling.createdRollbackImages ? "Its rollback image exists." : "Its rollback image does not exist yet.")),
+    info.UpgradeFinalized === false && !rolling && notice("warn", "An upgrade is not finalized."),
+  ];
+}
+
+// Builds the four figures below the verdict, each with badges for what is wrong with it.
+function tiles(system, isActive) {
+  const tile = (title, value, ...below) => element("div", { class: "panel tile" },
+    element("div", { class: "muted" }, title), element("div", { class: "figure" }, value), element("div", { class: "line" }, below));
+  const badges = (otherwise, ...rows) => {
+    const found = rows.filter(([, number]) => number > 0).map(([kind, number, word]) => state(kind, `${count(number)} ${word}`));
+    return found.length ? found : otherwise;
+  };
+  const muted = (text) => element("span", { class: "muted" }, text);
+  const { CapacityTotal: total, CapacityRemaining: free, NumLiveDataNodes: live } = system;
+  const left = `${bytes(free)} free`;
+  return [
+    tile("Live DataNodes", count(live), badges(live ? state("good", "none dead") : state("bad", "none registered"),
+      ["bad", unexpectedlyDead(system), "dead"], ["warn", system.StaleDataNodes, "stale"], ["idle", system.NumDeadDataNodes - unexpectedlyDead(system), "out of service"])),
+    tile("Capacity", total ? `${fullText(total, free)} full` : "none", fullShare(total, free) >= NEARLY_FULL ? state("bad", left) : muted(left)),
+    tile("Blocks", count(system.BlocksTotal), isActive
+      ? badges(state("good", "none missing"), ["bad", system.MissingBlocks, "missing"], ["warn", system.CorruptBlocks, "corrupt"], ["warn", system.UnderReplicatedBlocks, "under-replicated"])
+      : muted("the active NameNode checks them")),
+    tile("Files, directories", count(system.FilesTotal), muted(`${count(system.NumFilesUnderConstruction)} being written`)),
+  ];
+}
+
+// Counts the dead DataNodes that were neither decommissioned nor put into maintenance.
+function unexpectedlyDead(system) {
+  return system.NumDeadDataNodes - system.NumDecomDeadDataNodes - system.NumInMaintenanceDeadDataNodes;
+}
+
+function damagedFiles(info, system) {
+  const rows = inner(info.CorruptFiles, []).map((line) => line.match(/^(\S+)\s(.*)$/s)).map(([, block, path]) => ({ block, path }));
+  const directory = (path) => `/explorer.html#${encoded(path.replace(/\/[^/]*$/, "") || "/")}`;
+  return system.MissingBlocks > 0 && element("details", { class: "panel", "data-key": "damaged" },
+    element("summary", {}, `Files of the ${plural(system.MissingBlocks, "missing block")}`),
+    table("The first files with missing blocks", [
+      { title: "File", value: (row) => row.path, cell: (row) => element("a", { href: directory(row.path) }, row.path), long: true },
+      { title: "Block", value: (row) => row.block },
+    ], rows, { caption: rows.length < system.MissingBlocks }));
+}
+
+// Shows a number that should be 0 as a badge when it is not.
+function flagged(kind, number) {
+  return number > 0 ? state(kind, count(number)) : "0";
 }
 
 function about(info, status, system) {
   return facts(
     ["Role", status.NNRole],
     ["State since", status.LastHATransitionTime > 0 && time(status.LastHATransitionTime)],
-    ["Started", info.NNStartedTimeInMillis && time(info.NNStartedTimeInMillis)],
-    ["Version", info.Version],
     ["Cluster", info.ClusterId],
     ["Block pool", info.BlockPoolId],
     ["Last checkpoint", system.LastCheckpointTime > 0 ? time(system.LastCheckpointTime) : "never"],
   );
 }
 
-function objects(system) {
+function objects(system, isActive) {
   return facts(
     ["Files and directories", count(system.FilesTotal)],
     ["Blocks", count(system.BlocksTotal)],
-    ["Under-replicated", count(system.UnderReplicatedBlocks)],
-    ["Missing", count(system.MissingBlocks)],
-    ["Corrupt", count(system.CorruptBlocks)],
+    ["Under-replicated", isActive && flagged("warn", system.UnderReplicatedBlocks)],
+    ["Missing", isActive && flagged("bad", system.MissingBlocks)],
+    ["Corrupt", isActive && flagged("warn", system.CorruptBlocks)],
     ["Waiting for deletion", count(system.PendingDeletionBlocks)],
     ["Files being written", count(system.NumFilesUnderConstruction)],
     ["Snapshots", count(system.Snapshots)],
@@ -61,25 +110,27 @@ function objects(system) {
 }
 
 function nodes(system, more) {
-  const link = (number, tab = "#tab-datanode") => element("a", { href: tab }, count(number));
+  const link = (name, tab = "#tab-datanode") => element("a", { href: tab }, name);
   return facts(
-    ["Live", link(system.NumLiveDataNodes)],
-    ["Dead", link(system.NumDeadDataNodes)],
-    ["Stale", count(system.StaleDataNodes)],
-    ["Decommissioning", link(more.NumDecommissioningDataNodes)],
+    [link("Live"), count(system.NumLiveDataNodes)],
+    [link("Dead"), flagged(unexpectedlyDead(system) ? "bad" : "idle", system.NumDeadDataNodes)],
+    ["Stale", flagged("warn", system.StaleDataNodes)],
+    ["Decommissioning", count(more.NumDecommissioningDataNodes)],
     ["Decommissioned", count(more.NumDecomLiveDataNodes + more.NumDecomDeadDataNodes)],
-    ["Entering maintenance", link(more.NumEnteringMaintenanceDataNodes)],
+    ["Entering maintenance", count(more.NumEnteringMaintenanceDataNodes)],
     ["In maintenance", count(more.NumInMaintenanceLiveDataNodes + more.NumInMaintenanceDeadDataNodes)],
-    ["Failed volumes", link(more.VolumeFailuresTotal, "#tab-datanode-volume-failures")],
+    [link("Failed volumes", "#tab-datanode-volume-failures"), flagged("bad", more.VolumeFailuresTotal)],
   );
 }
 
-function process(memory, loop) {
+function process(info, memory, loop) {
   const heap = memory?.HeapMemoryUsage;
   return facts(
+    ["Started", info.NNStartedTimeInMillis && time(info.NNStartedTimeInMillis)],
+    ["Version", info.Version],
     ["Memory", heap && bytes(heap.used)],
     ["Memory limit", heap?.max > 0 && bytes(heap.max)],
-    ["Event loop blocked", loop && `${count(loop.Count)} times, at most ${count(loop.MaxMillis)} ms`],
+    ["Event loop blocked", loop && (loop.Count ? `${plural(loop.Count, "time")}, at most ${count(loop.MaxMillis)} ms` : "never")],
   );
 }
 
@@ -99,7 +150,7 @@ function directories(info) {
   ];
   return table("Directories for images and edits", [
     { title: "Directory", value: (row) => row.path, long: true },
-    { title: "Contents", value: (row) => row.kind },
+    { title: "Contents", value: (row) => CONTENTS[row.kind] ?? "–" },
     { title: "State", value: (row) => row.state, cell: (row) => state(row.state === "failed" ? "bad" : "good", row.state) },
   ], rows, { caption: false });
 }
@@ -107,8 +158,9 @@ function directories(info) {
 function storageTypes(stats) {
   return table("Storage of the DataNodes by type", [
     { title: "Type", value: ({ key }) => key },
+    { title: "Full", value: ({ value }) => fullShare(value.capacityTotal, value.capacityRemaining), cell: ({ value }) => fullMeter(value.capacityTotal, value.capacityUsed, value.capacityRemaining) },
     { title: "Capacity", value: ({ value }) => value.capacityTotal, cell: ({ value }) => bytes(value.capacityTotal), number: true },
-    { title: "Used", value: ({ value }) => value.capacityUsed, cell: ({ value }) => `${bytes(value.capacityUsed)} (${percent(value.capacityUsed, value.capacityTotal)})`, number: true },
+    { title: "Used by HDFS", value: ({ value }) => value.capacityUsed, cell: ({ value }) => bytes(value.capacityUsed), number: true },
     { title: "Free", value: ({ value }) => value.capacityRemaining, cell: ({ value }) => bytes(value.capacityRemaining), number: true },
     { title: "DataNodes in service", value: ({ value }) => value.nodesInService, number: true },
   ], stats?.StorageTypeStats ?? [], { caption: false, empty: "No DataNode has reported its storage yet." });

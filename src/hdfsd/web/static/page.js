@@ -93,10 +93,11 @@ export function meter(used, total, text, { other = 0, limit = 0.9 } = {}) {
 
 const views = new Map(); // How the reader has sorted, filtered and extended each table.
 
-// Builds a table that can be sorted, and filtered when it is long.
+// Builds a table that can be sorted, and filtered when it is long. On a phone, each row becomes a card
+// whose heading is the first column.
 //   name     what the table contains; also its name for screen readers
-//   columns  [{title, value: row => text or number, cell: row => content, number: bool, long: bool, tight: bool}]
-//            `long` texts get a wide column, `tight` ones are never broken
+//   columns  [{title, value: row => text or number, cell: row => content, number: bool, long: bool, tight: bool, minor: bool}]
+//            `long` texts get a wide column, `tight` ones are never broken, and a phone omits `minor` ones
 //   empty    the sentence that replaces a table without rows
 export function table(name, columns, rows, { empty = "There are none.", key = null, caption = true, filter = true } = {}) {
   const view = views.get(name) ?? { column: -1, down: false, filter: "", limit: MANY_ROWS };
@@ -127,7 +128,7 @@ export function table(name, columns, rows, { empty = "There are none.", key = nu
         { class: "scroll", tabindex: 0, role: "region", "aria-label": name },
         element(
           "table",
-          {},
+          { class: columns.length > 2 && "cards" },
           element("caption", { class: caption ? false : "unseen" }, name),
           element("thead", {}, element("tr", {}, columns.map((column, index) => heading(column, index, view, change)))),
           element("tbody", {}, found.slice(0, view.limit).map((row) => element(
@@ -154,8 +155,9 @@ function heading(column, index, view, change) {
 }
 
 function cell(column, row) {
-  const kind = [column.number && "number", column.long && "long", column.tight && "tight"].filter(Boolean).join(" ");
-  return element("td", { class: kind || false }, column.cell ? column.cell(row) : String(column.value(row)));
+  const content = column.cell ? column.cell(row) : String(column.value(row));
+  const kind = [column.number && "number", column.long && "long", column.tight && "tight", (column.minor || content === "–") && "minor"].filter(Boolean).join(" ");
+  return element("td", { class: kind || false, "data-title": column.title || false }, content !== "" && content);
 }
 
 function filtered(rows, columns, text) {
@@ -266,7 +268,7 @@ export function every(milliseconds, load) {
         await load();
         if (!ended) message("bad", "", "refresh");
       } catch (error) {
-        if (!ended) message("bad", [`The page can't be refreshed: ${error.message}. It will try again. `, elsewhere()], "refresh");
+        if (!ended) message("bad", [`The page can't be refreshed: ${error.message.replace(/\.?\s*$/, "")}. It will try again. `, elsewhere()], "refresh");
       }
     }
     if (!ended) timer = setTimeout(run, milliseconds);
@@ -277,6 +279,14 @@ export function every(milliseconds, load) {
     ended = true;
     clearTimeout(timer);
     document.removeEventListener("visibilitychange", run);
+  };
+}
+
+// Returns a function that starts `load` unless its previous call is still running.
+export function oneAtATime(load) {
+  let running = null;
+  return (...values) => {
+    running ??= load(...values).finally(() => { running = null; });
   };
 }
 
@@ -327,8 +337,13 @@ export function count(value) {
   return Number(value).toLocaleString("en");
 }
 
+// Formats a number with its noun: "1 block", "2 blocks".
+export function plural(number, noun) {
+  return `${count(number)} ${noun}${number === 1 ? "" : "s"}`;
+}
+
 export function percent(part, whole) {
-  return whole > 0 ? `${((100 * part) / whole).toFixed(part === 0 || part === whole ? 0 : 2)} %` : "–";
+  return whole > 0 ? `${((100 * part) / whole).toFixed(part === 0 || part === whole ? 0 : 1)} %` : "–";
 }
 
 export function duration(milliseconds) {

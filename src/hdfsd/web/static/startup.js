@@ -15,10 +15,10 @@ export async function showStartup() {
     meter(found.percentComplete, 1, share(found.percentComplete), { limit: 2 }),
     facts(["Time", duration(found.elapsedTime)]),
     table("Phases of the start", [
-      { title: "Phase", cell: (phase) => phase.desc },
+      { title: "Phase", cell: (phase) => phase.desc, tight: true },
       { title: "State", cell: (phase) => state(...STATUS[phase.status]) },
-      { title: "Complete", cell: (phase) => meter(phase.percentComplete, 1, share(phase.percentComplete), { limit: 2 }) },
       { title: "Time", cell: (phase) => duration(phase.elapsedTime), number: true },
+      { title: "Complete", cell: (phase) => meter(phase.percentComplete, 1, share(phase.percentComplete), { limit: 2 }) },
       { title: "Details", cell: (phase) => [phase.file && element("div", {}, `${phase.file} (${bytes(phase.size ?? 0)})`), steps(phase)], long: true },
     ], found.phases, { caption: false }),
   ));

@@ -175,6 +175,9 @@ def test_who_may_see_them(logs: Path, requires_admin: str, user: str, allowed: s
     for path in ("/jmx", "/conf", "/stacks", "/logs/", "/logLevel", "/lastErrors"):
         answer = daemon.ask(path, **{"user.name": user} if user else {})
         assert answer.status == (200 if path in allowed else 403), path
+    for path in ("/verdict", "/history"):
+        answer = daemon.ask(path, **{"user.name": user} if user else {})
+        assert answer.status == (200 if "/jmx" in allowed else 403), path
     assert daemon.ask("/metrics").status == 200
 
 

@@ -1,0 +1,93 @@
+"""Chromium reads the verdict, the NameNodes and the graphs on the overview page."""
+
+from __future__ import annotations
+
+import os
+import signal
+from pathlib import Path
+
+import pytest
+from playwright.sync_api import Page, expect
+
+from hdfsd.io.site import current_user
+from tests.support.real.browser import layout_problems
+from tests.support.real.deployments import SingleSite
+from tests.support.real.mini_cluster import StartCluster
+from tests.support.waiting import wait_for
+from tests.system.witnesses import bean, processes_in
+
+pytestmark = pytest.mark.system
+
+SYSTEM = "Hadoop:service=NameNode,name=FSNamesystem"
+
+
+def test_a_healthy_cluster_loses_its_datanode(start_own_cluster: StartCluster, page: Page) -> None:
+    soon_dead = {"dfs.heartbeat.interval": "300ms", "dfs.namenode.heartbeat.recheck-interval": 500}
+    cluster = start_own_cluster("--datanodes", "1", keys={**soon_dead, "dfs.replication": 1})
+    cluster.must("dfs", "-put", "-", "/<b>lost", stdin=b"data")
+    cluster.wait_for_election()
+    active, standby = cluster.wait_for_active(), cluster.wait_for_standby()
+    errors: list[str] = []  # A violation of the Content-Security-Policy is one.
+    page.on("console", lambda line: errors.append(line.text) if line.type == "error" else None)
+    page.goto(f"http://{standby['http']}/")
+    verdict = page.locator("#verdict")
+    expect(verdict.get_by_role("heading")).to_have_text("The cluster is healthy")
+    expect(page.get_by_role("heading", name="Nameservice hdfsd")).to_be_visible()
+    row = page.locator("#nameservice").get_by_role("row").filter(has_text=active["id"])
+    expect(row).to_contain_text("active")
+
+    cluster.hold("dn1")
+    cluster.kill("dn1")
+    wait_for("a missing block", lambda: bean(cluster, active["id"], SYSTEM)["MissingBlocks"])
+    row.get_by_role("link").click()
+    expect(page).to_have_url(f"http://{active['http']}/dfshealth.html")
+    expect(verdict.get_by_role("heading")).to_contain_text("critical problem")
+    expect(verdict).to_contain_text("no replica")
+    expect(verdict.locator(".finding", has_text="declared it dead")).to_contain_text(
+        "What to do: start hdfsd datanode"
+    )
+    expect(page.locator(".tile .bad")).to_have_text(["1 dead", "1 missing"])
+    page.get_by_text("Files of the 1 missing block").click()
+    expect(page.get_by_role("link", name="/<b>lost")).to_be_visible()
+    expect(page.locator("#graphs canvas")).to_have_count(5)
+    expect(page.get_by_role("img", name="Missing at most 1")).to_be_visible()
+    assert layout_problems(page) == []
+    assert errors == []
+
+    cluster.hold(active["id"])
+    cluster.kill(active["id"])
+    expect(verdict).to_contain_text("could not be checkedThis NameNode does not answer")
+
+
+def test_only_administrators_see_it_without_ha(tmp_path: Path, page: Page) -> None:
+    guarded = {
+        "hadoop.security.authorization": "true",
+        "hadoop.security.instrumentation.requires.admin": "true",
+        "dfs.cluster.administrators": current_user(),
+    }
+    with SingleSite(tmp_path, guarded) as site:
+        site.must("namenode", "-format")
+        site.start("namenode")
+        url = f"http://{site.keys['dfs.namenode.http-address']}/dfshealth.html"
+        page.goto(url)
+        verdict = page.locator("#verdict")
+        expect(verdict).to_contain_text("Only the users in dfs.cluster.administrators")
+        page.goto(f"{url}?user.name={current_user()}")
+        expect(verdict).to_contain_text("no DataNode is live")
+        expect(verdict).not_to_contain_text("not checked")
+        expect(page.locator("#nameservice")).to_contain_text("without high availability")
+        (namenode,) = [pid for pid in processes_in(tmp_path) if children_of(pid)]
+        (doctor,) = children_of(namenode)
+        os.kill(namenode, signal.SIGKILL)
+        wait_for("the doctor ends with its NameNode", lambda: not is_running(doctor))
+
+
+def children_of(pid: int) -> list[int]:
+    return [int(word) for word in Path(f"/proc/{pid}/task/{pid}/children").read_text().split()]
+
+
+def is_running(pid: int) -> bool:
+    try:
+        return bool(Path(f"/proc/{pid}/cmdline").read_bytes())  # That of a zombie is empty.
+    except OSError:
+        return False
