@@ -10,24 +10,35 @@ from dataclasses import asdict, dataclass
 from datetime import datetime
 from functools import partial
 from itertools import islice
-from typing import TYPE_CHECKING, Self, cast
+from typing import Protocol, Self, cast
 
 from hdfsd.base.errors import ConfigError
 from hdfsd.injection.records import EXCLUSION_MS, Kind
 from hdfsd.minicluster.topology import ROLES
 from hdfsd.testing.chaos_plan import ACTIVE, Step, steps, targets_by_kind
 from hdfsd.testing.control import Control
+from hdfsd.testing.daemon import Daemon
 from hdfsd.testing.datanode import DataNode
 from hdfsd.testing.errors import ClusterError, ClusterTimeout
 from hdfsd.testing.fault import Fault
 from hdfsd.wire.messages import client_namenode, hdfs
 
-if TYPE_CHECKING:
-    from hdfsd.testing.cluster import Cluster
-
 DIRECTORIES_MAX = 100
 """The number of directories that are searched for a file whose replica can be damaged."""
 RECORD_NAME = "chaos.jsonl"
+
+
+class Target(Protocol):
+    """The part of hdfsd.testing.Cluster that a chaos run uses."""
+
+    @property
+    def active(self) -> Daemon: ...
+    def __getitem__(self, daemon_id: str) -> Daemon: ...
+    def holders(self, path: str) -> list[DataNode]: ...
+    def wait_until_healthy(self) -> None: ...
+    def failover(self) -> Daemon: ...
+    def enter_safe_mode(self) -> Fault: ...
+    def expire_lease(self, path: str) -> Fault: ...
 
 
 @dataclass(frozen=True, slots=True)
@@ -51,7 +62,7 @@ class Chaos:
 
     def __init__(
         self,
-        cluster: Cluster,
+        cluster: Target,
         control: Control,
         seed: int,
         *,
