@@ -227,9 +227,10 @@ class HdfsdCluster(Cluster):
     def pids(self) -> list[int]:
         record = self._record()
         assert record.launcher is not None
+        assert record.guard is not None
         running = [entry.process.pid for entry in record.running.values()]
         # The launcher counts because the daemons share its pages.
-        return [record.launcher.pid, *running]
+        return [record.launcher.pid, record.guard.pid, *running]
 
     def revive(self, address: Address) -> None:
         """Does nothing, because the launcher restarts the NameNode."""

@@ -1,1 +1,9 @@
 """Adapter. The command line."""
+
+import sys
+
+# Every way to start the command passes here before it imports a module that only Linux has.
+if sys.platform != "linux":
+    raise SystemExit(
+        "hdfsd runs only on Linux: on macOS or Windows, use a container, a virtual machine or WSL 2"
+    )

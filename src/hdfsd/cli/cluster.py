@@ -4,20 +4,26 @@ from __future__ import annotations
 
 import argparse
 import json
+import sys
 import time
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from pathlib import Path
+from shlex import quote
 
 from hdfsd.base.command_syntax import Source, Syntax
-from hdfsd.base.errors import ConfigError
+from hdfsd.base.errors import ConfigError, HdfsdError
 from hdfsd.cli import cluster_faults
 from hdfsd.cli.common.argparse_syntax import syntax_of_parser
+from hdfsd.cli.common.interruptions import cleaning_up_at_signals
 from hdfsd.minicluster import cluster
+from hdfsd.minicluster.log_stream import LogStream
 from hdfsd.minicluster.processes import ProcessId
 from hdfsd.minicluster.record import ClusterRecord, RunMode
 from hdfsd.minicluster.topology import ClusterPlan
 
 DEFAULT_DIRECTORY = "hdfsd-cluster"
+LOG_POLL_S = 0.1
 
 
 def main(arguments: Sequence[str]) -> int:
@@ -57,8 +63,24 @@ def _parsers() -> tuple[argparse.ArgumentParser, ...]:
     up.add_argument(
         "--zookeeper", metavar="HOST:PORT", help="use ZooKeeper for elections; default: a lock file"
     )
-    up.add_argument(
+    ports = up.add_mutually_exclusive_group()
+    ports.add_argument(
         "--port-base", type=int, metavar="N", help="first port; default: any free ports"
+    )
+    ports.add_argument(
+        "--standard-ports",
+        action="store_true",
+        default=None,
+        help="use Hadoop's ports, such as 8020 and 9870; 10 more for each further daemon",
+    )
+    up.add_argument(
+        "--bind", metavar="ADDRESS", help="listen here, or everywhere: 0.0.0.0; default: 127.0.0.1"
+    )
+    up.add_argument(
+        "--advertise", metavar="NAME", help="the name by which remote clients reach this machine"
+    )
+    up.add_argument(
+        "--foreground", action="store_true", help="print the logs, and stop on Ctrl-C or SIGTERM"
     )
     up.add_argument(
         "--owner", type=int, metavar="PID", help="stop the cluster when this process ends"
@@ -79,6 +101,9 @@ def _parsers() -> tuple[argparse.ArgumentParser, ...]:
     )
     status = commands.add_parser("status", help="list the daemons and their state")
     status.add_argument("--json", action="store_true", help="print JSON")
+    status.add_argument(
+        "--check", action="store_true", help="exit with 1 unless the cluster takes writes"
+    )
     down = commands.add_parser("down", help="stop the cluster; its data is kept")
     parsers = (up, status, down, *cluster_faults.add_parsers(commands))
     for command in parsers:
@@ -89,16 +114,49 @@ def _parsers() -> tuple[argparse.ArgumentParser, ...]:
 
 
 def _up(options: argparse.Namespace) -> int:
-    names = ("namenodes", "journalnodes", "datanodes", "volumes", "zookeeper")
+    names: tuple[str, ...] = ("namenodes", "journalnodes", "datanodes", "volumes", "zookeeper")
+    names += ("bind", "advertise", "standard_ports")
     requested = {
         name: getattr(options, name) for name in names if getattr(options, name) is not None
     }
     if options.overrides:
         requested["overrides"] = _pairs(options.overrides)
     began = time.monotonic()
-    plan = cluster.up(options.dir, requested, options.port_base, _mode(options))
+    with cleaning_up_at_signals():
+        if options.foreground:
+            return _run_in_foreground(options, requested)
+        plan = cluster.up(options.dir, requested, options.port_base, _mode(options))
     _print_endpoints(plan, time.monotonic() - began)
     return 0
+
+
+def _run_in_foreground(options: argparse.Namespace, requested: Mapping[str, object]) -> int:
+    """Prints the logs until the cluster stops. A signal after its start is the normal way to stop
+    it, so the exit code is 0 then."""
+    began, mode = time.monotonic(), _mode(options)
+    logs = LogStream(f"{options.dir}/logs")
+    try:
+        with (
+            cluster.running(options.dir, requested, options.port_base, mode) as (plan, launcher),
+            suppress(KeyboardInterrupt, SystemExit),
+        ):
+            seconds = time.monotonic() - began
+            _print_new_lines(logs)
+            _print_endpoints(plan, seconds)
+            while launcher.is_running():
+                _print_new_lines(logs)
+                time.sleep(LOG_POLL_S)
+    finally:
+        _print_new_lines(logs)
+    if launcher.exit_code:
+        raise HdfsdError(f"the launcher ended unexpectedly: see {launcher.log_path}")
+    return 0
+
+
+def _print_new_lines(logs: LogStream) -> None:
+    for line in logs.new_lines():
+        print(line)
+    sys.stdout.flush()
 
 
 def _mode(options: argparse.Namespace) -> RunMode:
@@ -130,8 +188,13 @@ def _print_endpoints(plan: ClusterPlan, seconds: float) -> None:
     for daemon in plan.daemons:
         ports = "  ".join(f"{name} {daemon.address(name)}" for name in daemon.ports)
         print(f"  {daemon.id:<6} {ports}")
-    print(f"Logs: {plan.directory}/logs; stop it with: hdfsd cluster down --dir {plan.directory}")
-    print(f"export HADOOP_CONF_DIR={plan.conf_dir}")
+    if (name := plan.options.advertise) is not None:
+        first = plan.at(name).of_role("namenode")[0]
+        print(f"Remote clients: hdfs://{first.address('rpc')} while {first.id} is active,")
+        print(f"  or a copy of {plan.remote_conf_dir} as their HADOOP_CONF_DIR")
+    stop = f"hdfsd cluster down --dir {quote(plan.directory)}"
+    print(f"Logs: {plan.directory}/logs; stop it with: {stop}")
+    print(f"export HADOOP_CONF_DIR={quote(plan.conf_dir)}")
 
 
 def _down(options: argparse.Namespace) -> int:
@@ -144,7 +207,15 @@ def _status(options: argparse.Namespace) -> int:
     rows = cluster.status(options.dir)
     if options.json:
         print(json.dumps([row.to_json() for row in rows], indent=1))
-        return 0
+    else:
+        _print_table(rows)
+        print(f"HADOOP_CONF_DIR={quote(f'{Path(options.dir).resolve()}/conf')}")
+    if options.check and (reason := cluster.why_not_writable(options.dir)):
+        raise HdfsdError(f"no write is possible: {reason}")
+    return 0
+
+
+def _print_table(rows: Sequence[cluster.DaemonStatus]) -> None:
     print(f"{'ID':<7}{'STATE':<13}{'PID':>8}  {'RPC':<22}{'HTTP':<22}{'PSS MiB':>8}")
     for row in rows:
         memory = "-" if row.pss_kib is None else f"{row.pss_kib / 1024:.1f}"
@@ -153,5 +224,3 @@ def _status(options: argparse.Namespace) -> int:
             f"{row.id:<7}{row.state:<13}{pid:>8}  {row.rpc or '-':<22}{row.http or '-':<22}"
             f"{memory:>8}"
         )
-    print(f"HADOOP_CONF_DIR={Path(options.dir).resolve()}/conf")
-    return 0

@@ -82,6 +82,13 @@ LONG_RUNNING = DAEMONS | (LONG_OUTPUT - {"cluster"})
 """The commands that collect garbage and exit in the usual way. The others skip both to save
 time."""
 HELP = frozenset(("-h", "-help", "--help"))
+CLUSTER_TOOLS = frozenset(
+    (
+        *("haadmin", "dfsadmin", "fsck", "groups", "storagepolicies", "cacheadmin"),
+        *("lsSnapshottableDir", "lsSnapshot", "snapshotDiff"),
+    )
+)
+"""The commands that work only with a cluster, and that say so if no configuration names one."""
 
 
 def main(arguments: Sequence[str] | None = None) -> int:
@@ -156,6 +163,10 @@ def run(command: str, arguments: Sequence[str]) -> int:
         return 1
     try:
         command_main: Main = module.main
+        if _needs_cluster(command, arguments):
+            from hdfsd.cli.common.missing_configuration import report_missing_cluster
+
+            report_missing_cluster(arguments)
         code = _logged(command, partial(command_main, arguments))
         sys.stdout.flush()
         if code == 0:
@@ -179,6 +190,11 @@ def run(command: str, arguments: Sequence[str]) -> int:
         return 1
     except KeyboardInterrupt:
         return 130
+
+
+def _needs_cluster(command: str, arguments: Sequence[str]) -> bool:
+    is_recovery = command == "debug" and "recoverLease" in arguments
+    return (command in CLUSTER_TOOLS or is_recovery) and not HELP.intersection(arguments)
 
 
 def _report_lost_output(command: str) -> None:

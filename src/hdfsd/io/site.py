@@ -1,7 +1,8 @@
 """Adapter. The configuration of this process, from its command line, environment and files.
 
 Generic options are those of Hadoop's GenericOptionsParser (`-D key=value`, `-conf FILE`, `-fs URI`)
-and `--config DIR` of Hadoop's shell scripts. The default directory is $HADOOP_CONF_DIR.
+and `--config DIR` of Hadoop's shell scripts. The default directory is $HADOOP_CONF_DIR, whose files
+the variables of io.site_variables amend.
 """
 
 from __future__ import annotations
@@ -25,6 +26,7 @@ from hdfsd.base.errors import ConfigError
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.nameservices import WILDCARDS
 from hdfsd.io.java_properties import java_properties, system_user
+from hdfsd.io.site_variables import site_variables
 from hdfsd.security.proxy_users import PREFIX, ProxyUser, proxy_users
 
 log = logging.getLogger(__name__)
@@ -47,7 +49,9 @@ class GenericOptions:
     rest: list[str] = field(default_factory=list)
 
 
-def generic_options(arguments: Sequence[str], *, anywhere: bool = False) -> GenericOptions:
+def generic_options(
+    arguments: Sequence[str], *, anywhere: bool = False, warn: bool = True
+) -> GenericOptions:
     """Extracts the generic options from a command line.
 
     As in Hadoop, they must come before the first other argument, unless `anywhere` is true, and
@@ -69,7 +73,7 @@ def generic_options(arguments: Sequence[str], *, anywhere: bool = False) -> Gene
             key, equals, value = value.partition("=")
             if equals:
                 found.overrides[key.strip()] = value
-            else:
+            elif warn:
                 log.warning("-D %s has no effect: write -D key=value", key)
         elif option == "conf":
             found.files.append(value)
@@ -109,34 +113,53 @@ def read_configuration(
     `last` of that directory, and then applies `overrides`.
 
     A directory that is named must exist; its site files and `files` may be missing, as with Hadoop.
+    Variables such as CORE-SITE.XML_fs.defaultFS follow their file, in the default directory only.
     """
     chosen = directory or os.environ.get("HADOOP_CONF_DIR")
     texts: list[tuple[str, bytes]] = []
     if chosen is not None:
         _check_directory("--config" if directory else "HADOOP_CONF_DIR", chosen)
-        for name in SITE_FILES:
-            with suppress(FileNotFoundError):
-                texts.append(_content_of(Path(chosen, name)))
+    for name in SITE_FILES:
+        texts += _file_and_variables(directory, name)
     for name in files:
         try:
             texts.append(_content_of(Path(name)))
         except FileNotFoundError:
             log.warning("-conf %s has no effect: there is no such file", name)
-    if chosen is not None and last is not None:
-        with suppress(FileNotFoundError):
-            texts.append(_content_of(Path(chosen, last)))
+    if last is not None:
+        texts += _file_and_variables(directory, last)
     return _parsed(texts, chosen, overrides)
 
 
+def _file_and_variables(directory: str | None, name: str) -> list[tuple[str, bytes]]:
+    """Returns the texts for one file of a directory, or of the default directory."""
+    chosen = directory or os.environ.get("HADOOP_CONF_DIR")
+    texts = []
+    if chosen is not None:
+        with suppress(FileNotFoundError):
+            texts.append(_content_of(Path(chosen, name)))
+    return texts + _variables_for(chosen, name)
+
+
+def _variables_for(directory: str | None, name: str) -> list[tuple[str, bytes]]:
+    if directory != os.environ.get("HADOOP_CONF_DIR"):
+        return []  # The directory may describe another cluster than the variables do.
+    return [(one.name, one.as_xml()) for one in site_variables(os.environ) if one.file == name]
+
+
+def has_site_files(directory: str | None) -> bool:
+    """Returns whether a directory, or the default one with its variables, has any site file."""
+    return any(_file_and_variables(directory, name) for name in SITE_FILES)
+
+
 def resource(conf: Configuration, name: str) -> Configuration | None:
-    """Reads a file of the configuration directory that is not a site file. Returns None if it does
-    not exist."""
-    path = Path(conf.directory or os.curdir, name)
-    try:
-        text = _content_of(path)
-    except FileNotFoundError:
-        return None
-    return _parsed([text], conf.directory)
+    """Reads a file of the configuration directory that is not a site file, with its variables.
+    Returns None if neither exists."""
+    texts = []
+    with suppress(FileNotFoundError):
+        texts.append(_content_of(Path(conf.directory or os.curdir, name)))
+    texts += _variables_for(conf.directory, name)
+    return _parsed(texts, conf.directory) if texts else None
 
 
 def _parsed(

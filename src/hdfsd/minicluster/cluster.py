@@ -4,39 +4,29 @@ from __future__ import annotations
 
 import asyncio
 import errno
-import json
+import logging
 import os
 import shutil
 import signal
-import uuid
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import ExitStack, closing, contextmanager
 from dataclasses import asdict, dataclass, replace
 from pathlib import Path
+from shlex import quote
 
 from hdfsd.base.errors import ConfigError, HdfsdError, StorageError
 from hdfsd.base.ids import Address
-from hdfsd.io.locks.file import BREADCRUMB_NAME
-from hdfsd.minicluster.launcher import MODULES, Launcher, enter_session, run_child
-from hdfsd.minicluster.preload import preload
-from hdfsd.minicluster.processes import (
-    ProcessId,
-    free_ports,
-    ports_from,
-    pss_kib,
-    require_free,
-)
+from hdfsd.io.site import SITE_FILES
+from hdfsd.io.site_variables import site_variables
+from hdfsd.minicluster.guard import GuardedLauncher
+from hdfsd.minicluster.planning import record_for
+from hdfsd.minicluster.processes import ProcessId, pss_kib
 from hdfsd.minicluster.readiness import states_of, wait_for_first_write
 from hdfsd.minicluster.record import ClusterRecord, RunMode, take_lock
-from hdfsd.minicluster.topology import (
-    HOST,
-    NAMESERVICE,
-    ClusterDaemon,
-    ClusterOptions,
-    ClusterPlan,
-    plan,
-    port_names,
-    site_files,
-)
+from hdfsd.minicluster.reservations import PortReservations
+from hdfsd.minicluster.topology import ClusterDaemon, ClusterPlan, is_layout_key, site_files
+
+log = logging.getLogger(__name__)
 
 READY_S = 60.0
 DOWN_S = 20.0
@@ -79,24 +69,72 @@ def up(
     and a first write would succeed. Raises ConfigError or StorageError before anything is started,
     and HdfsdError after that.
     """
-    directory = os.path.abspath(directory)
-    lock = _prepare_directory(directory)
-    try:
-        record = replace(_record_for(directory, requested, port_base), mode=mode or RunMode())
-        _write_files(record)
-        _launch(record)
-    finally:
-        os.close(lock)
-    missing = asyncio.run(wait_for_first_write(record.plan, READY_S))
+    with _launched(directory, requested, port_base, mode) as (plan, launcher):
+        missing = asyncio.run(wait_for_first_write(plan, READY_S, launcher.is_running))
+        _require_running(launcher)
+        launcher.detach()
     if missing is not None:
         raise HdfsdError(
             f"the daemons run, but no write became possible in {READY_S:.0f} s: {missing};"
-            f" their logs are in {directory}/logs; hdfsd cluster down --dir {directory} stops them"
+            f" their logs are in {plan.directory}/logs;"
+            f" hdfsd cluster down --dir {quote(plan.directory)} stops them"
         )
-    return record.plan
+    return plan
+
+
+@contextmanager
+def running(
+    directory: str, requested: Mapping[str, object], port_base: int | None, mode: RunMode
+) -> Iterator[tuple[ClusterPlan, GuardedLauncher]]:
+    """Starts a cluster like `up`, and stops it when the block or this process ends."""
+    with _launched(directory, requested, port_base, mode) as (plan, launcher):
+        missing = asyncio.run(wait_for_first_write(plan, READY_S, launcher.is_running))
+        _require_running(launcher)
+        if missing is not None:
+            raise HdfsdError(f"no write became possible in {READY_S:.0f} s: {missing}")
+        yield plan, launcher
+
+
+def _require_running(launcher: GuardedLauncher) -> None:
+    if not launcher.is_running():
+        raise HdfsdError(f"the cluster stopped before it took writes: see {launcher.log_path}")
+
+
+@contextmanager
+def _launched(
+    directory: str, requested: Mapping[str, object], port_base: int | None, mode: RunMode | None
+) -> Iterator[tuple[ClusterPlan, GuardedLauncher]]:
+    """Starts the daemons. They stop at the end of the block, unless the launcher is detached."""
+    directory = os.path.abspath(directory)
+    with ExitStack() as afterwards:
+        with closing(PortReservations()) as ports, ExitStack() as locked:
+            lock = _prepare_directory(directory)
+            locked.callback(os.close, lock)
+            record = record_for(directory, requested, port_base, ports)
+            record = replace(record, mode=mode or RunMode())
+            plan = _with_environment(record.plan)
+            _write_files(record, plan)
+            launcher = afterwards.enter_context(closing(GuardedLauncher(record)))
+            launcher.start(lock, ports)
+        yield plan, launcher
+
+
+def _with_environment(plan: ClusterPlan) -> ClusterPlan:
+    """Adds the settings of variables such as HDFS-SITE.XML_dfs.replication, for this start only.
+    The addresses and directories there belong to another cluster, whose data must stay safe."""
+    settings = {}
+    for variable in site_variables(os.environ):
+        if is_layout_key(variable.key):
+            log.warning("%s has no effect: a local cluster chooses this itself", variable.name)
+        elif variable.file in SITE_FILES:
+            settings[variable.key] = variable.value
+    overrides = {**settings, **plan.options.overrides}
+    return replace(plan, options=replace(plan.options, overrides=overrides))
 
 
 def _prepare_directory(directory: str) -> int:
+    if directory.encode(errors="replace") != os.fsencode(directory):
+        raise ConfigError(f"--dir {directory!r}: site files need a path in UTF-8: choose another")
     try:
         os.makedirs(directory, exist_ok=True)
         if shutil.disk_usage(directory).free < FREE_BYTES_MIN:
@@ -109,111 +147,22 @@ def _prepare_directory(directory: str) -> int:
         raise StorageError(f"{directory}: {error.strerror}: choose another --dir") from error
 
 
-def _record_for(
-    directory: str, requested: Mapping[str, object], port_base: int | None
-) -> ClusterRecord:
-    record = ClusterRecord.load(directory)
-    if record is None:
-        return _new_record(directory, ClusterOptions(**requested), port_base)  # type: ignore[arg-type]
-    survivors = record.survivors()
-    if survivors:
-        pids = " ".join(str(process.pid) for process in survivors)
-        raise ConfigError(
-            f"{directory}: processes of this cluster still run: {pids}:"
-            f" hdfsd cluster down --dir {directory} stops them"
-        )
-    options = _merged(record.plan.options, requested, directory)
-    names = port_names(options)
-    known = {daemon.id: daemon.ports for daemon in record.plan.daemons}
-    old_ports = [known[daemon_id][name] for daemon_id, name in names if name in known[daemon_id]]
-    if port_base is None:
-        # A cluster of an earlier version may lack the ports of LATER_PORT_NAMES.
-        ports = old_ports + free_ports(len(names) - len(old_ports))
-    else:
-        ports = ports_from(port_base, len(names))
-    renewed = plan(directory, options, ports)
-    advice = "stop the processes that use them, or choose others with --port-base"
-    require_free(ports, names, advice)
-    if ports[: len(old_ports)] != old_ports:
-        # Otherwise controllers would fence the last active NameNode at its old, unused address.
-        Path(directory, "lock", NAMESERVICE, BREADCRUMB_NAME).unlink(missing_ok=True)
-    return replace(record.stopped(), plan=renewed)
-
-
-def _merged(
-    options: ClusterOptions, requested: Mapping[str, object], directory: str
-) -> ClusterOptions:
-    """Merges the requested options into the stored ones. Settings may change between starts; the
-    number of daemons may not."""
-    for name, value in requested.items():
-        if name == "overrides":
-            continue
-        known = getattr(options, name)
-        if value != known:
-            raise ConfigError(
-                f"--{name} {value}: the cluster in {directory} was made with {known}:"
-                " leave it out, or use another --dir"
-            )
-    overrides = requested.get("overrides")
-    if isinstance(overrides, Mapping):
-        return replace(options, overrides={**options.overrides, **overrides})
-    return options
-
-
-def _new_record(directory: str, options: ClusterOptions, port_base: int | None) -> ClusterRecord:
-    options.check()
-    data = Path(directory, "data")
-    if data.exists():
-        raise StorageError(
-            f"{data} is there, but no cluster.json beside it: choose another --dir, or move it away"
-        )
-    names = port_names(options)
-    ports = free_ports(len(names)) if port_base is None else ports_from(port_base, len(names))
-    require_free(ports, names, "choose another --port-base, or leave it out")
-    return ClusterRecord(plan(directory, options, ports), cluster_id=f"CID-{uuid.uuid4()}")
-
-
-def _write_files(record: ClusterRecord) -> None:
+def _write_files(record: ClusterRecord, configured: ClusterPlan) -> None:
     directory = record.plan.directory
     try:
         record.save()
-        for name in ("held", "faults"):
+        for name in ("held", "faults", "remote-conf"):
             shutil.rmtree(Path(directory, name), ignore_errors=True)
         names = {f"{directory}/{name}" for name in ("logs", "lock", "tmp", "held", "faults")}
         names |= {path for daemon in record.plan.daemons for path in daemon.dirs}
         for name in sorted(names):
             os.makedirs(name, mode=0o700, exist_ok=True)
-        for path, text in site_files(record.plan):
+        for path, text in site_files(configured):
             os.makedirs(os.path.dirname(path), exist_ok=True)
-            Path(path).write_text(text)
+            Path(path).write_text(text, "utf-8")
     except OSError as error:
         advice = "make room" if error.errno == errno.ENOSPC else "choose another --dir"
         raise StorageError(f"{error.filename}: {error.strerror}: {advice}") from error
-
-
-def _launch(record: ClusterRecord) -> None:
-    """Forks the launcher and waits for its report. Raises HdfsdError with the reason it gives."""
-    reading, writing = os.pipe()
-    pid = os.fork()
-    if pid == 0:
-        os.close(reading)
-        run_child(lambda: _run_launcher(record, writing))
-    os.close(writing)
-    with os.fdopen(reading) as pipe:
-        line = pipe.readline()
-    log_path = f"{record.plan.directory}/logs/launcher.log"
-    if not line:
-        raise HdfsdError(f"the launcher ended unexpectedly: see {log_path}")
-    report = json.loads(line)
-    if report["event"] != "up":
-        os.waitpid(pid, 0)
-        raise HdfsdError(f"the cluster did not start: {report['text']}")
-
-
-def _run_launcher(record: ClusterRecord, notify_fd: int) -> int:
-    enter_session(f"{record.plan.directory}/logs/launcher.log")
-    preload(MODULES.values())
-    return Launcher(record, notify_fd).run()
 
 
 def down(directory: str) -> bool:
@@ -221,27 +170,30 @@ def down(directory: str) -> bool:
     HdfsdError."""
     record = load(directory)
     survivors = record.survivors()
-    if not survivors:
-        return False
     if record.launcher is not None and record.launcher.send(signal.SIGTERM):
-        if record.launcher.wait_gone(DOWN_S):
-            return True
-        raise HdfsdError(f"the launcher {record.launcher.pid} did not stop in {DOWN_S:.0f} s")
-    # The launcher has died and left these processes behind.
-    for process in survivors:
-        process.send(signal.SIGCONT)
-        process.send(signal.SIGTERM)
-    for process in survivors:
-        if not process.wait_gone(DOWN_S):
-            process.send(signal.SIGKILL)
-    return True
+        record.launcher.send(signal.SIGCONT)
+        if not record.launcher.wait_gone(DOWN_S):
+            raise HdfsdError(f"the launcher {record.launcher.pid} did not stop in {DOWN_S:.0f} s")
+    else:
+        # A launcher of an earlier version may have died and left frozen daemons behind.
+        for process in survivors:
+            process.send(signal.SIGCONT)
+            process.send(signal.SIGTERM)
+        for process in survivors:
+            if not process.wait_gone(DOWN_S):
+                process.send(signal.SIGKILL)
+    if record.guard is not None:
+        record.guard.wait_gone(DOWN_S)
+    return bool(survivors)
 
 
 def load(directory: str) -> ClusterRecord:
     """Returns the record of a cluster. Raises ConfigError if there is none."""
     record = ClusterRecord.load(os.path.abspath(directory))
     if record is None:
-        raise ConfigError(f"{directory}: no cluster here: hdfsd cluster up --dir {directory}")
+        raise ConfigError(
+            f"{directory}: no cluster here: hdfsd cluster up --dir {quote(directory)}"
+        )
     return record
 
 
@@ -259,8 +211,16 @@ def status(directory: str) -> list[DaemonStatus]:
     return [_row(record, daemon, reported_states) for daemon in record.plan.daemons]
 
 
+def why_not_writable(directory: str) -> str | None:
+    """Returns the reason for which a write to the cluster would fail now, or None."""
+    record = load(directory)
+    if not record.is_up:
+        return "the cluster is not running"
+    return asyncio.run(wait_for_first_write(record.plan, 0, replicas=1))
+
+
 def _rpc_of(daemons: Sequence[ClusterDaemon]) -> list[Address]:
-    return [Address(HOST, daemon.ports["rpc"]) for daemon in daemons]
+    return [Address(daemon.host, daemon.ports["rpc"]) for daemon in daemons]
 
 
 def _process(record: ClusterRecord, daemon: ClusterDaemon) -> ProcessId | None:

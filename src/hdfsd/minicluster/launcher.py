@@ -1,7 +1,8 @@
 """Adapter. The parent of a cluster's daemons: imports everything once, forks and restarts (D13).
 
 It is single-threaded and only waits for signals. A daemon that ends is started again after a pause
-that doubles each time; if the launcher itself dies, the kernel ends the daemons.
+that doubles each time; if the launcher itself dies, the kernel kills the daemons. The cluster also
+stops when its owner ends, when its directory is deleted, and when its start is abandoned.
 """
 
 from __future__ import annotations
@@ -11,7 +12,6 @@ import json
 import logging
 import os
 import shlex
-import shutil
 import signal
 import sys
 import time
@@ -24,9 +24,13 @@ from types import MappingProxyType
 
 from hdfsd.base.errors import HdfsdError, InvariantBroken, StorageError
 from hdfsd.io.process.logs import reopen_logs, set_up_logging
+from hdfsd.io.site import SITE_FILES
+from hdfsd.io.site_variables import site_variables
+from hdfsd.minicluster.descendants import adopt_orphans, ended_children, kill_descendants
 from hdfsd.minicluster.processes import ProcessId, is_listening
-from hdfsd.minicluster.record import ClusterRecord, Running
-from hdfsd.minicluster.topology import ClusterDaemon
+from hdfsd.minicluster.record import LOCK_NAME, ClusterRecord, Running
+from hdfsd.minicluster.reservations import PortReservations
+from hdfsd.minicluster.topology import ClusterDaemon, needs_working_directory
 
 log = logging.getLogger(__name__)
 
@@ -54,6 +58,8 @@ PORT_POLL_S = 0.005
 PORT_WAIT_S = 30.0
 PR_SET_PDEATHSIG, PR_SET_NAME = 1, 15
 SIGNALS = (signal.SIGTERM, signal.SIGINT, signal.SIGHUP, signal.SIGCHLD)
+DETACH = b"d"
+"""The byte that the starting command sends through the tether to let the cluster outlive it."""
 
 
 class StartupFailed(HdfsdError):
@@ -75,23 +81,38 @@ class Launcher:
     """The process that runs the daemons of one cluster until a signal stops it."""
 
     def __init__(
-        self, record: ClusterRecord, notify_fd: int, modules: Mapping[str, str] = MODULES
+        self,
+        record: ClusterRecord,
+        notify_fd: int,
+        modules: Mapping[str, str] = MODULES,
+        *,
+        tether_fd: int | None = None,
+        ports: PortReservations | None = None,
     ) -> None:
+        """`tether_fd` is the pipe from the starting command that minicluster.guard describes."""
         self._record = record
         self._modules = modules
         self._plan = record.plan
         self._notify_fd: int | None = notify_fd
+        self._tether_fd = tether_fd
+        self._ports = ports or PortReservations()
         self._children = {daemon.id: _Child(daemon) for daemon in record.plan.daemons}
+        self._steps: dict[int, int | None] = {}
+        """The exit code of each step of formatting by its pid, or None while the step runs."""
         self._stopping = False
+        self._lock_path = Path(self._plan.directory, LOCK_NAME)
+        self._lock_fd = os.open(self._lock_path, os.O_RDONLY | os.O_CREAT, 0o644)
+        """The lock file, which stays open so that no file of a later cluster gets its inode."""
 
     def run(self) -> int:
         """Runs until the cluster is stopped; returns the exit code."""
         signal.pthread_sigmask(signal.SIG_BLOCK, SIGNALS)
         set_up_logging()
-        own = ProcessId.of(os.getpid())
-        assert own is not None
-        self._save(replace(self._record, launcher=own))
+        adopt_orphans()
+        if self._tether_fd is not None:
+            os.set_blocking(self._tether_fd, False)
         try:
+            self._save(replace(self._record, launcher=ProcessId.of(os.getpid())))
             self._start_all()
             self._notify("up")
             self._close_notify()
@@ -102,28 +123,32 @@ class Launcher:
             self._notify("failed", str(error))
         finally:
             self._stop_all()
-            self._save(self._record.stopped())
-            if self._record.mode.temporary and self._has_lost_owner():
-                shutil.rmtree(self._plan.directory, ignore_errors=True)
+            if not self._has_lost_directory():
+                self._save(replace(self._record.stopped(), guard=self._record.guard))
+                self._record.delete_if_abandoned()
         return 0
 
     # The daemons are started in the order of their dependencies.
 
     def _start_all(self) -> None:
+        self._continue_start(0)
         journals = [self._child_of(d) for d in self._plan.of_role("journalnode")]
         self._start(*journals)
         first, *others = self._plan.of_role("namenode")
         controllers = self._plan.of_role("zkfc")
         was_formatted = self._record.formatted
-        if was_formatted:
-            self._await_ports(journals)
-        else:
-            self._format(first, controllers[0], journals)
+        if not was_formatted or self._record.readdressed:
+            # Otherwise controllers would fence the last active NameNode at its old, unused address.
+            self._run_once(controllers[0], "formatZK", ["-formatZK", "-force", "-nonInteractive"])
+            self._record = replace(self._record, readdressed=False)
+        self._await_ports(journals)
+        if not was_formatted:
+            self._format(first)
         self._start(self._child_of(first))
         self._await_ports([self._child_of(first)])
         self._start(self._child_of(controllers[0]))
         for namenode, controller in zip(others, controllers[1:], strict=True):
-            if not was_formatted or not _has_version(namenode):
+            if not was_formatted or not _has_image(namenode):
                 arguments = ["-bootstrapStandby", "-force", "-nonInteractive"]
                 self._run_once(namenode, "bootstrap", arguments)
             self._start(self._child_of(namenode), self._child_of(controller))
@@ -132,12 +157,8 @@ class Launcher:
         self._start(*(self._child_of(d) for d in self._plan.of_role("datanode")))
         self._await_the_rest()
 
-    def _format(
-        self, namenode: ClusterDaemon, controller: ClusterDaemon, journals: Sequence[_Child]
-    ) -> None:
+    def _format(self, namenode: ClusterDaemon) -> None:
         # Nothing was ever written to this cluster: any data is left from an interrupted start.
-        self._run_once(controller, "formatZK", ["-formatZK", "-force", "-nonInteractive"])
-        self._await_ports(journals)
         identity = ["-clusterid", self._record.cluster_id]
         self._run_once(namenode, "format", ["-format", *identity, "-force", "-nonInteractive"])
         self._save(replace(self._record, formatted=True))
@@ -145,14 +166,10 @@ class Launcher:
     def _run_once(self, daemon: ClusterDaemon, what: str, arguments: Sequence[str]) -> None:
         """Runs a step of formatting in a separate process. Raises StartupFailed."""
         pid = self._fork(daemon, f"{daemon.id}-{what}", arguments)
-        while True:
-            ended, status = os.waitpid(pid, os.WNOHANG)
-            if ended:
-                break
-            self._tick(PORT_POLL_S)
-            if self._stopping:
-                os.kill(pid, signal.SIGKILL)
-        code = os.waitstatus_to_exitcode(status)
+        self._steps[pid] = None
+        while (code := self._steps[pid]) is None:
+            self._continue_start(TICK_S)
+        del self._steps[pid]
         if code:
             raise StartupFailed(
                 f"{daemon.id}: {' '.join(arguments[:1])} ended with exit code {code}:"
@@ -180,39 +197,54 @@ class Launcher:
     def _await_port(self, child: _Child, end: float, deaths_max: int) -> bool:
         """Returns whether a daemon's RPC port opens before `end`, and before the daemon has died
         `deaths_max` times."""
-        while not is_listening(child.daemon.ports["rpc"]):
+        while not is_listening(child.daemon.ports["rpc"], child.daemon.host):
             if child.restarts >= deaths_max or time.monotonic() > end:
                 return False
-            self._tick(PORT_POLL_S)
-            if self._stopping:
-                raise StartupFailed("stopped before all daemons were running")
+            self._continue_start(PORT_POLL_S)
         return True
+
+    def _continue_start(self, seconds: float) -> None:
+        """Waits like `_tick`, and raises StartupFailed if the cluster has to stop."""
+        self._tick(seconds)
+        if self._stopping:
+            raise StartupFailed("stopped before all daemons were running")
 
     def _child_of(self, daemon: ClusterDaemon) -> _Child:
         return self._children[daemon.id]
 
     def _start(self, *children: _Child) -> None:
         for child in children:
-            child.process = ProcessId.of(self._fork(child.daemon, child.daemon.id, ()))
+            pid = self._fork(child.daemon, child.daemon.id, ())
+            # A daemon that has already ended has no identity, but its end must still be noted.
+            child.process = ProcessId.of(pid) or ProcessId(pid, 0)
             child.started_s = time.monotonic()
         self._save_running()
 
     def _fork(self, daemon: ClusterDaemon, log_name: str, arguments: Sequence[str]) -> int:
         sys.stdout.flush()
         sys.stderr.flush()
+        own = os.getpid()
         pid = os.fork()
         if pid == 0:
+            # A frozen daemon would not handle any other signal.
+            die_with_parent(signal.SIGKILL, own)
             run_child(lambda: self._become(daemon, log_name, arguments))
         return pid
 
     def _become(self, daemon: ClusterDaemon, log_name: str, arguments: Sequence[str]) -> int:
-        if self._notify_fd is not None:
-            os.close(self._notify_fd)
+        for descriptor in (self._notify_fd, self._tether_fd, self._lock_fd):
+            if descriptor is not None:
+                os.close(descriptor)
+        self._ports.close()
         enter_session(f"{self._plan.directory}/logs/{log_name}.log")
-        die_with_parent()
         name_process(f"hdfsd-{daemon.id}")
         conf_dir = self._plan.conf_dir_of(daemon)
         os.environ["HADOOP_CONF_DIR"] = conf_dir
+        for variable in site_variables(os.environ):
+            if variable.file in SITE_FILES:  # The files have those that apply to this cluster.
+                del os.environ[variable.name]
+        if needs_working_directory(self._plan, daemon):
+            os.chdir(self._plan.directory)
         if not os.environ.get("HADOOP_LOG_DIR"):
             # `dfsadmin -metasave` writes to this directory. Setting HADOOP_LOG_DIR instead would
             # also rename the log files.
@@ -240,15 +272,40 @@ class Launcher:
             self._stopping = True
         if found is not None and found.si_signo == signal.SIGHUP:
             self._reopen_logs()
-        if not self._stopping and self._has_lost_owner():
-            log.info("the process that owns the cluster has ended, so the cluster stops")
+        if not self._stopping and (reason := self._reason_to_stop()):
+            log.info("%s, so the cluster stops", reason)
             self._stopping = True
+        self._reap()
         for child in self._children.values():
-            self._check_child(child)
+            self._restart_if_due(child)
 
-    def _has_lost_owner(self) -> bool:
-        owner = self._record.mode.owner
-        return owner is not None and not owner.is_alive
+    def _reason_to_stop(self) -> str | None:
+        if self._record.mode.has_lost_owner:
+            return "the process that owns the cluster has ended"
+        if self._has_lost_directory():
+            return f"{self._lock_path} has been deleted or moved"
+        if self._has_lost_starter():
+            return "the command that started the cluster has ended"
+        return None
+
+    def _has_lost_directory(self) -> bool:
+        try:
+            return not os.path.samestat(self._lock_path.stat(), os.fstat(self._lock_fd))
+        except (FileNotFoundError, NotADirectoryError):
+            return True
+        except OSError:
+            return False
+
+    def _has_lost_starter(self) -> bool:
+        if self._tether_fd is None:
+            return False
+        try:
+            received = os.read(self._tether_fd, 1)
+        except BlockingIOError:
+            return False
+        os.close(self._tether_fd)
+        self._tether_fd = None
+        return received != DETACH
 
     def _reopen_logs(self) -> None:
         reopen_logs()
@@ -256,16 +313,20 @@ class Launcher:
             if child.process is not None:
                 child.process.send(signal.SIGHUP)
 
-    def _check_child(self, child: _Child) -> None:
-        now_s = time.monotonic()
-        if child.process is not None:
-            ended, status = os.waitpid(child.process.pid, os.WNOHANG)
-            if ended:
-                self._note_end(child, os.waitstatus_to_exitcode(status), now_s)
-        elif child.due_s and now_s >= child.due_s and not self._stopping:
-            if not Path(self._plan.directory, "held", child.daemon.id).exists():
-                child.due_s = 0.0
-                self._start(child)
+    def _reap(self) -> None:
+        """Notes which daemons and steps have ended. The other children are adopted orphans."""
+        daemons = {child.process.pid: child for child in self._children.values() if child.process}
+        for pid, code in ended_children():
+            if pid in daemons:
+                self._note_end(daemons[pid], code, time.monotonic())
+            elif pid in self._steps:
+                self._steps[pid] = code
+
+    def _restart_if_due(self, child: _Child) -> None:
+        is_due = child.due_s and time.monotonic() >= child.due_s and not self._stopping
+        if is_due and not Path(self._plan.directory, "held", child.daemon.id).exists():
+            child.due_s = 0.0
+            self._start(child)
 
     def _note_end(self, child: _Child, code: int, now_s: float) -> None:
         child.process = None
@@ -279,19 +340,24 @@ class Launcher:
         else:
             log.warning("%s ended: %s; restarting in %.1f s", child.daemon.id, how, child.pause_s)
         child.pause_s = min(2 * child.pause_s, RESTART_MAX_S)
-        self._save_running()
+        if not self._stopping:
+            self._save_running()
 
     # Stopping.
 
     def _stop_all(self) -> None:
         self._stopping = True
-        for roles in STOP_ORDER:
+        mode = self._record.mode
+        # Daemons whose files are gone have nothing to save, and must not create them again.
+        is_discarded = self._has_lost_directory() or (mode.temporary and mode.has_lost_owner)
+        for roles in () if is_discarded else STOP_ORDER:
             members = [
                 child
                 for child in self._children.values()
                 if child.daemon.role in roles and child.process is not None
             ]
             self._stop(members)
+        kill_descendants()
 
     def _stop(self, members: Sequence[_Child]) -> None:
         for child in members:
@@ -328,6 +394,8 @@ class Launcher:
 
     def _save(self, record: ClusterRecord) -> None:
         self._record = record
+        if self._has_lost_directory():
+            return  # Another cluster may have been created at the same path.
         try:
             record.save()
         except OSError as error:
@@ -350,8 +418,10 @@ class Launcher:
             self._notify_fd = None
 
 
-def _has_version(namenode: ClusterDaemon) -> bool:
-    return Path(namenode.dirs[0], "current", "VERSION").exists()
+def _has_image(namenode: ClusterDaemon) -> bool:
+    """Returns whether a NameNode's bootstrap was completed. It writes VERSION before the image."""
+    current = Path(namenode.dirs[0], "current")
+    return (current / "VERSION").exists() and any(current.glob("fsimage_*[0-9]"))
 
 
 def run_child(body: Callable[[], int]) -> None:
@@ -388,9 +458,12 @@ def enter_session(log_path: str) -> None:
     os.close(target)
 
 
-def die_with_parent() -> None:
-    """Makes the kernel send SIGTERM when the launcher dies."""
-    ctypes.CDLL(None).prctl(PR_SET_PDEATHSIG, signal.SIGTERM)
+def die_with_parent(number: signal.Signals = signal.SIGTERM, parent: int | None = None) -> None:
+    """Makes the kernel send a signal when the parent ends. The signal is sent at once if the
+    process with the pid `parent` has already ended."""
+    ctypes.CDLL(None).prctl(PR_SET_PDEATHSIG, number)
+    if parent not in (None, os.getppid()):
+        signal.raise_signal(number)
 
 
 def name_process(name: str) -> None:

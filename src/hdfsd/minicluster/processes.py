@@ -8,11 +8,14 @@ import signal
 import socket
 import time
 from collections.abc import Sequence
+from contextlib import closing
 from dataclasses import dataclass
 from pathlib import Path
 
 from hdfsd.base.errors import ConfigError
-from hdfsd.minicluster.topology import HOST, PORT_MAX
+from hdfsd.minicluster.exposure import HOST
+from hdfsd.minicluster.reservations import PortReservations
+from hdfsd.minicluster.topology import PORT_MAX
 
 PORT_FIRST, PORT_END = 20_000, 32_768
 """The range in which free ports are searched: Linux uses 32768 and above for outgoing
@@ -33,13 +36,8 @@ class ProcessId:
     def of(cls, pid: int) -> ProcessId | None:
         """Returns the identity of a running process, or None if it does not exist or is a
         zombie."""
-        try:
-            text = Path(f"/proc/{pid}/stat").read_text("utf-8", "replace")
-        except OSError:
-            return None
-        # The name in brackets may itself contain spaces and brackets.
-        fields = text.rpartition(")")[2].split()
-        return None if fields[0] == "Z" else cls(pid, int(fields[19]))
+        fields = stat_fields(pid)
+        return cls(pid, int(fields[19])) if fields and fields[0] not in ("Z", "X") else None
 
     @property
     def is_alive(self) -> bool:
@@ -48,11 +46,7 @@ class ProcessId:
     @property
     def is_stopped(self) -> bool:
         """Whether SIGSTOP has frozen the process."""
-        try:
-            text = Path(f"/proc/{self.pid}/stat").read_text("utf-8", "replace")
-        except OSError:
-            return False
-        return text.rpartition(")")[2].split()[0] == "T"
+        return stat_fields(self.pid)[:1] == ["T"]
 
     def send(self, number: signal.Signals) -> bool:
         """Sends a signal. Returns False if the process is gone."""
@@ -74,6 +68,16 @@ class ProcessId:
         return True
 
 
+def stat_fields(pid: int) -> list[str]:
+    """Returns the fields of /proc/PID/stat from the state on, or none if the process is gone."""
+    try:
+        text = Path(f"/proc/{pid}/stat").read_text("utf-8", "replace")
+    except OSError:
+        return []
+    # The name in brackets may itself contain spaces and brackets.
+    return text.rpartition(")")[2].split()
+
+
 def pss_kib(pid: int) -> int | None:
     """Returns the proportional set size, in which shared pages count in part for each process; None
     if it can't be read."""
@@ -87,41 +91,63 @@ def pss_kib(pid: int) -> int | None:
     return None
 
 
-def is_free(port: int) -> bool:
+def is_free(port: int, host: str = HOST) -> bool:
     """Returns whether the port can be bound now."""
     with socket.socket() as probe:
         probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
         try:
-            probe.bind((HOST, port))
+            probe.bind((host, port))
         except OSError:
             return False
     return True
 
 
-def is_listening(port: int) -> bool:
+def is_listening(port: int, host: str = HOST) -> bool:
     """Returns whether a process accepts connections on the port."""
     with socket.socket() as probe:
         probe.settimeout(0.5)
-        return probe.connect_ex((HOST, port)) == 0
+        return probe.connect_ex((host, port)) == 0
 
 
-def free_ports(count: int) -> list[int]:
-    """Returns consecutive free ports from a random start, so that clusters that start together get
-    different ports."""
-    for _ in range(PORT_TRIES_MAX):
+def free_ports(count: int, held: PortReservations | None = None, host: str = HOST) -> list[int]:
+    """Returns consecutive ports that are free and that no cluster has reserved. They stay reserved
+    in `held`, if that is given. Raises ConfigError."""
+    for _ in range(PORT_TRIES_MAX if count < PORT_END - PORT_FIRST else 0):
         first = random.randrange(PORT_FIRST, PORT_END - count)
         ports = list(range(first, first + count))
-        if all(map(is_free, ports)):
+        if not _unavailable(ports, held, host):
             return ports
     raise ConfigError(f"no {count} free ports in a row between {PORT_FIRST} and {PORT_END}")
 
 
-def require_free(ports: Sequence[int], names: Sequence[tuple[str, str]], advice: str) -> None:
-    """Raises ConfigError if ports are in use. `names` has the daemon and the port's name for each
-    port."""
-    taken = [f"{port} ({' '.join(name)})" for port, name in zip(ports, names) if not is_free(port)]
+def _unavailable(
+    ports: Sequence[int], held: PortReservations | None = None, host: str = HOST
+) -> list[int]:
+    """Returns the ports that are in use, or reserved by another cluster. If there are none, all
+    ports stay reserved in `held`."""
+    if held is None:
+        with closing(PortReservations()) as briefly:
+            return _unavailable(ports, briefly, host)
+    added = [port for port in ports if port not in held]
+    taken = [port for port in added if not (held.reserve(port) and is_free(port, host))]
     if taken:
-        raise ConfigError(f"ports in use: {', '.join(taken)}: {advice}")
+        held.release(added)
+    return taken
+
+
+def require_free(
+    ports: Sequence[int],
+    names: Sequence[tuple[str, str]],
+    advice: str,
+    held: PortReservations | None = None,
+    host: str = HOST,
+) -> None:
+    """Reserves the ports in `held`, or raises ConfigError if some are in use. `names` has the
+    daemon and the port's name for each port."""
+    taken = _unavailable(ports, held, host)
+    if taken:
+        listed = [f"{port} ({' '.join(name)})" for port, name in zip(ports, names) if port in taken]
+        raise ConfigError(f"ports in use: {', '.join(listed)}: {advice}")
 
 
 def ports_from(base: int, count: int) -> list[int]:

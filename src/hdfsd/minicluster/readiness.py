@@ -4,14 +4,14 @@ from __future__ import annotations
 
 import asyncio
 import time
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 
 from hdfsd.base.errors import HdfsdError, RemoteFault, StandbyError
 from hdfsd.base.ids import Address
 from hdfsd.io.network import TcpNetwork
 from hdfsd.io.randomness import RealDice
 from hdfsd.io.site import current_user
-from hdfsd.minicluster.topology import HOST, NAMESERVICE, ClusterPlan
+from hdfsd.minicluster.topology import NAMESERVICE, ClusterPlan
 from hdfsd.rpc.client import RpcClient
 from hdfsd.wire.messages import client_namenode, ha_service, qjournal
 from hdfsd.wire.services import CLIENT_PROTOCOL, HA_SERVICE_PROTOCOL, QJOURNAL_PROTOCOL
@@ -58,16 +58,22 @@ async def states_of(namenodes: Sequence[Address], journalnodes: Sequence[Address
     return list(await asyncio.gather(*requested))
 
 
-async def wait_for_first_write(plan: ClusterPlan, seconds: float) -> str | None:
-    """Waits until a write would succeed; returns None, or what is missing after `seconds`."""
-    namenodes = [Address(HOST, daemon.ports["rpc"]) for daemon in plan.of_role("namenode")]
+async def wait_for_first_write(
+    plan: ClusterPlan,
+    seconds: float,
+    is_running: Callable[[], bool] = lambda: True,
+    replicas: int | None = None,
+) -> str | None:
+    """Waits until a write would succeed. Returns None, or what is missing after `seconds` or when
+    the cluster is no longer running. The default of `replicas` is the cluster's replication."""
+    namenodes = [Address(daemon.host, daemon.ports["rpc"]) for daemon in plan.of_role("namenode")]
     clients = [_client(address, CLIENT_PROTOCOL) for address in namenodes]
-    wanted = min(plan.replication, plan.options.datanodes)
+    wanted = replicas or min(plan.replication, plan.options.datanodes)
     end = time.monotonic() + seconds
     try:
         while True:
             missing = await _missing(clients, wanted)
-            if missing is None or time.monotonic() > end:
+            if missing is None or time.monotonic() > end or not is_running():
                 return missing
             await asyncio.sleep(POLL_S)
     finally:

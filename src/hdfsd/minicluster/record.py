@@ -5,9 +5,11 @@ from __future__ import annotations
 import fcntl
 import json
 import os
+import shutil
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from pathlib import Path
+from shlex import quote
 from typing import Any
 
 from hdfsd.base.errors import ConfigError, StorageError
@@ -37,6 +39,10 @@ class RunMode:
     faults: bool = False
     """Whether the daemons carry out the faults that tests inject (hdfsd.injection)."""
 
+    @property
+    def has_lost_owner(self) -> bool:
+        return self.owner is not None and not self.owner.is_alive
+
 
 @dataclass(frozen=True, slots=True)
 class ClusterRecord:
@@ -47,6 +53,12 @@ class ClusterRecord:
     launcher: ProcessId | None = None
     running: Mapping[str, Running] = field(default_factory=dict)
     mode: RunMode = field(default_factory=RunMode)
+    guard: ProcessId | None = None
+    """The launcher's parent, which ends right after it (minicluster.guard)."""
+    readdressed: bool = False
+    """Whether the addresses have changed since the election was formatted."""
+    is_copy: bool = False
+    """Whether the file was copied from the directory of another cluster that still exists."""
 
     @property
     def is_up(self) -> bool:
@@ -65,6 +77,9 @@ class ClusterRecord:
         found["formatted"] = self.formatted
         found["faults"] = self.mode.faults
         found["temporary"] = self.mode.temporary
+        found["readdressed"] = self.readdressed
+        if self.guard is not None:
+            found["guard"] = [self.guard.pid, self.guard.started_ticks]
         if self.launcher is not None:
             found["launcher"] = [self.launcher.pid, self.launcher.started_ticks]
         found["running"] = {
@@ -75,7 +90,8 @@ class ClusterRecord:
 
     @classmethod
     def load(cls, directory: str) -> ClusterRecord | None:
-        """Reads the record in a directory. Returns None if there never was a cluster."""
+        """Reads the record in a directory. Returns None if there never was a cluster. The record
+        of a copied directory has no processes, because they belong to the original."""
         path = Path(directory, FILE_NAME)
         try:
             found = json.loads(path.read_text())
@@ -86,7 +102,13 @@ class ClusterRecord:
                 for name, (pid, ticks, restarts) in found["running"].items()
             }
             mode = RunMode(None, found.get("temporary", False), found.get("faults", False))
-            return cls(plan, found["cluster_id"], found["formatted"], launcher, running, mode)
+            record = cls(
+                *(plan, found["cluster_id"], found["formatted"], launcher, running, mode),
+                guard=ProcessId(*found["guard"]) if "guard" in found else None,
+                readdressed=found.get("readdressed", False),
+                is_copy=_are_different(found["directory"], directory),
+            )
+            return record.stopped() if record.is_copy else record
         except FileNotFoundError:
             return None
         except (ValueError, KeyError, TypeError, AttributeError) as error:
@@ -97,7 +119,22 @@ class ClusterRecord:
 
     def stopped(self) -> ClusterRecord:
         """Returns the same record without running processes."""
-        return replace(self, launcher=None, running={})
+        return replace(self, launcher=None, running={}, guard=None)
+
+    def delete_if_abandoned(self) -> None:
+        """Deletes the directory of a temporary cluster whose owner has ended."""
+        if self.mode.temporary and self.mode.has_lost_owner:
+            shutil.rmtree(self.plan.directory, ignore_errors=True)
+
+
+def _are_different(original: str, directory: str) -> bool:
+    """Returns whether `original` is another directory. It is not if it has been moved away."""
+    try:
+        return not os.path.samefile(original, directory)
+    except (FileNotFoundError, NotADirectoryError):
+        return False
+    except OSError:
+        return True
 
 
 def write_durably(path: Path, text: str) -> None:
@@ -127,6 +164,7 @@ def take_lock(directory: str) -> int:
         os.close(descriptor)
         raise ConfigError(
             f"{directory}: a cluster is running here or another command is working on it:"
-            f" hdfsd cluster status --dir {directory}, or hdfsd cluster down --dir {directory}"
+            f" hdfsd cluster status --dir {quote(directory)},"
+            f" or hdfsd cluster down --dir {quote(directory)}"
         ) from None
     return descriptor

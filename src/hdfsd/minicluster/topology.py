@@ -5,16 +5,19 @@ The site files are ordinary ones: any Hadoop client or daemon can use them.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
+from html import escape
 from typing import Any
-from xml.sax.saxutils import escape
+from urllib.parse import quote
 
 from hdfsd.base.errors import ConfigError
 from hdfsd.base.ids import Address
+from hdfsd.config.keys import DEPRECATED
+from hdfsd.config.settings.web import CROSS_ORIGIN_FILTER
+from hdfsd.minicluster.exposure import HOST, check_advertised, check_bind, standard_port
 
-HOST = "127.0.0.1"
-"""The address of all daemons: the cluster can be reached only from this machine (D16)."""
 NAMESERVICE = "hdfsd"
 PROXY_PROVIDER = "org.apache.hadoop.hdfs.server.namenode.ha.ConfiguredFailoverProxyProvider"
 PORT_MAX = 65535
@@ -31,6 +34,13 @@ PORT_NAMES: Mapping[str, Sequence[str]] = {
 LATER_PORT_NAMES: Mapping[str, Sequence[str]] = {"zkfc": ("http",)}
 """The ports that were added to each role later. All ports of PORT_NAMES are numbered first, daemon
 by daemon, and then these. So a cluster keeps its addresses when a daemon gets another port."""
+_LAYOUT_KEY = re.compile(
+    r"fs\.defaultFS|hadoop\.tmp\.dir|dfs\.(internal\.)?nameservice.*|dfs\.datanode\.hostname"
+    r"|ha\.zookeeper\.(quorum|parent-znode)|dfs\.ha\.(namenode|zkfc\.port|automatic|fencing).*"
+    r"|(dfs\.(namenode|journalnode|datanode)|hdfsd\.ha)\..*[.-](address|bind-host|dir)(\..*)?"
+    r"|dfs\.datanode\.address"
+)
+"""Matches the keys that name the daemons of a cluster, their addresses and their directories."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,6 +55,11 @@ class ClusterOptions:
     zookeeper: str | None = None
     """The ZooKeeper servers as HOST:PORT[,...], or None for the file lock."""
     overrides: Mapping[str, str] = field(default_factory=dict)
+    bind: str = HOST
+    """The address at which the daemons listen."""
+    advertise: str | None = None
+    """The name by which clients on other machines reach this one."""
+    standard_ports: bool = False
 
     def check(self) -> None:
         """Raises ConfigError for a cluster that could not work."""
@@ -59,6 +74,9 @@ class ClusterOptions:
             raise ConfigError(f"--datanodes {self.datanodes}: files need at least 1")
         if self.volumes < 1:
             raise ConfigError(f"--volumes {self.volumes}: a DataNode needs at least 1")
+        check_bind(self.bind)
+        if self.advertise is not None:
+            check_advertised(self.advertise)
 
 
 @dataclass(frozen=True, slots=True)
@@ -69,10 +87,12 @@ class ClusterDaemon:
     id: str
     ports: Mapping[str, int]
     dirs: tuple[str, ...]
+    host: str = HOST
+    """The address at which processes on this machine reach the daemon."""
 
     def address(self, name: str) -> Address | None:
         """Returns the address for `rpc`, `http` or `data`; None if the daemon does not have it."""
-        return Address(HOST, self.ports[name]) if name in self.ports else None
+        return Address(self.host, self.ports[name]) if name in self.ports else None
 
 
 @dataclass(frozen=True, slots=True)
@@ -92,6 +112,20 @@ class ClusterPlan:
     def conf_dir(self) -> str:
         """The HADOOP_CONF_DIR for clients."""
         return f"{self.directory}/conf"
+
+    @property
+    def remote_conf_dir(self) -> str:
+        """The HADOOP_CONF_DIR for clients on other machines, if the cluster advertises a name."""
+        return f"{self.directory}/remote-conf"
+
+    @property
+    def host(self) -> str:
+        """The address at which processes on this machine reach the daemons."""
+        return self.daemons[0].host
+
+    def at(self, host: str) -> ClusterPlan:
+        """Returns the same plan with another host in all addresses."""
+        return replace(self, daemons=tuple(replace(daemon, host=host) for daemon in self.daemons))
 
     def conf_dir_of(self, daemon: ClusterDaemon) -> str:
         """Returns the HADOOP_CONF_DIR of one daemon, with its own addresses and directories."""
@@ -121,6 +155,10 @@ class ClusterPlan:
             "volumes": options.volumes,
             "zookeeper": options.zookeeper,
             "overrides": dict(options.overrides),
+            "bind": options.bind,
+            "advertise": options.advertise,
+            "standard_ports": options.standard_ports,
+            "host": self.host,
             "ports": {daemon.id: dict(daemon.ports) for daemon in self.daemons},
         }
 
@@ -140,8 +178,11 @@ class ClusterPlan:
             volumes=found.get("volumes", 1),
             zookeeper=found["zookeeper"],
             overrides=found["overrides"],
+            bind=found.get("bind", HOST),
+            advertise=found.get("advertise"),
+            standard_ports=found.get("standard_ports", False),
         )
-        return _with_ports(directory, options, found["ports"])
+        return _with_ports(directory, options, found["ports"]).at(found.get("host", HOST))
 
 
 def ids(options: ClusterOptions) -> Iterator[tuple[str, str]]:
@@ -164,6 +205,18 @@ def port_names(options: ClusterOptions) -> list[tuple[str, str]]:
         for role, daemon_id in ids(options)
         for name in names.get(role, ())
     ]
+
+
+def standard_ports(options: ClusterOptions) -> list[int]:
+    """Returns the ports for --standard-ports, in the order of `port_names`. Raises ConfigError."""
+    roles = {daemon_id: role for role, daemon_id in ids(options)}
+    ports = [
+        standard_port(roles[daemon_id], int(re.sub(r"\D", "", daemon_id)), name)
+        for daemon_id, name in port_names(options)
+    ]
+    if len(set(ports)) < len(ports):
+        raise ConfigError("--standard-ports: the ports of so many daemons overlap: use --port-base")
+    return ports
 
 
 def plan(directory: str, options: ClusterOptions, ports: Sequence[int]) -> ClusterPlan:
@@ -199,6 +252,31 @@ def _dirs(data: str, role: str, daemon_id: str, options: ClusterOptions) -> tupl
     return tuple(f"{data}/{daemon_id}/volume{n}" for n in range(1, options.volumes + 1))
 
 
+def is_layout_key(key: str) -> bool:
+    """Returns whether a key names daemons, addresses or directories, which the plan decides."""
+    return _LAYOUT_KEY.fullmatch(DEPRECATED.get(key, key)) is not None
+
+
+def _is_literal(path: str) -> bool:
+    """Returns whether every setting can contain the path as it is. Commas separate the items of
+    lists, `${` starts a variable, and `%` starts an escape in URIs."""
+    return path.isprintable() and not any(special in path for special in (",", "${", "%"))
+
+
+def _file_uri(path: str) -> str:
+    return f"file://{quote(path)}"
+
+
+def _path_or_uri(path: str) -> str:
+    return path if _is_literal(path) else _file_uri(path)
+
+
+def needs_working_directory(plan: ClusterPlan, daemon: ClusterDaemon) -> bool:
+    """Returns whether a daemon's settings have paths that are relative to the cluster's directory.
+    dfs.datanode.data.dir has no escapes, so some absolute paths can't be written there."""
+    return daemon.role == "datanode" and not _is_literal(plan.directory.replace("%", ""))
+
+
 def core_site(plan: ClusterPlan) -> dict[str, str]:
     """Returns the settings of core-site.xml, for clients and daemons alike."""
     values = {
@@ -210,12 +288,20 @@ def core_site(plan: ClusterPlan) -> dict[str, str]:
         "ha.health-monitor.rpc-timeout.ms": "1000",
         "ha.failover-controller.graceful-fence.rpc-timeout.ms": "1000",
     }
+    if not _is_literal(plan.directory):
+        del values["hadoop.tmp.dir"]  # The cluster's own daemons do not use it.
+    if plan.options.standard_ports:
+        # Clients may know only the port of nn1, so a pause of the container must not cause a
+        # failover. A NameNode that has ended is still replaced at once.
+        values["ha.health-monitor.rpc-timeout.ms"] = "45000"
     if plan.options.zookeeper is None:
-        values["hdfsd.ha.lock.dir"] = f"{plan.directory}/lock"
+        values["hdfsd.ha.lock.dir"] = _path_or_uri(f"{plan.directory}/lock")
     else:
-        # Clusters that share a ZooKeeper have different ports, which keeps their elections apart.
+        # Clusters that share a ZooKeeper differ in their ports or in their name, which keeps their
+        # elections apart.
+        name = f"-{plan.options.advertise}" if plan.options.advertise else ""
         values["ha.zookeeper.quorum"] = plan.options.zookeeper
-        values["ha.zookeeper.parent-znode"] = f"/hdfsd-{min(_all_ports(plan))}"
+        values["ha.zookeeper.parent-znode"] = f"/hdfsd-{min(_all_ports(plan))}{name}"
         values["ha.zookeeper.session-timeout.ms"] = "4000"
     return values
 
@@ -262,7 +348,7 @@ def hdfs_site(plan: ClusterPlan) -> dict[str, str]:
         suffix = f"{NAMESERVICE}.{daemon.id}"
         values[f"dfs.namenode.rpc-address.{suffix}"] = str(daemon.address("rpc"))
         values |= _web(plan, daemon, "dfs.namenode.http{}-address." + suffix)
-        values[f"dfs.namenode.name.dir.{suffix}"] = f"file://{daemon.dirs[0]}"
+        values[f"dfs.namenode.name.dir.{suffix}"] = _file_uri(daemon.dirs[0])
         values[f"dfs.ha.zkfc.port.{suffix}"] = str(controller.ports["rpc"])
     return values | dict(plan.options.overrides)
 
@@ -275,7 +361,7 @@ def _web(plan: ClusterPlan, daemon: ClusterDaemon, key: str) -> dict[str, str]:
     if policy == "HTTPS_ONLY":
         return {key.format("s"): str(daemon.address("http"))}
     if policy == "HTTP_AND_HTTPS":
-        values[key.format("s")] = f"{HOST}:0"
+        values[key.format("s")] = f"{daemon.host}:0"
     return values
 
 
@@ -287,37 +373,81 @@ def _fencing(plan: ClusterPlan) -> str:
     if not journal.startswith(("file:", "/")):
         return "shell(/bin/true)"
     return (
-        'shell(pid=$(sed "s/@.*//" "${dfs_namenode_name_dir:7}/in_use.lock") || exit 0;'
+        r'shell(path=${dfs_namenode_name_dir:7}; printf -v path %b "${path//%/\\x}";'
+        ' pid=$(sed "s/@.*//" "$path/in_use.lock") || exit 0;'
         " if grep -qs hdfsd-nn /proc/$pid/comm; then kill -9 $pid || true; fi)"
     )
 
 
 def own_site(plan: ClusterPlan, daemon: ClusterDaemon) -> dict[str, str]:
     """Returns the settings that one daemon's hdfs-site.xml has in addition to the cluster's."""
+    bind = plan.options.bind
+    listening = replace(daemon, host=bind)
     match daemon.role:
         case "journalnode":
             return {
                 "dfs.journalnode.rpc-address": str(daemon.address("rpc")),
                 **_web(plan, daemon, "dfs.journalnode.http{}-address"),
-                "dfs.journalnode.edits.dir": daemon.dirs[0],
+                **_bind_hosts(plan, daemon.role),
+                "dfs.journalnode.edits.dir": _path_or_uri(daemon.dirs[0]),
             }
         case "datanode":
             return {
-                "dfs.datanode.address": str(daemon.address("data")),
-                **_web(plan, daemon, "dfs.datanode.http{}.address"),
-                "dfs.datanode.ipc.address": str(daemon.address("rpc")),
-                "dfs.datanode.hostname": HOST,
-                "dfs.datanode.data.dir": ",".join(f"file://{path}" for path in daemon.dirs),
+                "dfs.datanode.address": str(listening.address("data")),
+                **_web(plan, listening, "dfs.datanode.http{}.address"),
+                "dfs.datanode.ipc.address": str(listening.address("rpc")),
+                "dfs.datanode.hostname": plan.options.advertise or daemon.host,
+                "dfs.datanode.data.dir": _data_directories(plan, daemon),
+                **_upload_origins(plan),
             }
         case "namenode":
-            return {"dfs.ha.namenode.id": daemon.id}
+            return {"dfs.ha.namenode.id": daemon.id, **_bind_hosts(plan, "namenode")}
         case _:
             return {
                 "dfs.ha.namenode.id": daemon.id.replace("zkfc", "nn"),
+                **_bind_hosts(plan, "namenode"),
                 # Clusters of earlier versions have no HTTP port for a controller; any free port
                 # will do.
-                "hdfsd.ha.zkfc.http-address": str(daemon.address("http") or Address(HOST, 0)),
+                "hdfsd.ha.zkfc.http-address": str(listening.address("http") or Address(bind, 0)),
             }
+
+
+def _bind_hosts(plan: ClusterPlan, role: str) -> dict[str, str]:
+    servers = () if plan.options.bind == plan.host else ("rpc", "http", "https")
+    return {f"dfs.{role}.{server}-bind-host": plan.options.bind for server in servers}
+
+
+def _upload_origins(plan: ClusterPlan) -> dict[str, str]:
+    """Returns the settings with which a DataNode accepts uploads from the NameNodes' pages at the
+    advertised name, unless the user has rules for other origins."""
+    name, own = plan.options.advertise, ("hadoop.http.filter.", "hadoop.http.cross-origin.")
+    if name is None or any(key.startswith(own) for key in plan.options.overrides):
+        return {}
+    pages = [daemon.address("http") for daemon in plan.at(name.lower()).of_role("namenode")]
+    origins = [f"{scheme}://{page}" for page in pages for scheme in ("http", "https")]
+    return {
+        "hadoop.http.filter.initializers": CROSS_ORIGIN_FILTER,
+        "hadoop.http.cross-origin.enabled": "true",
+        "hadoop.http.cross-origin.allowed-origins": ",".join(origins),
+        "hadoop.http.cross-origin.allowed-methods": "GET,POST,HEAD,PUT",
+    }
+
+
+def _data_directories(plan: ClusterPlan, daemon: ClusterDaemon) -> str:
+    if needs_working_directory(plan, daemon):
+        return ",".join(path.removeprefix(f"{plan.directory}/") for path in daemon.dirs)
+    return ",".join(f"file://{path}" for path in daemon.dirs)
+
+
+def _remote_site_files(plan: ClusterPlan, name: str) -> Iterator[tuple[str, str]]:
+    """Yields the files for clients that reach this machine by `name`, without local paths."""
+    values = {
+        "dfs.client.use.datanode.hostname": "true",
+        **{k: v for k, v in hdfs_site(plan.at(name)).items() if ".name.dir." not in k},
+    }
+    core = {"fs.defaultFS": f"hdfs://{NAMESERVICE}"}
+    yield f"{plan.remote_conf_dir}/core-site.xml", site_xml(core)
+    yield f"{plan.remote_conf_dir}/hdfs-site.xml", site_xml(values)
 
 
 def site_files(plan: ClusterPlan) -> Iterator[tuple[str, str]]:
@@ -329,12 +459,15 @@ def site_files(plan: ClusterPlan) -> Iterator[tuple[str, str]]:
         directory = plan.conf_dir_of(daemon)
         yield f"{directory}/core-site.xml", site_xml(core)
         yield f"{directory}/hdfs-site.xml", site_xml(common | own_site(plan, daemon))
+    if plan.options.advertise is not None:
+        yield from _remote_site_files(plan, plan.options.advertise)
 
 
 def site_xml(values: Mapping[str, str]) -> str:
     """Returns the text of a Hadoop configuration file."""
     rows = "".join(
-        f"  <property><name>{escape(key)}</name><value>{escape(value)}</value></property>\n"
+        f"  <property><name>{escape(key, quote=False)}</name>"
+        f"<value>{escape(value, quote=False)}</value></property>\n"
         for key, value in values.items()
     )
     return f'<?xml version="1.0" encoding="UTF-8"?>\n<configuration>\n{rows}</configuration>\n'

@@ -14,13 +14,13 @@ from hdfsd.base.errors import ConfigError, StorageError
 from hdfsd.minicluster import cluster
 
 
-def never() -> None:
+def never(record: object) -> None:
     raise AssertionError("nothing is to be started")
 
 
 @pytest.fixture(autouse=True)
 def nothing_starts(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(cluster, "_launch", never)
+    monkeypatch.setattr(cluster, "GuardedLauncher", never)
 
 
 def test_a_full_disk(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -32,7 +32,7 @@ def test_a_full_disk(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def test_a_disk_that_fills_while_writing(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    def no_space(path: Path, text: str) -> None:
+    def no_space(path: Path, text: str, encoding: str) -> None:
         raise OSError(errno.ENOSPC, os.strerror(errno.ENOSPC), str(path))
 
     monkeypatch.setattr(Path, "write_text", no_space)

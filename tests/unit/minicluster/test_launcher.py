@@ -40,7 +40,8 @@ PRETENDER = '''
         if rest:
             if rest[0] in ("-format", "-bootstrapStandby"):
                 os.makedirs(f"{root}/data/{name}/current", exist_ok=True)
-                open(f"{root}/data/{name}/current/VERSION", "w").close()
+                for file in ("VERSION", "fsimage_0"):
+                    open(f"{root}/data/{name}/current/{file}", "w").close()
             return 0
         keys = ("dfs.journalnode.rpc-address", "dfs.datanode.ipc.address")
         found = [conf.get(key) for key in keys if conf.source(key) != "default"]

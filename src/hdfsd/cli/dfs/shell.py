@@ -6,10 +6,12 @@ import sys
 from collections.abc import Iterator, Mapping, Sequence
 from importlib import import_module
 
+from hdfsd.base import uris
 from hdfsd.base.command_syntax import Syntax
 from hdfsd.base.errors import HdfsdError
+from hdfsd.cli.common.missing_configuration import is_unconfigured, report
 from hdfsd.cli.common.paths_and_commands import Command, UsageError
-from hdfsd.fs.filesystems import FileSystems
+from hdfsd.fs.filesystems import AnyFileSystem, FileSystems
 from hdfsd.fs.mount_table import refuse_overloaded_schemes
 from hdfsd.io.site import configuration_of
 
@@ -81,6 +83,19 @@ class Commands(Mapping[str, type[Command]]):
         return len(PLACES)
 
 
+class _UnconfiguredFileSystems(FileSystems):
+    """The file systems of a command without configuration. The first path without a scheme causes
+    a notice, because its user probably expects HDFS."""
+
+    _has_reported = False
+
+    def of(self, text: str) -> AnyFileSystem:
+        if not self._has_reported and not uris.parse(text).scheme:
+            self._has_reported = True
+            report("paths without a scheme are on the local disk")
+        return super().of(text)
+
+
 COMMANDS = Commands()
 USAGE_PREFIX = "Usage: hadoop fs [generic options]"
 """The start of each usage line. It is Hadoop's text, because scripts and tests search for it."""
@@ -106,7 +121,7 @@ def main(arguments: Sequence[str]) -> int:
         new = f"-{name}" if name == "rm" else name
         print(f"{word[1:]}: DEPRECATED: Please use '{new} {added}' instead.", file=sys.stderr)
         words.insert(0, added)
-    filesystems = FileSystems(conf)
+    filesystems = (_UnconfiguredFileSystems if is_unconfigured(arguments) else FileSystems)(conf)
     try:
         refuse_overloaded_schemes(conf)
         return kind(word[1:], filesystems).run(words)
