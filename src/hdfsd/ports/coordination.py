@@ -45,8 +45,9 @@ class Coordination(Protocol):
 
     async def parent_exists(self) -> bool: ...
 
-    async def format(self) -> None:
-        """Creates the parent nodes and removes what an earlier election left (`-formatZK`)."""
+    async def format(self, *, keep: bool = False) -> None:
+        """Creates the parent nodes and removes what an earlier election left (`-formatZK`). With
+        `keep` nothing is removed, so an election may already be running."""
         ...
 
     async def try_lock(self, data: bytes) -> bool:

@@ -8,7 +8,7 @@ import sys
 import uuid
 from collections.abc import AsyncIterator
 
-from hdfsd.base.errors import ConfigError
+from hdfsd.base.errors import ConfigError, StorageError
 from hdfsd.base.ids import NAMENODE_LAYOUT_VERSION, NamespaceInfo, StorageInfo, TxId
 from hdfsd.config.settings.all import NameNodeSettings
 from hdfsd.daemons.namenode.name_directories import FormatOptions, may_destroy, name_storage
@@ -45,6 +45,8 @@ async def format_namenode(
         return 1
     storage.lock()
     try:
+        if not existing and storage.has_data():
+            raise StorageError("another process has just formatted the name directories")
         if journal is not None:
             await journal.format(info, force=options.force or bool(existing))
         await storage.format(info, date_comment(ports.clock.wall_ms()))

@@ -56,10 +56,11 @@ class FileLockCoordination:
     async def parent_exists(self) -> bool:
         return self._directory.is_dir()
 
-    async def format(self) -> None:
+    async def format(self, *, keep: bool = False) -> None:
         try:
             self._directory.mkdir(parents=True, exist_ok=True)
-            self._breadcrumb_path.unlink(missing_ok=True)
+            if not keep:
+                self._breadcrumb_path.unlink(missing_ok=True)
         except OSError as error:
             raise StorageError(f"{self._directory}: can't be formatted: {error}") from error
 

@@ -53,9 +53,9 @@ class ZooKeeperCoordination(ZooKeeperSession):
     async def parent_exists(self) -> bool:
         return await self._ask("exists_async", self._directory) is not None
 
-    async def format(self) -> None:
+    async def format(self, *, keep: bool = False) -> None:
         client = self._connected()
-        work = in_thread(lambda: format_znode(client, self._directory, self._acl))
+        work = in_thread(lambda: format_znode(client, self._directory, self._acl, keep=keep))
         await self._translated(work, self._directory)
 
     async def try_lock(self, data: bytes) -> bool:

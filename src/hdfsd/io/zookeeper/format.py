@@ -26,12 +26,14 @@ CONSEQUENCES = (zk.RolledBackError, zk.RuntimeInconsistency)
 """The errors of those parts of a failed transaction that did not fail themselves."""
 
 
-def format_znode(client: KazooClient, directory: str, acl: Sequence[ACL]) -> None:
-    """Replaces `directory` and everything below it with an empty znode. Raises StorageError if a
-    right is missing, or kazoo's errors."""
+def format_znode(
+    client: KazooClient, directory: str, acl: Sequence[ACL], *, keep: bool = False
+) -> None:
+    """Replaces `directory` and everything below it with an empty znode. With `keep`, an existing
+    `directory` stays as it is. Raises StorageError if a right is missing, or kazoo's errors."""
     for attempt in range(1, ATTEMPTS + 1):
         try:
-            _format(client, directory, list(acl))
+            _format(client, directory, list(acl), keep=keep)
             return
         except CONNECTION_LOST:
             if attempt == ATTEMPTS:
@@ -44,7 +46,7 @@ def format_znode(client: KazooClient, directory: str, acl: Sequence[ACL]) -> Non
                 ) from error
 
 
-def _format(client: KazooClient, directory: str, acl: list[ACL]) -> None:
+def _format(client: KazooClient, directory: str, acl: list[ACL], *, keep: bool) -> None:
     if client.chroot and client.exists("/") is None:
         # A misspelt chroot would be a separate election, so it is never created here.
         raise StorageError(
@@ -58,6 +60,8 @@ def _format(client: KazooClient, directory: str, acl: list[ACL]) -> None:
 
     steps = _Steps(client, acl)
     if client.exists(directory) is not None:
+        if keep:
+            return
         for path in _tree(client, directory, acl):
             steps.delete(path)
     for path in (*parents[len(existing) :], directory):

@@ -216,10 +216,11 @@ class SimCoordination:
     async def parent_exists(self) -> bool:
         return await self._ask("exists", lambda session: self._service.formatted)
 
-    async def format(self) -> None:
+    async def format(self, *, keep: bool = False) -> None:
         def act(session: _Session) -> None:
             self._service.formatted = True
-            self._service.breadcrumb = None
+            if not keep:
+                self._service.breadcrumb = None
 
         await self._ask("format", act)
 

@@ -1,0 +1,105 @@
+"""Adapter. `hdfsd prepare`: formats or copies whatever the daemons of this host lack."""
+
+from __future__ import annotations
+
+import argparse
+import asyncio
+from collections.abc import Iterator, Sequence
+from functools import partial
+from pathlib import Path
+
+from hdfsd.base.command_syntax import CONFIG, SETTING, Argument, Option, Syntax
+from hdfsd.base.errors import ConfigError
+from hdfsd.base.units import parse_duration_ms
+from hdfsd.config.configuration import Configuration
+from hdfsd.config.nameservices import local_namenode
+from hdfsd.config.settings.all import DataNodeSettings, JournalNodeSettings, NameNodeSettings
+from hdfsd.deploy.roles import DATANODE, JOURNALNODE, NAMENODE, ROLES, WORKERS, roles_of, workers_in
+from hdfsd.io.site import configuration_of, is_local_host
+
+TIMEOUT = Option("--timeout", Argument("TIME"), description="how long to wait; default: 10m")
+SYNTAX = Syntax(CONFIG, SETTING, TIMEOUT, Argument("ROLE", ROLES, optional=True, repeated=True))
+USAGE = f"""\
+Usage: hdfsd prepare {SYNTAX}
+Formats or copies what this host's daemons lack, and waits for the peers that it needs. It never
+replaces data, so it can be repeated, and run on all hosts at once.
+  ROLE            {", ".join(ROLES)}; default: those of this host
+{SYNTAX.help_table()}"""
+
+
+def main(arguments: Sequence[str]) -> int:
+    """Returns 0 when the daemons can be started. Raises HdfsdError with the reason otherwise."""
+    if {"-h", "-help", "--help"}.intersection(arguments):
+        print(USAGE)
+        return 0
+    conf, rest = configuration_of(arguments, anywhere=True)
+    parser = argparse.ArgumentParser(
+        prog="hdfsd prepare", usage=f"%(prog)s {SYNTAX}", allow_abbrev=False
+    )
+    parser.add_argument(TIMEOUT.name, type=_milliseconds, default="10m")
+    parser.add_argument("roles", nargs="*", type=str.lower)
+    options = parser.parse_intermixed_args(rest)
+    if unknown := [role for role in options.roles if role not in ROLES]:
+        parser.error(f"unknown role {unknown[0]!r}: choose from {', '.join(ROLES)}")
+    if conf.directory is None and not any(conf.set_keys()):
+        raise ConfigError("there is no configuration: set HADOOP_CONF_DIR, or pass --config DIR")
+    workers = _workers(conf)
+    roles = [role for role in ROLES if role in options.roles]
+    roles = roles or list(roles_of(conf, workers, is_local_host))
+    if not roles:
+        raise ConfigError(
+            "the configuration gives this host no role: check that its name resolves to one of its"
+            f" addresses, or name the roles ({', '.join(ROLES)})"
+        )
+    asyncio.run(_prepare(conf, workers, roles, options.timeout))
+    return 0
+
+
+async def _prepare(
+    conf: Configuration, workers: Sequence[str], roles: Sequence[str], timeout_ms: int
+) -> None:
+    # Completion imports this module for its syntax, and must not wait for the daemons' code.
+    from hdfsd.daemons.real_ports import ports_of
+    from hdfsd.daemons.service_user import become_service_user
+    from hdfsd.deploy.preparation import Preparation
+
+    become_service_user(conf, _directories(conf, roles))
+    ports, report = ports_of(conf), partial(print, flush=True)
+    try:
+        preparation = Preparation(conf, workers, ports, timeout_ms=timeout_ms, report=report)
+        for role in roles:
+            await preparation.prepare(role)
+    finally:
+        await ports.http_client.close()
+
+
+def _milliseconds(text: str) -> int:
+    try:
+        if (duration_ms := parse_duration_ms(text, "s")) >= 0:
+            return duration_ms
+    except ValueError:
+        pass
+    raise argparse.ArgumentTypeError(f"{text!r} is not a time such as 90, 90s or 10m")
+
+
+def _workers(conf: Configuration) -> tuple[str, ...]:
+    if conf.directory is None:
+        return ()
+    path = Path(conf.directory, WORKERS)
+    try:
+        return workers_in(path.read_text(encoding="utf-8-sig"))
+    except FileNotFoundError:
+        return ()
+    except UnicodeError as error:
+        raise ConfigError(f"{path} is not in UTF-8: {error}") from error
+
+
+def _directories(conf: Configuration, roles: Sequence[str]) -> Iterator[str]:
+    if JOURNALNODE in roles:
+        journals = JournalNodeSettings.from_configuration(conf)
+        yield from (journals.edits_dir, *journals.edits_dirs.values())
+    if NAMENODE in roles:
+        names = NameNodeSettings.of_namenode(conf, *local_namenode(conf, is_local_host))
+        yield from (*names.name_dirs, *names.edits_dirs)
+    if DATANODE in roles:
+        yield from (one.path for one in DataNodeSettings.from_configuration(conf).directories)

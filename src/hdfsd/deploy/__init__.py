@@ -1,0 +1,1 @@
+"""Setting up a production cluster: its files (`hdfsd init`) and its storage (`hdfsd prepare`)."""

@@ -1,0 +1,169 @@
+"""Adapter. Carries out the steps of `hdfsd prepare` for the roles of this host."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Awaitable, Callable, Sequence
+from functools import partial
+
+from hdfsd.base.errors import ConfigError, HdfsdError, LinkError, QuorumLost
+from hdfsd.base.ids import Address
+from hdfsd.config.checks.single_writer import check_single_writer
+from hdfsd.config.configuration import Configuration
+from hdfsd.config.nameservices import local_namenode
+from hdfsd.config.settings.all import DataNodeSettings, JournalNodeSettings, NameNodeSettings
+from hdfsd.daemons.namenode.bootstrap import FAILED_CONNECT, bootstrap_standby
+from hdfsd.daemons.namenode.format import format_namenode
+from hdfsd.daemons.namenode.name_directories import FormatOptions
+from hdfsd.daemons.real_ports import RealPorts
+from hdfsd.deploy import survey
+from hdfsd.deploy.roles import DATANODE, JOURNALNODE, NAMENODE, ZKFC
+from hdfsd.deploy.steps import Action, Step, Unknown, journalnode_step, namenode_step
+from hdfsd.io.site import arrives_at, current_user, is_local_host
+from hdfsd.journal.node import JournalNode
+from hdfsd.journal.peers import Peer
+from hdfsd.journal.syncer import JournalSyncer, SyncOptions
+
+POLL_S = 0.5
+REMINDER_MS = 30_000
+"""The time after which the command repeats what it is waiting for."""
+DONE = {Action.NOTHING: "nothing to do", Action.FORMAT: "formatted", Action.COPY: "copied"}
+
+
+class Preparation:
+    """One run of the command. `report` receives a line for each result and each wait."""
+
+    def __init__(
+        self,
+        conf: Configuration,
+        workers: Sequence[str],
+        ports: RealPorts,
+        *,
+        timeout_ms: int,
+        report: Callable[[str], None],
+    ) -> None:
+        self._conf = conf
+        self._workers = workers
+        self._ports = ports
+        self._timeout_ms = timeout_ms
+        self._deadline_ms = ports.clock.now_ms() + timeout_ms
+        self._report = report
+
+    async def prepare(self, role: str) -> None:
+        """Returns when the role's daemon can be started. Raises HdfsdError or OSError."""
+        if role == JOURNALNODE:
+            settings = JournalNodeSettings.from_configuration(self._conf)
+            for journal in settings.journals:
+                await self._repeat(role, partial(self._journal, settings, journal.journal_id))
+        else:
+            attempts = {NAMENODE: self._namenode, ZKFC: self._lock, DATANODE: self._volumes}
+            await self._repeat(role, attempts[role])
+
+    async def _repeat(self, role: str, attempt: Callable[[], Awaitable[Step]]) -> None:
+        reported, reported_ms = "", 0
+        while (step := await attempt()).action is Action.WAIT:
+            now_ms = self._ports.clock.now_ms()
+            if now_ms >= self._deadline_ms:
+                raise HdfsdError(
+                    f"{role}: gave up after {self._timeout_ms / 1000:g} s of waiting for"
+                    f" {step.reason}"
+                )
+            if step.reason != reported or now_ms - reported_ms >= REMINDER_MS:
+                self._report(f"{role}: waiting for {step.reason}")
+                reported, reported_ms = step.reason, now_ms
+            await asyncio.sleep(POLL_S)
+        if step.action is Action.REFUSE:
+            raise HdfsdError(f"{role}: {step.reason}")
+        self._report(f"{role}: {DONE[step.action]}: {step.reason}")
+
+    async def _namenode(self) -> Step:
+        conf, ports = self._conf, self._ports
+        nameservice, node_id = local_namenode(conf, is_local_host)
+        check_single_writer(conf, nameservice, node_id, is_local_host)
+        settings = NameNodeSettings.of_namenode(conf, nameservice, node_id)
+        step = namenode_step(await survey.namenode_facts(conf, settings, self._workers, ports))
+        if step.action not in (Action.FORMAT, Action.COPY):
+            return step
+        # With these options, both commands look for data again and never replace any.
+        options = FormatOptions(force=False, interactive=False)
+        work = format_namenode if step.action is Action.FORMAT else bootstrap_standby
+        try:
+            code = await work(settings, options, ports, current_user())
+        except QuorumLost as error:
+            return Step(Action.WAIT, f"the shared journal to answer: {error}")
+        if code == FAILED_CONNECT:
+            return Step(Action.WAIT, "the other NameNode to answer again")
+        return Step(Action.REFUSE, "nothing was changed, for the reason above") if code else step
+
+    async def _lock(self) -> Step:
+        try:
+            async with survey.lock_service(self._conf) as (coordination, place):
+                if await coordination.parent_exists():
+                    return Step(Action.NOTHING, f"{place} exists")
+                await coordination.format(keep=True)
+                return Step(Action.FORMAT, f"{place} was missing")
+        except LinkError as error:
+            return Step(Action.WAIT, f"the lock service to answer: {error}")
+
+    async def _volumes(self) -> Step:
+        settings = DataNodeSettings.from_configuration(self._conf)
+        for directory in settings.directories:
+            self._ports.disk.make_dirs(directory.path, settings.directory_mode)
+        return Step(Action.NOTHING, "a DataNode formats its directories when it joins the cluster")
+
+    async def _journal(self, settings: JournalNodeSettings, journal_id: str) -> Step:
+        base = settings.edits_dir_of(journal_id)
+        self._ports.disk.make_dirs(base, settings.directory_mode)
+        peers = settings.peers_of(journal_id, lambda host: arrives_at(host, settings.rpc_bind.host))
+        nodes = next(one.nodes for one in settings.journals if one.journal_id == journal_id)
+        own = [node for node in nodes if node not in peers]
+        if not own:
+            return Step(Action.NOTHING, f"journal {journal_id} is on other JournalNodes")
+        answers = await asyncio.gather(
+            *(survey.journal_content(node, journal_id, self._ports) for node in (own[0], *peers))
+        )
+        step = journalnode_step(
+            survey.directory_content(f"{base}/{journal_id}"),
+            dict(zip(map(str, peers), answers[1:])),
+            runs=not isinstance(answers[0], Unknown),
+        )
+        if step.action is Action.COPY and not await self._copy_journal(settings, journal_id, peers):
+            return Step(Action.WAIT, "the other JournalNodes to agree on the journal")
+        return step
+
+    async def _copy_journal(
+        self, settings: JournalNodeSettings, journal_id: str, peers: Sequence[Address]
+    ) -> bool:
+        """Runs one round of a JournalNode's synchronization, and returns whether the journal is
+        formatted afterwards. The JournalNode fetches the rest when it runs."""
+        ports = self._ports
+        node = JournalNode(
+            settings.edits_dir_of,
+            disk=ports.disk,
+            http=ports.http_client,
+            clock=ports.clock,
+            directory_mode=settings.directory_mode,
+            fetch_timeout_ms=settings.transfer_timeout_ms,
+            fetch_bandwidth=settings.transfer_bandwidth,
+        )
+        make_peer = partial(
+            Peer,
+            network=ports.network,
+            http=ports.http_client,
+            dice=ports.dice,
+            user=current_user(),
+            timeout_ms=survey.ANSWER_MS,
+        )
+        if not settings.sync_enabled:
+            raise ConfigError(
+                "this JournalNode is empty and its peers are not, but it could never catch up:"
+                " set dfs.journalnode.enable.sync to true"
+            )
+        options = SyncOptions(settings.sync_interval_ms, may_format=True)
+        try:
+            await JournalSyncer(
+                node, journal_id, peers, options=options, make_peer=make_peer
+            ).round()
+            return node.journal(journal_id).acceptor.state.storage is not None
+        finally:
+            await node.close()
