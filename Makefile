@@ -102,6 +102,8 @@ test-packages:
 	  fuser psmisc "tests of fencing through ssh" \
 	  nc netcat-openbsd "tests of fencing through ssh" \
 	  ip iproute2 "tests of cut networks" \
+	  /usr/sbin/nft nftables "tests of published ports" \
+	  curl curl "tests of published ports" \
 	  /usr/sbin/logrotate logrotate "a test of the example for it" \
 	  fusermount3 fuse3 "tests of mounts that fail" \
 	  zsh zsh "a test of its completion" \
@@ -117,6 +119,7 @@ test-sim: $(READY)
 	$(PYTEST) -n auto --timeout 3000 -m "sim and not soak" $(call marked,sim)
 
 test-soak: test-packages interop-setup
+	@scripts/need /usr/sbin/debootstrap debootstrap "tests of the container image"
 	$(PYTEST) -n $(INTEROP_WORKERS) $(SPREAD) --timeout 3000 -m soak $(call marked,soak)
 
 # All campaigns run even if one fails. The seed is drawn once, and each command shows how it is used.
@@ -148,7 +151,8 @@ chaos: $(READY)
 	CHAOS=$(CHAOS) SEED=$(SEED) PLANT=$(PLANT) JOURNAL=$(JOURNAL) $(PYTEST) -n 0 -m chaos --log-cli-level=INFO tests/chaos
 
 interop-setup: $(READY) $(HADOOP)/lib/classes.jsa $(HADOOP)/bookkeeper/.complete $(HADOOP)/clients/.ready
-	@scripts/need java default-jre-headless "Apache Hadoop" ss iproute2 "tests of calls in flight"
+	@scripts/need java default-jre-headless "Apache Hadoop" ss iproute2 "tests of calls in flight" \
+	  /usr/sbin/nft nftables "tests of published ports" socat socat "tests of published ports"
 
 interop: interop-setup
 	$(PYTEST) -n $(INTEROP_WORKERS) $(SPREAD) -m "interop and not soak" $(call marked,interop)

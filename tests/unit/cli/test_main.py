@@ -11,6 +11,7 @@ from types import ModuleType
 
 import pytest
 
+from hdfsd import __version__
 from hdfsd.base.errors import ConfigError, InvariantBroken
 from hdfsd.cli import main as cli
 from hdfsd.cli.main import COMMANDS, DAEMONS, main
@@ -137,3 +138,32 @@ def test_a_command_without_its_module_says_so(
 def test_every_word_has_its_module() -> None:
     missing = [module for module, _ in COMMANDS.values() if find_spec(module) is None]
     assert not missing
+
+
+ELSEWHERE = """
+import runpy, sys
+sys.platform = {platform!r}
+sys.modules.update(dict.fromkeys(["fcntl", "pwd", "grp", "resource", "termios", "uvloop"]))
+import hdfsd
+{start}
+"""
+
+
+@pytest.mark.parametrize(
+    ("platform", "start"),
+    [
+        ("darwin", "from hdfsd.cli.main import main"),
+        ("win32", "runpy.run_module('hdfsd', run_name='__main__')"),
+    ],
+)
+def test_another_system_gets_one_line(platform: str, start: str) -> None:
+    command = [sys.executable, "-c", ELSEWHERE.format(platform=platform, start=start), "version"]
+    done = subprocess.run(command, capture_output=True, text=True, check=False)
+    assert (done.returncode, done.stdout) == (1, "")
+    (line,) = done.stderr.splitlines()
+    assert line.startswith("hdfsd runs only on Linux: ")
+
+
+def test_the_package_runs_as_a_module() -> None:
+    command = [sys.executable, "-m", "hdfsd", "--version"]
+    assert subprocess.check_output(command, text=True) == f"hdfsd {__version__}\n"

@@ -68,3 +68,8 @@ def test_nothing_to_tell_or_stop(tmp_path: Path) -> None:
     for question in (cluster.status, cluster.down):
         with pytest.raises(ConfigError, match="no cluster here: hdfsd cluster up"):
             question(str(tmp_path))
+
+
+def test_a_directory_that_site_files_can_not_name(tmp_path: Path) -> None:
+    with pytest.raises(ConfigError, match="need a path in UTF-8"):
+        cluster.up(f"{tmp_path}/\udcff", {}, None)

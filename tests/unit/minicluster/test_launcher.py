@@ -208,3 +208,15 @@ def test_a_daemon_that_never_stays_up_is_reported(
     failed = launch(replace(record, formatted=True))
     assert failed.told["event"] == "failed"
     assert failed.told["text"].startswith("jn1 does not stay up: it is broken (")
+
+
+def test_new_addresses_and_an_interrupted_bootstrap_are_repaired(
+    record: ClusterRecord, launch: Callable[[ClusterRecord], Running]
+) -> None:
+    current = Path(record.plan.find("nn2").dirs[0], "current")
+    current.mkdir(parents=True)
+    (current / "VERSION").touch()
+    running = launch(replace(record, formatted=True, readdressed=True))
+    steps = [line.split()[2] for line in running.diary() if "-" in line]
+    assert steps == ["-formatZK", "-bootstrapStandby"]
+    assert not running.record().readdressed

@@ -2,17 +2,20 @@
 
 from __future__ import annotations
 
+import os
 import subprocess
 import sys
 
 PROGRAM = """
-import gc, sys
+import gc, os, sys
 from hdfsd.minicluster.preload import preload
 
 preload(["hdfsd.daemons.failover"])
-print(gc.isenabled(), "kazoo" in sys.modules)
+print(gc.isenabled(), "kazoo" in sys.modules, os.environ["SSL_CERT_FILE"])
 """
 
 
 def test_the_collector_runs_again_and_kazoo_is_loaded_on_demand() -> None:
-    assert subprocess.check_output([sys.executable, "-c", PROGRAM], text=True) == "True False\n"
+    variables = os.environ | {"SSL_CERT_FILE": "kept"}
+    printed = subprocess.check_output([sys.executable, "-c", PROGRAM], text=True, env=variables)
+    assert printed == "True False kept\n"

@@ -3,6 +3,9 @@
 from __future__ import annotations
 
 import json
+import os
+import subprocess
+from pathlib import Path
 
 import pytest
 
@@ -21,10 +24,12 @@ from hdfsd.minicluster.topology import (
     NAMESERVICE,
     ClusterOptions,
     ClusterPlan,
+    is_layout_key,
     plan,
     port_names,
     site_files,
     site_xml,
+    standard_ports,
 )
 
 DIRECTORY = "/c"
@@ -199,3 +204,52 @@ def test_daemons_by_name() -> None:
 def test_site_xml_escapes() -> None:
     conf = Configuration.parse([("x", site_xml({"k<": "a&b"}))])
     assert conf.get("k<") == "a&b"
+
+
+def test_an_exposed_cluster_listens_everywhere_and_advertises_its_name() -> None:
+    options = ClusterOptions(bind="0.0.0.0", advertise="hdfs.test", standard_ports=True)
+    cluster = plan(DIRECTORY, options, standard_ports(options)).at("10.0.0.5")
+    assert ClusterPlan.from_json(cluster.to_json(), DIRECTORY) == cluster
+    assert cluster.find("nn2").address("rpc") == Address("10.0.0.5", 8030)
+    namenode = NameNodeSettings.from_configuration(conf_of(cluster, "nn1"), nowhere)
+    controller = FailoverSettings.from_configuration(conf_of(cluster, "zkfc1"), nowhere)
+    journal = JournalNodeSettings.from_configuration(conf_of(cluster, "jn1"))
+    datanode = DataNodeSettings.from_configuration(conf_of(cluster, "dn1"))
+    bound = [
+        *(namenode.rpc_bind, namenode.http_bind, controller.bind, controller.http),
+        *(journal.rpc_bind, journal.http_bind, datanode.data, datanode.http, datanode.ipc),
+    ]
+    ports = (8020, 9870, 8019, 8018, 8485, 8480, 9866, 9864, 9867)
+    assert bound == [Address("0.0.0.0", port) for port in ports]
+    assert datanode.hostname == "hdfs.test"
+    remote = dict(site_files(cluster))[f"{cluster.remote_conf_dir}/hdfs-site.xml"]
+    assert "hdfs.test:8030" in remote
+    assert "10.0.0.5" not in remote
+
+
+def test_standard_ports_that_would_overlap() -> None:
+    with pytest.raises(ConfigError, match="overlap"):
+        standard_ports(ClusterOptions(namenodes=50))
+
+
+def test_all_addresses_and_directories_count_as_layout() -> None:
+    cluster = made(ClusterOptions(bind="0.0.0.0"))
+    for daemon in cluster.daemons:
+        for key, entry in conf_of(cluster, daemon.id).set_keys():
+            if any(part in entry.value for part in ("127.0.0.1", "0.0.0.0", f"{DIRECTORY}/")):
+                assert is_layout_key(key), key
+    assert all(map(is_layout_key, ["fs.default.name", "dfs.name.dir", "dfs.namenode.edits.dir"]))
+    assert not any(map(is_layout_key, ["dfs.replication", "dfs.datanode.du.reserved"]))
+
+
+def test_fencing_reads_the_lock_in_a_directory_with_odd_characters(tmp_path: Path) -> None:
+    options = ClusterOptions(overrides={"dfs.namenode.shared.edits.dir": "file:///shared"})
+    cluster = plan(f"{tmp_path}/a, %41 é\\n", options, range(20_000, 20_023))
+    settings = FailoverSettings.from_configuration(conf_of(cluster, "zkfc2"), nowhere)
+    (method,) = settings.fencing_methods
+    directory = Path(cluster.find("nn1").dirs[0])
+    directory.mkdir(parents=True)
+    (directory / "in_use.lock").write_text("not-a-pid@host")
+    variables = {"dfs_namenode_name_dir": settings.environments["nn1"]["dfs.namenode.name.dir"]}
+    command = ["bash", "-c", f"{method.removeprefix('shell(')[:-1]}; echo $pid"]
+    assert subprocess.check_output(command, env=os.environ | variables) == b"not-a-pid\n"
