@@ -164,7 +164,9 @@ def run(command: str, arguments: Sequence[str]) -> int:
         return 1
     try:
         command_main: Main = module.main
-        if _needs_cluster(command, arguments):
+        if command in ("dfs", "fs"):
+            command_main = partial(module.main, with_notice=True)
+        elif _needs_cluster(command, arguments):
             from hdfsd.cli.common.missing_configuration import report_missing_cluster
 
             report_missing_cluster(arguments)

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.interop.hadoop import FS_SHELL, Hadoop
+from tests.interop.hadoop import FS_SHELL, Hadoop, write_conf
 from tests.system.machines import Machines
 from tests.system.remote_clients import (
     GATEWAY,
@@ -50,8 +50,8 @@ def test_a_plain_url_through_ports_that_are_published_on_localhost(
 ) -> None:
     start_cluster(machines, tmp_path / "cluster", "localhost")
     publish_on_loopback(machines, "container", PUBLISHED)
-    url = "hdfs://localhost:8020/f"
-    put = hadoop.command(hadoop.root, FS_SHELL, "-put", "-", url)
+    url, empty = "hdfs://localhost:8020/f", write_conf(tmp_path / "empty", {}, {})
+    put = hadoop.command(empty, FS_SHELL, "-put", "-", url)
     output_on(machines, None, *put, stdin=b"content")
-    cat = hadoop.command(hadoop.root, FS_SHELL, "-cat", url, "webhdfs://localhost:9870/f")
+    cat = hadoop.command(empty, FS_SHELL, "-cat", url, "webhdfs://localhost:9870/f")
     assert output_on(machines, None, *cat) == "contentcontent"

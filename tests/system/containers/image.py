@@ -135,7 +135,7 @@ def _ignored(directory: str, names: list[str]) -> list[str]:
         name
         for name in names
         for pattern in patterns
-        if fnmatch(str(Path(directory, name).relative_to(ROOT)), pattern)
+        if fnmatch(str(Path(directory, name).relative_to(ROOT)), pattern.replace("**/", "*"))
     ]
 
 

@@ -101,8 +101,9 @@ USAGE_PREFIX = "Usage: hadoop fs [generic options]"
 """The start of each usage line. It is Hadoop's text, because scripts and tests search for it."""
 
 
-def main(arguments: Sequence[str]) -> int:
-    """Returns 0, 1 if a path failed, or 255 if the command line is wrong."""
+def main(arguments: Sequence[str], *, with_notice: bool = False) -> int:
+    """Returns 0, 1 if a path failed, or 255 if the command line is wrong. `with_notice` reports a
+    use of the local disk that results from a missing configuration."""
     conf, words = configuration_of(arguments)
     if not words:
         print(usage(), file=sys.stderr)
@@ -121,7 +122,8 @@ def main(arguments: Sequence[str]) -> int:
         new = f"-{name}" if name == "rm" else name
         print(f"{word[1:]}: DEPRECATED: Please use '{new} {added}' instead.", file=sys.stderr)
         words.insert(0, added)
-    filesystems = (_UnconfiguredFileSystems if is_unconfigured(arguments) else FileSystems)(conf)
+    reports = with_notice and is_unconfigured(arguments)
+    filesystems = _UnconfiguredFileSystems(conf) if reports else FileSystems(conf)
     try:
         refuse_overloaded_schemes(conf)
         return kind(word[1:], filesystems).run(words)

@@ -80,7 +80,7 @@ OFFERS = [
     ("fsck / -re", "-replicaDetails -replicate"),
     ("oev -p ", "binary stats xml"),
     ("oiv -step ", ""),
-    ("cluster status --", "--dir --help --json"),
+    ("cluster status --", "--check --dir --help --json"),
     ("sim --world d", "directory"),
 ]
 
