@@ -27,7 +27,7 @@ def install(directory: str, daemon_id: str, role: str) -> None:
     calls.install(faults)
     enforcers = [links.install(faults)]
     if role == "datanode":
-        enforcers.append(volumes.install(faults))
+        enforcers.append(volumes.install(faults, directory))
     agent = _Agent(ledger, daemon_id, faults, enforcers)
     agent.step()
     threading.Thread(target=agent.run, name="faults", daemon=True).start()

@@ -19,13 +19,14 @@ NOTICE_S = 5.0
 """How long the DataNode gets to notice a broken disk before the fault is confirmed anyway."""
 
 
-def install(faults: CurrentFaults) -> Callable[[], None]:
-    """Returns a function that reports an error on each broken volume that is still in use."""
+def install(faults: CurrentFaults, directory: str) -> Callable[[], None]:
+    """Returns a function that reports an error on each broken volume that is still in use.
+    The paths of volumes may be relative to the cluster's `directory`."""
     volumes: list[Volume] = []
 
     def has(kind: Kind, path: str) -> bool:
         roots = (root for record in faults.of_kind(kind) for root in record.local_paths)
-        return any(f"{path}/".startswith(f"{root}/") for root in roots)
+        return any(os.path.join(directory, path, "").startswith(f"{root}/") for root in roots)
 
     @around(Volume, "__init__")
     def open_volume(original: Any, volume: Volume, path: str, *rest: Any) -> None:

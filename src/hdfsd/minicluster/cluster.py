@@ -110,7 +110,9 @@ def _launched(
         with closing(PortReservations()) as ports, ExitStack() as locked:
             lock = _prepare_directory(directory)
             locked.callback(os.close, lock)
-            record = record_for(directory, requested, port_base, ports)
+            # A test that restarts its cluster must not fail because a parallel one took the ports.
+            is_of_test = mode is not None and mode.owner is not None
+            record = record_for(directory, requested, port_base, ports, may_move=is_of_test)
             record = replace(record, mode=mode or RunMode())
             plan = _with_environment(record.plan)
             _write_files(record, plan)

@@ -14,7 +14,7 @@ from shlex import quote
 from hdfsd.base.errors import ConfigError, StorageError
 from hdfsd.io.site import is_local_host
 from hdfsd.minicluster.exposure import EVERY_ADDRESS, HOST, inner_host
-from hdfsd.minicluster.processes import free_ports, ports_from, require_free
+from hdfsd.minicluster.processes import free_ports, ports_from, require_free, unavailable_ports
 from hdfsd.minicluster.record import ClusterRecord
 from hdfsd.minicluster.reservations import PortReservations
 from hdfsd.minicluster.topology import ClusterOptions, ClusterPlan, plan, port_names, standard_ports
@@ -24,9 +24,15 @@ CHANGEABLE = frozenset(("overrides", "bind", "advertise", "standard_ports"))
 
 
 def record_for(
-    directory: str, requested: Mapping[str, object], port_base: int | None, held: PortReservations
+    directory: str,
+    requested: Mapping[str, object],
+    port_base: int | None,
+    held: PortReservations,
+    *,
+    may_move: bool = False,
 ) -> ClusterRecord:
-    """Returns the record of the cluster that is to start. Raises ConfigError or StorageError."""
+    """Returns the record of the cluster that is to start. With `may_move`, it gets new ports if
+    its former ones are taken. Raises ConfigError or StorageError."""
     old = ClusterRecord.load(directory)
     if old is not None and (survivors := old.survivors()):
         pids = " ".join(str(process.pid) for process in survivors)
@@ -41,7 +47,7 @@ def record_for(
             f"{data} is there, but no cluster.json beside it: choose another --dir, or move it away"
         )
     host = _host(options)
-    new = plan(directory, options, _ports(options, old, port_base, held)).at(host)
+    new = plan(directory, options, _ports(options, old, port_base, held, may_move)).at(host)
     if old is None:
         return ClusterRecord(new, cluster_id=f"CID-{uuid.uuid4()}")
     readdressed = old.readdressed or _election_of(old.plan) != _election_of(new)
@@ -89,6 +95,7 @@ def _ports(
     old: ClusterRecord | None,
     port_base: int | None,
     held: PortReservations,
+    may_move: bool,
 ) -> list[int]:
     """Chooses and reserves the ports. Raises ConfigError."""
     names = port_names(options)
@@ -103,6 +110,8 @@ def _ports(
         ports = [known[daemon][name] for daemon, name in names if name in known.get(daemon, ())]
         if old is not None and old.is_copy:
             ports = []  # They belong to the original, even if that is stopped now.
+        elif may_move and unavailable_ports(ports, held, options.bind):
+            ports = []
         require_free(ports, names, advice, held, options.bind)
         # A cluster of an earlier version may lack the ports of LATER_PORT_NAMES.
         return ports + free_ports(len(names) - len(ports), held, options.bind)

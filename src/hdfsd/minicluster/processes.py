@@ -115,19 +115,19 @@ def free_ports(count: int, held: PortReservations | None = None, host: str = HOS
     for _ in range(PORT_TRIES_MAX if count < PORT_END - PORT_FIRST else 0):
         first = random.randrange(PORT_FIRST, PORT_END - count)
         ports = list(range(first, first + count))
-        if not _unavailable(ports, held, host):
+        if not unavailable_ports(ports, held, host):
             return ports
     raise ConfigError(f"no {count} free ports in a row between {PORT_FIRST} and {PORT_END}")
 
 
-def _unavailable(
+def unavailable_ports(
     ports: Sequence[int], held: PortReservations | None = None, host: str = HOST
 ) -> list[int]:
     """Returns the ports that are in use, or reserved by another cluster. If there are none, all
     ports stay reserved in `held`."""
     if held is None:
         with closing(PortReservations()) as briefly:
-            return _unavailable(ports, briefly, host)
+            return unavailable_ports(ports, briefly, host)
     added = [port for port in ports if port not in held]
     taken = [port for port in added if not (held.reserve(port) and is_free(port, host))]
     if taken:
@@ -144,7 +144,7 @@ def require_free(
 ) -> None:
     """Reserves the ports in `held`, or raises ConfigError if some are in use. `names` has the
     daemon and the port's name for each port."""
-    taken = _unavailable(ports, held, host)
+    taken = unavailable_ports(ports, held, host)
     if taken:
         listed = [f"{port} ({' '.join(name)})" for port, name in zip(ports, names) if port in taken]
         raise ConfigError(f"ports in use: {', '.join(listed)}: {advice}")

@@ -15,6 +15,7 @@ from signal import SIGINT, SIGKILL, SIGSTOP, SIGTERM, Signals
 import pytest
 
 from hdfsd.minicluster.processes import ProcessId
+from hdfsd.testing import Cluster
 from tests.support.real.commands import output_of, run_hdfsd
 from tests.support.real.deployments import defined
 from tests.support.real.listeners import family_of
@@ -186,7 +187,7 @@ def test_a_directory_with_odd_characters(tmp_path: Path) -> None:
         "HDFS-SITE.XML_dfs.blocksize": "2m",
         "HDFS-SITE.XML_dfs.datanode.data.dir": str(tmp_path / "of another cluster"),
     }
-    words = ("cluster", "up", "--dir", str(cluster.directory), "--volumes", "2", *OPTIONS)
+    words = ("cluster", "up", "--dir", str(cluster.directory), "--volumes=2", "--faults", *OPTIONS)
     try:
         up = run_hdfsd(*words, env=os.environ | variables, cwd=tmp_path)
         export = output_of(up)[output_of(up).index("export ") :]
@@ -200,5 +201,7 @@ def test_a_directory_with_odd_characters(tmp_path: Path) -> None:
         (replica,) = cluster.directory.glob("data/dn1/volume?/**/blk_1073741825")
         assert replica.read_bytes() == b"content"
         assert list(tmp_path.iterdir()) == [cluster.directory]
+        Cluster.attach(cluster.directory).datanodes[0].fail_volume(1)
+        cluster.wait_for("a failed volume", lambda: "Input/output error" in cluster.log("dn1"))
     finally:
         cluster.close()

@@ -39,6 +39,17 @@ def test_clusters_that_draw_the_same_ports_get_different_ones(
         assert free_ports(10)[0] == base
 
 
+def test_a_cluster_whose_ports_were_taken_while_it_was_stopped(tmp_path: Path) -> None:
+    port = planned(tmp_path, cluster_ports()[0]).plan.find("nn1").ports["rpc"]
+    with closing(PortReservations()) as other, closing(PortReservations()) as held:
+        assert other.reserve(port)
+        with pytest.raises(ConfigError, match=rf"ports in use: {port} \(nn1 rpc\): "):
+            planned(tmp_path)
+        moved = record_for(str(tmp_path), {}, None, held, may_move=True)
+        assert moved.readdressed
+        assert port != moved.plan.find("nn1").ports["rpc"] in held
+
+
 def test_more_ports_than_exist(tmp_path: Path) -> None:
     with pytest.raises(ConfigError, match="no 15014 free ports"):
         planned(tmp_path, datanodes=5000)
