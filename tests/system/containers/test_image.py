@@ -210,9 +210,11 @@ def test_the_services_of_compose_survive_a_namenode(
         for name in containers:
             wait_until_healthy(name)
             publish_on_loopback(machines, name, published(SERVICES[name]))
+        failover = ("hdfs", "haadmin", "-failover", "nn2", "nn1")  # Either may have been elected.
+        machines.processes.wait_for("nn1", lambda: containers["dn1"].run(*failover).returncode == 0)
         wait_for_active("nn1")
         machines.processes.wait_for(
-            "three DataNodes", lambda: containers["nn1"].process.output().count("registered") >= 3
+            "three DataNodes", lambda: containers["nn1"].process.output().count("registered DataNode") >= 3
         )
         conf = tmp_path / "conf"
         conf.mkdir()
