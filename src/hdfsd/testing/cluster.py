@@ -111,7 +111,8 @@ class Cluster:
         return self
 
     def _connect(self) -> None:
-        control = self._started = Control(self.directory, self._timeout_s)
+        control = self._started = self._started or Control(self.directory, self._timeout_s)
+        control.plan = control.record().plan  # A restart may have chosen new ports.
         for planned in control.plan.daemons:
             kind = DataNode if planned.role == "datanode" else Daemon
             self._daemons.setdefault(planned.id, kind(control, planned.id))

@@ -181,6 +181,18 @@ def test_the_port_of_a_daemon_that_is_down_stays_reserved(
     assert f"ports in use: {port} (jn1 rpc), {port + 1} (jn1 http)" in other.stderr.decode()
 
 
+@pytest.mark.soak
+def test_a_cluster_of_the_api_restarts_although_its_port_was_taken() -> None:
+    with Cluster(journalnodes=1, datanodes=1, settings=PATIENT) as cluster:
+        namenode = cluster["nn1"]
+        port = int(namenode.address.rpartition(":")[2])
+        cluster.stop()
+        with socket.create_server(("127.0.0.1", port)):
+            cluster.start()
+            assert not namenode.address.endswith(f":{port}")
+            cluster.fs.pipe_file("/f", b"content")
+
+
 def test_a_directory_with_odd_characters(tmp_path: Path) -> None:
     cluster = MiniCluster(tmp_path / """a, b ${user.name} $x %2C #"é' &<;\n""")
     variables = {
