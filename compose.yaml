@@ -43,13 +43,14 @@ x-namenode: &namenode
   <<: *hdfsd
   depends_on: [zk1, zk2, zk3, jn1, jn2, jn3]
   # The failover controller must have its NameNode's address, also after a restart, so they share a
-  # container. When one of them ends, the other is stopped and the container restarts.
+  # container. When one of them ends, the other is stopped and the container restarts. The image
+  # passes the SIGTERM of `docker stop` to both, and a second one would cut their shutdown short.
   command:
     - bash
     - -c
     - |
       hdfsd prepare namenode zkfc || exit
-      trap : TERM
+      trap 'wait; exit 0' TERM
       hdfsd namenode &
       hdfsd zkfc &
       wait -n

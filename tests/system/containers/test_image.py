@@ -214,7 +214,8 @@ def test_the_services_of_compose_survive_a_namenode(
         machines.processes.wait_for("nn1", lambda: containers["dn1"].run(*failover).returncode == 0)
         wait_for_active("nn1")
         machines.processes.wait_for(
-            "three DataNodes", lambda: containers["nn1"].process.output().count("registered DataNode") >= 3
+            "three DataNodes",
+            lambda: containers["nn1"].process.output().count("registered DataNode") >= 3,
         )
         conf = tmp_path / "conf"
         conf.mkdir()
