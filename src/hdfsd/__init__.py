@@ -1,5 +1,9 @@
 """Adapter. HDFS with high availability in Python; docs/contributors/architecture.md describes the
-packages."""
+packages.
+
+The word PYTEST_DONT_REWRITE keeps pytest from warning if this package was imported before pytest
+has found its plugin.
+"""
 
 import sys
 

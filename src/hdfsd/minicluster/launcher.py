@@ -324,19 +324,25 @@ class Launcher:
 
     def _restart_if_due(self, child: _Child) -> None:
         is_due = child.due_s and time.monotonic() >= child.due_s and not self._stopping
-        if is_due and not Path(self._plan.directory, "held", child.daemon.id).exists():
+        if is_due and not self._is_held(child):
             child.due_s = 0.0
             self._start(child)
+
+    def _is_held(self, child: _Child) -> bool:
+        return Path(self._plan.directory, "held", child.daemon.id).exists()
 
     def _note_end(self, child: _Child, code: int, now_s: float) -> None:
         child.process = None
         child.restarts += 1
-        if now_s - child.started_s > RESTART_FORGET_S:
+        is_held = self._is_held(child)  # Then a test has ended it, so it is not in a crash loop.
+        if is_held or now_s - child.started_s > RESTART_FORGET_S:
             child.pause_s = RESTART_FIRST_S
         child.due_s = now_s + child.pause_s
         how = f"killed by {signal.Signals(-code).name}" if code < 0 else f"exit code {code}"
         if self._stopping:
             log.info("%s stopped: %s", child.daemon.id, how)
+        elif is_held:
+            log.warning("%s ended: %s; it stays down until it is started", child.daemon.id, how)
         else:
             log.warning("%s ended: %s; restarting in %.1f s", child.daemon.id, how, child.pause_s)
         child.pause_s = min(2 * child.pause_s, RESTART_MAX_S)

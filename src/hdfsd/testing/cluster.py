@@ -17,6 +17,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Self
 
 from hdfsd.injection.records import CLIENT_SETTINGS, FaultRecord, Kind
+from hdfsd.io.site_variables import site_variables
 from hdfsd.minicluster import cluster as local_cluster
 from hdfsd.minicluster.topology import NAMESERVICE
 from hdfsd.testing import namespace, replicas
@@ -191,7 +192,9 @@ class Cluster:
     @property
     def env(self) -> dict[str, str]:
         """A copy of this process's environment in which HADOOP_CONF_DIR names the cluster."""
-        return {**os.environ, "HADOOP_CONF_DIR": str(self.conf_dir)}
+        overriding = {variable.name for variable in site_variables(os.environ)}
+        kept = {name: value for name, value in os.environ.items() if name not in overriding}
+        return {**kept, "HADOOP_CONF_DIR": str(self.conf_dir)}
 
     @property
     def url(self) -> str:

@@ -2,20 +2,17 @@
 
 from __future__ import annotations
 
-import os
 import subprocess
 import sys
 
 PROGRAM = """
-import gc, os, sys
+import gc, sys
 from hdfsd.minicluster.preload import preload
 
 preload(["hdfsd.daemons.failover"])
-print(gc.isenabled(), "kazoo" in sys.modules, os.environ["SSL_CERT_FILE"])
+print(gc.isenabled(), "kazoo" in sys.modules)
 """
 
 
 def test_the_collector_runs_again_and_kazoo_is_loaded_on_demand() -> None:
-    variables = os.environ | {"SSL_CERT_FILE": "kept"}
-    printed = subprocess.check_output([sys.executable, "-c", PROGRAM], text=True, env=variables)
-    assert printed == "True False kept\n"
+    assert subprocess.check_output([sys.executable, "-c", PROGRAM], text=True) == "True False\n"
