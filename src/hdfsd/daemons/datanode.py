@@ -14,8 +14,11 @@ from hdfsd.config.web_addresses import WebServer
 from hdfsd.daemons.command_lines import DATANODE, DATANODE_REGULAR, DATANODE_ROLLBACK
 from hdfsd.daemons.datanode_webhdfs import MakeWebHdfs, webhdfs_of
 from hdfsd.daemons.impersonation import impersonation_of
+from hdfsd.daemons.readiness import Readiness, datanode_readiness
 from hdfsd.daemons.real_ports import RealPorts, ports_with_conf_page
 from hdfsd.daemons.run_daemon import run_daemon
+from hdfsd.daemons.service_manager import service_manager
+from hdfsd.daemons.service_user import require_service_user
 from hdfsd.daemons.settings_check import check_settings
 from hdfsd.datanode.namenodes.nameservice import Nameservice
 from hdfsd.datanode.replicas.dataset import ScanCounts
@@ -75,9 +78,15 @@ async def serve(
         impersonation=impersonation,
         read_configuration=read_configuration,
     )
+
+    async def readiness() -> Readiness:
+        assert server.nameservice is not None
+        return datanode_readiness({one.node: one.contact for one in server.nameservice.actors})
+
     try:
         with reclaimed(settings.data.port):
             await server.startup()
+        service_manager().probe = readiness
         await server.run()
     finally:
         await server.shutdown()
@@ -101,6 +110,7 @@ def main(arguments: Sequence[str]) -> int:
         raise ConfigError(f"datanode {rest[0]} takes nothing more, not {' '.join(rest[1:])!r}")
     check_settings(conf, Daemon.DATANODE)
     settings = DataNodeSettings.from_configuration(conf)
+    require_service_user(conf, (directory.path for directory in settings.directories))
     rollback = option == DATANODE_ROLLBACK.name
     impersonation = impersonation_of(conf, arguments)
     ports = ports_with_conf_page(conf, (settings.http, settings.https), server=WebServer.DATANODE)

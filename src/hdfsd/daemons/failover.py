@@ -20,8 +20,11 @@ from hdfsd.config.settings.failover import PAGES_KEY, configured_hosts
 from hdfsd.config.web_addresses import url_of
 from hdfsd.daemons.command_lines import FORCE, FORMAT_LOCK, NON_INTERACTIVE, ZKFC
 from hdfsd.daemons.impersonation import impersonation_of
+from hdfsd.daemons.readiness import Readiness, controller_readiness
 from hdfsd.daemons.real_ports import RealPorts, ports_of, ports_with_conf_page
 from hdfsd.daemons.run_daemon import run_daemon
+from hdfsd.daemons.service_manager import service_manager
+from hdfsd.daemons.service_user import require_service_user
 from hdfsd.daemons.settings_check import check_settings
 from hdfsd.failover import server
 from hdfsd.failover.controller import FailoverController
@@ -79,6 +82,8 @@ def main(arguments: Sequence[str]) -> int:
             describe(settings.namenode),
         )
         return NOT_AUTOMATIC
+    if settings.zookeeper is None and settings.lock_dir is not None:
+        require_service_user(conf, (settings.lock_dir,))
     if rest:
         force, interactive = FORCE.name in rest, NON_INTERACTIVE.name not in rest
         return uvloop.run(format_lock(settings, force=force, interactive=interactive))
@@ -202,6 +207,14 @@ async def serve(
         common = CommonBeans("FailoverController", this_process(), (), ports.clock)
         return ControllerPages(controller, ports.clock, place, common).handle
 
+    def on_started(controller: FailoverController) -> None:
+        async def readiness() -> Readiness:
+            return controller_readiness(
+                controller.health, controller.election, stays_out=controller.stays_out
+            )
+
+        service_manager().probe = readiness
+
     namenode_url = url_of(settings.namenode.http)
     await server.serve(
         settings,
@@ -219,4 +232,5 @@ async def serve(
         ),
         heartbeats=LocalHeartbeats(),
         make_handler=make_handler if with_pages else None,
+        on_started=on_started,
     )

@@ -11,8 +11,11 @@ from hdfsd.config.checks.review import Daemon
 from hdfsd.config.settings.all import JournalNodeSettings
 from hdfsd.daemons.command_lines import SITE
 from hdfsd.daemons.impersonation import impersonation_of
+from hdfsd.daemons.readiness import Readiness, journalnode_readiness
 from hdfsd.daemons.real_ports import RealPorts, ports_with_conf_page
 from hdfsd.daemons.run_daemon import run_daemon
+from hdfsd.daemons.service_manager import service_manager
+from hdfsd.daemons.service_user import require_service_user
 from hdfsd.daemons.settings_check import check_settings
 from hdfsd.io.files.direct_io import DiskOfLogs
 from hdfsd.io.process.malloc_tuning import return_large_blocks
@@ -54,6 +57,14 @@ class JournalNodeDaemon(JournalNodeServer):
             answer = partial(answer_single_batch, self.node)
             policy.stages = Stages(runs={(QJOURNAL_PROTOCOL, "journal"): answer})
 
+    async def readiness(self) -> Readiness:
+        journals = self.node.journals()
+        states = [journal.acceptor.state for journal in journals.values() if journal.is_open]
+        return journalnode_readiness(
+            {name: journal.failure for name, journal in journals.items()},
+            is_learning=any(state.learn_until is not None for state in states),
+        )
+
 
 async def serve(
     settings: JournalNodeSettings, ports: RealPorts, impersonation: Impersonation | None = None
@@ -63,6 +74,7 @@ async def serve(
     daemon = JournalNodeDaemon(settings, ports, impersonation)
     try:
         await daemon.startup()
+        service_manager().probe = daemon.readiness
         await daemon.run()
     finally:
         await daemon.shutdown()
@@ -75,6 +87,7 @@ def main(arguments: Sequence[str]) -> int:
         raise ConfigError(f"journalnode takes no argument {rest[0]!r}")
     check_settings(conf, Daemon.JOURNALNODE)
     settings = JournalNodeSettings.from_configuration(conf)
+    require_service_user(conf, (settings.edits_dir, *settings.edits_dirs.values()))
     ports = ports_with_conf_page(conf, (settings.http_bind, settings.https_bind), disk=DiskOfLogs())
     impersonation = impersonation_of(conf, arguments)
     return run_daemon(lambda: serve(settings, ports, impersonation), "JournalNode")

@@ -17,6 +17,7 @@ import uvloop
 
 from hdfsd import __version__
 from hdfsd.base import native
+from hdfsd.daemons.service_manager import MANAGER, ServiceManager
 from hdfsd.io.process.gc_tuning import collect_while_busy, sparing_collector
 from hdfsd.io.process.logs import reopen_logs
 from hdfsd.rpc.connection_budget import CONNECTIONS
@@ -63,12 +64,17 @@ def allow_descriptors() -> None:
 
 
 async def _until_signalled(work: Coroutine[Any, Any, None]) -> None:
+    manager = ServiceManager(os.environ)
+    MANAGER.set(manager)
+    reporting = asyncio.ensure_future(manager.run())
     task = asyncio.ensure_future(work)
     collecting = asyncio.ensure_future(collect_while_busy())
     loop = asyncio.get_running_loop()
 
     def stop(number: signal.Signals) -> None:
         log.info("RECEIVED SIGNAL %d: %s", number, number.name)
+        reporting.cancel()
+        manager.stopping()
         task.cancel()
 
     def reopen() -> None:
@@ -83,6 +89,9 @@ async def _until_signalled(work: Coroutine[Any, Any, None]) -> None:
     except asyncio.CancelledError:
         pass
     finally:
+        if not reporting.done():
+            reporting.cancel()
+            manager.stopping()
         collecting.cancel()
         # uvloop would leave the handlers in place, and the signals would have no effect any more.
         for number in (signal.SIGTERM, signal.SIGINT, signal.SIGHUP):

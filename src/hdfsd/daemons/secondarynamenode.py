@@ -15,6 +15,8 @@ from hdfsd.config.settings.all import SecondarySettings
 from hdfsd.daemons.command_lines import SECONDARY, SITE
 from hdfsd.daemons.real_ports import RealPorts, ports_of, ports_with_conf_page
 from hdfsd.daemons.run_daemon import run_daemon
+from hdfsd.daemons.service_manager import report_status
+from hdfsd.daemons.service_user import require_service_user
 from hdfsd.daemons.settings_check import check_settings
 from hdfsd.io.process.forked_writer import ForkingSnapshotWriter
 from hdfsd.io.process.malloc_tuning import return_large_blocks
@@ -69,6 +71,7 @@ async def serve(settings: SecondarySettings, ports: RealPorts, *, erase: bool = 
         await secondary.open(erase=erase)
         common = CommonBeans("SecondaryNameNode", this_process(), (), ports.clock)
         await secondary.serve(SecondaryPages(secondary, ports.disk, ports.clock, common).handle)
+        report_status("making checkpoints", is_ready=True)
         await secondary.run()
     finally:
         await secondary.close()
@@ -132,6 +135,8 @@ def main(arguments: Sequence[str]) -> int:
     options = parse_options(rest)
     check_settings(conf, Daemon.SECONDARY)
     settings = SecondarySettings.from_configuration(conf, is_local_host)
+    if options.erase or not options.count:
+        require_service_user(conf, (*settings.image_dirs, *settings.edits_dirs))
     return_large_blocks(COLUMN_BYTES)
     if options.count or options.checkpoint:
         if os.environ.keys().isdisjoint(("HADOOP_ROOT_LOGGER", "HADOOP_LOGLEVEL")):

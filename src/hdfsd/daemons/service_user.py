@@ -1,4 +1,4 @@
-"""Adapter. Keeps a daemon's directories in the hands of the user that its service runs as.
+"""Adapter. Keeps a daemon's directories usable for the user that its service runs as.
 
 That user is `hdfsd.service.user`. Without the key, it is the user of the administrator's own
 systemd unit, if that unit reads the same configuration directory.
@@ -9,6 +9,7 @@ from __future__ import annotations
 import os
 import pwd
 import re
+import shlex
 from collections.abc import Iterable
 from pathlib import Path
 
@@ -51,13 +52,23 @@ def require_service_user(conf: Configuration, directories: Iterable[str]) -> Non
     user = service_user(conf)
     if user is None or user.pw_uid == os.geteuid():
         return
+    own = user_name(os.geteuid())
     for directory in directories:
         if not _is_own(directory):
             raise ConfigError(
-                f"refusing to write to {directory} as {_own_name()}, because the service runs as"
+                f"refusing to write to {directory} as {own}, because the service runs as"
                 f" {user.pw_name} and could not use the files. Put `runuser -u {user.pw_name} --`"
-                f" before the command, or set {KEY} to {_own_name()}"
+                f" before the command, or set {KEY} to {own}"
             )
+
+
+def adopt_properties(conf: Configuration) -> None:
+    """Makes `${user.name}` and `${user.home}` mean the service user in configurations that are read
+    from now on, as they do for the service."""
+    user = service_user(conf)
+    if user is not None:
+        words = shlex.join([f"-Duser.name={user.pw_name}", f"-Duser.home={user.pw_dir}"])
+        os.environ["HADOOP_OPTS"] = f"{words} {os.environ.get('HADOOP_OPTS', '')}"
 
 
 def become_service_user(conf: Configuration, directories: Iterable[str]) -> None:
@@ -102,8 +113,8 @@ def _is_own(directory: str) -> bool:
         return False
 
 
-def _own_name() -> str:
+def user_name(uid: int) -> str:
     try:
-        return pwd.getpwuid(os.geteuid()).pw_name
+        return pwd.getpwuid(uid).pw_name
     except KeyError:
-        return str(os.geteuid())
+        return str(uid)

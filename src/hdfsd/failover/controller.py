@@ -129,6 +129,11 @@ class FailoverController:
     def health(self) -> HealthState:
         return self._policy.health
 
+    @property
+    def stays_out(self) -> bool:
+        """Whether the NameNode is never elected, because of a setting or as an observer."""
+        return not self._policy.eligible or self._status.state is ServiceState.OBSERVER
+
     # Callbacks of the health monitor and of the election
 
     def _health_changed(self, health: HealthState, reason: str) -> None:

@@ -50,6 +50,7 @@ async def serve(
     heartbeats: Heartbeats | None = None,
     impersonation: Impersonation | None = None,
     make_handler: MakeHandler | None = None,
+    on_started: Callable[[FailoverController], None] = lambda _: None,
 ) -> None:
     """Runs a failover controller until cancelled.
 
@@ -93,6 +94,7 @@ async def serve(
             rpc.address,
             f", HTTP at {pages.address}" if pages is not None else "",
         )
+        on_started(controller)
         await controller.run()
     finally:
         await rpc.stop()

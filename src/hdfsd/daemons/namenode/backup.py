@@ -16,6 +16,8 @@ from hdfsd.config.configuration import Configuration
 from hdfsd.config.settings.backup import BackupSettings, backup_nameservice, has_standbys
 from hdfsd.daemons.real_ports import RealPorts, ports_with_conf_page
 from hdfsd.daemons.run_daemon import run_daemon
+from hdfsd.daemons.service_manager import report_status, service_manager
+from hdfsd.daemons.service_user import require_service_user
 from hdfsd.daemons.settings_check import check_settings
 from hdfsd.io.process.forked_writer import ForkingSnapshotWriter
 from hdfsd.io.process.loop_watch import LoopWatch
@@ -51,6 +53,7 @@ def run_copy(role: Role, conf: Configuration, user: str, impersonation: Imperson
     if has_standbys(conf, nameservice):
         raise ConfigError(REFUSED_WITH_HA.format(role.value))
     settings = BackupSettings.from_configuration(conf, nameservice, socket.gethostname())
+    require_service_user(conf, (*settings.own.name_dirs, *settings.own.edits_dirs))
     check_settings(conf, Daemon.NAMENODE)
     serve = _serve_backup if role is Role.BACKUP else _serve_checkpoints
     ports = ports_with_conf_page(conf, (settings.http_bind, settings.https_bind))
@@ -100,7 +103,9 @@ async def _serve_backup(
                 policy=policy,
             )
             try:
-                await node.startup()
+                with service_manager().blocked():  # This NameNode loads its image in one step.
+                    await node.startup()
+                report_status("following the NameNode", is_ready=True)
                 watch = LoopWatch(on_stall, on_beat=lambda _: None, on_end=lambda: None)
                 try:
                     await node.run()
@@ -128,6 +133,7 @@ async def _serve_checkpoints(
     )
     try:
         await node.startup()
+        report_status("making checkpoints", is_ready=True)
         await node.run()
     finally:
         await node.shutdown()

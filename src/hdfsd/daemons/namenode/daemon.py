@@ -24,10 +24,13 @@ from hdfsd.daemons.namenode.fsck_repairs import FsckRepairs
 from hdfsd.daemons.namenode.import_checkpoint import import_into
 from hdfsd.daemons.namenode.operator_files import operator_files
 from hdfsd.daemons.namenode.overview import Overview
+from hdfsd.daemons.namenode.readiness_probe import NameNodeProbe
 from hdfsd.daemons.namenode.rolling_upgrade import is_rollback, undo_rolling_upgrade
 from hdfsd.daemons.namenode.upgrade import UpgradeOptions, parse_upgrade_options, upgrade
 from hdfsd.daemons.real_ports import RealPorts, ports_of, ports_with_conf_page
 from hdfsd.daemons.run_daemon import run_daemon
+from hdfsd.daemons.service_manager import report_status, service_manager
+from hdfsd.daemons.service_user import require_service_user
 from hdfsd.daemons.settings_check import check_settings
 from hdfsd.failover.calls import RpcClients
 from hdfsd.io.process.forked_writer import ForkingSnapshotWriter
@@ -151,6 +154,7 @@ COLUMN_BYTES = 1 << 20
 REGULAR, OBSERVER = "-regular", "-observer"
 UPGRADE, ROLLING_UPGRADE = "-upgrade", "-rollingupgrade"
 IMPORT, GENERATE_ID = "-importcheckpoint", "-genclusterid"
+READS_ONLY = "-metadataversion"
 START_OPTIONS = frozenset(map(str.lower, NAMENODE_STARTS))
 """The start options of Hadoop's NameNode; its other options run a command and end."""
 
@@ -180,6 +184,7 @@ async def serve(
     """Runs a NameNode until it is cancelled. It first undoes a rolling upgrade if `rolls_back` is
     set, and upgrades its files if `upgrading` is given."""
     return_large_blocks(COLUMN_BYTES)
+    report_status("loading the namespace", is_ready=False)
     check_location(settings, ports.disk)
     await undo_rolling_upgrade(settings, ports, user, asked=rolls_back)
     if upgrading is not None:
@@ -192,6 +197,7 @@ async def serve(
         if upgrading is not None and settings.ha:
             # The other NameNodes can only follow this one, as in Hadoop (NameNode.createHAState).
             await daemon.lifecycle.become_active()
+        service_manager().probe = NameNodeProbe(daemon, settings, ports)
         watch = watch_loop(settings, stalls)
         recording = asyncio.create_task(keep_recorded(daemon, settings, ports.disk))
         try:
@@ -267,6 +273,8 @@ def main(arguments: Sequence[str]) -> int:
         # This check comes first, because the settings may lack an address for the same reason.
         check_single_writer(conf, nameservice, node_id, is_local_host)
     settings = NameNodeSettings.of_namenode(conf, nameservice, node_id)
+    if option != READS_ONLY:
+        require_service_user(conf, (*settings.name_dirs, *settings.edits_dirs))
     user = current_user()
     upgrading, rolls_back = None, False
     if option == UPGRADE:
