@@ -137,6 +137,10 @@ class AuthorizationFailed(RemoteFault):
     java_class = "org.apache.hadoop.security.authorize.AuthorizationException"
 
 
+DENIALS = (AccessControl, AuthorizationFailed)
+"""The errors with which a daemon refuses the caller, so that repeating the call does not help."""
+
+
 class InvalidPath(RemoteFault):
     java_class = "org.apache.hadoop.fs.InvalidPathException"
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-__all__ = ["AVAILABLE", "WHY_MISSING", "extension"]
+__all__ = ["AVAILABLE", "WHY_MISSING", "describe", "extension"]
 
 WHY_MISSING = ""
 try:
@@ -13,3 +13,9 @@ except ImportError as error:
     WHY_MISSING = str(error)
 
 AVAILABLE = not WHY_MISSING
+
+
+def describe() -> str:
+    if AVAILABLE:
+        return "Native extension: present"
+    return f"Native extension: missing, so daemons are slower ({WHY_MISSING})"

@@ -9,13 +9,29 @@ from functools import partial
 from pathlib import Path
 
 from hdfsd.base.command_syntax import CONFIG, SETTING, Argument, Option, Syntax
-from hdfsd.base.errors import ConfigError
+from hdfsd.base.errors import DENIALS, ConfigError, HdfsdError
 from hdfsd.base.units import parse_duration_ms
+from hdfsd.cli.common.denials import denial_advice
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.nameservices import local_namenode
-from hdfsd.config.settings.all import DataNodeSettings, JournalNodeSettings, NameNodeSettings
-from hdfsd.deploy.roles import DATANODE, JOURNALNODE, NAMENODE, ROLES, WORKERS, roles_of, workers_in
-from hdfsd.io.site import configuration_of, is_local_host
+from hdfsd.config.settings.all import (
+    DataNodeSettings,
+    FailoverSettings,
+    JournalNodeSettings,
+    NameNodeSettings,
+)
+from hdfsd.daemons.service_user import adopt_properties, become_service_user
+from hdfsd.deploy.roles import (
+    DATANODE,
+    JOURNALNODE,
+    NAMENODE,
+    ROLES,
+    WORKERS,
+    ZKFC,
+    roles_of,
+    workers_in,
+)
+from hdfsd.io.site import configuration_of, current_user, is_local_host
 
 TIMEOUT = Option("--timeout", Argument("TIME"), description="how long to wait; default: 10m")
 SYNTAX = Syntax(CONFIG, SETTING, TIMEOUT, Argument("ROLE", ROLES, optional=True, repeated=True))
@@ -43,6 +59,8 @@ def main(arguments: Sequence[str]) -> int:
         parser.error(f"unknown role {unknown[0]!r}: choose from {', '.join(ROLES)}")
     if conf.directory is None and not any(conf.set_keys()):
         raise ConfigError("there is no configuration: set HADOOP_CONF_DIR, or pass --config DIR")
+    adopt_properties(conf)
+    conf, _ = configuration_of(arguments, anywhere=True)
     workers = _workers(conf)
     roles = [role for role in ROLES if role in options.roles]
     roles = roles or list(roles_of(conf, workers, is_local_host))
@@ -60,7 +78,6 @@ async def _prepare(
 ) -> None:
     # Completion imports this module for its syntax, and must not wait for the daemons' code.
     from hdfsd.daemons.real_ports import ports_of
-    from hdfsd.daemons.service_user import become_service_user
     from hdfsd.deploy.preparation import Preparation
 
     become_service_user(conf, _directories(conf, roles))
@@ -69,6 +86,8 @@ async def _prepare(
         preparation = Preparation(conf, workers, ports, timeout_ms=timeout_ms, report=report)
         for role in roles:
             await preparation.prepare(role)
+    except DENIALS as error:
+        raise HdfsdError(f"{error.message}\n{denial_advice(conf, current_user())}") from error
     finally:
         await ports.http_client.close()
 
@@ -101,5 +120,9 @@ def _directories(conf: Configuration, roles: Sequence[str]) -> Iterator[str]:
     if NAMENODE in roles:
         names = NameNodeSettings.of_namenode(conf, *local_namenode(conf, is_local_host))
         yield from (*names.name_dirs, *names.edits_dirs)
+    if ZKFC in roles:
+        failover = FailoverSettings.from_configuration(conf, is_local_host)
+        if failover.zookeeper is None and failover.lock_dir is not None:
+            yield failover.lock_dir
     if DATANODE in roles:
         yield from (one.path for one in DataNodeSettings.from_configuration(conf).directories)

@@ -11,6 +11,7 @@ from collections.abc import Sequence
 from pathlib import Path
 
 import hdfsd
+from hdfsd.base import native
 from hdfsd.base.command_syntax import Syntax
 
 SYNTAX = Syntax()
@@ -22,4 +23,5 @@ def main(arguments: Sequence[str]) -> int:
     print(f"hdfsd {hdfsd.__version__}")
     print(f"Python {platform.python_version()} on {platform.system().lower()}-{platform.machine()}")
     print(f"This command was run using {Path(hdfsd.__file__).parent}")
+    print(native.describe())
     return 0

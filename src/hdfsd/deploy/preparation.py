@@ -12,7 +12,7 @@ from hdfsd.config.checks.single_writer import check_single_writer
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.nameservices import local_namenode
 from hdfsd.config.settings.all import DataNodeSettings, JournalNodeSettings, NameNodeSettings
-from hdfsd.daemons.namenode.bootstrap import FAILED_CONNECT, bootstrap_standby
+from hdfsd.daemons.namenode.bootstrap import FAILED_CONNECT, LOGS_UNAVAILABLE, bootstrap_standby
 from hdfsd.daemons.namenode.format import format_namenode
 from hdfsd.daemons.namenode.name_directories import FormatOptions
 from hdfsd.daemons.real_ports import RealPorts
@@ -25,6 +25,8 @@ from hdfsd.journal.peers import Peer
 from hdfsd.journal.syncer import JournalSyncer, SyncOptions
 
 POLL_S = 0.5
+RETRY_S = 5.0
+"""The pause after a bootstrap that failed, which prints many lines."""
 REMINDER_MS = 30_000
 """The time after which the command repeats what it is waiting for."""
 DONE = {Action.NOTHING: "nothing to do", Action.FORMAT: "formatted", Action.COPY: "copied"}
@@ -91,8 +93,9 @@ class Preparation:
             code = await work(settings, options, ports, current_user())
         except QuorumLost as error:
             return Step(Action.WAIT, f"the shared journal to answer: {error}")
-        if code == FAILED_CONNECT:
-            return Step(Action.WAIT, "the other NameNode to answer again")
+        if code in (FAILED_CONNECT, LOGS_UNAVAILABLE):
+            await asyncio.sleep(RETRY_S)
+            return Step(Action.WAIT, "the other NameNode and the shared journal, as said above")
         return Step(Action.REFUSE, "nothing was changed, for the reason above") if code else step
 
     async def _lock(self) -> Step:

@@ -9,8 +9,7 @@ from contextlib import asynccontextmanager
 from dataclasses import replace
 
 from hdfsd.base.errors import (
-    AccessControl,
-    AuthorizationFailed,
+    DENIALS,
     HdfsdError,
     LinkError,
     QuorumLost,
@@ -43,8 +42,6 @@ from hdfsd.wire.services import NAMENODE_PROTOCOL, QJOURNAL_PROTOCOL
 
 ANSWER_MS = 10_000
 DATANODE_BEAN = "Hadoop:service=DataNode,name=DataNodeInfo"
-DENIALS = (AccessControl, AuthorizationFailed)
-"""The errors that waiting does not end."""
 
 
 def directory_content(root: str) -> Content:

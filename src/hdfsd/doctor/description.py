@@ -257,6 +257,8 @@ class Directory:
     """The content of `current/hdfsd-journal` in a name directory."""
     total: int = 0
     free: int = 0
+    wrong_owner: str = ""
+    """The owner of the directory or of its `current`, if that is not the service user."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -117,6 +117,14 @@ def confirmed(first: Iterable[Finding], second: Iterable[Finding]) -> Sequence[F
     return [f for f in second if f.rule not in PASSING or (f.rule, f.subject) in before]
 
 
+def was_refused(cluster: Cluster) -> bool:
+    """Returns whether a NameNode or JournalNode has refused a question that most rules need."""
+    replies: list[Reply[object]] = [node.formatted for node in cluster.journalnodes()]
+    for node in cluster.namenodes():
+        replies += [node.status, node.datanodes]
+    return any(reply.contact is Contact.REFUSED for reply in replies)
+
+
 def not_checked(cluster: Cluster) -> Sequence[str]:
     """Lists what daemons refused to answer, because their faults may then be unknown."""
     lines = []
@@ -125,6 +133,7 @@ def not_checked(cluster: Cluster) -> Sequence[str]:
             ("its state", node.status),
             ("its DataNodes", node.datanodes),
             ("its metrics", node.page),
+            ("its controller's state", node.controller),
         )
         for what, reply in questions:
             if reply.contact is Contact.REFUSED:

@@ -49,8 +49,7 @@ def journalnode_unreachable(cluster: Cluster) -> Iterator[Finding]:
                 name,
                 f"it {reply.contact.value} ({reply.detail})",
                 f"start `hdfsd journalnode` on {node.address.host}; it catches up by itself. If it"
-                " lost its disk, start it with an empty directory and"
-                f" -D {FORMAT_KEY}=true",
+                " lost its disk, run `hdfsd prepare journalnode` there first",
             )
 
 
@@ -64,7 +63,7 @@ def journalnode_unformatted(cluster: Cluster) -> Iterator[Finding]:
                 "run `hdfsd namenode -format` for a new file system, or"
                 " `hdfsd namenode -initializeSharedEdits` for an existing one"
                 if only
-                else f"restart it with -D {FORMAT_KEY}=true: it formats itself from the others",
+                else "stop it, run `hdfsd prepare journalnode` there, and start it again",
             )
 
 
@@ -75,8 +74,8 @@ def journalnode_damaged(cluster: Cluster) -> Iterator[Finding]:
             yield critical(
                 name,
                 f"its journal {node.journal_id} can't be opened: {bean.get('Failure')}",
-                "stop it, move its journal directory away, and start it with"
-                f" -D {FORMAT_KEY}=true: it restores itself from the others",
+                "stop it, move its journal directory away, run `hdfsd prepare journalnode` there,"
+                " and start it again",
             )
 
 

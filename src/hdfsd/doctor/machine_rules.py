@@ -44,10 +44,19 @@ def namenode_not_formatted(cluster: Cluster) -> Iterator[Finding]:
                     directory.daemon,
                     f"it can't start: {directory.path} "
                     + ("is not formatted" if directory.exists else "does not exist"),
-                    "mount the disk if it is missing. Otherwise run `hdfsd namenode"
-                    " -bootstrapStandby` to copy the other NameNode's image, or `-format` for a"
-                    " new, empty file system",
+                    "mount the disk if it is missing. Otherwise run `hdfsd prepare namenode`,"
+                    " which chooses between -bootstrapStandby and -format",
                 )
+
+
+def directory_of_another_user(cluster: Cluster) -> Iterator[Finding]:
+    for directory in _readable(cluster):
+        if directory.wrong_owner and not directory.user_pid:
+            yield warning(
+                directory.daemon,
+                f"{directory.path} belongs to {directory.wrong_owner}, so the service can't use it",
+                "give it and everything below it to the service user with `chown -R`",
+            )
 
 
 def directory_in_use(cluster: Cluster) -> Iterator[Finding]:
@@ -156,6 +165,7 @@ RULES = (
     namenode_not_formatted,
     directories_of_two_clusters,
     edits_elsewhere,
+    directory_of_another_user,
     directory_in_use,
     memory_not_lockable,
     disk_nearly_full,

@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
+import os
+import pwd
 import shutil
+import tempfile
 from pathlib import Path
 
 import pytest
@@ -109,6 +112,25 @@ def test_a_namenode_without_ha_is_not_formatted_beside_blocks(tmp_path: Path) ->
     assert refused.returncode == 1
     assert f"a namespace exists in {tmp_path}/data" in refused.stderr.decode()
     assert not (tmp_path / "name").exists()
+
+
+@pytest.mark.skipif(os.geteuid() != 0, reason="only root can change its user")
+def test_root_prepares_the_directories_that_the_service_user_will_use() -> None:
+    with tempfile.TemporaryDirectory() as name:  # Other users can't enter pytest's directories.
+        root = Path(name)
+        root.chmod(0o755)
+        keys = {
+            "fs.defaultFS": f"hdfs://{HOST}:{free_ports(1)[0]}",
+            "hadoop.tmp.dir": f"{root}/${{user.name}}",
+            "hdfsd.service.user": "nobody",
+        }
+        output_of(run_hdfsd("--config", str(write_keys(root, keys)), "prepare", "datanode"))
+        assert (root / "nobody/dfs/data").stat().st_uid == pwd.getpwnam("nobody").pw_uid
+        refused = run_hdfsd(
+            "--config", name, "prepare", "datanode", f"-Ddfs.datanode.data.dir={name}"
+        )
+        assert (refused.returncode, b"chown -RH nobody:" in refused.stderr) == (1, True)
+        assert root.stat().st_uid == 0
 
 
 @pytest.mark.parametrize(

@@ -65,6 +65,8 @@ METRICS: Mapping[str, str] = {
 MESSAGES: Mapping[str, str] = {
     "`… is in use by PID@HOST: stop that daemon first`": "directory-in-use",
     "`NameNode is not formatted: …/current/VERSION does not exist`": "namenode-not-formatted",
+    "`Access denied for user root. Superuser privilege is required`": OF_A_COMMAND,
+    "`refusing to write to … as root`": OF_A_COMMAND,
     "`… holds namespace X, but … holds Y: take the foreign one out of dfs.namenode.name.dir`": (
         "directories-of-two-clusters"
     ),

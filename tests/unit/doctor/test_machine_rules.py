@@ -54,6 +54,12 @@ CASES: Mapping[str, Case] = {
         with_directories(HEALTHY, Directory("shared edits", "/mnt/edits", hangs=True)),
         "/mnt/edits does not answer",
     ),
+    "directory-of-another-user": (
+        with_directories(
+            HEALTHY, Directory("JournalNode node1:8485", "/jn", version=VERSION, wrong_owner="root")
+        ),
+        "/jn belongs to root",
+    ),
     "directory-in-use": (
         with_directories(STOPPED, Directory("NameNode nn2", "/name", version=VERSION, user_pid=77)),
         "process 77 uses /name, but nothing answers at node2:8020",

@@ -5,6 +5,7 @@ Options, texts and exit codes are Hadoop's; the process exits with 255 for -1.
 
 from __future__ import annotations
 
+import asyncio
 import json
 import socket
 import sys
@@ -22,6 +23,7 @@ from hdfsd.base.command_syntax import (
     Syntax,
 )
 from hdfsd.base.errors import (
+    DENIALS,
     ConfigError,
     ConnectFailed,
     HdfsdError,
@@ -33,6 +35,7 @@ from hdfsd.base.errors import (
     Unsupported,
 )
 from hdfsd.base.ids import Address
+from hdfsd.cli.common.denials import denial_advice
 from hdfsd.cli.common.generic_usage import GENERIC, GENERIC_USAGE
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.fields import fencing_methods, graceful_fence_connect_ms, rpc_timeout_ms
@@ -139,15 +142,20 @@ class HaAdmin:
         self._clients = clients
         self._nameservice: str | None = None
         self._source = RequestSource.USER
+        self._was_denied = False
 
     async def run(self, args: Sequence[str]) -> int:
         """Returns the exit code."""
         try:
-            return await self._run(list(args))
+            code = await self._run(list(args))
         except InvalidArguments as error:
-            return _print_error(f"Illegal argument: {error}")
+            code = _print_error(f"Illegal argument: {error}")
         except CALL_ERRORS as error:
-            return _print_error(f"Operation failed: {_first_line(error)}")
+            self._was_denied |= isinstance(error, DENIALS)
+            code = _print_error(f"Operation failed: {_first_line(error)}")
+        if self._was_denied and self._conf.get("hdfsd.service.user"):
+            _print_error(denial_advice(self._conf, current_user()))
+        return FAILED if self._was_denied else code
 
     async def _run(self, args: list[str]) -> int:
         if args[:1] == [NAMESERVICE.name]:
@@ -214,7 +222,7 @@ class HaAdmin:
         from hdfsd.failover.explanation import explanation, timing_of
         from hdfsd.io.http.server_and_client import RealHttpClient
         from hdfsd.io.security.web_tls import ClientTls
-        from hdfsd.web.namenode.failover_explainer import Explainer
+        from hdfsd.web.namenode.failover_explainer import TIMEOUT_MS, Explainer
 
         targets = [self._target(node_id) for node_id in self._node_ids()]
         if not targets:
@@ -223,9 +231,14 @@ class HaAdmin:
         http = RealHttpClient(ClientTls(self._conf))
         try:
             explainer = Explainer(self._clients, http)
-            reports = await explainer.collect([target.addresses for target in targets])
+            reports, denials = await asyncio.gather(
+                explainer.collect([target.addresses for target in targets]),
+                asyncio.gather(*(self._denial(target, TIMEOUT_MS) for target in targets)),
+            )
         finally:
             await http.close()
+        for denial in filter(None, denials):
+            raise denial  # Without the states, the explanation would say that none is active.
         report = explanation(
             self._nameservice_id(), reports, timing_of(targets[0].conf), clock.wall_ms()
         )
@@ -235,6 +248,13 @@ class HaAdmin:
             else "\n".join(format_lines(report))
         )
         return 0
+
+    async def _denial(self, target: Target, timeout_ms: int) -> HdfsdError | None:
+        try:
+            await self._status(target, timeout_ms)
+        except HdfsdError as error:
+            return error if isinstance(error, DENIALS) else None
+        return None
 
     async def transition_to_active(self, arguments: CommandArguments) -> int:
         target = self._target(arguments.positional[0])
@@ -424,6 +444,9 @@ class HaAdmin:
         service = self._clients.ha_service(target.address)
         try:
             return await call(service)
+        except DENIALS:
+            self._was_denied = True
+            raise
         except ConnectFailed as error:
             raise ConnectFailed(_connection_text(target.address, error)) from error
         finally:

@@ -14,7 +14,9 @@ from dataclasses import dataclass, field
 
 import uvloop
 
+from hdfsd.base import native
 from hdfsd.base.errors import HdfsdError
+from hdfsd.cli.common.denials import denial_advice
 from hdfsd.cli.inspect.command_lines import DOCTOR
 from hdfsd.cli.inspect.doctor_machine import this_machine
 from hdfsd.config.configuration import Configuration
@@ -28,6 +30,7 @@ from hdfsd.doctor.diagnosis import (
     diagnose,
     needs_second_look,
     not_checked,
+    was_refused,
 )
 from hdfsd.doctor.findings import Finding, Severity
 from hdfsd.doctor.questions import Questions
@@ -43,7 +46,7 @@ Usage: hdfsd doctor {DOCTOR}
 Says what is wrong with a configuration and its cluster, and what to do, most urgent first.
 {DOCTOR.help_table()}
 It changes nothing. Exit codes: 0 nothing found, 1 warnings or advice only, 2 something critical,
-3 the configuration can't be read, or wrong use."""
+3 nothing found, but daemons refused to answer; the configuration can't be read; or wrong use."""
 
 
 class _UsageError(Exception):
@@ -113,6 +116,12 @@ def main(arguments: Sequence[str]) -> int:
         if options.as_json
         else "\n".join(as_text(cluster, findings))
     )
+    if not (options.as_json or options.offline):
+        print(f"\n{native.describe()}", flush=True)
+    if was_refused(cluster):
+        if any("denied" in line for line in not_checked(cluster)):
+            print(denial_advice(conf, current_user()), file=sys.stderr)
+        return exit_code(findings) or UNKNOWN
     return exit_code(findings)
 
 
@@ -165,6 +174,7 @@ def as_json(cluster: Cluster, findings: Sequence[Finding]) -> object:
         "findings": [finding.as_json() for finding in findings],
         "notChecked": list(not_checked(cluster)),
         "asked": _asked(cluster),
+        "nativeExtension": native.AVAILABLE,
     }
 
 
@@ -194,6 +204,10 @@ def as_text(cluster: Cluster, findings: Sequence[Finding]) -> list[str]:
         if counts[severity]
     )
     lines = [f"Checked {what}: {found or 'nothing is wrong'}"]
+    if was_refused(cluster):
+        lines = [
+            f"Could not check the cluster, because daemons refused to answer{found and ': '}{found}"
+        ]
     for finding in findings:
         lines += [
             "",

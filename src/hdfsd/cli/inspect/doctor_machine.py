@@ -21,6 +21,7 @@ from hdfsd.base.errors import HdfsdError
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.fields import directories
 from hdfsd.config.nameservices import LOCATION, SharedDirectory
+from hdfsd.daemons.service_user import service_user, user_name
 from hdfsd.doctor.collector import hosts, members
 from hdfsd.doctor.description import Directory, Machine
 from hdfsd.doctor.machine_rules import DATANODE, JOURNALNODE, NAMENODE
@@ -45,7 +46,8 @@ def this_machine(conf: Configuration, limit_s: float) -> Machine:
         {host: partial(is_local_host, host) for host, found in addresses.items() if found}, limit_s
     )
     places = _places(conf, frozenset(host for host, is_local in local.items() if is_local))
-    looks = {(daemon, path): partial(_directory, daemon, path) for daemon, path in places}
+    uid = _service_uid(conf)
+    looks = {(daemon, path): partial(_directory, daemon, path, uid) for daemon, path in places}
     found = _in_time(looks, limit_s)
     lockable = resource.getrlimit(resource.RLIMIT_MEMLOCK)[0]
     return Machine(
@@ -110,7 +112,22 @@ def _is_set(conf: Configuration, key: str) -> bool:
     return conf.source(key) != "default"
 
 
-def _directory(daemon: str, path: str) -> Directory:
+def _service_uid(conf: Configuration) -> int | None:
+    try:
+        user = service_user(conf)
+    except HdfsdError:
+        return None  # A client's machine need not have the user.
+    return None if user is None else user.pw_uid
+
+
+def _wrong_owner(paths: Sequence[str], uid: int | None) -> str:
+    if uid in (None, 0):
+        return ""
+    owners = (os.stat(path).st_uid for path in paths if os.path.exists(path))
+    return next((user_name(owner) for owner in owners if owner != uid), "")
+
+
+def _directory(daemon: str, path: str, uid: int | None = None) -> Directory:
     try:
         disk = os.statvfs(path)
         current = os.path.join(path, "current")
@@ -122,6 +139,7 @@ def _directory(daemon: str, path: str) -> Directory:
             user_pid=_locked_by(os.path.join(path, LOCK_NAME)),
             total=disk.f_blocks * disk.f_frsize,
             free=disk.f_bavail * disk.f_frsize,
+            wrong_owner="" if daemon == SHARED else _wrong_owner((path, current), uid),
         )
     except FileNotFoundError:
         return Directory(daemon, path, exists=False)

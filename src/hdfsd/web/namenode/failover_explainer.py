@@ -11,7 +11,7 @@ import asyncio
 import json
 from collections.abc import Sequence
 
-from hdfsd.base.errors import HdfsdError, RemoteFault
+from hdfsd.base.errors import AccessControl, HdfsdError, RemoteFault
 from hdfsd.config.nameservices import NameNodeAddresses
 from hdfsd.config.web_addresses import url_of
 from hdfsd.failover.calls import Clients
@@ -63,7 +63,8 @@ class Explainer:
             report.controller = json.loads(answer)
         except RemoteFault as error:
             report.controller_lives = True
-            report.controller_trouble = f"it does not support this request: {_first_line(error)}"
+            verb = "denies" if isinstance(error, AccessControl) else "does not support"
+            report.controller_trouble = f"it {verb} this request: {_first_line(error)}"
         except HdfsdError as error:
             report.controller_trouble = _first_line(error)
         except ValueError as error:

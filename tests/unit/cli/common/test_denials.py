@@ -1,0 +1,13 @@
+"""The advice after a denied call."""
+
+from __future__ import annotations
+
+from hdfsd.cli.common.denials import denial_advice
+from hdfsd.config.configuration import Configuration
+
+
+def test_the_advice_names_the_service_user_if_it_is_known() -> None:
+    conf = Configuration.defaults()
+    assert "runuser -u USER --" in denial_advice(conf, "root")
+    known = conf.with_overrides({"hdfsd.service.user": "dfs"})
+    assert "runuser -u dfs --" in denial_advice(known, "root")
