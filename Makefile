@@ -26,6 +26,7 @@ CHAOS ?= 300
 SEED ?= 1
 SOAK_SEED ?= $(shell shuf -n 1 -i 1000000-999999999)
 APPS ?= tests/apps
+DIST ?= dist
 COMPILED ?= .compiled
 BENCH_VENV ?= .bench
 BENCH_PYTHON := env -u PYTHONPATH $(BENCH_VENV)/bin/python
@@ -38,7 +39,7 @@ export HDFSD_BOOKKEEPER_LIB ?= $(abspath $(HADOOP)/bookkeeper)
 
 .PHONY: help setup lint lint-rust check test test-packages test-sim test-python test-python-cluster \
   test-soak soak sim sim-part sim-blocks sim-journal sim-pairs fuzz chaos interop interop-setup apps \
-  compiled test-compiled wheels bench bench-check bench-slopes bench-journal $(EXPERIMENTS) demo docs \
+  compiled test-compiled wheels deb bench bench-check bench-slopes bench-journal $(EXPERIMENTS) demo docs \
   lock clean
 
 help:
@@ -61,6 +62,7 @@ help:
 	@echo "make test-python    tests without the native extension (all: HDFSD_NATIVE=0 make test)"
 	@echo "make lint-rust      format and lint of the code in Rust"
 	@echo "make wheels   wheels with the extension for x86-64 and ARM, in dist/ (docs/contributors/native.md)"
+	@echo "make deb      a Debian package with the extension for this system, in DIST=$(DIST)"
 	@echo "make bench    compare hdfsd with Apache Hadoop on this machine (BENCH=--quick: one round)"
 	@echo "make bench-check    the same, and fail if a ratio is worse than in the last full run"
 	@echo "make bench-slopes   costs from 10,000 to 10 M files, and up to 2,000 connections"
@@ -106,6 +108,7 @@ test-packages:
 	  curl curl "tests of published ports" \
 	  /usr/sbin/logrotate logrotate "a test of the example for it" \
 	  fusermount3 fuse3 "tests of mounts that fail" \
+	  systemd-analyze systemd "tests of the units and of the deployment guide" \
 	  zsh zsh "a test of its completion" \
 	  promtool prometheus "a test of the alert rules" \
 	  chromium chromium "tests of web pages"
@@ -183,6 +186,9 @@ wheels: $(READY)
 	for machine in x86_64 aarch64; do \
 	  HDFSD_PLATFORM=manylinux_2_17_$$machine $(BIN)/python -m hatchling build -t wheel || exit; \
 	done
+
+deb:
+	packaging/debian/build $(DIST)
 
 $(HADOOP)/lib/.complete: tests/interop/pom.xml
 	scripts/need java default-jre-headless "Apache Hadoop"

@@ -11,6 +11,7 @@ import shutil
 import subprocess
 import sys
 import sysconfig
+import tempfile
 
 from hatchling.builders.hooks.plugin.interface import BuildHookInterface
 
@@ -25,15 +26,25 @@ PLATFORMS = {
 
 def compile_protos(root: pathlib.Path = ROOT) -> None:
     """Writes *_pb2.py and *_pb2.pyi below src/hdfsd/wire/pb. Exits if protoc fails."""
+    with tempfile.TemporaryDirectory() as scratch:
+        out = pathlib.Path(scratch)
+        _run_protoc(root, out)
+        (out / "hdfsd/wire/pb/__init__.py").write_text(
+            '"""Data. Generated from proto/; see hatch_build.py."""\n'
+        )
+        # Unchanged files are left alone, because running processes may be importing them.
+        for made in out.rglob("*.py*"):
+            target = root / "src" / made.relative_to(out)
+            if not target.exists() or target.read_bytes() != made.read_bytes():
+                target.parent.mkdir(parents=True, exist_ok=True)
+                shutil.copyfile(made, target)
+
+
+def _run_protoc(root: pathlib.Path, out: pathlib.Path) -> None:
     from grpc_tools import protoc
 
     sources = sorted(str(path) for path in (root / "proto").rglob("*.proto"))
     well_known = str(importlib.resources.files("grpc_tools") / "_proto")
-    out = root / "src"
-    (out / "hdfsd/wire/pb").mkdir(parents=True, exist_ok=True)
-    (out / "hdfsd/wire/pb/__init__.py").write_text(
-        '"""Data. Generated from proto/; see hatch_build.py."""\n'
-    )
     arguments = [
         "protoc",
         f"-I{root / 'proto'}",
@@ -86,6 +97,9 @@ class BuildHook(BuildHookInterface):
     def initialize(self, version: str, build_data: dict) -> None:
         compile_protos()
         add_extension(build_data, editable=version == "editable")
+        if version != "editable":
+            for path in ROOT.glob("monitoring/*"):
+                build_data["force_include"][str(path)] = f"hdfsd/deploy/share/{path.name}"
         if os.environ.get("HDFSD_COMPILED") == "1":
             sys.stderr.write(
                 "HDFSD_COMPILED=1 is no longer needed: it does not change the build.\n"

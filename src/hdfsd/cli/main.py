@@ -38,6 +38,7 @@ COMMANDS: dict[str, tuple[str, str]] = {
         "hdfsd.daemons.httpfs",
         "serve files over HTTP to clients that can't reach the DataNodes",
     ),
+    "init": ("hdfsd.cli.init", "write the files of a new cluster; say what to run where"),
     "prepare": ("hdfsd.cli.prepare", "format or copy what the daemons of this host lack"),
     "haadmin": ("hdfsd.cli.admin.haadmin", "show and change which NameNode is active"),
     "dfsadmin": ("hdfsd.cli.dfsadmin.command", "administer NameNodes and DataNodes"),

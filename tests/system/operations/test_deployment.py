@@ -1,130 +1,193 @@
-"""The files and commands of docs/operators/deployment.md, on three machines with their own
-networks.
-
-Names of machines become addresses, and each machine's directories lie below one of the test.
-`systemctl` notes the services, which the test then starts as their unit files say.
-"""
+"""The commands of the operators' pages, run as written on five machines with a real systemd."""
 
 from __future__ import annotations
 
-import json
-import os
 import re
+import shutil
 import subprocess
 import sys
 from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
 
-from tests.system.machines import Machines
-from tests.system.page_commands import Block, commands_of, files_of
+from tests.conftest import missing
+from tests.support.waiting import wait_for
+from tests.system.booted_hosts import BootedHosts, own_cgroup
+from tests.system.page_commands import ROOT, Block, blocks_of, commands_of
 
-pytestmark = [pytest.mark.system, pytest.mark.zookeeper, pytest.mark.timeout(600)]
+pytestmark = [pytest.mark.system, pytest.mark.zookeeper, pytest.mark.timeout(1500)]
 
 PAGE = "docs/operators/deployment.md"
-NAMES = ("node1", "node2", "node3")
-DIRECTORIES = re.compile(r"(?<![\w/])/(?:etc/hdfsd|etc/systemd|var/lib/(?:hdfsd|zookeeper))\b")
-PORTS = {
-    "zookeeper": 2181,
-    "hdfsd@journalnode": 8485,
-    "hdfsd@namenode": 8020,
-    "hdfsd@zkfc": 8019,
-    "hdfsd@datanode": 9866,
-}
-PROGRAMS = {
-    "systemctl": '#!/bin/sh\nshift 2\nprintf "%s\\n" "$@" >> "$SERVICES"\n',
-    "runuser": '#!/bin/sh\nshift 3\nexec "$@"\n',
-}
-
-
-class Site:
-    """The three machines of the page."""
-
-    def __init__(self, root: Path) -> None:
-        self.root = root
-        self.machines = Machines(root, *NAMES)
-        self._bin = root / "bin"
-
-    def here(self, machine: str, text: str) -> str:
-        """A text of the page, as it is on this machine."""
-        text = re.sub(r"\bnode[123]\b", lambda found: self.machines.hosts[found[0]], text)
-        text = text.replace("/opt/hdfsd/bin", str(Path(sys.executable).parent))
-        return DIRECTORIES.sub(lambda found: f"{self.root}/{machine}{found[0]}", text)
-
-    def install(self) -> None:
-        self._bin.mkdir()
-        for name, text in PROGRAMS.items():
-            (self._bin / name).write_text(text)
-            (self._bin / name).chmod(0o755)
-        for machine in NAMES:
-            (self.root / machine / "var/lib/zookeeper").mkdir(parents=True)
-            for name, text in files_of(PAGE):
-                path = Path(self.here(machine, name))
-                path.parent.mkdir(parents=True, exist_ok=True)
-                path.write_text(self.here(machine, text))
-
-    def run(self, machine: str, block: Block) -> None:
-        """The commands of a block, then the services that they start."""
-        services = self.root / f"{machine}.services"
-        services.write_text("")
-        path = f"{self._bin}:{Path(sys.executable).parent}:{os.environ['PATH']}"
-        done = subprocess.run(
-            self.machines.on(machine, ["bash", "-euxc", self.here(machine, block.text)]),
-            env={**os.environ, "PATH": path, "SERVICES": str(services)},
-            stdin=subprocess.DEVNULL,
-            capture_output=True,
-            text=True,
-            check=False,
-        )
-        logs = self.machines.processes.ends_of_logs
-        assert done.returncode == 0, f"{machine}: {done.stdout}{done.stderr}{logs()}"
-        for service in services.read_text().split():
-            self._start(machine, service)
-
-    def _start(self, machine: str, service: str) -> None:
-        name, at, instance = service.partition("@")
-        unit = self.root / machine / f"etc/systemd/system/{name}{at}.service"
-        text = unit.read_text().replace("%i", instance)
-        (command,) = re.findall(r"^ExecStart=(.+)$", text, re.MULTILINE)
-        environment = dict(re.findall(r"^Environment=(\w+)=(.+)$", text, re.MULTILINE))
-        process = self.machines.spawn(
-            f"{machine}-{service}", machine, command.split(), env=environment
-        )
-        process.wait_for_port(PORTS[service])
-
-    def live_datanodes(self) -> int:
-        """As the first NameNode counts them."""
-        bean = "Hadoop:service=NameNode,name=FSNamesystemState"
-        url = f"http://{self.machines.hosts['node1']}:9870/jmx?qry={bean}"
-        command = f"import urllib.request as u; print(u.urlopen({url!r}).read().decode())"
-        done = subprocess.run(
-            self.machines.on(None, [sys.executable, "-c", command]),
-            check=True,
-            capture_output=True,
-        )
-        live: int = json.loads(done.stdout)["beans"][0]["NumLiveDataNodes"]
-        return live
+NAMES = ("node1", "node2", "node3", "node4", "node5")
+AS_HDFS = "runuser -u hdfs -- hdfsd"
+INSTALL_CHECKOUT = f"""
+ln -s {sys.prefix} /usr/lib/hdfsd
+cp {ROOT}/packaging/debian/hdfsd /usr/bin
+cp {ROOT}/src/hdfsd/deploy/share/*.service /lib/systemd/system
+{ROOT}/packaging/debian/postinst configure
+"""
+"""The effect of the package, with this environment in place of the one that takes long to build."""
+SHORT_LIMITS = """
+mkdir /etc/systemd/system/hdfsd@datanode.service.d
+cd /etc/systemd/system/hdfsd@datanode.service.d
+printf '[Service]\\nWatchdogSec=25\\nTimeoutStartSec=40\\n' >limits.conf
+systemctl daemon-reload
+"""
+FOR_THE_SUPERUSER = (
+    "haadmin -checkHealth nn1",
+    "haadmin -explain --json",
+    "dfsadmin -report",
+    "dfsadmin -printTopology",
+    "dfsadmin -refreshNodes",
+    "dfsadmin -safemode enter",
+    "dfsadmin -rollingUpgrade query",
+    "dfsadmin -reconfig namenode node1:8020 properties",
+    "dfsadmin -shutdownDatanode node4:9867",
+    "fsck / -list-corruptfileblocks",
+)
 
 
 @pytest.fixture
-def site(
+def hosts(
     tmp_path: Path, network_namespaces: None, need_program: Callable[[str, str], str]
-) -> Iterator[Site]:
+) -> Iterator[BootedHosts]:
     need_program("/usr/share/zookeeper/bin/zkServer.sh", "zookeeper")
-    made = Site(tmp_path)
+    need_program("/lib/systemd/systemd", "systemd")
+    cgroup = own_cgroup()
+    if cgroup is None:
+        missing("systemd can't run here: there is no writable cgroup2 hierarchy")
+    assert cgroup is not None
+    made = BootedHosts(tmp_path, cgroup, *NAMES)
     try:
-        made.machines.make()
-        made.install()
+        made.make()
         yield made
     finally:
-        made.machines.stop()
+        made.close()
 
 
-def test_the_page_leads_to_a_cluster_that_fails_over(site: Site) -> None:
-    *steps, check = commands_of(PAGE)
-    for block in steps:
-        for machine in re.findall(r"\bnode[123]\b", block.title):
-            site.run(machine, block)
-    site.machines.processes.wait_for("DataNodes", lambda: site.live_datanodes() == len(NAMES))
-    site.run(check.title.removeprefix("on "), check)
+def machines_of(block: Block) -> list[str]:
+    return re.findall(r"\bnode\d\b", block.title)
+
+
+def run_in_order(hosts: BootedHosts, *blocks: Block) -> list[str]:
+    return [hosts.must(name, block.text) for block in blocks for name in machines_of(block)]
+
+
+def run_at_once(hosts: BootedHosts, *blocks: Block) -> list[str]:
+    def run_on(name: str) -> str:
+        return "".join(hosts.must(name, b.text) for b in blocks if name in machines_of(b))
+
+    with ThreadPoolExecutor(len(NAMES)) as pool:
+        return list(pool.map(run_on, NAMES))
+
+
+def procedure(page: str) -> list[Block]:
+    """Returns the blocks of a page that name their machines."""
+    found = [block for block in commands_of(f"docs/operators/{page}.md") if machines_of(block)]
+    assert found
+    return found
+
+
+def shown(hosts: BootedHosts, name: str, daemon: str, field: str) -> str:
+    return hosts.must(name, f"systemctl show --value -p {field} hdfsd@{daemon}").strip()
+
+
+def test_the_guide_leads_to_a_cluster_that_fails_over(hosts: BootedHosts) -> None:
+    for name in NAMES:
+        hosts.must(name, INSTALL_CHECKOUT)
+    init, *starts, check = commands_of(PAGE)
+    for printed in run_at_once(hosts, init):
+        assert printed.endswith("\n".join(block.text for block in starts))
+    verify = "systemd-analyze verify hdfsd@zkfc.service hdfsd-zookeeper@1.service"
+    assert hosts.must("node1", verify) == ""
+    for command in ("journalnode", "namenode -format"):
+        refused = hosts.run("node1", f"hdfsd {command}")
+        assert (refused.returncode, "runuser -u hdfs" in refused.stdout) == (1, True)
+    assert hosts.must("node1", "ls /var/lib/hdfsd") == ""
+
+    run_at_once(hosts, *starts)
+    assert shown(hosts, "node4", "datanode", "StatusText") == "reported to nn1, nn2"
+    (checked,) = run_in_order(hosts, check)
+    assert re.search(r"node2:8020 +active", checked)
+    assert hosts.must("node1", "find /var/lib/hdfsd ! -user hdfs") == ""
+
+    for command, code in (
+        ("haadmin -getAllServiceState", 255),
+        ("haadmin -explain", 255),
+        ("haadmin -failover nn2 nn1", 255),
+        ("doctor --timeout 20", 3),
+    ):
+        denied = hosts.run("node3", f"hdfsd {command}")
+        assert (denied.returncode, "runuser -u hdfs" in denied.stdout) == (code, True), denied
+        assert not re.search("nothing is wrong|one active NameNode", denied.stdout)
+
+    hosts.must("node3", f"{AS_HDFS} dfsadmin -shutdownDatanode node5:9867")
+    wait_for("the end", lambda: shown(hosts, "node5", "datanode", "SubState") == "dead")
+    assert shown(hosts, "node5", "datanode", "NRestarts") == "0"
+
+
+@pytest.mark.soak
+def test_the_package_serves_through_restarts_and_repairs(
+    hosts: BootedHosts, tmp_path: Path
+) -> None:
+    subprocess.run(["make", "deb", f"DIST={tmp_path}/dist"], cwd=ROOT, check=True)
+    (package,) = tmp_path.glob("dist/hdfsd_*.deb")
+    for name in NAMES:
+        shutil.copy(package, hosts.file(name, "/root"))
+    run_at_once(hosts, *(block for block in blocks_of(PAGE) if block.mark == "needs"))
+    assert hosts.must("node1", "readlink /usr/lib/hdfsd/bin/python3") == "/usr/bin/python3\n"
+    assert "Native extension: present" in run_in_order(hosts, *commands_of(PAGE))[-1]
+
+    def assert_healthy() -> None:
+        doctor = f"{AS_HDFS} doctor --timeout 20"
+        wait_for(
+            "a healthy cluster",
+            lambda: hosts.run("node4", doctor).returncode == 0,
+            details=lambda: hosts.run("node4", doctor).stdout,
+        )
+        assert "cluster1" in hosts.must("node4", "hdfsd dfs -cat /hdfs-site.xml")
+
+    # A NameNode with a single block would skip safe mode.
+    hosts.must("node4", f"{AS_HDFS} dfs -put /etc/hdfsd /etc; systemctl start hdfsd@httpfs")
+    as_root = {line: hosts.run("node4", f"hdfsd {line}").stdout for line in FOR_THE_SUPERUSER}
+    *before, datanodes = procedure("daemons")
+    run_in_order(hosts, *before)
+    assert shown(hosts, "node1", "namenode", "StatusText") == "standby"  # Not in safe mode.
+    run_in_order(hosts, datanodes)
+    assert_healthy()
+
+    hosts.must("node3", "systemctl stop hdfsd@journalnode; rm -r /var/lib/hdfsd/journal")
+    assert "journalnode: copied" in run_in_order(hosts, *procedure("journalnodes"))[0]
+    hosts.must("node1", "systemctl stop hdfsd@namenode; rm -r /var/lib/hdfsd/name")
+    assert "namenode: copied" in run_in_order(hosts, *procedure("namenodes"))[0]
+    hosts.must("node4", f"{AS_HDFS} dfsadmin -rollEdits")
+    assert_healthy()
+
+    hosts.power_off()
+    hosts.boot()
+    for name in NAMES:
+        hosts.must(name, "systemctl start multi-user.target")
+    assert_healthy()
+
+    for name in reversed(NAMES):
+        hosts.must(name, "systemctl stop hdfsd@datanode hdfsd@zkfc hdfsd@namenode")
+    for name in ("node4", "node5"):
+        hosts.must(name, SHORT_LIMITS)
+    # This DataNode is not ready, and stands still for longer than both limits.
+    hosts.must("node5", "systemctl start --no-block hdfsd@datanode")
+    wait_for("a status", lambda: "nn1: " in shown(hosts, "node5", "datanode", "StatusText"))
+    hosts.must("node5", "systemctl kill --signal STOP hdfsd@datanode")
+
+    hosts.must("node1", "systemctl start hdfsd@namenode hdfsd@zkfc")
+    assert "Safe mode" in shown(hosts, "node1", "namenode", "StatusText")
+    hosts.must("node4", "systemctl start hdfsd@datanode; systemctl kill -s STOP hdfsd@datanode")
+    wait_for("the watchdog", lambda: shown(hosts, "node4", "datanode", "NRestarts") == "1")
+    hosts.must("node5", "systemctl kill -s CONT hdfsd@datanode; systemctl start hdfsd@datanode")
+    assert shown(hosts, "node5", "datanode", "NRestarts") == "0"
+
+    hosts.must("node4", "apt-get purge -y hdfsd; test -d /var/lib/hdfsd/data/current")
+    assert hosts.run("node4", "ps -u hdfs").returncode == 1
+    assert not hosts.file("node4", "/usr/lib/hdfsd").exists()
+    assert {command: text for command, text in as_root.items() if "denied" not in text} == {}

@@ -27,7 +27,7 @@ run_daemon(lambda: asyncio.sleep(0))
 def source(tmp_path: Path) -> Path:
     """A copy, because a build rewrites generated modules that other tests are importing."""
     built = shutil.ignore_patterns(".?*cache", "__pycache__", "target", "*.so")
-    for name in ("src", "proto", "native"):
+    for name in ("src", "proto", "native", "monitoring"):
         shutil.copytree(ROOT / name, tmp_path / name, ignore=built)
     for name in ("pyproject.toml", "hatch_build.py", "README.md"):
         shutil.copy(ROOT / name, tmp_path)
@@ -51,6 +51,14 @@ def test_without_a_rust_compiler_the_wheel_is_pure_and_a_daemon_says_so(source: 
     ran = python("-c", DAEMON, cwd=source / "installed")
     assert ran.returncode == 0, ran.stderr
     assert ran.stderr.count("running without the native extension") == 1
+    version = python("-m", "hdfsd.cli.main", "version", cwd=source / "installed")
+    assert "Native extension: missing" in version.stdout
+    shutil.rmtree(source / "monitoring")
+    init = python("-m", "hdfsd.cli.main", "init", "--out=o", "a,b,c", cwd=source / "installed")
+    assert "warning: Native extension: missing" in init.stderr
+    for name in ("monitoring/alerts.yml", "monitoring/grafana-dashboard.json"):
+        assert (source / "installed/o" / name).read_text() == (ROOT / name).read_text()
+    assert "Type=notify" in (source / "installed/o/systemd/hdfsd@.service").read_text()
 
 
 def test_asking_for_compiled_modules_gives_the_ordinary_wheel_and_a_notice(source: Path) -> None:

@@ -1,0 +1,50 @@
+"""`hdfsd init`: what it writes, and what it leaves alone."""
+
+from __future__ import annotations
+
+import os
+import subprocess
+from collections.abc import Callable
+from pathlib import Path
+
+import pytest
+
+from hdfsd.base.errors import ConfigError
+from hdfsd.cli import init
+from hdfsd.cli.inspect import doctor
+
+
+def test_the_doctor_and_systemd_accept_the_files(
+    tmp_path: Path, need_program: Callable[[str, str], str]
+) -> None:
+    umask = os.umask(0o077)
+    try:
+        assert init.main(["a", "b", "--out", str(tmp_path), "c"]) == 0
+    finally:
+        os.umask(umask)
+    assert all(path.stat().st_mode & 0o004 for path in tmp_path.rglob("*"))
+    assert doctor.main(["--config", str(tmp_path), "--offline"]) == 0
+    analyze = need_program("systemd-analyze", "systemd")
+    command = [analyze, "verify", str(tmp_path / "systemd/hdfsd@.service")]
+    verified = subprocess.run(command, capture_output=True, text=True, check=False)
+    assert (verified.returncode, "hdfsd" in verified.stderr) == (0, False), verified.stderr
+
+
+def test_other_content_is_replaced_only_on_request(tmp_path: Path) -> None:
+    words = ["--out", str(tmp_path), "a", "b"]
+    assert init.main([*words, "c"]) == init.main([*words, "c"]) == 0
+    (tmp_path / "workers").unlink()
+    with pytest.raises(ConfigError, match=r"already has core-site\.xml, hdfs-site\.xml, zoo\.cfg"):
+        init.main([*words, "d"])
+    assert not (tmp_path / "workers").exists()
+    init.main([*words, "d", "--force"])
+    assert (tmp_path / "workers").read_text() == "a\nb\nd\n"
+
+
+@pytest.mark.parametrize(
+    "words", [("-D", "dfs.replication=many"), ("-D", "dfs.replication"), ("--zookeeper", "z:port")]
+)
+def test_a_wrong_setting_writes_nothing(words: tuple[str, str], tmp_path: Path) -> None:
+    with pytest.raises(ConfigError, match=r"dfs\.replication|ha\.zookeeper\.quorum"):
+        init.main(["--out", str(tmp_path), "a,b,c", *words])
+    assert list(tmp_path.iterdir()) == []
