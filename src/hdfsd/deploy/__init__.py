@@ -1,1 +1,1 @@
-"""Setting up a production cluster: its files (`hdfsd init`) and its storage (`hdfsd prepare`)."""
+"""Adapter. Sets up a production cluster: its files (`hdfsd init`) and storage (`hdfsd prepare`)."""

@@ -8,6 +8,7 @@ import subprocess
 import sys
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
+from functools import partial
 from pathlib import Path
 
 import pytest
@@ -108,7 +109,10 @@ def test_the_guide_leads_to_a_cluster_that_fails_over(hosts: BootedHosts) -> Non
     assert hosts.must("node1", "ls /var/lib/hdfsd") == ""
 
     run_at_once(hosts, *starts)
-    assert shown(hosts, "node4", "datanode", "StatusText") == "reported to nn1, nn2"
+    # The DataNodes may have become ready before the second NameNode started.
+    statuses = (partial(shown, hosts, name, "datanode", "StatusText") for name in NAMES[2:])
+    for status in statuses:
+        wait_for("both reports", lambda status=status: status() == "reported to nn1, nn2")
     (checked,) = run_in_order(hosts, check)
     assert re.search(r"node2:8020 +active", checked)
     assert hosts.must("node1", "find /var/lib/hdfsd ! -user hdfs") == ""
