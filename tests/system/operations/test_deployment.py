@@ -118,7 +118,7 @@ def test_the_guide_leads_to_a_cluster_that_fails_over(hosts: BootedHosts) -> Non
     assert hosts.must("node1", "find /var/lib/hdfsd ! -user hdfs") == ""
 
     for command, code in (
-        ("haadmin -getAllServiceState", 255),
+        ("haadmin -getAllServiceState", 0),
         ("haadmin -explain", 255),
         ("haadmin -failover nn2 nn1", 255),
         ("doctor --timeout 20", 3),

@@ -155,7 +155,7 @@ class HaAdmin:
             code = _print_error(f"Operation failed: {_first_line(error)}")
         if self._was_denied and self._conf.get("hdfsd.service.user"):
             _print_error(denial_advice(self._conf, current_user()))
-        return FAILED if self._was_denied else code
+        return code
 
     async def _run(self, args: list[str]) -> int:
         if args[:1] == [NAMESERVICE.name]:
