@@ -2,6 +2,7 @@
 //! defines the behaviour (docs/contributors/native.md).
 
 mod access;
+mod audit;
 mod block_changes;
 mod block_map;
 mod client;

@@ -36,6 +36,7 @@ impl<'py> Reader<'py> {
             require(present(call.state_id)? <= observed_txid)?;
         }
         let place = self.tree.place(path)?;
+        call.audit_path(path);
         self.who.check_traverse(&mut self.tree, place.directory)?;
         Ok(place)
     }

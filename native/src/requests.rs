@@ -24,8 +24,19 @@ struct Header {
     client_id: Option<Vec<u8>>,
     #[prost(sint32, optional, tag = "5")]
     retry_count: Option<i32>,
+    #[prost(bytes, optional, tag = "7")]
+    context: Option<Vec<u8>>,
     #[prost(int64, optional, tag = "8")]
     state_id: Option<i64>,
+}
+
+/// The fields of RPCCallerContextProto.
+#[derive(Message)]
+struct CallerContext {
+    #[prost(string, optional, tag = "1")]
+    text: Option<String>,
+    #[prost(bytes, optional, tag = "2")]
+    signature: Option<Vec<u8>>,
 }
 
 /// Decodes the message, unless it has further fields, repeats one, or is longer than it has to be.
@@ -48,16 +59,28 @@ pub fn split_calls(
     let new_tuple = attr!(tuple.__new__);
     let (mut input, mut size) = (Input(data), 0);
     let (mut last_client, mut last_method) = (PyBytes::new(py, b""), PyBytes::new(py, b""));
+    let mut last_method_bytes: &[u8] = b"";
+    let no_context = last_client.clone();
+    let mut last_context = no_context.clone();
     while let Some((header, method, parameter)) = next_call(&mut input, frame_bytes_max) {
-        let client = header.client_id();
-        for (last, now) in [(&mut last_client, client), (&mut last_method, method)] {
-            if last.as_bytes() != now {
-                *last = PyBytes::new(py, now);
+        let context = match header.context.as_deref() {
+            None => &no_context,
+            Some(now) if !now.is_empty() && now == last_context.as_bytes() => &last_context,
+            Some(now) if exactly(now).is_some_and(|valid: CallerContext| valid.text.is_some()) => {
+                last_context = PyBytes::new(py, now);
+                &last_context
             }
+            Some(_) => break,
+        };
+        if last_client.as_bytes() != header.client_id() {
+            last_client = PyBytes::new(py, header.client_id());
+        }
+        if last_method_bytes != method {
+            (last_method, last_method_bytes) = (PyBytes::new(py, method), method);
         }
         let retries = header.retry_count.unwrap_or(RETRY_COUNT_NONE);
-        let fields =
-            (header.call_id, &last_client, retries, header.state_id, &last_method, parameter);
+        let Header { call_id, state_id, .. } = header;
+        let fields = (call_id, &last_client, retries, state_id, &last_method, parameter, context);
         events.append(new_tuple.call1((request, fields))?)?;
         size = data.len() - input.0.len();
     }

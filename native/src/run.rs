@@ -1,9 +1,13 @@
 //! Answers consecutive calls of one method (`rpc.runs`). Twin: the dispatch in `rpc.server`.
 
+use std::cell::RefCell;
+
 use pyo3::prelude::*;
 use pyo3::types::{PyBytes, PyDict, PyList};
 
+use crate::audit::{Audit, Lines};
 use crate::edits::CallId;
+use crate::objects::Object;
 use crate::outcome::{Outcome, attempted, present, require};
 use crate::output::Output;
 
@@ -12,7 +16,7 @@ const IPC_VERSION: i64 = 9;
 
 type Bytes<'py> = Bound<'py, PyBytes>;
 /// The fields of `rpc.connection.Request`.
-type Request<'py> = (i32, Bytes<'py>, i32, Option<i64>, Bytes<'py>, Bytes<'py>);
+type Request<'py> = (i32, Bytes<'py>, i32, Option<i64>, Bytes<'py>, Bytes<'py>, Object<'py>);
 /// The number of answered calls, and the frames of their replies.
 pub type Answered<'py> = (usize, Bytes<'py>);
 
@@ -25,6 +29,7 @@ pub struct Run<'py> {
     retried: Bound<'py, PyDict>,
     pub state_id: Option<i64>,
     bytes_max: usize,
+    audit: Option<Audit<'py>>,
 }
 
 pub struct Call<'a> {
@@ -32,6 +37,23 @@ pub struct Call<'a> {
     retry_count: i32,
     pub state_id: Option<i64>,
     pub parameter: &'a [u8],
+    audit: Option<&'a dyn Notes>,
+}
+
+/// What a handler reports for the audit log. This trait keeps Python's lifetimes out of `Call`.
+trait Notes {
+    fn path(&self, path: &str);
+    fn permission(&self, user: &str, group: &str, mode: u16);
+}
+
+impl Notes for RefCell<Lines<'_, '_>> {
+    fn path(&self, path: &str) {
+        self.borrow_mut().begin(path);
+    }
+
+    fn permission(&self, user: &str, group: &str, mode: u16) {
+        self.borrow_mut().add_permission(user, group, mode);
+    }
 }
 
 pub trait Handler {
@@ -65,13 +87,22 @@ impl<'py> Run<'py> {
     /// calls that were served.
     pub fn each_call(&self, mut serve: impl FnMut(&Call) -> Outcome<usize>) -> PyResult<usize> {
         let (mut index, mut bytes) = (self.start, 0);
+        let calls = self.events.len().saturating_sub(index);
+        let lines = self.audit.as_ref().map(|audit| RefCell::new(Lines::new(audit, calls)));
         while index < self.events.len() && bytes < self.bytes_max {
             let Some(request) = attempted(self.request(index))? else { break };
-            let (number, client, retry_count, state_id, _, parameter) = request;
+            let (number, client, retry_count, state_id, _, parameter, context) = request;
             let id = CallId { client: client.as_bytes(), number };
-            let call = Call { id, retry_count, state_id, parameter: parameter.as_bytes() };
+            let audit = lines.as_ref().map(|lines| lines as &dyn Notes);
+            let call = Call { id, retry_count, state_id, parameter: parameter.as_bytes(), audit };
             let Some(size) = attempted(serve(&call))? else { break };
+            if let Some(lines) = &lines {
+                lines.borrow_mut().finish(context)?;
+            }
             (index, bytes) = (index + 1, bytes + size);
+        }
+        if let Some(lines) = lines {
+            lines.into_inner().write()?;
         }
         Ok(index - self.start)
     }
@@ -80,14 +111,29 @@ impl<'py> Run<'py> {
     /// call that was retried.
     fn request(&self, index: usize) -> Outcome<Request<'py>> {
         let request: Request = present(self.events.get_item(index)?.extract().ok())?;
-        let (number, client, retry_count, _, header, _) = &request;
-        require(header.as_bytes() == self.header.as_bytes() && *retry_count <= 0)?;
+        let (number, client, retry_count, _, header, ..) = &request;
+        require(header.is(&self.header) || header.as_bytes() == self.header.as_bytes())?;
+        require(*retry_count <= 0)?;
         require(self.retried.is_empty() || !self.retried.contains((client, number))?)?;
         Ok(request)
     }
 }
 
 impl Call<'_> {
+    /// Begins the call's line in the audit log. Every handler calls this once.
+    pub fn audit_path(&self, path: &str) {
+        if let Some(audit) = self.audit {
+            audit.path(path);
+        }
+    }
+
+    /// Adds the owner, group and mode of the call's inode to that line.
+    pub fn audit_permission(&self, user: &str, group: &str, mode: u16) {
+        if let Some(audit) = self.audit {
+            audit.permission(user, group, mode);
+        }
+    }
+
     /// Writes the header of the call's reply. Twin: `rpc.connection.success_frame`.
     pub fn write_header(&self, out: &mut Vec<u8>, state_id: Option<i64>) {
         let zigzag = (self.retry_count << 1) ^ (self.retry_count >> 31);

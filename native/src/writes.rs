@@ -101,7 +101,7 @@ impl Writer<'_> {
         require(request.flags() & (CREATE | LAZY_PERSIST) == CREATE)?;
         require(request.create_parent.is_some() && block_size >= limits.block_size_min.max(0))?;
         require((limits.replication_min..=limits.replication_max).contains(&replication.into()))?;
-        let place = self.resolve(request.src())?;
+        let place = self.resolve(call, request.src())?;
         self.check_new_name(&place)?;
         let tree = &mut self.editor.tree;
         if let Some(replaced) = place.row {
@@ -112,6 +112,7 @@ impl Writer<'_> {
 
         let above = tree.permission(place.directory)?;
         let mode = mode_of(request.masked, request.unmasked)?;
+        call.audit_permission(&self.given.who.user, &above.group, mode);
         let file = NewFile {
             inode: self.given.new_inode(&self.editor, request.src(), &above.group, mode),
             replication: present(replication.try_into().ok())?,
@@ -133,13 +134,16 @@ impl Writer<'_> {
         let request: Mkdirs = present(exactly(call.parameter))?;
         let mode = mode_of(request.masked, request.unmasked)?;
         present(request.create_parent)?;
-        let place = self.resolve(request.src())?;
+        let place = self.resolve(call, request.src())?;
         if let Some(existing) = place.row {
+            let found = self.editor.tree.permission(existing)?;
+            call.audit_permission(&found.user, &found.group, found.mode);
             return require(self.editor.tree.kinds.get(existing) == DIRECTORY);
         }
         self.check_new_name(&place)?;
 
         let above = self.editor.tree.permission(place.directory)?;
+        call.audit_permission(&self.given.who.user, &above.group, mode);
         let inode = self.given.new_inode(&self.editor, request.src(), &above.group, mode);
         let frame = self.fitting(Frame::mkdir(self.next_txid(), &inode))?;
         self.editor.add_directory(&place, &inode)?;
@@ -150,7 +154,7 @@ impl Writer<'_> {
     fn delete(&mut self, call: &Call) -> Outcome {
         let request: Delete = present(exactly(call.parameter))?;
         present(request.recursive)?;
-        let place = self.resolve(request.src())?;
+        let place = self.resolve(call, request.src())?;
         let (tree, who) = (&mut self.editor.tree, &self.given.who);
         who.check(tree, place.directory, WRITE)?;
         who.check_sticky(tree, place.directory, present(place.row)?)?;
@@ -165,8 +169,9 @@ impl Writer<'_> {
         Ok(())
     }
 
-    fn resolve<'a>(&mut self, path: &'a str) -> Outcome<Place<'a>> {
+    fn resolve<'a>(&mut self, call: &Call, path: &'a str) -> Outcome<Place<'a>> {
         let place = self.editor.place(path)?;
+        call.audit_path(path);
         self.given.who.check_traverse(&mut self.editor.tree, place.directory)?;
         Ok(place)
     }

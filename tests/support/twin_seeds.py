@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import asyncio
 from collections import Counter
+from collections.abc import Sequence
 from random import Random
 
 from hdfsd.base.ids import NAMENODE_LAYOUT_VERSION
 from hdfsd.editlog import ops
 from hdfsd.namenode.state.native_replay import replay_run
+from hdfsd.ports.audit_output import AuditOutput
 from hdfsd.rpc.connection import Response
 from hdfsd.standby.replay import replay
 from hdfsd.wire.messages import client_namenode
@@ -26,10 +28,13 @@ KEYS = (
 )
 
 
-def compare_calls(seed: int) -> ServedNameNode:
+def compare_calls(seed: int, audits: Sequence[AuditOutput | None] = (None, None)) -> ServedNameNode:
     """Compares every reply, the edit log and the state; returns the NameNode with the extension."""
     keys = KEYS[seed % len(KEYS)]
-    rust, python = (ServedNameNode(extension=extension, **keys) for extension in (True, False))
+    rust, python = (
+        ServedNameNode(extension=extension, audit=audit, **keys)
+        for extension, audit in zip((True, False), audits, strict=True)
+    )
     asyncio.run(_call(RandomCalls(seed, python), rust, python))
     assert b"".join(rust.log.frames) == b"".join(python.log.frames)
     assert rust.contents(CALL_IDS) == python.contents(CALL_IDS)

@@ -6,8 +6,10 @@ from collections.abc import Mapping
 from types import MappingProxyType
 
 ROOT = "root"
+AUDIT = "hdfsd.audit"
 PACKAGES: Mapping[str, str] = MappingProxyType(
     {
+        "org.apache.hadoop.hdfs.server.namenode.FSNamesystem.audit": AUDIT,
         "org.apache.hadoop.hdfs.server.namenode.ha": "hdfsd.standby",
         "org.apache.hadoop.hdfs.server.namenode": "hdfsd.namenode",
         "org.apache.hadoop.hdfs.server.blockmanagement": "hdfsd.blocks",

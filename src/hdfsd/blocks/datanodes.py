@@ -13,6 +13,7 @@ from hdfsd.base.containers.paged_dict import PagedDict
 from hdfsd.base.errors import UnregisteredNode
 from hdfsd.base.ids import BlockId, NamespaceInfo
 from hdfsd.blocks.deletions import Deletion, Deletions
+from hdfsd.blocks.events import NODE_RETURNED, STORAGE_FAILED, Events
 from hdfsd.blocks.rowset import RowSet
 from hdfsd.blocks.settings import BlockSettings
 from hdfsd.wire.integers import int32
@@ -297,6 +298,8 @@ class DataNodeRegistry:
         `wall_ms` as it is."""
         self.expired_count = 0
         """The number of times that a DataNode was declared dead."""
+        self.events = Events()
+        """The events for the log, to which all parts of the block layer add."""
 
     # --- registration --------------------------------------------------------------------------
 
@@ -320,6 +323,8 @@ class DataNodeRegistry:
             self._by_address.pop((node.ip, node.xfer_port), None)
         self._by_address[address] = node
         self._identify(node, registration, ip)
+        if node.registrations and not node.alive:
+            self.events.add(NODE_RETURNED, node, (now_ms - node.last_update_ms) // 1000)
         node.alive, node.must_register, node.connected = True, False, True
         node.stopping = False
         node.registrations += 1
@@ -439,7 +444,10 @@ class DataNodeRegistry:
         for storage_id, storage in node.storages.items():
             if storage_id not in reported:
                 storage.failed = True
-        return [s for s_id, s in node.storages.items() if s.failed and s_id not in before]
+        failed = [s for s_id, s in node.storages.items() if s.failed and s_id not in before]
+        for storage in failed:
+            self.events.add(STORAGE_FAILED, node, storage.storage_id, storage.rows.count)
+        return failed
 
     def disconnected(self, node: DataNode, link: object, now_ms: int) -> bool:
         """Call this when a connection of the node has ended. Returns True if the node may have

@@ -17,6 +17,7 @@ from hdfsd.base.errors import DisallowedDatanode
 from hdfsd.base.ids import BlockId, InodeId
 from hdfsd.blocks.blockmap import NO_ROW, BlockMap
 from hdfsd.blocks.datanodes import DEFAULT_RACK, DataNode, DataNodeRegistry, Storage, describe
+from hdfsd.blocks.events import NODE_WAITS, SERVICE_CHANGED
 from hdfsd.blocks.host_lists import HostLists
 from hdfsd.blocks.redundancy import MAINTENANCE, Redundancy, ReplicaCounts
 from hdfsd.blocks.settings import BlockSettings
@@ -27,6 +28,13 @@ _States = hdfs.DatanodeInfoProto
 _PENDING_STATE = {
     _States.DECOMMISSIONED: _States.DECOMMISSION_INPROGRESS,
     _States.IN_MAINTENANCE: _States.ENTERING_MAINTENANCE,
+}
+_TEXT_OF_STATE = {
+    _States.NORMAL: "is in service again",
+    _States.DECOMMISSION_INPROGRESS: "is being decommissioned",
+    _States.DECOMMISSIONED: "is decommissioned",
+    _States.ENTERING_MAINTENANCE: "is entering maintenance",
+    _States.IN_MAINTENANCE: "is in maintenance",
 }
 
 
@@ -119,9 +127,13 @@ class Decommission:
 
     def _hold_back(self, node: DataNode) -> None:
         if node.alive and node.admin_state in _PENDING_STATE:
-            node.set_admin_state(_PENDING_STATE[node.admin_state])
+            self._set_state(node, _PENDING_STATE[node.admin_state])
             self._waiting[node] = Leaving(self._datanodes.now_ms)
             self._next_check_ms = 0
+
+    def _set_state(self, node: DataNode, state: hdfs.DatanodeInfoProto.AdminState) -> None:
+        node.set_admin_state(state)
+        self._datanodes.events.add(SERVICE_CHANGED, node, _TEXT_OF_STATE[state])
 
     def _set_upgrade_domain(self, node: DataNode) -> None:
         node.upgrade_domain = self.lists.upgrade_domain(node.ip, node.xfer_port)
@@ -132,9 +144,9 @@ class Decommission:
             return
         self._waiting.pop(node, None)
         if not node.alive:
-            node.set_admin_state(_States.IN_MAINTENANCE)
+            self._set_state(node, _States.IN_MAINTENANCE)
             return
-        node.set_admin_state(_States.ENTERING_MAINTENANCE)
+        self._set_state(node, _States.ENTERING_MAINTENANCE)
         self._waiting[node] = Leaving(self._datanodes.now_ms)
         self._next_check_ms = 0
 
@@ -151,15 +163,15 @@ class Decommission:
             return
         # A dead DataNode has no replicas in the map any more; copies of them are ordered already.
         if not node.alive:
-            node.set_admin_state(_States.DECOMMISSIONED)
+            self._set_state(node, _States.DECOMMISSIONED)
             return
-        node.set_admin_state(_States.DECOMMISSION_INPROGRESS)
+        self._set_state(node, _States.DECOMMISSION_INPROGRESS)
         self._waiting[node] = Leaving(self._datanodes.now_ms)
 
     def _stay(self, node: DataNode) -> None:
         if node.in_maintenance and not node.alive:
             self.abandoned.extend(node.storages.values())
-        node.set_admin_state(_States.NORMAL)
+        self._set_state(node, _States.NORMAL)
         self._waiting.pop(node, None)
         self._returned.append(node)
 
@@ -174,10 +186,13 @@ class Decommission:
         if not self._waiting or now_ms < self._next_check_ms:
             return
         self._next_check_ms = now_ms + self._settings.decommission_interval_ms
-        for node in list(self._waiting):
+        for node, before in list(self._waiting.items()):
             yield from self._recheck(node)
             if node in self._waiting and not self._waiting[node].blocks:
                 yield from self._check_all(node)
+            now = self._waiting.get(node)
+            if now is not None and now.blocks and len(now.blocks) != len(before.blocks):
+                self._datanodes.events.add(NODE_WAITS, node, len(now.blocks), now.in_open_files)
 
     def _evaluate(self, node: DataNode, leaving: Leaving | None = None) -> Iterator[None]:
         """Checks the number of replicas of all blocks of the node. Adds the blocks that lack copies
@@ -219,7 +234,7 @@ class Decommission:
         if not leaving.blocks and self._is_known(node):
             del self._waiting[node]
             entering = node.admin_state == _States.ENTERING_MAINTENANCE
-            node.set_admin_state(_States.IN_MAINTENANCE if entering else _States.DECOMMISSIONED)
+            self._set_state(node, _States.IN_MAINTENANCE if entering else _States.DECOMMISSIONED)
 
     def _is_known(self, node: DataNode) -> bool:
         """Returns whether all replicas of the node are in the map. The replicas of a dead node are

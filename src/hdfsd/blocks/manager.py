@@ -6,6 +6,7 @@ Callers use the part that does their job (blocks.manager_parts):
 - Clients that write use `targets`, `writes` and `recoveries`; clients that read use `locations`.
 - The messages of DataNodes go to `heartbeats` and `reports`; `losses` removes dead nodes.
 - HA transitions and safe mode go to `lifecycle`, and `statistics` serves administrators.
+- What an operator should find in the log collects in `events`.
 
 Behaviour: Hadoop's BlockManager and DatanodeManager.
 """
@@ -30,6 +31,7 @@ from hdfsd.blocks.manager_parts.recoveries import BlockRecoveries
 from hdfsd.blocks.manager_parts.reports import ReplicaReports
 from hdfsd.blocks.manager_parts.statistics import ClusterStatistics
 from hdfsd.blocks.manager_parts.status import BlockStatus
+from hdfsd.blocks.manager_parts.survey import Survey
 from hdfsd.blocks.manager_parts.targets import WriteTargets
 from hdfsd.blocks.manager_parts.writes import BlockWrites
 from hdfsd.blocks.placement import Placement
@@ -57,6 +59,7 @@ class BlockManager:
         pool, racks = namespace_info.block_pool_id, racks or {}
         self.settings = settings
         self.datanodes = datanodes = DataNodeRegistry(settings, namespace_info, racks)
+        self.events = datanodes.events
         self.blocks = blocks = BlockMap(datanodes.storages, settings.safe_replication)
         self.cached = CachedBlocks(blocks, datanodes, dice)
         placement = Placement(settings, datanodes, dice)
@@ -121,6 +124,9 @@ class BlockManager:
             reconciler=reconciler,
             decommission=decommission,
         )
+        self._survey = Survey(
+            blocks=blocks, datanodes=datanodes, redundancy=redundancy, safe_mode=safe_mode
+        )
         self.losses = Losses(
             datanodes=datanodes, redundancy=redundancy, reconciler=reconciler, leases=leases
         )
@@ -161,6 +167,7 @@ class BlockManager:
                 self.losses.storages.append(abandoned.pop())
         yield from self.redundancy.free_cancelled_deletions()
         yield from self.lifecycle.run_scan()
+        self._survey.check(now_ms)
         if self.lifecycle.sends_commands:
             yield from self.reconciler.delete_abandoned_replicas()
             self.redundancy.expire_pending(now_ms)

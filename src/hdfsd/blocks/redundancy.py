@@ -19,6 +19,7 @@ from hdfsd.base.ids import Block, BlockId, GenStamp
 from hdfsd.blocks.blockmap import NO_ROW, BlockMap, BlockState, CorruptMark, CorruptReason
 from hdfsd.blocks.datanodes import DataNode, DataNodeRegistry, Storage, Transfer
 from hdfsd.blocks.deletions import Deletion
+from hdfsd.blocks.events import BLOCK_MISSING, REPLICA_CORRUPT, REPLICA_OUTDATED
 from hdfsd.blocks.excess import choose_excess_replica
 from hdfsd.blocks.placement import Placement
 from hdfsd.blocks.settings import BlockSettings
@@ -30,6 +31,7 @@ HIGHEST, VERY_LOW, LOW, BADLY_DISTRIBUTED, MISSING, MISSING_SINGLE = range(6)
 not repaired yet. The last one is our own, for missing blocks with a replication of 1: their number
 is queried often."""
 QUEUES = 6
+_LOST = (MISSING, MISSING_SINGLE)
 STEP_COPIES = 25
 """The number of blocks for which targets are chosen in one step; each takes longer in a large
 cluster."""
@@ -141,6 +143,11 @@ class Redundancy:
     @property
     def pending_count(self) -> int:
         return len(self._pending)
+
+    @property
+    def pending_copies(self) -> bool:
+        """Whether copies that this NameNode has ordered are still on their way."""
+        return any(not pending.written for pending in self._pending.values())
 
     def excess_storages(self, block_id: BlockId) -> Collection[int]:
         """Returns the indexes of the storages whose replica of this block is surplus."""
@@ -277,6 +284,13 @@ class Redundancy:
         good ones (BlockManager.markBlockAsCorrupt)."""
         if not self._blocks.holds(row, storage):
             self._blocks.add_replica(row, storage)
+        if not self._blocks.is_corrupt(row, storage):
+            is_damaged = reason in (CorruptReason.REPORTED, CorruptReason.SIZE)
+            kind, inode_id = (
+                REPLICA_CORRUPT if is_damaged else REPLICA_OUTDATED,
+                self._blocks.inode_id(row),
+            )
+            self._datanodes.events.add(kind, reported, storage, reason.value, inode_id=inode_id)
         self._blocks.mark_corrupt(row, storage, CorruptMark(reason, reported.gen_stamp))
         self._drop_excess(reported.block_id, storage)
         pending = self._pending.get(reported.block_id)
@@ -360,7 +374,10 @@ class Redundancy:
         queue = None
         if effective < replication and self._blocks.is_complete(row):
             queue = priority(counts.live, replication, counts.leaving)
-        if self._queue_of.get(block_id) != queue:
+        if (before := self._queue_of.get(block_id)) != queue:
+            if queue in _LOST and before not in _LOST:
+                inode_id = self._blocks.inode_id(row)
+                self._datanodes.events.add(BLOCK_MISSING, block_id, inode_id=inode_id)
             self._dequeue(block_id)
             if queue is not None:
                 self._queue_of[block_id] = queue

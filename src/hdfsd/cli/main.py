@@ -19,7 +19,7 @@ from hdfsd.base.command_syntax import CONFIG, SETTING, help_table
 from hdfsd.base.errors import ConfigError, HdfsdError, InvariantBroken
 from hdfsd.cli.common.standard_output import ignore_output_errors, output_error
 from hdfsd.cli.shell_options import DAEMON, LOG_LEVEL, ShellOptions, shell_options
-from hdfsd.io.process.logs import log_to_directory, set_up_logging
+from hdfsd.io.process.logs import log_to_directory, logs_are_json, set_up_logging
 
 log = logging.getLogger(__name__)
 
@@ -179,7 +179,7 @@ def run(command: str, arguments: Sequence[str]) -> int:
     except InvariantBroken:
         raise
     except HdfsdError as error:
-        print(f"hdfsd {command}: {error}", file=sys.stderr)
+        _print_error(command, str(error))
         return 1
     except BrokenPipeError:
         # The reader of the output has ended (`| head`): nothing more can be printed.
@@ -189,7 +189,7 @@ def run(command: str, arguments: Sequence[str]) -> int:
         if error.filename is None and error.errno not in FULL:
             raise
         where = error.filename or "standard output"
-        print(f"hdfsd {command}: {where}: {error.strerror}", file=sys.stderr)
+        _print_error(command, f"{where}: {error.strerror}")
         _drop_output()
         return 1
     except KeyboardInterrupt:
@@ -199,6 +199,15 @@ def run(command: str, arguments: Sequence[str]) -> int:
 def _needs_cluster(command: str, arguments: Sequence[str]) -> bool:
     is_recovery = command == "debug" and "recoverLease" in arguments
     return (command in CLUSTER_TOOLS or is_recovery) and not HELP.intersection(arguments)
+
+
+def _print_error(command: str, text: str) -> None:
+    """Prints the error that ends a command. If a daemon's standard error is a log in JSON, the
+    error becomes an event."""
+    if command in DAEMONS and logs_are_json() and not os.environ.get("HADOOP_LOG_DIR"):
+        log.error("hdfsd %s: %s", command, text)
+    else:
+        print(f"hdfsd {command}: {text}", file=sys.stderr)
 
 
 def _report_lost_output(command: str) -> None:

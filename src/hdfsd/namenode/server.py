@@ -12,6 +12,7 @@ from hdfsd.base.ids import Address, NamespaceInfo
 from hdfsd.config.settings.all import NameNodeSettings
 from hdfsd.namenode.background.loader import load_in_steps, load_with_settings, replay_local
 from hdfsd.namenode.background.monitors import Monitors
+from hdfsd.namenode.calls.audit import AuditLog
 from hdfsd.namenode.calls.handler_context import HandlerContext
 from hdfsd.namenode.calls.native_calls import run_handlers
 from hdfsd.namenode.calls.operator_files import OperatorFiles
@@ -45,6 +46,7 @@ from hdfsd.namenode.upgrade.pending import PendingUpgrade
 from hdfsd.namenode.upgrade.rollback_images import RollbackImages
 from hdfsd.namenode.upgrade.rolling import check_rolling_start
 from hdfsd.namenode.upgrade.shared_edits import open_shared_upgrade
+from hdfsd.ports.audit_output import AuditOutput
 from hdfsd.ports.forked_writer import SnapshotWriter
 from hdfsd.ports.groups import Groups
 from hdfsd.ports.http import Handler, HttpRequest, HttpResponse
@@ -107,9 +109,10 @@ class NameNodeServer:
         policy: CallPolicy | None = None,
         files: OperatorFiles | None = None,
         startup: StartupPage | None = None,
+        audit: AuditOutput | None = None,
     ) -> None:
         """`startup` serves the HTTP address while the image is loaded. Without it, the address is
-        opened after the load."""
+        opened after the load. `audit` takes the audit log."""
         self._settings = settings
         self._ports = ports
         self._user = user
@@ -119,6 +122,7 @@ class NameNodeServer:
         self._policy = policy or CallPolicy()
         self._files = files or OperatorFiles()
         self._startup = startup
+        self._audit = audit
         self._storage = NameStorage(
             disk=ports.disk,
             image_dirs=settings.name_dirs,
@@ -189,13 +193,18 @@ class NameNodeServer:
             settings, self._groups, ports.clock, self._user, self._policy
         )
         context = handler_context(settings, state, ports.clock, principals)
+        runs, audit = run_handlers(context), None
+        if self._audit is not None:
+            audit = AuditLog(settings.audit, self._audit, state, ports.clock, lifecycle.check_state)
+            runs = audit.watch_runs(runs)
         self._policy.stages = Stages(
             look_up=principals.look_up,
-            runs=run_handlers(context),
+            runs=runs,
             check_state=lifecycle.check_state,
             wait_for_state=lifecycle.wait_for_state,
             repeat=partial(repeat, state),
             hold=lifecycle.hold,
+            audit=audit,
         )
         handler = self._make_handler(context, storage, lifecycle)
         if self._startup is None:

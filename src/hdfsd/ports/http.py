@@ -61,6 +61,7 @@ class HttpRequest:
     take_body: Callable[[], Awaitable[DirectBody | None]] | None = None
     """A function that takes over the body for direct reading. It returns None if the body can only
     be read from `body`, and raises OutcomeUnknown if the client has disconnected."""
+    peer_port: int = 0
 
 
 @dataclass(frozen=True, slots=True)

@@ -64,8 +64,10 @@ class Call:
         "call_id",
         "caller",
         "client_id",
+        "context",
         "counts",
         "found",
+        "is_repeated",
         "method",
         "retry_count",
         "state_id",
@@ -86,6 +88,9 @@ class Call:
         self.client_id = request.client_id
         self.retry_count = request.retry_count
         self.state_id = request.state_id
+        self.context = request.context
+        self.is_repeated = False
+        """Whether the call was executed before, so that its reply comes from the retry cache."""
         self.found: object = None
         """The result of the work that the handler returned when it ran before."""
 
@@ -126,6 +131,8 @@ class DirectCall(Call):
         self.client_id = b""
         self.retry_count = 0
         self.state_id = None
+        self.context = b""
+        self.is_repeated = False
         self.found = None
         self._answer: asyncio.Future[Message] | None = None
 

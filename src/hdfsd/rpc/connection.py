@@ -9,7 +9,7 @@ connection (P9).
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from enum import Enum
 from typing import NamedTuple, TypeVar
 
@@ -146,6 +146,8 @@ class Caller:
     """The user who acts for `user`, if it is another one (a proxy user)."""
     address: str
     """The IP address of the client."""
+    port: int = field(default=0, compare=False)
+    """The TCP port of the client; 0 if it is unknown."""
 
 
 class Request(NamedTuple):
@@ -159,6 +161,8 @@ class Request(NamedTuple):
     """The serialised RequestHeaderProto; empty if the frame is truncated before its end."""
     parameter: bytes | None
     """The serialised request message; None if the frame is truncated before its end."""
+    context: bytes = b""
+    """The serialised RPCCallerContextProto; empty if the call has none."""
 
 
 class Output(NamedTuple):
@@ -205,8 +209,8 @@ def _decode(kind: type[M], data: bytes, offset: int) -> tuple[M, int]:
         message = kind.FromString(body)
         if not message.IsInitialized():
             raise PeerError(missing_fields(message))
-        if field := bad_string(message, body):
-            raise PeerError(f"String field {field} is not UTF-8")
+        if name := bad_string(message, body):
+            raise PeerError(f"String field {name} is not UTF-8")
     except (PeerError, DecodeError) as error:
         text = f"Error decoding {kind.DESCRIPTOR.name}: {error}"
         raise _Fatal(ResponseHeader.FATAL_DESERIALIZING_REQUEST, RpcServerError(text)) from error
@@ -247,12 +251,14 @@ class ServerConnection:
         "_sasl",
         "address",
         "caller",
+        "port",
         "protocol",
         "state",
     )
 
     def __init__(self, address: str, frame_bytes_max: int = FRAME_BYTES_MAX) -> None:
         self.address = address
+        self.port = 0
         self.state = State.HEADER
         self.caller: Caller | None = None
         """The caller; None until the connection context has been received."""
@@ -362,8 +368,9 @@ class ServerConnection:
         else:
             method, method_end = _read_or_none(body, end)
         parameter = _read_or_none(body, method_end)[0]
+        _, client_id, retry_count, state_id, _, _, context = last
         return Request(
-            number >> 1, last.client_id, last.retry_count, last.state_id, method or b"", parameter
+            number >> 1, client_id, retry_count, state_id, method or b"", parameter, context
         )
 
     def _store_header(self, request: Request, body: bytes, end: int) -> Request:
@@ -389,7 +396,12 @@ class ServerConnection:
         method, offset = _read_or_none(body, end)
         parameter = _read_or_none(body, offset)[0]
         state_id = header.stateId if header.HasField("stateId") else None
-        request = Request(call_id, header.clientId, retry_count, state_id, method or b"", parameter)
+        context = b""
+        if header.HasField("callerContext"):
+            context = header.callerContext.SerializeToString()
+        request = Request(
+            call_id, header.clientId, retry_count, state_id, method or b"", parameter, context
+        )
         return self._store_header(request, body, end)
 
     def _out_of_band(
@@ -404,7 +416,8 @@ class ServerConnection:
             arrival = self._step_sasl(_decode(SaslMessage, body, offset)[0], events)
         elif arrival is Arrival.CONTEXT_MESSAGE:
             context = _decode(Context, body, offset)[0]
-            self.caller, self.protocol = _caller_of(context, self.address), context.protocol
+            self.caller = _caller_of(context, self.address, self.port)
+            self.protocol = context.protocol
             if self.caller.real_user is not None:
                 events.append(ProxyContext(self.caller))
         self._move(arrival)
@@ -513,14 +526,14 @@ def _check_header(header: RequestHeader) -> None:
         raise _invalid_header(" IPC Server: No rpc kind in rpcRequestHeader")
 
 
-def _caller_of(context: Context, address: str) -> Caller:
+def _caller_of(context: Context, address: str, port: int) -> Caller:
     """Returns the caller that a context names. Empty names stay empty: handlers may refuse a caller
     without a name. A real user counts only beside a different effective user (ProtoUtil.getUgi):
     acting for oneself changes nothing."""
     info = context.userInfo
     if not info.HasField("effectiveUser") or info.realUser in ("", info.effectiveUser):
-        return Caller(info.effectiveUser, None, address)
-    return Caller(info.effectiveUser, info.realUser, address)
+        return Caller(info.effectiveUser, None, address, port)
+    return Caller(info.effectiveUser, info.realUser, address, port)
 
 
 def _reply_tail(client_id: bytes, retry_count: int) -> bytes:

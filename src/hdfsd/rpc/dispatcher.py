@@ -10,7 +10,7 @@ The stages, in order:
    c. Parse the parameter.
    d. Check that the HA state accepts the method (P2).
    e. On an observer, wait for the transactions that the caller has seen.
-   f. Run the handler. Repeat it if it needs long work first (P7).
+   f. Run the handler, which the audit log may wrap. Repeat it if it needs long work first (P7).
    g. Hold the reply until everything that it shows is durable (P6), then send it.
 
 A daemon supplies its part of these stages as one `rpc.policy.Stages`. Calls from within the process

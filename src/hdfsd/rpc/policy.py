@@ -50,6 +50,22 @@ class Counted(Protocol):
     def unanswered(self) -> tuple[int, int]: ...
 
 
+class Audit(Protocol):
+    """The log of who did what."""
+
+    def watch(self, method: Method, handler: Callable[..., Any]) -> Callable[..., Any]:
+        """Returns a handler that also logs its calls."""
+        ...
+
+    def record(self, caller: Caller, protocol: str, command: str, path: str, allowed: bool) -> None:
+        """Logs a read that no handler serves."""
+        ...
+
+    async def wait_for_room(self) -> None:
+        """Returns when the log can take more lines."""
+        ...
+
+
 @dataclass(frozen=True, slots=True)
 class Stages:
     """A daemon's part of the dispatcher's stages, in their order. A stage that is None is skipped.
@@ -73,6 +89,8 @@ class Stages:
     hold: Callable[[HeldCall, Message | Exception], bool] | None = None
     """Returns True if it takes a reply over, to send it later through the call (P6: what is not
     durable yet must not be visible)."""
+    audit: Audit | None = None
+    """The audit log, which wraps the handlers. It must be known before the first call."""
 
 
 class CallPolicy:

@@ -67,7 +67,10 @@ class Routes:
     def handler(self, protocol: str, name: str) -> Handler:
         """Returns the handler of a method. For a method that is not built, that handler refuses the
         call."""
-        return self._handlers[protocol].get(name) or _not_built
+        handler, audit = self._handlers[protocol].get(name), self._policy.stages.audit
+        if handler is None:
+            return _not_built
+        return handler if audit is None else audit.watch(PROTOCOLS[protocol].methods[name], handler)
 
     def _find_route(self, data: bytes) -> Route:
         header = _parse_request_header(data)

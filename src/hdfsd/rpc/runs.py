@@ -12,6 +12,10 @@ from typing import Protocol, TypeAlias
 
 from hdfsd.rpc.connection import Caller, ServerEvent
 
+RunAudit: TypeAlias = tuple[str, Mapping[bytes, str], Callable[[bytes], None]]
+"""What a handler needs for the audit log: the text of a line up to the path, the text after the
+permission by caller context, and the function that takes the lines."""
+
 
 @dataclass(slots=True)
 class Run:
@@ -28,6 +32,8 @@ class Run:
     """The state id for the replies; None if they carry no state id."""
     bytes_max: int
     """The size of the replies at which the handler stops."""
+    audit: RunAudit | None = None
+    """The audit log of the answered calls; None if they are not logged."""
 
 
 class Replies(Protocol):

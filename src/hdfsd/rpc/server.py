@@ -281,7 +281,8 @@ class _ServerProtocol(asyncio.Protocol):
         self._transport = cast(asyncio.Transport, transport)
         self._outbox.attach(self._transport)
         peer = transport.get_extra_info("peername")
-        self._core.address = str(peer[0]) if peer else ""
+        if peer:
+            self._core.address, self._core.port = str(peer[0]), peer[1]
         self._received_ns = self._now_ns()
         self._server.add_connection(self)
         close = partial(self._loop.call_soon_threadsafe, self.abort)

@@ -8,15 +8,17 @@ from functools import partial
 from unittest.mock import patch
 
 from hdfsd.base import native
+from hdfsd.namenode.calls.audit import AuditLog
 from hdfsd.namenode.calls.native_calls import run_handlers
 from hdfsd.namenode.state.background_work import repeat
 from hdfsd.namenode.state.write_replies import Created, packed
 from hdfsd.namespace.state import inode_records
+from hdfsd.ports.audit_output import AuditOutput
 from hdfsd.rpc.connection import ClientConnection, Response
 from hdfsd.rpc.policy import Stages
 from hdfsd.rpc.runs import Answered, Run, RunHandler
 from hdfsd.rpc.server import RpcServer
-from hdfsd.wire.services import CLIENT_PROTOCOL, PROTOCOLS
+from hdfsd.wire.services import CLIENT_PROTOCOL, PROTOCOLS, Method
 from tests.support.child_ids import child_ids
 from tests.support.fakes.recording_transport import OneAddress, RecordingTransport
 from tests.support.fakes.small_namenode import CLIENT, HandlerRig
@@ -27,12 +29,18 @@ METHODS = PROTOCOLS[CLIENT_PROTOCOL].methods
 
 
 class ServedNameNode(HandlerRig):
-    def __init__(self, *, extension: bool, active: bool = True, **keys: str) -> None:
+    def __init__(
+        self, *, extension: bool, active: bool = True, audit: AuditOutput | None = None, **keys: str
+    ) -> None:
         self.answered_natively: Counter[str] = Counter()
         self._switch = patch.object(native, "AVAILABLE", extension)
         with self._switch:
             super().__init__(active=active, **keys)
             handlers = run_handlers(self.context)
+        stage = None
+        if audit is not None:
+            stage = AuditLog(self.settings.audit, audit, self.state, self.clock, self._check_state)
+            handlers = stage.watch_runs(handlers)
         self.add_nodes(*NODES)
         self.server = RpcServer(
             {CLIENT_PROTOCOL: self.client},
@@ -42,8 +50,13 @@ class ServedNameNode(HandlerRig):
         self.server.policy.stages = Stages(
             runs={key: partial(self._counted, key[1], one) for key, one in handlers.items()},
             repeat=partial(repeat, self.state),
+            audit=stage,
         )
         self._network = OneAddress()
+
+    def _check_state(self, method: Method) -> None:
+        if (check_state := self.server.policy.stages.check_state) is not None:
+            check_state(method)
 
     def _counted(self, method: str, handler: RunHandler, run: Run) -> Answered:
         count, frames = handler(run)

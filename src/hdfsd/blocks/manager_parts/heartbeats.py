@@ -55,7 +55,7 @@ class Heartbeats:
             self._redundancy.node_restarted(known)
         node, replaced = self._datanodes.register(registration, ip, now_ms)
         for old in replaced:
-            self._losses.remove_node(old)
+            self._losses.remove_node(old, f"the DataNode {node.uuid} has taken its address")
         for storage in node.storages.values():
             storage.scan = None
         self._redundancy.cancel_work(node)
@@ -77,7 +77,7 @@ class Heartbeats:
         if node is None:
             return [located.register_command()], NO_LEASE
         if node.disallowed:
-            self._losses.remove_node(node)
+            self._losses.remove_node(node, "it is no longer in dfs.hosts")
             raise refusal(request.registration)
         self._losses.storages.extend(self._datanodes.heartbeat(node, request, now_ms, wall_ms))
         self._slow.heartbeat(request, now_ms)
@@ -143,4 +143,4 @@ class Heartbeats:
         (NameNodeRpcServer.errorReport)."""
         node = self._datanodes.find_registered(registration)
         if node is not None and error_code == datanode.ErrorReportRequestProto.FATAL_DISK_ERROR:
-            self._losses.remove_node(node)
+            self._losses.remove_node(node, "too many of its disks have failed")

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from hdfsd.blocks.datanodes import DataNode, DataNodeRegistry, Storage
+from hdfsd.blocks.events import NODE_DEAD
 from hdfsd.blocks.leases import ReportLeases
 from hdfsd.blocks.reconcile import Reconciler
 from hdfsd.blocks.redundancy import Redundancy
@@ -34,9 +35,12 @@ class Losses:
     def remove_dead_nodes(self, now_ms: int) -> None:
         for node in self._datanodes.newly_dead(now_ms):
             self._datanodes.expired_count += 1
-            self.remove_node(node, keeps_replicas=node.in_maintenance)
+            reason = f"no heartbeat for {(now_ms - node.last_update_ms) // 1000} s"
+            self.remove_node(node, reason, keeps_replicas=node.in_maintenance)
 
-    def remove_node(self, node: DataNode, *, keeps_replicas: bool = False) -> None:
+    def remove_node(self, node: DataNode, reason: str, *, keeps_replicas: bool = False) -> None:
+        if node.alive:
+            self._datanodes.events.add(NODE_DEAD, node, reason, node.num_blocks)
         node.alive = False
         node.info = None
         self._leases.release(node.uuid)

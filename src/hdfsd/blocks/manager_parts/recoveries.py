@@ -9,6 +9,7 @@ from hdfsd.blocks import located
 from hdfsd.blocks.blockmap import BEING_WRITTEN, BlockMap, BlockState, WrittenReplica
 from hdfsd.blocks.datanodes import DataNode, DataNodeRegistry, Storage
 from hdfsd.blocks.decommission import Decommission
+from hdfsd.blocks.events import RECOVERY_STARTED, RECOVERY_WAITS
 from hdfsd.blocks.manager_parts.edits import BlockEdits
 from hdfsd.blocks.manager_parts.writes import BlockWrites
 from hdfsd.blocks.reconcile import Reconciler
@@ -66,7 +67,18 @@ class BlockRecoveries:
         construction.recovery_id = recovery_id
         if new_length is not None:
             construction.truncate_to = new_length
-        return assign_recovery(construction, block_id, now_ms + self._settings.recovery_timeout_ms)
+        return self._assign(row, now_ms + self._settings.recovery_timeout_ms)
+
+    def _assign(self, row: int, until_ms: int) -> bool:
+        construction, block_id = self._blocks.open[row], self._blocks.block_id(row)
+        is_assigned = assign_recovery(construction, block_id, until_ms)
+        primary = construction.attempt and construction.attempt.primary
+        self._datanodes.events.add(
+            RECOVERY_STARTED if is_assigned else RECOVERY_WAITS,
+            *(construction.recovery_id, block_id, primary),
+            inode_id=self._blocks.inode_id(row),
+        )
+        return is_assigned
 
     def reassign_recoveries(self, now_ms: int) -> None:
         """Chooses another primary DataNode for recoveries whose command still waits for a silent
@@ -76,9 +88,10 @@ class BlockRecoveries:
             if node.recoveries and self._datanodes.is_silent(node):
                 waiting, node.recoveries = node.recoveries, {}
                 for block_id in waiting:
-                    construction = self._blocks.open.get(self._blocks.row(block_id))
+                    row = self._blocks.row(block_id)
+                    construction = self._blocks.open.get(row)
                     if construction is not None and construction.recovery_id is not None:
-                        assign_recovery(construction, block_id, until_ms)
+                        self._assign(row, until_ms)
 
     def take_recoveries(self, node: DataNode) -> list[located.BlockRecovery]:
         taken = []

@@ -33,6 +33,7 @@ from hdfsd.config.nameservices import (
     namenode,
     namenode_ids,
 )
+from hdfsd.config.settings.audit import AuditSettings
 from hdfsd.config.settings.bookkeeper import BookKeeperSettings
 from hdfsd.config.settings.caching import CachingSettings
 from hdfsd.config.settings.outliers import OutlierSettings
@@ -370,6 +371,7 @@ class NameNodeSettings:
     umask: int
     inotify_events_max: int = setting("dfs.namenode.inotify.max.events.per.rpc", least=1)
     webhdfs: WebHdfsSettings
+    audit: AuditSettings
 
     @property
     def ha(self) -> bool:
@@ -422,6 +424,7 @@ class NameNodeSettings:
             reformat_allowed=not conf.get_bool("dfs.reformat.disabled"),
             group_overrides=conf.get("hadoop.user.group.static.mapping.overrides") or "",
             umask=umask_of(conf),
+            audit=AuditSettings.from_configuration(conf),
             webhdfs=WebHdfsSettings.from_configuration(conf),
             **keyed_values(cls, conf),
         )

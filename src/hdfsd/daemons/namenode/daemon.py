@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import asyncio
 import logging
+import os
 from collections.abc import Mapping, Sequence
+from contextlib import ExitStack
 from dataclasses import replace
 
 from hdfsd.base.command_syntax import Syntax
@@ -33,6 +35,7 @@ from hdfsd.daemons.service_manager import report_status, service_manager
 from hdfsd.daemons.service_user import require_service_user
 from hdfsd.daemons.settings_check import check_settings
 from hdfsd.failover.calls import RpcClients
+from hdfsd.io.process.audit_log import open_audit_log, with_audit_properties
 from hdfsd.io.process.forked_writer import ForkingSnapshotWriter
 from hdfsd.io.process.heartbeat import HeartbeatSender
 from hdfsd.io.process.loop_watch import LoopWatch
@@ -54,6 +57,7 @@ from hdfsd.namenode.ha.lifecycle import Lifecycle
 from hdfsd.namenode.server import NameNodeServer, StartupPage
 from hdfsd.namenode.state.startup_progress import StartupProgress
 from hdfsd.namenode.storage.name_directories import NameStorage
+from hdfsd.ports.audit_output import AuditOutput
 from hdfsd.ports.http import Handler
 from hdfsd.ports.stalls import Stall, Stalls
 from hdfsd.rpc.impersonation import Impersonation
@@ -82,6 +86,7 @@ def name_node(
     files: OperatorFiles | None = None,
     conf: Configuration | None = None,
     overview: Overview | None = None,
+    audit: AuditOutput | None = None,
 ) -> NameNodeServer:
     """Builds a NameNode for this machine. Its pages show `stalls`, and the page about failovers
     reads `conf`. `impersonation` decides which users may act for others; without it, none may.
@@ -146,6 +151,7 @@ def name_node(
         policy=policy,
         files=chosen_files,
         startup=StartupPage(progress, LoadingPages(progress, ports.clock).handle),
+        audit=audit,
     )
 
 
@@ -189,9 +195,10 @@ async def serve(
     await undo_rolling_upgrade(settings, ports, user, asked=rolls_back)
     if upgrading is not None:
         await upgrade(settings, upgrading, ports, user)
-    stalls = Stalls()
+    stalls, opened = Stalls(), ExitStack()
+    audit = opened.enter_context(open_audit_log(settings.audit))
     overview = Overview(conf or Configuration.defaults(), ports.clock)
-    daemon = name_node(settings, ports, user, stalls, impersonation, files, conf, overview)
+    daemon = name_node(settings, ports, user, stalls, impersonation, files, conf, overview, audit)
     try:
         await daemon.startup(rolling_upgrade_started=rolling_upgrade_started)
         if upgrading is not None and settings.ha:
@@ -207,7 +214,8 @@ async def serve(
             recording.cancel()
             watch.stop()
     finally:
-        await daemon.shutdown()
+        with opened:
+            await daemon.shutdown()
 
 
 def watch_loop(settings: NameNodeSettings, stalls: Stalls) -> LoopWatch:
@@ -272,7 +280,9 @@ def main(arguments: Sequence[str]) -> int:
     if option in START_OPTIONS:
         # This check comes first, because the settings may lack an address for the same reason.
         check_single_writer(conf, nameservice, node_id, is_local_host)
-    settings = NameNodeSettings.of_namenode(conf, nameservice, node_id)
+    settings = NameNodeSettings.of_namenode(
+        with_audit_properties(conf, os.environ), nameservice, node_id
+    )
     if option != READS_ONLY:
         require_service_user(conf, (*settings.name_dirs, *settings.edits_dirs))
     user = current_user()

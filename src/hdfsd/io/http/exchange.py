@@ -73,6 +73,7 @@ def answering(
                 headers={name.lower(): value for name, value in request.headers.items()},
                 body=_body_of(request, idle_ms, moved),
                 peer=request.remote or "",
+                peer_port=(request.get_extra_info("peername") or ("", 0))[1],
                 query_text=query,
                 secure=request.secure,
                 raw_path=path,

@@ -2,24 +2,31 @@
 
 from __future__ import annotations
 
+import json
 import logging
 import os
 import socket
 import sys
+import threading
+from datetime import UTC, datetime
 from stat import S_ISREG
+from types import TracebackType
 
 from hdfsd.base.control_characters import escape_controls
 from hdfsd.base.errors import ConfigError
-from hdfsd.base.logger_names import parse_level
+from hdfsd.base.logger_names import AUDIT, parse_level
 from hdfsd.io.java_properties import system_user
 
 log = logging.getLogger(__name__)
 
 FORMAT = "%(asctime)s %(levelname)s %(name)s: %(message)s"
+FORMAT_VARIABLE = "HDFSD_LOG_FORMAT"
 STANDARD_OUTPUTS = (1, 2)
 
 _files: dict[int, str] = {}
 """The log files that this process writes, by descriptor."""
+_other_files: dict[str, None] = {}
+"""The log files that their writers reopen themselves."""
 
 
 class _Formatter(logging.Formatter):
@@ -30,13 +37,58 @@ class _Formatter(logging.Formatter):
         return "\n    ".join(escape_controls(super().format(record)).splitlines())
 
 
+class _JsonFormatter(logging.Formatter):
+    """A formatter that writes each event as one JSON object, in one line of ASCII."""
+
+    def format(self, record: logging.LogRecord) -> str:
+        more = {}
+        if record.exc_info and record.exc_info[0] is not None:
+            more["exception"] = self.formatException(record.exc_info)
+        if record.stack_info:
+            more["stack"] = record.stack_info
+        moment = datetime.fromtimestamp(record.created, UTC)
+        return _json_line(moment, record.levelname, record.name, record.getMessage(), **more)
+
+
+def _json_line(moment: datetime, level: str, logger: str, message: str, **more: str) -> str:
+    time = moment.astimezone().isoformat(timespec="milliseconds")
+    return json.dumps({"time": time, "level": level, "logger": logger, "message": message, **more})
+
+
+def _chosen_format() -> str:
+    return os.environ.get(FORMAT_VARIABLE, "").strip().lower() or "text"
+
+
+def logs_are_json() -> bool:
+    return _chosen_format() == "json"
+
+
+def _log_uncaught(
+    kind: type[BaseException], error: BaseException | None, trace: TracebackType | None
+) -> None:
+    log.critical("uncaught exception", exc_info=(kind, error or kind(), trace))
+
+
+def _log_what_python_prints() -> None:
+    """Turns Python's own output on standard error into events."""
+    logging.captureWarnings(True)
+    sys.excepthook = _log_uncaught
+    threading.excepthook = lambda at: _log_uncaught(at.exc_type, at.exc_value, at.exc_traceback)
+    sys.unraisablehook = lambda at: _log_uncaught(at.exc_type, at.exc_value, at.exc_traceback)
+
+
 def set_up_logging(default: int = logging.INFO) -> None:
     """Logs to standard error. The level is the first item of $HADOOP_ROOT_LOGGER (`DEBUG,console`),
-    else $HADOOP_LOGLEVEL, else `default`."""
+    else $HADOOP_LOGLEVEL, else `default`. $HDFSD_LOG_FORMAT is `text` or `json`."""
     chosen = os.environ.get("HADOOP_ROOT_LOGGER") or os.environ.get("HADOOP_LOGLEVEL", "")
     level = parse_level(chosen.split(",")[0]) or default
     _log_to(logging.StreamHandler(sys.stderr), level)
+    if logs_are_json():
+        _log_what_python_prints()
+    elif _chosen_format() != "text":
+        log.warning("%s=%r is ignored: write text or json", FORMAT_VARIABLE, _chosen_format())
     _files.clear()
+    _other_files.clear()
     for descriptor in STANDARD_OUTPUTS:
         path = _path_of(descriptor)
         if path is not None:
@@ -66,20 +118,43 @@ def log_to_directory(daemon: str) -> str | None:
 
 
 def _log_to(handler: logging.Handler, level: int) -> None:
-    handler.setFormatter(_Formatter(FORMAT))
+    handler.setFormatter(_JsonFormatter() if logs_are_json() else _Formatter(FORMAT))
     logging.basicConfig(level=level, handlers=[handler], force=True)
+
+
+def copy_to_log(lines: str) -> None:
+    """Writes lines of the audit log to the log of this process. Raises OSError."""
+    if logs_are_json():
+        parts = (line.split(" ", 4) for line in lines.split("\n")[:-1])
+        lines = "".join(
+            _json_line(datetime.fromisoformat(f"{day} {time}"), level, AUDIT, message) + "\n"
+            for day, time, level, _, message in parts
+        )
+    for handler in logging.root.handlers:
+        if isinstance(handler, logging.StreamHandler):
+            handler.acquire()
+            try:
+                handler.stream.write(lines)
+                handler.stream.flush()
+            finally:
+                handler.release()
+
+
+def add_log_file(path: str) -> None:
+    """Counts a further file among the logs of this process, so that its pages show the file."""
+    _other_files[path] = None
 
 
 def log_files() -> tuple[str, ...]:
     """Returns the log files that this process writes."""
-    return tuple(_files.values())
+    return (*_other_files, *_files.values())
 
 
 def reopen_logs() -> None:
     """Continues in new files after the log files were renamed (logrotate)."""
     for descriptor, path in _files.items():
         try:
-            new = _open(path)
+            new = open_log(path)
         except OSError as error:
             log.error("%s can't be opened again: %s", path, error.strerror)
             continue
@@ -87,7 +162,7 @@ def reopen_logs() -> None:
         os.close(new)
 
 
-def _open(path: str) -> int:
+def open_log(path: str) -> int:
     return os.open(path, os.O_WRONLY | os.O_CREAT | os.O_APPEND | os.O_CLOEXEC, 0o644)
 
 

@@ -8,9 +8,11 @@ from collections.abc import Callable, Iterable
 
 from hdfsd.base.errors import RemoteFault
 from hdfsd.base.ids import InodeId
+from hdfsd.blocks.events import LEASE_EXPIRED, LEASE_KEPT
 from hdfsd.config.settings.all import NameNodeSettings
 from hdfsd.namenode.background.cache_monitor import CacheMonitor
 from hdfsd.namenode.background.trash_emptier import TrashEmptier
+from hdfsd.namenode.calls.event_log import log_events, note_lease_recovery
 from hdfsd.namenode.state.background_work import run_in_steps
 from hdfsd.namenode.state.state import NameNodeState
 from hdfsd.namenode.storage.name_directories import NameStorage
@@ -58,6 +60,7 @@ class Monitors:
         while True:
             await asyncio.sleep(self._settings.replication.redundancy_interval_ms / 1000)
             await run_in_steps(self._state.blocks.tick(self._clock.now_ms()), self._state)
+            log_events(self._state, self._clock.now_ms())
             await run_in_steps(self._state.forget_expired_calls(self._clock.now_ms()), self._state)
             self._log_future_replicas()
 
@@ -103,7 +106,7 @@ class Monitors:
                 continue
             await self._release_all(mutate.files_in_recovery(namespace), mutate.repeat_recovery)
             for holder in namespace.leases.hard_expired(self._clock.now_ms()):
-                log.info("releasing the lease of %s: it is past its hard limit", holder)
+                blocks.events.add(LEASE_EXPIRED, holder)
                 await self._release_all(namespace.leases.files_of(holder), mutate.release_lease)
 
     async def _release_all(self, inode_ids: Iterable[InodeId], make_plan: MakePlan) -> None:
@@ -112,7 +115,8 @@ class Monitors:
                 self._release(inode_id, make_plan)
             except RemoteFault as error:
                 # For example, its blocks still lack replicas. It is tried again later.
-                log.warning("can't release the lease of inode %d yet: %s", inode_id, error)
+                self._state.blocks.events.add(LEASE_KEPT, inode_id, error, inode_id=inode_id)
+            log_events(self._state, self._clock.now_ms())
             await asyncio.sleep(0)
 
     def _release(self, inode_id: InodeId, make_plan: MakePlan) -> None:
@@ -121,6 +125,7 @@ class Monitors:
             return
         plan = make_plan(state.namespace, self._clock.wall_ms(), inode_id, state.blocks.status)
         state.commit(plan.ops, now_ms)
+        note_lease_recovery(state, plan.ops)
         if plan.recovery is not None:
             state.blocks.recoveries.start_recovery(
                 plan.recovery.block.block_id,

@@ -28,6 +28,15 @@ class DirectReads:
         look_up = self._policy.stages.look_up
         if look_up is not None and (waiting := look_up(caller)) is not None:
             await waiting
+        if (audit := self._policy.stages.audit) is not None:
+            await audit.wait_for_room()
+
+    def audit(
+        self, caller: Caller, protocol: str, command: str, path: str, *, allowed: bool
+    ) -> None:
+        """Writes a read to the audit log, if there is one."""
+        if (audit := self._policy.stages.audit) is not None:
+            audit.record(caller, protocol, command, path, allowed)
 
     def count(self, caller: Caller, method: str, nanos: int, *, failed: bool) -> None:
         """Counts a read among the calls to the RPC server that clients use."""

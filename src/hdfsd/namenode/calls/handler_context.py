@@ -158,6 +158,7 @@ class HandlerContext:
                 f"{call.method.name} has the call id {call.call_id} of an earlier call of another"
                 " kind: a client must give each call its own"
             )
+        call.is_repeated = True
         return cast(R, answer)
 
     # --- blocks on the wire ---

@@ -14,6 +14,7 @@ from typing import TypeVar, cast
 from hdfsd.base.errors import IOFault, NotReplicatedYet, UnregisteredNode
 from hdfsd.base.ids import Block, InodeId
 from hdfsd.editlog import ops
+from hdfsd.namenode.calls.event_log import LEASE_OPS, log_events, note_lease_recovery
 from hdfsd.namenode.calls.handler_context import HandlerContext, block_of
 from hdfsd.namenode.state.allowed_calls import Category
 from hdfsd.namenode.state.background_work import repeat
@@ -125,6 +126,9 @@ class ClientFiles:
         while True:
             plan = make_plan()
             context.commit(plan.ops)
+            if plan.ops and isinstance(plan.ops[-1], LEASE_OPS):
+                note_lease_recovery(context.state, plan.ops)
+                log_events(context.state, context.clock.now_ms())
             if plan.recovery is not None:
                 self._start_recovery(plan.recovery)
             if plan.failure is not None:
@@ -140,6 +144,7 @@ class ClientFiles:
             context.clock.now_ms(),
             new_length=recovery.new_length,
         )
+        log_events(context.state, context.clock.now_ms())
 
     # --- blocks ---
 

@@ -10,6 +10,8 @@ import logging
 
 from hdfsd.base.errors import IOFault, StandbyError
 from hdfsd.base.ids import Block, GenStamp
+from hdfsd.blocks.events import RECOVERY_DONE
+from hdfsd.namenode.calls.event_log import log_events
 from hdfsd.namenode.calls.handler_context import HandlerContext, block_of
 from hdfsd.namenode.services.namenode import HEARTBEAT_STATES, namespace_info
 from hdfsd.namenode.state.background_work import run_in_steps
@@ -50,6 +52,7 @@ class DatanodeService:
             identity.xferPort,
             identity.datanodeUuid,
         )
+        log_events(self._state, self._clock.now_ms())
         return datanode.RegisterDatanodeResponseProto(registration=accepted)
 
     @partial("no erasure coding commands")
@@ -198,6 +201,13 @@ class DatanodeService:
                 list(request.newTargetStorages),
             )
             blocks.recoveries.finish_recovery(agreed, targets)
+        outcome = (
+            "the block is removed" if request.deleteBlock else f"{agreed.num_bytes} byte(s) remain"
+        )
+        if request.closeFile:
+            outcome += ", and the file is closed"
+        blocks.events.add(RECOVERY_DONE, recovery_id, agreed.block_id, outcome, inode_id=inode_id)
+        log_events(self._state, context.clock.now_ms())
         return answer
 
 

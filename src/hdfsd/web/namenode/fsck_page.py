@@ -68,6 +68,10 @@ class FsckPage:
         report = Report(state.namespace, state.blocks, state.info, options, began_ms)
         first = report.first_line(_java_user(caller), caller.address, clock.wall_ms())
         log.info("%s", first.rstrip())
+        # Hadoop logs a check as allowed even if its report ends with a denial.
+        ids = options.block_ids
+        source = options.path if ids is None else f"blocksIds=[{', '.join(ids)}]"
+        self._reads.audit(caller, "null", "fsck", source, allowed=True)
         repaired = True
         try:
             steps = values_in_steps(report.body(self._context.who(caller), first), state)

@@ -4,6 +4,7 @@ reads (namenode.calls.direct_reads)."""
 from __future__ import annotations
 
 from hdfsd.base.errors import RemoteFault
+from hdfsd.namenode.calls.audit import DENIALS, WEBHDFS
 from hdfsd.namenode.calls.direct_reads import DirectReads
 from hdfsd.namenode.calls.handler_context import HandlerContext
 from hdfsd.rpc.connection import Caller
@@ -38,9 +39,13 @@ class DirectListings:
             self._rows = ListingRows(namespace)
         try:
             page = self._rows.page(self._context.who(caller), wanted.path, wanted.after)
-        except RemoteFault:
+        except RemoteFault as error:
+            if isinstance(error, DENIALS):
+                self._reads.audit(caller, WEBHDFS, "listStatus", wanted.path, allowed=False)
             # The error may come from a change that is not durable yet.
             await self._reads.settle()
             raise
+        if page is not None:
+            self._reads.audit(caller, WEBHDFS, "listStatus", wanted.path, allowed=True)
         await self._reads.settle()
         return page

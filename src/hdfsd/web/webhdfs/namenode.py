@@ -88,7 +88,7 @@ class WebHdfs:
         return HttpResponse(response.status, headers, response.body)
 
     async def _answer(self, request: HttpRequest, given: Given) -> HttpResponse:
-        caller = self._rules.caller(given, request.peer)
+        caller = self._rules.caller(given, request.peer, request.peer_port)
         waiting = self._policy.impersonation.authorize(caller)
         if waiting is not None:
             await waiting

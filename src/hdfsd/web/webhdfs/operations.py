@@ -72,14 +72,14 @@ class Rules:
     anybody: str = ANYBODY
     """The user of requests that name none (hadoop.http.staticuser.user)."""
 
-    def caller(self, given: Given, address: str) -> Caller:
+    def caller(self, given: Given, address: str, port: int = 0) -> Caller:
         """Returns the user of `user.name`, who may act for the user in `doas`. Raises
         IllegalArgument."""
         user = self.parameters.user(given) or self.anybody
         other = given["doas"][0] if "doas" in given else ""
         if not other or other == user:
-            return Caller(user, None, address)
-        return Caller(other, user, address)
+            return Caller(user, None, address, port)
+        return Caller(other, user, address, port)
 
 
 @dataclass(frozen=True, slots=True)

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import json
 import logging
 import os
 import subprocess
 import sys
 from collections.abc import Iterator
+from datetime import datetime
 from pathlib import Path
 
 import pytest
@@ -123,3 +125,41 @@ def test_a_log_that_cant_be_reopened_is_kept(
     os.rename(tmp_path / "logs", tmp_path / "away")
     reopen_logs()
     assert "a.log can't be opened again: No such file" in (tmp_path / "away/a.log").read_text()
+
+
+JSON_EVENTS = """
+import logging, threading, warnings
+from hdfsd.io.process.logs import set_up_logging
+set_up_logging()
+logging.getLogger("a").info("%s", 'one\\n{"level": "ERROR"}\\u2028\\udcff')
+warnings.warn("old")
+thread = threading.Thread(target=lambda: 1 / 0)
+thread.start()
+thread.join()
+raise KeyError("last")
+"""
+
+
+def test_json_has_one_object_for_each_event_and_traceback() -> None:
+    environment = {**os.environ, "HDFSD_LOG_FORMAT": "JSON"}
+    command = [sys.executable, "-c", JSON_EVENTS]
+    done = subprocess.run(command, env=environment, capture_output=True, text=True, check=False)
+    first, warning, in_thread, last = map(json.loads, done.stderr.splitlines())
+    assert datetime.fromisoformat(first.pop("time")).tzinfo is not None
+    assert first == {
+        "level": "INFO",
+        "logger": "a",
+        "message": 'one\n{"level": "ERROR"}\u2028\udcff',
+    }
+    assert "UserWarning: old" in warning["message"]
+    assert in_thread["exception"].endswith("ZeroDivisionError: division by zero")
+    assert last["exception"].startswith("Traceback")
+    assert (last["level"], done.returncode) == ("CRITICAL", 1)
+
+
+def test_an_unknown_format_is_named(
+    monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    monkeypatch.setenv("HDFSD_LOG_FORMAT", "xml")
+    set_up_logging()
+    assert "HDFSD_LOG_FORMAT='xml' is ignored: write text or json" in capsys.readouterr().err

@@ -57,7 +57,9 @@ async def logged(made: LivingNameNode) -> list[EditOp]:
     return [op for op, _ in made.content.ops()]
 
 
-def test_leases_past_the_hard_limit_are_released() -> None:
+def test_leases_past_the_hard_limit_are_released(caplog: pytest.LogCaptureFixture) -> None:
+    caplog.set_level("INFO", "hdfsd.blocks")
+
     async def story(made: LivingNameNode) -> None:
         await active(made)
         create(made, "/f")
@@ -68,6 +70,10 @@ def test_leases_past_the_hard_limit_are_released() -> None:
         assert len(made.state.namespace.leases) == 0
 
     on_virtual_time(story, **HARD_LIMIT)
+    assert caplog.messages[-2:] == [
+        "releasing the lease of c1: it is past its hard limit",
+        "lease recovery has closed /f",
+    ]
 
 
 def test_a_lease_with_an_open_block_goes_to_the_namenode_for_recovery() -> None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable
 from typing import Any
 
@@ -251,3 +252,14 @@ def test_refused_in_safe_mode_and_by_a_closed_log() -> None:
     with pytest.raises(StandbyError):
         report(rig, agreed(rig, block))
     assert rig.dump() == before
+
+
+def test_the_log_follows_a_recovery(caplog: pytest.LogCaptureFixture) -> None:
+    caplog.set_level("INFO", "hdfsd.blocks")
+    rig, block = recovering()
+    report(rig, agreed(rig, block))
+    recovery = f"recovery {rig.state.namespace.gen_stamp} of {block.name}"
+    taken, assigned, ended = caplog.messages
+    assert taken == "recovering the lease of c1 on /f for c2"
+    assert re.fullmatch(rf"{recovery} is assigned to DataNode [\d.:]+ \(file /f\)", assigned)
+    assert ended == f"{recovery} has ended: 40 byte(s) remain, and the file is closed (file /f)"

@@ -1,0 +1,288 @@
+"""Driver. Writes the audit log of a NameNode, by wrapping the handlers of the logged methods.
+
+A NameNode without an audit log has no wrappers, so its calls pay nothing. The level of the logger
+`hdfsd.audit` decides what is written, but the lines bypass `logging`, which is too slow for them.
+"""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Awaitable, Callable, Iterable, Mapping
+from inspect import isawaitable
+from typing import Any, NamedTuple
+
+from hdfsd.base.errors import AccessControl, SnapshotReadOnly
+from hdfsd.base.logger_names import AUDIT
+from hdfsd.config.settings.audit import AuditSettings
+from hdfsd.namenode.calls.audit_lines import NULL, caller_fields, escaped, is_plain, line_end
+from hdfsd.namenode.calls.audit_rules import (
+    RULE_MAKERS,
+    RULES,
+    RUN_COMMANDS,
+    Entry,
+    PathRule,
+    Rule,
+    permission_at,
+)
+from hdfsd.namenode.state.background_work import repeat
+from hdfsd.namenode.state.state import NameNodeState
+from hdfsd.ports.audit_output import AuditOutput
+from hdfsd.ports.clock import Clock
+from hdfsd.rpc.call import Call, DirectCall, Handler, Result
+from hdfsd.rpc.connection import Caller
+from hdfsd.rpc.runs import NONE_ANSWERED, Answered, Run, RunAudit, RunHandler
+from hdfsd.wire.messages import Message
+from hdfsd.wire.services import CLIENT_PROTOCOL, Method
+
+log = logging.getLogger(AUDIT)
+
+DENIALS = (AccessControl, SnapshotReadOnly)
+"""The errors that are an AccessControlException in Hadoop."""
+RPC, WEBHDFS = "rpc", "webhdfs"
+CACHED_MAX = 10_000
+"""The number of cached callers and contexts at which the cache is emptied."""
+CACHED_CHARS_MAX = 1024
+REFRESH_NS = 1_000_000
+
+
+class _Read(NamedTuple):
+    """A read that no handler serves."""
+
+    caller: Caller
+    protocol: str
+    context: bytes = b""
+
+
+class _CallerTexts(dict[bytes, str]):
+    """The parts of one caller's lines that rarely change. It maps contexts to the ends of lines."""
+
+    __slots__ = ("_cache", "_caller", "_protocol", "allowed", "denied")
+
+    def __init__(self, cache: _TextCache, caller: Caller, protocol: str) -> None:
+        self._cache, self._caller, self._protocol = cache, caller, protocol
+        fields = caller_fields(caller)
+        self.allowed = f"allowed=true\t{fields}\tcmd="
+        self.denied = f"allowed=false\t{fields}\tcmd="
+
+    def __missing__(self, context: bytes) -> str:
+        end = line_end(self._cache.settings, self._protocol, self._caller.port, context)
+        if self._cache.admits(len(context)):
+            self[context] = end
+        return end
+
+
+class _TextCache:
+    """The texts of recent callers. A connection has one Caller, whose id is the cheapest key; the
+    texts keep the Caller alive, so that the id is not reused."""
+
+    def __init__(self, settings: AuditSettings) -> None:
+        self.settings = settings
+        self.by_id: dict[int, _CallerTexts] = {}
+        self._count = 0
+
+    def add(self, caller: Caller, protocol: str) -> _CallerTexts:
+        texts = _CallerTexts(self, caller, protocol)
+        if protocol == RPC and self.admits(len(texts.denied)):
+            self.by_id[id(caller)] = texts
+        return texts
+
+    def admits(self, chars: int) -> bool:
+        """Returns whether a text may be cached, and makes room for it."""
+        self._count += 1
+        if self._count > CACHED_MAX:
+            self.by_id.clear()
+            self._count = 0
+        return chars <= CACHED_CHARS_MAX
+
+
+class AuditLog:
+    """The audit stage of a NameNode (rpc.policy.Audit)."""
+
+    def __init__(
+        self,
+        settings: AuditSettings,
+        output: AuditOutput,
+        state: NameNodeState,
+        clock: Clock,
+        check_state: Callable[[Method], None],
+    ) -> None:
+        self._output = output
+        self._state = state
+        self._check_state = check_state
+        self._now_ns = clock.now_ns
+        self._debug_commands = frozenset(settings.debug_commands)
+        self._texts = _TextCache(settings)
+        self._forms_groups = settings.in_background
+        self._group: tuple[str, str, bytes] | None = None
+        """The command, permission and context of `_paths`, whose lines are not written yet."""
+        self._paths: list[str] = []
+        self._call: Call | None = None
+        self._refresh_ns = 0
+        self._line_start = ""
+        self._is_on = False
+        self._hidden: frozenset[str] = frozenset()
+        """The commands that the present level leaves out."""
+
+    def watch(self, method: Method, handler: Handler) -> Handler:
+        """Returns a handler that also logs its calls."""
+        rule = RULES.get(method.protocol, {}).get(method.name)
+        if isinstance(rule, PathRule) and self._forms_groups:
+            return self._watch_path(method, handler, rule)
+        make_rule = RULE_MAKERS.get(method.name) if rule is None else lambda request, ns: rule
+        if make_rule is None:
+            return handler
+        # Health checks, transitions and checkpoints must not wait for the log.
+        may_wait = method.protocol == CLIENT_PROTOCOL
+
+        def audited(request: Any, call: Call) -> Result:
+            if self._output.holds_calls and may_wait:
+                return self._once_there_is_room(audited, request, call)
+            chosen = make_rule(request, self._state.namespace)
+            try:
+                result = handler(request, call)
+            except DENIALS:
+                self._note(chosen(request, None, self._state.namespace), call)
+                raise
+            return self._noted(result, chosen, request, call)
+
+        return audited
+
+    def _watch_path(self, method: Method, handler: Handler, rule: PathRule) -> Handler:
+        """Works like `watch`, but collects the paths of consecutive calls whose lines are otherwise
+        equal. Formatting them together costs half as much."""
+        output, state, response = self._output, self._state, method.response
+        command, path_of, shows_permission = rule.command, rule.path_of, rule.shows_permission
+
+        def audited(request: Any, call: Call) -> Result:
+            if output.holds_calls:
+                return self._once_there_is_room(audited, request, call)
+            try:
+                result = handler(request, call)
+            except DENIALS:
+                self._note(rule(request, None, state.namespace), call)
+                raise
+            if type(result) is not response or call.is_repeated:
+                return self._noted(result, rule, request, call)
+            path = path_of(request)
+            shown = permission_at(state.namespace, path) if shows_permission else NULL
+            if (command, shown, call.context) == self._group:
+                self._paths.append(path)
+            else:
+                if self._group is not None:
+                    self._end_group()
+                self._group, self._paths, self._call = (command, shown, call.context), [path], call
+                call.after_batch(self._end_group)
+            return result
+
+        return audited
+
+    def _end_group(self) -> None:
+        """Writes the collected lines. A group never outlasts the batch of its connection."""
+        group, call, paths = self._group, self._call, self._paths
+        if group is None or call is None:
+            return
+        self._group = self._call = None
+        (command, shown, context), texts = group, self._texts_of(call)
+        if self._is_on and command not in self._hidden:
+            head = f"{self._line_start}{texts.allowed}{command}\tsrc="
+            tail = f"\tdst=null\tperm={shown}{texts[context]}"
+            sources = paths if is_plain("".join(paths)) else map(escaped, paths)
+            self._output.write(f"{head}{(tail + head).join(sources)}{tail}".encode())
+
+    def _write(self, lines: bytes) -> None:
+        if self._group is not None:
+            self._end_group()
+        self._output.write(lines)
+
+    def _noted(self, result: Result, rule: Rule, request: Message, call: Call) -> Result:
+        """Logs a handler's result, now or when it is ready. After work, the handler runs again."""
+        if isinstance(result, Message):
+            if not call.is_repeated:
+                self._note(rule(request, result, self._state.namespace), call)
+        elif isawaitable(result):
+            return self._when_done(result, rule, request, call)
+        return result
+
+    def watch_runs(
+        self, handlers: Mapping[tuple[str, str], RunHandler]
+    ) -> dict[tuple[str, str], RunHandler]:
+        """Returns handlers of runs that let the extension write the lines."""
+        return {key: self._watch_run(RUN_COMMANDS[key[1]], one) for key, one in handlers.items()}
+
+    def _watch_run(self, command: str, handler: RunHandler) -> RunHandler:
+        output, now_ns = self._output, self._now_ns
+        caller: Caller | None = None
+        until_ns = 0
+        audit: RunAudit | None = None
+
+        def audited(run: Run) -> Answered:
+            nonlocal caller, until_ns, audit
+            if output.holds_calls:
+                return NONE_ANSWERED
+            if run.caller is not caller or now_ns() >= until_ns:
+                caller, texts, audit = run.caller, self._texts_of(run), None
+                until_ns = self._refresh_ns
+                if self._is_on and command not in self._hidden:
+                    audit = f"{self._line_start}{texts.allowed}{command}\tsrc=", texts, self._write
+            run.audit = audit
+            return handler(run)
+
+        return audited
+
+    def record(self, caller: Caller, protocol: str, command: str, path: str, allowed: bool) -> None:
+        """Logs a read that no handler serves."""
+        self._note(((allowed, command, path, None, NULL),), _Read(caller, protocol))
+
+    async def wait_for_room(self) -> None:
+        await self._output.wait_for_room()
+
+    async def _once_there_is_room(self, handler: Handler, request: Message, call: Call) -> Message:
+        def attempt(found: object) -> Any:
+            call.found = found
+            self._check_state(call.method)
+            return handler(request, call)
+
+        await self._output.wait_for_room()
+        result = await repeat(self._state, attempt)
+        reply: Message = await result if isawaitable(result) else result
+        return reply
+
+    async def _when_done(
+        self, pending: Awaitable[Message], rule: Rule, request: Message, call: Call
+    ) -> Message:
+        try:
+            reply = await pending
+        except DENIALS:
+            self._note(rule(request, None, self._state.namespace), call)
+            raise
+        self._noted(reply, rule, request, call)
+        return reply
+
+    def _texts_of(self, call: Call | Run | _Read) -> _CallerTexts:
+        """Returns the texts of a caller. Once a millisecond, it also reads the time and the level;
+        doing that for every line would double its cost."""
+        if (now_ns := self._now_ns()) >= self._refresh_ns:
+            self._refresh_ns = now_ns + REFRESH_NS
+            self._line_start = self._output.line_start()
+            self._is_on = log.isEnabledFor(logging.INFO)
+            self._hidden = frozenset() if log.isEnabledFor(logging.DEBUG) else self._debug_commands
+        texts = self._texts.by_id.get(id(call.caller))
+        return self._texts.add(call.caller, _protocol_of(call)) if texts is None else texts
+
+    def _note(self, entries: Iterable[Entry], call: Call | _Read) -> None:
+        texts = self._texts_of(call)
+        for allowed, command, source, target, permission in entries:
+            if self._is_on and command not in self._hidden:
+                line = (
+                    f"{self._line_start}{texts.allowed if allowed else texts.denied}{command}"
+                    f"\tsrc={NULL if source is None else escaped(source)}"
+                    f"\tdst={NULL if target is None else escaped(target)}"
+                    f"\tperm={permission}{texts[call.context]}"
+                )
+                self._write(line.encode())
+
+
+def _protocol_of(call: Call | Run | _Read) -> str:
+    if isinstance(call, _Read):
+        return call.protocol
+    return WEBHDFS if isinstance(call, DirectCall) else RPC
