@@ -24,7 +24,7 @@ GATHER_S = 0.1
 """The time for which lines accumulate before a write. Each write takes the GIL from the event loop
 several times, which costs as much as a hundred calls."""
 WRITE_BYTES = 768 << 10
-"""The size at which gathering ends early. Lines that wait longer leave the processor's cache."""
+"""The size at which gathering ends early. It keeps the queue small while the disk is fast."""
 POLL_S = 0.005
 REPORT_S = 60.0
 CLOSE_S = 5.0
