@@ -22,6 +22,6 @@ def main(arguments: Sequence[str]) -> int:
     print(f"Hadoop {hdfsd.HADOOP_VERSION}")
     print(f"hdfsd {hdfsd.__version__}")
     print(f"Python {platform.python_version()} on {platform.system().lower()}-{platform.machine()}")
-    print(f"This command was run using {Path(hdfsd.__file__).parent}")
     print(native.describe())
+    print(f"This command was run using {Path(hdfsd.__file__).parent}")
     return 0

@@ -119,8 +119,6 @@ def test_a_truncation_ends_although_all_daemons_restart_from_an_image(cluster: M
     must("dfs", "-deleteSnapshot", "/d", "s")
     must("dfsadmin", "-saveNamespace")
     cluster.down()
-    for name in DATANODES:
-        cluster[name].start()
     cluster.up()
     for path in ("/d/copied", "/d/in-place"):
         request = client_namenode.IsFileClosedRequestProto(src=path)
