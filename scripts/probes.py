@@ -49,6 +49,7 @@ def tree_of(path: Path) -> ast.Module:
     try:
         return ast.parse(path.read_text())
     finally:
+        gc.freeze()  # The tree is cached, so examining it again and again would only take time.
         gc.enable()
 
 

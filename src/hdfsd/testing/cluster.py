@@ -97,6 +97,16 @@ class Cluster:
             raise ClusterError("an attached cluster is started with hdfsd cluster up")
         if self._directory is None:
             self._directory = Path(tempfile.mkdtemp(prefix="hdfsd-"))
+        try:
+            self._run_up()
+        except BaseException:
+            if self._started is None:
+                self.close()
+            raise
+        self._connect()
+        return self
+
+    def _run_up(self) -> None:
         command = [sys.executable, "-P", "-m", "hdfsd", "cluster", "up", *self._options]
         command += [f"--dir={self._directory}", f"--owner={os.getpid()}"]
         command += ["--temporary"] if self._is_temporary else []
@@ -108,8 +118,6 @@ class Cluster:
             error = ClusterError(reason or f"hdfsd cluster up ended with code {done.returncode}")
             self._add_warnings(error)
             raise error
-        self._connect()
-        return self
 
     def _connect(self) -> None:
         control = self._started = self._started or Control(self.directory, self._timeout_s)
@@ -147,13 +155,7 @@ class Cluster:
                 file_system.close(complete=False)  # The test may have left no NameNode.
 
     def __enter__(self) -> Self:
-        if self._is_own and self not in RUNNING:
-            try:
-                self.start()
-            except BaseException:
-                self.close()
-                raise
-        return self
+        return self.start() if self._is_own and self not in RUNNING else self
 
     def __exit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
         if isinstance(error, Exception):

@@ -58,9 +58,7 @@ def test_a_cluster_works_inside_an_event_loop_and_starts_again_with_its_data() -
             cluster.fs.pipe_file("/a", b"hello")
             with pytest.raises(ClusterError, match=r"Cluster\(faults=True\)"):
                 cluster.active.partition()
-            assert not any(
-                "faults" in path.read_text() for path in cluster.directory.glob("logs/*")
-            )
+            assert list(cluster.directory.glob("faults/*")) == []  # No daemon looks for faults.
             cluster.stop()
             with pytest.raises(ClusterError, match="is not running"):
                 cluster.wait_for_active()
