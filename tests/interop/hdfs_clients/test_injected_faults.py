@@ -32,6 +32,6 @@ def test_the_client_reports_errors_and_survives_what_it_can(
         cluster.fs.pipe_file("/b", b"hello", replication=1)
         with cluster.holders("/b")[0].corrupt_replica("/b"):
             quickly = "-Ddfs.client.retry.window.base=1"
-            assert b"Checksum error" in shell.ask("dfs", quickly, "-cat", "/b")[2]
+            assert b"not matched for file /b" in shell.ask("dfs", quickly, "-cat", "/b")[2]
         with cluster.active.partition():
             assert shell.must("dfs", "-cat", "/a") == "hello"
