@@ -51,11 +51,12 @@ SMALL = ("--journalnodes", "1", "--datanodes", "1")
 
 
 class MiniCluster(Deployment):
-    def __init__(self, directory: Path) -> None:
+    def __init__(self, directory: Path, *, has_owner: bool = True) -> None:
         self.directory = directory
         self.conf_dir = directory / "conf"
         self.faults = ProcessFaults(str(directory))
         self.processes = Processes(directory / "clients")
+        self._lifetime = [f"--owner={os.getpid()}"] if has_owner else []
 
     @property
     def api(self) -> Cluster:
@@ -74,7 +75,7 @@ class MiniCluster(Deployment):
 
     def up(self, *options: str) -> None:
         """Starts the cluster, or starts it again."""
-        done = self.command("up", f"--owner={os.getpid()}", *options)
+        done = self.command("up", *self._lifetime, *options)
         assert done.returncode == 0, done.stderr.decode() + self.last_logs()
         self._assert_only_loopback()
 
@@ -245,7 +246,7 @@ StartCluster = Callable[..., MiniCluster]
 
 @contextmanager
 def clusters(
-    new_directory: Callable[[], Path], defaults: Mapping[str, object]
+    new_directory: Callable[[], Path], defaults: Mapping[str, object], *, has_owner: bool = True
 ) -> Iterator[StartCluster]:
     """Yields a function that starts a cluster, and ends all of those clusters afterwards."""
 
@@ -255,7 +256,7 @@ def clusters(
         """`options` are those of `hdfsd cluster up`."""
         if "--port-base" not in options:
             options = ("--port-base", str(cluster_ports()[0]), *options)
-        cluster = MiniCluster(directory or new_directory())
+        cluster = MiniCluster(directory or new_directory(), has_owner=has_owner)
         started.callback(cluster.close)
         cluster.up(*defined({**defaults, **(keys or {})}), *options)
         return cluster

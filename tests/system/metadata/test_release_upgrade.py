@@ -54,8 +54,9 @@ def old_release(tmp_path_factory: pytest.TempPathFactory) -> Mapping[str, str]:
 def cluster(
     old_release: Mapping[str, str], tmp_path_factory: pytest.TempPathFactory
 ) -> Iterator[MiniCluster]:
-    """Started by the first release, whose launcher also starts its daemons again."""
-    with clusters(lambda: tmp_path_factory.mktemp("cluster"), PATIENT) as start:
+    """Started by the first release, whose launcher also starts its daemons again. That release
+    has no --owner."""
+    with clusters(lambda: tmp_path_factory.mktemp("cluster"), PATIENT, has_owner=False) as start:
         with pytest.MonkeyPatch.context() as patched:
             for name, value in old_release.items():
                 patched.setenv(name, value)

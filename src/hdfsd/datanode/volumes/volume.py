@@ -374,7 +374,10 @@ class Volume:
 
     def usage_or_last(self) -> StorageUsage | None:
         """Returns the usage, or the last known usage if the disk fails. A check will then decide
-        about the volume, and until then no NameNode may treat it as failed."""
+        about the volume, and until then no NameNode may treat it as failed. A new volume has
+        no usage until it is formatted."""
+        if self.identity is None:
+            return None
         try:
             return self.usage()
         except OSError as error:
