@@ -741,7 +741,7 @@ def _set(items: tuple[Any, ...], index: int, item: Any) -> tuple[Any, ...]:
     return (*items[:index], item, *items[index + 1 :])
 
 
-@pytest.mark.slow
+@pytest.mark.sim
 @pytest.mark.parametrize(
     ("model", "least"),
     [
@@ -774,7 +774,7 @@ def forgetful(disk: Disk) -> Disk:
     return load(disk)._replace(accepted=None)
 
 
-@pytest.mark.slow
+@pytest.mark.sim
 @pytest.mark.parametrize(
     "model",
     [
@@ -838,7 +838,7 @@ def walk(model: Model, chance: st.DataObject, steps: int) -> World:
     return world
 
 
-@pytest.mark.slow
+@pytest.mark.sim
 @settings(max_examples=150)
 @given(st.data())
 def test_five_journals(chance: st.DataObject) -> None:
