@@ -1,4 +1,4 @@
-"""Core. What has happened to DataNodes, blocks and leases, collected for the NameNode's log.
+"""Core. The events of DataNodes, blocks and leases, collected for the NameNode's log.
 
 Only the first events of a kind are kept in each minute, and the others are counted, so the loss of
 a million blocks takes a few lines and no memory.

@@ -53,7 +53,7 @@ class _Event:
     """When the change to a new active NameNode began. No other NameNode was active from then on."""
     former: str = ""
     former_ended_by: str = ""
-    """What the new active NameNode's controller found out about the `former` one."""
+    """The state of the `former` NameNode, as the new active one's controller found it."""
 
 
 def active_periods(nodes: Sequence[Json]) -> list[ActivePeriod]:

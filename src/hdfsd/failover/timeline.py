@@ -78,7 +78,7 @@ class Failover:
     former: str = ""
     """The id of the NameNode that was fenced; "" if none was."""
     former_ended_by: str = ""
-    """What had happened to that NameNode; "" if that is unknown."""
+    """The cause of that NameNode's end; "" if it is unknown."""
 
     def describe(self) -> str:
         """Describes the failover in one line, for the log."""

@@ -13,7 +13,7 @@ from typing import Protocol, TypeAlias
 from hdfsd.rpc.connection import Caller, ServerEvent
 
 RunAudit: TypeAlias = tuple[str, Mapping[bytes, str], Callable[[bytes], None]]
-"""What a handler needs for the audit log: the text of a line up to the path, the text after the
+"""A handler's inputs for the audit log: the text of a line up to the path, the text after the
 permission by caller context, and the function that takes the lines."""
 
 

@@ -1,4 +1,4 @@
-"""Adapter. What the objects of one cluster share: its directory, calls to daemons, and waiting."""
+"""Adapter. The shared part of one cluster's objects: its directory, calls to daemons, and waits."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Adapter. A cluster of hdfsd.testing, with what only the project's own tests need.
+"""Adapter. A cluster of hdfsd.testing, with additions for the project's own tests.
 
 It is started through the fork server, which is faster. Tests may also look into cluster.json, and
 send signals after which the launcher restarts a daemon by itself.

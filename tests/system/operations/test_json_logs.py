@@ -1,4 +1,4 @@
-"""What an operator finds in the JSON logs of a NameNode whose DataNode dies and returns."""
+"""The JSON logs of a NameNode whose DataNode dies and returns."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What the answers during fencing say about the former active NameNode."""
+"""The causes of a failover, as the answers during fencing show them."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What the fsspec file system does before it reaches a cluster."""
+"""The behaviour of the fsspec file system before it reaches a cluster."""
 
 from __future__ import annotations
 
