@@ -105,7 +105,8 @@ def test_acknowledged_writes_survive_sigkill_of_all_processes(cluster: MiniClust
 
 
 def test_a_namenode_falls_back_to_its_older_image(cluster: MiniCluster) -> None:
-    wait_for("two images", lambda: len(images(cluster, "nn1")) == 2)
+    # A SIGKILL just after a checkpoint leaves a third image, until the next checkpoint purges it.
+    wait_for("two images", lambda: len(images(cluster, "nn1")) >= 2)
     cluster.down()
     newest = images(cluster, "nn1")[max(images(cluster, "nn1"))]
     bad = bytearray(newest.read_bytes())
