@@ -12,14 +12,14 @@ from bench.report.figures import Figures
 from bench.report.rows import progress
 from bench.servers.clusters import Installed
 from tests.interop import hadoop
-from tests.interop.uneven_cluster import TOOLS, UnevenCluster
+from tests.interop.uneven_cluster import UnevenCluster
 from tests.support.real.commands import HDFSD
 from tests.support.real.small_volumes import BY_POOL
 
 MIB = 1 << 20
 BLOCK_BYTES = 32 * MIB
-BLOCKS = 96
-"""The number of blocks on two DataNodes. A third of them belong on the new one."""
+BLOCKS = 64
+"""The number of blocks on the first DataNode. Half of them belong on the new one."""
 SETTINGS = {"dfs.heartbeat.interval": "3", "dfs.namenode.redundancy.interval.seconds": "3"}
 """Hadoop's defaults, which the clusters of the tests shorten."""
 
@@ -36,12 +36,12 @@ def measure(side: str, figures: Figures) -> None:
             words = (*BY_POOL, "-threshold", "5")
             command = [*HDFSD, "--config", str(cluster.conf), "balancer", *words]
             if kind == hadoop.HADOOP:
-                command = programs.command(cluster.conf, TOOLS["balancer"], *words)
+                command = cluster.java_tool("balancer", *words)
             os.sync()
             began_s = monotonic()
             done = subprocess.run(command, capture_output=True, text=True, timeout=600, check=False)
             took_s = monotonic() - began_s
-            moved_mib = cluster.replicas("dn2") * BLOCK_BYTES / MIB
+            moved_mib = cluster.replicas("dn1") * BLOCK_BYTES / MIB
     if done.returncode:
         figures.fail("balancer", f"exit code {done.returncode}: {done.stdout[-500:]}")
         print(f"  {side:<7}balancer failed: {done.stdout}{done.stderr[-2000:]}", flush=True)

@@ -1,4 +1,4 @@
-"""Adapter. A cluster whose third DataNode is empty, for balancers and movers of either kind."""
+"""Adapter. A cluster whose second DataNode is empty, for balancers and movers of either kind."""
 
 from __future__ import annotations
 
@@ -15,12 +15,15 @@ TOOLS = {
     "balancer": "org.apache.hadoop.hdfs.server.balancer.Balancer",
     "mover": "org.apache.hadoop.hdfs.server.mover.Mover",
 }
-VOLUMES = {"dn0": ("DISK", "ARCHIVE"), "dn1": ("DISK",), "dn2": ("DISK",)}
-"""The storage types of each DataNode. The mover has to move within dn0, and to it."""
+WITHOUT_METRICS = "-Dhadoop.metrics.init.mode=STANDBY"
+"""The JVM's option without which the balancer of Hadoop 3.4.1 ends in its second iteration, on any
+cluster: it registers its metrics twice."""
+VOLUMES = {"dn0": ("DISK",), "dn1": ("DISK", "ARCHIVE")}
+"""The storage types of each DataNode. The mover has to move within dn1, and to it."""
 
 
 class UnevenCluster(SingleCluster):
-    """A NameNode and three DataNodes of one kind. Each volume could hold all blocks twice."""
+    """A NameNode and two DataNodes of one kind. Each volume could hold all blocks twice."""
 
     def __init__(
         self, hadoop: Hadoop, kind: str, block_bytes: int, blocks: int, overrides: Mapping[str, str]
@@ -28,6 +31,8 @@ class UnevenCluster(SingleCluster):
         self._block_bytes, self._blocks = block_bytes, blocks
         settings = small_volumes(hadoop.root, 2 * blocks * block_bytes) | {
             "dfs.blocksize": str(block_bytes),
+            # Hadoop's balancer computes amounts from the capacity of the whole disk.
+            "dfs.balancer.max-size-to-move": str(blocks // 2 * block_bytes),
             "dfs.balancer.getBlocks.min-block-size": "1024",
             "dfs.namenode.redundancy.considerLoad": "false",
             "dfs.namenode.redundancy.interval.seconds": "1",
@@ -43,16 +48,16 @@ class UnevenCluster(SingleCluster):
         return own | {"dfs.datanode.data.dir": ",".join(volumes)}
 
     def create_uneven(self) -> None:
-        """Starts the cluster, and writes the file /data before dn2 joins."""
-        kind = self.kind_of.pop("dn2")
+        """Starts the cluster, and writes the file /data before dn1 joins."""
+        kind = self.kind_of.pop("dn1")
         self.prepare("nn", "-format", *UNATTENDED, kind=HDFSD)
-        self.start("nn", "dn0", "dn1")
+        self.start("nn", "dn0")
         self.wait_until_writable("nn")
         with (self.local / "data").open("wb") as file:
             for _ in range(self._blocks):
                 file.write(os.urandom(self._block_bytes))
         self.shell_of(HDFSD).must("dfs", "-put", "data", "/data")
-        self.start("dn2", kind=kind)
+        self.start("dn1", kind=kind)
         self.wait_until_writable("nn")
 
         def is_reported() -> bool:
@@ -62,9 +67,14 @@ class UnevenCluster(SingleCluster):
 
         self.processes.wait_for("the DataNodes report their usage", is_reported)
 
+    def java_tool(self, name: str, *words: str) -> list[str]:
+        java, *rest = self.hadoop.command(self.conf, TOOLS[name], *words)
+        return [java, WITHOUT_METRICS, *rest]
+
     def tool(self, kind: str, name: str, *words: str) -> subprocess.CompletedProcess[bytes]:
         if kind == HADOOP:
-            return self.hadoop.run(self.conf, TOOLS[name], *words)
+            command = self.java_tool(name, *words)
+            return subprocess.run(command, capture_output=True, timeout=300, check=False)
         return run_hdfsd("--config", str(self.conf), name, *words)
 
     def replicas(self, name: str, storage_type: str = "DISK") -> int:

@@ -47,6 +47,7 @@ class LeavingProgress:
 
     @classmethod
     def of(cls, info: hdfs.DatanodeInfoProto) -> LeavingProgress | None:
-        found = {field.field_number: field.data for field in UnknownFieldSet(info)}
+        fields = UnknownFieldSet(info)
+        found = {fields[at].field_number: fields[at].data for at in range(len(fields))}
         values = [value for number in FIELDS if isinstance(value := found.get(number), int)]
         return cls(*values) if len(values) == len(FIELDS) else None

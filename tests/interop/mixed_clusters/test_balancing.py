@@ -16,7 +16,7 @@ pytestmark = [pytest.mark.interop, pytest.mark.timeout(600)]
 BLOCKS = 24
 TOKENS = {"dfs.block.access.token.enable": "true"}
 ENCRYPTED = TOKENS | {"dfs.encrypt.data.transfer": "true"}
-ROW = r"(?m)^\w{3} \d+, \d{4}, \d+:\d\d:\d\d.[AP]M +0 +[\d.]+ MB +[\d.]+ [KM]B +[\d.]+ MB +\d+  hdfs://"
+ROW = r"(?m)^\w{3} \d+, \d{4}, \d+:\d\d:\d\d.[AP]M +0 +[\d.]+ MB +[\d.]+ [KMGT]B +[\d.]+ MB +\d+  hdfs://"
 
 
 @pytest.mark.parametrize(
@@ -36,12 +36,12 @@ def test_balancer_and_mover(
         said = output_of(cluster.tool(tools, "balancer", *BY_POOL, "-threshold", "5"))
         assert re.search(ROW, said), said
         assert "The cluster is balanced. Exiting...\n" in said
-        assert 6 <= cluster.replicas("dn2") <= 10
+        assert 11 <= cluster.replicas("dn1") <= 13
 
         shell.must("storagepolicies", "-setStoragePolicy", "-path", "/data", "-policy", "COLD")
         said = output_of(cluster.tool(tools, "mover", "-p", "/data"))
         assert "Mover Successful: all blocks satisfy the specified storage policy." in said
-        assert cluster.replicas("dn0", "ARCHIVE") == BLOCKS
+        assert cluster.replicas("dn1", "ARCHIVE") == BLOCKS
         cluster.processes.wait_for(
             "the old replicas are deleted",
             lambda: (
