@@ -126,7 +126,7 @@ def test_java_reads_over_the_socket_without_descriptors(cluster: Cluster) -> Non
     java = cluster.java("traffic", *only_traffic.split())
     cluster.dfs("-put", cluster.file_with(DATA), "/traffic")
     assert java("read /traffic") == f"{zlib.crc32(DATA)} 0"
-    assert "domain" not in cluster.log("traffic").lower()
+    assert java("socket /traffic") == "true"
 
 
 @pytest.mark.soak

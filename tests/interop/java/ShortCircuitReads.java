@@ -10,6 +10,7 @@ import org.apache.hadoop.fs.ReadOption;
 import org.apache.hadoop.hdfs.DistributedFileSystem;
 import org.apache.hadoop.hdfs.HdfsConfiguration;
 import org.apache.hadoop.hdfs.client.HdfsDataInputStream;
+import org.apache.hadoop.hdfs.protocol.DatanodeInfo;
 import org.apache.hadoop.hdfs.shortcircuit.ShortCircuitReplica;
 
 /** Reads files with Hadoop's client, and shows how. It answers each line of its input with one. */
@@ -43,6 +44,13 @@ public class ShortCircuitReads {
         ByteBuffer mapped = in.read(null, 4096, EnumSet.noneOf(ReadOption.class));
         in.releaseBuffer(mapped);
         return in.getReadStatistics().getTotalZeroCopyBytesRead();
+      }
+      if (words[0].equals("socket")) {
+        in.readAllBytes();
+        DatanodeInfo datanode = in.getCurrentDatanode();
+        in.close();
+        // The client keeps the connection of a finished read; `true` asks for a domain socket.
+        return files.getClient().getClientContext().getPeerCache().get(datanode, true) != null;
       }
       CRC32 crc = new CRC32();
       crc.update(in.readAllBytes());
