@@ -74,7 +74,7 @@ async def permissions(side: Side) -> list[object]:
         ("mkdirs", "@/team/a", True),
         ("setPermission", "@/team", 0o1777),
         ("mkdirs", "@/acl", False),
-        ("modifyAclEntries", "@/acl", "default:user:ann:rwx"),
+        ("modifyAclEntries", "@/acl", "d:u:ann:rwx"),
     )
     await side.call("setOwner", src="/k/team", username="ann")
     modes = {"masked": mode(0o700), "unmasked": mode(0o777)}
