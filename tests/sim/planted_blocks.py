@@ -10,7 +10,7 @@ from typing import Any
 from pytest import MonkeyPatch  # noqa: PT013
 
 from hdfsd.base.errors import CorruptData, ReplicaNotFound
-from hdfsd.blocks import decommission, reconcile
+from hdfsd.blocks import decommission, reconcile, redundancy
 from hdfsd.blocks.blockmap import CorruptReason
 from hdfsd.blocks.manager_parts.reports import ReplicaReports
 from hdfsd.blocks.manager_parts.status import BlockStatus
@@ -184,3 +184,17 @@ def drop_the_whole_last_chunk_after_a_crash(patch: MonkeyPatch) -> None:
         return valid
 
     wrap(patch, replica_loader, "validated_length", length)
+
+
+def follow_every_delete_hint(patch: MonkeyPatch) -> None:
+    def choose(original: Any, replicas: Any, datanodes: Any, hint: Any, **options: Any) -> Any:
+        hinted = (storage for storage in replicas if storage.node is hint)
+        return next(hinted, None) or original(replicas, datanodes, hint, **options)
+
+    wrap(patch, redundancy, "choose_excess_replica", choose)
+    patch.setattr(redundancy, "ensure", lambda *arguments: None)
+    patch.setattr(Redundancy, "_shortfall", lambda self, row, nodes: (0, 0))
+
+
+def leave_misplaced_blocks_where_they_are(patch: MonkeyPatch) -> None:
+    patch.setattr(Redundancy, "is_misplaced", lambda self, row: False)

@@ -12,7 +12,7 @@ from functools import partial
 import pytest
 
 from hdfsd.datanode.volumes import replica_files as files
-from hdfsd.sim.blocks.faults import ROLLING_RESTART, ROLLING_STOP
+from hdfsd.sim.blocks.faults import KILL_RACK, ROLLING_RESTART, ROLLING_STOP
 from hdfsd.sim.blocks.seeds import run_seed
 from tests.sim import planted_blocks as bugs
 from tests.sim.planted import Plant, must_be_found
@@ -98,6 +98,28 @@ def test_block_tokens_work_through_failovers_and_restarts(faults: tuple[str, ...
     result = run_seed(1, only=faults, tokens=True)
     assert result.failure == ""
     assert all(result.counts[kind] for kind in ("faults", "operations", "reads"))
+
+
+@pytest.mark.parametrize(
+    ("plant", "fault", "first_seed", "found"),
+    [
+        (bugs.follow_every_delete_hint, "full report", 109, "P5 at .* now in only one rack"),
+        (bugs.leave_misplaced_blocks_where_they_are, KILL_RACK, 175, "P12: .* stays in one rack"),
+    ],
+)
+def test_a_planted_bug_of_racks_is_found(
+    monkeypatch: pytest.MonkeyPatch, plant: Plant, fault: str, first_seed: int, found: str
+) -> None:
+    plant(monkeypatch)
+    run = partial(run_seed, only=(fault,), racks=True)
+    must_be_found(run, range(first_seed, first_seed + 100), found)
+
+
+def test_moves_keep_replicas_and_racks_while_daemons_are_killed() -> None:
+    faults = (KILL_RACK, "kill datanode at a step", "kill the active", "full report")
+    result = run_seed(109, only=faults, racks=True)
+    assert result.failure == ""
+    assert all(result.counts[kind] for kind in ("faults", "moves", "reads"))
 
 
 def test_a_seed_gives_the_same_run_again_and_leaves_the_real_system_in_place() -> None:

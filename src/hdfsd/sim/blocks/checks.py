@@ -2,6 +2,7 @@
 
 - P5: the last good replica of a block is not deleted, and a DataNode is not decommissioned or in
   maintenance while it has the only one.
+- P5: no deletion, such as that after a move, leaves a block with too few good replicas or racks.
 - P8: no good replica is marked corrupt.
 - P12: `unfinished` names the work that remains after all faults have ended.
 
@@ -12,7 +13,7 @@ system can keep a promise whose last replica is destroyed.
 from __future__ import annotations
 
 import posixpath
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
 from functools import partial
 
@@ -50,7 +51,9 @@ class StoredReplica:
 
 
 class BlockChecker:
-    def __init__(self, cluster: BlockCluster) -> None:
+    def __init__(self, cluster: BlockCluster, replication_min: int = 1) -> None:
+        """`replication_min` is the lowest replication that any file of the run has."""
+        self._replication_min = replication_min
         self._cluster = cluster
         self._report = cluster.checker.report_violation
         self.damage: dict[int, Damage] = {}
@@ -83,12 +86,12 @@ class BlockChecker:
             if found := blocks.get(beside) or blocks.get(f"{volume}:{name}"):
                 yield StoredReplica(node, block_id, stamp, found[0], meta_path, found[1], file)
 
-    def _good_nodes(self, blocks: BlockMap) -> dict[BlockId, set[str]]:
-        """Returns the DataNodes with a good replica, for each block that has one."""
+    def _good_nodes(self, blocks: BlockMap, only: BlockId | None = None) -> dict[BlockId, set[str]]:
+        """Returns the DataNodes with a good replica, for each block that has one, or for `only`."""
         found: dict[BlockId, set[str]] = {}
         for node in self._cluster.disks:
             for replica in self.replicas_on(node):
-                if self._is_good(replica, blocks):
+                if only in (None, replica.block_id) and self._is_good(replica, blocks):
                     found.setdefault(replica.block_id, set()).add(node)
         return found
 
@@ -146,12 +149,14 @@ class BlockChecker:
             self._report("P11", f"Hadoop would believe the outdated {current}/replicas on {node}")
         if "/tmp/" in target and "/tmp/" not in source:
             self._check_deletion(node, block_id, target)
+            if self._cluster.racks:
+                self._check_remaining(node, block_id, source)
 
     def _check_deletion(self, node: str, block_id: BlockId, target: str) -> None:
         """Checks a deletion, which begins with the move of the block file to `tmp`."""
         blocks, disk = self._cluster.newest_state().blocks.blocks, self._cluster.disks[node]
         row = blocks.row(block_id)
-        if row == NO_ROW or not disk.file(target).data or block_id in self._good_nodes(blocks):
+        if row == NO_ROW or not disk.file(target).data or self._good_nodes(blocks, block_id):
             return
         if row in blocks.open and blocks.open[row].copy_of is not None:
             return  # A repeated truncation replaces its earlier copy.
@@ -162,6 +167,28 @@ class BlockChecker:
             damage.is_lost = True
         elif blocks.is_complete(row) or blocks.length(row):
             self._report("P5", f"{node} deleted the last good replica of {blocks.block(row)}")
+
+    def _check_remaining(self, node: str, block_id: BlockId, source: str) -> None:
+        """Checks the replicas and racks that remain when an undamaged block loses a replica."""
+        blocks = self._cluster.newest_state().blocks.blocks
+        row = blocks.row(block_id)
+        if row == NO_ROW or not blocks.is_complete(row) or f"/{layout.FINALIZED}/" not in source:
+            return
+        block = blocks.block(row)
+        meta = f"{posixpath.dirname(source)}/{layout.meta_name(block_id, block.gen_stamp)}"
+        is_damaged = any(one == block_id for one, _ in self._counted_s)
+        if is_damaged or self._cluster.disks[node].find(meta) is None:
+            return
+        left = self._good_nodes(blocks, block_id).get(block_id, set())
+        if node in left:
+            return  # The replica has moved to another volume.
+        if len(left) < self._replication_min:
+            self._report("P5", f"{node} deleted {block}, which has only {len(left)} good replicas")
+        elif self._racks_of(left) < min(self._racks_of({node, *left}), self._replication_min, 2):
+            self._report("P5", f"{node} deleted {block}, which is now in only one rack")
+
+    def _racks_of(self, nodes: Iterable[str]) -> int:
+        return len({self._cluster.racks.get(node) for node in nodes})
 
     def check(self) -> None:
         """Checks the invariants that must hold at every moment. The run calls it periodically."""
@@ -220,7 +247,7 @@ class BlockChecker:
         for node in manager.decommission.leaving:
             return f"{node.host} is still leaving"
         good = self._good_nodes(blocks)
-        in_service = sum(node.in_service for node in live.values())
+        in_service = {name for name, node in live.items() if node.in_service}
         for row in blocks.rows():
             block, counts = blocks.block(row), manager.redundancy.counts(row)
             counted = {storage.node.host for storage in blocks.good_holders(row)}
@@ -228,7 +255,9 @@ class BlockChecker:
                 return f"{block} is {blocks.state(row).name}"
             if bad := counted - good.get(block.block_id, set()):
                 return f"the bad replica of {block} on {min(bad)} counts as good"
-            wanted = min(manager.redundancy.wanted(row, counts), in_service)
+            wanted = min(manager.redundancy.wanted(row, counts), len(in_service))
             if not wanted <= counts.live <= blocks.replication(row) or counts.corrupt:
                 return f"{block} should have {wanted} replicas: {counts}"
+            if self._racks_of(counted & in_service) < min(wanted, self._racks_of(in_service), 2):
+                return f"{block} stays in one rack"
         return ""

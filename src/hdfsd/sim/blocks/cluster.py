@@ -9,6 +9,7 @@ from typing import Any
 from hdfsd.base.errors import HdfsdError
 from hdfsd.base.ids import Address
 from hdfsd.blocks.host_lists import HostLists
+from hdfsd.blocks.topology.sources import RackSource
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.settings.datanode import DataNodeSettings
 from hdfsd.datanode.server import DataNodeServer
@@ -16,6 +17,7 @@ from hdfsd.namenode.calls.operator_files import OperatorFiles
 from hdfsd.namenode.state.state import NameNodeState
 from hdfsd.ports.http import HttpRequest, HttpResponse
 from hdfsd.rpc.client import RpcClient
+from hdfsd.sim.blocks.hardware import Hardware
 from hdfsd.sim.blocks.system import System
 from hdfsd.sim.cluster import RPC_PORT, USER, Cluster, Layout
 from hdfsd.sim.ports.volume_disk import VolumeDisk
@@ -36,10 +38,19 @@ class BlockCluster(Cluster):
     """Two NameNodes with their controllers, a JournalNode, and DataNodes with two volumes."""
 
     def __init__(
-        self, world: SimWorld, options: Mapping[str, str], *, datanodes: int, restart_ms: int
+        self,
+        world: SimWorld,
+        options: Mapping[str, str],
+        *,
+        datanodes: int,
+        restart_ms: int,
+        hardware: Hardware | None = None,
     ) -> None:
+        self.racks = hardware.racks if hardware else {}
+        """The rack of each DataNode, which is empty in a cluster without a topology."""
+        second_type = hardware.second_type if hardware else "DISK"
         own = {
-            "dfs.datanode.data.dir": ",".join(VOLUMES),
+            "dfs.datanode.data.dir": f"{VOLUMES[0]},[{second_type}]{VOLUMES[1]}",
             "dfs.datanode.failed.volumes.tolerated": "1",
         }
         super().__init__(
@@ -48,7 +59,9 @@ class BlockCluster(Cluster):
         self.conf = Configuration.parse([], self.options)
         self.host_lists = HostLists()
         """What the NameNodes find when they read their lists of DataNodes."""
-        self.operator_files = OperatorFiles(lambda: self.host_lists)
+        self.operator_files = OperatorFiles(
+            lambda: self.host_lists, read_rack_source=lambda: RackSource(self.racks)
+        )
         self.disks: dict[str, VolumeDisk] = {}
         """The disks of the DataNodes, by the names of their machines."""
         self._last_active: NameNodeState | None = None

@@ -2,6 +2,7 @@
 
 - DataNodes are killed, frozen and lose power, at a random time or at one of their next steps on the
   disk; all of them may lose power at once;
+- all DataNodes of a rack are killed;
 - they are cut off from each other, from the clients or from a NameNode;
 - a volume fails, and later comes back as it was or empty; a bit of a replica flips;
 - the active NameNode is killed, frozen or asked to fail over; both NameNodes are killed;
@@ -60,6 +61,8 @@ FAULTS = (
     "half a copy",
     "hadoop in between",
 )
+KILL_RACK = "kill a rack"
+"""The fault that only a cluster with racks has."""
 POLL_S = 0.05
 STEPS_MAX = 12
 
@@ -92,6 +95,7 @@ class BlockFaults(Nemesis):
             "kill datanode": lambda: self._kill(self._some()),
             "kill datanode at a step": lambda: self._at_a_step(self._kill),
             "kill all datanodes": lambda: self._kill(*self._names),
+            KILL_RACK: self._kill_rack,
             "freeze datanode": lambda: self._pause(self._node(self._some()).process),
             "cut": self._cut_two,
             "cut off a datanode": self._cut_off,
@@ -136,6 +140,11 @@ class BlockFaults(Nemesis):
     def _kill(self, *names: str) -> None:
         for name in names:
             self._repair_later(self._stop(name))
+
+    def _kill_rack(self) -> None:
+        racks = self._cluster.racks
+        rack = racks.get(self._some())
+        self._kill(*(name for name in self._names if racks.get(name) == rack))
 
     def _power(self, *names: str) -> None:
         for name in names:

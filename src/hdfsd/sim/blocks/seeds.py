@@ -3,7 +3,8 @@
 The faults are in sim.blocks.faults, the clients in sim.blocks.workload, and the checks in
 sim.blocks.file_model and sim.blocks.checks. After all faults are repaired, every recovery and
 decommission must end without a further request, every block must have its replicas, and every file
-is read.
+is read. Some seeds have racks, storage types and a mover (sim.blocks.hardware, sim.blocks.mover);
+there every block must also return to its racks and types.
 """
 
 from __future__ import annotations
@@ -15,7 +16,16 @@ from dataclasses import dataclass, replace
 from hdfsd.sim.blocks.checks import BlockChecker
 from hdfsd.sim.blocks.client import BlockClient
 from hdfsd.sim.blocks.cluster import BlockCluster
-from hdfsd.sim.blocks.faults import DESTRUCTIVE, FAULTS, ROLLING_RESTART, ROLLING_STOP, BlockFaults
+from hdfsd.sim.blocks.faults import (
+    DESTRUCTIVE,
+    FAULTS,
+    KILL_RACK,
+    ROLLING_RESTART,
+    ROLLING_STOP,
+    BlockFaults,
+)
+from hdfsd.sim.blocks.hardware import DATANODES, Hardware, draw_hardware
+from hdfsd.sim.blocks.mover import Mover
 from hdfsd.sim.blocks.system import simulated_system
 from hdfsd.sim.blocks.workload import Workload, Writer, keep_reading
 from hdfsd.sim.checkers import Violation
@@ -29,6 +39,7 @@ LIVENESS_S = 90
 """Virtual time within which a repaired cluster must have finished its work."""
 CHECK_S = 0.1
 TOKENS_CHANCE = 0.3
+RACKS_CHANCE = 0.4
 CALM_CHANCE = 0.08
 CALM = ((ROLLING_RESTART,), (ROLLING_STOP,))
 """If one of these is the only fault, writers must not fail either."""
@@ -72,6 +83,7 @@ class BlockMix:
     pause_s: float
     network: NetworkFaults
     options: dict[str, str]
+    hardware: Hardware | None = None
 
     def has_only(self, fault: str) -> bool:
         return self.pace.faults == (fault,) and self.network.reset_mean_ms is None
@@ -81,7 +93,7 @@ class BlockMix:
         return (
             f"{self.pace.describe()}; {self.datanodes} DataNodes, {self.writers} writers,"
             f" replication {self.replications}; resets {self.network.reset_mean_ms}; {limits}"
-        )
+        ) + (f"; {self.hardware.describe()}" if self.hardware else "")
 
 
 def draw(dice: SimDice, only: tuple[str, ...] = ()) -> BlockMix:
@@ -134,15 +146,37 @@ def token_options(dice: SimDice) -> dict[str, str]:
     }
 
 
+def with_racks(mix: BlockMix, dice: SimDice, *, may_kill_racks: bool) -> BlockMix:
+    """Returns the parameters for a cluster with racks, storage types and a mover."""
+    faults = mix.pace.faults + ((KILL_RACK,) if may_kill_racks and dice.chance(0.5) else ())
+    return replace(
+        mix,
+        pace=replace(mix.pace, faults=faults),
+        datanodes=DATANODES,
+        replications=dice.pick(((2,), (3,), (2, 3), (1, 2, 3))),
+        hardware=draw_hardware(dice),
+    )
+
+
 def run_seed(
-    seed: int, *, watch: Watch | None = None, only: tuple[str, ...] = (), tokens: bool = False
+    seed: int,
+    *,
+    watch: Watch | None = None,
+    only: tuple[str, ...] = (),
+    tokens: bool = False,
+    racks: bool = False,
 ) -> SeedResult:
     """Runs one seed from start to verdict, with the faults in `only` if there are any. It has block
-    tokens with `tokens`, and by chance if the faults are drawn."""
+    tokens with `tokens` and racks with `racks`, and each by chance if the faults are drawn."""
     dice = SimDice(f"blocks {seed}")
     mix, token_dice = draw(dice.fork("mix"), only), dice.fork("block tokens")
-    if tokens or (not only and token_dice.chance(TOKENS_CHANCE)):
+    if tokens := tokens or (not only and not racks and token_dice.chance(TOKENS_CHANCE)):
         mix = replace(mix, options=mix.options | token_options(token_dice))
+    rack_dice = dice.fork("racks")
+    # The simulated mover has no keys, so it can't make the tokens that a move needs.
+    may_have_racks = not only and not tokens and mix.pace.faults not in CALM
+    if racks or (may_have_racks and rack_dice.chance(RACKS_CHANCE)):
+        mix = with_racks(mix, rack_dice, may_kill_racks=not only)
     world = SimWorld(f"world of blocks {seed}")
     if watch is not None:
         watch(world)
@@ -159,9 +193,13 @@ class BlockRun:
         self._world = world
         self._mix = mix
         self.cluster = BlockCluster(
-            world, OPTIONS | mix.options, datanodes=mix.datanodes, restart_ms=dice.pick((30, 300))
+            world,
+            OPTIONS | mix.options,
+            datanodes=mix.datanodes,
+            restart_ms=dice.pick((30, 300)),
+            hardware=mix.hardware,
         )
-        self._checker = BlockChecker(self.cluster)
+        self._checker = BlockChecker(self.cluster, min(mix.replications))
         self._outside = world.add_machine("outside")
         self._faults = BlockFaults(self.cluster, self._checker, mix.pace, dice, self._outside)
         self._work = Workload(
@@ -189,6 +227,8 @@ class BlockRun:
             tasks.append(loop.create_task(self._keep_checking()))
             clients = [self._start(f"writer{n}", self._write) for n in range(self._mix.writers)]
             clients.append(self._start("reader", lambda client: keep_reading(client, self._work)))
+            if (hardware := self._mix.hardware) is not None:
+                clients.append(self._start("mover", lambda c: Mover(c, self._work, hardware).run()))
             await self._faults.inject_faults(
                 self._mix.network, lambda: bool(cluster.checker.violations)
             )
@@ -252,4 +292,8 @@ class BlockRun:
         for file in [*writer.files, *(f for files in writer.snapshots.values() for f in files)]:
             if failure := client.read(file)[1]:
                 return f"{file.path} can't be read: {failure}"
+        if (hardware := self._mix.hardware) is not None:
+            mover = Mover(client, self._work, hardware)
+            obstacles = [mover.satisfy(file.path) for file in writer.files]
+            return next(filter(None, obstacles), "")
         return ""

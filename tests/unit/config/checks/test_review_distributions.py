@@ -1,8 +1,9 @@
-"""The security settings that Hadoop's distributions generate start hdfsd's daemons."""
+"""The settings that Hadoop's distributions generate start hdfsd's daemons."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping
+from pathlib import Path
 
 import pytest
 
@@ -14,6 +15,7 @@ from hdfsd.config.settings.http_authentication import HttpAuthentication
 from hdfsd.config.settings.security import Role, SecuritySettings
 from hdfsd.config.web_addresses import WebServer
 from hdfsd.security.kerberos.names import NameRules
+from tests.support.distributions import site_of
 
 SECURE = {
     "fs.defaultFS": "hdfs://node1:8020",
@@ -123,8 +125,8 @@ def site(keys: Mapping[str, str]) -> Configuration:
 
 
 @pytest.mark.parametrize("name", SITES)
-def test_the_daemons_accept_the_settings(name: str) -> None:
-    conf = site(SITES[name])
+def test_the_daemons_accept_the_settings(name: str, tmp_path: Path) -> None:
+    conf = site({**site_of(name, tmp_path, "/run/hdfs"), **SITES[name]})
     for daemon in Daemon:
         found = review(conf, daemon)
         assert (found.refusals, found.ignored) == ((), ())
