@@ -8,14 +8,15 @@ import stat
 import time
 from collections.abc import Iterator
 from pathlib import Path
+from typing import Any
 
 import pytest
 
 from hdfsd.testing import Cluster
+from hdfsd.wire.messages import client_namenode
 from tests.support.real.commands import output_of, run_hdfsd
 from tests.support.real.mini_cluster import PATIENT
 from tests.support.waiting import PATIENCE_S, wait_for
-from tests.system.witnesses import located
 
 pytestmark = [pytest.mark.system, pytest.mark.soak]
 
@@ -37,6 +38,11 @@ def secure(kerberos: None) -> Iterator[Cluster]:
 
 def hdfsd(cluster: Cluster, *words: str) -> str:
     return output_of(run_hdfsd(*words, env=cluster.env))
+
+
+def located(cluster: Cluster, path: str) -> Any:
+    request = client_namenode.GetBlockLocationsRequestProto(src=path, offset=0, length=len(DATA))
+    return cluster.fs._session.hdfs.call_active("getBlockLocations", request).locations.blocks
 
 
 def files_of(cluster: Cluster, datanode: int, path: str) -> list[Path]:
