@@ -1,4 +1,4 @@
-"""`diskbalancer` of Hadoop and of hdfsd, against both DataNodes; each runs the other's plans."""
+"""`diskbalancer` of Hadoop and of hdfsd, against both clusters; each runs the other's plans."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ def cluster(hadoop: Hadoop, request: pytest.FixtureRequest) -> Iterator[SingleCl
         "dfs.datanode.hostname": "127.0.0.1",
         "dfs.blocksize": "1m",
     }
-    with SingleCluster(hadoop, {"nn": HDFSD, "dn": request.param}, settings) as cluster:
+    with SingleCluster(hadoop, dict.fromkeys(("nn", "dn"), request.param), settings) as cluster:
         cluster.create()
         (hadoop.root / "source").write_bytes(os.urandom(capacity // 3300))
         ours = OurShell(cluster.conf, hadoop.root)
