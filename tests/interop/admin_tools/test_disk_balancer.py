@@ -47,9 +47,12 @@ def cluster(hadoop: Hadoop, request: pytest.FixtureRequest) -> Iterator[SingleCl
 
 
 def comparable(shell: Shell, path: str) -> Any:
-    """Returns a plan without the figures that differ from one plan to the next."""
+    """Returns a plan without the figures that differ from one plan to the next, and without the
+    usage of volumes, which Hadoop shows as it will be afterwards."""
     text = shell.must("dfs", "-cat", path)
-    return json.loads(re.sub(r'"(timeStamp|volumeSetID|used)":[^,}]+', r'"\1":0', text))
+    return json.loads(
+        re.sub(r'"(timeStamp|volumeSetID|used|volumeDataDensity)":[^,}]+', r'"\1":0', text)
+    )
 
 
 def without_sizes(text: str) -> str:
@@ -74,7 +77,9 @@ def test_both_tools_agree_and_run_each_others_plans(cluster: SingleCluster) -> N
     printed = java.must(*PLAN, "-v", "-out", "/java")
     assert ours.must(*PLAN, "-v", "-out", "/ours") == printed.replace("/java/", "/ours/")
     plans = ["/java/127.0.0.1.plan.json", "/ours/127.0.0.1.plan.json"]
-    assert comparable(ours, plans[1]) == comparable(ours, plans[0])
+    assert comparable(ours, plans[1]) == comparable(ours, plans[0]), ours.must(
+        "dfs", "-cat", *plans
+    )
     moved = 0
     for shell, plan in zip((ours, java), plans, strict=True):
         shell.must("diskbalancer", "-execute", plan)
