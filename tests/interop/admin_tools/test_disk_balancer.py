@@ -48,10 +48,10 @@ def cluster(hadoop: Hadoop, request: pytest.FixtureRequest) -> Iterator[SingleCl
 
 def comparable(shell: Shell, path: str) -> Any:
     """Returns a plan without the figures that differ from one plan to the next, and without the
-    usage of volumes, which Hadoop shows as it will be afterwards."""
+    state of volumes, which Hadoop shows as it will be afterwards."""
     text = shell.must("dfs", "-cat", path)
     return json.loads(
-        re.sub(r'"(timeStamp|volumeSetID|used|volumeDataDensity)":[^,}]+', r'"\1":0', text)
+        re.sub(r'"(timeStamp|volumeSetID|used|volumeDataDensity|skip)":[^,}]+', r'"\1":0', text)
     )
 
 
@@ -80,13 +80,13 @@ def test_both_tools_agree_and_run_each_others_plans(cluster: SingleCluster) -> N
     assert comparable(ours, plans[1]) == comparable(ours, plans[0]), ours.must(
         "dfs", "-cat", *plans
     )
-    moved = 0
     for shell, plan in zip((ours, java), plans, strict=True):
+        before = set(cluster.root.glob("data/dn2/**/blk_*.meta"))
         shell.must("diskbalancer", "-execute", plan)
         wait_for("the end", lambda: "PLAN_DONE" in ours.must("diskbalancer", "-query", address))
         status = same("-query", address, "-v")
-        moved += json.loads(status[status.index("[") :])[0]["workItem"]["blocksCopied"]
-        assert len(list(cluster.root.glob("data/dn2/**/blk_*.meta"))) == moved > 0
+        moved = json.loads(status[status.index("[") :])[0]["workItem"]["blocksCopied"]
+        assert len(set(cluster.root.glob("data/dn2/**/blk_*.meta")) - before) == moved > 0
         same("-cancel", plan)
     assert ours.ask("dfs", "-cat", "/file")[1] == (cluster.root / "source").read_bytes()
 
