@@ -22,7 +22,7 @@ from tests.support.real.socket_directory import short_circuit_settings, socket_d
 
 SETTINGS = {
     "dfs.permissions.enabled": "false",
-    "dfs.client.read.shortcircuit.streams.cache.size": "0",
+    "dfs.client.read.shortcircuit.streams.cache.size": "16",
 }
 
 
