@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from hdfsd.config.keys import DEPRECATED, HADOOP_KEYS, Effect
+from hdfsd.config.keys import DEPRECATED, HADOOP_KEYS, KEYS, Effect
 
 
 def test_every_row_is_a_key_with_its_default() -> None:
@@ -18,7 +18,16 @@ def test_former_names_are_not_in_it() -> None:
     assert set(HADOOP_KEYS) & set(DEPRECATED) == {"io.bytes.per.checksum"}
 
 
-def test_keys_that_are_obeyed_or_guards_have_a_note() -> None:
+def test_keys_that_are_obeyed_missing_or_guards_have_a_note() -> None:
     noted = {name for name, key in HADOOP_KEYS.items() if key.note}
-    effects = {Effect.OBEYED, Effect.GUARD}
+    effects = {Effect.OBEYED, Effect.MISSING, Effect.GUARD}
     assert noted == {name for name, key in HADOOP_KEYS.items() if key.effect in effects}
+
+
+def test_every_key_that_is_not_implemented_has_a_reason() -> None:
+    reasons = {
+        name: key.note if key.effect is Effect.MISSING else key.note.partition(", because ")[2]
+        for name, key in KEYS.items()
+        if key.effect in (Effect.MISSING, Effect.GUARD)
+    }
+    assert [name for name, reason in reasons.items() if not reason] == []
