@@ -101,7 +101,7 @@ def main(arguments: Sequence[str]) -> int:
     try:
         request = parse(words)
     except ConfigError as error:
-        print(f"{error}\n{USAGE}", file=sys.stderr)
+        print(f"{USAGE}\n\n{error}", file=sys.stderr)
         return WRONG_USE
     try:
         command = _Command(conf.with_overrides(request.overrides), request)
