@@ -9,7 +9,7 @@ import selectors
 import signal
 import subprocess
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from functools import partial
@@ -127,14 +127,15 @@ class RackScript:
         return output
 
     def _start(self, hosts: Sequence[str]) -> subprocess.Popen[bytes]:
-        start: Callable[[list[str]], subprocess.Popen[bytes]] = partial(
-            subprocess.Popen,
-            stdin=subprocess.DEVNULL,
-            stdout=subprocess.PIPE,
-            stderr=subprocess.PIPE,
-            start_new_session=True,
-            text=False,
-        )
+        def start(words: list[str]) -> subprocess.Popen[bytes]:
+            return subprocess.Popen(
+                words,
+                stdin=subprocess.DEVNULL,
+                stdout=subprocess.PIPE,
+                stderr=subprocess.PIPE,
+                start_new_session=True,
+            )
+
         try:
             return start([self.path, *hosts])
         except OSError as error:

@@ -6,11 +6,11 @@ import os
 from pathlib import Path
 
 import pytest
-from tests.support.real.socket_directory import socket_directory
 
 from tests.support.distributions import NAMES, RACK, site_of
 from tests.support.real.deployments import defined
 from tests.support.real.mini_cluster import SMALL, StartCluster
+from tests.support.real.socket_directory import socket_directory
 
 pytestmark = pytest.mark.system
 

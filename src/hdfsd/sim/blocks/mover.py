@@ -54,7 +54,7 @@ class Mover:
         wrong. Returns "" if all replicas are on the right types."""
         policy = POLICY_BY_NAME[self._hardware.policy]
         for block in self._blocks(path):
-            types = list(block.storageTypes)
+            types: list[int] = list(block.storageTypes)
             missing, unwanted = type_difference(policy.wanted_types(len(types)), types)
             if missing:
                 node = block.locs[types.index(unwanted[0])]
