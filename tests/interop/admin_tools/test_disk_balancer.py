@@ -77,9 +77,11 @@ def test_both_tools_agree_and_run_each_others_plans(cluster: SingleCluster) -> N
     printed = java.must(*PLAN, "-v", "-out", "/java")
     assert ours.must(*PLAN, "-v", "-out", "/ours") == printed.replace("/java/", "/ours/")
     plans = ["/java/127.0.0.1.plan.json", "/ours/127.0.0.1.plan.json"]
-    assert comparable(ours, plans[1]) == comparable(ours, plans[0]), ours.must(
-        "dfs", "-cat", *plans
-    )
+    expected, found = (comparable(ours, plan) for plan in plans)
+    # The files of the first plan may count as used in the second.
+    step = expected["volumeSetPlans"][0]
+    step["bytesToMove"] = pytest.approx(step["bytesToMove"], abs=10_000)
+    assert found == expected
     for shell, plan in zip((ours, java), plans, strict=True):
         before = set(cluster.root.glob("data/dn2/**/blk_*.meta"))
         shell.must("diskbalancer", "-execute", plan)
