@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import gc
 from collections.abc import Callable
-from typing import Any
+from typing import Any, cast
 
 import pytest
 
@@ -433,6 +433,9 @@ def test_there_and_back_a_thousand_times_leaves_nothing_behind() -> None:
                 await life.become_standby()
 
         def kept() -> tuple[int, int]:
+            # The simulated loop keeps up to 255 finished tasks, which the NameNode has let go.
+            for lane in cast(Any, asyncio.get_running_loop()).lanes:
+                lane.tasks = {task: None for task in lane.tasks if not task.done()}
             gc.collect()
             return len(asyncio.all_tasks()), len(gc.get_objects())
 
