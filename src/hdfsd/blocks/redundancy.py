@@ -682,7 +682,7 @@ class Redundancy:
     def _delete_corrupt(
         self, row: int, storage: Storage, block: Block, counts: ReplicaCounts
     ) -> None:
-        if counts.stale and not self._settings.delete_corrupt_at_once:
+        if counts.stale:
             self._postpone(block.block_id, self._blocks.holders(row))
             return
         self._blocks.remove_replica(row, storage)

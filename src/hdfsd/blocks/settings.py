@@ -80,8 +80,6 @@ class BlockSettings:
     """dfs.namenode.replqueue.threshold-pct: with None, the queues fill when safe mode ends."""
     deletion_delay_ms: int = 0
     """dfs.namenode.startup.delay.block.deletion.sec"""
-    delete_corrupt_at_once: bool = False
-    """dfs.namenode.corrupt.block.delete.immediately.enabled"""
     excess_timeout_ms: int | None = None
     """dfs.namenode.excess.redundancy.timeout-sec, or None if it is not set."""
     excess_checks_max: int | None = None

@@ -38,6 +38,12 @@ _PLAIN_DEFAULTS = {
 _OTHER_DEFAULTS = DEFAULTS.keys() - _PLAIN_DEFAULTS
 
 
+class BadValue(ConfigError):
+    """The error for the value of one key. `key` has the suffixes with which it is set."""
+
+    key = ""
+
+
 @dataclass(frozen=True, slots=True)
 class SetProperty:
     """One property as set: its raw text, whether later files may change it, and its source."""
@@ -108,6 +114,11 @@ class Configuration:
         entries = dict(self._entries)
         for key, value in overrides.items():
             entries[DEPRECATED.get(key, key)] = SetProperty(value, False, source)
+        return self._copy(entries, self._scopes)
+
+    def without(self, name: str) -> Configuration:
+        """Returns a copy in which the key is not set."""
+        entries = {key: entry for key, entry in self._entries.items() if key != name}
         return self._copy(entries, self._scopes)
 
     @classmethod
@@ -337,7 +348,9 @@ class Configuration:
 
     def _bad(self, key: str, text: str, wanted: str) -> ConfigError:
         name = self._find(key)[0]
-        return ConfigError(f"{name}={text!r} ({self.place(key)}): write {wanted}")
+        error = BadValue(f"{name}={text!r} ({self.place(key)}): write {wanted}")
+        error.key = name
+        return error
 
     def _default(self, key: str, default: _Value | None, wanted: str) -> _Value:
         if default is not None:

@@ -21,7 +21,7 @@ from hdfsd.daemons.real_ports import RealPorts, ports_with_conf_page
 from hdfsd.daemons.run_daemon import run_daemon
 from hdfsd.daemons.service_manager import service_manager
 from hdfsd.daemons.service_user import require_service_user
-from hdfsd.daemons.settings_check import check_settings
+from hdfsd.daemons.settings_check import check_settings, usable
 from hdfsd.datanode.namenodes.nameservice import Nameservice
 from hdfsd.datanode.replicas.dataset import ScanCounts
 from hdfsd.datanode.replicas.latency_watch import LatencyWatch
@@ -117,6 +117,13 @@ def _ip_of(host: str) -> str:
         return "127.0.0.1"
 
 
+def _read_settings(conf: Configuration) -> DataNodeSettings:
+    settings = DataNodeSettings.from_configuration(conf)
+    if settings.hostname is not None:
+        return settings
+    return replace(settings, hostname=host_of_interface(conf, "dfs.datanode.dns.interface"))
+
+
 def main(arguments: Sequence[str]) -> int:
     """Runs `hdfsd datanode` and returns its exit code."""
     conf, rest = configuration_of(arguments, anywhere=True)
@@ -126,9 +133,8 @@ def main(arguments: Sequence[str]) -> int:
     if rest[1:]:
         raise ConfigError(f"datanode {rest[0]} takes nothing more, not {' '.join(rest[1:])!r}")
     check_settings(conf, Daemon.DATANODE)
-    settings = DataNodeSettings.from_configuration(conf)
-    if settings.hostname is None:
-        settings = replace(settings, hostname=host_of_interface(conf, "dfs.datanode.dns.interface"))
+    conf = usable(conf, _read_settings)
+    settings = _read_settings(conf)
     require_service_user(conf, (directory.path for directory in settings.directories))
     rollback = option == DATANODE_ROLLBACK.name
     impersonation = impersonation_of(conf, arguments)

@@ -26,7 +26,7 @@ from hdfsd.daemons.real_ports import RealPorts, ports_of, ports_with_conf_page
 from hdfsd.daemons.run_daemon import run_daemon
 from hdfsd.daemons.service_manager import service_manager
 from hdfsd.daemons.service_user import require_service_user
-from hdfsd.daemons.settings_check import check_settings
+from hdfsd.daemons.settings_check import check_settings, usable
 from hdfsd.failover import server
 from hdfsd.failover.controller import FailoverController
 from hdfsd.failover.fence_methods import METHODS_KEY, check_for_directory, parse_methods
@@ -90,6 +90,7 @@ def main(arguments: Sequence[str]) -> int:
         force, interactive = FORCE.name in rest, NON_INTERACTIVE.name not in rest
         return uvloop.run(format_lock(settings, force=force, interactive=interactive))
     check_settings(conf, Daemon.FAILOVER)
+    conf = usable(conf)
     own = settings.namenode
     shared = shared_directory_of(conf, own.nameservice, own.node_id)
     code = uvloop.run(check(settings, shared))

@@ -18,7 +18,7 @@ from hdfsd.daemons.real_ports import RealPorts, ports_with_conf_page
 from hdfsd.daemons.run_daemon import run_daemon
 from hdfsd.daemons.service_manager import service_manager
 from hdfsd.daemons.service_user import require_service_user
-from hdfsd.daemons.settings_check import check_settings
+from hdfsd.daemons.settings_check import check_settings, usable
 from hdfsd.io.files.direct_io import DiskOfLogs
 from hdfsd.io.process.malloc_tuning import return_large_blocks
 from hdfsd.io.process.process_figures import this_process
@@ -95,6 +95,7 @@ def main(arguments: Sequence[str]) -> int:
     if rest:
         raise ConfigError(f"journalnode takes no argument {rest[0]!r}")
     check_settings(conf, Daemon.JOURNALNODE)
+    conf = usable(conf)
     settings = JournalNodeSettings.from_configuration(conf)
     require_service_user(conf, (settings.edits_dir, *settings.edits_dirs.values()))
     login = daemon_login(conf, Role.JOURNALNODE, settings.rpc.host)

@@ -18,7 +18,7 @@ from hdfsd.daemons.real_ports import RealPorts, ports_of, ports_with_conf_page
 from hdfsd.daemons.run_daemon import run_daemon
 from hdfsd.daemons.service_manager import report_status
 from hdfsd.daemons.service_user import require_service_user
-from hdfsd.daemons.settings_check import check_settings
+from hdfsd.daemons.settings_check import check_settings, usable
 from hdfsd.io.process.forked_writer import ForkingSnapshotWriter
 from hdfsd.io.process.malloc_tuning import return_large_blocks
 from hdfsd.io.process.process_figures import this_process
@@ -138,6 +138,7 @@ def main(arguments: Sequence[str]) -> int:
     conf, rest = configuration_of(arguments, anywhere=True)
     options = parse_options(rest)
     check_settings(conf, Daemon.SECONDARY)
+    conf = usable(conf, lambda found: SecondarySettings.from_configuration(found, is_local_host))
     settings = SecondarySettings.from_configuration(conf, is_local_host)
     if options.erase or not options.count:
         require_service_user(conf, (*settings.image_dirs, *settings.edits_dirs))

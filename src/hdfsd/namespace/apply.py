@@ -41,6 +41,7 @@ from hdfsd.namespace.state.inode import (
 from hdfsd.namespace.state.pending_recovery import PendingRecovery
 from hdfsd.namespace.state.snapshot import NO_SNAPSHOT, QUOTA_MAX, Snapshot, SnapshottableDirectory
 from hdfsd.namespace.state.snapshot_history import Freed
+from hdfsd.namespace.state.snapshot_sharing import ACCESS_TIMES, WRITES, is_shared
 from hdfsd.namespace.state.storage_policy import with_policy
 from hdfsd.namespace.state.tree import Namespace
 
@@ -346,7 +347,7 @@ def _update_blocks(
 def _close(ns: Namespace, op: ops.CloseOp, now_ms: int) -> Sequence[Effect]:
     row = _file(ns, op, op.path)
     effects = _update_blocks(ns, op, row, op.blocks, closing=True)
-    if ns.limits.capture_open_files is False:
+    if is_shared(ns, row, WRITES):
         history.record_modification(ns, row)
     ns.mtimes[row], ns.atimes[row] = op.mtime, op.atime
     return effects
@@ -527,7 +528,7 @@ def _set_owner(ns: Namespace, op: ops.SetOwnerOp, now_ms: int) -> Sequence[Effec
 
 def _times(ns: Namespace, op: ops.TimesOp, now_ms: int) -> Sequence[Effect]:
     row = _row(ns, op, op.path)
-    if op.mtime != -1 or not ns.limits.skip_access_times:
+    if op.mtime != -1 or not is_shared(ns, row, ACCESS_TIMES):
         history.record_modification(ns, row)
     if op.mtime != -1:
         ns.mtimes[row] = op.mtime

@@ -280,17 +280,16 @@ def test_p5_a_corrupt_replica_waits_for_stale_storages(world):
     assert world.commanded_deletions("b") == []
 
 
-@pytest.mark.parametrize("at_once", [False, True])
-def test_a_corrupt_replica_does_not_wait_if_the_user_says_so(worlds, at_once):
-    world = worlds(delete_corrupt_at_once=at_once)
+def test_a_corrupt_replica_waits_for_the_reports_after_a_failover(worlds):
+    world = worlds()
     what = world.add_block(replication=1)
     world.add_node("a")
     spread(world, "b", what)
     world.manager.lifecycle.become_standby()
     world.activate()
     world.received("a", world.block(0, stamp=1000))
-    assert world.commanded_deletions("a", "b") == [what.block_id] * at_once
-    assert world.holders(what) == (["b"] if at_once else ["a", "b"])
+    assert world.commanded_deletions("a", "b") == []
+    assert world.holders(what) == ["a", "b"]
 
 
 def test_only_so_many_deletions_at_a_time(worlds):

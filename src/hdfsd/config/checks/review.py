@@ -102,8 +102,20 @@ _ONLY_WITH_KERBEROS = frozenset(
     {"dfs.data.transfer.protection", "hadoop.rpc.protection", TYPE_KEY, *ANONYMOUS_KEYS}
 )
 """The protections that Hadoop silently drops without Kerberos."""
+_ONLY_IN_SECURE_CLUSTERS = frozenset(
+    {
+        "dfs.data.transfer.saslproperties.resolver.class",
+        "dfs.encrypt.data.overwrite.downstream.derived.qop",
+        "dfs.namenode.authorization.provider.class",
+        "dfs.namenode.send.qop.enabled",
+        "hadoop.security.saslproperties.resolver.class",
+    }
+)
+"""The guards that only cause a warning without Kerberos and encrypted transfers. Earlier releases
+started with them, and in such a cluster any client can claim to be any user."""
 _SAME_AS_DEFAULT: Mapping[str, frozenset[str]] = MappingProxyType(
     {
+        "dfs.namenode.corrupt.block.delete.immediately.enabled": frozenset({"false"}),
         "hadoop.kms.authentication.signer.secret.provider": frozenset({"file"}),
         # These ask the operating system for a user's groups, as hdfsd does.
         "hadoop.security.group.mapping": frozenset(
@@ -174,6 +186,8 @@ def review(conf: Configuration, daemon: Daemon) -> Review:
                 continue
             if is_accepted(conf, name):
                 accepted.append(f"{name}={value} ({consequence})")
+            elif key in _ONLY_IN_SECURE_CLUSTERS and not _is_secure(conf):
+                missing[f"{name} ({entry.place})"] = consequence
             elif is_lacking:
                 refusals.append(unprotected(conf, name, consequence))
             elif key in _ONLY_WITH_KERBEROS and not uses_kerberos(conf):
@@ -200,6 +214,12 @@ def review(conf: Configuration, daemon: Daemon) -> Review:
         misplaced=tuple(misplaced),
         misspelt=misspelt,
     )
+
+
+def _is_secure(conf: Configuration) -> bool:
+    key = "dfs.encrypt.data.transfer"
+    encrypts = (conf.get(key) or "").lower() == "true" and not is_accepted(conf, key)
+    return encrypts or uses_kerberos(conf)
 
 
 def _names_of_nodes(conf: Configuration) -> frozenset[str]:

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from types import MappingProxyType
 
-from hdfsd.config.configuration import Configuration
+from hdfsd.config.configuration import BadValue, Configuration
 from hdfsd.config.fields import (
     DAY_MS,
     checksum_type,
@@ -60,7 +60,7 @@ class DataTransferSettings:
             socket_timeout_ms=conf.get_duration_ms("dfs.client.socket-timeout") or DAY_MS,
             replace_datanode=_replacement_policy(conf),
             security=DataPortSecurity.of_client(conf),
-            domain_socket=DomainSocketSettings.from_configuration(conf),
+            domain_socket=_domain_socket(conf),
             **keyed_values(cls, conf),
         )
 
@@ -71,6 +71,15 @@ def _combine_mode(conf: Configuration) -> str:
     if mode not in ("MD5MD5CRC", "COMPOSITE_CRC"):
         raise conf.bad_value(key, "MD5MD5CRC or COMPOSITE_CRC")
     return mode
+
+
+def _domain_socket(conf: Configuration) -> DomainSocketSettings:
+    """Reads the keys of short-circuit reads. With an unusable value, the client reads over TCP as
+    earlier releases did, and the DataNode warns of the value."""
+    try:
+        return DomainSocketSettings.from_configuration(conf)
+    except BadValue:
+        return DomainSocketSettings()
 
 
 def _replacement_policy(conf: Configuration) -> str:

@@ -198,6 +198,7 @@ class LimitSettings:
     skip_access_times: bool = setting(
         "dfs.namenode.snapshot.skip.capture.accesstime-only-change", unset=False
     )
+    replays_like_hadoop: bool = setting("hdfsd.namenode.snapshot.replay-like-hadoop", unset=False)
     diff_of_descendants: bool = setting(
         "dfs.namenode.snapshotdiff.allow.snap-root-descendant", unset=True
     )
@@ -246,9 +247,6 @@ class ReplicationSettings:
     placement: PlacementPolicy = field(default_factory=PlacementPolicy)
     deletion_delay_ms: int = setting(
         "dfs.namenode.startup.delay.block.deletion.sec", least=0, unset=0
-    )
-    delete_corrupt_at_once: bool = setting(
-        "dfs.namenode.corrupt.block.delete.immediately.enabled", unset=False
     )
     excess_timeout_ms: int | None = setting(
         "dfs.namenode.excess.redundancy.timeout-sec", unset=None

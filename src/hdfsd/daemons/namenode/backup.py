@@ -19,7 +19,7 @@ from hdfsd.daemons.real_ports import RealPorts, ports_with_conf_page
 from hdfsd.daemons.run_daemon import run_daemon
 from hdfsd.daemons.service_manager import report_status, service_manager
 from hdfsd.daemons.service_user import require_service_user
-from hdfsd.daemons.settings_check import check_settings
+from hdfsd.daemons.settings_check import check_settings, usable
 from hdfsd.io.process.forked_writer import ForkingSnapshotWriter
 from hdfsd.io.process.loop_watch import LoopWatch
 from hdfsd.io.process.malloc_tuning import return_large_blocks
@@ -55,7 +55,9 @@ def run_copy(role: Role, conf: Configuration, user: str, impersonation: Imperson
     nameservice = backup_nameservice(conf, is_local_host)
     if has_standbys(conf, nameservice):
         raise ConfigError(REFUSED_WITH_HA.format(role.value))
-    settings = BackupSettings.from_configuration(conf, nameservice, socket.gethostname())
+    host = socket.gethostname()
+    conf = usable(conf, lambda found: BackupSettings.from_configuration(found, nameservice, host))
+    settings = BackupSettings.from_configuration(conf, nameservice, host)
     require_service_user(conf, (*settings.own.name_dirs, *settings.own.edits_dirs))
     check_settings(conf, Daemon.NAMENODE)
     serve = _serve_backup if role is Role.BACKUP else _serve_checkpoints

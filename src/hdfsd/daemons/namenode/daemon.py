@@ -34,7 +34,7 @@ from hdfsd.daemons.real_ports import RealPorts, ports_of, ports_with_conf_page
 from hdfsd.daemons.run_daemon import run_daemon
 from hdfsd.daemons.service_manager import report_status, service_manager
 from hdfsd.daemons.service_user import require_service_user
-from hdfsd.daemons.settings_check import check_settings
+from hdfsd.daemons.settings_check import check_settings, usable
 from hdfsd.failover.calls import RpcClients
 from hdfsd.io.process.audit_log import open_audit_log, with_audit_properties
 from hdfsd.io.process.forked_writer import ForkingSnapshotWriter
@@ -291,9 +291,13 @@ def main(arguments: Sequence[str]) -> int:
     if option in START_OPTIONS:
         # This check comes first, because the settings may lack an address for the same reason.
         check_single_writer(conf, nameservice, node_id, is_local_host)
-    settings = NameNodeSettings.of_namenode(
-        with_audit_properties(conf, os.environ), nameservice, node_id
-    )
+
+    def read_settings(found: Configuration) -> NameNodeSettings:
+        audited = with_audit_properties(found, os.environ)
+        return NameNodeSettings.of_namenode(audited, nameservice, node_id)
+
+    conf = usable(conf, read_settings)
+    settings = read_settings(conf)
     if option != READS_ONLY:
         require_service_user(conf, (*settings.name_dirs, *settings.edits_dirs))
     login = daemon_login(

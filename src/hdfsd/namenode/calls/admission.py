@@ -3,13 +3,15 @@
 from __future__ import annotations
 
 import asyncio
+import logging
 from collections.abc import Callable
 from dataclasses import dataclass
 
-from hdfsd.base.errors import DisallowedDatanode
 from hdfsd.base.java.versions import require_version
 from hdfsd.blocks.datanodes import describe
 from hdfsd.wire.messages import datanode
+
+log = logging.getLogger(__name__)
 
 
 @dataclass(frozen=True, slots=True)
@@ -24,9 +26,12 @@ class Admission:
         require_version(version, self.datanode_version_min, theirs="DataNode", ours="NameNode")
 
     async def check_name(self, registration: datanode.DatanodeRegistrationProto, ip: str) -> None:
-        """Raises DisallowedDatanode (DatanodeManager.registerDatanode)."""
+        """Warns of a DataNode without a host name. Hadoop refuses it, but clusters of earlier
+        releases run with such DataNodes, and would lose them."""
         if self.has_name is not None and not await asyncio.to_thread(self.has_name, ip):
-            raise DisallowedDatanode(
-                "Datanode denied communication with namenode because hostname cannot be resolved"
-                f" (ip={ip}, hostname={ip}): {describe(registration)}"
+            log.warning(
+                "dfs.namenode.datanode.registration.ip-hostname-check: hostname cannot be resolved"
+                " (ip=%s); Hadoop would refuse this DataNode: %s",
+                ip,
+                describe(registration),
             )

@@ -56,6 +56,7 @@ def namespace_limits(settings: NameNodeSettings) -> Limits:
         summary_checks_first=limits.summary_checks_first,
         capture_open_files=limits.capture_open_files,
         skip_access_times=limits.skip_access_times,
+        replays_like_hadoop=limits.replays_like_hadoop,
         diff_of_descendants=limits.diff_of_descendants,
         lease_soft_limit_ms=settings.lease.soft_limit_ms,
         lease_hard_limit_ms=settings.lease.hard_limit_ms,
@@ -103,7 +104,6 @@ def block_settings(settings: NameNodeSettings) -> BlockSettings:
         safemode_replication_min=safemode.replication_min,
         queue_threshold=safemode.queue_threshold,
         deletion_delay_ms=replication.deletion_delay_ms,
-        delete_corrupt_at_once=replication.delete_corrupt_at_once,
         excess_timeout_ms=replication.excess_timeout_ms,
         excess_checks_max=replication.excess_checks_max,
     )

@@ -21,6 +21,7 @@ from hdfsd.namespace.mutate.names import check_component
 from hdfsd.namespace.mutate.requests import RequestInfo
 from hdfsd.namespace.state.inode import NO_ROW
 from hdfsd.namespace.state.snapshot import SNAPSHOT_ID_MAX, SnapshottableDirectory
+from hdfsd.namespace.state.snapshot_sharing import ops_before_snapshot
 from hdfsd.namespace.state.tree import Namespace
 
 
@@ -103,7 +104,7 @@ def _check_name(ns: Namespace, name: str, path: str) -> None:
 
 
 def create(ns: Namespace, request: RequestInfo, path: str, name: str) -> list[EditOp]:
-    """Returns the op that creates a snapshot. If `name` is empty, a name is made from the current
+    """Returns the ops that create a snapshot. If `name` is empty, a name is made from the current
     time."""
     at = _owned_root(ns, request, path)
     if not name:
@@ -130,7 +131,8 @@ def create(ns: Namespace, request: RequestInfo, path: str, name: str) -> list[Ed
         raise SnapshotFault(
             f'Failed to add snapshot: there is already a snapshot with the same name "{name}".'
         )
-    return [ops.CreateSnapshotOp(at.path, name, request.now_ms, request.client_id, request.call_id)]
+    op = ops.CreateSnapshotOp(at.path, name, request.now_ms, request.client_id, request.call_id)
+    return [*ops_before_snapshot(ns), op]
 
 
 def _check_limit(count: int, limit: int, kind: str) -> None:

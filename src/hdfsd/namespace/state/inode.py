@@ -158,6 +158,7 @@ class Limits:
     """dfs.namenode.snapshot.capture.openfiles. With None, an open file keeps its length as with
     True, but is copied only at its next change."""
     skip_access_times: bool = False  # dfs.namenode.snapshot.skip.capture.accesstime-only-change
+    replays_like_hadoop: bool = False  # hdfsd.namenode.snapshot.replay-like-hadoop
     diff_of_descendants: bool = True  # dfs.namenode.snapshotdiff.allow.snap-root-descendant
     default_policy_id: int = HOT_ID  # dfs.storage.default.policy
     policies_superuser_only: bool = False  # dfs.storage.policy.permissions.superuser-only

@@ -17,6 +17,7 @@ from hdfsd.namespace.state.containing_snapshots import has_child, is_in_snapshot
 from hdfsd.namespace.state.effects import BlocksRemoved, Effect, ReplicationChanged
 from hdfsd.namespace.state.inode import DIRECTORY, FILE, NO_ROW
 from hdfsd.namespace.state.snapshot import CURRENT, NO_SNAPSHOT, Snapshot, SnapshottableDirectory
+from hdfsd.namespace.state.snapshot_sharing import WRITES, is_shared
 from hdfsd.namespace.state.tree import Namespace
 
 UNUSED_AT_ONCE = 16
@@ -160,7 +161,9 @@ def record_modification(ns: Namespace, row: int) -> None:
 def record_write(ns: Namespace, row: int) -> None:
     """Works like `record_modification`, before a writer changes the blocks of its file. If open
     files are not captured, the newest snapshot goes on sharing the file's state."""
-    if ns.limits.capture_open_files is False and row in ns.open_files:
+    if ns.snapshots.count and row in ns.open_files and is_shared(ns, row, WRITES):
+        for watch in ns.watches:
+            watch[row] = None
         _record_grown_blocks(ns, row)
     else:
         record_modification(ns, row)

@@ -21,6 +21,11 @@ FAIR_QUEUE, PLAIN_QUEUE = f"{_PACKAGE}FairCallQueue", "java.util.concurrent.Link
 DECAY_SCHEDULER, NO_SCHEDULER = f"{_PACKAGE}DecayRpcScheduler", f"{_PACKAGE}DefaultRpcScheduler"
 TIME_COST, CALL_COST = f"{_PACKAGE}WeightedTimeCostProvider", f"{_PACKAGE}DefaultCostProvider"
 BY_USER = f"{_PACKAGE}UserIdentityProvider"
+_HANDLERS_KEYS = (
+    "dfs.datanode.handler.count",
+    "dfs.namenode.handler.count",
+    "dfs.namenode.service.handler.count",
+)
 _OTHER_NAMES: Mapping[str, str] = {
     "ipc.[port_number].backoff.enable": "ipc.backoff.enable",
     "ipc.[port_number].callqueue.impl": "ipc.callqueue.impl",
@@ -155,6 +160,14 @@ def _decay_settings(conf: Configuration, keys: _PortKeys, levels: int) -> DecayS
         response_limits_ms=limits_ms,
         top_users=keys.number("ipc.[port_number].decay-scheduler.metrics.top.user.count", 1),
     )
+
+
+def check_server_keys(conf: Configuration) -> None:
+    """Raises ConfigError for a value that an RPC server on any port could not use."""
+    ServerSettings.from_configuration(conf)
+    for port in sorted({0, *configured_ports(conf)}):
+        for handlers_key in _HANDLERS_KEYS:
+            queue_settings(conf, port, handlers_key)
 
 
 def configured_ports(conf: Configuration) -> set[int]:

@@ -16,8 +16,6 @@ def reviewed(daemon: Daemon = Daemon.NAMENODE, **keys: str) -> Review:
 
 GUARDS = {
     "dfs.namenode.hosts.provider.classname": "org.example.Hosts",
-    "dfs.namenode.send.qop.enabled": "true",
-    "dfs.data.transfer.saslproperties.resolver.class": "org.example.Levels",
     "hadoop.http.filter.initializers": "org.example.Filter",
     "dfs.namenode.inode.attributes.provider.class": "org.example.Rules",
     "net.topology.node.switch.mapping.impl": "org.example.Racks",
@@ -41,6 +39,29 @@ def test_it_starts_without_the_protection_when_the_user_accepts_that(key: str) -
     (warning,) = found.warnings
     assert warning.startswith("running without protection")
     assert key in warning
+
+
+@pytest.mark.parametrize(
+    ("daemon", "key", "value"),
+    [
+        (Daemon.NAMENODE, "dfs.namenode.send.qop.enabled", "true"),
+        (Daemon.NAMENODE, "dfs.namenode.authorization.provider.class", "org.example.Rules"),
+        (Daemon.DATANODE, "dfs.data.transfer.saslproperties.resolver.class", "org.example.Levels"),
+        (Daemon.DATANODE, "dfs.encrypt.data.overwrite.downstream.derived.qop", "true"),
+        (Daemon.JOURNALNODE, "hadoop.security.saslproperties.resolver.class", "org.example.Levels"),
+    ],
+)
+def test_some_guards_stop_only_a_secure_cluster(daemon: Daemon, key: str, value: str) -> None:
+    found = reviewed(daemon, **{key: value})
+    assert (found.refusals, found.ignored) == ((), (f"{key} (-D)",))
+    for secure in (
+        {"hadoop.security.authentication": "kerberos"},
+        {"dfs.encrypt.data.transfer": "true"},
+    ):
+        (refusal,) = reviewed(daemon, **{key: value}, **secure).refusals
+        assert refusal.startswith(f"{key}={value} (-D) is not implemented: ")
+        accepted = {"hdfsd.unprotected.accepted": next(iter(secure))}
+        assert reviewed(daemon, **{key: value}, **secure, **accepted).refusals == ()
 
 
 def test_keys_set_to_their_defaults_are_no_matter() -> None:
@@ -99,7 +120,7 @@ def test_many_unknown_keys_are_compared_no_longer_than_few() -> None:
 def test_every_guard_works_in_some_daemon() -> None:
     guards = [name for name, key in HADOOP_KEYS.items() if key.effect is Effect.GUARD]
     for name in guards:
-        conf = Configuration.parse([], {name: "another value"})
+        conf = Configuration.parse([], {"dfs.encrypt.data.transfer": "true", name: "another value"})
         found = [review(conf, d).refusals for d in Daemon]
         assert any(found), name
 

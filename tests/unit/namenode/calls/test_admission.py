@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from hdfsd.base.errors import DisallowedDatanode, IncorrectVersion
+from hdfsd.base.errors import IncorrectVersion
 from hdfsd.config.configuration import Configuration
 from hdfsd.daemons.namenode.operator_files import operator_files
 from hdfsd.namenode.calls.admission import Admission
@@ -38,13 +38,15 @@ def test_the_minimum_version() -> None:
     assert rig.state.blocks.datanodes.live_count() == 1
 
 
-def test_the_host_name() -> None:
+def test_a_datanode_without_a_host_name_registers_with_a_warning(
+    caplog: pytest.LogCaptureFixture,
+) -> None:
     rig, admission = HandlerRig(), Admission(has_name=lambda ip: ip == "10.0.0.1")
-    with pytest.raises(DisallowedDatanode, match=r"hostname cannot be resolved \(ip=10.0.0.2,"):
-        register(rig, admission, "3.4.1", "10.0.0.2")
-    assert rig.state.blocks.datanodes.live_count() == 0
-    register(rig, admission, "3.4.1", "10.0.0.1")
+    register(rig, admission, "3.4.1", "10.0.0.2")
     assert rig.state.blocks.datanodes.live_count() == 1
+    register(rig, admission, "3.4.1", "10.0.0.1")
+    (warning,) = (text for text in caplog.messages if "ip-hostname-check" in text)
+    assert "hostname cannot be resolved (ip=10.0.0.2)" in warning
 
 
 def test_an_address_of_this_machine_needs_no_name() -> None:

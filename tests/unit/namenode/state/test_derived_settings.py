@@ -76,12 +76,6 @@ def test_limits_of_the_namespace(key: str, value: str, field: str, seen: object)
         ("dfs.namenode.replqueue.threshold-pct", "0.5", "queue_threshold", 0.5),
         ("dfs.namenode.excess.redundancy.timeout-sec", "9", "excess_timeout_ms", 9_000),
         ("dfs.namenode.excess.redundancy.timeout.check.limit", "8", "excess_checks_max", 8),
-        (
-            "dfs.namenode.corrupt.block.delete.immediately.enabled",
-            "true",
-            "delete_corrupt_at_once",
-            True,
-        ),
         ("dfs.namenode.safemode.min.datanodes", "4", "safemode_datanodes_min", 4),
         ("dfs.namenode.safemode.extension", "1234", "safemode_extension_ms", 1_234),
         ("dfs.namenode.safemode.replication.min", "2", "safemode_replication_min", 2),

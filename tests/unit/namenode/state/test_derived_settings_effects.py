@@ -110,7 +110,7 @@ def test_an_open_file_in_a_snapshot(
     third = rig.write_block("/d/f", second)
     assert rig.do("complete", src="/d/f", clientName="c", last=extended(third)).result
     rig.do("delete", src="/d/f", recursive=False)
-    standby = HandlerRig(active=False, **keys)
+    standby = HandlerRig(active=False)  # The edits decide, not the keys of the standby.
     rig.replay_into(standby)
     for state in (rig.state, standby.state):
         assert query.file_status(state.namespace, None, "/d/.snapshot/s/f").length == length

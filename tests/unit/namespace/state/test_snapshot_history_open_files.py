@@ -34,7 +34,7 @@ class InterruptedWalk(Walk):
 @pytest.mark.parametrize("seed", range(4))
 def test_snapshots_keep_or_share_the_blocks_of_open_files(seed: int, captures: bool) -> None:
     walk = InterruptedWalk(seed)
-    walk.ns.limits = replace(walk.ns.limits, capture_open_files=captures)
+    walk.ns.limits = replace(walk.ns.limits, capture_open_files=captures, replays_like_hadoop=True)
     with walk.operations_in_failures():
         for _ in range(100):
             walk.step()
