@@ -16,6 +16,7 @@ from hdfsd.base.errors import InvariantBroken
 from hdfsd.base.ids import Block, BlockId, GenStamp, InodeId
 from hdfsd.editlog import ops
 from hdfsd.editlog.ops import EditOp
+from hdfsd.namespace.snapshot_sharing import ACCESS_TIMES, WRITES, is_shared
 from hdfsd.namespace.state import acl, attributes, removal, unsupported, usage
 from hdfsd.namespace.state import snapshot_history as history
 from hdfsd.namespace.state.containing_snapshots import newest_snapshot
@@ -41,7 +42,6 @@ from hdfsd.namespace.state.inode import (
 from hdfsd.namespace.state.pending_recovery import PendingRecovery
 from hdfsd.namespace.state.snapshot import NO_SNAPSHOT, QUOTA_MAX, Snapshot, SnapshottableDirectory
 from hdfsd.namespace.state.snapshot_history import Freed
-from hdfsd.namespace.state.snapshot_sharing import ACCESS_TIMES, WRITES, is_shared
 from hdfsd.namespace.state.storage_policy import with_policy
 from hdfsd.namespace.state.tree import Namespace
 
@@ -317,7 +317,7 @@ def _update_blocks(
         raise _mismatch(op, f"block ids differ from {[str(b) for b in old]}")
     if len(old) > len(new) + 1:
         raise _mismatch(op, "more than the last block is missing")
-    history.record_write(ns, row)
+    history.record_write(ns, row, is_shared(ns, row, WRITES))
     before = usage.held(ns, row)
     inode_id = _id(ns, row)
     effects: list[Effect] = []
@@ -364,7 +364,7 @@ def _add_block(ns: Namespace, op: ops.AddBlockOp, now_ms: int) -> Sequence[Effec
     record = ns.open_files.get(row)
     if record is None:
         raise _mismatch(op, f"{op.path} is not under construction")
-    history.record_write(ns, row)
+    history.record_write(ns, row, is_shared(ns, row, WRITES))
     before = usage.held(ns, row)
     inode_id = _id(ns, row)
     effects: list[Effect] = []

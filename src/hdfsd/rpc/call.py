@@ -45,7 +45,7 @@ Handler = Callable[[Any, "Call"], Result]
 
 
 class Replier(Protocol):
-    """The connection on which a call has arrived (rpc.server)."""
+    """The connection on which a call has arrived (rpc.served_connection)."""
 
     def reply(self, call: Call, message: Message) -> None: ...
     def fail(self, call: Call, error: Exception) -> None: ...

@@ -46,7 +46,7 @@ _IN_THE_FRAMES = rpc_header.RpcResponseHeaderProto()
 
 
 class Peer(Replier, Protocol):
-    """The connection on which requests arrive (rpc.server)."""
+    """The connection on which requests arrive (rpc.served_connection)."""
 
     authorized_protocol: str | None
     """The only protocol that the caller may use; None until that has been decided, and always if

@@ -1,15 +1,11 @@
-"""Driver. Serves RPC protocols: one asyncio.Protocol per connection, which passes requests to the
-server's dispatcher (rpc.dispatcher) and sends and counts the replies.
+"""Driver. Serves RPC protocols at one address: listens, owns the dispatcher and the call queue that
+its connections share (rpc.served_connection), and closes idle connections.
 
-All complete frames of one read are dispatched synchronously, and their replies are sent in one
-write (D4). A handler returns one of these:
+A handler returns one of these:
 - its reply
 - DEFERRED: it replies later through its Call (group commit, D3)
 - an awaitable, for which the server starts a task
 - work that takes too long to be done at once; the handler runs again afterwards
-
-A connection stops reading while its peer does not read, or while too many of its calls are
-unanswered. A server with a call queue passes the calls of users through rpc.scheduling first.
 """
 
 from __future__ import annotations
@@ -17,51 +13,35 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections import Counter
-from collections.abc import Awaitable, Callable, Collection, Hashable, Mapping
-from dataclasses import dataclass, replace
-from functools import partial
-from typing import cast
+from collections.abc import Callable, Collection, Mapping
+from dataclasses import replace
 
 from hdfsd.base.errors import (
-    AuthorizationFailed,
     InvariantBroken,
     RemoteFault,
-    SaslFailed,
 )
 from hdfsd.base.ids import Address
 from hdfsd.config.configuration import Configuration
 from hdfsd.ports.clock import Clock
 from hdfsd.ports.login import Login
 from hdfsd.ports.network import Listener, Network, login_on
-from hdfsd.rpc.call import DEFERRED, NO_CALL_ID, Call, Deferred, Handler, HeldRun, Result, fault_of
-from hdfsd.rpc.call_counts import CallCounts, MethodCounts, UserCounts
+from hdfsd.rpc.call import DEFERRED, NO_CALL_ID, Call, Deferred, Handler, Result, fault_of
+from hdfsd.rpc.call_counts import CallCounts
 from hdfsd.rpc.connection import (
     Caller,
-    Output,
-    Protect,
-    ProxyContext,
     Request,
-    ServerConnection,
-    ServerEvent,
-    failure_frame,
-    success_frame,
 )
-from hdfsd.rpc.connection_budget import CONNECTIONS
 from hdfsd.rpc.dispatcher import TOO_LATE, Dispatcher
 from hdfsd.rpc.meta import ProtocolMetaInfo
-from hdfsd.rpc.outbox import Outbox
 from hdfsd.rpc.policy import CallPolicy
 from hdfsd.rpc.routes import Routes, handlers_of
-from hdfsd.rpc.runs import Frames
 from hdfsd.rpc.scheduling.fair_queue import FairQueue
-from hdfsd.rpc.scheduling.scheduler import UNQUEUED_PROTOCOLS, Line, Scheduler
+from hdfsd.rpc.scheduling.scheduler import Line, Scheduler
 from hdfsd.rpc.scheduling.settings import QueueSettings, ServerSettings, queue_settings
 from hdfsd.rpc.scheduling.slow_calls import SlowCalls
-from hdfsd.wire.framing import FRAME_BYTES_MAX, read_delimited
-from hdfsd.wire.messages import EncodeError, Message, rpc_header
+from hdfsd.rpc.served_connection import ServedConnection, ServerLimits
+from hdfsd.wire.framing import read_delimited
 from hdfsd.wire.services import (
-    CLIENT_DATANODE_PROTOCOL,
-    CLIENT_PROTOCOL,
     PROTOCOL_META_INFO,
     Method,
 )
@@ -83,27 +63,6 @@ log = logging.getLogger(__name__)
 
 IDLE_MS_MIN = 2_000
 SCAN_S_MAX = 10
-DAEMON_GRACE_MS = 60_000
-"""When descriptors run out, a connection of another daemon counts as idle for this much less than
-one of a client: the loss of a health check or of a journal write can cause a failover."""
-
-
-@dataclass(frozen=True, slots=True)
-class ServerLimits:
-    frame_bytes_max: int = FRAME_BYTES_MAX
-    """ipc.maximum.data.length"""
-    unanswered_max: int = 1024
-    """The number of unanswered calls at which a connection stops reading."""
-    output_bytes_max: int = 1 << 20
-    """The size of the collected replies at which they are written before the batch is complete."""
-    batch_ms: int = 50
-    """The time after which the remaining calls of a read let other connections go first (P7)."""
-    idle_ms: int = 20_000
-    """Twice ipc.client.connection.maxidletime: a connection idle for this long may be closed."""
-    idle_connections_min: int = 4000
-    """ipc.client.idlethreshold: with fewer connections, idle ones stay open."""
-    handlers_key: str = "dfs.namenode.handler.count"
-    """The key with the number of Hadoop's handler threads, which sizes the call queue."""
 
 
 class RpcServer:
@@ -140,7 +99,7 @@ class RpcServer:
         self.slow_calls: SlowCalls | None = None
         self.connections_max = 0
         self._listener: Listener | None = None
-        self._connections: dict[_ServerProtocol, None] = {}
+        self._connections: dict[ServedConnection, None] = {}
         self._broken: InvariantBroken | None = None
         self._broken_event = asyncio.Event()
         self._idle_timer: asyncio.TimerHandle | None = None
@@ -190,7 +149,7 @@ class RpcServer:
         self.login = login = login_on(network)
         if login is not None and login.settings.kerberos:
             self.dispatcher.kerberos = login
-        self._listener = await network.listen(address, lambda: _ServerProtocol(self))
+        self._listener = await network.listen(address, lambda: ServedConnection(self))
         self.policy.servers.append(self)
         self._schedule_idle_scan()
 
@@ -250,10 +209,10 @@ class RpcServer:
 
     # -- used by the connections
 
-    def add_connection(self, connection: _ServerProtocol) -> None:
+    def add_connection(self, connection: ServedConnection) -> None:
         self._connections[connection] = None
 
-    def remove_connection(self, connection: _ServerProtocol) -> None:
+    def remove_connection(self, connection: ServedConnection) -> None:
         self._connections.pop(connection, None)
 
     def broken(self, error: InvariantBroken) -> None:
@@ -293,483 +252,3 @@ class RpcServer:
     def _abort_connections(self) -> None:
         for connection in list(self._connections):
             connection.abort()
-
-
-class _ServerProtocol(asyncio.Protocol):
-    """One connection: bytes go to its core, requests go to the dispatcher, and replies go out in
-    batches."""
-
-    __slots__ = (
-        "_backlog",
-        "_batch_work",
-        "_core",
-        "_counts",
-        "_disconnect_listeners",
-        "_dispatching",
-        "_flush_scheduled",
-        "_handshake_timer",
-        "_line",
-        "_loop",
-        "_mark_ns",
-        "_now_ns",
-        "_outbox",
-        "_peer_slow",
-        "_reading",
-        "_received_ns",
-        "_server",
-        "_transport",
-        "_waiting_for",
-        "authorized_edition",
-        "authorized_protocol",
-        "unanswered",
-    )
-
-    def __init__(self, server: RpcServer) -> None:
-        self._server = server
-        self.authorized_protocol: str | None = None
-        self.authorized_edition: tuple[int, int] | None = None
-        self._loop = asyncio.get_running_loop()
-        self._transport: asyncio.Transport | None = None
-        self._core: ServerConnection = ServerConnection(
-            "", server.limits.frame_bytes_max, server.login, server.policy.stages.verify_token
-        )
-        self._handshake_timer: asyncio.TimerHandle | None = None
-        self._outbox = Outbox(server.counts)
-        self._flush_scheduled = False
-        self._dispatching = False
-        self._batch_work: dict[Callable[[], None], None] = {}
-        """Work to do once all calls of a read have been dispatched."""
-        self._disconnect_listeners: dict[Hashable, Callable[[], None]] | None = None
-        self._backlog: list[ServerEvent] = []
-        """The events that were received but not processed yet, because the peer does not read its
-        replies, or its caller is still being looked up or authorised."""
-        self._waiting_for: asyncio.Future[None] | None = None
-        """The pending admission of the caller, or a pause in a long batch."""
-        self._line: Line | None = None
-        """The events that wait in the server's call queue. They come after `_backlog`."""
-        self.unanswered = 0
-        self._peer_slow = False
-        self._reading = True
-        self._now_ns = server.clock.now_ns
-        self._received_ns = 0
-        """The time at which the last data arrived."""
-        self._mark_ns = 0
-        """The time at which the next call begins, which is the end of the previous dispatch."""
-        self._counts: UserCounts | None = None
-
-    # -- asyncio.Protocol
-
-    def connection_made(self, transport: asyncio.BaseTransport) -> None:
-        self._transport = cast(asyncio.Transport, transport)
-        self._outbox.attach(self._transport)
-        peer = transport.get_extra_info("peername")
-        if peer:
-            self._core.address, self._core.port = str(peer[0]), peer[1]
-        self._received_ns = self._now_ns()
-        self._server.add_connection(self)
-        close = partial(self._loop.call_soon_threadsafe, self.abort)
-        if 0 < self._server.connections_max < self._server.connection_count:
-            self._drop()
-        elif self._server.is_broken or not CONNECTIONS.admit(self, self._idle_ms, close):
-            self.abort()
-        elif (login := self._server.dispatcher.kerberos) is not None:
-            limit_s = login.settings.handshake_ms / 1000
-            self._handshake_timer = self._loop.call_later(limit_s, self._end_slow_handshake)
-
-    def _drop(self) -> None:
-        server = self._server
-        server.remove_connection(self)
-        server.counts.dropped += 1
-        if server.counts.dropped.bit_count() == 1:
-            log.warning(
-                "closing the connection of %s: ipc.server.max.connections allows only %d"
-                " (%d were closed so far)",
-                self._core.address,
-                server.connections_max,
-                server.counts.dropped,
-            )
-        self.abort()
-
-    def _end_slow_handshake(self) -> None:
-        if self._core.caller is None:
-            self._refuse(SaslFailed("The client has not authenticated in time"))
-            self.abort()
-
-    def connection_lost(self, exc: Exception | None) -> None:
-        self._transport = None
-        if self._handshake_timer is not None:
-            self._handshake_timer.cancel()
-        if self._waiting_for is not None:
-            self._waiting_for.cancel()
-        self._discard_events()
-        self._outbox.detach()
-        self._server.remove_connection(self)
-        CONNECTIONS.release(self)
-        listeners, self._disconnect_listeners = self._disconnect_listeners or {}, None
-        for listener in listeners.values():
-            listener()
-
-    def on_disconnect(self, key: Hashable, listener: Callable[[], None]) -> None:
-        if self._disconnect_listeners is None:
-            self._disconnect_listeners = {}
-        self._disconnect_listeners[key] = listener
-
-    def data_received(self, data: bytes) -> None:
-        self._received_ns = self._mark_ns = self._now_ns()
-        self._server.counts.received_bytes += len(data)
-        self._accept(self._core.receive(data))
-
-    def _accept(self, events: list[ServerEvent]) -> None:
-        scheduler = self._server.scheduler
-        if scheduler is not None and (line := self._line or self._open_line()) is not None:
-            scheduler.add(line, events)
-            self._update_reading()
-        elif self._backlog or self._waiting_for is not None:
-            self._backlog += events
-        else:
-            self._process(events)
-
-    def eof_received(self) -> None:
-        self._outbox.finish_sending()
-
-    def pause_writing(self) -> None:
-        self._peer_slow = True
-        self._update_reading()
-
-    def resume_writing(self) -> None:
-        self._peer_slow = False
-        self._resume(admitted=False)
-
-    # -- the call queue
-
-    def _open_line(self) -> Line | None:
-        caller = self._core.caller
-        if caller is not None and self._core.protocol not in UNQUEUED_PROTOCOLS:
-            self._line = Line(caller.user, self)
-        return self._line
-
-    @property
-    def is_ready(self) -> bool:
-        return (
-            not (self._backlog or self._peer_slow or self._waiting_for is not None)
-            and self._transport is not None
-            and not self._transport.is_closing()
-        )
-
-    def take_turn(self, events: list[ServerEvent], fault: RemoteFault | None) -> None:
-        if fault is not None:
-            for event in events:
-                if isinstance(event, Request):
-                    self._server.counts.backed_off += 1
-                    self._send_fault(event, fault)
-            events = [event for event in events if not isinstance(event, Request)]
-        self._mark_ns = self._now_ns()
-        self._process(events)
-        self._update_reading()
-
-    def requeue(self, former: Scheduler) -> None:
-        """Moves the waiting events out of a call queue that has been replaced."""
-        line, self._line = self._line, None
-        if line is not None and (events := former.withdraw(line)):
-            self._mark_ns = self._now_ns()
-            self._accept(events)
-            self._update_reading()
-
-    def _discard_events(self) -> None:
-        self._backlog.clear()
-        if self._line is not None and self._server.scheduler is not None:
-            self._server.scheduler.withdraw(self._line)
-
-    # -- requests
-
-    def _resume(self, *, admitted: bool) -> None:
-        """Processes the backlog, unless there is still something to wait for."""
-        if self._peer_slow or self._waiting_for is not None:
-            return
-        events, self._backlog = self._backlog, []
-        self._mark_ns = self._now_ns()
-        self._process(events, admitted=admitted)
-        if self._line is not None and self._server.scheduler is not None:
-            self._server.scheduler.update(self._line)
-        self._update_reading()
-
-    def _continue_after(
-        self, waiting: Awaitable[None], events: list[ServerEvent], *, admitted: bool
-    ) -> None:
-        """Queues the events until `waiting` has ended. If it raises RemoteFault, the connection is
-        refused. `admitted` says that the requests need no admission afterwards."""
-        self._backlog = events
-        self._waiting_for = asyncio.ensure_future(waiting)
-        self._waiting_for.add_done_callback(partial(self._on_waited, admitted=admitted))
-        self._update_reading()
-
-    def _on_waited(self, waited: asyncio.Future[None], *, admitted: bool) -> None:
-        self._waiting_for = None
-        if waited.cancelled():
-            return
-        try:
-            waited.result()
-        except RemoteFault as fault:
-            self._refuse(fault)
-        else:
-            self._resume(admitted=admitted)
-
-    def _refuse(self, fault: RemoteFault) -> None:
-        self._server.counts.refused += 1
-        self._discard_events()
-        self._outbox.add(self._core.refuse(fault))
-        self._disconnect(fault.message)
-
-    def _process(self, events: list[ServerEvent], *, admitted: bool = False) -> None:
-        self._dispatching = True
-        dispatcher, limits, caller = self._server.dispatcher, self._server.limits, self._core.caller
-        bytes_max = limits.output_bytes_max
-        end, until_ns = 0, self._mark_ns + limits.batch_ms * 1_000_000
-        while end < len(events):
-            event = events[end]
-            waiting = None
-            try:
-                if isinstance(event, Request):
-                    assert caller is not None
-                    if not admitted:
-                        waiting = dispatcher.admit(self, caller, self._core.protocol)
-                        admitted = True
-                    if waiting is None:
-                        end += dispatcher.dispatch(self, caller, events, end, bytes_max)
-                else:
-                    end += 1
-                    if isinstance(event, Output):
-                        self._outbox.add(event.data)
-                    elif isinstance(event, Protect):
-                        self._outbox.flush()
-                        self._outbox.wrap = event.wrap
-                    elif isinstance(event, ProxyContext):
-                        waiting = dispatcher.authorize_proxy(event.caller)
-                    else:
-                        self._disconnect(event.reason)
-            except AuthorizationFailed as fault:
-                self._refuse(fault)
-                break
-            if waiting is not None:
-                self._continue_after(waiting, events[end:], admitted=admitted)
-                break
-            if self._outbox.collected_bytes >= bytes_max:
-                self._outbox.flush()
-            if self._peer_slow:
-                self._backlog = events[end:]
-                break
-            if self._mark_ns > until_ns and end < len(events):
-                self._continue_after(asyncio.sleep(0), events[end:], admitted=False)
-                break
-        if self._batch_work:
-            batch_work, self._batch_work = self._batch_work, {}
-            for work in batch_work:
-                work()
-        self._dispatching = False
-        self._outbox.flush()
-        if self.unanswered >= limits.unanswered_max:
-            self._update_reading()
-
-    # -- counting
-
-    def end_dispatch(self, method: Method, answered: int) -> MethodCounts:
-        """Counts the time of the dispatch that ends now and the calls that it has answered.
-        Returns the counts of the method for this connection's user."""
-        counts = (self._begin_counting() if self._counts is None else self._counts)[method.name]
-        now_ns, began_ns = self._now_ns(), self._mark_ns
-        if began_ns != self._received_ns:
-            self._server.counts.queued_nanos += began_ns - self._received_ns
-        if answered:
-            counts.calls += answered
-            counts.nanos += now_ns - began_ns
-            if self._server.slow_calls is not None:
-                self._log_if_slow(method, (now_ns - began_ns) // answered)
-        self._mark_ns = now_ns
-        return counts
-
-    def _log_if_slow(self, method: Method, nanos: int) -> None:
-        slow_calls, caller = self._server.slow_calls, self._core.caller
-        if slow_calls is not None and caller is not None and slow_calls.is_slow(nanos):
-            self._server.counts.slow_calls += 1
-            log.warning(
-                "Slow RPC : %s took %d MILLISECONDS to process from client %s:%d (user %s)",
-                method.name,
-                nanos // 1_000_000,
-                caller.address,
-                self._core.port,
-                ascii(caller.user),
-            )
-
-    def _begin_counting(self) -> UserCounts:
-        assert self._core.caller is not None
-        self._server.counts.admitted += 1
-        self._counts = self._server.counts.of_user(self._core.caller.user)
-        return self._counts
-
-    def defer(self, call: Call | HeldRun, count: int) -> None:
-        """Ends the dispatch of `count` calls that will be answered later."""
-        self.unanswered += count
-        call.began_ns = self._mark_ns
-        call.counts = self.end_dispatch(call.method, 0)
-
-    # -- answers
-
-    def after_batch(self, work: Callable[[], None]) -> None:
-        if self._dispatching:
-            self._batch_work[work] = None
-        else:
-            work()
-
-    def reply(self, call: Call, message: Message) -> None:
-        """Replies to a deferred call."""
-        self._count_reply(call)
-        self.send_success(call, message)
-        self._flush_soon()
-
-    def fail(self, call: Call, error: Exception) -> None:
-        self._count_reply(call)
-        call.counts.failures += 1
-        self.send_failure(call, error)
-        self._flush_soon()
-
-    def release(self, run: HeldRun) -> None:
-        self._count_reply(run, run.count)
-        self._outbox.add_frames(run.frames)
-        self._flush_soon()
-
-    def _count_reply(self, call: Call | HeldRun, count: int = 1) -> None:
-        call.counts.calls += count
-        nanos = self._now_ns() - call.began_ns
-        call.counts.nanos += count * nanos
-        if self._server.slow_calls is not None:
-            self._log_if_slow(call.method, nanos)
-        self.unanswered -= count
-        assert self.unanswered >= 0, "a call was answered twice"
-        if not self._reading:
-            self._update_reading()
-
-    def send_frames(self, frames: Frames) -> None:
-        self._outbox.add_frames(frames)
-
-    def send_success(self, call: Call, message: Message) -> None:
-        if self._transport is None:
-            return
-        try:
-            payload = message.SerializeToString()
-        except EncodeError as error:
-            log.exception("%s: the reply can't be serialised", call)
-            fault = RemoteFault(str(error), "java.lang.RuntimeException")
-            self._send_fault(
-                call, fault, detail=rpc_header.RpcResponseHeaderProto.ERROR_SERIALIZING_RESPONSE
-            )
-            return
-        state_id = self._server.state_id
-        self._outbox.add(
-            success_frame(
-                call.call_id,
-                self._core.reply_tail(call.client_id, call.retry_count),
-                payload,
-                None if state_id is None else state_id(),
-            )
-        )
-
-    def send_failure(self, call: Call | Request, error: Exception) -> None:
-        """Replies with an error; a violated invariant is not answered but stops the server."""
-        if isinstance(error, InvariantBroken):
-            self._server.broken(error)
-            return
-        self._send_fault(call, fault_of(error, call))
-
-    def _send_fault(
-        self,
-        call: Call | Request,
-        fault: RemoteFault,
-        *,
-        detail: rpc_header.RpcResponseHeaderProto.RpcErrorCodeProto | None = None,
-    ) -> None:
-        state_id = self._server.state_id
-        self._outbox.add(
-            failure_frame(
-                call.call_id,
-                call.client_id,
-                call.retry_count,
-                fault,
-                detail=detail,
-                state_id=None if state_id is None else state_id(),
-            )
-        )
-
-    # -- bytes
-
-    def _flush_soon(self) -> None:
-        # Many deferred calls are released together: one write sends all their replies.
-        if self._dispatching:
-            return
-        if not self.unanswered:
-            self._outbox.flush()
-        elif not self._flush_scheduled:
-            self._flush_scheduled = True
-            self._loop.call_soon(self._flush_scheduled_output)
-
-    def _flush_scheduled_output(self) -> None:
-        self._flush_scheduled = False
-        self._outbox.flush()
-
-    def _update_reading(self) -> None:
-        """Reads only while the peer reads its replies and not too many calls are unanswered."""
-        queued = 0 if self._line is None else self._line.length
-        wanted = (
-            not self._peer_slow
-            and self._waiting_for is None
-            and self.unanswered + queued < self._server.limits.unanswered_max
-        )
-        if self._transport is None or wanted == self._reading or self._transport.is_closing():
-            return
-        self._reading = wanted
-        if wanted:
-            self._transport.resume_reading()
-        else:
-            self._transport.pause_reading()
-
-    # -- idleness and closing
-
-    @property
-    def caller(self) -> Caller | None:
-        """The caller; None until the connection context has been received."""
-        return self._core.caller
-
-    @property
-    def waiting(self) -> int:
-        """The number of requests that are not dispatched yet."""
-        queued = 0 if self._line is None else self._line.waiting
-        return queued + sum(isinstance(event, Request) for event in self._backlog)
-
-    def idle_since(self, oldest_ms: int) -> bool:
-        return not self._is_busy() and self._received_ns < oldest_ms * 1_000_000
-
-    def _is_busy(self) -> bool:
-        is_queued = self._line is not None and self._line.length > 0
-        return is_queued or self.unanswered > 0 or self._waiting_for is not None
-
-    def _idle_ms(self) -> int | None:
-        if self._is_busy():
-            return None
-        idle_ms = (self._now_ns() - self._received_ns) // 1_000_000
-        has_called = self._counts is not None
-        if has_called and self._core.protocol not in (CLIENT_PROTOCOL, CLIENT_DATANODE_PROTOCOL):
-            return idle_ms - DAEMON_GRACE_MS
-        return idle_ms
-
-    def _disconnect(self, reason: str) -> None:
-        self._outbox.flush()
-        self.close(reason)
-
-    def close(self, reason: str) -> None:
-        log.info("closing the connection of %s: %s", self._core.address, reason)
-        self._outbox.finish_sending()
-        if self._transport is not None:
-            self._transport.close()
-
-    def abort(self) -> None:
-        if self._transport is not None:
-            self._transport.abort()

@@ -864,7 +864,7 @@ def test_few_connections_are_left_alone() -> None:
 def test_when_descriptors_run_out_idle_clients_go_first(monkeypatch: pytest.MonkeyPatch) -> None:
     budget = ConnectionBudget()
     budget.size = 4
-    monkeypatch.setattr("hdfsd.rpc.server.CONNECTIONS", budget)
+    monkeypatch.setattr("hdfsd.rpc.served_connection.CONNECTIONS", budget)
 
     async def story(world: World) -> None:
         daemon, busy, idle = world.connect(), world.connect(), world.connect()

@@ -17,7 +17,6 @@ from hdfsd.namespace.state.containing_snapshots import has_child, is_in_snapshot
 from hdfsd.namespace.state.effects import BlocksRemoved, Effect, ReplicationChanged
 from hdfsd.namespace.state.inode import DIRECTORY, FILE, NO_ROW
 from hdfsd.namespace.state.snapshot import CURRENT, NO_SNAPSHOT, Snapshot, SnapshottableDirectory
-from hdfsd.namespace.state.snapshot_sharing import WRITES, is_shared
 from hdfsd.namespace.state.tree import Namespace
 
 UNUSED_AT_ONCE = 16
@@ -158,10 +157,10 @@ def record_modification(ns: Namespace, row: int) -> None:
         record_modification_for(ns, row, newest_snapshot(ns, row))
 
 
-def record_write(ns: Namespace, row: int) -> None:
-    """Works like `record_modification`, before a writer changes the blocks of its file. If open
-    files are not captured, the newest snapshot goes on sharing the file's state."""
-    if ns.snapshots.count and row in ns.open_files and is_shared(ns, row, WRITES):
+def record_write(ns: Namespace, row: int, is_shared: bool) -> None:
+    """Works like `record_modification`, before a writer changes the blocks of its file. If writes
+    are shared (snapshot_sharing), the newest snapshot goes on sharing the file's state."""
+    if is_shared and row in ns.open_files:
         for watch in ns.watches:
             watch[row] = None
         _record_grown_blocks(ns, row)

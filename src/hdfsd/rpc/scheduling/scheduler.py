@@ -43,7 +43,7 @@ UNQUEUED_PROTOCOLS = frozenset(
 
 
 class Connection(Protocol):
-    """The connection of a line (rpc.server)."""
+    """The connection of a line (rpc.served_connection)."""
 
     @property
     def is_ready(self) -> bool:

@@ -10,8 +10,8 @@ from hdfsd.base.ids import Block, BlockId, GenStamp, InodeId
 from hdfsd.editlog import ops
 from hdfsd.namespace import query
 from hdfsd.namespace.apply import apply
+from hdfsd.namespace.snapshot_sharing import ops_before_snapshot
 from hdfsd.namespace.state.inode import Limits, Permission
-from hdfsd.namespace.state.snapshot_sharing import ops_before_snapshot
 from hdfsd.namespace.state.tree import Namespace
 
 SHARING = Limits(capture_open_files=False, skip_access_times=True)
