@@ -52,6 +52,14 @@ def progress_line(moved_bytes: int, left_bytes: int, elapsed_ms: int) -> str:
     )
 
 
+def plan_caveat(block_bytes_min: int) -> str:
+    """Names the blocks that a plan counts although they stay, as it knows only the usage."""
+    small = f"blocks below {bytes_text(block_bytes_min)}, " if block_bytes_min > 1 else ""
+    return (
+        f"Less may move: the plan also counts {small}open blocks and pinned replicas, which stay."
+    )
+
+
 def plan_lines(forecast: Forecast, bytes_per_s: int) -> Iterator[str]:
     for one in forecast.transfers:
         source, target = (

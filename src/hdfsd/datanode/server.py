@@ -6,6 +6,7 @@ import asyncio
 import logging
 from collections.abc import Callable, Sequence
 from dataclasses import replace
+from pathlib import PurePosixPath
 
 from hdfsd.base.errors import ConfigError, IOFault, NotBuilt, StorageError, one_error
 from hdfsd.base.ids import Address, NodeId
@@ -152,15 +153,14 @@ class DataNodeServer:
             TransferSettings.of(settings),
             self._datanode_id,
             self.latencies,
+            store.activity,
             keys=self.keys,
             limits=self.limits,
             is_slow=self._is_slow,
         )
         self._xceivers = xceivers = XceiverServer(store, peers)
         data = xceivers.start(settings.data)
-        self._domain = start_domain_server(
-            settings.domain_socket, data.port, store, peers, xceivers
-        )
+        socket_failure = self._serve_domain_socket(data.port, store, peers, xceivers)
         anchors = None if self._domain is None else self._domain.segments
         self._cache = open_cache(store, settings.cache, anchors)
         recoverer = Recoverer(
@@ -178,6 +178,7 @@ class DataNodeServer:
             store, xceivers, recoverer, registered, self._cache, peers.activity, keys=self.keys
         )
         listener.nameservice = nameservice
+        nameservice.socket_failure = socket_failure
         client_service = ClientDatanodeService(
             store,
             nameservice,
@@ -228,6 +229,25 @@ class DataNodeServer:
         self._start_directory_scanner(store)
         self._start_block_scanner(store)
         log.info("DataNode up: data at %s, RPC at %s", data, self._rpc.address)
+
+    def _serve_domain_socket(
+        self, port: int, store: Store, peers: Peers, xceivers: XceiverServer
+    ) -> str:
+        """Serves dfs.domain.socket.path if it is configured. Returns the reason if the path is
+        refused; the DataNode then runs without the socket."""
+        settings = self._settings.domain_socket
+        try:
+            self._domain = start_domain_server(settings, port, store, peers, xceivers)
+        except ConfigError as error:
+            log.error(
+                "this DataNode serves no domain socket, so clients read over TCP. Set another path,"
+                " or make %s a directory that only root and the DataNode's user can change; then"
+                " restart the DataNode. The reason is %s",
+                PurePosixPath(settings.path_of(port)).parent,
+                error,
+            )
+            return str(error)
+        return ""
 
     def _balance_rate(self) -> int:
         ordered = self.nameservice.balance_bandwidth if self.nameservice is not None else 0

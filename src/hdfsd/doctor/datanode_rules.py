@@ -244,6 +244,17 @@ def volume_failed(cluster: Cluster) -> Iterator[Finding]:
             )
 
 
+def domain_socket_not_served(cluster: Cluster) -> Iterator[Finding]:
+    for node in cluster.datanodes():
+        if reason := node.health().get("DomainSocketFailure"):
+            yield warning(
+                f"DataNode {node.row.name}",
+                f"it serves no short-circuit reads, so clients read over TCP: {reason}",
+                "give dfs.domain.socket.path a directory that only root and the DataNode's user"
+                " can change, then restart the DataNode",
+            )
+
+
 def cluster_nearly_full(cluster: Cluster) -> Iterator[Finding]:
     for service, leader in _leaders(cluster):
         total, free = _count(leader, "CapacityTotal"), _count(leader, "CapacityRemaining")
@@ -315,6 +326,7 @@ RULES = (
     datanode_slow,
     disk_slow,
     volume_failed,
+    domain_socket_not_served,
     blocks_under_replicated,
     blocks_misplaced,
     topology_script_fails,

@@ -199,6 +199,10 @@ class DataNode:
         found = [bean for name, bean in beans.items() if name.startswith(prefix)]
         return max(found, key=len, default=NO_BEAN)
 
+    def health(self) -> Bean:
+        """Returns the bean that only hdfsd's DataNode has."""
+        return (self.page.value or NO_PAGE).bean("hdfsd:service=DataNode,name=Health")
+
     def activity(self) -> Bean:
         beans = (self.page.value or NO_PAGE).beans
         prefix = "Hadoop:service=DataNode,name=DataNodeActivity"

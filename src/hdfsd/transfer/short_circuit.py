@@ -10,9 +10,11 @@ import functools
 import logging
 import os
 import socket
+import stat
 import time
 from collections.abc import Iterator
 from contextlib import ExitStack
+from pathlib import PurePosixPath
 
 from hdfsd.base.errors import CorruptData, HdfsdError, IOFault, LinkError
 from hdfsd.base.ids import Address
@@ -33,6 +35,7 @@ class ShortCircuit:
         self._settings = settings
         self._timeout_ms = timeout_ms
         self._disabled_until_s: dict[str, float] = {}
+        self._protected_paths: set[str] = set()
 
     def read(
         self, datanode: Address, block: hdfs.LocatedBlockProto, offset: int, *, verify: bool
@@ -64,6 +67,9 @@ class ShortCircuit:
             header=header, maxVersion=META_VERSION
         )
         try:
+            if path not in self._protected_paths:
+                _require_protected(path)
+                self._protected_paths.add(path)
             with socket.socket(socket.AF_UNIX, socket.SOCK_STREAM) as sock:
                 sock.settimeout(self._timeout_ms / 1000)
                 sock.connect(path)
@@ -76,6 +82,17 @@ class ShortCircuit:
         if len(received) != 2:
             raise IOFault(reply.message or "the descriptors did not arrive")
         return received[0], received[1]
+
+
+def _require_protected(path: str) -> None:
+    """Raises OSError if a directory of the path is missing, or if many users can write to it. No
+    DataNode listens at such a path, so a socket there belongs to somebody else."""
+    if not path.startswith("/"):
+        raise PermissionError("the socket path must be absolute")
+    for directory in PurePosixPath(path).parents:
+        found = os.stat(directory)
+        if found.st_mode & stat.S_IWOTH or (found.st_mode & stat.S_IWGRP and found.st_gid != 0):
+            raise PermissionError(f"other users can write to {directory}")
 
 
 def _receive(

@@ -187,6 +187,7 @@ def _datanode(row: DataNodeRow) -> DataNode:
     beans = {
         "Hadoop:service=DataNode,name=DataNodeInfo": {"VolumeInfo": json.dumps(volumes)},
         "Hadoop:service=DataNode,name=FSDatasetState": {"NumFailedVolumes": 0},
+        "hdfsd:service=DataNode,name=Health": {"DomainSocketFailure": ""},
         "Hadoop:service=DataNode,name=DataNodeActivity-node": {"BlockVerificationFailures": 0},
     }
     return DataNode(row, page(beans))

@@ -80,9 +80,9 @@ def must_be_intact(cluster: Cluster) -> None:
 
 def test_balancer_and_mover(tmp_path: Path) -> None:
     with uneven_cluster(tmp_path) as cluster:
-        assert "at 100 MB/s for each DataNode. Nothing was moved." in said(
-            cluster, *BALANCE, "--plan"
-        )
+        planned = said(cluster, *BALANCE, "--plan")
+        assert "at 100 MB/s for each DataNode. Nothing was moved." in planned
+        assert "also counts blocks below 1 KB, open blocks and pinned replicas" in planned
         with cluster.fs.open("/system/balancer.id", "wb"):
             second = run(cluster, *BALANCE)
         assert second.returncode == 252
@@ -176,3 +176,71 @@ def test_a_service_with_a_keytab_in_secure_mode(tmp_path: Path, processes: Proce
         assert replicas(cluster, "dn3") >= 10
         must_be_intact(cluster)
         assert run_hdfsd(*BALANCE, env=cluster.user("alice").env).returncode == 252
+
+        said(cluster, "storagepolicies", "-setStoragePolicy", "-path", "/data", "-policy", "COLD")
+        assert run_hdfsd("mover", env=cluster.user("alice").env).returncode == 252
+        login = [f"-D{key.replace('balancer', 'mover')}={keys[key]}" for key in list(keys)[:3]]
+        moved = output_of(run_hdfsd("mover", *login, "-p", "/data", env=without_ticket))
+        assert f"Moved {2 * BLOCKS} replicas" in moved
+        wait_for("ARCHIVE only", lambda: places(cluster, "/data").count(",ARCHIVE]") == 2 * BLOCKS)
+        must_be_intact(cluster)
+
+
+@pytest.mark.soak
+def test_an_upgrade_an_interruption_and_the_background(
+    tmp_path: Path, processes: Processes
+) -> None:
+    with uneven_cluster(tmp_path) as cluster:
+        said(cluster, "dfsadmin", "-rollingUpgrade", "prepare")
+        refused = run(cluster, *BALANCE)
+        assert (refused.returncode, b"upgrade is not finalized" in refused.stderr) == (249, True)
+        assert replicas(cluster, "dn3") == 0
+
+        said(cluster, "dfsadmin", "-setBalancerBandwidth", "128k")
+        words = ("--loglevel", "INFO", *BALANCE, "-runDuringUpgrade")
+        balancer = processes.hdfsd("balancer", *words, env=cluster.env)
+        balancer.wait_for_output("Successfully moved")
+        balancer.signal(signal.SIGINT)
+        assert balancer.wait() == 250, balancer.output()
+        assert not cluster.fs.exists("/system/balancer.id")
+
+        said(cluster, "dfsadmin", "-setBalancerBandwidth", "100m")
+        env = cluster.env | dict.fromkeys(("HADOOP_PID_DIR", "HADOOP_LOG_DIR"), str(tmp_path))
+        service = (*BALANCE, "-runDuringUpgrade", "-asService")
+        try:
+            output_of(run_hdfsd("--daemon", "start", *service, env=env))
+            (output,) = tmp_path.glob("hadoop-*-balancer-*.out")
+            wait_for("the first round", lambda: BALANCED in output.read_text())
+            assert run_hdfsd("--daemon", "status", "balancer", env=env).returncode == 0
+        finally:
+            output_of(run_hdfsd("--daemon", "stop", "balancer", env=env))
+        assert run_hdfsd("--daemon", "status", "balancer", env=env).returncode == 3
+        assert replicas(cluster, "dn3") >= 10
+        must_be_intact(cluster)
+
+
+@pytest.mark.soak
+def test_two_nameservices(tmp_path: Path) -> None:
+    (tmp_path / "a").mkdir()
+    (tmp_path / "b").mkdir()
+    with uneven_cluster(tmp_path / "a") as one, uneven_cluster(tmp_path / "b") as two:
+        both = ["-Ddfs.nameservices=a,b", "-Ddfs.internal.nameservices=a,b"]
+        for name, cluster in (("a", one), ("b", two)):
+            both.append(f"-Ddfs.ha.namenodes.{name}=nn1,nn2")
+            both += [
+                f"-Ddfs.namenode.rpc-address.{name}.{node}={cluster[node].address}"
+                for node in ("nn1", "nn2")
+            ]
+        assert said(one, *BALANCE, *both, "--plan").count("Would move") == 2
+        pool = next(Path(two["dn1"].dirs[0]).glob("current/BP-*")).name
+        said(one, *BALANCE, *both, "-blockpools", pool)
+        assert (replicas(one, "dn3"), replicas(two, "dn3") >= 10) == (0, True)
+        table = said(one, *BALANCE, *both)
+        assert ("hdfs://a\n" in table, "hdfs://b\n" in table) == (True, True)
+        assert replicas(one, "dn3") >= 10
+
+        said(two, "storagepolicies", "-setStoragePolicy", "-path", "/data", "-policy", "COLD")
+        assert run(one, "mover", *both, "-p", "/data").returncode == 251
+        assert f"Moved {2 * BLOCKS} replicas" in said(one, "mover", *both, "-p", "hdfs://b/data")
+        for cluster in (one, two):
+            must_be_intact(cluster)

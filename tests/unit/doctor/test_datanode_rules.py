@@ -99,6 +99,12 @@ CASES: Mapping[str, Case] = {
         row_with(HEALTHY, volumes=((100 * GIB, 60 * GIB), (100 * GIB, 2 * GIB))),
         "/data is nearly full: 2 %",
     ),
+    "domain-socket-not-served": (
+        datanode_with(
+            HEALTHY, page=with_attributes(PAGE, "=Health", DomainSocketFailure="'/run/x' is gone")
+        ),
+        "over TCP: '/run/x' is gone",
+    ),
     "cache-full": (
         datanode_with(
             HEALTHY,

@@ -84,3 +84,9 @@ def test_a_failed_socket_is_avoided_for_a_while(
     assert cluster.read(client) == DATA
     assert cluster.count("BlocksGetLocalPathInfo") == opened
     wait_for("the reads over TCP", lambda: cluster.count("BlocksRead") == 2 - opened)
+
+
+def test_a_socket_in_an_unprotected_directory_is_not_used(cluster: DomainCluster) -> None:
+    Path(cluster.path).parent.chmod(0o1777)
+    assert cluster.read(client_of(cluster)) == DATA
+    assert cluster.count("BlocksGetLocalPathInfo") == 0

@@ -18,7 +18,14 @@ from hdfsd.balancing.balancer import Balancer, Options
 from hdfsd.balancing.engine import Engine, now_ms
 from hdfsd.balancing.exit_status import ExitStatus
 from hdfsd.balancing.nameservice import BALANCER_LOCK, Nameservice, authorities
-from hdfsd.balancing.progress import HEADER, iteration_row, plan_lines, progress_line, took_text
+from hdfsd.balancing.progress import (
+    HEADER,
+    iteration_row,
+    plan_caveat,
+    plan_lines,
+    progress_line,
+    took_text,
+)
 from hdfsd.balancing.settings import BalancerSettings, MoveSettings, balancer_client
 from hdfsd.balancing.usage_plan import Goal, RecentMoves, forecast, names_of, plan
 from hdfsd.base.command_syntax import CONFIG, SETTING, Argument, Option, Source, Syntax, one_of
@@ -247,6 +254,7 @@ class _Command:
                     log.warning("using the configured bandwidth limit: %s", error)
                     bytes_per_s = self._settings.bytes_per_s
                 print(*plan_lines(expected, bytes_per_s), sep="\n")
+                print(plan_caveat(self._settings.block_bytes_min))
         return ExitStatus.SUCCESS
 
     def serve(self) -> ExitStatus:

@@ -19,10 +19,12 @@ from hdfsd.base import uris
 from hdfsd.base.command_syntax import Argument, Option, Source, Syntax, one_of
 from hdfsd.base.errors import HdfsdError, IOFault
 from hdfsd.base.ids import Address
+from hdfsd.blocks.host_lists import words_of
 from hdfsd.cli.admin import disk_balancer_texts as texts
 from hdfsd.cli.common.daemon_calls import call_daemon, daemon_address, default_hdfs
 from hdfsd.cli.common.paths_and_commands import UsageError, absolute, message_of
 from hdfsd.cli.common.valued_options import integer
+from hdfsd.config.site_encoding import plain_text
 from hdfsd.datanode.disk_balancer import plan_files
 from hdfsd.datanode.disk_balancer.planner import Disk, Node, plan_moves
 from hdfsd.datanode.disk_balancer.progress import Result
@@ -244,9 +246,9 @@ def _read_plan(filesystems: FileSystems, typed: str) -> tuple[str, Address]:
     if filesystem.length(path) > plan_files.PLAN_BYTES_MAX:
         raise UsageError(f"{typed} is no plan: it has more than {plan_files.PLAN_BYTES_MAX} bytes")
     try:
-        text = b"".join(filesystem.read(path)).decode("utf-8-sig")
+        text = plain_text(b"".join(filesystem.read(path)))
     except UnicodeDecodeError:
-        raise UsageError(f"{typed} is no plan: it is not UTF-8") from None
+        raise UsageError(f"{typed} is no plan: it is neither UTF-8 nor UTF-16") from None
     plan = plan_files.parse_plan(text)
     host = f"[{plan.host_name}]" if ":" in plan.host_name else plan.host_name
     return text, daemon_address(f"{host}:{plan.ipc_port}")
@@ -307,18 +309,17 @@ def _volumes_report(filesystems: FileSystems, nodes: Sequence[Node], typed: str)
         "Reporting volume information for DataNode(s)."
         f" These DataNode(s) are parsed from '{typed}'."
     ]
-    listed = typed.replace(",", " ")
+    listed = typed
     if typed.startswith("file://"):
         try:
-            content = Path(uris.file_path(typed)).read_text("utf-8-sig", "replace")
+            listed = plain_text(Path(uris.file_path(typed)).read_bytes(), "replace")
         except FileNotFoundError:
             return [
                 *lines,
                 f"The input host file path '{typed}' is not a valid path."
                 " Please make sure the host file exists.",
             ]
-        listed = re.sub("#.*", "", content)
-    found = {name: _named(nodes, name) for name in sorted(listed.split())}
+    found = {name: _named(nodes, name) for name in sorted(words_of(listed))}
     if unknown := ",".join(name for name, matches in found.items() if not matches):
         return [
             *lines,

@@ -52,6 +52,8 @@ class Nameservice:
         self.balance_bandwidth = 0
         """The bandwidth in bytes per second that an administrator set last; 0 for the configured
         value."""
+        self.socket_failure = ""
+        """The reason why the configured domain socket is not served."""
         self.failures: asyncio.Queue[VolumeFailure] = asyncio.Queue()
         """Volumes that failed and have not been handled yet."""
         self._dataset = dataset

@@ -43,9 +43,12 @@ class Activity:
         """Counts an operation and its duration, unless it raises an error."""
         began_ns = time.monotonic_ns()
         yield
+        self.add_duration(name, time.monotonic_ns() - began_ns)
+
+    def add_duration(self, name: str, duration_ns: int) -> None:
         with self._lock:
             self._counts[name] += 1
-            self._nanos[name] += time.monotonic_ns() - began_ns
+            self._nanos[name] += duration_ns
 
     def count(self, name: str) -> int:
         return self._counts[name]

@@ -10,7 +10,8 @@ import socket
 from collections.abc import Sequence
 from contextlib import ExitStack, closing, suppress
 
-from hdfsd.base.errors import InvalidRequest, LinkError
+from hdfsd.base.errors import InvalidRequest, IOFault, LinkError
+from hdfsd.config.settings.data_port import SOCKET_PATH_KEY
 from hdfsd.datanode.namenodes.messages import extended_block_of
 from hdfsd.datanode.replicas.activity import Activity
 from hdfsd.datanode.short_circuit.segments import Segments
@@ -62,6 +63,15 @@ class DomainOperations(LocalOperations):
         self._store = store
         self._segments = segments
         self._activity = activity
+
+    def check_pool(self, pool_id: str) -> None:
+        """Raises IOFault for another block pool. The DataNodes of two nameservices may be given the
+        same path, and their blocks have the same ids."""
+        if (namespace := self._store.namespace) is None or namespace.block_pool_id != pool_id:
+            raise IOFault(
+                f"a client asks for the block pool {pool_id!r}, which is not this DataNode's;"
+                f" write _PORT in {SOCKET_PATH_KEY} to give each DataNode its own socket"
+            )
 
     def pass_descriptors(self, request: data_transfer.OpRequestShortCircuitAccessProto) -> None:
         if self._segments is None:

@@ -5,6 +5,7 @@ Source: Hadoop's DomainSocket.validateSocketPathSecurity0, whose messages operat
 
 from __future__ import annotations
 
+import errno
 import os
 import socket
 import stat
@@ -20,14 +21,14 @@ _ADVICE = "For more information: https://wiki.apache.org/hadoop/SocketPathSecuri
 
 
 def listen_at(path: str) -> socket.socket:
-    """Returns a socket to which every user may connect. It replaces the socket of an earlier
-    process. Raises ConfigError."""
+    """Returns a socket to which every user may connect. It replaces the socket of a process
+    that has ended. Raises ConfigError."""
     if problem := problem_of(path):
         raise ConfigError(f"{SOCKET_PATH_KEY}: {problem}")
     listener = socket.socket(socket.AF_UNIX, socket.SOCK_STREAM)
     try:
         with suppress(FileNotFoundError):
-            if stat.S_ISSOCK(os.lstat(path).st_mode):
+            if stat.S_ISSOCK(os.lstat(path).st_mode) and not _is_served(path):
                 os.unlink(path)
         listener.bind(path)
         os.chmod(path, 0o666)
@@ -38,6 +39,12 @@ def listen_at(path: str) -> socket.socket:
             f"{SOCKET_PATH_KEY}: bind(2) error: {error.strerror} when trying to bind to '{path}'"
         ) from error
     return listener
+
+
+def _is_served(path: str) -> bool:
+    with socket.socket(socket.AF_UNIX, socket.SOCK_STREAM) as probe:
+        probe.setblocking(False)
+        return probe.connect_ex(path) in (0, errno.EAGAIN)
 
 
 def problem_of(path: str) -> str:

@@ -15,6 +15,9 @@ class LocalOperations:
     def __init__(self, stream: ReplicaStream) -> None:
         self._stream = stream
 
+    def check_pool(self, pool_id: str) -> None:
+        """Accepts any block pool, because a NameNode has told the peer this DataNode's address."""
+
     def pass_descriptors(self, request: data_transfer.OpRequestShortCircuitAccessProto) -> None:
         """Answers a request whose block token has been accepted."""
         reason = "You cannot pass file descriptors over anything but a UNIX domain socket."

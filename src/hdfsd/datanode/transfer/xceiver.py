@@ -35,7 +35,7 @@ from hdfsd.datanode.transfer.block_move import BlockMove
 from hdfsd.datanode.transfer.block_write import BlockWrite
 from hdfsd.datanode.transfer.connection_threads import ConnectionThreads
 from hdfsd.datanode.transfer.local_operations import LocalOperations
-from hdfsd.datanode.transfer.op_rights import RIGHTS, check_request, token_refusal
+from hdfsd.datanode.transfer.op_rights import RIGHTS, base_header, check_request, token_refusal
 from hdfsd.datanode.transfer.packet_writer import BadChecksum
 from hdfsd.datanode.transfer.peers import (
     OPERATION_ERRORS,
@@ -316,6 +316,7 @@ class Xceiver:
             )
             refuse(self._stream, delimited(token_refusal(op, error, self._peers.own_link)))
             return False
+        self._local.check_pool(base_header(request).block.poolId)
         self._idle_since_s = None
         self._mark_proven()
         return _HANDLERS[op](self, request)

@@ -106,6 +106,7 @@ class LazyWriter:
         with self._lock, self._replicas.lock:
             self._saved[replica.block_id] = _Saved(replica, disk)
             disk.used_bytes += bytes_of(replica)
+            self._replicas.memory_counts.saved(replica)
 
     def _check_running(self, count: int) -> None:
         if self._is_stopped:
@@ -162,6 +163,8 @@ class LazyWriter:
             return False
         finally:
             self._forget(saved)
+        with self._replicas.lock:
+            self._replicas.memory_counts.evicted(replica.block_id)
         return True
 
 

@@ -167,9 +167,12 @@ class OpenReplicas:
         that should be in memory goes to a disk if there is no room."""
 
         def choose(reservation: Reservation) -> Volume:
-            is_lazy = prefers_memory or storage_type == RAM_DISK
-            memory = self._reserve_memory(reservation) if is_lazy else None
-            return memory or self._choose_persistent(storage_type, "", reservation)
+            if prefers_memory or storage_type == RAM_DISK:
+                if (memory := self._reserve_memory(reservation)) is not None:
+                    self._replicas.activity.add(RamDiskBlocksWrite=1)
+                    return memory
+                self._replicas.activity.add(RamDiskBlocksWriteFallback=1)
+            return self._choose_persistent(storage_type, "", reservation)
 
         opened = self._create(block, checksum, writer, ReplicaState.RBW, choose, refuse_create)
         self._notify(opened.replica, BlockStatus.RECEIVING)
@@ -364,6 +367,8 @@ class OpenReplicas:
         """Finalizes a complete replica and notifies the listener."""
         self._expects_sync = is_requested = opened.files.was_synced or self._sync_on_close
         new = self._end(opened, ReplicaEvent.FINALIZE, sync=is_requested or opened.has_earlier_data)
+        if self._replicas.volume_of(new).is_transient:
+            self._replicas.activity.add(RamDiskBytesWrite=new.on_disk)
         self._notify(new, BlockStatus.RECEIVED, delete_hint)
         return new
 

@@ -15,9 +15,11 @@ from dataclasses import replace
 
 from hdfsd.base.errors import IOFault, ReplicaNotFound
 from hdfsd.base.ids import Block, BlockId
+from hdfsd.datanode.replicas.activity import Activity
 from hdfsd.datanode.replicas.dataset import ReplicaListener
 from hdfsd.datanode.replicas.replica import Replica, preference
 from hdfsd.datanode.replicas.reread_schedule import RereadSchedule
+from hdfsd.datanode.volumes.ram_disk_counts import RamDiskCounts
 from hdfsd.datanode.volumes.volume import Volume
 from hdfsd.wire.checksum import ChunkChecksum
 from hdfsd.wire.replica_state import ReplicaState
@@ -39,6 +41,8 @@ class ReplicaMap:
         """The good finalized replicas of RAM_DISK volumes, the least recently used first."""
         self.memory_changed = threading.Event()
         """An event that is set at each change of `in_memory`."""
+        self.activity = Activity()
+        self.memory_counts = RamDiskCounts(self.activity)
         self.on_outdated: Callable[[BlockId], None] = lambda block_id: None
         """A function that gets each finalized replica that is changed or removed."""
         self._listener = listener
@@ -126,6 +130,7 @@ class ReplicaMap:
         """Notes a read, which makes a replica in memory the last one to be evicted."""
         if block_id in self.in_memory:
             self.in_memory[block_id] = self.in_memory.pop(block_id)
+            self.memory_counts.read(block_id)
 
     def set(self, replica: Replica) -> None:
         """Adds a replica or replaces the one of the same block."""
@@ -184,9 +189,10 @@ class ReplicaMap:
         return len(lost)
 
     def _forget(self, block_id: BlockId) -> None:
-        del self._replicas[block_id]
+        volume = self.volume_of(self._replicas.pop(block_id))
         self.on_outdated(block_id)
         self.rereads.discard(block_id)
+        self.memory_counts.removed(block_id, is_from_memory=volume.is_transient)
         if self.in_memory.pop(block_id, None) is not None:
             self.memory_changed.set()
 
@@ -198,6 +204,7 @@ class ReplicaMap:
         if volume.is_transient and replica.state is ReplicaState.FINALIZED and not replica.corrupt:
             if sign > 0:
                 self.in_memory[replica.block_id] = replica
+                self.memory_counts.arrived(replica.block_id)
             else:
                 del self.in_memory[replica.block_id]
             self.memory_changed.set()

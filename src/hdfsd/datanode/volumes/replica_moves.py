@@ -51,8 +51,11 @@ class ReplicaMoves:
             old = self._replicas.require(block)
             source = self._replicas.volume_of(old)
         check_movable(old, block)
-        if source.storage_type == storage_type and storage_id in ("", old.storage_id):
-            raise ReplicaAlreadyExists(f"Replica {block} already exists on storage {storage_type}")
+        # A move to the replica's own volume would delete the only copy before it renames the new.
+        if storage_id == old.storage_id or (source.storage_type == storage_type and not storage_id):
+            raise ReplicaAlreadyExists(
+                f"Replica {block} already exists on storage {source.storage_type}"
+            )
         if source.is_transient:
             raise IOFault(
                 f"Replica {block} cannot be moved from storageType : {source.storage_type}"

@@ -81,6 +81,8 @@ class Store:
         self._namespace: NamespaceInfo | None = None
         self._attaching = asyncio.Lock()
         self._replicas = ReplicaMap(listener)
+        self.activity = self._replicas.activity
+        """The counters of the DataNode, to which the data port adds its own."""
         self.moves = ReplicaMoves(self._replicas, self._volumes, listener)
         self.lazy_writer = LazyWriter(
             self._replicas, self._volumes, self.moves, listener, memory or MemorySettings()

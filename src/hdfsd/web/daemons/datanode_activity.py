@@ -20,7 +20,13 @@ from hdfsd.web.metrics.beans import Attributes, Bean
 from hdfsd.web.metrics.interval_means import IntervalMeans
 
 SECOND_MS = 1_000
-TIMED = (*OPERATIONS.values(), *CALLS.values(), LIFELINES)
+TIMED = (
+    *OPERATIONS.values(),
+    *CALLS.values(),
+    LIFELINES,
+    "RamDiskBlocksEvictionWindowMs",
+    "RamDiskBlocksLazyPersistWindowMs",
+)
 COUNTED = (
     "BytesRead",
     "BytesWritten",
@@ -35,6 +41,15 @@ COUNTED = (
     "WritesFromRemoteClient",
     "RemoteBytesRead",
     "RemoteBytesWritten",
+    "RamDiskBlocksWrite",
+    "RamDiskBlocksWriteFallback",
+    "RamDiskBytesWrite",
+    "RamDiskBlocksReadHits",
+    "RamDiskBlocksEvicted",
+    "RamDiskBlocksEvictedWithoutRead",
+    "RamDiskBlocksLazyPersisted",
+    "RamDiskBlocksDeletedBeforeLazyPersisted",
+    "RamDiskBytesLazyPersisted",
 )
 COUNTERS = frozenset({*COUNTED, "BlocksVerified", "BlockVerificationFailures", "VolumeFailures"})
 METRICS: Mapping[str, tuple[str, str]] = {

@@ -28,6 +28,7 @@ def health_bean(dataset: Dataset, nameservice: Nameservice) -> dict[str, Any]:
             }
             for actor in nameservice.actors
         ],
+        "DomainSocketFailure": nameservice.socket_failure,
         "FailedVolumes": [
             {
                 "Path": failure.path,

@@ -32,7 +32,12 @@ def test_help_and_wrong_use(
 
 
 @pytest.mark.parametrize(
-    ("content", "reason"), [(b"{", "Parsing plan failed"), ("{}".encode("utf-16"), "not UTF-8")]
+    ("content", "reason"),
+    [
+        (b"{", "Parsing plan failed"),
+        ("{}".encode("utf-16"), "volumeSetPlans is missing"),
+        (b"{\xe9}", "neither UTF-8 nor UTF-16"),
+    ],
 )
 def test_a_file_that_is_no_plan_is_refused(
     capsys: pytest.CaptureFixture[str], tmp_path: Path, content: bytes, reason: str

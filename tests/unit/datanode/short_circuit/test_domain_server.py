@@ -14,6 +14,7 @@ from typing import Any
 import pytest
 
 from hdfsd.base.ids import Block, GenStamp
+from hdfsd.base.tokens import Token
 from hdfsd.config.settings.data_port import DomainSocketSettings
 from hdfsd.datanode.namenodes.messages import extended_block_of
 from hdfsd.datanode.short_circuit import segments
@@ -25,9 +26,13 @@ from hdfsd.datanode.volumes.volume import Volume
 from hdfsd.io.files.disk import RealDisk
 from hdfsd.rpc.connection_budget import ConnectionBudget
 from hdfsd.security.tokens.block_tokens import AccessMode
+from hdfsd.security.tokens.encoding import to_proto
+from hdfsd.transfer.short_circuit import ShortCircuit
 from hdfsd.wire.messages import data_transfer as pb
+from hdfsd.wire.messages import hdfs
 from hdfsd.wire.packets import Op, Status, operation
 from tests.support.fakes.domain_cluster import DATA, DomainCluster, domain_cluster
+from tests.support.real.socket_directory import socket_directory
 from tests.support.waiting import wait_for
 
 VALID = 1 << 63
@@ -212,3 +217,21 @@ def test_data_traffic_alone_serves_reads_without_sasl(client: Client) -> None:
 def test_one_key_alone_opens_no_socket(lab: Any, settings: DomainSocketSettings) -> None:
     node = lab.start()
     assert start_domain_server(settings, 1, node.store, node.peers, node.server) is None
+
+
+def test_a_client_of_another_block_pool_gets_no_data(lab: Any) -> None:
+    node, block = lab.start(), lab.block()
+    lab.write([node], block, b"data")
+    located = hdfs.LocatedBlockProto()
+    located.b.blockId, located.b.generationStamp = block.block_id, block.gen_stamp
+    located.b.numBytes = 4
+    located.blockToken.CopyFrom(to_proto(Token(b"", b"")))
+    with socket_directory() as directory, ExitStack() as stack:
+        settings = DomainSocketSettings(path=f"{directory}/dn", short_circuit=True)
+        server = start_domain_server(settings, 1, node.store, node.peers, node.server)
+        assert server is not None
+        stack.callback(server.stop)
+        for pool_id, pieces in ((node.store.namespace.block_pool_id, [b"data"]), ("BP-2", [])):
+            located.b.poolId = pool_id
+            reader = ShortCircuit(settings, 60_000)
+            assert list(reader.read(node.address, located, 0, verify=True)) == pieces

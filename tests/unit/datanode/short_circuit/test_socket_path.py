@@ -63,3 +63,8 @@ def test_the_socket_of_a_killed_datanode_is_replaced(directory: Path) -> None:
     for _ in range(2):
         listen_at(f"{directory}/dn").close()
         assert (directory / "dn").stat().st_mode == stat.S_IFSOCK | 0o666
+
+
+def test_the_socket_of_a_running_datanode_is_kept(directory: Path) -> None:
+    with listen_at(f"{directory}/dn"), pytest.raises(ConfigError, match="Address already in use"):
+        listen_at(f"{directory}/dn")

@@ -11,6 +11,7 @@ import pytest
 
 from hdfsd.config.settings.volumes import MemorySettings
 from hdfsd.datanode.replicas.block_change import BlockStatus
+from hdfsd.web.daemons.datanode_activity import COUNTED, TIMED
 from tests.support.waiting import wait_for
 
 DATA = random.Random(3).randbytes(4096)
@@ -91,3 +92,28 @@ def test_the_saved_copy_is_deleted_with_its_replica(lab: Any, node: Any) -> None
     asyncio.run(node.store.invalidate([lab.block()]))
     wait_for("the deletion", lambda: not node.files("**/blk_*"))
     assert [usage.used for usage in node.store.usage()] == [0, 0]
+
+
+def test_the_counts_of_hadoops_ram_disk_metrics(lab: Any, node: Any) -> None:
+    write_lazily(lab, node, 0, 1)
+    lab.read(node, lab.block(), 0, 1)
+    write_lazily(lab, node, 2, 3)
+    node.store.lazy_writer.stop()
+    for number, size in ((4, len(DATA)), (5, 20_000)):
+        lab.write([node], lab.block(ID + number, size=size), DATA, allowLazyPersist=True)
+    asyncio.run(node.store.invalidate([lab.block(ID + number) for number in (0, 3, 4)]))
+    expected = {
+        "RamDiskBlocksWrite": 5,
+        "RamDiskBlocksWriteFallback": 1,
+        "RamDiskBytesWrite": 5 * len(DATA),
+        "RamDiskBlocksReadHits": 1,
+        "RamDiskBlocksEvicted": 3,
+        "RamDiskBlocksEvictedWithoutRead": 2,
+        "RamDiskBlocksEvictionWindowMs": 3,
+        "RamDiskBlocksLazyPersisted": 4,
+        "RamDiskBlocksLazyPersistWindowMs": 4,
+        "RamDiskBytesLazyPersisted": 4 * len(DATA),
+        "RamDiskBlocksDeletedBeforeLazyPersisted": 1,
+    }
+    assert {name: node.store.activity.count(name) for name in expected} == expected
+    assert expected.keys() <= {*COUNTED, *TIMED}

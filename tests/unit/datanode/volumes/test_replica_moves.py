@@ -114,3 +114,8 @@ def test_a_restart_with_two_copies_keeps_the_newer_one(lab: Any, node: Any, newe
         (directory / name).write_bytes(content)
     node = lab.restart(node)
     assert lab.read(node, lab.block(stamp=1002), 0, len(DATA) + 4).data == DATA + b"more"
+
+
+def test_a_replica_never_moves_to_its_own_volume(lab: Any, node: Any) -> None:
+    with pytest.raises(RemoteFault, match="already exists on storage DISK"):
+        node.store.moves.move(lab.block(), "", node.volumes[0].storage_id, lambda count: None)
