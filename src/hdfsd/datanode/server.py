@@ -6,7 +6,6 @@ import asyncio
 import logging
 from collections.abc import Callable, Sequence
 from dataclasses import replace
-from pathlib import PurePosixPath
 
 from hdfsd.base.errors import ConfigError, IOFault, NotBuilt, StorageError, one_error
 from hdfsd.base.ids import Address, NodeId
@@ -243,7 +242,7 @@ class DataNodeServer:
                 "this DataNode serves no domain socket, so clients read over TCP. Set another path,"
                 " or make %s a directory that only root and the DataNode's user can change; then"
                 " restart the DataNode. The reason is %s",
-                PurePosixPath(settings.path_of(port)).parent,
+                settings.path_of(port).rpartition("/")[0] or "its parent",
                 error,
             )
             return str(error)

@@ -153,8 +153,10 @@ def parse_plan(text: str) -> Plan:
             raise ValueError(f"it has more than {PLAN_BYTES_MAX} bytes")
         found = json.loads(text)
         steps = [_step(one) for one in _field(found, "volumeSetPlans", list)]
+        if not (host_name := _field(found, "nodeName", str)).isprintable():
+            raise ValueError(f"nodeName is no host name: {host_name[:80]!r}")
         return Plan(
-            _field(found, "nodeName", str),
+            host_name,
             _number(found, "port", 65535),
             _field(found, "nodeUUID", str),
             _number(found, "timeStamp"),

@@ -43,12 +43,13 @@ def test_the_cluster_is_listed_with_its_densities() -> None:
         (TEXT[:-9], "Parsing plan failed"),
         ("[" * 100_000, "Parsing plan failed"),
         (" " * (5 << 20), "more than 4194304 bytes"),
+        (TEXT.replace('"host"', '"host\\u0000"'), "nodeName is no host name"),
         ("[]", "volumeSetPlans is missing"),
         ('{"volumeSetPlans": [1]}', "sourceVolume is missing"),
         (TEXT.replace(":25,", ":-25,"), "bytesToMove must be a whole number"),
         (TEXT.replace("9867", "98670"), "port must be a whole number from 0 to 65535"),
     ],
-    ids=range(8),
+    ids=range(9),
 )
 def test_a_malformed_plan_is_refused(text: str, reason: str) -> None:
     with pytest.raises(DiskBalancerError, match=reason):
