@@ -231,8 +231,10 @@ class Lifecycle:
 
         A standby that has just started replays the transactions that it missed. It would
         have to finish that before it serves, so a controller that has a choice waits while
-        another NameNode is active.
+        another NameNode is active. One that is still stepping down may fail to, and then stops.
         """
+        if self._is_stepping_down:
+            return "The NameNode has not finished its transition to standby"
         if self._state.unfit is not None or self._has_caught_up:
             return self._state.unfit
         return (

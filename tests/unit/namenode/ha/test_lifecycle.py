@@ -360,6 +360,7 @@ def test_a_journal_lost_while_stepping_back_stops_the_process() -> None:
         with pytest.raises(ServiceFailed, match="active → standby failed"):
             await life.become_standby()
         assert not let_in(life, "mkdirs")
+        assert life.not_ready == "The NameNode has not finished its transition to standby"
         with pytest.raises(HdfsdError, match="no quorum"):
             await life.run()
 
