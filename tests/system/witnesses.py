@@ -379,8 +379,9 @@ def assert_journals_agree(cluster: Any) -> None:
     contents: dict[str, dict[str, list[str]]] = {}
     for daemon in record_of(cluster).plan.of_role("journalnode"):
         for path in Path(daemon.dirs[0]).glob("*/current/edits_0*-0*"):
-            by_content = contents.setdefault(path.name, {})
-            by_content.setdefault(digest(path.read_bytes()), []).append(daemon.id)
+            with suppress(FileNotFoundError):  # A checkpoint may purge the segment meanwhile.
+                content = digest(path.read_bytes())
+                contents.setdefault(path.name, {}).setdefault(content, []).append(daemon.id)
     assert contents
     assert {name: found for name, found in contents.items() if len(found) > 1} == {}
 
