@@ -10,6 +10,7 @@ from hdfsd.base.errors import ConfigError
 from hdfsd.config.checks.review import Daemon
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.nameservices import WILDCARDS
+from hdfsd.config.settings.client import ClientSettings
 from hdfsd.config.settings.datanode import DataNodeSettings
 from hdfsd.config.settings.security import Role
 from hdfsd.config.web_addresses import WebServer
@@ -133,7 +134,7 @@ def main(arguments: Sequence[str]) -> int:
     if rest[1:]:
         raise ConfigError(f"datanode {rest[0]} takes nothing more, not {' '.join(rest[1:])!r}")
     check_settings(conf, Daemon.DATANODE)
-    conf = usable(conf, _read_settings)
+    conf = usable(conf, _read_settings, ClientSettings.from_configuration)
     settings = _read_settings(conf)
     require_service_user(conf, (directory.path for directory in settings.directories))
     rollback = option == DATANODE_ROLLBACK.name

@@ -42,6 +42,13 @@ def ops_before_snapshot(ns: Namespace) -> list[EditOp]:
     return [SetXAttrOp("/", (XAttr(XATTR_SYSTEM, XATTR_NAME, value),))]
 
 
+def is_choice_unknown(ns: Namespace) -> bool:
+    """Returns whether the keys ask for sharing, but do not apply to the existing snapshots."""
+    limits = ns.limits
+    is_wanted = bool(_configured(limits)) and not limits.replays_like_hadoop
+    return is_wanted and ns.snapshots.count > 0 and not _stored(ns)
+
+
 def _configured(limits: Limits) -> list[bytes]:
     chosen = {WRITES: limits.capture_open_files is False, ACCESS_TIMES: limits.skip_access_times}
     return [change for change, is_chosen in chosen.items() if is_chosen]

@@ -10,7 +10,7 @@ from hdfsd.base.ids import Block, BlockId, GenStamp, InodeId
 from hdfsd.editlog import ops
 from hdfsd.namespace import query
 from hdfsd.namespace.apply import apply
-from hdfsd.namespace.snapshot_sharing import ops_before_snapshot
+from hdfsd.namespace.snapshot_sharing import is_choice_unknown, ops_before_snapshot
 from hdfsd.namespace.state.inode import Limits, Permission
 from hdfsd.namespace.state.tree import Namespace
 
@@ -76,6 +76,14 @@ def test_the_stored_choice_decides(limits: Limits) -> None:
 def test_a_snapshot_that_is_older_than_the_choice_does_not_change() -> None:
     edits = with_snapshot(SHARING, with_snapshot(Limits(), OPENING, "old"), "new")
     assert shown(SHARING, edits, "old") == KEPT
+
+
+def test_the_choice_is_unknown_only_for_snapshots_that_ignore_the_keys() -> None:
+    edits = with_snapshot(Limits(), OPENING, "s")
+    assert is_choice_unknown(replayed(SHARING, edits))
+    assert not is_choice_unknown(replayed(Limits(), edits))
+    assert not is_choice_unknown(replayed(SHARING, OPENING))
+    assert not is_choice_unknown(replayed(SHARING, with_snapshot(SHARING, edits, "t")))
 
 
 def test_only_a_new_choice_is_stored() -> None:

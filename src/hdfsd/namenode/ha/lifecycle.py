@@ -40,6 +40,7 @@ from hdfsd.namenode.storage.image_check import checker
 from hdfsd.namenode.storage.name_directories import NameStorage
 from hdfsd.namenode.upgrade.rollback_images import RollbackImages
 from hdfsd.namenode.upgrade.rolling import RollingUpgrade
+from hdfsd.namespace.snapshot_sharing import is_choice_unknown
 from hdfsd.ports.clock import Clock
 from hdfsd.ports.disk import Disk
 from hdfsd.ports.forked_writer import SnapshotWriter
@@ -452,6 +453,13 @@ class Lifecycle:
         self._tasks.start("claim blocks", run_in_steps(work, self._state))
 
     async def _start_monitors(self) -> None:
+        if is_choice_unknown(self._state.namespace):
+            log.warning(
+                "the keys dfs.namenode.snapshot.*capture* apply from the next snapshot on; the"
+                " existing snapshots keep the lengths and access times of their creation. If Hadoop"
+                " wrote the last edits, restart before an image is saved, with"
+                " hdfsd.namenode.snapshot.replay-like-hadoop=true"
+            )
         self._tasks.start("leases", self._monitors.watch_leases())
         self._tasks.start("trash", self._monitors.trash.run())
         self._tasks.start("lazy persist", self._monitors.watch_lazy_persist_files())
