@@ -8,7 +8,7 @@ from contextlib import suppress
 from hdfsd.base.errors import DeadlineExceeded, LinkError, PeerError, RemoteFault, SaslFailed
 from hdfsd.datanode.transfer.peers import Peers, wall_ms
 from hdfsd.datanode.transfer.stream import ReplicaStream
-from hdfsd.security.tokens.block_tokens import printable
+from hdfsd.security.tokens.block_tokens import excerpt
 from hdfsd.transfer.handshake import (
     MAGIC,
     SaslMessage,
@@ -33,7 +33,7 @@ def authenticate(stream: ReplicaStream, peers: Peers) -> Wrapping:
         last, wrapping = handshake.finish(stream.message(SaslMessage))
     except (RemoteFault, PeerError, DeadlineExceeded) as error:
         refuse(stream, reply or refusal(error))
-        raise SaslFailed(printable(f"the handshake failed: {error}")) from error
+        raise SaslFailed(excerpt(f"the handshake failed: {error}")) from error
     stream.send(last)
     return wrapping
 

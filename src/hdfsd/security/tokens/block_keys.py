@@ -20,8 +20,8 @@ from hdfsd.security.tokens.block_tokens import (
     AccessMode,
     BlockTokenIdentifier,
     encode_block_id,
+    excerpt,
     listed,
-    printable,
     type_names,
 )
 from hdfsd.wire.integers import int32, int64, uint32
@@ -302,7 +302,7 @@ def check_rights(
     """Raises InvalidToken unless an identifier, whose password was checked, allows the access."""
     block_id = int64(block.blockId)
     if (content.pool_id, content.block_id) != (block.poolId, block_id):
-        name = printable(f"{block.poolId}:blk_{block_id}_{block.generationStamp}")
+        name = excerpt(f"{block.poolId}:blk_{block_id}_{block.generationStamp}")
         raise InvalidToken(f"Block token with {content} doesn't apply to block {name}")
     if now_ms > content.expiry_ms:
         raise InvalidToken(f"Block token with {content} is expired.")
@@ -314,7 +314,7 @@ def _check_storages(kind: str, allowed: Sequence[str], requested: Sequence[str])
     if allowed and Counter(requested) - Counter(allowed):
         raise InvalidToken(
             f"Block token with {kind} {listed(allowed)} not valid for access with {kind}"
-            f" {printable(listed(requested))}"
+            f" {excerpt(listed(requested))}"
         )
 
 

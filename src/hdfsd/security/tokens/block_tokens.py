@@ -12,6 +12,7 @@ from typing import TypeVar
 
 from hdfsd.base.errors import InvalidToken
 from hdfsd.base.tokens import Token
+from hdfsd.security.tokens.encoding import printable
 from hdfsd.wire.framing import varint
 from hdfsd.wire.integers import int32, int64, uint32, uint64
 from hdfsd.wire.messages import DecodeError, hdfs, security
@@ -57,7 +58,7 @@ class BlockTokenIdentifier:
             f" storageTypes= {listed(type_names(self.storage_types))},"
             f" storageIds= {listed(self.storage_ids)}"
         )
-        return f"block_token_identifier ({printable(text)})"
+        return f"block_token_identifier ({excerpt(text)})"
 
     def encode(self, *, protobuf: bool = False) -> bytes:
         head, tail = self.around_block_id(protobuf=protobuf)
@@ -118,9 +119,9 @@ def listed(names: Iterable[str]) -> str:
     return f"[{', '.join(map(str, names))}]"
 
 
-def printable(text: str) -> str:
-    """Returns a client's text in a form that is safe in a line of the log."""
-    return "".join(char if char.isprintable() else "?" for char in text[:_SHOWN_MAX])
+def excerpt(text: str) -> str:
+    """Returns the beginning of a client's text, in a form that is safe in a line of the log."""
+    return printable(text[:_SHOWN_MAX])
 
 
 def _from_protobuf(data: bytes) -> BlockTokenIdentifier:

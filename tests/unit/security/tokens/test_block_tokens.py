@@ -67,6 +67,6 @@ def test_any_damage_raises_only_invalid_token(data: bytes, at: int, junk: bytes)
 
 def test_the_description_is_hadoops() -> None:
     assert str(replace(CONTENT, user="a\nl")) == (
-        "block_token_identifier (expiryDate=1700000000000, keyId=300, userId=a?l, blockPoolId=BP,"
+        r"block_token_identifier (expiryDate=1700000000000, keyId=300, userId=a\nl, blockPoolId=BP,"
         " blockId=1073741825, access modes=[WRITE], storageTypes= [DISK, SSD], storageIds= [a, b])"
     )
