@@ -175,6 +175,20 @@ def test_a_hint_is_followed_unless_the_move_loses_a_rack(worlds, source, target,
     assert (source not in world.holders(block), len(world.holders(block))) == (is_followed, 3)
 
 
+@pytest.mark.parametrize("spreads_racks", [False, True])
+@pytest.mark.parametrize(("types", "copied_to"), [([DISK], DISK), ([DISK, ARCHIVE], ARCHIVE)])
+def test_a_cold_block_on_disks_is_copied_even_without_an_archive(
+    worlds, spreads_racks, types, copied_to
+):
+    world = build(worlds, types=types, spreads_racks=spreads_racks)
+    use_policy(world, COLD)
+    block = world.add_block(replication=3)
+    world.received("a0", block)
+    world.tick()
+    (transfer,) = world.storage("a0").node.transfers
+    assert [target.storage_type for target in transfer.targets] == [copied_to] * 2
+
+
 def test_a_hint_is_followed_only_if_its_storage_type_is_in_surplus(worlds):
     world = build(worlds, ["a0", "a1", "a2"], types=[DISK, ARCHIVE])
     use_policy(world, COLD)

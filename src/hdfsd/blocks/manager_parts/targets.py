@@ -9,7 +9,7 @@ from hdfsd.blocks.datanodes import DataNode, DataNodeRegistry, Storage
 from hdfsd.blocks.manager_parts.lifecycle import BlockLifecycle
 from hdfsd.blocks.placement.choice import Placement
 from hdfsd.blocks.settings import BlockSettings
-from hdfsd.wire.storage_policies import HOT, BlockStoragePolicy
+from hdfsd.wire.storage_policies import HOT, TYPE_NAMES, BlockStoragePolicy
 
 
 class WriteTargets:
@@ -70,10 +70,24 @@ class WriteTargets:
                 f"{self._settings.replication_min} minReplication nodes. There are "
                 f"{self._datanodes.live_count()} datanode(s) running and "
                 f"{len(excluded) or 'no'} node(s) are excluded in this operation."
+                f"{self._lacking_types(policy)}"
             )
         for storage in targets:
             storage.node.block_scheduled(storage.storage_type)
         return targets
+
+    def _lacking_types(self, policy: BlockStoragePolicy) -> str:
+        """Returns a sentence for the error of a write if the DataNodes have only storage types that
+        the policy can't use, and otherwise ""."""
+        present = {kind for kind, nodes in self._datanodes.index.pools.items() if nodes}
+        usable = dict.fromkeys((*policy.wanted_types(2), *policy.creation_fallbacks))
+        if not present or not present.isdisjoint(usable):
+            return ""
+        return (
+            f" The file's storage policy {policy.name} needs a volume of the type"
+            f" {' or '.join(TYPE_NAMES[kind] for kind in usable)}, which no DataNode in service has:"
+            " add one, or choose another policy with `hdfsd storagepolicies`."
+        )
 
     def choose_additional(
         self,

@@ -14,7 +14,7 @@ from hdfsd.blocks.node_index import ROOMY_BYTES
 from hdfsd.blocks.settings import BlockSettings
 from hdfsd.config.placement import SpacePreference
 from hdfsd.ports.randomness import Dice
-from hdfsd.wire.storage_policies import HOT, BlockStoragePolicy
+from hdfsd.wire.storage_policies import HOT, RAM_DISK, BlockStoragePolicy
 
 CONDITION_TRIES = 16
 """The number of nodes per group of racks on which a caller's own condition is tried."""
@@ -157,10 +157,19 @@ class _Choice:
                 continue
             if self._avoids_stale:
                 self._avoids_stale = False
-            elif set(self._types).issubset(self._unavailable):
-                return
-            else:
+            elif not set(self._types).issubset(self._unavailable):
                 self.fall_back_from({*self._unavailable, *self._types})
+            elif self._new_block or not self._fall_back_to_existing():
+                return
+
+    def _fall_back_to_existing(self) -> bool:
+        """Asks for the types that the block's replicas are on, when its policy has no type left.
+        Hadoop makes no copy then, so a COLD block that is still on DISK in a cluster without
+        ARCHIVE loses one replica after the other. Returns False if these types were tried too."""
+        types = {storage.storage_type for storage in self._all} - {RAM_DISK, *self._unavailable}
+        self._unavailable = {*self._unavailable, *types}
+        self._types = sorted([*types] * (self._total - len(self._all)))
+        return bool(types)
 
     # --- racks ---------------------------------------------------------------------------------
 

@@ -184,8 +184,14 @@ def test_scheduled_blocks_take_room_only_on_their_storage_type(worlds):
     choose = world.manager.targets.choose_targets
     assert type_names(choose(1, BLOCK, writer=None, policy=HOT)) == "DISK"
     assert type_names(choose(1, BLOCK, writer=None, policy=ALL_SSD)) == "SSD"
-    with pytest.raises(IOFault, match="could only be written to 0 of the 1 minReplication nodes"):
+    with pytest.raises(IOFault, match=r"written to 0 of the 1 minReplication .* operation\.$"):
         choose(1, BLOCK, writer=None, policy=ALL_SSD)
+
+
+def test_a_failed_write_names_the_storage_type_that_the_cluster_lacks(worlds):
+    choose = build(worlds, types=[DISK]).manager.targets.choose_targets
+    with pytest.raises(IOFault, match="policy COLD needs a volume of the type ARCHIVE, which no"):
+        choose(3, BLOCK, writer=None, policy=storage_policies.COLD)
 
 
 def test_the_work_of_a_choice_does_not_grow_with_the_cluster(worlds, monkeypatch):
