@@ -10,6 +10,7 @@ from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 
 from hdfsd.blocks.topology.racks import rack_of, require_one_depth
+from hdfsd.config.site_encoding import plain_text
 
 _HOST = re.compile(r"[\w:][\w.:%-]*", re.ASCII)
 """A host name or address. It never begins with a dash, so no program takes it for an option."""
@@ -66,7 +67,7 @@ def _entry(words: Sequence[str]) -> tuple[str, str]:
 def parse_output(output: bytes, count: int) -> list[str]:
     """Returns the racks that a script has printed for `count` hosts. Raises ScriptFailed."""
     try:
-        words = output.decode("utf-8-sig").split()
+        words = plain_text(output).split()
         if len(words) != count:
             raise WrongCount(f"printed {len(words)} rack(s) for {count} host(s)")
         return [rack_of(word) for word in words]

@@ -25,8 +25,10 @@ def test_a_wrong_table(text: str, error: str) -> None:
         parse_table(text)
 
 
-def test_a_script_separates_racks_by_any_space() -> None:
-    assert parse_output(b"/r1 /r2\r\n/r3/\n", 3) == ["/r1", "/r2", "/r3"]
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16", "utf-16-be", "utf-32"])
+def test_a_script_separates_racks_by_any_space(encoding: str) -> None:
+    output = "/r1 \t/R2\r\n/zürich/\n".encode(encoding)
+    assert parse_output(output, 3) == ["/r1", "/R2", "/zürich"]
 
 
 @pytest.mark.parametrize(
