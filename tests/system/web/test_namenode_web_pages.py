@@ -8,13 +8,13 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from playwright.sync_api import Page, Route, expect
+from playwright.sync_api import Locator, Page, Route, expect
 
 from hdfsd.wire.messages import client_namenode
 from tests.support.real.browser import layout_problems
 from tests.support.real.mini_cluster import MiniCluster, StartCluster
 from tests.support.waiting import wait_for
-from tests.system.witnesses import ask_active, bean, break_volume
+from tests.system.witnesses import ask_active, bean, break_volume, wait_for_replicas
 
 pytestmark = pytest.mark.system
 
@@ -28,9 +28,18 @@ PARTS = (
 
 
 @pytest.fixture(scope="module")
-def cluster(start_cluster: StartCluster) -> MiniCluster:
+def excluded(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    path = tmp_path_factory.mktemp("hosts") / "excluded"
+    path.touch()
+    return path
+
+
+@pytest.fixture(scope="module")
+def cluster(start_cluster: StartCluster, excluded: Path) -> MiniCluster:
     started = start_cluster(
+        *("--racks", "2", "-D", f"dfs.hosts.exclude={excluded}"),
         *("--volumes", "2", "-D", "dfs.datanode.failed.volumes.tolerated=1"),
+        *("-D", "dfs.namenode.decommission.interval=1s"),
         *("--datanodes", "2", "-D", "dfs.replication=2"),
         *("-D", "dfs.webhdfs.rest-csrf.enabled=true"),
     )
@@ -103,6 +112,58 @@ def test_disks_are_equally_full_on_all_pages(cluster: MiniCluster, page: Page) -
     page.locator("#datanodes").get_by_role("link").first.click()
     expect(page.locator(".meter")).to_have_text("72.0 % full")
     page.unroute_all(behavior="ignoreErrors")
+
+
+def test_racks_and_misplaced_blocks(cluster: MiniCluster, page: Page) -> None:
+    def with_misplaced_blocks(route: Route) -> None:
+        answer = route.fetch().json()
+        for one in answer["beans"]:
+            if "BadlyDistributedBlocks" in one:
+                one |= {"UnderReplicatedBlocks": 7, "BadlyDistributedBlocks": 5}
+        route.fulfill(json=answer)
+
+    def fact(name: str) -> Locator:
+        return page.locator(f"#overview dt:has-text('{name}') + dd")
+
+    page.goto(address(cluster))
+    expect(fact("Racks")).to_have_text("2")
+    expect(fact("Misplaced")).to_have_text("0")
+    page.route("**/jmx?*", with_misplaced_blocks)
+    page.reload()
+    expect(fact("Misplaced")).to_have_text("5")
+    expect(fact("Under-replicated")).to_have_text("2")
+    expect(page.locator(".tile .warn")).to_have_text(["2 under-replicated", "5 misplaced"])
+    page.unroute_all(behavior="ignoreErrors")
+    page.get_by_role("link", name="Racks").click()
+    expect(page.locator("body")).to_contain_text(cluster.api.datanodes[1].rack)
+
+
+def test_the_progress_of_a_decommission(cluster: MiniCluster, page: Page, excluded: Path) -> None:
+    """No other DataNode can take the replicas, so a block is done only when it needs no copy."""
+
+    def exclude(text: str) -> None:
+        excluded.write_text(text)
+        cluster.must("dfsadmin", "-refreshNodes")
+
+    for name in ("/stays", "/goes"):
+        cluster.must("dfs", "-put", "-", name, stdin=b"data")
+        wait_for_replicas(cluster, name, 2)
+    exclude(f"127.0.0.1:{cluster.daemon('dn2').ports['data']}")
+    try:
+        page.goto(address(cluster, "/dfshealth.html#tab-datanode"))
+        table = page.get_by_role("table", name="Decommissioning DataNodes")
+        expect(table.get_by_role("columnheader")).to_contain_text(["Done", "Time left"])
+        cells = table.locator("tbody td")
+        expect(cells.nth(-6)).to_have_text(re.compile("[2-9]"))
+        expect(cells.nth(-3)).to_have_text("0 %")
+        expect(cells.nth(-2)).to_have_text("\N{EN DASH}")
+        cluster.must("dfs", "-rm", "-skipTrash", "/goes")
+        expect(cells.nth(-3)).to_have_text(re.compile(r"[1-9]\d %"))
+        expect(cells.nth(-2)).to_have_text(re.compile(r"\d"))
+        assert layout_problems(page) == []
+    finally:
+        exclude("")
+        cluster.must("dfs", "-rm", "-f", "-skipTrash", "/stays", "/goes")
 
 
 def test_a_file_with_a_strange_name(cluster: MiniCluster, page: Page, tmp_path: Path) -> None:
