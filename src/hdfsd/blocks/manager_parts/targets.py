@@ -83,10 +83,10 @@ class WriteTargets:
         usable = dict.fromkeys((*policy.wanted_types(2), *policy.creation_fallbacks))
         if not present or not present.isdisjoint(usable):
             return ""
+        names = " or ".join(TYPE_NAMES[kind] for kind in usable)
         return (
-            f" The file's storage policy {policy.name} needs a volume of the type"
-            f" {' or '.join(TYPE_NAMES[kind] for kind in usable)}, which no DataNode in service has:"
-            " add one, or choose another policy with `hdfsd storagepolicies`."
+            f" The file's storage policy {policy.name} needs a volume of the type {names}, which no"
+            " DataNode in service has: add one, or set another policy with `hdfsd storagepolicies`."
         )
 
     def choose_additional(
