@@ -45,6 +45,7 @@ class BlockCluster(Cluster):
         datanodes: int,
         restart_ms: int,
         hardware: Hardware | None = None,
+        scan_period_ms: int = SCAN_PERIOD_MS,
     ) -> None:
         self.racks = hardware.racks if hardware else {}
         """The rack of each DataNode, which is empty in a cluster without a topology."""
@@ -71,7 +72,7 @@ class BlockCluster(Cluster):
             self.disks[name] = machine.platter
             self._add(name, "datanode", self._datanode)
         settings = DataNodeSettings.from_configuration(self.conf)
-        self._datanode_settings = replace(settings, scan_period_ms=SCAN_PERIOD_MS)
+        self._datanode_settings = replace(settings, scan_period_ms=scan_period_ms)
 
     async def _namenode(self, process: Process) -> None:
         System(process)  # A thread reads the lists of DataNodes.

@@ -94,7 +94,8 @@ class Fabric:
         returns False, the connection is reset."""
 
     def add_host(self, name: str) -> SimHost:
-        host = SimHost(name, f"10.0.0.{len(self._hosts) // 2 + 1}")
+        high, low = divmod(len(self._hosts) // 2 + 1, 256)
+        host = SimHost(name, f"10.0.{high}.{low}")
         self._hosts[name] = self._hosts[host.ip] = host
         return host
 
