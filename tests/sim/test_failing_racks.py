@@ -9,6 +9,7 @@ from __future__ import annotations
 import asyncio
 from collections import defaultdict
 from collections.abc import Callable
+from itertools import pairwise
 
 import pytest
 
@@ -168,5 +169,7 @@ def test_every_block_returns_to_its_policy_the_rarest_first(
     with simulated_system():
         story.world.run(story.run())
     assert not story.cluster.checker.violations
-    assert all(live == sorted(live) for live in rounds.values())
+    # Misplaced blocks come last, however many surplus replicas they have.
+    disorders = [pair for live in rounds.values() for pair in pairwise(live) if pair[0] > pair[1]]
+    assert [pair for pair in disorders if pair[1] < 3] == []
     assert any({1, 2} <= set(live) for live in rounds.values())
