@@ -1,7 +1,9 @@
 """Driver. Deletes LAZY_PERSIST files that have lost a block (LazyPersistFileScrubber).
 
 Hadoop also deletes files that only inherit this policy, although they were written to disks. Here
-only a file that was created with the policy is deleted: its writer has accepted the loss.
+only a file that was created with the policy is deleted: its writer has accepted the loss. In a
+cluster without RAM_DISK volumes nothing is deleted, because such files are on disks there, as are
+all those that earlier releases wrote.
 """
 
 from __future__ import annotations
@@ -20,6 +22,7 @@ from hdfsd.namespace.state import attributes
 from hdfsd.namespace.state.inode import NO_ROW
 from hdfsd.namespace.state.storage_policy import LAZY_PERSIST_ID
 from hdfsd.ports.clock import Clock
+from hdfsd.wire.storage_policies import RAM_DISK
 
 log = logging.getLogger(__name__)
 
@@ -38,6 +41,9 @@ def scrub(state: NameNodeState, clock: Clock) -> Generator[None, None, None]:
     """Deletes the lost files in steps. In safe mode, replicas may not have been reported yet."""
     ns = state.namespace
     if all(layout.storage_policy_id != LAZY_PERSIST_ID for layout in ns.layouts):
+        return
+    storages = (one for node in state.blocks.datanodes.nodes() for one in node.storages.values())
+    if all(storage.storage_type != RAM_DISK for storage in storages):
         return
     for number, block_id in enumerate(state.blocks.redundancy.missing(), start=1):
         if not state.is_serving:

@@ -7,6 +7,7 @@ import asyncio
 from hdfsd.namenode.background.lazy_persist_scrubber import scrub, scrub_regularly
 from hdfsd.sim.ports.world import SimWorld
 from hdfsd.wire.messages import acl, client_namenode
+from hdfsd.wire.storage_policies import DISK, RAM_DISK
 from tests.support.fakes.small_namenode import HandlerRig, block_of, extended
 
 c = client_namenode
@@ -34,7 +35,7 @@ def write(rig: HandlerRig, path: str, node: str, flags: int) -> None:
     assert done.result
 
 
-def after_a_loss() -> HandlerRig:
+def after_a_loss(storage_type: int = RAM_DISK) -> HandlerRig:
     """Returns a NameNode whose DataNode with /lost and /inherits has died."""
     rig = HandlerRig()
     rig.add_nodes("a", "b")
@@ -49,6 +50,8 @@ def after_a_loss() -> HandlerRig:
         rig.heartbeat("b")
         list(rig.state.blocks.tick(rig.clock.now_ms()))
     assert rig.state.blocks.redundancy.missing_count == 2
+    (dead,) = [node for node in rig.state.blocks.datanodes.nodes() if not node.alive]
+    dead.storages["a-s0"].storage_type = storage_type
     return rig
 
 
@@ -75,5 +78,11 @@ def test_only_lost_files_with_their_own_policy_are_deleted() -> None:
 def test_nothing_is_deleted_in_safe_mode() -> None:
     rig = after_a_loss()
     rig.state.blocks.safe_mode.resources_low = True
+    list(scrub(rig.state, rig.clock))
+    assert len(names(rig)) == 3
+
+
+def test_nothing_is_deleted_in_a_cluster_that_has_only_disks() -> None:
+    rig = after_a_loss(DISK)
     list(scrub(rig.state, rig.clock))
     assert len(names(rig)) == 3
