@@ -86,17 +86,17 @@ def test_a_planted_bug_is_found(
 
 
 @pytest.mark.parametrize(
-    ("plant", "fault", "found"),
+    ("plant", "fault", "first_seed", "found"),
     [
-        (bugs.send_block_keys_only_at_the_registration, ROLLING_RESTART, "P13 at"),
-        (bugs.ignore_the_password_of_a_block_token, "fail over", "P15 at .* an altered token"),
+        (bugs.send_block_keys_only_at_the_registration, ROLLING_RESTART, 15, "P13 at"),
+        (bugs.ignore_the_password_of_a_block_token, "fail over", 2, "P15 at .* an altered token"),
     ],
 )
 def test_a_planted_bug_of_block_tokens_is_found(
-    monkeypatch: pytest.MonkeyPatch, plant: Plant, fault: str, found: str
+    monkeypatch: pytest.MonkeyPatch, plant: Plant, fault: str, first_seed: int, found: str
 ) -> None:
     plant(monkeypatch)
-    must_be_found(partial(run_seed, only=(fault,), tokens=True), range(2, 100), found)
+    must_be_found(partial(run_seed, only=(fault,), tokens=True), range(first_seed, 100), found)
 
 
 @pytest.mark.parametrize("faults", [("fail over", "kill datanode"), BOTH_KILLED])

@@ -19,6 +19,7 @@ from functools import partial
 
 from hdfsd.base.ids import Block, BlockId
 from hdfsd.blocks.blockmap import NO_ROW, BlockMap
+from hdfsd.blocks.redundancy import MAINTENANCE
 from hdfsd.datanode.replicas import layout
 from hdfsd.namenode.state.state import NameNodeState
 from hdfsd.sim.blocks.cluster import BlockCluster
@@ -248,6 +249,7 @@ class BlockChecker:
             return f"{node.host} is still leaving"
         good = self._good_nodes(blocks)
         in_service = {name for name, node in live.items() if node.in_service}
+        staying = in_service | {name for name in live if live[name].admin_state in MAINTENANCE}
         for row in blocks.rows():
             block, counts = blocks.block(row), manager.redundancy.counts(row)
             counted = {storage.node.host for storage in blocks.good_holders(row)}
@@ -258,6 +260,7 @@ class BlockChecker:
             wanted = min(manager.redundancy.wanted(row, counts), len(in_service))
             if not wanted <= counts.live <= blocks.replication(row) or counts.corrupt:
                 return f"{block} should have {wanted} replicas: {counts}"
-            if self._racks_of(counted & in_service) < min(wanted, self._racks_of(in_service), 2):
+            # A replica in maintenance keeps its place, so its rack counts.
+            if self._racks_of(counted & staying) < min(wanted, self._racks_of(in_service), 2):
                 return f"{block} stays in one rack"
         return ""
