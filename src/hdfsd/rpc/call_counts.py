@@ -6,7 +6,7 @@ computed on demand.
 
 from __future__ import annotations
 
-from collections import Counter, deque
+from collections import Counter, defaultdict, deque
 from collections.abc import Generator, Mapping
 
 USERS_MAX = 1_000
@@ -47,6 +47,19 @@ class UserCounts(dict[str, MethodCounts]):
             total.nanos += counts.nanos
 
 
+class NativeCounts:
+    """The calls that were offered to the extension, by the name of the method."""
+
+    def __init__(self) -> None:
+        self.answered: defaultdict[str, int] = defaultdict(int)
+        self.declined: defaultdict[str, int] = defaultdict(int)
+
+    def methods(self) -> list[tuple[str, int, int]]:
+        """Returns each offered method with its numbers of answered and declined calls."""
+        names = sorted({*self.answered, *self.declined})
+        return [(name, self.answered.get(name, 0), self.declined.get(name, 0)) for name in names]
+
+
 class CallCounts:
     """The call statistics of one server."""
 
@@ -62,6 +75,7 @@ class CallCounts:
         """The number of connections that exceeded ipc.server.max.connections."""
         self.backed_off = 0
         self.slow_calls = 0
+        self.native = NativeCounts()
         self._users: dict[str, UserCounts] = {}
         self._steps: deque[tuple[int, Mapping[tuple[str, str], int]]] = deque()
         """The time of each tick, with the calls since the previous tick."""

@@ -29,7 +29,7 @@ from typing import Protocol
 from hdfsd.base.errors import AuthorizationFailed, InvariantBroken, IOFault, RemoteFault
 from hdfsd.ports.login import Login
 from hdfsd.rpc.call import DEFERRED, Call, DirectCall, Handler, HeldRun, Replier, Result
-from hdfsd.rpc.call_counts import MethodCounts
+from hdfsd.rpc.call_counts import MethodCounts, NativeCounts
 from hdfsd.rpc.connection import Caller, Request, ServerEvent
 from hdfsd.rpc.policy import CallPolicy
 from hdfsd.rpc.protocol_principals import refusal, require_allowed
@@ -69,11 +69,13 @@ class Dispatcher:
         routes: Routes,
         policy: CallPolicy,
         *,
+        native_counts: NativeCounts,
         state_id: Callable[[], int] | None,
         on_broken: Callable[[InvariantBroken], None],
     ) -> None:
         self._routes = routes
         self._policy = policy
+        self._native_counts = native_counts
         self._state_id = state_id
         self._on_broken = on_broken
         self._repeats = Repeats()
@@ -149,7 +151,9 @@ class Dispatcher:
             state_id = None if self._state_id is None else self._state_id()
             run = Run(caller, events, index, request.header, repeats.retries, state_id, bytes_max)
             if served := self._dispatch_run(peer, route.run_handler, method, run):
+                self._native_counts.answered[method.name] += served
                 return served
+            self._native_counts.declined[method.name] += 1
 
         call = Call(peer, caller, method, request)
         try:

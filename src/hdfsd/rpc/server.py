@@ -92,7 +92,11 @@ class RpcServer:
         self._services = {**services, PROTOCOL_META_INFO: ProtocolMetaInfo(tuple(services))}
         self.routes = Routes(self._services, self.policy)
         self.dispatcher = Dispatcher(
-            self.routes, self.policy, state_id=state_id, on_broken=self.broken
+            self.routes,
+            self.policy,
+            native_counts=self.counts.native,
+            state_id=state_id,
+            on_broken=self.broken,
         )
         self.login: Login | None = None
         self.scheduler: Scheduler | None = None

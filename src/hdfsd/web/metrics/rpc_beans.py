@@ -123,4 +123,7 @@ class RpcBeans:
                 found[f"{key}AvgTime"] = self._means.mean(
                     f"{port} {method}", counts.calls, total_ms, now_ms
                 )
+        for method, answered, declined in server.counts.native.methods():
+            key = method[:1].upper() + method[1:]
+            found[f"{key}NativeAnswered"], found[f"{key}NativeDeclined"] = answered, declined
         return found

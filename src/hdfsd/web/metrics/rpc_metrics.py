@@ -34,6 +34,11 @@ class RpcMetrics(Collector):
         seconds = CounterMetricFamily(
             "hdfsd_rpc_call_seconds", "Time from the arrival of calls to their answers", labels=each
         )
+        native = CounterMetricFamily(
+            "hdfsd_rpc_native_calls",
+            "Calls that the native extension has answered or declined",
+            labels=[*each, "outcome"],
+        )
         for server in self._servers:
             name = str(server.address.port)
             queued, in_progress = server.unanswered()
@@ -44,4 +49,7 @@ class RpcMetrics(Collector):
                 calls.add_metric([name, method], counts.calls)
                 failures.add_metric([name, method], counts.failures)
                 seconds.add_metric([name, method], counts.nanos / 1e9)
-        yield from (connections, waiting, unanswered, calls, failures, seconds)
+            for method, answered, declined in server.counts.native.methods():
+                native.add_metric([name, method, "answered"], answered)
+                native.add_metric([name, method, "declined"], declined)
+        yield from (connections, waiting, unanswered, calls, failures, seconds, native)

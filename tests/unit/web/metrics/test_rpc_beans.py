@@ -14,11 +14,13 @@ from hdfsd.io.process.process_figures import this_process
 from hdfsd.io.randomness import RealDice
 from hdfsd.ports.http import HttpRequest
 from hdfsd.rpc.client import RpcClient
-from hdfsd.rpc.policy import CallPolicy
+from hdfsd.rpc.connection import Request, success_frame
+from hdfsd.rpc.policy import CallPolicy, Stages
+from hdfsd.rpc.runs import NONE_ANSWERED, Answered, Run
 from hdfsd.rpc.server import Call, RpcServer
 from hdfsd.web.metrics.common_beans import CommonBeans
 from hdfsd.web.metrics.monitoring import monitoring_routes
-from hdfsd.wire.messages import client_namenode
+from hdfsd.wire.messages import client_namenode, rpc_header
 from hdfsd.wire.services import CLIENT_PROTOCOL
 
 
@@ -31,6 +33,15 @@ class Namespace:
         return client_namenode.GetFileInfoResponseProto()
 
 
+def answer_only_a(run: Run) -> Answered:
+    request = run.events[run.start]
+    assert isinstance(request, Request)
+    if not request.parameter.endswith(b"/a"):
+        return NONE_ANSWERED
+    tail = rpc_header.RpcResponseHeaderProto(status=0, clientId=request.client_id)
+    return 1, success_frame(request.call_id, tail.SerializePartialToString(), b"")
+
+
 async def _nothing() -> AsyncIterator[bytes]:
     return
     yield b""
@@ -38,7 +49,8 @@ async def _nothing() -> AsyncIterator[bytes]:
 
 async def pages_after_calls() -> tuple[dict[str, str], int]:
     """The pages after two good calls and a bad one, and the port of the server."""
-    policy, network, clock = CallPolicy(), TcpNetwork(), RealClock()
+    policy = CallPolicy(stages=Stages(runs={(CLIENT_PROTOCOL, "getFileInfo"): answer_only_a}))
+    network, clock = TcpNetwork(), RealClock()
     routes = monitoring_routes(
         collectors=[], common=CommonBeans("NameNode", this_process(), policy.servers, clock)
     )
@@ -76,6 +88,11 @@ def test_calls_are_counted() -> None:
     labels = f'method="getFileInfo",port="{port}"'
     assert f"hdfsd_rpc_calls_total{{{labels}}} 3.0" in pages["/metrics"]
     assert f"hdfsd_rpc_failed_calls_total{{{labels}}} 1.0" in pages["/metrics"]
+    assert (detailed["GetFileInfoNativeAnswered"], detailed["GetFileInfoNativeDeclined"]) == (1, 2)
+    for outcome, count in (("answered", 1.0), ("declined", 2.0)):
+        labels = f'method="getFileInfo",outcome="{outcome}",port="{port}"'
+        assert f"hdfsd_rpc_native_calls_total{{{labels}}} {count}" in pages["/metrics"]
+    assert "rpcdetailed_get_file_info_native_declined{" in pages["/prom"]
     host = this_process().figures().host_name
     expected = f'rpcdetailed_get_file_info_num_ops{{port="{port}",context="rpcdetailed"'
     assert f'{expected},hostname="{host}"}} 3' in pages["/prom"]
