@@ -29,6 +29,7 @@ mod retry_cache;
 mod run;
 mod sending;
 mod status;
+mod summary;
 mod tree;
 mod writes;
 
@@ -51,6 +52,7 @@ fn _native(module: &Bound<PyModule>) -> PyResult<()> {
     module.add_function(wrap_pyfunction!(requests::split_calls, module)?)?;
     module.add_function(wrap_pyfunction!(reads::get_file_info, module)?)?;
     module.add_function(wrap_pyfunction!(listing::get_listing, module)?)?;
+    module.add_function(wrap_pyfunction!(summary::get_content_summary, module)?)?;
     module.add_function(wrap_pyfunction!(locations::get_block_locations, module)?)?;
     module.add_function(wrap_pyfunction!(writes::change, module)?)?;
     module.add_function(wrap_pyfunction!(reports::take_replicas, module)?)?;

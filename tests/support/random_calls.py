@@ -20,7 +20,8 @@ USERS = ("hdfs", "hdfs", "ann", "bob")
 NAMES = ("a", "b", "c", "d", "aa", "é", ".e")
 ODD_NAMES = ("", ".", "..", ".snapshot", ".snapshot/s", ".reserved", "x:y", "😀", "\0", "n" * 256)
 MODES = (0o777, 0o777, 0o777, 0o1777, 0o1777, 0o755, 0o770, 0o707, 0o711, 0o666, 0o7777)
-FREQUENT = ("getFileInfo", "getListing", "getBlockLocations", "create", "mkdirs", "delete")
+READING = ("getFileInfo", "getListing", "getBlockLocations", "getContentSummary")
+FREQUENT = (*READING, "create", "mkdirs", "delete")
 WRITING = ("create", "addBlock", "addBlock", "complete", "complete", "rename", "rename2")
 RARE = (
     *("setPermission", "setOwner", "setTimes", "setQuota", "setStoragePolicy", "modifyAclEntries"),
@@ -48,6 +49,9 @@ class RandomCalls:
         match method:
             case "getFileInfo":
                 return c.GetFileInfoRequestProto(src=path)
+            case "getContentSummary":
+                path = self._usually(self._existing(DIRECTORY), path)
+                return c.GetContentSummaryRequestProto(path=path)
             case "getListing":
                 after = pick(("", "", "/", *NAMES)).encode()
                 return c.GetListingRequestProto(src=path, startAfter=after, needLocation=flag)

@@ -422,6 +422,7 @@ RUN_COMMANDS: Mapping[str, str] = {
     "getFileInfo": "getfileinfo",
     "getListing": "listStatus",
     "getBlockLocations": "open",
+    "getContentSummary": "contentSummary",
     **{name: name for name in ("create", "mkdirs", "delete")},
 }
 """The commands of the methods that the extension answers. It answers only calls that succeed."""

@@ -28,6 +28,8 @@ from hdfsd.wire.messages import client_namenode
 from hdfsd.wire.services import CLIENT_PROTOCOL
 
 _DELETED = packed(client_namenode.DeleteResponseProto(result=True))
+_SUMMARY_STEP_MAX = 100_000
+"""The most inodes that the summaries of one run count, whatever the configured step is (P7)."""
 
 
 @dataclass(slots=True)
@@ -58,6 +60,7 @@ def run_handlers(context: HandlerContext) -> dict[tuple[str, str], RunHandler]:
         "getFileInfo": partial(_get_file_info, context),
         "getListing": partial(_get_listing, context),
         "getBlockLocations": partial(_get_block_locations, context),
+        "getContentSummary": partial(_get_content_summary, context),
         **{method: partial(_change, context, method) for method in ("create", "mkdirs", "delete")},
     }
     return {(CLIENT_PROTOCOL, method): handler for method, handler in handlers.items()}
@@ -77,6 +80,14 @@ def _get_listing(context: HandlerContext, run: Run) -> Answered:
     blocks = context.state.blocks
     locating = None if len(blocks.cached) else (blocks.locations, run.caller.address)
     return native.extension.get_listing(run, _reading(context, run), locating)
+
+
+def _get_content_summary(context: HandlerContext, run: Run) -> Answered:
+    limits = context.state.namespace.limits
+    if limits.summary_checks_first:
+        return NONE_ANSWERED
+    step = min(limits.summary_step or _SUMMARY_STEP_MAX, _SUMMARY_STEP_MAX)
+    return native.extension.get_content_summary(run, _reading(context, run), step)
 
 
 def _get_block_locations(context: HandlerContext, run: Run) -> Answered:

@@ -77,6 +77,25 @@ def test_large_listings_that_other_threads_encode_are_whole_and_in_order() -> No
     assert node.answered_natively["getListing"] == 20
 
 
+def test_a_summary_is_left_to_python_if_it_needs_a_pause() -> None:
+    node = ServedNameNode(extension=True, **{"dfs.content-summary.limit": "20"})
+    node.ask("mkdirs", c.MkdirsRequestProto(src="/d/e", masked=MODE, createParent=True))
+    for name in "ab":
+        write_one_block(node, f"/d/e/{name}")
+    request = c.GetContentSummaryRequestProto(path="/d")
+    replies = ask(node, "getContentSummary", request, times=2)
+    assert node.answered_natively["getContentSummary"] == 2
+    (payload,) = {reply.payload for reply in replies}
+    found = c.GetContentSummaryResponseProto.FromString(payload).summary
+    assert (found.directoryCount, found.fileCount, found.length) == (2, 2, 18)
+    assert found.spaceConsumed == 54
+
+    for name in "fg":
+        node.ask("mkdirs", c.MkdirsRequestProto(src=f"/d/{name}", masked=MODE, createParent=True))
+    ask(node, "getContentSummary", request)
+    assert node.answered_natively["getContentSummary"] == 2
+
+
 def test_a_listing_with_locations_ends_after_the_limit_of_replicas() -> None:
     listing, pages = c.GetListingRequestProto(src="/d", startAfter=b"", needLocation=True), []
     for extension in (False, True):
