@@ -121,8 +121,8 @@ class ClusterView:
         *,
         by_pool: bool = False,
     ) -> None:
-        """With `by_pool`, usage and capacity leave out everything but this block pool and the free
-        space. Otherwise all space that is not free counts as used (BalancingPolicy)."""
+        """Builds the view. With `by_pool`, usage and capacity count only this block pool and the
+        free space. Otherwise all space that is not free counts as used (BalancingPolicy)."""
         self.groups: dict[GroupId, Group] = {}
         for report in reports:
             node = report.datanodeInfo

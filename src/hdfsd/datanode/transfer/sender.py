@@ -61,7 +61,7 @@ class BlockSender:
         throttle: Throttle | None = None,
         verifies: bool = False,
     ) -> None:
-        """With `verifies`, each packet of a finalized replica is verified before it is sent."""
+        """Prepares the transfer. With `verifies`, a finalized replica is verified on the way."""
         self._throttle = throttle
         self._verifies = verifies
         if throttle is not None:
