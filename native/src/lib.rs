@@ -22,7 +22,9 @@ mod outcome;
 mod output;
 mod packets;
 mod reads;
+mod relay;
 mod replay;
+mod replica_reads;
 mod reports;
 mod requests;
 mod retry_cache;
@@ -30,6 +32,7 @@ mod run;
 mod sending;
 mod status;
 mod summary;
+mod system_calls;
 mod tree;
 mod writes;
 
@@ -57,5 +60,9 @@ fn _native(module: &Bound<PyModule>) -> PyResult<()> {
     module.add_function(wrap_pyfunction!(writes::change, module)?)?;
     module.add_function(wrap_pyfunction!(reports::take_replicas, module)?)?;
     module.add_function(wrap_pyfunction!(packets::chunk_crcs, module)?)?;
+    module.add_class::<relay::Relay>()?;
+    module.add_function(wrap_pyfunction!(replica_reads::open_replica, module)?)?;
+    module.add_function(wrap_pyfunction!(replica_reads::close_replica, module)?)?;
+    module.add_function(wrap_pyfunction!(replica_reads::send_ranges, module)?)?;
     Ok(())
 }

@@ -20,15 +20,20 @@ pub fn chunk_crcs(
     chunk_bytes: NonZeroUsize,
     data: PyBuffer<u8>,
 ) -> PyResult<Vec<u8>> {
-    let crc = match kind {
-        CRC32 => crc32fast::hash,
-        CRC32C => crc32c::crc32c,
-        _ => return Err(PyValueError::new_err(format!("checksum type {kind} has no CRCs"))),
-    };
+    let crc = crc_of(kind)?;
     let bytes = bytes_of(&data)?;
     let compute =
         || bytes.chunks(chunk_bytes.get()).flat_map(|chunk| crc(chunk).to_be_bytes()).collect();
     Ok(if bytes.len() < DETACHED_BYTES_MIN { compute() } else { py.detach(compute) })
+}
+
+/// Returns the CRC function of a `ChecksumType`.
+pub fn crc_of(kind: u8) -> PyResult<fn(&[u8]) -> u32> {
+    match kind {
+        CRC32 => Ok(crc32fast::hash),
+        CRC32C => Ok(crc32c::crc32c),
+        _ => Err(PyValueError::new_err(format!("checksum type {kind} has no CRCs"))),
+    }
 }
 
 fn bytes_of(buffer: &PyBuffer<u8>) -> PyResult<&[u8]> {

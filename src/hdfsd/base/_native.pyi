@@ -1,7 +1,7 @@
 """The interface of the extension in native/."""
 
 from collections.abc import Callable
-from typing import Generic, TypeAlias, TypeVar
+from typing import Any, Generic, TypeAlias, TypeVar
 
 from hdfsd.base.ids import BlockId, Epoch, TxId
 
@@ -69,3 +69,26 @@ def take_replicas(
     data: bytes, start: int, rules: object, storage: object, blocks: tuple[object, object, int]
 ) -> tuple[int, bytes, int]: ...
 def chunk_crcs(kind: int, chunk_bytes: int, data: bytes | bytearray | memoryview) -> bytes: ...
+
+_Lengths: TypeAlias = tuple[int, int, bytes]
+_Connection: TypeAlias = tuple[int, memoryview, int, int]
+_FileRange: TypeAlias = tuple[int, int, int]
+
+class Relay:
+    def __init__(self, lengths: _Lengths) -> None: ...
+    def lengths(self) -> _Lengths: ...
+    def run(
+        self,
+        rules: object,
+        upstream: _Connection,
+        mirror: _Connection | None,
+        waiting: list[tuple[int, int]],
+    ) -> dict[str, Any]: ...
+
+def open_replica(
+    paths: tuple[str, str], sizes: tuple[int, int], header: bytes
+) -> tuple[int, int] | None: ...
+def close_replica(data: int, meta: int) -> None: ...
+def send_ranges(
+    socket: int, head: bytes, ranges: tuple[_FileRange, _FileRange], tail: bytes
+) -> bytes | None: ...

@@ -54,6 +54,10 @@ def install(faults: CurrentFaults, directory: str) -> Callable[[], None]:
             raise _error(errno.ENOSPC, files.path)
         original(files, *rest)
 
+    @around(ReplicaFiles, "allows_native_writes")
+    def allows_native_writes(original: Any, files: ReplicaFiles) -> bool:
+        return False  # The extension would not notice that a volume is filled during a write.
+
     def report_errors() -> None:
         end_s = time.monotonic() + NOTICE_S
         for volume in volumes:

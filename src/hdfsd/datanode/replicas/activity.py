@@ -19,7 +19,8 @@ class Activity:
 
     def add(self, **amounts: int) -> None:
         with self._lock:
-            self._counts.update(amounts)
+            for name, amount in amounts.items():
+                self._counts[name] += amount
 
     def read(self, size: int, *, local: bool) -> None:
         """Counts a block, or a part of one, that was sent to a reader."""

@@ -244,6 +244,7 @@ class BlockWrite:
             pace=functools.partial(
                 self._peers.limits.writes.pace, check=self._stream.check_interrupted
             ),
+            is_paced=self._peers.limits.writes.is_limited,
             signals=self._peers.signals,
             packet_bytes_max=settings.packet_bytes_max,
         )

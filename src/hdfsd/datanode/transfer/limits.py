@@ -34,6 +34,9 @@ class Throttle:
         self._lock = threading.Lock()
         self._bucket = TokenBucket()
 
+    def is_limited(self) -> bool:
+        return bool(self._rate())
+
     def packet_bytes(self, usual: int) -> int:
         """Returns the size of packets that suits the limit."""
         return SLOW_PACKET_BYTES if 0 < self._rate() < SLOW_BYTES_PER_S else usual

@@ -11,10 +11,11 @@ import time
 from collections.abc import Callable, Sequence
 
 from hdfsd.base.errors import HdfsdError, LinkError
+from hdfsd.datanode.transfer.native_relay import Outcome, relay
 from hdfsd.datanode.transfer.pipeline import Acknowledgement, Hop, WrittenPacket
 from hdfsd.datanode.transfer.stream import ReplicaStream
 from hdfsd.datanode.volumes.open_replicas import OpenReplica, OpenReplicas
-from hdfsd.wire.packets import ack_message
+from hdfsd.wire.packets import ack_message, message_bounds
 
 log = logging.getLogger(__name__)
 
@@ -58,6 +59,39 @@ class PacketResponder:
         if self.mirror is None or not self._hop.waiting:
             return math.inf
         return self._owed_since_s + self.mirror.receive_limit_s
+
+    def can_relay(self) -> bool:
+        """Returns whether packets and acknowledgements need nothing but to be passed on."""
+        return (
+            self._answers
+            and self._upstream.is_plain
+            and (self._hop.is_tail if self.mirror is None else self.mirror.is_plain)
+            and self._on_forwarded is None
+            and not self._signals()
+        )
+
+    def relay(self, packet_bytes_max: int) -> Outcome:
+        """Lets the extension make one run, then sends what it could not send and handles the
+        acknowledgements that it has declined. Raises the errors of `receive_acks`."""
+        was_owed = bool(self._hop.waiting)
+        outcome = relay(
+            self._replicas,
+            self._opened,
+            self._upstream,
+            self.mirror,
+            waiting=self._hop.waiting,
+            packet_bytes_max=packet_bytes_max,
+        )
+        if outcome.unsent_acks:
+            self._upstream.send(outcome.unsent_acks)
+        if outcome.unsent_packets:
+            self.forward(memoryview(outcome.unsent_packets))
+        if outcome.has_acknowledged or not was_owed:
+            self._owed_since_s = time.monotonic()
+        mirror = self.mirror
+        if mirror is not None and message_bounds(mirror.view, mirror.start, mirror.end):
+            self.receive_acks()
+        return outcome
 
     def forward(self, data: memoryview) -> None:
         """Sends packets, or parts of them, to the next node."""

@@ -53,7 +53,10 @@ class PacketWriter:
         self._sent = sent
         self._stored = opened.files.checksum
         self._verifies = verifies or sent != self._stored
-        self._on_disk = opened.replica.on_disk
+
+    @property
+    def _on_disk(self) -> int:
+        return self._opened.replica.on_disk
 
     def write(self, packets: Sequence[Packet], view: memoryview) -> list[WrittenPacket]:
         """Writes packets of `view`, and syncs them if one asks for it. Raises BadChecksum,
@@ -142,7 +145,6 @@ class PacketWriter:
             return
         crcs = run.crcs[0] if len(run.crcs) == 1 else b"".join(run.crcs)
         self._opened.files.write(run.offset, run.parts, crcs)
-        self._on_disk = run.end
         unfinished = run.end % self._stored.bytes_per_checksum
         last_crc = bytes(crcs[-self._stored.crc_bytes :]) if unfinished else b""
         self._replicas.advance(self._opened, run.end, last_crc)

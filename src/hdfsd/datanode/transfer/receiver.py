@@ -12,6 +12,8 @@ import select
 import time
 from collections.abc import Callable
 
+from hdfsd.base import native
+from hdfsd.datanode.transfer.native_relay import SMALL_PACKET_BYTES
 from hdfsd.datanode.transfer.packet_responder import PacketResponder
 from hdfsd.datanode.transfer.packet_writer import BadChecksum, PacketWriter
 from hdfsd.datanode.transfer.stream import ReplicaStream
@@ -34,6 +36,7 @@ class BlockReceiver:
         answers: bool,
         on_forwarded: Callable[[float], None] | None = None,
         pace: Callable[[int], None] | None = None,
+        is_paced: Callable[[], bool] = bool,
         signals: Callable[[], int] = int,
         packet_bytes_max: int = PACKET_BYTES_MAX,
     ) -> None:
@@ -42,8 +45,13 @@ class BlockReceiver:
         to be finalized. Copies between DataNodes are not acknowledged, and each of their nodes
         verifies the data. `on_forwarded` is called with the seconds that it took to send packets to
         the next node. `pace` gets the size of received packets, and may wait before they are
-        handled."""
+        handled, but only while `is_paced` returns True."""
         self._pace = pace
+        self._is_paced = is_paced
+        self._files = opened.files
+        self._has_native = native.AVAILABLE and sent == opened.files.checksum
+        self._expects_small = False
+        """Whether the latest packet was one of those that the extension handles."""
         self._upstream = upstream
         self._answers = answers
         self._bytes_max = packet_bytes_max
@@ -74,13 +82,35 @@ class BlockReceiver:
         try:
             self._handle_packets()
             while not self._responder.over:
-                self._receive_next()
+                if self._can_relay():
+                    self._relay()
+                if not self._responder.over:
+                    self._receive_next()
         except BadChecksum:
             self._responder.refuse(Status.ERROR_CHECKSUM, self._writer.seqno)
             raise
         except OSError:
             self._responder.refuse(Status.ERROR, self._writer.seqno)
             raise
+
+    def _can_relay(self) -> bool:
+        return (
+            self._has_native
+            and self._expects_small
+            and self._files.allows_native_writes()
+            and not self._is_paced()
+            and self._responder.can_relay()
+        )
+
+    def _relay(self) -> None:
+        """Lets the extension make one run, and handles the packets that it has declined."""
+        outcome = self._responder.relay(self._bytes_max)
+        if outcome.seqno is not None:
+            self._writer.seqno = outcome.seqno
+        if not self._responder.over:
+            self._handle_packets()
+        if outcome.has_received:
+            self._received_s = time.monotonic()
 
     def _receive_next(self) -> None:
         """Waits for a neighbour, and handles what it sent."""
@@ -138,6 +168,9 @@ class BlockReceiver:
                 self._last_received = True
                 break
         if packets:
+            latest = packets[-1]
+            is_small = latest.end - latest.start <= SMALL_PACKET_BYTES
+            self._expects_small = is_small and not latest.sync and not latest.last
             if self._pace is not None:
                 self._pace(stream.start - packets[0].start)
             self._responder.forward(stream.view[packets[0].start : stream.start])

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
+from hdfsd.base import native
 from hdfsd.base.errors import CorruptData, IOFault
 from hdfsd.datanode.transfer.limits import Throttle
 from hdfsd.datanode.transfer.stream import ReplicaStream
@@ -20,6 +21,8 @@ READ_PACKET_BYTES = 1 << 20
 COPY_PACKET_BYTES = 256 << 10
 """The packet size for copies to other DataNodes, whose buffers are sized for the packets of
 clients."""
+SHORT_READ_BYTES = 128 << 10
+"""The length up to which copying the data costs less than the further calls around sendfile."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -92,8 +95,42 @@ class BlockSender:
         reply = data_transfer.BlockOpResponseProto(
             status=Status.SUCCESS, readOpChecksumInfo=self.info()
         )
-        stream.send_more(delimited(reply))
-        self.send(stream)
+        head = delimited(reply)
+        if not (self._is_short_and_plain(stream) and self._send_at_once(stream, head)):
+            stream.send_more(head)
+            self.send(stream)
+
+    def _is_short_and_plain(self, stream: ReplicaStream) -> bool:
+        return (
+            native.AVAILABLE
+            and 0 < self.span.length <= min(SHORT_READ_BYTES, self._packet_bytes)
+            and stream.is_plain
+            and not self._verifies
+            and not self._snapshot.last_crc
+            and self._snapshot.files.on_timed is None
+            and not (self._throttle is not None and self._throttle.is_limited())
+        )
+
+    def _send_at_once(self, stream: ReplicaStream, reply: bytes) -> bool:
+        """Sends the reply, the only packet and the empty last one with one call of the extension.
+        Returns False, with nothing sent, if the files can't be read."""
+        files, start, count = self._snapshot.files, self.span.start, self.span.length
+        crcs_bytes = files.checksum.crcs_bytes(count) if self._with_checksums else 0
+        header = packet_header(
+            offset=start, seqno=0, data_bytes=count, crcs_bytes=crcs_bytes, last=False
+        )
+        unsent = native.extension.send_ranges(
+            stream.fileno(),
+            reply + header,
+            (
+                (files.meta, files.checksum.crc_offset(start), crcs_bytes),
+                (files.data, start, count),
+            ),
+            packet_header(offset=self.span.end, seqno=1, data_bytes=0, crcs_bytes=0, last=True),
+        )
+        if unsent:
+            stream.send(unsent)
+        return unsent is not None
 
     def send(self, stream: ReplicaStream) -> None:
         """Sends all packets and the empty last one. Raises LinkError, OSError, and CorruptData if

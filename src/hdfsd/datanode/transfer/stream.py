@@ -14,13 +14,14 @@ from hdfsd.transfer.channels import PIECE_BYTES, UnprovenChannel, timeval
 class ReplicaStream(stream.Stream):
     """A data connection for a transfer thread of a DataNode."""
 
-    __slots__ = ("_piece", "is_interrupted")
+    __slots__ = ("_is_local", "_piece", "is_interrupted")
 
     def __init__(
         self, sock: socket.socket, peer: str, timeout_ms: int, *, is_crowded: bool = False
     ) -> None:
         super().__init__(sock, peer, timeout_ms, is_crowded=is_crowded)
         self._piece: memoryview | None = None
+        self._is_local: bool | None = None
         self.is_interrupted = False
 
     def interrupt(self) -> None:
@@ -44,15 +45,22 @@ class ReplicaStream(stream.Stream):
     @property
     def is_local(self) -> bool:
         """Returns whether the peer is on this machine."""
-        try:
-            return bool(self._sock.getsockname()[0] == self._sock.getpeername()[0])
-        except OSError:  # The peer has closed the connection.
-            return False
+        if self._is_local is None:
+            try:
+                self._is_local = self._sock.getsockname()[0] == self._sock.getpeername()[0]
+            except OSError:  # The peer has closed the connection.
+                return False
+        return self._is_local
+
+    @property
+    def is_plain(self) -> bool:
+        """Returns whether bytes pass through the socket unchanged and without limits."""
+        return self._channel is self._sock
 
     def send_file(self, descriptor: int, offset: int, count: int) -> None:
         """Sends bytes of a file, without copying them unless the connection is protected. Raises
         LinkError, also if the file is too short, and OSError if its disk fails."""
-        if self._channel is not self._sock:
+        if not self.is_plain:
             self._send_pieces(descriptor, offset, offset + count)
             return
         sock, end = self._sock.fileno(), offset + count

@@ -346,6 +346,34 @@ class OpenReplicas:
             if acked > opened.replica.acked:
                 self._update(opened, opened.replica.with_lengths(opened.replica.on_disk, acked))
 
+    @contextlib.contextmanager
+    def following(
+        self, opened: OpenReplica, lengths: Callable[[], tuple[int, int, bytes]]
+    ) -> Iterator[None]:
+        """Replaces `advance` and `acknowledge` for a writer that can't take the lock. `lengths`
+        returns the bytes on disk, the acknowledged bytes and `last_crc`. It is called whenever the
+        replica is looked up, so readers see all bytes that were acknowledged."""
+
+        def update() -> None:
+            on_disk, acked, last_crc = lengths()
+            old = opened.replica
+            has_grown = (on_disk, acked) != (old.on_disk, old.acked)
+            if has_grown and not self._replicas.volume_of(old).failed:
+                opened.files.is_durable = False
+                opened.last_crc = last_crc
+                self._update(opened, old.with_lengths(on_disk, acked))
+
+        block_id = opened.replica.block_id
+        with self._lock:
+            self._check_owner(opened)
+            self._replicas.growing[block_id] = update
+        try:
+            yield
+        finally:
+            with self._lock:
+                self._replicas.growing.pop(block_id)()
+                self._check_owner(opened)
+
     def sync(self, opened: OpenReplica) -> None:
         """Makes everything durable that was written so far, with the names of the files."""
         opened.files.sync()

@@ -14,6 +14,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from typing import Concatenate, ParamSpec, TypeVar
 
+from hdfsd.base import native
 from hdfsd.base.errors import CorruptData
 from hdfsd.base.ids import BlockId
 from hdfsd.datanode.replicas import layout
@@ -26,6 +27,8 @@ _VECTORS_MAX = 512
 _COPY_BYTES = 1 << 20
 WRITEBACK_BYTES = 4 << 20
 """The size of the steps in which data is written back while a sync is expected."""
+_USUAL_CHECKSUM = ChunkChecksum()
+_USUAL_HEADER = _USUAL_CHECKSUM.meta_header()
 P = ParamSpec("P")
 T = TypeVar("T")
 ErrorHandler = Callable[[OSError], None]
@@ -133,6 +136,8 @@ class ReplicaFiles:
     """Whether to start writeback while data is arriving, even if no sync is expected."""
     drops_behind: bool = False
     """Whether written data leaves the page cache once it has reached the disk."""
+    is_native: bool = False
+    """Whether the extension has opened the files, and so also closes them."""
 
     @classmethod
     def create(cls, path: str, meta_path: str, checksum: ChunkChecksum) -> ReplicaFiles:
@@ -169,6 +174,18 @@ class ReplicaFiles:
             os.close(data)
             os.close(meta)
             raise
+
+    @classmethod
+    def open_complete(cls, path: str, meta_path: str, length: int) -> ReplicaFiles | None:
+        """Opens files for reading with one call of the extension. Returns None unless they have
+        the usual checksums and at least `length` bytes of data."""
+        sizes = length, _USUAL_CHECKSUM.meta_bytes(length)
+        found = native.extension.open_replica((path, meta_path), sizes, _USUAL_HEADER)
+        return None if found is None else cls(*found, _USUAL_CHECKSUM, path, is_native=True)
+
+    def allows_native_writes(self) -> bool:
+        """Returns whether the extension may write instead of `write`."""
+        return self.on_timed is None and self.checksum.crc_bytes > 0
 
     @_reports_errors
     def data_bytes(self) -> int:
@@ -296,10 +313,14 @@ class ReplicaFiles:
 
     def close(self) -> None:
         """Closes both files; closing twice does nothing."""
-        if self.data >= 0:
+        if self.data < 0:
+            return
+        if self.is_native:
+            native.extension.close_replica(self.data, self.meta)
+        else:
             os.close(self.data)
             os.close(self.meta)
-            self.data = self.meta = -1
+        self.data = self.meta = -1
 
 
 def validated_length(path: str, meta_path: str) -> int:

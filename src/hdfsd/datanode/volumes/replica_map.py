@@ -45,6 +45,9 @@ class ReplicaMap:
         self.memory_counts = RamDiskCounts(self.activity)
         self.on_outdated: Callable[[BlockId], None] = lambda block_id: None
         """A function that gets each finalized replica that is changed or removed."""
+        self.growing: dict[BlockId, Callable[[], None]] = {}
+        """The replicas that the extension is writing, each with a function that brings its lengths
+        up to date. Every look-up calls that function first."""
         self._listener = listener
         self._replicas: dict[BlockId, Replica] = {}
         self._volumes: dict[str, Volume] = {}
@@ -54,11 +57,12 @@ class ReplicaMap:
 
     def find(self, block_id: BlockId) -> Replica | None:
         with self.lock:
-            return self._replicas.get(block_id)
+            return self.get(block_id)
 
     def of_storage(self, storage_id: str) -> list[Replica]:
         """Returns the replicas of a volume, without copies that are still being received."""
         with self.lock:
+            self._update_growing()
             return [
                 r
                 for r in self._replicas.values()
@@ -68,6 +72,7 @@ class ReplicaMap:
     def by_storage(self) -> dict[str, list[Replica]]:
         """Returns `of_storage` of all volumes at one moment."""
         with self.lock:
+            self._update_growing()
             found: dict[str, list[Replica]] = {storage_id: [] for storage_id in self._volumes}
             replicas = list(self._replicas.values())
         for replica in replicas:
@@ -86,11 +91,17 @@ class ReplicaMap:
         return len(self._replicas)
 
     def get(self, block_id: BlockId) -> Replica | None:
+        if block_id in self.growing:
+            self.growing[block_id]()
         return self._replicas.get(block_id)
+
+    def _update_growing(self) -> None:
+        for update in self.growing.values():
+            update()
 
     def require(self, block: Block) -> Replica:
         """Returns the replica of a block, or raises ReplicaNotFound."""
-        replica = self._replicas.get(block.block_id)
+        replica = self.get(block.block_id)
         if replica is None:
             raise ReplicaNotFound(f"Replica not found for {block}")
         return replica

@@ -15,6 +15,7 @@ from collections.abc import Callable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 
+from hdfsd.base import native
 from hdfsd.base.errors import CorruptData, HdfsdError, IOFault, ReplicaNotFound, StorageError
 from hdfsd.base.ids import Block, BlockId, GenStamp, NamespaceInfo
 from hdfsd.config.settings.space import PlacementSettings
@@ -441,6 +442,8 @@ class Store:
         """Returns the replica with open files. Raises ReplicaNotFound, CorruptData (already
         reported) and OSError."""
         self.corrupt_replicas.read_again(block.block_id)
+        if native.AVAILABLE and (snapshot := self._open_finalized(block)) is not None:
+            return snapshot
         with self._replicas.lock:
             replica = self._replicas.require(block)
             if replica.gen_stamp < block.gen_stamp:
@@ -465,6 +468,25 @@ class Store:
             self.corrupt_replicas.mark(replica, reason)
             raise CorruptData(files.path, None, reason)
         return ReplicaSnapshot(replica, files, opened.last_crc if opened else b"")
+
+    def _open_finalized(self, block: Block) -> ReplicaSnapshot | None:
+        """Opens a good finalized replica without holding the lock, which other readers would wait
+        for. Returns None for any other replica, and for one that has changed meanwhile."""
+        with self._replicas.lock:
+            replica = self._replicas.get(block.block_id)
+            if replica is None or replica.state is not ReplicaState.FINALIZED:
+                return None
+            volume = self._replicas.volume_of(replica)
+        if replica.corrupt or replica.gen_stamp < block.gen_stamp:
+            return None
+        if (files := volume.open_complete(replica)) is None:
+            return None
+        with self._replicas.lock:
+            if self._replicas.get(block.block_id) is replica:
+                self._replicas.used(block.block_id)
+                return ReplicaSnapshot(replica, files, b"")
+        files.close()
+        return None
 
     def _notify(self, replica: Replica, status: BlockStatus) -> None:
         """Notifies the listener. The caller holds the lock, so that changes of one block are

@@ -283,6 +283,12 @@ class Volume:
             files = ReplicaFiles.open(*self.paths_of(replica), writable=writable)
         return self._report_errors_of(files, replica.block_id)
 
+    def open_complete(self, replica: Replica) -> ReplicaFiles | None:
+        """Opens the files of a replica with the extension; returns None if anything is unusual."""
+        with self.reporting_errors(replica.block_id):
+            files = ReplicaFiles.open_complete(*self.paths_of(replica), replica.on_disk)
+        return None if files is None else self._report_errors_of(files, replica.block_id)
+
     def read_again(self, replica: Replica) -> Replica:
         """Reads a corrupt replica again and returns its new state. `corrupt` is empty if all of it
         could be read."""

@@ -26,7 +26,7 @@ from hdfsd.sim.ports.world import Process
 PACKAGES = ("hdfsd.datanode.", "hdfsd.client.", "hdfsd.transfer.")
 NAMES = (
     *("os", "shutil", "socket", "select", "threading", "time", "uuid", "random"),
-    *("ThreadPoolExecutor", "start_writeback"),
+    *("ThreadPoolExecutor", "start_writeback", "native"),
 )
 _current: contextvars.ContextVar[System] = contextvars.ContextVar("hdfsd.sim.blocks.system")
 
@@ -44,6 +44,7 @@ class System:
             Lock=functools.partial(Lock, threads),
         )
         self.ThreadPoolExecutor = Pool
+        self.native = SimpleNamespace(AVAILABLE=False)  # Its system calls would be real ones.
         self.time = SimpleNamespace(
             monotonic=threads.loop.time,
             monotonic_ns=process.clock.now_ns,

@@ -172,6 +172,7 @@ def test_a_disk_that_blocks_the_other_volumes_ends_the_process(
 
     monkeypatch.setattr(disk_hang, "LOCK_WAIT_S", 0.01)
     monkeypatch.setattr(disk_hang, "end_process", end)
+    monkeypatch.setattr(hanging, "open_complete", lambda replica: None)  # It holds no lock.
     monkeypatch.setattr(hanging, "open_files", hang)
     monkeypatch.setattr(hanging, "check", answer.wait)
     reader = threading.Thread(target=lab.read, args=(pair, lab.block(number), 0, 10))

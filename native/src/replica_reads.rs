@@ -1,0 +1,64 @@
+//! The system calls of a short read, in groups that each release the GIL once.
+//! Twins: `datanode.volumes.replica_files` and `datanode.transfer.sender`.
+
+use std::fs::File;
+use std::os::fd::{AsRawFd, IntoRawFd, RawFd};
+use std::path::PathBuf;
+
+use pyo3::prelude::*;
+
+use crate::system_calls::{read_at, send_now};
+
+/// A file, an offset and a number of bytes.
+type Range = (RawFd, usize, usize);
+
+/// Opens a block file and its meta file if the latter starts with `header`, and both have at least
+/// the given sizes. The caller owns the descriptors.
+#[pyfunction]
+pub fn open_replica(
+    py: Python,
+    paths: (PathBuf, PathBuf),
+    sizes: (u64, u64),
+    header: &[u8],
+) -> Option<(RawFd, RawFd)> {
+    let open = |path, size| {
+        File::open(path).ok().filter(|file| file.metadata().is_ok_and(|found| found.len() >= size))
+    };
+    py.detach(|| {
+        let (data, meta) = (open(&paths.0, sizes.0)?, open(&paths.1, sizes.1)?);
+        let mut found = vec![];
+        read_at(meta.as_raw_fd(), 0, header.len(), &mut found)?;
+        (found == header).then(|| (data.into_raw_fd(), meta.into_raw_fd()))
+    })
+}
+
+/// Closes the descriptors of `open_replica`. Nothing was written, so there is no error to report.
+#[pyfunction]
+pub fn close_replica(py: Python, data: RawFd, meta: RawFd) {
+    // SAFETY: the caller gives up both descriptors.
+    py.detach(|| unsafe {
+        libc::close(data);
+        libc::close(meta);
+    });
+}
+
+/// Sends `head`, two ranges of files and `tail` with one call, and returns the bytes that the
+/// socket did not accept at once. Sends nothing and returns `None` if a range can't be read.
+#[pyfunction]
+pub fn send_ranges(
+    py: Python,
+    socket: RawFd,
+    head: &[u8],
+    ranges: [Range; 2],
+    tail: &[u8],
+) -> Option<Vec<u8>> {
+    py.detach(|| {
+        let mut all = Vec::with_capacity(head.len() + ranges[0].2 + ranges[1].2 + tail.len());
+        all.extend_from_slice(head);
+        for (file, offset, count) in ranges.into_iter().filter(|range| range.2 > 0) {
+            read_at(file, offset, count, &mut all)?;
+        }
+        all.extend_from_slice(tail);
+        Some(send_now(socket, &all).to_vec())
+    })
+}
