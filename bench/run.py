@@ -1,7 +1,7 @@
 """Adapter. `make bench`: measures Hadoop and hdfsd in turns, with the same client programs.
 
 A full run writes its tables into docs/reference/benchmarks.md and its ratios into
-bench/baseline.json. All other runs only print.
+bench/baseline.json. `--java` does that for the main table alone. All other runs only print.
 """
 
 from __future__ import annotations
@@ -16,22 +16,26 @@ from pathlib import Path
 from time import monotonic
 
 from bench.report import baseline, pages
-from bench.report.figures import Figures, comparison
+from bench.report.figures import Figures, comparison, mean_line
 from bench.report.machine_facts import facts
 from bench.report.rows import (
     ALL_ROWS,
     BALANCER_DETAILS,
     BALANCER_ROWS,
     CLUSTER_ROWS,
+    CONNECTION_ROWS,
     COSTS,
+    GAP_ROW,
     JAVA_DETAILS,
+    JAVA_ROUND_ROWS,
     JAVA_ROWS,
     MILLION_ROWS,
+    OPERATION_COSTS,
     SECURE_ROWS,
     SHORT_CIRCUIT_ROWS,
     progress,
 )
-from bench.rounds import balancer_round, million, secure_round, short_circuit_round
+from bench.rounds import balancer_round, java_round, million, secure_round, short_circuit_round
 from bench.rounds.cluster_round import FULL, QUICK, Mode, Round
 from bench.servers.clusters import EQUAL_SETTINGS, HadoopCluster, HdfsdCluster
 from bench.servers.many_files import ManyFiles
@@ -40,6 +44,7 @@ from bench.servers.single_namenode import SIDES
 CLUSTERS_S = 700.0
 """Without `--rounds`, a third round begins only if it should end within this time."""
 SECURE_ROUNDS_MAX = 2
+JAVA_ROUND_KEYS = frozenset(row.key for row in JAVA_ROUND_ROWS)
 
 
 def measure_clusters(mode: Mode, sides: dict[str, Figures], limit_s: float) -> None:
@@ -85,7 +90,11 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--quick", action="store_true", help="one short round")
     parser.add_argument("--rounds", type=int)
     parser.add_argument("--only", choices=("Hadoop", "hdfsd"))
-    parser.add_argument("--rows", type=row_keys, default=frozenset(), help="e.g. kill,failover")
+    rows = parser.add_mutually_exclusive_group()
+    rows.add_argument("--rows", type=row_keys, default=frozenset(), help="e.g. kill,failover")
+    rows.add_argument("--java", action="store_true", help="only the round of the main table")
+    parser.add_argument("--audited", action="store_true", help="add block tokens and the audit log")
+    parser.add_argument("--warmup", type=float, help="the most seconds for a row of Java's client")
     parser.add_argument("--check", action="store_true", help="fail if a ratio has become worse")
     parser.add_argument(
         "--output", type=Path, help="write the tables here instead of into the page"
@@ -93,12 +102,38 @@ def parse_options() -> argparse.Namespace:
     options = parser.parse_args()
     if options.check and (options.quick or options.only):
         parser.error("--check compares ratios of full rounds: leave out --quick and --only")
+    if options.audited and not (options.java or set() < options.rows <= JAVA_ROUND_KEYS):
+        parser.error("--audited applies to the round of the main table: add --java")
     return options
+
+
+def mode_of(options: argparse.Namespace) -> Mode:
+    mode = QUICK if options.quick else FULL
+    return replace(
+        mode,
+        rounds=options.rounds or mode.rounds,
+        java_warmup_s=mode.java_warmup_s if options.warmup is None else options.warmup,
+        is_audited=options.audited,
+        rows=JAVA_ROUND_KEYS if options.java else options.rows,
+    )
+
+
+def java_parts(mode: Mode, theirs: Figures, ours: Figures, measured_with: str) -> dict[str, str]:
+    """Returns the parts of the page that come from the round of the main table."""
+    mean = mean_line(JAVA_ROWS, theirs, ours, JAVA_DETAILS, OPERATION_COSTS)
+    return {
+        "java-client": comparison(JAVA_ROWS, theirs, ours, JAVA_DETAILS) + mean,
+        "java-cluster": comparison((*CONNECTION_ROWS, GAP_ROW), theirs, ours, OPERATION_COSTS),
+        "java-facts": (
+            f"{measured_with}\nRounds: {mode.rounds}. Each row warmed up for at most"
+            f" {mode.java_warmup_s:g} s and was measured for {2 * mode.seconds:g} s,"
+            f" {'with' if mode.is_audited else 'without'} block tokens and the audit log."
+        ),
+    }
 
 
 def printed_tables(mode: Mode, theirs: Figures, ours: Figures) -> list[str]:
     tables = (
-        (JAVA_ROWS, JAVA_DETAILS),
         (SECURE_ROWS, JAVA_DETAILS),
         (SHORT_CIRCUIT_ROWS, JAVA_DETAILS),
         (BALANCER_ROWS, BALANCER_DETAILS),
@@ -115,7 +150,6 @@ def page_parts(theirs: Figures, ours: Figures, measured_with: str) -> dict[str, 
     rounds = len(ours.values.get("start", ()))
     return {
         "bench-facts": f"{measured_with}\nRounds: {rounds}.",
-        "java-client": comparison(JAVA_ROWS, theirs, ours, JAVA_DETAILS),
         "secure": comparison(SECURE_ROWS, theirs, ours, JAVA_DETAILS),
         "short-circuit": comparison(SHORT_CIRCUIT_ROWS, theirs, ours, JAVA_DETAILS),
         "cluster": comparison((*CLUSTER_ROWS, *BALANCER_ROWS), theirs, ours, {}),
@@ -125,9 +159,10 @@ def page_parts(theirs: Figures, ours: Figures, measured_with: str) -> dict[str, 
 def main() -> int:
     """Returns 1 if a row failed or `--check` found a regression."""
     options = parse_options()
-    mode = QUICK if options.quick else FULL
-    mode = replace(mode, rounds=options.rounds or mode.rounds, rows=options.rows)
-    is_full = not (options.quick or options.only or options.rows or options.check)
+    mode = mode_of(options)
+    is_full = not (
+        options.quick or options.only or options.rows or options.check or options.audited
+    )
     output = options.output or (pages.BENCHMARKS if is_full else None)
     if pages.is_page(output):
         pages.require_plain_installation(output)
@@ -136,7 +171,10 @@ def main() -> int:
     both = {"Hadoop": theirs, "hdfsd": ours}
     sides = {options.only: both[options.only]} if options.only else both
     began = monotonic()
-    if mode.has(*(row.key for row in (*JAVA_ROWS, *CLUSTER_ROWS))):
+    if mode.has(*JAVA_ROUND_KEYS):
+        for side in [*sides] * mode.rounds:
+            java_round.measure(side, sides[side], mode)
+    if mode.has(*(row.key for row in CLUSTER_ROWS)):
         measure_clusters(mode, sides, inf if options.rounds else CLUSTERS_S)
     if mode.has(*(row.key for row in SECURE_ROWS)):
         for side in [*sides] * min(mode.rounds, SECURE_ROUNDS_MAX):
@@ -149,10 +187,13 @@ def main() -> int:
             balancer_round.measure(side, figures)
     if mode.files and mode.has(*(row.key for row in MILLION_ROWS)):
         measure_many_files(mode, sides)
-    report = pages.paragraphs([*printed_tables(mode, theirs, ours), facts()])
+    parts = java_parts(mode, theirs, ours, facts())
+    tables = [parts["java-client"], parts["java-cluster"], *printed_tables(mode, theirs, ours)]
+    footer = parts["java-facts"] if mode.has(*JAVA_ROUND_KEYS) else facts()
+    report = pages.paragraphs([*tables, footer])
     print(f"\n{monotonic() - began:.0f} s\n\n{report}")
     if pages.is_page(output):
-        pages.update(output, page_parts(theirs, ours, facts()))
+        pages.update(output, parts | ({} if options.java else page_parts(theirs, ours, facts())))
         baseline.write(theirs, ours)
     elif output is not None:
         output.write_text(f"{report}\n")

@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-from dataclasses import dataclass
+from collections.abc import Callable, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import asdict, dataclass
 from pathlib import Path
+from time import sleep
 
 from bench.clients.namenode_client import USER
 from bench.clients.programs import JAVA, Program
@@ -13,6 +15,11 @@ from bench.servers.single_namenode import java
 from tests.interop import hadoop
 
 THREADS = 16
+LARGE_CASES = ("java_write", "java_read", "local_read")
+"""The cases in which few threads move large files. Their rates and CPU times count MB."""
+LARGE_THREADS = 2
+LARGE_MB = (64 << 20) / 1e6
+GAP_STEP_S = 2.0
 WARMUP_STEPS = 8
 WARM_PERCENT = 5.0
 """The JVMs count as warm when their JIT compilers take less than this share of the CPU time."""
@@ -23,48 +30,79 @@ class Rate:
     """The result of repeating one operation for some time."""
 
     per_second: float
+    p50_ms: float
+    p99_ms: float
     daemons_us: float
-    """The CPU time of all daemons for each operation."""
+    """The CPU time of all daemons for each operation, without that of their JIT compilers."""
     jit_percent: float
     """The share of the JIT compilers in the CPU time of the client and the daemons."""
+
+    def details(self) -> dict[str, float]:
+        """Returns all figures but the rate, by the names of their columns."""
+        return {name: value for name, value in asdict(self).items() if name != "per_second"}
 
 
 class JavaClient:
     """One JVM whose threads each have their own connection to the NameNode."""
 
     def __init__(
-        self, conf: Path, directory: Path, threads: int = THREADS, user: str = USER
+        self,
+        conf: Path,
+        directory: Path,
+        threads: int = THREADS,
+        user: str = USER,
+        *,
+        options: Sequence[str] = (),
     ) -> None:
+        """Passes the options to the JVM."""
         # Without a configuration, log4j builds every debug message, which would slow one side.
         logging = directory / "java-client-log4j.properties"
         logging.write_text(hadoop.LOG4J)
-        options = ("-Xmx1g", f"-Dlog4j.configuration=file:{logging}")
+        options = (*options, "-Xmx1g", f"-Dlog4j.configuration=file:{logging}")
         command = java(conf, *options, str(JAVA / "ClientLoad.java"), user, str(threads))
         self._program = Program(command, directory / "java-client.log")
         self.pid = self._program.pid
+        self._threads = threads
 
     def measure(self, row: str, daemons: Sequence[int], warmup_s: float, seconds: float) -> Rate:
         """Repeats the row's operation until the JVMs are warm or `warmup_s` has passed, and then
         measures it. Raises RuntimeError if an operation fails or has a wrong result."""
-        self._program.ask("open", row)
+        threads, unit = (LARGE_THREADS, LARGE_MB) if row in LARGE_CASES else (self._threads, 1.0)
+        self._program.ask("open", row, threads)
         for _ in range(WARMUP_STEPS):
-            if self._run(daemons, warmup_s / WARMUP_STEPS).jit_percent < WARM_PERCENT:
+            if self._run(daemons, warmup_s / WARMUP_STEPS, unit).jit_percent < WARM_PERCENT:
                 break
-        rate = self._run(daemons, seconds)
+        rate = self._run(daemons, seconds, unit)
         self._program.ask("close")
         return rate
 
-    def _run(self, daemons: Sequence[int], seconds: float) -> Rate:
-        everyone = (self.pid, *daemons)
-        compilers_before, before = compiler_times(everyone), cpu_times(everyone)
+    def longest_gap_s(self, disturb: Callable[[], None], step_s: float = GAP_STEP_S) -> float:
+        """Returns the longest time between two whole files of one writer around a disturbance."""
+        self._program.ask("open", "java_small", 1)
+        with ThreadPoolExecutor(1) as writer:
+            # The file that is being written prolongs this run until the cluster has recovered.
+            during = writer.submit(self._program.ask, "run", step_s)
+            sleep(step_s / 2)
+            disturb()
+        runs = during.result(), self._program.ask("run", step_s)
+        self._program.ask("close")
+        return float(max(run["longest_ms"] for run in runs) / 1000)
+
+    def _run(self, daemons: Sequence[int], seconds: float, unit: float) -> Rate:
+        groups = [self.pid], daemons
+        before = [(cpu_times(pids), compiler_times(pids)) for pids in groups]
         found = self._program.ask("run", seconds)
-        compilers_after, after = compiler_times(everyone), cpu_times(everyone)
-        all_s = spent_s(before, after)
-        del after[self.pid]
+        (client_s, client_jit_s), (daemons_s, daemons_jit_s) = (
+            (spent_s(cpu, cpu_times(pids)), spent_s(jit, compiler_times(pids)))
+            for pids, (cpu, jit) in zip(groups, before, strict=True)
+        )
+        count = found["count"] * unit
         return Rate(
-            per_second=found["count"] / found["seconds"],
-            daemons_us=spent_s(before, after) / found["count"] * 1e6,
-            jit_percent=spent_s(compilers_before, compilers_after) / all_s * 100,
+            per_second=count / found["seconds"],
+            p50_ms=found["p50_ms"],
+            p99_ms=found["p99_ms"],
+            daemons_us=(daemons_s - daemons_jit_s) / count * 1e6,
+            jit_percent=(client_jit_s + daemons_jit_s) / (client_s + daemons_s) * 100,
         )
 
     def close(self) -> None:

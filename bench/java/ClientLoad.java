@@ -4,7 +4,9 @@ import java.io.IOException;
 import java.io.InputStreamReader;
 import java.io.PrintStream;
 import java.nio.ByteBuffer;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Deque;
 import java.util.List;
 import java.util.Locale;
 import java.util.concurrent.Callable;
@@ -13,9 +15,11 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.stream.LongStream;
 import org.apache.hadoop.conf.Configuration;
 import org.apache.hadoop.fs.FSDataInputStream;
 import org.apache.hadoop.fs.FSDataOutputStream;
+import org.apache.hadoop.fs.FileStatus;
 import org.apache.hadoop.fs.FileSystem;
 import org.apache.hadoop.fs.LocatedFileStatus;
 import org.apache.hadoop.fs.Path;
@@ -29,8 +33,8 @@ import org.apache.hadoop.hdfs.client.HdfsDataInputStream;
  * Repeats one operation of Hadoop's unmodified client in many threads, with a connection for each.
  *
  * <p>The arguments are the user and the number of threads. Each line of the input is a command, and
- * each reply is a line of JSON: "open ROW" prepares the operation, "run SECONDS" repeats it, and
- * "close" ends it. Every operation checks its result.
+ * each reply is a line of JSON: "open ROW THREADS" prepares the operation for so many of the
+ * threads, "run SECONDS" repeats it, and "close" ends it. Every operation checks its result.
  *
  * <p>A new row needs a case in {@link #operation} and a line in JAVA_ROWS of bench/report/rows.py.
  */
@@ -38,6 +42,9 @@ public class ClientLoad {
   private static final Path BASE = new Path("/bench/java");
   private static final Path TREE = new Path(BASE, "tree");
   private static final Path LARGE = new Path(BASE, "large");
+  private static final Path FEW = new Path(BASE, "few");
+  private static final int FEW_FILES = 16;
+  private static final int SPARK_TASKS = 2;
   private static final int TREE_FILES = 400;
   private static final int PER_DIRECTORY = 100;
   private static final int LARGE_BYTES = 64 << 20;
@@ -50,12 +57,15 @@ public class ClientLoad {
 
   /** The work of one thread. */
   private interface Operation extends Closeable {
-    /** Performs the operation once; `number` counts the calls of this thread. */
+    /** Performs the operation once; `number` differs for each call of this thread. */
     void run(long number) throws IOException;
 
     @Override
     default void close() throws IOException {}
   }
+
+  /** A kind of operation in a mix, with its relative frequency. */
+  private record Share(int weight, Operation operation) {}
 
   private final List<FileSystem> clients = new ArrayList<>();
   private final List<Operation> operations = new ArrayList<>();
@@ -81,6 +91,17 @@ public class ClientLoad {
       case "java_list":
         writeTree(fs);
         return n -> expect(PER_DIRECTORY, locatedFiles(fs, treeFile(n % TREE_FILES).getParent()));
+      case "java_ls":
+        writeTree(fs);
+        return n -> expect(PER_DIRECTORY, fs.listStatus(anyTreeFile().getParent()).length);
+      case "java_open":
+        writeTree(fs);
+        return n -> readSmall(fs, anyTreeFile());
+      case "java_spark":
+        return n -> sparkJob(fs, new Path(own, "table" + n));
+      case "java_mix":
+        writeTree(fs);
+        return spotifyMix(fs, own);
       case "java_summary":
         writeTree(fs);
         return n -> expect(TREE_FILES, fs.getContentSummary(TREE).getFileCount());
@@ -107,7 +128,7 @@ public class ClientLoad {
         return withoutTcp(positionedReads(fs.open(LARGE)));
       case "local_open":
         writeTree(fs);
-        return withoutTcp(n -> readSmall(fs));
+        return withoutTcp(n -> readSmall(fs, anyTreeFile()));
       default:
         throw new IllegalArgumentException("there is no row " + row);
     }
@@ -135,8 +156,8 @@ public class ClientLoad {
     in.close();
   }
 
-  private static void readSmall(FileSystem fs) throws IOException {
-    FSDataInputStream in = fs.open(treeFile(ThreadLocalRandom.current().nextInt(TREE_FILES)));
+  private static void readSmall(FileSystem fs, Path path) throws IOException {
+    FSDataInputStream in = fs.open(path);
     in.readFully(new byte[SMALL.length]);
     finish(in);
   }
@@ -194,6 +215,132 @@ public class ClientLoad {
     fs.setPermission(part, new FsPermission((short) 0640));
     require(fs.rename(part, new Path(output, "part" + number)), "rename");
     require(fs.delete(task, true), "delete");
+  }
+
+  /**
+   * Makes the calls of a Spark job whose tasks each write a Parquet file, with version 1 of the
+   * algorithm of FileOutputCommitter.
+   */
+  private static void sparkJob(FileSystem fs, Path table) throws IOException {
+    Path job = new Path(table, "_temporary/0");
+    requireAbsent(fs, table);
+    require(fs.mkdirs(job), "mkdirs");
+    for (int task = 0; task < SPARK_TASKS; task++) {
+      Path attempt = new Path(job, "_temporary/attempt" + task);
+      Path committed = new Path(job, "task" + task);
+      writeSmall(fs, new Path(attempt, "part" + task));
+      require(fs.exists(attempt), "exists");
+      require(fs.getFileStatus(attempt).isDirectory(), "isDirectory");
+      requireAbsent(fs, committed);
+      require(fs.rename(attempt, committed), "rename");
+    }
+    FileStatus[] tasks = fs.listStatus(job, path -> !path.getName().equals("_temporary"));
+    expect(SPARK_TASKS, tasks.length);
+    for (FileStatus task : tasks) {
+      require(fs.getFileStatus(table).isDirectory(), "isDirectory");
+      for (FileStatus part : fs.listStatus(task.getPath())) {
+        Path target = new Path(table, part.getPath().getName());
+        requireAbsent(fs, target);
+        require(fs.rename(part.getPath(), target), "rename");
+      }
+    }
+    require(fs.delete(job.getParent(), true), "delete");
+    fs.create(new Path(table, "_SUCCESS")).close();
+    expect(0, fs.delete(new Path(table, ".spark-staging"), true) ? 1 : 0);
+  }
+
+  /**
+   * Returns a random mix in the proportions of Spotify's cluster, from table 1 of Niazi et al.,
+   * "HopsFS: Scaling Hierarchical File System Metadata Using NewSQL Databases", FAST 2017. Weights
+   * are hundredths of a percent. The missing 150 are the blocks of the 120 new files.
+   */
+  private static Operation spotifyMix(FileSystem fs, Path own) throws IOException {
+    if (!fs.exists(FEW)) {
+      for (int number = 0; number < FEW_FILES; number++) {
+        fs.create(new Path(FEW, "f" + number)).close();
+      }
+    }
+    OwnFiles files = new OwnFiles(fs, own);
+    String owner = fs.getFileStatus(FEW).getOwner();
+    short replicas = fs.getDefaultReplication(own);
+    return mixOf(
+        new Share(6873, n -> fs.open(anyTreeFile()).close()),
+        new Share(1304, n -> expect(SMALL.length, fs.getFileStatus(anyTreeFile()).getLen())),
+        new Share(396, n -> require(fs.getFileStatus(FEW).isDirectory(), "isDirectory")),
+        new Share(851, n -> expect(FEW_FILES, fs.listStatus(FEW).length)),
+        new Share(49, n -> expect(1, fs.listStatus(anyTreeFile()).length)),
+        new Share(130, n -> files.rename()),
+        new Share(120, n -> files.create()),
+        new Share(75, n -> files.delete()),
+        new Share(32, n -> fs.setOwner(own, owner, null)),
+        new Share(14, n -> require(fs.setReplication(files.oldest(), replicas), "setReplication")),
+        new Share(3, n -> fs.setPermission(files.oldest(), new FsPermission((short) 0640))),
+        new Share(2, n -> require(fs.mkdirs(files.newName()), "mkdirs")),
+        new Share(1, n -> expect(FEW_FILES, fs.getContentSummary(FEW).getFileCount())));
+  }
+
+  /** Performs each operation once, so that a rare one cannot fail unnoticed, and returns the mix. */
+  private static Operation mixOf(Share... shares) throws IOException {
+    List<Operation> lots = new ArrayList<>();
+    for (Share share : shares) {
+      share.operation().run(0);
+      for (int i = 0; i < share.weight(); i++) {
+        lots.add(share.operation());
+      }
+    }
+    return n -> lots.get(ThreadLocalRandom.current().nextInt(lots.size())).run(n);
+  }
+
+  /** The files that one thread of a mix creates and changes. */
+  private static class OwnFiles {
+    private final FileSystem fs;
+    private final Path directory;
+    private final Deque<Path> paths = new ArrayDeque<>();
+    private long names;
+    private long created;
+
+    OwnFiles(FileSystem fs, Path directory) {
+      this.fs = fs;
+      this.directory = directory;
+    }
+
+    Path newName() {
+      return new Path(directory, "n" + names++);
+    }
+
+    /** Writes a file of one block. Every fourth file has two. */
+    void create() throws IOException {
+      Path path = newName();
+      long blockBytes = ++created % 4 == 0 ? SMALL.length / 2 : fs.getDefaultBlockSize(path);
+      short replicas = fs.getDefaultReplication(path);
+      try (FSDataOutputStream out = fs.create(path, true, SMALL.length, replicas, blockBytes)) {
+        out.write(SMALL);
+      }
+      paths.add(path);
+    }
+
+    Path oldest() throws IOException {
+      if (paths.isEmpty()) {
+        create();
+      }
+      return paths.element();
+    }
+
+    void rename() throws IOException {
+      Path target = newName();
+      require(fs.rename(oldest(), target), "rename");
+      paths.remove();
+      paths.add(target);
+    }
+
+    void delete() throws IOException {
+      require(fs.delete(oldest(), false), "delete");
+      paths.remove();
+    }
+  }
+
+  private static Path anyTreeFile() {
+    return treeFile(ThreadLocalRandom.current().nextInt(TREE_FILES));
   }
 
   private static Path writeSmall(FileSystem fs, Path path) throws IOException {
@@ -258,11 +405,16 @@ public class ClientLoad {
     }
   }
 
-  private String open(String row) throws Exception {
+  private static void requireAbsent(FileSystem fs, Path path) throws IOException {
+    if (fs.exists(path)) {
+      throw new IOException(path + " exists");
+    }
+  }
+
+  private String open(String row, int threads) throws Exception {
     operations.clear();
-    for (int i = 0; i < clients.size(); i++) {
+    for (int i = 0; i < threads; i++) {
       operations.add(operation(row, clients.get(i), new Path(BASE, row + "/" + i)));
-      done[i] = 0;
     }
     return "{}";
   }
@@ -271,25 +423,39 @@ public class ClientLoad {
   private String run(double seconds) throws Exception {
     long began = System.nanoTime();
     long end = began + (long) (seconds * 1e9);
-    List<Callable<Long>> loops = new ArrayList<>();
+    List<Callable<LongStream>> loops = new ArrayList<>();
     for (int i = 0; i < operations.size(); i++) {
       int thread = i;
       loops.add(() -> repeat(thread, end));
     }
-    long count = 0;
-    for (Future<Long> loop : pool.invokeAll(loops)) {
-      count += loop.get();
-    }
+    List<Future<LongStream>> finished = pool.invokeAll(loops);
     double took = (System.nanoTime() - began) / 1e9;
-    return String.format(Locale.ROOT, "{\"count\": %d, \"seconds\": %f}", count, took);
+    LongStream all = LongStream.empty();
+    for (Future<LongStream> loop : finished) {
+      all = LongStream.concat(all, loop.get());
+    }
+    long[] nanos = all.sorted().toArray();
+    return String.format(
+        Locale.ROOT,
+        "{\"count\": %d, \"seconds\": %f, \"p50_ms\": %f, \"p99_ms\": %f, \"longest_ms\": %f}",
+        nanos.length,
+        took,
+        nanos[nanos.length / 2] / 1e6,
+        nanos[(int) (nanos.length * 99L / 100)] / 1e6,
+        nanos[nanos.length - 1] / 1e6);
   }
 
-  private long repeat(int thread, long end) throws IOException {
-    long first = done[thread];
+  /** Returns the nanoseconds that each operation took. */
+  private LongStream repeat(int thread, long end) throws IOException {
+    LongStream.Builder nanos = LongStream.builder();
+    long now = System.nanoTime();
     do {
+      long before = now;
       operations.get(thread).run(done[thread]++);
-    } while (System.nanoTime() - end < 0);
-    return done[thread] - first;
+      now = System.nanoTime();
+      nanos.add(now - before);
+    } while (now - end < 0);
+    return nanos.build();
   }
 
   private String close() throws IOException {
@@ -302,7 +468,7 @@ public class ClientLoad {
   private String execute(String[] words) throws Exception {
     switch (words[0]) {
       case "open":
-        return open(words[1]);
+        return open(words[1], Integer.parseInt(words[2]));
       case "run":
         return run(Double.parseDouble(words[1]));
       case "close":

@@ -14,7 +14,7 @@ from bench.report.rows import ALL_ROWS
 
 STORED = Path(__file__).resolve().parents[1] / "baseline.json"
 TOLERANCE = 0.25
-UNSTEADY = ("stall",)
+UNSTEADY = ("stall", "java_gap")
 """The rows that are not checked: the ratio of two single longest waits says little."""
 
 
@@ -45,4 +45,9 @@ def read() -> dict[str, float]:
 
 
 def write(theirs: Figures, ours: Figures) -> None:
-    STORED.write_text(json.dumps(ratios(theirs, ours), indent=2) + "\n")
+    """Replaces the ratios of the rows that were attempted, and keeps the others."""
+    stored = read() if STORED.exists() else {}
+    kept = {key: ratio for key, ratio in stored.items() if not (theirs.has(key) or ours.has(key))}
+    merged = kept | ratios(theirs, ours)
+    ordered = {row.key: merged[row.key] for row in ALL_ROWS if row.key in merged}
+    STORED.write_text(json.dumps(ordered, indent=2) + "\n")

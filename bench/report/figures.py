@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Container, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
-from statistics import median
+from statistics import geometric_mean, median
 
 
 @dataclass(frozen=True, slots=True)
@@ -85,6 +85,31 @@ def comparison(
             if theirs.has(row.key) or ours.has(row.key)
         ),
     )
+
+
+def mean_line(
+    rows: Iterable[Row],
+    theirs: Figures,
+    ours: Figures,
+    details: Iterable[str],
+    costs: Container[str],
+) -> str:
+    """Returns a last line for `comparison` with the geometric means of the ratios, also for those
+    details that are `costs`. It covers the rows that both sides have, and is empty without any."""
+    medians = ((row, theirs.median(row.key), ours.median(row.key)) for row in rows)
+    ratios = {row.key: row.ratio(left, right) for row, left, right in medians if left and right}
+    if not ratios:
+        return ""
+
+    def cost_ratios(name: str) -> list[float]:
+        return [median(theirs.details[k, name]) / median(ours.details[k, name]) for k in ratios]
+
+    cells = [
+        *(f"**geometric mean of {len(ratios)} rows**", "", ""),
+        f"**{geometric_mean(ratios.values()):.2f}×**",
+        *(f"{geometric_mean(cost_ratios(name)):.2f}×" if name in costs else "" for name in details),
+    ]
+    return f"\n| {' | '.join(cells)} |"
 
 
 def _value(row: Row, figures: Figures) -> str:

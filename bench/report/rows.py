@@ -11,14 +11,28 @@ def _rate(key: str, title: str) -> Row:
 
 JAVA_ROWS = (
     _rate("java_stat", "`getFileStatus`"),
+    _rate("java_ls", "`listStatus` of 100 files"),
     _rate("java_list", "`listLocatedStatus` of 100 files"),
     _rate("java_summary", "`getContentSummary` of 400 files"),
-    _rate("java_hflush", "`hflush` of 1 KiB"),
+    _rate("java_open", "opening and reading 4 KiB files"),
     _rate("java_pread", "positioned reads of 64 KiB"),
+    Row("java_read", "reading 64 MiB files, two threads", "MB/s", more_is_better=True),
+    _rate("java_hflush", "`hflush` of 1 KiB"),
     _rate("java_commit", "a task's commit"),
     _rate("java_small", "writing 4 KiB files"),
+    _rate("java_spark", "the calls of a Spark job"),
+    _rate("java_mix", "Spotify's mix of operations"),
+    Row("java_write", "writing 64 MiB files, two threads", "MB/s", more_is_better=True),
 )
 """The rows of Hadoop's Java client. Each key is a case in bench/java/ClientLoad.java."""
+CONNECTIONS = {"stat_64": 64, "stat_2000": 2000}
+CONNECTION_ROWS = tuple(
+    _rate(key, f"getFileInfo from the light client, {count:,} connections with one call each")
+    for key, count in CONNECTIONS.items()
+)
+GAP_ROW = Row("java_gap", "longest gap between files across `kill -9` of the active NameNode", "s")
+JAVA_ROUND_ROWS = (*JAVA_ROWS, *CONNECTION_ROWS, GAP_ROW)
+"""All rows that are measured on the cluster of the main table."""
 SECURE_ROWS = (
     _rate("secure_stat", "`getFileStatus`"),
     _rate("secure_list", "`listLocatedStatus` of 100 files"),
@@ -33,7 +47,12 @@ SHORT_CIRCUIT_ROWS = (
     _rate("local_open", "opening and reading 4 KiB files"),
 )
 """The rows of that client with short-circuit reads. Their cases have the same names."""
-JAVA_DETAILS = {"daemons_us": "daemons' CPU, µs each", "jit_percent": "JIT, % of all CPU time"}
+OPERATION_COSTS = {
+    "p50_ms": "median, ms",
+    "p99_ms": "99th percentile, ms",
+    "daemons_us": "daemons' CPU, µs each",
+}
+JAVA_DETAILS = OPERATION_COSTS | {"jit_percent": "JIT, % of all CPU time"}
 
 BALANCER_ROWS = (
     Row("balancer", "`balancer`: 1 GiB to an empty DataNode at 100 MiB/s, from start to end", "s"),
@@ -80,7 +99,7 @@ COSTS = {
     "client_us": "client, µs a call",
 }
 ALL_ROWS = (
-    *JAVA_ROWS,
+    *JAVA_ROUND_ROWS,
     *SECURE_ROWS,
     *SHORT_CIRCUIT_ROWS,
     *BALANCER_ROWS,

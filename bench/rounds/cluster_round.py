@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 import os
 from collections.abc import Callable
-from contextlib import closing
 from dataclasses import dataclass, replace
 from functools import partial
 from time import monotonic
@@ -14,12 +13,11 @@ from typing import Any
 from hdfs_native import Client
 
 from bench.clients import load, shell
-from bench.clients.java_client import JavaClient
 from bench.clients.load import BASE
 from bench.clients.outage import outage_s
 from bench.clients.programs import run_client
 from bench.report.figures import Figures
-from bench.report.rows import JAVA_ROWS, progress
+from bench.report.rows import progress
 from bench.servers.clusters import Cluster
 from bench.servers.cpu_time import cpu_s, cpu_times, on_one_core, spent_s
 from tests.interop.webhdfs_address import active_http_address
@@ -60,6 +58,8 @@ class Mode:
     """The number of failovers of each kind per round, in alternating directions."""
     files: int
     """The number of files in the large namespace; 0 skips its rows."""
+    is_audited: bool = False
+    """Whether the round of the Java client has block tokens and the audit log."""
     rows: frozenset[str] = frozenset()
     """The rows to measure in addition to the start. An empty set selects all."""
 
@@ -121,7 +121,6 @@ class Round:
             self._row(f"web_{work}", partial(self._big_web_file, work))
         self._row("put", self._copy_small_files)
         self._row("command", self._run_commands)
-        self._java_rows()  # They come before the kills, which leave NameNodes with a cold JIT.
         self._row("kill", self._kill)
         self._row("failover", self._fail_over)
 
@@ -182,19 +181,6 @@ class Round:
             for operation in ("stat", "locations"):
                 self._load(operation, calls=3 * mode.warmup_calls)
         self._figures.add("memory", self._cluster.pss_mib())
-
-    def _java_rows(self) -> None:
-        if self._mode.has(*(row.key for row in JAVA_ROWS)):
-            with closing(JavaClient(self._cluster.conf, self._cluster.directory)) as client:
-                for row in JAVA_ROWS:
-                    self._row(row.key, partial(self._java_rate, client, row.key))
-
-    def _java_rate(self, client: JavaClient, key: str) -> None:
-        mode = self._mode
-        rate = client.measure(key, self._cluster.pids(), mode.java_warmup_s, 2 * mode.seconds)
-        self._figures.add(
-            key, rate.per_second, daemons_us=rate.daemons_us, jit_percent=rate.jit_percent
-        )
 
     def _add(self, key: str, value: float, calls: load.Result) -> None:
         self._figures.add(

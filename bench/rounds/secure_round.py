@@ -19,10 +19,6 @@ from tests.interop.security.secure_cluster import SecureCluster, superuser_varia
 from tests.support.real.kdc import running_realm
 
 SUPERUSER = "hdfs"
-LARGE_ROWS = ("secure_write", "secure_read")
-LARGE_MB = (64 << 20) / 1e6
-"""The size of ClientLoad's large files."""
-LARGE_THREADS = 2
 
 
 @contextmanager
@@ -52,18 +48,14 @@ def measure(side: str, figures: Figures, mode: Mode) -> None:
     with secure_cluster(side) as cluster:
         daemons = [cluster.processes[name].pid for name in cluster.kind_of]
         for key in (row.key for row in SECURE_ROWS if mode.has(row.key)):
-            threads, unit = (LARGE_THREADS, LARGE_MB) if key in LARGE_ROWS else (THREADS, 1)
             case = key.replace("secure_", "java_")
             os.sync()
             try:
-                with closing(JavaClient(cluster.conf, cluster.root, threads, SUPERUSER)) as client:
+                with closing(JavaClient(cluster.conf, cluster.root, THREADS, SUPERUSER)) as client:
                     rate = client.measure(case, daemons, mode.java_warmup_s, 2 * mode.seconds)
             except RuntimeError as error:
                 figures.fail(key, str(error))
                 print(f"  {side:<7}{key:<12} failed: {error}", flush=True)
                 continue
-            cpu_us = rate.daemons_us / unit
-            figures.add(
-                key, rate.per_second * unit, daemons_us=cpu_us, jit_percent=rate.jit_percent
-            )
+            figures.add(key, rate.per_second, **rate.details())
             print(progress(side, key, figures), flush=True)

@@ -9,11 +9,10 @@ from contextlib import ExitStack, closing, contextmanager
 from pathlib import Path
 from unittest.mock import patch
 
-from bench.clients.java_client import THREADS, JavaClient
+from bench.clients.java_client import JavaClient
 from bench.report.figures import Figures
 from bench.report.rows import SHORT_CIRCUIT_ROWS, progress
 from bench.rounds.cluster_round import Mode
-from bench.rounds.secure_round import LARGE_MB, LARGE_THREADS
 from bench.servers.clusters import EQUAL_SETTINGS, Installed
 from tests.interop import hadoop
 from tests.interop.clusters import SingleCluster
@@ -47,16 +46,12 @@ def measure(side: str, figures: Figures, mode: Mode) -> None:
     with local_cluster(side, lib) as cluster:
         daemons = [cluster.processes[name].pid for name in cluster.kind_of]
         for key in (row.key for row in SHORT_CIRCUIT_ROWS if mode.has(row.key)):
-            threads, unit = (LARGE_THREADS, LARGE_MB) if key == "local_read" else (THREADS, 1)
             try:
-                with closing(JavaClient(cluster.conf, cluster.root, threads)) as client:
+                with closing(JavaClient(cluster.conf, cluster.root)) as client:
                     rate = client.measure(key, daemons, mode.java_warmup_s, 2 * mode.seconds)
             except RuntimeError as error:
                 figures.fail(key, str(error))
                 print(f"  {side:<7}{key:<12} failed: {error}", flush=True)
                 continue
-            cpu_us = rate.daemons_us / unit
-            figures.add(
-                key, rate.per_second * unit, daemons_us=cpu_us, jit_percent=rate.jit_percent
-            )
+            figures.add(key, rate.per_second, **rate.details())
             print(progress(side, key, figures), flush=True)

@@ -278,10 +278,12 @@ class HdfsdCluster(Cluster):
 class Installed(hadoop.Hadoop):
     """Hadoop with an installation's JVM settings; those of the tests are tuned for short runs."""
 
+    options: tuple[str, ...] = JVM
+
     def command(
         self, conf: Path, main_class: str, *arguments: str, heap: str = "256m"
     ) -> list[str]:
-        return java(conf, *JVM, main_class, *arguments)
+        return java(conf, *self.options, main_class, *arguments)
 
 
 class HadoopCluster(Cluster):
@@ -298,14 +300,17 @@ class HadoopCluster(Cluster):
         self._hadoop = Installed(lib, self.directory)
 
     def launch(self) -> None:
-        self._cluster = hadoop.HadoopCluster(self._hadoop, overrides=self._settings)
+        self._plan(None)
+        self._cluster.launch_all()
+
+    def _plan(self, kinds: Mapping[str, str] | None) -> None:
+        self._cluster = hadoop.HadoopCluster(self._hadoop, kinds, self._settings)
         self.conf = self._cluster.conf
         self._ids = {
             Address(hadoop.HOST, ports["rpc"]): name
             for name, ports in self._cluster.namenode_ports.items()
         }
         self.namenodes = list(self._ids)
-        self._cluster.launch_all()
 
     def namenode_pid(self, address: Address) -> int:
         return self._hadoop.daemons[self._ids[address]].pid

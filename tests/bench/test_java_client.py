@@ -38,7 +38,9 @@ def record(cluster: Any) -> ClusterRecord:
 @pytest.mark.parametrize("key", [row.key for row in JAVA_ROWS])
 def test_each_row_works_the_daemons(client: JavaClient, record: ClusterRecord, key: str) -> None:
     daemons = [entry.process.pid for entry in record.running.values()]
-    assert client.measure(key, daemons, 0, 0).daemons_us > 0
+    rate = client.measure(key, daemons, 0, 0)
+    assert rate.daemons_us > 0
+    assert 0 < rate.p50_ms <= rate.p99_ms
 
 
 def test_each_thread_has_its_own_connection(

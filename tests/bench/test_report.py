@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import re
 import shutil
 import subprocess
@@ -16,6 +17,9 @@ from bench.report import baseline, pages
 from bench.report.figures import Figures, comparison
 from bench.report.machine_facts import ROOT
 from bench.report.rows import ALL_ROWS, COSTS
+from bench.rounds import java_round
+from bench.rounds.cluster_round import FULL
+from bench.servers.twin_cluster import require_libhadoop
 
 IMPORT_ALL = """
 import importlib, pkgutil, sys, bench
@@ -73,6 +77,43 @@ def test_details_show_both_sides() -> None:
     assert cells(theirs, ours, COSTS)[3:] == ["– / 3.00", "", "30.0 / 2.00", "4.00 / 0.50"]
 
 
+def test_the_main_table_ends_with_the_geometric_means_of_the_rows_that_both_sides_have() -> None:
+    theirs, ours = Figures(), Figures()
+    for key, rate, cost in (("java_stat", 200, 4), ("java_read", 800, 1), ("java_mix", 1, 1)):
+        theirs.add(key, 100, p50_ms=2, p99_ms=8, daemons_us=6, jit_percent=9)
+        ours.add(key, rate, p50_ms=cost, p99_ms=cost, daemons_us=cost, jit_percent=0)
+    ours.fail("java_mix", "no reply")
+    last = run.java_parts(FULL, theirs, ours, "")["java-client"].splitlines()[-1]
+    assert last == "| **geometric mean of 2 rows** |  |  | **4.00×** | 1.00× | 4.00× | 3.00× |  |"
+
+
+def test_a_run_of_the_main_table_keeps_the_other_tables_and_ratios(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def measure(side: str, found: Figures, _: object) -> None:
+        found.add("java_stat", 300 if side == "hdfsd" else 100, p50_ms=1, p99_ms=1, daemons_us=1)
+
+    page, stored = Path(shutil.copy(pages.BENCHMARKS, tmp_path)), tmp_path / "baseline.json"
+    stored.write_text('{"java_stat": 0.5, "kill": 7.0}')
+    others = page.read_text().partition("<!-- end java-facts -->")[2]
+    monkeypatch.setattr(pages, "BENCHMARKS", page)
+    monkeypatch.setattr(pages, "is_plain_installation", lambda: True)
+    monkeypatch.setattr(baseline, "STORED", stored)
+    monkeypatch.setattr(java_round, "measure", measure)
+    monkeypatch.setattr(sys, "argv", ["bench", "--java", "--rounds", "1", "--warmup", "10"])
+    assert run.main() == 0
+    assert baseline.read() == {"java_stat": 3.0, "kill": 7.0}
+    text = page.read_text()
+    assert "| 100 /s | 300 /s | 3.00× |" in text
+    assert "Rounds: 1. Each row warmed up for at most 10 s" in text
+    assert text.endswith(others)
+
+
+def test_a_process_without_libhadoop_is_refused() -> None:
+    with pytest.raises(RuntimeError, match=r"has not loaded libhadoop\.so"):
+        require_libhadoop([os.getpid()])
+
+
 def test_a_regression_is_a_lower_ratio_not_a_slower_machine() -> None:
     stored = baseline.ratios(figures(stat=100, load=4), figures(stat=400, load=1))
     theirs = figures(stat=10, load=40)
@@ -107,7 +148,11 @@ def test_an_update_replaces_only_the_named_part(tmp_path: Path) -> None:
 def test_each_generated_part_of_the_pages_has_exactly_one_writer(tmp_path: Path) -> None:
     both = Figures(), Figures()
     writers = {
-        pages.BENCHMARKS: [*run.page_parts(*both, ""), *journal.page_parts(*both, "")],
+        pages.BENCHMARKS: [
+            *run.java_parts(FULL, *both, ""),
+            *run.page_parts(*both, ""),
+            *journal.page_parts(*both, ""),
+        ],
         pages.SCALE: [name for names in slopes.PAGE_TABLES.values() for name in names],
     }
     for page, names in writers.items():
