@@ -89,6 +89,7 @@ def base_options(layout: Layout) -> dict[str, str]:
         "dfs.ha.automatic-failover.enabled": "true",
         "dfs.ha.fencing.methods": "shell(true)",
         "dfs.namenode.safemode.extension": "0",
+        "hdfsd.namenode.edits.gather.delay": "0",
         "dfs.namenode.state.context.enabled": "true" if layout.observers else "false",
     }
     for name in layout.namenodes:

@@ -448,6 +448,7 @@ class NameNodeSettings:
     name_dirs: tuple[str, ...]
     edits_dirs: tuple[str, ...]
     edits_dirs_min: int = setting("dfs.namenode.edits.dir.minimum")
+    gather_ms: int = setting("hdfsd.namenode.edits.gather.delay", unset=2)
     local_sync_delay_ms: int = setting("hdfsd.namenode.edits.local-sync.delay")
     journal: SharedEdits | None
     shared_edits: str

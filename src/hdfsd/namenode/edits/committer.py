@@ -3,7 +3,8 @@
 A flush writes all buffered operations to the local edits directories and the shared journal in
 parallel, and then releases the replies that were held for them. The next flush may start before it
 ends, so that calls are executed while the disks are busy. Flushes end in order. Callbacks start and
-end them; the task of `run` takes over only for what must wait: a roll, a pause, a failure.
+end them; the task of `run` takes over only for what must wait: a roll, a pause, a failure. While
+there are many writers, a flush waits briefly for more of them (namenode.edits.gathering).
 
 If the quorum or the epoch is lost, `run` raises the cause and the process ends: a NameNode that may
 no longer be the writer must not answer any call. After the process was paused (SIGSTOP, a frozen
@@ -24,6 +25,7 @@ from hdfsd.base.ids import NAMENODE_LAYOUT_VERSION, TxId
 from hdfsd.editlog import codec
 from hdfsd.editlog.buffer import Batch, EditsDoubleBuffer
 from hdfsd.editlog.ops import EditOp, EndLogSegmentOp, StartLogSegmentOp
+from hdfsd.namenode.edits.gathering import Gathering
 from hdfsd.namenode.state.edit_counts import EditCounts
 from hdfsd.ports.clock import Clock
 from hdfsd.ports.journal import JournalWriter
@@ -96,11 +98,17 @@ class Committer:
         followers: Followers | None = None,
         counts: EditCounts | None = None,
         local_sync_delay_ms: int = 0,
+        gather_ms: int = 0,
         layout_version: Callable[[], int] = lambda: NAMENODE_LAYOUT_VERSION,
     ) -> None:
         """If `local_sync_delay_ms` is above 0, replies wait for the shared journal alone, and the
-        local copy is synced that much later. `layout_version` returns the layout of the next
-        segment."""
+        local copy is synced that much later. `gather_ms` is the longest time that an idle journal
+        waits for further writers. `layout_version` returns the layout of the next segment."""
+        self._gather_ms = gather_ms
+        self._gathering = Gathering()
+        self._is_gathering = False
+        """Whether the next flush waits for further writers."""
+        self._gather_timer: asyncio.TimerHandle | None = None
         self._layout_version = layout_version
         self._local_sync_delay_ms = local_sync_delay_ms
         self._loop = asyncio.get_running_loop()
@@ -158,6 +166,11 @@ class Committer:
         if call.method in ANSWERED_AT_ONCE:
             return False
         self._held.append((self.last_txid, call, outcome))
+        if self._gather_ms:
+            self._gathering.note_held(self.last_txid)
+            if self._is_gathering and self._has_gathered():
+                self._is_gathering = False
+                self._loop.call_soon(self._advance)
         return True
 
     def is_confirmed(self) -> bool:
@@ -234,6 +247,7 @@ class Committer:
             raise
         finally:
             self._is_steady = False
+            self._end_gathering()
             for flush in self._flushes:
                 flush.done.cancel()
 
@@ -324,23 +338,52 @@ class Committer:
                 else:
                     self._end_oldest_flush()
                     self._release()
-            if self._is_steady and len(flushes) < FLUSHES_MAX:
-                self._start_flush()
+            if self._is_steady and len(flushes) < FLUSHES_MAX and self._buffer:
+                if self._has_gathered():
+                    self._start_flush()
+                else:
+                    self._gather()
         except Exception as error:  # noqa: BLE001 - raised by `run`
             self._failure = error
             self._wake_run()
+
+    def _has_gathered(self) -> bool:
+        return self._gathering.is_complete(self.last_txid - self._flushed_txid())
+
+    def _gather(self) -> None:
+        """Waits for further writers. The time limit begins when no flush is in progress."""
+        self._is_gathering = True
+        if not self._flushes and self._gather_timer is None:
+            self._gather_timer = self._loop.call_later(self._gather_ms / 1000, self._give_up)
+
+    def _give_up(self) -> None:
+        self._end_gathering()
+        self._gathering.give_up()
+        self._advance()
+
+    def _end_gathering(self) -> None:
+        self._is_gathering = False
+        if self._gather_timer is not None:
+            self._gather_timer.cancel()
+            self._gather_timer = None
+
+    def _flushed_txid(self) -> TxId:
+        """Returns the last transaction that is durable or in a flush."""
+        return self._flushes[-1].batch.last_txid if self._flushes else self.durable_txid
 
     def _start_flush(self) -> None:
         """Starts a flush unless the buffer is empty."""
         if not self._buffer:
             return
         batch = self._buffer.take()
-        before = self._flushes[-1].batch.last_txid if self._flushes else self.durable_txid
+        before = self._flushed_txid()
         ensure("P1", batch.first_txid == before + 1, batch.first_txid, before)
         began_ns = self._clock.now_ns()
         done = self._write(batch)
         done.add_done_callback(self._advance)
         self._flushes.append(_Flush(batch, began_ns, done))
+        self._gathering.note_flush_started()
+        self._end_gathering()
 
     def _write(self, batch: Batch) -> asyncio.Future[None]:
         """Writes a batch, and returns a future that is done when the batch is durable."""
@@ -385,6 +428,7 @@ class Committer:
         """Records that the oldest flush is durable, or raises its error."""
         self._flushes[0].done.result()
         flush = self._flushes.popleft()
+        self._gathering.note_flush_ended()
         self._counts.transactions += flush.batch.count
         self._counts.syncs += 1
         self._counts.sync_nanos += self._clock.now_ns() - flush.began_ns

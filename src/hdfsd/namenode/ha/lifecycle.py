@@ -414,6 +414,7 @@ class Lifecycle:
             followers=self.subordinates,
             counts=self._state.edit_counts,
             local_sync_delay_ms=self._settings.local_sync_delay_ms if is_late else 0,
+            gather_ms=0 if self._writer is None else self._settings.gather_ms,
             layout_version=lambda: written_layout(self._state.info),
         )
         await committer.open(self._state.applied_txid)

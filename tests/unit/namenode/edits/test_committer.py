@@ -77,10 +77,10 @@ def op(path: str) -> DeleteOp:
     return DeleteOp(path=path, timestamp=1, client_id=b"", call_id=-2)
 
 
-def scenario(run: Callable[[Committer, Local, Shared], Awaitable[None]]) -> None:
+def scenario(run: Callable[[Committer, Local, Shared], Awaitable[None]], **options: Any) -> None:
     async def play() -> None:
         local, shared = Local(), Shared()
-        committer = Committer(local=local, shared=shared, clock=ManualClock())  # type: ignore[arg-type]
+        committer = Committer(local=local, shared=shared, clock=ManualClock(), **options)  # type: ignore[arg-type]
         await committer.open(TxId(10))
         task = asyncio.ensure_future(committer.run())
         try:
@@ -144,6 +144,49 @@ def test_two_flushes_are_under_way_and_end_in_order() -> None:
         assert [replier.got for replier in repliers] == [[ANSWER]] * 4
 
     scenario(run)
+
+
+def write(committer: Committer, count: int) -> list[Replier]:
+    repliers = [Replier() for _ in range(count)]
+    for replier in repliers:
+        committer.log(op("/a"))
+        assert committer.hold(replier, ANSWER)
+    return repliers
+
+
+def test_writers_that_return_one_by_one_share_a_flush() -> None:
+    async def run(committer: Committer, local: Local, shared: Shared) -> None:
+        write(committer, 8)
+        await committer.durable()
+        shared.waiting = []
+        repliers = []
+        for count in range(1, 9):
+            repliers += write(committer, 1)
+            await turns()
+            assert len(shared.waiting) == (count >= 6)
+        assert not any(replier.got for replier in repliers)
+        shared.waiting.pop().set_result(None)
+        await turns()
+        assert [replier.got for replier in repliers] == [[ANSWER]] * 6 + [[]] * 2
+        shared.waiting = None
+        await committer.roll()
+        assert all(replier.got for replier in repliers), "a roll waits for no writer"
+
+    scenario(run, gather_ms=3_600_000)
+
+
+def test_a_writer_waits_only_once_for_others_that_have_left() -> None:
+    async def run(committer: Committer, local: Local, shared: Shared) -> None:
+        for count in (8, 1):
+            repliers = write(committer, count)
+            await committer.durable()
+            assert all(replier.got for replier in repliers)
+        shared.waiting = []
+        write(committer, 1)
+        await turns(1)
+        assert len(shared.waiting) == 1
+
+    scenario(run, gather_ms=1)
 
 
 def test_the_end_of_a_segment_waits_for_the_flushes_under_way() -> None:

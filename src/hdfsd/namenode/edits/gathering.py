@@ -1,0 +1,49 @@
+"""Core. Decides whether a flush of the edit log should wait for further writers (D3).
+
+A flush costs the NameNode and every JournalNode more than several calls do. Writers that were
+answered together come back one by one, and a flush for each first arrival would keep all batches
+small. So while there are many writers, the next flush waits until most of them have returned.
+"""
+
+from __future__ import annotations
+
+from collections import deque
+
+WRITERS_MIN = 4
+"""The number of concurrent writers from which flushes wait."""
+EDITS_ENOUGH = 64
+"""The number of edits that is worth a flush at once."""
+
+
+class Gathering:
+    """The numbers of writers that wait for each flush. A writer is a call, or a run of calls, that
+    has logged edits."""
+
+    def __init__(self) -> None:
+        self._flushing: deque[int] = deque()
+        self._buffered = 0
+        self._expected = 0
+        self._last_txid = 0
+
+    def note_held(self, txid: int) -> None:
+        """Counts a held reply as a writer, unless nothing was logged since the previous one."""
+        if txid > self._last_txid:
+            self._last_txid = txid
+            self._buffered += 1
+
+    def note_flush_started(self) -> None:
+        self._flushing.append(self._buffered)
+        self._buffered = 0
+
+    def note_flush_ended(self) -> None:
+        """Expects three quarters of the present writers in the next flush."""
+        writers = sum(self._flushing) + self._buffered
+        self._flushing.popleft()
+        self._expected = writers * 3 // 4 if writers >= WRITERS_MIN else 0
+
+    def give_up(self) -> None:
+        """Expects no further writers until the next flush has ended."""
+        self._expected = 0
+
+    def is_complete(self, buffered_edits: int) -> bool:
+        return self._buffered >= self._expected or buffered_edits >= EDITS_ENOUGH
