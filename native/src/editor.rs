@@ -106,9 +106,15 @@ impl<'py> Editor<'py> {
         Ok(row)
     }
 
-    pub fn add_directory(&mut self, place: &Place, inode: &NewInode) -> Outcome {
-        require(inode.id > self.last_inode_id && place.row.is_none())?;
-        self.add_inode(place, inode, DIRECTORY)?;
+    /// Adds the first directory at `place`, and each further one inside the previous one.
+    pub fn add_directories(&mut self, place: &Place, inodes: &[NewInode]) -> Outcome {
+        let (first, further) = present(inodes.split_first())?;
+        require(first.id > self.last_inode_id && place.row.is_none())?;
+        let mut row = self.add_inode(place, first, DIRECTORY)?;
+        for inode in further {
+            let name = inode.path.rsplit('/').next().unwrap_or_default();
+            row = self.add_inode(&self.tree.find(row, name.as_bytes())?, inode, DIRECTORY)?;
+        }
         Ok(())
     }
 

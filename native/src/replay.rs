@@ -74,7 +74,7 @@ impl Replay<'_, '_> {
             }
             Edit::Mkdir(inode) => {
                 let place = editor.place(inode.path)?;
-                editor.add_directory(&place, &inode)?;
+                editor.add_directories(&place, &[inode])?;
             }
             Edit::Delete { path, time_ms, call } => {
                 let place = editor.place(path)?;

@@ -21,7 +21,7 @@ pub const DIRECTORY: u8 = 2;
 pub const NO_BLOCK: i64 = 0;
 pub const MANY_BLOCKS: i64 = -1;
 /// A path of this size is within all of Hadoop's limits on length and depth.
-const PATH_BYTES_MAX: usize = 1000;
+pub const PATH_BYTES_MAX: usize = 1000;
 
 pub struct Permission {
     pub user: String,
@@ -256,7 +256,7 @@ pub fn total_length(blocks: &[Block]) -> i64 {
     blocks.iter().fold(0, |sum, block| sum.wrapping_add(block.length))
 }
 
-fn plain(name: &str) -> Outcome<&[u8]> {
+pub fn plain(name: &str) -> Outcome<&[u8]> {
     require(!matches!(name, "" | "." | ".." | ".snapshot" | ".reserved") && !name.contains(':'))?;
     Ok(name.as_bytes())
 }

@@ -10,18 +10,22 @@ use crate::editor::Editor;
 use crate::edits::{Frame, NewFile, NewInode};
 use crate::messages::{Create, Delete, Mkdirs, mode_of};
 use crate::objects::{Object, attr};
-use crate::outcome::{Outcome, Stop, present, require};
+use crate::outcome::{Outcome, Stop, attempted, present, require};
 use crate::output::Output;
 use crate::requests::exactly;
 use crate::retry_cache::{Answer, RetryCache};
 use crate::run::{Answered, Call, Handler, Run};
 use crate::status::write_unnamed;
-use crate::tree::{DIRECTORY, Place};
+use crate::tree::{DIRECTORY, PATH_BYTES_MAX, Place, plain};
 
 /// Bits of CreateFlagProto.
 const CREATE: u32 = 1;
 const OVERWRITE: u32 = 2;
 const LAZY_PERSIST: u32 = 0x10;
+
+/// The bits that the owner gets on missing ancestors.
+const USER_WRITE_EXECUTE: u16 = 0o300;
+const NEW_DIRECTORIES_MAX: usize = 8;
 
 /// The values of `namenode.calls.native_calls.Writing`.
 #[derive(FromPyObject)]
@@ -133,22 +137,52 @@ impl Writer<'_> {
     fn mkdirs(&mut self, call: &Call) -> Outcome {
         let request: Mkdirs = present(exactly(call.parameter))?;
         let mode = mode_of(request.masked, request.unmasked)?;
-        present(request.create_parent)?;
-        let place = self.resolve(call, request.src())?;
+        let path = request.src();
+        let (place, missing) = self.first_missing(path)?;
+        require(present(request.create_parent)? || missing.len() == 1)?;
+        call.audit_path(path);
+        self.given.who.check_traverse(&mut self.editor.tree, place.directory)?;
         if let Some(existing) = place.row {
             let found = self.editor.tree.permission(existing)?;
             call.audit_permission(&found.user, &found.group, found.mode);
             return require(self.editor.tree.kinds.get(existing) == DIRECTORY);
         }
         self.check_new_name(&place)?;
+        require(missing.len() == 1 || self.given.has_room.is_none())?;
 
         let above = self.editor.tree.permission(place.directory)?;
         call.audit_permission(&self.given.who.user, &above.group, mode);
-        let inode = self.given.new_inode(&self.editor, request.src(), &above.group, mode);
-        let frame = self.fitting(Frame::mkdir(self.next_txid(), &inode))?;
-        self.editor.add_directory(&place, &inode)?;
-        self.log(&frame);
+        let (mut inodes, mut frames) = (vec![], vec![]);
+        for (index, own_path) in (0..).zip(missing) {
+            let mode = if own_path == path { mode } else { mode & 0o777 | USER_WRITE_EXECUTE };
+            let mut inode = self.given.new_inode(&self.editor, own_path, &above.group, mode);
+            inode.id += index;
+            frames.push(self.fitting(Frame::mkdir(self.next_txid() + index, &inode))?);
+            inodes.push(inode);
+        }
+        self.editor.add_directories(&place, &inodes)?;
+        frames.iter().for_each(|frame| self.log(frame));
         Ok(())
+    }
+
+    /// Returns the place of a path or of its first missing ancestor, and the paths from there down.
+    fn first_missing<'a>(&mut self, path: &'a str) -> Outcome<(Place<'a>, Vec<&'a str>)> {
+        require(path.len() <= PATH_BYTES_MAX)?;
+        let mut missing = vec![path];
+        loop {
+            if let Some(place) = attempted(self.editor.place(missing[0]))? {
+                require(place.row.is_none() || missing.len() == 1)?;
+                return Ok((place, missing));
+            }
+            let (parent, name) = present(missing[0].rsplit_once('/'))?;
+            require(missing.len() < NEW_DIRECTORIES_MAX && self.is_short(plain(name)?))?;
+            missing.insert(0, parent);
+        }
+    }
+
+    fn is_short(&self, name: &[u8]) -> bool {
+        let longest = self.limits.component_length_max;
+        longest == 0 || name.len() as i64 <= longest
     }
 
     fn delete(&mut self, call: &Call) -> Outcome {
@@ -177,10 +211,10 @@ impl Writer<'_> {
     }
 
     fn check_new_name(&mut self, place: &Place) -> Outcome {
-        let (tree, longest) = (&mut self.editor.tree, self.limits.component_length_max);
+        let tree = &mut self.editor.tree;
         self.given.who.check(tree, place.directory, WRITE)?;
         require(!tree.acls.has(place.directory)?)?; // The new inode may inherit an ACL.
-        require(longest == 0 || place.name.len() as i64 <= longest)?;
+        require(self.is_short(place.name))?;
         require((place.child_count as i64) < self.limits.directory_items_max)?;
         if let Some(has_room) = &self.given.has_room {
             self.editor.finish()?;

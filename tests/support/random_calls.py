@@ -60,6 +60,8 @@ class RandomCalls:
                 path = self._usually(self._existing(FILE), path)
                 return c.GetBlockLocationsRequestProto(src=path, offset=offset, length=length)
             case "mkdirs":
+                while self.random.random() < 0.3:
+                    path += f"/{self._usually(pick(NAMES), *ODD_NAMES)}"
                 return c.MkdirsRequestProto(src=path, masked=self._mode(), createParent=flag)
             case "delete":
                 return c.DeleteRequestProto(src=path, recursive=self._usually(False, True))

@@ -157,6 +157,23 @@ def test_the_extension_leaves_encryption_zones_to_python() -> None:
     assert +node.answered_natively == {"getFileInfo": 1}
 
 
+@pytest.mark.parametrize(
+    ("path", "is_native"),
+    [("/a/b/é", True), ("/a" * 8, True), ("/a" * 9, False), ("/a/" + "n" * 256 + "/c", False)],
+)
+def test_missing_parents_are_made_as_in_python(path: str, is_native: bool) -> None:
+    mode, found = acl.FsPermissionProto(perm=0o1454), []
+    for extension in (False, True):
+        node = ServedNameNode(extension=extension)
+        replies = ask(
+            node, "mkdirs", c.MkdirsRequestProto(src=path, masked=mode, createParent=True)
+        )
+        failed = [reply.fault is not None for reply in replies]
+        found.append((failed, b"".join(node.log.frames), node.contents(range(1))))
+    assert found[0] == found[1]
+    assert node.answered_natively["mkdirs"] == is_native
+
+
 def test_a_repeated_create_gets_its_first_reply() -> None:
     node = ServedNameNode(extension=True)
     first = ask(node, "create", CREATE)
