@@ -64,8 +64,8 @@ CASES: Mapping[str, Case] = {
         "two NameNodes could write",
     ),
     "missing-protection": (
-        healthy(settings(dfs__namenode__send__qop__enabled="true")),
-        "not that of the client's RPC port",
+        healthy(settings(dfs__namenode__inode__attributes__provider__class="a.B")),
+        "its access rules would not be checked",
     ),
     "invalid-value": (healthy(settings(dfs__replication="three")), "dfs.replication='three'"),
     "permissions-off": (healthy(settings(dfs__permissions__enabled="false")), "every user"),
