@@ -6,7 +6,7 @@ from collections.abc import Callable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import asdict, dataclass
 from pathlib import Path
-from time import sleep
+from time import monotonic, sleep
 
 from bench.clients.namenode_client import USER
 from bench.clients.programs import JAVA, Program
@@ -69,7 +69,8 @@ class JavaClient:
         measures it. Raises RuntimeError if an operation fails or has a wrong result."""
         threads, unit = (LARGE_THREADS, LARGE_MB) if row in LARGE_CASES else (self._threads, 1.0)
         self._program.ask("open", row, threads)
-        for _ in range(WARMUP_STEPS):
+        end = monotonic() + warmup_s
+        while monotonic() < end:
             if self._run(daemons, warmup_s / WARMUP_STEPS, unit).jit_percent < WARM_PERCENT:
                 break
         rate = self._run(daemons, seconds, unit)

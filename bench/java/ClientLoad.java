@@ -218,17 +218,17 @@ public class ClientLoad {
   }
 
   /**
-   * Makes the calls of a Spark job whose tasks each write a Parquet file, with version 1 of the
-   * algorithm of FileOutputCommitter.
+   * Makes the calls with which Spark 4.1 writes a Parquet table and reads it. They are those in the
+   * audit log of one round of `parquet` in tests/apps/spark/jobs.py.
    */
   private static void sparkJob(FileSystem fs, Path table) throws IOException {
     Path job = new Path(table, "_temporary/0");
-    requireAbsent(fs, table);
     require(fs.mkdirs(job), "mkdirs");
     for (int task = 0; task < SPARK_TASKS; task++) {
       Path attempt = new Path(job, "_temporary/attempt" + task);
       Path committed = new Path(job, "task" + task);
-      writeSmall(fs, new Path(attempt, "part" + task));
+      Path part = writeSmall(fs, new Path(attempt, "part" + task));
+      expect(SMALL.length, fs.getFileStatus(part).getLen());
       require(fs.exists(attempt), "exists");
       require(fs.getFileStatus(attempt).isDirectory(), "isDirectory");
       requireAbsent(fs, committed);
@@ -247,6 +247,20 @@ public class ClientLoad {
     require(fs.delete(job.getParent(), true), "delete");
     fs.create(new Path(table, "_SUCCESS")).close();
     expect(0, fs.delete(new Path(table, ".spark-staging"), true) ? 1 : 0);
+    readSparkTable(fs, table);
+  }
+
+  private static void readSparkTable(FileSystem fs, Path table) throws IOException {
+    require(fs.exists(table), "exists");
+    requireAbsent(fs, new Path(table, "_spark_metadata"));
+    require(fs.getFileStatus(table).isDirectory(), "isDirectory");
+    FileStatus[] parts = fs.listStatus(table, path -> path.getName().startsWith("part"));
+    expect(SPARK_TASKS, parts.length);
+    readSmall(fs, parts[0].getPath()); // Spark takes the schema from one file.
+    for (FileStatus part : parts) {
+      expect(SMALL.length, fs.getFileStatus(part.getPath()).getLen());
+      readSmall(fs, part.getPath());
+    }
   }
 
   /**
