@@ -5,14 +5,16 @@ from __future__ import annotations
 import os
 import tempfile
 from collections.abc import Iterator
-from contextlib import ExitStack, closing, contextmanager
+from contextlib import ExitStack, contextmanager
+from functools import partial
 from pathlib import Path
 from unittest.mock import patch
 
 from bench.clients.java_client import THREADS, JavaClient
 from bench.report.figures import Figures
-from bench.report.rows import SECURE_ROWS, progress
+from bench.report.rows import SECURE_ROWS
 from bench.rounds.cluster_round import Mode
+from bench.rounds.single_row import measure_row
 from bench.servers.clusters import EQUAL_SETTINGS, Installed
 from tests.interop import hadoop
 from tests.interop.security.secure_cluster import SecureCluster, superuser_variables
@@ -47,15 +49,8 @@ def measure(side: str, figures: Figures, mode: Mode) -> None:
     """Measures the rows with Hadoop's Java client. Records failed rows and continues."""
     with secure_cluster(side) as cluster:
         daemons = [cluster.processes[name].pid for name in cluster.kind_of]
+        new_client = partial(JavaClient, cluster.conf, cluster.root, THREADS, SUPERUSER)
         for key in (row.key for row in SECURE_ROWS if mode.has(row.key)):
             case = key.replace("secure_", "java_")
             os.sync()
-            try:
-                with closing(JavaClient(cluster.conf, cluster.root, THREADS, SUPERUSER)) as client:
-                    rate = client.measure(case, daemons, mode.java_warmup_s, 2 * mode.seconds)
-            except RuntimeError as error:
-                figures.fail(key, str(error))
-                print(f"  {side:<7}{key:<12} failed: {error}", flush=True)
-                continue
-            figures.add(key, rate.per_second, **rate.details())
-            print(progress(side, key, figures), flush=True)
+            measure_row(side, key, figures, mode, case=case, new_client=new_client, daemons=daemons)

@@ -5,14 +5,16 @@ from __future__ import annotations
 import os
 import tempfile
 from collections.abc import Iterator
-from contextlib import ExitStack, closing, contextmanager
+from contextlib import ExitStack, contextmanager
+from functools import partial
 from pathlib import Path
 from unittest.mock import patch
 
 from bench.clients.java_client import JavaClient
 from bench.report.figures import Figures
-from bench.report.rows import SHORT_CIRCUIT_ROWS, progress
+from bench.report.rows import SHORT_CIRCUIT_ROWS
 from bench.rounds.cluster_round import Mode
+from bench.rounds.single_row import measure_row
 from bench.servers.clusters import EQUAL_SETTINGS, Installed
 from tests.interop import hadoop
 from tests.interop.clusters import SingleCluster
@@ -45,13 +47,6 @@ def measure(side: str, figures: Figures, mode: Mode) -> None:
     assert lib is not None
     with local_cluster(side, lib) as cluster:
         daemons = [cluster.processes[name].pid for name in cluster.kind_of]
+        new_client = partial(JavaClient, cluster.conf, cluster.root)
         for key in (row.key for row in SHORT_CIRCUIT_ROWS if mode.has(row.key)):
-            try:
-                with closing(JavaClient(cluster.conf, cluster.root)) as client:
-                    rate = client.measure(key, daemons, mode.java_warmup_s, 2 * mode.seconds)
-            except RuntimeError as error:
-                figures.fail(key, str(error))
-                print(f"  {side:<7}{key:<12} failed: {error}", flush=True)
-                continue
-            figures.add(key, rate.per_second, **rate.details())
-            print(progress(side, key, figures), flush=True)
+            measure_row(side, key, figures, mode, case=key, new_client=new_client, daemons=daemons)
