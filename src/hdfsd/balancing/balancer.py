@@ -69,6 +69,8 @@ class Balancer:
         self._carry_out(view, planned, show_progress)
         has_moved = self.engine.moved_blocks > blocks_before
         self.idle_iterations = 0 if has_moved else self.idle_iterations + 1
+        if not has_moved and (staying := self.engine.schedule.recently_moved):
+            log.info("No block was moved. %d stay because of dfs.balancer.movedWinWidth.", staying)
         is_stuck = not has_moved and 0 <= self._options.idle_iterations_max <= self.idle_iterations
         status = ExitStatus.NO_MOVE_PROGRESS if is_stuck else ExitStatus.IN_PROGRESS
         return Result(status, planned.bytes_left, sum(one.size_bytes for one in planned.transfers))

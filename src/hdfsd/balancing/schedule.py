@@ -83,6 +83,10 @@ class Schedule:
         """Returns whether the block was moved so recently that it should stay."""
         return block.block_id in self._moved_ms
 
+    @property
+    def recently_moved(self) -> int:
+        return len(self._moved_ms)
+
     def is_pinned(self, replica: Replica) -> bool:
         return (replica.block_id, replica.group.uuid) in self._pinned
 

@@ -9,6 +9,7 @@ LowRedundancyBlocks, PendingReconstructionBlocks, ExcessRedundancyMap, Invalidat
 
 from __future__ import annotations
 
+from collections import OrderedDict
 from collections.abc import Callable, Collection, Iterator, Sequence
 from dataclasses import dataclass, replace
 from enum import Enum
@@ -41,6 +42,7 @@ RESCAN_STEPS = 100
 """The steps per round of the search for misplaced blocks, which must not delay urgent copies."""
 FRUITLESS_REPAIRS_MAX = 100
 """The number of misplaced blocks without a better place, after which a round tries no others."""
+REMEMBERED_MOVES_MAX = 100_000
 
 
 MAINTENANCE = (
@@ -116,6 +118,9 @@ class Redundancy:
         self.on_excess: Callable[[tuple[int, BlockId, Storage]], None] | None = None
         """A function that gets the time, the block and the storage of each new surplus replica."""
         self._postponed: PagedDict[None] = PagedDict()
+        self._moves: OrderedDict[BlockId, tuple[DataNode, DataNode]] = OrderedDict()
+        """The source and the target of each move whose source still has its replica. A standby
+        keeps them too, so that a failover does not make it delete the new replica instead."""
         self._cancelled_deletions: list[PagedDict[Deletion]] = []
         """Cancelled deletions, which are freed in steps."""
         self._rescan: Iterator[None] = iter(())
@@ -249,18 +254,23 @@ class Redundancy:
         self.excess_count -= len(self._excess.get(block_id) or ())
         self._excess.discard(block_id)
         self._postponed.discard(block_id)
+        self._moves.pop(block_id, None)
 
     def evaluate(
         self, row: int, delete_hint: DataNode | None = None, added: DataNode | None = None
     ) -> None:
         """Call this when the replicas or the replication of a complete block have changed. After a
         move, `delete_hint` is its source and `added` its target."""
+        if delete_hint is not None and added is not None and delete_hint is not added:
+            self._moves[self._blocks.block_id(row)] = delete_hint, added
+            if len(self._moves) > REMEMBERED_MOVES_MAX:
+                self._moves.popitem(last=False)
         if not self.populating or not self._blocks.is_complete(row):
             return
         counts = self._requeue(row)
         replication = self._blocks.replication(row)
         if counts.live > replication:
-            self._choose_excess(row, replication, delete_hint, added)
+            self._choose_excess(row, replication)
         if counts.corrupt:
             self._handle_all_corrupt(row)
 
@@ -292,7 +302,10 @@ class Redundancy:
 
     def removed(self, row: int, storage: Storage) -> None:
         """Call this when a replica was removed from the map."""
-        self._drop_excess(self._blocks.block_id(row), storage)
+        block_id = self._blocks.block_id(row)
+        self._drop_excess(block_id, storage)
+        if storage.node in self._moves.get(block_id, ()):
+            del self._moves[block_id]
         self.evaluate(row)
 
     def moved(self, row: int, before: Storage, after: Storage) -> None:
@@ -610,10 +623,9 @@ class Redundancy:
 
     # --- too many, and bad ---------------------------------------------------------------------
 
-    def _choose_excess(
-        self, row: int, replication: int, delete_hint: DataNode | None, added: DataNode | None
-    ) -> None:
+    def _choose_excess(self, row: int, replication: int) -> None:
         block_id = self._blocks.block_id(row)
+        delete_hint, added = self._moves.get(block_id, (None, None))
         chosen = self._excess.get(block_id) or set()
         holders = self._blocks.holders(row)
         good = [

@@ -25,6 +25,7 @@ BLOCK_BYTES, BLOCKS = 128 << 10, 18
 DATA = random.Random(1).randbytes(BLOCKS * BLOCK_BYTES)
 BALANCE = ("balancer", *BY_POOL, "-threshold", "5")
 BALANCED = "The cluster is balanced."
+MOVED = "Successfully moved"
 SETTINGS = {
     "dfs.blocksize": BLOCK_BYTES,
     "dfs.namenode.fs-limits.min-block-size": 0,
@@ -36,9 +37,11 @@ SETTINGS = {
 
 
 @contextmanager
-def uneven_cluster(directory: Path, **options: Any) -> Iterator[Cluster]:
+def uneven_cluster(
+    directory: Path, keys: dict[str, str] | None = None, **options: Any
+) -> Iterator[Cluster]:
     """Runs a cluster in which dn1 and dn2 have both replicas of /data, and dn3 has nothing."""
-    settings = PATIENT | SETTINGS | small_volumes(directory, 2 * len(DATA))
+    settings = PATIENT | SETTINGS | small_volumes(directory, 2 * len(DATA)) | (keys or {})
     with Cluster(
         directory=directory / "cluster",
         journalnodes=1,
@@ -122,17 +125,20 @@ def test_balancer_and_mover(tmp_path: Path) -> None:
 def test_kills_and_a_failover_during_moves_lose_nothing(
     tmp_path: Path, processes: Processes
 ) -> None:
-    with uneven_cluster(tmp_path) as cluster:
-        said(cluster, "dfsadmin", "-setBalancerBandwidth", "128k")
-        words = ("--loglevel", "INFO", *BALANCE, "-idleiterations", "-1")
-        balancer = processes.hdfsd("balancer", *words, env=cluster.env)
-        balancer.wait_for_output("Successfully moved")
+    with uneven_cluster(tmp_path, {"dfs.datanode.balance.bandwidthPerSec": "128k"}) as cluster:
+        # A kill can leave surplus replicas for a while, so that a block has to move twice.
+        short = ("-Ddfs.balancer.movedWinWidth=2000", "-idleiterations", "-1")
+        balancer = processes.hdfsd(
+            "balancer", "--loglevel", "INFO", "balancer", *short, *BALANCE[1:], env=cluster.env
+        )
         for victim in (cluster["dn3"], cluster["dn1"], cluster.active):
+            moves = balancer.output().count(MOVED)
+            balancer.wait_for("a move", lambda moves=moves: balancer.output().count(MOVED) > moves)
             assert all(cluster.holders("/data", block)[1:] for block in range(BLOCKS))
             victim.kill()
-            balancer.wait_for_output("Failed to move")
             cluster.wait_for_active()
             cluster.heal()
+        assert "Failed to move" in balancer.output()
         said(cluster, "dfsadmin", "-setBalancerBandwidth", "100m")
         assert balancer.wait() == 0, balancer.output()
         assert replicas(cluster, "dn3") >= 10
@@ -199,7 +205,7 @@ def test_an_upgrade_an_interruption_and_the_background(
         said(cluster, "dfsadmin", "-setBalancerBandwidth", "128k")
         words = ("--loglevel", "INFO", *BALANCE, "-runDuringUpgrade")
         balancer = processes.hdfsd("balancer", *words, env=cluster.env)
-        balancer.wait_for_output("Successfully moved")
+        balancer.wait_for_output(MOVED)
         balancer.signal(signal.SIGINT)
         assert balancer.wait() == 250, balancer.output()
         assert not cluster.fs.exists("/system/balancer.id")

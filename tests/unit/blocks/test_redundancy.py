@@ -152,6 +152,22 @@ def test_the_hint_of_a_balancer_decides_which_replica_is_deleted(world):
     assert world.commanded_deletions("a") == [what.block_id]
 
 
+@pytest.mark.parametrize("source", "ab")
+def test_a_move_that_a_standby_saw_ends_with_the_deletion_of_its_source(world, source):
+    what = world.add_block(replication=2)
+    spread(world, "ab", what)
+    world.add_node("c", remaining=1 << 30)
+    world.manager.lifecycle.become_standby()
+    world.received("c", what, hint=f"uuid-{source}")
+    world.activate()
+    for name in "abc":
+        world.heartbeat(name, remaining=1 << (30 if name == "c" else 40))
+        world.register(name)
+        world.full_report(name, [what])
+    world.tick()
+    assert world.commanded_deletions(source) == [what.block_id]
+
+
 def test_a_crowded_rack_gives_up_first(worlds):
     racks = {"a": "/r1", "b": "/r2", "c": "/r2"}
     world = worlds(racks=racks)
