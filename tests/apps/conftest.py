@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import sys
 from collections.abc import Callable, Iterator
 from contextlib import closing
 from pathlib import Path
@@ -39,6 +40,11 @@ def cluster(start_cluster: Callable[..., Any]) -> Any:
 
 
 @pytest.fixture
-def application(cluster: Any, tmp_path: Path) -> Iterator[Application]:
+def application(
+    cluster: Any, tmp_path: Path, request: pytest.FixtureRequest, capsys: pytest.CaptureFixture[str]
+) -> Iterator[Application]:
+    """The programs of a test. The table of their calls is printed even if the test passes."""
     with closing(Application(cluster, tmp_path)) as started:
         yield started
+        with capsys.disabled():
+            sys.stdout.write(f"\nCalls of {request.node.nodeid}\n{started.call_table()}\n")

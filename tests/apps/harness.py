@@ -17,6 +17,7 @@ from xml.etree import ElementTree
 
 from hdfsd.base.errors import FileNotFound
 from hdfsd.wire.messages import client_namenode
+from tests.apps.call_table import CallTable
 from tests.interop.hadoop import JVM, LOG4J, with_output_in
 from tests.support.real.files import files_in
 from tests.support.real.processes import Process
@@ -25,6 +26,7 @@ from tests.system.witnesses import ask_active, bean, faults_of, located, process
 
 PATIENCE_S = 600
 NAMESYSTEM = "Hadoop:service=NameNode,name=FSNamesystemState"
+CALLS = "Hadoop:service=NameNode,name=RpcDetailedActivityForPort"
 OPENED_PACKAGES = (
     *("java.io", "java.lang", "java.lang.reflect", "java.nio", "java.util"),
     *("java.util.concurrent", "jdk.internal.misc", "jdk.internal.ref", "sun.nio.ch"),
@@ -82,6 +84,9 @@ class Application:
         self.directory = directory
         self._faults = faults_of(cluster)
         self._programs: list[Program] = []
+        self._calls = CallTable()
+        self._count_calls()
+        self._calls.forget_totals()
         (directory / "log4j.properties").write_text(LOG4J.replace("=WARN,", "=INFO,"))
 
     def start(self, name: str, command: Sequence[str], **variables: str) -> Program:
@@ -121,16 +126,29 @@ class Application:
             PATIENCE_S,
             lambda: [each.name for each in self._programs if each.process.poll() is not None],
         )
+        self._count_calls()
         for daemon in (namenode, datanode):
             self._faults.hold(daemon)
         for process in [self._faults.kill(daemon) for daemon in (namenode, datanode)]:
             assert process.wait_gone(PATIENCE_S)
+        self._calls.note_restart(namenode)
         assert self._is_being_written(datanode, block_id)
         yield
         assert self.cluster.wait_for_active(PATIENCE_S)["id"] != namenode
         self._assert_only_loopback()
         for daemon in (namenode, datanode):
             self._faults.release(daemon)
+
+    def call_table(self) -> str:
+        """Returns a table of the calls that both NameNodes have served since the test began."""
+        self._count_calls()
+        return self._calls.render()
+
+    def _count_calls(self) -> None:
+        for namenode in record_of(self.cluster).plan.of_role("namenode"):
+            name = f"{CALLS}{namenode.address('rpc').port}"
+            with suppress(OSError, IndexError):  # A NameNode that is starting has served nothing.
+                self._calls.add(namenode.id, bean(self.cluster, namenode.id, name))
 
     def _is_whole(self) -> bool:
         """Whether the daemons of an earlier outage are back."""
