@@ -149,6 +149,7 @@ class NameNodeServer:
         """The NameNode's state; None until `startup` has loaded it."""
         self._servers: list[RpcServer] = []
         self._peers: list[RpcClient] = []
+        self._ha_peers: list[RpcClient] = []
         self._subordinates: Subordinates | None = None
         self._principals: Principals | None = None
         self._racks: RackLookups | None = None
@@ -195,6 +196,10 @@ class NameNodeServer:
             user=self._user,
         )
         self._peers = [self._client(peer.for_servers, NAMENODE_PROTOCOL) for peer in settings.peers]
+        if settings.retry_hold_ms:
+            self._ha_peers = [
+                self._client(peer.for_servers, HA_SERVICE_PROTOCOL) for peer in settings.peers
+            ]
         self._subordinates = subordinates = Subordinates(
             in_current_layout(info),
             settings.addresses,
@@ -216,6 +221,7 @@ class NameNodeServer:
             snapshots=self._snapshots,
             monitors=monitors,
             subordinates=subordinates,
+            ha_peers=self._ha_peers,
         )
         self._principals = principals = find_callers(
             settings, self._groups, ports.clock, self._user, self._policy
@@ -243,6 +249,7 @@ class NameNodeServer:
             look_up=context.racks.after(principals.look_up),
             runs=runs,
             check_state=lifecycle.check_state,
+            wait_for_takeover=lifecycle.wait_for_takeover,
             wait_for_state=lifecycle.wait_for_state,
             repeat=partial(repeat, state),
             hold=lifecycle.hold,
@@ -388,7 +395,7 @@ class NameNodeServer:
             await self._racks.close()
         if self._subordinates is not None:
             await self._subordinates.close()
-        for peer in self._peers:
+        for peer in (*self._peers, *self._ha_peers):
             await peer.close()
         if self._http is not None:
             await self._http.close()

@@ -10,7 +10,7 @@ The stages, in order:
    a. Find the method, and refuse an attempt that its client has already retried (P4).
    b. Offer the call and its successors to the extension as a run (D19).
    c. Parse the parameter.
-   d. Check that the HA state accepts the method (P2).
+   d. Check that the HA state accepts the method (P2). A standby may hold a retry for a while.
    e. On an observer, wait for the transactions that the caller has seen.
    f. Run the handler, which the audit log may wrap. Repeat it if it needs long work first (P7).
    g. Hold the reply until everything that it shows is durable (P6), then send it.
@@ -26,7 +26,13 @@ from collections.abc import Awaitable, Callable, Generator
 from functools import partial
 from typing import Protocol
 
-from hdfsd.base.errors import AuthorizationFailed, InvariantBroken, IOFault, RemoteFault
+from hdfsd.base.errors import (
+    AuthorizationFailed,
+    InvariantBroken,
+    IOFault,
+    RemoteFault,
+    StandbyError,
+)
 from hdfsd.ports.login import Login
 from hdfsd.rpc.call import DEFERRED, Call, DirectCall, Handler, HeldRun, Replier, Result
 from hdfsd.rpc.call_counts import MethodCounts, NativeCounts
@@ -34,7 +40,7 @@ from hdfsd.rpc.connection import Caller, Request, ServerEvent
 from hdfsd.rpc.policy import CallPolicy
 from hdfsd.rpc.protocol_principals import refusal, require_allowed
 from hdfsd.rpc.repeats import Repeats
-from hdfsd.rpc.routes import Routes, parse_parameter
+from hdfsd.rpc.routes import Route, Routes, parse_parameter
 from hdfsd.rpc.runs import Frames, Run, RunHandler
 from hdfsd.security.kerberos.names import PrincipalName
 from hdfsd.wire.messages import Message, rpc_header
@@ -174,6 +180,8 @@ class Dispatcher:
         except Exception as error:  # noqa: BLE001 - outermost: every error of a handler is answered
             if isinstance(error, RemoteFault) and error.awaits_removal:
                 result = self._repeat(route.handler, message, call)
+            elif (takeover := self._wait_for_takeover(call, error)) is not None:
+                result = self._handle_after_takeover(takeover, error, route, request, call)
             elif self._is_held(call, error):
                 result = DEFERRED
             else:
@@ -262,6 +270,25 @@ class Dispatcher:
     ) -> Message:
         await waiting
         return await _message(await self._handle(handler, message, call))
+
+    def _wait_for_takeover(self, call: Call, error: Exception) -> Awaitable[bool] | None:
+        wait = self._policy.stages.wait_for_takeover
+        return wait(call) if wait is not None and isinstance(error, StandbyError) else None
+
+    async def _handle_after_takeover(
+        self,
+        takeover: Awaitable[bool],
+        refused: Exception,
+        route: Route,
+        request: Request,
+        call: Call,
+    ) -> Message:
+        if not await takeover:
+            raise refused
+        if self._repeats.is_late(request):
+            raise IOFault(TOO_LATE)
+        message = parse_parameter(route, request.parameter)
+        return await _message(await self._handle(route.handler, message, call))
 
     async def _repeat(self, handler: Handler, message: Message, call: Call) -> Message:
         repeat = self._policy.stages.repeat

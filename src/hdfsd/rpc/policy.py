@@ -100,6 +100,9 @@ class Stages:
     verify_token: TokenVerifier | None = None
     """Checks the token with which a connection logs in, before all other stages. Without it, the
     server does not offer tokens."""
+    wait_for_takeover: Callable[[Any], Awaitable[bool] | None] | None = None
+    """Takes an rpc.call.Call that `check_state` has refused. If the refusal should wait, it returns
+    an awaitable that says whether to serve the call after all."""
 
 
 class CallPolicy:

@@ -90,6 +90,7 @@ def base_options(layout: Layout) -> dict[str, str]:
         "dfs.ha.fencing.methods": "shell(true)",
         "dfs.namenode.safemode.extension": "0",
         "hdfsd.namenode.edits.gather.delay": "0",
+        "hdfsd.ha.standby.hold.timeout": "0",
         "dfs.namenode.state.context.enabled": "true" if layout.observers else "false",
     }
     for name in layout.namenodes:

@@ -8,6 +8,7 @@ from typing import Any
 
 from hdfsd.base.errors import StandbyError
 from hdfsd.rpc.connection import Caller
+from hdfsd.rpc.dispatcher import TOO_LATE
 from hdfsd.rpc.impersonation import Impersonation
 from hdfsd.rpc.policy import CallPolicy, Stages
 from hdfsd.rpc.runs import NONE_ANSWERED
@@ -94,3 +95,30 @@ def test_programs_for_earlier_releases_assign_single_stages() -> None:
         assert seen == ["alice", "alice"]
 
     run(story)
+
+
+def test_a_held_retry_is_served_unless_a_later_attempt_has_arrived() -> None:
+    takeovers: list[asyncio.Future[bool]] = []
+
+    def check_state(method: Method) -> None:
+        if not any(takeover.done() for takeover in takeovers):
+            raise StandbyError("standby")
+
+    def wait_for_takeover(call: object) -> asyncio.Future[bool]:
+        takeovers.append(asyncio.get_running_loop().create_future())
+        return takeovers[-1]
+
+    async def story(world: World) -> None:
+        talk = world.connect()
+        for call_id, retry_count in ((1, 1), (1, 2), (2, 1)):
+            talk.call("getFileInfo", FileInfo(src="/a"), call_id, retry_count=retry_count)
+        await turns()
+        assert talk.answers() == []
+        for takeover, serves in zip(takeovers, (True, True, False), strict=True):
+            takeover.set_result(serves)
+        await turns()
+        faults = [answer.fault and answer.fault.message for answer in talk.answers()]
+        assert faults == [TOO_LATE, None, "standby"]
+
+    stages = Stages(check_state=check_state, wait_for_takeover=wait_for_takeover)
+    run(story, policy=CallPolicy(stages=stages))

@@ -449,6 +449,7 @@ class NameNodeSettings:
     edits_dirs: tuple[str, ...]
     edits_dirs_min: int = setting("dfs.namenode.edits.dir.minimum")
     gather_ms: int = setting("hdfsd.namenode.edits.gather.delay", unset=2)
+    retry_hold_ms: int = setting("hdfsd.ha.standby.hold.timeout", unset=2000)
     local_sync_delay_ms: int = setting("hdfsd.namenode.edits.local-sync.delay")
     journal: SharedEdits | None
     shared_edits: str

@@ -29,7 +29,9 @@ from hdfsd.namenode.background.retry_cache_loader import load_recent_calls
 from hdfsd.namenode.edits.backup_nodes import Subordinates
 from hdfsd.namenode.edits.committer import Committer
 from hdfsd.namenode.edits.local_edits import LocalEdits, may_sync_late
+from hdfsd.namenode.ha.held_retries import HeldRetries
 from hdfsd.namenode.ha.observer_reads import ObserverReads
+from hdfsd.namenode.ha.takeover_wait import TakeoverWait
 from hdfsd.namenode.ha.transition import Step, StepRecord, TransitionRecord, steps
 from hdfsd.namenode.state.allowed_calls import Category, HAState, check_method, refusal
 from hdfsd.namenode.state.background_work import run_in_steps
@@ -46,6 +48,7 @@ from hdfsd.ports.disk import Disk
 from hdfsd.ports.forked_writer import SnapshotWriter
 from hdfsd.ports.http import HttpClient
 from hdfsd.ports.journal import Journal, JournalWriter
+from hdfsd.rpc.call import Call
 from hdfsd.rpc.client import RpcClient
 from hdfsd.rpc.policy import CallPolicy, HeldCall
 from hdfsd.standby.checkpointer import Checkpointer
@@ -54,7 +57,7 @@ from hdfsd.standby.roller import Roller
 from hdfsd.standby.tailer import Tailer
 from hdfsd.storage.name_version import written_layout
 from hdfsd.wire.messages import Message
-from hdfsd.wire.services import Method
+from hdfsd.wire.services import CLIENT_PROTOCOL, Method
 
 log = logging.getLogger(__name__)
 
@@ -106,11 +109,12 @@ class Lifecycle:
         policy: CallPolicy | None = None,
         make_writer: Callable[[], JournalWriter] | None = None,
         subordinates: Subordinates | None = None,
+        ha_peers: Sequence[RpcClient] = (),
     ) -> None:
         """`make_journal` opens the shared journal, and is None without HA. `make_writer` opens it
-        for the active NameNode, if that differs. `subordinates` get a copy of the edits. Only
-        programs written for earlier releases pass `policy`, which then gets the stages of this
-        class."""
+        for the active NameNode, if that differs. `subordinates` get a copy of the edits. `ha_peers`
+        report the states of the other NameNodes; without them no retry is held. Only programs
+        written for earlier releases pass `policy`, which then gets the stages of this class."""
         self._settings = settings
         self._state = state
         self._storage = storage
@@ -162,6 +166,15 @@ class Lifecycle:
         """True during the transition from active to standby, which refuses even stale reads."""
         self.is_becoming_active = False
         self._reads = ObserverReads()
+        self._retries: HeldRetries | None = None
+        if ha_peers:
+            self._retries = HeldRetries(
+                TakeoverWait(settings.retry_hold_ms, has_elections=settings.automatic_failover),
+                state=state,
+                peers=ha_peers,
+                clock=clock,
+                is_becoming_active=lambda: self.is_becoming_active,
+            )
         self.timeline: deque[TransitionRecord] = deque(maxlen=TIMELINE_ENTRIES)
         self.last_transition_wall_ms = 0
         self.last_began_ms = 0
@@ -209,6 +222,8 @@ class Lifecycle:
             self._on_caught_up()
             await self._transition(HAState.ACTIVE)
             return
+        if self._retries is not None:
+            self._tasks.start("held retries", self._retries.run())
         await self._transition(HAState.STANDBY)
         if self._settings.observer and self._state.unfit is None:
             await self._transition(HAState.OBSERVER)
@@ -363,6 +378,13 @@ class Lifecycle:
             is_allowed = self._settings.allow_stale_reads or is_unchecked
             stale_reads = is_allowed and not self._is_stepping_down
             check_method(method, state, allow_stale_reads=stale_reads)
+
+    def wait_for_takeover(self, call: Call) -> Awaitable[bool] | None:
+        """Holds a client's call that this standby has refused, if it may be active soon."""
+        if self._retries is None or call.method.protocol != CLIENT_PROTOCOL:
+            return None
+        is_standby = self._state.ha_state is HAState.STANDBY and not self._is_stepping_down
+        return self._retries.hold(call) if is_standby and self._state.unfit is None else None
 
     def wait_for_state(self, state_id: int | None) -> Awaitable[None] | None:
         """Returns what a read must wait for if this NameNode is an observer that is behind."""
