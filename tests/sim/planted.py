@@ -27,8 +27,10 @@ from hdfsd.namenode import server
 from hdfsd.namenode.background.file_keys import FileKeys
 from hdfsd.namenode.edits.committer import Committer
 from hdfsd.namenode.ha import transition
+from hdfsd.namenode.ha.held_retries import HeldRetries
 from hdfsd.namenode.ha.lifecycle import Lifecycle
 from hdfsd.namenode.ha.observer_reads import ObserverReads
+from hdfsd.namenode.ha.takeover_wait import TakeoverWait, Verdict
 from hdfsd.namenode.ha.transition import Step
 from hdfsd.namenode.state.allowed_calls import HAState
 from hdfsd.namenode.state.state import NameNodeState
@@ -123,6 +125,24 @@ def finalize_whatever_is_there(patch: pytest.MonkeyPatch) -> None:
 def answer_before_the_quorum(patch: pytest.MonkeyPatch) -> None:
     """The NameNode replies before a quorum has the transaction."""
     patch.setattr(Committer, "hold", lambda self, call, outcome: False)
+
+
+def wait_for_writers_forever(patch: pytest.MonkeyPatch) -> None:
+    """A flush waits for further writers without a time limit."""
+    patch.setattr(Committer, "_give_up", lambda self: None)
+
+
+def answer_while_gathering(patch: pytest.MonkeyPatch) -> None:
+    """The NameNode replies to the writers whose edits wait for further ones."""
+    honest = Committer._gather
+
+    def gather(self: Committer) -> None:
+        honest(self)
+        durable_txid, self.durable_txid = self.durable_txid, self.last_txid
+        self._release()
+        self.durable_txid = durable_txid
+
+    patch.setattr(Committer, "_gather", gather)
 
 
 def forget_retries_of_the_former_active(patch: pytest.MonkeyPatch) -> None:
@@ -287,6 +307,17 @@ def close_the_gate_after_draining(patch: pytest.MonkeyPatch) -> None:
         (HAState.ACTIVE, HAState.STANDBY),
         late,
     )
+
+
+def hold_retries_until_active(patch: pytest.MonkeyPatch) -> None:
+    """A standby executes a held call whenever it becomes active, although the client has gone
+    on."""
+
+    def decide(self: TakeoverWait, own: HAState, peers: Any, **facts: Any) -> Verdict:
+        return Verdict.SERVE if own is HAState.ACTIVE else Verdict.WAIT
+
+    patch.setattr(TakeoverWait, "decide", decide)
+    patch.setattr(HeldRetries, "_abandon", lambda self, connection: None)
 
 
 def follow_only_before_the_first_lead(patch: pytest.MonkeyPatch) -> None:

@@ -8,6 +8,7 @@ suspect the simulator.
 from __future__ import annotations
 
 from collections.abc import Iterable
+from functools import partial
 
 import pytest
 
@@ -71,4 +72,21 @@ def test_a_planted_bug_is_found(
     monkeypatch: pytest.MonkeyPatch, plant: planted.Plant, seeds: Iterable[int], found: str
 ) -> None:
     plant(monkeypatch)
-    planted.must_be_found(run_seed, seeds, found)
+    planted.must_be_found(partial(run_seed, waits=False), seeds, found)
+
+
+@pytest.mark.parametrize(
+    ("plant", "seeds", "found"),
+    [
+        (planted.wait_for_writers_forever, range(2, 100), "liveness: a write succeeds .* a burst"),
+        (planted.answer_while_gathering, range(87, 400), "P[14] at"),
+        # This needs long seeds with connection resets and kills.
+        (planted.hold_retries_until_active, range(1_023, 3_000), "P1 at .* has come back"),
+    ],
+    ids=lambda value: getattr(value, "__name__", ""),
+)
+def test_a_planted_bug_in_a_wait_is_found(
+    monkeypatch: pytest.MonkeyPatch, plant: planted.Plant, seeds: Iterable[int], found: str
+) -> None:
+    plant(monkeypatch)
+    planted.must_be_found(partial(run_seed, waits=True), seeds, found)

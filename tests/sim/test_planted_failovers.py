@@ -6,6 +6,8 @@ simulator.
 
 from __future__ import annotations
 
+from functools import partial
+
 import pytest
 
 from hdfsd.sim.cluster_seeds import run_seed
@@ -41,4 +43,4 @@ def test_a_planted_bug_is_found(
     monkeypatch: pytest.MonkeyPatch, plant: planted.Plant, seeds: range, found: str
 ) -> None:
     plant(monkeypatch)
-    planted.must_be_found(run_seed, seeds, found)
+    planted.must_be_found(partial(run_seed, waits=False), seeds, found)

@@ -5,7 +5,8 @@ between connections; split reads; connection resets; stalling syncs. Fencing eit
 (then the journal alone must keep the old active out) or kills. Limits are small and unusual: those
 of segments, checkpoints, the batches of a tailer, the JournalNodes' edits cache, and time-outs.
 Some seeds have three NameNodes, some an observer, and some a client of delegation tokens. Some
-have an encryption zone, with a KMS that is slow and sometimes does not answer.
+have an encryption zone, with a KMS that is slow and sometimes does not answer. Some have
+six clients, flushes that wait for further writers, and standbys that hold retries.
 
 Corrupted bytes, and two disks that lose synced data, are not simulated. Nor is a correct answer
 required if a call is retried at a NameNode that has restarted from an image that includes the call:
@@ -20,7 +21,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 from hdfsd.failover.elector import ElectionState
 from hdfsd.namenode.state.allowed_calls import HAState
@@ -53,6 +54,7 @@ FENCING = "dfs.ha.fencing.methods"
 FAULT_CHANCES = (0.08, 0.2, 0.4)
 """The probabilities with which each kind of fault occurs in a seed. A seed draws one of these
 values: with few kinds of faults, the consequences of each can fully develop."""
+WAITS_CHANCE = 0.15
 LAYOUTS = (
     PAIR,
     PAIR,
@@ -82,6 +84,8 @@ class ClusterMix:
     """Whether a further client works with delegation tokens."""
     zones: bool = False
     """Whether one more client works in an encryption zone."""
+    bursts: bool = False
+    """Whether the clients begin their operations at the same moments."""
 
     def describe(self) -> str:
         limits = ", ".join(f"{key.rpartition('dfs.')[2]}={v}" for key, v in self.options.items())
@@ -89,6 +93,7 @@ class ClusterMix:
             f"{self.pace.describe()}; {', '.join(self.layout.voters)}"
             f"{' observed by ' if self.layout.observers else ''}{', '.join(self.layout.observers)};"
             f" {self.clients} clients{' with snapshots' if self.snapshots else ''};"
+            f"{' bursts;' if self.bursts else ''}"
             f"{' tokens;' if self.tokens else ''}"
             f"{' an encryption zone;' if self.zones else ''}"
             f" resets {self.network.reset_mean_ms}, slow {self.network.slow_chance:.2f},"
@@ -123,6 +128,17 @@ def draw(dice: SimDice) -> ClusterMix:
         tokens=dice.fork("tokens").chance(0.2),
         zones=dice.fork("zones").chance(0.2),
     )
+
+
+def with_waits(mix: ClusterMix, dice: SimDice) -> ClusterMix:
+    """Makes flushes wait for further writers, of which it adds enough, and standbys hold
+    retries."""
+    options = {
+        "hdfsd.namenode.edits.gather.delay": dice.pick(("2", "2", "30")),
+        "hdfsd.ha.standby.hold.timeout": dice.pick(("150", "2000", "2000")),
+    }
+    pause_ms = max(mix.pause_ms, 100.0)
+    return replace(mix, clients=6, bursts=True, pause_ms=pause_ms, options=mix.options | options)
 
 
 def _faults(dice: SimDice) -> tuple[str, ...]:
@@ -173,10 +189,14 @@ def _limits(dice: SimDice) -> dict[str, str]:
     return options
 
 
-def run_seed(seed: int, *, watch: Watch | None = None) -> SeedResult:
-    """Runs one seed from start to verdict."""
+def run_seed(seed: int, *, watch: Watch | None = None, waits: bool | None = None) -> SeedResult:
+    """Runs one seed from start to verdict. `waits` says whether `with_waits` applies; by default
+    the seed decides."""
     dice = SimDice(f"seed {seed}")
-    mix = draw(dice.fork("mix"))
+    mix, wait_dice = draw(dice.fork("mix")), dice.fork("waits")
+    has_drawn_waits = wait_dice.chance(WAITS_CHANCE)
+    if has_drawn_waits if waits is None else waits:
+        mix = with_waits(mix, wait_dice)
     world = SimWorld(f"world {seed}", disk_faults=mix.disk)
     if watch is not None:
         watch(world)
@@ -219,6 +239,7 @@ class ClusterRun:
                 self.counts,
                 pause_ms=mix.pause_ms,
                 snapshots=mix.snapshots,
+                in_bursts=mix.bursts,
             )
             for number in range(mix.clients)
         ]
@@ -255,6 +276,8 @@ class ClusterRun:
                 await self._in_time("a client gets its answers", process.ended)
                 if isinstance(process.outcome, BaseException):
                     raise process.outcome
+            if self.mix.bursts:
+                await self._must_serve_a_lone_writer()
             await self._in_time(
                 "all agree", self._outside.start("observer", self._wait_for_agreement).ended
             )
@@ -273,6 +296,11 @@ class ClusterRun:
             f"writer {path}", lambda process: first_write(self.cluster, process, path)
         )
         await self._in_time(f"a write succeeds {when}", process.ended)
+
+    async def _must_serve_a_lone_writer(self) -> None:
+        """Checks that a write does not wait forever for the writers of the burst before it."""
+        await asyncio.gather(*(self._must_serve("in a burst", f"/burst{n}") for n in range(8)))
+        await self._must_serve("after a burst", "/alone")
 
     async def _in_time(self, what: str, ended: asyncio.Future[None]) -> None:
         end_s = self.world.loop.time() + LIVENESS_S

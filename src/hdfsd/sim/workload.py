@@ -98,7 +98,11 @@ class Client:
         *,
         pause_ms: float,
         snapshots: bool = False,
+        in_bursts: bool = False,
     ) -> None:
+        """With `in_bursts`, operations begin at multiples of the pause, so that the calls of
+        several clients arrive together."""
+        self._in_bursts = in_bursts
         self._cluster = cluster
         self._name = name
         self._counts = counts
@@ -135,11 +139,16 @@ class Client:
         ]
         while not self._stopping:
             await self.step()
-            await asyncio.sleep(self._pause_ms * 2 * self._dice.fraction() / 1000)
+            await asyncio.sleep(self._next_pause_ms() / 1000)
         await self._finish()
         await self._proxy.close()
         for observer in self._observers:
             await observer.close()
+
+    def _next_pause_ms(self) -> float:
+        if self._in_bursts:
+            return self._pause_ms - self._cluster.world.loop.time() * 1000 % self._pause_ms
+        return self._pause_ms * 2 * self._dice.fraction()
 
     async def _finish(self) -> None:
         """Waits for work that this client has left to the cluster."""
