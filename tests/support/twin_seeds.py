@@ -55,7 +55,7 @@ async def _call(calls: RandomCalls, *twins: ServedNameNode) -> None:
         if not frames or random.random() > 0.05:  # Otherwise the calls are repeated.
             method = calls.method()
             ids = range(first_id, first_id + random.randint(1, CALLS_PER_RUN_MAX))
-            frames = [frame_of(method, _parameter(calls, method), call_id) for call_id in ids]
+            frames = [frame_of(method, parameter_of(calls, method), call_id) for call_id in ids]
         user, event, replies = random.choice(USERS), calls.event(), []
         for twin in twins:
             twin.clock.ms += 1
@@ -65,18 +65,20 @@ async def _call(calls: RandomCalls, *twins: ServedNameNode) -> None:
             # A node's description shows its number of blocks as of its first use.
             twin.state.blocks.statistics.datanode_report(client_namenode.ALL, twin.clock.ms)
             answered = twin.send(await twin.connect(user), frames)
-            replies.append([_comparable(twin, method, reply) for reply in answered])
+            replies.append([comparable(twin, method, reply) for reply in answered])
         assert replies[0] == replies[1], (user, frames)
     await asyncio.gather(*(twin.server.stop() for twin in twins))
 
 
-def _parameter(calls: RandomCalls, method: str) -> bytes:
+def parameter_of(calls: RandomCalls, method: str) -> bytes:
     parameter = calls.request(method).SerializeToString()
     is_damaged = method in FREQUENT and calls.random.random() < 0.1
     return random_calls.damaged(parameter, calls.random) if is_damaged else parameter
 
 
-def _comparable(twin: ServedNameNode, method: str, reply: Response) -> object:
+def comparable(
+    twin: ServedNameNode, method: str, reply: Response, address: str = "10.1.2.3"
+) -> object:
     """Without the order of equally near replicas, which is random."""
     if reply.fault is not None:
         return reply._replace(fault=(reply.fault.wire_class, reply.fault.message))
@@ -92,7 +94,7 @@ def _comparable(twin: ServedNameNode, method: str, reply: Response) -> object:
     replicas = []
     for block in (one for file in files for one in (*file.blocks, file.lastBlock)):
         nodes = [twin.state.blocks.datanodes.get(node.id.datanodeUuid) for node in block.locs]
-        replicas.append([twin.state.blocks.locations.distance(node, "10.1.2.3") for node in nodes])
+        replicas.append([twin.state.blocks.locations.distance(node, address) for node in nodes])
         replicas.append(dict(zip(block.storageIDs, map(str, block.locs), strict=True)))
         if block.locs:
             del block.locs[:], block.storageIDs[:]

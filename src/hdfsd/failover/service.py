@@ -8,7 +8,7 @@ import logging
 from hdfsd.base.errors import AccessControl
 from hdfsd.failover.controller import FailoverController
 from hdfsd.rpc.coverage import partial
-from hdfsd.rpc.extension_calls import answer_extension_call
+from hdfsd.rpc.reconfiguration import answer_extension_call
 from hdfsd.rpc.server import Call
 from hdfsd.wire.extension_ids import COVERAGE, EXPLAIN
 from hdfsd.wire.integers import int32

@@ -19,7 +19,7 @@ from hdfsd.namenode.calls.audit import AuditLog
 from hdfsd.namenode.calls.block_access import BlockAccess
 from hdfsd.namenode.calls.delegation_tokens import DelegationTokens
 from hdfsd.namenode.calls.handler_context import HandlerContext
-from hdfsd.namenode.calls.native_calls import run_handlers
+from hdfsd.namenode.calls.native_calls import run_handlers, run_key
 from hdfsd.namenode.calls.operator_files import OperatorFiles
 from hdfsd.namenode.calls.principals import Principals
 from hdfsd.namenode.calls.rack_lookups import RackLookups
@@ -248,6 +248,7 @@ class NameNodeServer:
         self._policy.stages = Stages(
             look_up=context.racks.after(principals.look_up),
             runs=runs,
+            run_key=(run_key if audit is None else audit.run_key) if runs else None,
             check_state=lifecycle.check_state,
             wait_for_takeover=lifecycle.wait_for_takeover,
             wait_for_state=lifecycle.wait_for_state,

@@ -100,6 +100,10 @@ class State(Enum):
     CLOSED = "closed"
 
 
+_HEADER, _OPEN = State.HEADER, State.OPEN
+"""The states that every read tests. A global name is found faster than a member of an enum."""
+
+
 class Arrival(Enum):
     """The kinds of input from the client."""
 
@@ -291,12 +295,14 @@ class ServerConnection:
     def receive(self, data: bytes) -> list[ServerEvent]:
         """Returns the events of all frames that are complete now, in order."""
         events: list[ServerEvent] = []
-        if self.state is State.HEADER:
+        if self.state is _HEADER:
             data = self._receive_header(data, events)
         if self._sasl_frames is not None and not self.closed:
             data = self._receive_sasl(self._sasl_frames, data, events)
-        if native.AVAILABLE and self.state is State.OPEN and not self._frames.waiting:
+        if native.AVAILABLE and self.state is _OPEN and not self._frames.waiting:
             size = native.extension.split_calls(data, self._frame_bytes_max, Request, events)
+            if size == len(data):
+                return events
             data = data[size:]
         if not data or self.closed:
             return events

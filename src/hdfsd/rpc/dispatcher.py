@@ -16,15 +16,16 @@ The stages, in order:
    g. Hold the reply until everything that it shows is durable (P6), then send it.
 
 A daemon supplies its part of these stages as one `rpc.policy.Stages`. Calls from within the process
-enter at `dispatch_direct`. A stage that needs no waiting runs synchronously, without a task (D4).
+enter at `dispatch_direct`, and runs of calls from several connections at `dispatch_shared`. A stage
+that needs no waiting runs synchronously, without a task (D4).
 """
 
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Callable, Generator
+from collections.abc import Awaitable, Callable, Generator, Hashable
 from functools import partial
-from typing import Protocol
+from typing import Protocol, cast
 
 from hdfsd.base.errors import (
     AuthorizationFailed,
@@ -34,14 +35,14 @@ from hdfsd.base.errors import (
     StandbyError,
 )
 from hdfsd.ports.login import Login
-from hdfsd.rpc.call import DEFERRED, Call, DirectCall, Handler, HeldRun, Replier, Result
-from hdfsd.rpc.call_counts import MethodCounts, NativeCounts
+from hdfsd.rpc.call import DEFERRED, Call, DirectCall, Handler, HeldRun, Replier, Result, RunPeer
+from hdfsd.rpc.call_counts import NativeCounts
 from hdfsd.rpc.connection import Caller, Request, ServerEvent
 from hdfsd.rpc.policy import CallPolicy
 from hdfsd.rpc.protocol_principals import refusal, require_allowed
 from hdfsd.rpc.repeats import Repeats
 from hdfsd.rpc.routes import Route, Routes, parse_parameter
-from hdfsd.rpc.runs import Frames, Run, RunHandler
+from hdfsd.rpc.runs import Run, RunHandler
 from hdfsd.security.kerberos.names import PrincipalName
 from hdfsd.wire.messages import Message, rpc_header
 from hdfsd.wire.services import PROTOCOL_META_INFO, Method
@@ -51,7 +52,7 @@ _IN_THE_FRAMES = rpc_header.RpcResponseHeaderProto()
 """The placeholder for the replies of a held run, which are serialised already."""
 
 
-class Peer(Replier, Protocol):
+class Peer(Replier, RunPeer, Protocol):
     """The connection on which requests arrive (rpc.served_connection)."""
 
     authorized_protocol: str | None
@@ -62,8 +63,6 @@ class Peer(Replier, Protocol):
 
     def send_success(self, call: Call, message: Message) -> None: ...
     def send_failure(self, call: Call | Request, error: Exception) -> None: ...
-    def send_frames(self, frames: Frames) -> None: ...
-    def end_dispatch(self, method: Method, answered: int) -> MethodCounts: ...
     def defer(self, call: Call | HeldRun, count: int) -> None: ...
 
 
@@ -157,7 +156,6 @@ class Dispatcher:
             state_id = None if self._state_id is None else self._state_id()
             run = Run(caller, events, index, request.header, repeats.retries, state_id, bytes_max)
             if served := self._dispatch_run(peer, route.run_handler, method, run):
-                self._native_counts.answered[method.name] += served
                 return served
             self._native_counts.declined[method.name] += 1
 
@@ -202,7 +200,31 @@ class Dispatcher:
         peer.defer(call, 1)
         return 1
 
-    def _dispatch_run(self, peer: Peer, handler: RunHandler, method: Method, run: Run) -> int:
+    def run_key(self, peer: Peer, caller: Caller, header: bytes) -> Hashable | None:
+        """Returns a value that is equal for the calls that may share a run, or None if calls with
+        this request header share no runs."""
+        route, run_key = self._routes.cached.get(header), self._policy.stages.run_key
+        if route is None or route.run_handler is None or run_key is None:
+            return None
+        if peer.authorized_protocol not in (None, route.method.protocol):
+            return None
+        return header, caller.user, run_key(route.method, caller)
+
+    def dispatch_shared(
+        self, peers: RunPeer, caller: Caller, requests: list[Request], index: int, bytes_max: int
+    ) -> int:
+        """Offers the admitted requests from `index` on, which have the same `run_key`, to the
+        extension. Returns the number that it has taken; the next one needs `dispatch`."""
+        header = requests[index].header
+        route = self._routes.cached[header]
+        if route.run_handler is None or not self.offers_runs:
+            return 0
+        state_id = None if self._state_id is None else self._state_id()
+        events = cast(list[ServerEvent], requests)
+        run = Run(caller, events, index, header, self._repeats.retries, state_id, bytes_max)
+        return self._dispatch_run(peers, route.run_handler, route.method, run)
+
+    def _dispatch_run(self, peer: RunPeer, handler: RunHandler, method: Method, run: Run) -> int:
         """Applies stages d, f and g to a run as a whole, and returns the number of calls that the
         handler has taken. The handler must leave the calls that would wait in stage e."""
         stages = self._policy.stages
@@ -218,6 +240,7 @@ class Dispatcher:
             self._on_broken(broken)
             return len(run.events) - run.start
         if count:
+            self._native_counts.answered[method.name] += count
             held = HeldRun(peer, method, count, frames)
             if stages.hold is not None and stages.hold(held, _IN_THE_FRAMES):
                 peer.defer(held, count)

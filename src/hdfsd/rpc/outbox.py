@@ -39,6 +39,16 @@ class Outbox:
         self._collected.append(data)
         self.collected_bytes += len(data)
 
+    def send(self, data: bytes) -> None:
+        """Adds the data and flushes."""
+        transport = self._transport
+        if self._collected or self._sending is not None or self.wrap is not None:
+            self.add(data)
+            self.flush()
+        elif transport is not None and not transport.is_closing():
+            transport.write(data)
+            self._counts.sent_bytes += len(data)
+
     def add_frames(self, frames: Frames) -> None:
         if isinstance(frames, bytes):
             self.add(frames)

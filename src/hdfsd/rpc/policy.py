@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Awaitable, Callable, Collection, Generator, Mapping
+from collections.abc import Awaitable, Callable, Collection, Generator, Hashable, Mapping
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any, Protocol, TypeAlias
 
@@ -103,6 +103,10 @@ class Stages:
     wait_for_takeover: Callable[[Any], Awaitable[bool] | None] | None = None
     """Takes an rpc.call.Call that `check_state` has refused. If the refusal should wait, it returns
     an awaitable that says whether to serve the call after all."""
+    run_key: Callable[[Method, Caller], Hashable] | None = None
+    """Returns everything but the user's name that a method's run handler reads from a caller. Calls
+    of several connections share a run only if it is equal. It must be known before the first
+    call."""
 
 
 class CallPolicy:

@@ -1,4 +1,5 @@
-"""Driver. Changes settings of a running daemon (Hadoop's ReconfigurableBase).
+"""Driver. Changes settings of a running daemon (Hadoop's ReconfigurableBase), and answers its
+generic refresh call.
 
 The daemon says which keys it can change, and how. Other keys need a restart.
 """
@@ -15,7 +16,8 @@ from hdfsd.config.configuration import Configuration
 from hdfsd.ports.clock import Clock
 from hdfsd.rpc.connection import Caller
 from hdfsd.rpc.server import Call
-from hdfsd.wire.messages import reconfiguration
+from hdfsd.wire.extension_ids import UNKNOWN_EXTENSION
+from hdfsd.wire.messages import generic_refresh, reconfiguration
 
 log = logging.getLogger(__name__)
 
@@ -136,3 +138,19 @@ class ReconfigurationHandlers:
         allowed = self._authorize(call.caller, operation)
         if allowed is not None:
             await allowed
+
+
+async def answer_extension_call(
+    request: generic_refresh.GenericRefreshRequestProto,
+    known: str,
+    make_text: Callable[[], Awaitable[str]],
+) -> generic_refresh.GenericRefreshResponseCollectionProto:
+    """Replies with the text from `make_text` to the identifier `known`, with an error to others."""
+    if request.identifier == known:
+        code, text = 0, await make_text()
+    else:
+        code, text = UNKNOWN_EXTENSION, f"unknown identifier; this daemon only answers {known}"
+    answer = generic_refresh.GenericRefreshResponseProto(
+        exitStatus=code, userMessage=text, senderName="hdfsd"
+    )
+    return generic_refresh.GenericRefreshResponseCollectionProto(responses=[answer])

@@ -1,4 +1,4 @@
-"""Data. A run: consecutive calls of one method that a connection has received together.
+"""Data. A run: calls of one method that one connection or several have received together.
 
 A run handler answers as many of them as it can in one go, without an object for each call (D19).
 The first call that it leaves goes to the method's ordinary handler.
@@ -20,6 +20,7 @@ permission by caller context, and the function that takes the lines."""
 @dataclass(slots=True)
 class Run:
     caller: Caller
+    """The caller of all calls, or one that is equal in all that `Stages.run_key` names."""
     events: list[ServerEvent]
     start: int
     """The index of the run's first call in `events`."""

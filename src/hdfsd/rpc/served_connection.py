@@ -4,6 +4,7 @@
 All complete frames of one read are dispatched synchronously, and their replies are sent in one
 write (D4). A connection stops reading while its peer does not read, or while too many of its calls
 are unanswered. A server with a call queue passes the calls of users through rpc.scheduling first.
+Without one, the single calls of clients share runs (rpc.shared_runs).
 """
 
 from __future__ import annotations
@@ -43,6 +44,7 @@ from hdfsd.rpc.policy import CallPolicy
 from hdfsd.rpc.runs import Frames
 from hdfsd.rpc.scheduling.scheduler import UNQUEUED_PROTOCOLS, Line, Scheduler
 from hdfsd.rpc.scheduling.slow_calls import SlowCalls
+from hdfsd.rpc.shared_runs import Groups, SharedRuns
 from hdfsd.wire.framing import FRAME_BYTES_MAX
 from hdfsd.wire.messages import EncodeError, Message, rpc_header
 from hdfsd.wire.services import (
@@ -87,6 +89,7 @@ class Server(Protocol):
     dispatcher: Dispatcher
     login: Login | None
     scheduler: Scheduler | None
+    shared_runs: SharedRuns
     slow_calls: SlowCalls | None
     connections_max: int
 
@@ -120,15 +123,18 @@ class ServedConnection(asyncio.Protocol):
         "_loop",
         "_mark_ns",
         "_now_ns",
-        "_outbox",
         "_peer_slow",
         "_reading",
         "_received_ns",
+        "_run_header",
+        "_run_key",
         "_server",
+        "_shares_runs",
         "_transport",
         "_waiting_for",
         "authorized_edition",
         "authorized_protocol",
+        "outbox",
         "unanswered",
     )
 
@@ -142,7 +148,7 @@ class ServedConnection(asyncio.Protocol):
             "", server.limits.frame_bytes_max, server.login, server.policy.stages.verify_token
         )
         self._handshake_timer: asyncio.TimerHandle | None = None
-        self._outbox = Outbox(server.counts)
+        self.outbox = Outbox(server.counts)
         self._flush_scheduled = False
         self._dispatching = False
         self._batch_work: dict[Callable[[], None], None] = {}
@@ -164,12 +170,16 @@ class ServedConnection(asyncio.Protocol):
         self._mark_ns = 0
         """The time at which the next call begins, which is the end of the previous dispatch."""
         self._counts: UserCounts | None = None
+        self._shares_runs = False
+        self._run_header = b""
+        self._run_key: Hashable | None = None
+        """The dispatcher's `run_key` for `_run_header`, the request header of the last call."""
 
     # -- asyncio.Protocol
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         self._transport = cast(asyncio.Transport, transport)
-        self._outbox.attach(self._transport)
+        self.outbox.attach(self._transport)
         peer = transport.get_extra_info("peername")
         if peer:
             self._core.address, self._core.port = str(peer[0]), peer[1]
@@ -210,7 +220,7 @@ class ServedConnection(asyncio.Protocol):
         if self._waiting_for is not None:
             self._waiting_for.cancel()
         self._discard_events()
-        self._outbox.detach()
+        self.outbox.detach()
         self._server.remove_connection(self)
         CONNECTIONS.release(self)
         listeners, self._disconnect_listeners = self._disconnect_listeners or {}, None
@@ -223,6 +233,12 @@ class ServedConnection(asyncio.Protocol):
         self._disconnect_listeners[key] = listener
 
     def data_received(self, data: bytes) -> None:
+        if self._shares_runs:
+            self._server.shared_runs.add(self, data)
+        else:
+            self.serve_data(data)
+
+    def serve_data(self, data: bytes) -> None:
         self._received_ns = self._mark_ns = self._now_ns()
         self._server.counts.received_bytes += len(data)
         events = self._core.receive(data)
@@ -242,7 +258,9 @@ class ServedConnection(asyncio.Protocol):
             self._process(events)
 
     def eof_received(self) -> None:
-        self._outbox.finish_sending()
+        if self._shares_runs:
+            self._server.shared_runs.serve()
+        self.outbox.finish_sending()
 
     def pause_writing(self) -> None:
         self._peer_slow = True
@@ -251,6 +269,72 @@ class ServedConnection(asyncio.Protocol):
     def resume_writing(self) -> None:
         self._peer_slow = False
         self._resume(admitted=False)
+
+    # -- shared runs
+
+    def take_call(self, data: bytes, now_ns: int, groups: Groups) -> None:
+        """Adds the call in the data to its group, if it is the only event and may share a run.
+        Otherwise serves the data."""
+        server, transport = self._server, self._transport
+        if transport is None or transport.is_closing():
+            return
+        self._received_ns = now_ns
+        server.counts.received_bytes += len(data)
+        events = self._core.receive(data)
+        is_waiting = self._backlog or self._peer_slow or self._waiting_for is not None
+        if len(events) == 1 and server.scheduler is None and not is_waiting:
+            request = events[0]
+            if type(request) is Request:
+                if (header := request.header) != self._run_header or self._run_key is None:
+                    assert self._core.caller is not None
+                    self._run_header = header
+                    self._run_key = server.dispatcher.run_key(self, self._core.caller, header)
+                if self._run_key is not None:
+                    groups[self._run_key][self] = request
+                    return
+        self._mark_ns = self._now_ns()
+        self._accept(events)
+
+    def admit(self, request: Request) -> bool:
+        """Returns whether a call from `take_call` is admitted now. Otherwise it waits for its
+        admission here, or is refused."""
+        assert self._core.caller is not None
+        try:
+            waiting = self._server.dispatcher.admit(self, self._core.caller, self._core.protocol)
+        except AuthorizationFailed as fault:
+            self._refuse(fault)
+            return False
+        if waiting is not None:
+            self._continue_after(waiting, [request], admitted=True)
+        return waiting is None
+
+    def serve_call(self, request: Request) -> None:
+        """Serves a call from `take_call` that no shared run has answered."""
+        if not self._server.is_broken:
+            self._mark_ns = self._now_ns()
+            self._process([request])
+
+    def begin_dispatch(self, now_ns: int) -> None:
+        self._mark_ns = now_ns
+
+    def defer_shared(self, run: HeldRun, began_ns: int) -> None:
+        """Counts this connection's call in a shared run whose replies are held."""
+        self._mark_ns = began_ns
+        self.defer(run, 1)
+        if self.unanswered >= self._server.limits.unanswered_max:
+            self._update_reading()
+
+    def _may_share_runs(self) -> bool:
+        """Returns whether this is a client's socket. Other daemons make no calls that have runs,
+        and the log of slow calls needs the time of each call."""
+        server, transport = self._server, self._transport
+        return (
+            server.policy.stages.run_key is not None
+            and server.slow_calls is None
+            and self._core.protocol == CLIENT_PROTOCOL
+            and transport is not None
+            and transport.get_extra_info("socket") is not None
+        )
 
     # -- the call queue
 
@@ -329,7 +413,7 @@ class ServedConnection(asyncio.Protocol):
     def _refuse(self, fault: RemoteFault) -> None:
         self._server.counts.refused += 1
         self._discard_events()
-        self._outbox.add(self._core.refuse(fault))
+        self.outbox.add(self._core.refuse(fault))
         self._disconnect(fault.message)
 
     def _process(self, events: list[ServerEvent], *, admitted: bool = False) -> None:
@@ -351,10 +435,10 @@ class ServedConnection(asyncio.Protocol):
                 else:
                     end += 1
                     if isinstance(event, Output):
-                        self._outbox.add(event.data)
+                        self.outbox.add(event.data)
                     elif isinstance(event, Protect):
-                        self._outbox.flush()
-                        self._outbox.wrap = event.wrap
+                        self.outbox.flush()
+                        self.outbox.wrap = event.wrap
                     elif isinstance(event, ProxyContext):
                         waiting = dispatcher.authorize_proxy(event.caller)
                     else:
@@ -365,8 +449,8 @@ class ServedConnection(asyncio.Protocol):
             if waiting is not None:
                 self._continue_after(waiting, events[end:], admitted=admitted)
                 break
-            if self._outbox.collected_bytes >= bytes_max:
-                self._outbox.flush()
+            if self.outbox.collected_bytes >= bytes_max:
+                self.outbox.flush()
             if self._peer_slow:
                 self._backlog = events[end:]
                 break
@@ -378,7 +462,7 @@ class ServedConnection(asyncio.Protocol):
             for work in batch_work:
                 work()
         self._dispatching = False
-        self._outbox.flush()
+        self.outbox.flush()
         if self.unanswered >= limits.unanswered_max:
             self._update_reading()
 
@@ -415,6 +499,7 @@ class ServedConnection(asyncio.Protocol):
     def _begin_counting(self) -> UserCounts:
         assert self._core.caller is not None
         self._server.counts.admitted += 1
+        self._shares_runs = self._may_share_runs()
         self._counts = self._server.counts.of_user(self._core.caller.user)
         return self._counts
 
@@ -446,7 +531,7 @@ class ServedConnection(asyncio.Protocol):
 
     def release(self, run: HeldRun) -> None:
         self._count_reply(run, run.count)
-        self._outbox.add_frames(run.frames)
+        self.outbox.add_frames(run.frames)
         self._flush_soon()
 
     def _count_reply(self, call: Call | HeldRun, count: int = 1) -> None:
@@ -461,7 +546,7 @@ class ServedConnection(asyncio.Protocol):
             self._update_reading()
 
     def send_frames(self, frames: Frames) -> None:
-        self._outbox.add_frames(frames)
+        self.outbox.add_frames(frames)
 
     def send_success(self, call: Call, message: Message) -> None:
         if self._transport is None:
@@ -476,7 +561,7 @@ class ServedConnection(asyncio.Protocol):
             )
             return
         state_id = self._server.state_id
-        self._outbox.add(
+        self.outbox.add(
             success_frame(
                 call.call_id,
                 self._core.reply_tail(call.client_id, call.retry_count),
@@ -500,7 +585,7 @@ class ServedConnection(asyncio.Protocol):
         detail: rpc_header.RpcResponseHeaderProto.RpcErrorCodeProto | None = None,
     ) -> None:
         state_id = self._server.state_id
-        self._outbox.add(
+        self.outbox.add(
             failure_frame(
                 call.call_id,
                 call.client_id,
@@ -518,14 +603,14 @@ class ServedConnection(asyncio.Protocol):
         if self._dispatching:
             return
         if not self.unanswered:
-            self._outbox.flush()
+            self.outbox.flush()
         elif not self._flush_scheduled:
             self._flush_scheduled = True
             self._loop.call_soon(self._flush_scheduled_output)
 
     def _flush_scheduled_output(self) -> None:
         self._flush_scheduled = False
-        self._outbox.flush()
+        self.outbox.flush()
 
     def _update_reading(self) -> None:
         """Reads only while the peer reads its replies and not too many calls are unanswered."""
@@ -573,12 +658,12 @@ class ServedConnection(asyncio.Protocol):
         return idle_ms
 
     def _disconnect(self, reason: str) -> None:
-        self._outbox.flush()
+        self.outbox.flush()
         self.close(reason)
 
     def close(self, reason: str) -> None:
         log.info("closing the connection of %s: %s", self._core.address, reason)
-        self._outbox.finish_sending()
+        self.outbox.finish_sending()
         if self._transport is not None:
             self._transport.close()
 

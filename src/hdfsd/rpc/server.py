@@ -40,6 +40,7 @@ from hdfsd.rpc.scheduling.scheduler import Line, Scheduler
 from hdfsd.rpc.scheduling.settings import QueueSettings, ServerSettings, queue_settings
 from hdfsd.rpc.scheduling.slow_calls import SlowCalls
 from hdfsd.rpc.served_connection import ServedConnection, ServerLimits
+from hdfsd.rpc.shared_runs import SharedRuns
 from hdfsd.wire.framing import read_delimited
 from hdfsd.wire.services import (
     PROTOCOL_META_INFO,
@@ -98,6 +99,7 @@ class RpcServer:
             state_id=state_id,
             on_broken=self.broken,
         )
+        self.shared_runs = SharedRuns(self.dispatcher, clock)
         self.login: Login | None = None
         self.scheduler: Scheduler | None = None
         self.slow_calls: SlowCalls | None = None

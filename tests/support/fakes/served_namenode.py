@@ -9,7 +9,7 @@ from unittest.mock import patch
 
 from hdfsd.base import native
 from hdfsd.namenode.calls.audit import AuditLog
-from hdfsd.namenode.calls.native_calls import run_handlers
+from hdfsd.namenode.calls.native_calls import run_handlers, run_key
 from hdfsd.namenode.state.background_work import repeat
 from hdfsd.namenode.state.write_replies import Created, packed
 from hdfsd.namespace.state import inode_records
@@ -33,6 +33,7 @@ class ServedNameNode(HandlerRig):
         self, *, extension: bool, active: bool = True, audit: AuditOutput | None = None, **keys: str
     ) -> None:
         self.answered_natively: Counter[str] = Counter()
+        self.longest_run = 0
         self._switch = patch.object(native, "AVAILABLE", extension)
         with self._switch:
             super().__init__(active=active, **keys)
@@ -51,6 +52,7 @@ class ServedNameNode(HandlerRig):
             runs={key: partial(self._counted, key[1], one) for key, one in handlers.items()},
             repeat=partial(repeat, self.state),
             audit=stage,
+            run_key=run_key if stage is None else stage.run_key,
         )
         self._network = OneAddress()
 
@@ -61,12 +63,15 @@ class ServedNameNode(HandlerRig):
     def _counted(self, method: str, handler: RunHandler, run: Run) -> Answered:
         count, frames = handler(run)
         self.answered_natively[method] += count
+        self.longest_run = max(self.longest_run, count)
         return count, frames
 
-    async def connect(self, user: str = "hdfs") -> RecordingTransport:
+    async def connect(
+        self, user: str = "hdfs", transport: RecordingTransport | None = None
+    ) -> RecordingTransport:
         if self._network.factory is None:
             await self.server.start(self._network, self._network.address)
-        transport = RecordingTransport()
+        transport = transport or RecordingTransport()
         transport.protocol = self._network.factory()
         transport.protocol.connection_made(transport)
         self.send(transport, [ClientConnection(CLIENT).opening(CLIENT_PROTOCOL, user, None)])

@@ -7,7 +7,7 @@ A NameNode without an audit log has no wrappers, so its calls pay nothing. The l
 from __future__ import annotations
 
 import logging
-from collections.abc import Awaitable, Callable, Iterable, Mapping
+from collections.abc import Awaitable, Callable, Hashable, Iterable, Mapping
 from inspect import isawaitable
 from typing import Any, NamedTuple
 
@@ -216,6 +216,12 @@ class AuditLog:
     ) -> dict[tuple[str, str], RunHandler]:
         """Returns handlers of runs that let the extension write the lines."""
         return {key: self._watch_run(RUN_COMMANDS[key[1]], one) for key, one in handlers.items()}
+
+    def run_key(self, method: Method, caller: Caller) -> Hashable:
+        """Returns the parts of a caller that its lines show (rpc.policy.Stages)."""
+        settings = self._texts.settings
+        port = caller.port if settings.with_context and settings.with_port else 0
+        return caller.real_user, caller.address, caller.identity, port
 
     def _watch_run(self, command: str, handler: RunHandler) -> RunHandler:
         output, now_ns = self._output, self._now_ns

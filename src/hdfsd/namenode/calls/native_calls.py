@@ -8,7 +8,7 @@ Neither refuses a call: they leave it to its handler in `client_reads`, `client_
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Hashable
 from dataclasses import dataclass
 from functools import partial
 
@@ -23,11 +23,13 @@ from hdfsd.namespace.checks.permission import Principal
 from hdfsd.namespace.state.storage_policy import LAZY_PERSIST_ID
 from hdfsd.namespace.state.tree import Namespace
 from hdfsd.namespace.state.usage import ONE_INODE
+from hdfsd.rpc.connection import Caller
 from hdfsd.rpc.runs import NONE_ANSWERED, Answered, Run, RunHandler
 from hdfsd.wire.messages import client_namenode
-from hdfsd.wire.services import CLIENT_PROTOCOL
+from hdfsd.wire.services import CLIENT_PROTOCOL, Method
 
 _DELETED = packed(client_namenode.DeleteResponseProto(result=True))
+_SAME_FOR_ALL_HOSTS = frozenset({"getFileInfo", "getContentSummary", "mkdirs", "delete"})
 _SUMMARY_STEP_MAX = 100_000
 """The most inodes that the summaries of one run count, whatever the configured step is (P7)."""
 
@@ -64,6 +66,11 @@ def run_handlers(context: HandlerContext) -> dict[tuple[str, str], RunHandler]:
         **{method: partial(_change, context, method) for method in ("create", "mkdirs", "delete")},
     }
     return {(CLIENT_PROTOCOL, method): handler for method, handler in handlers.items()}
+
+
+def run_key(method: Method, caller: Caller) -> Hashable:
+    """Returns the caller's address if the run handler of the method reads it (rpc.policy)."""
+    return None if method.name in _SAME_FOR_ALL_HOSTS else caller.address
 
 
 def _reading(context: HandlerContext, run: Run) -> tuple[Namespace, Principal, int | None]:

@@ -12,8 +12,8 @@ from hdfsd.namenode.calls.handler_context import HandlerContext
 from hdfsd.namenode.calls.refresh_access import Require, everybody
 from hdfsd.namenode.ha.lifecycle import Lifecycle
 from hdfsd.rpc.coverage import partial
-from hdfsd.rpc.extension_calls import answer_extension_call
 from hdfsd.rpc.impersonation import Impersonation
+from hdfsd.rpc.reconfiguration import answer_extension_call
 from hdfsd.rpc.server import Call, RpcServer
 from hdfsd.wire.extension_ids import CATCH_UP, COVERAGE
 from hdfsd.wire.messages import (

@@ -1,0 +1,368 @@
+"""The single calls of many connections share runs, with the results that they would have alone."""
+
+import asyncio
+import logging
+import socket
+from collections.abc import Awaitable, Callable
+from contextlib import closing
+from functools import wraps
+from itertools import product
+
+import pytest
+import uvloop
+
+from hdfsd.base.errors import InvariantBroken, StandbyError
+from hdfsd.base.ids import Address
+from hdfsd.base.logger_names import AUDIT
+from hdfsd.config.configuration import Configuration
+from hdfsd.io.network import TcpNetwork
+from hdfsd.namenode.services import client_files
+from hdfsd.namenode.state.allowed_calls import HAState, gate_for
+from hdfsd.rpc import shared_runs
+from hdfsd.rpc.connection import ClientConnection, Response
+from hdfsd.rpc.dispatcher import TOO_LATE
+from hdfsd.rpc.impersonation import Impersonation
+from hdfsd.rpc.server import ServerLimits
+from hdfsd.rpc.service_authorization import ServiceAuthorization
+from hdfsd.rpc.service_policy import service_rules
+from hdfsd.wire.framing import read_delimited
+from hdfsd.wire.messages import client_namenode as c
+from tests.support import random_calls
+from tests.support.fakes.audit_output import RecordedAudit
+from tests.support.fakes.recording_transport import RecordingTransport
+from tests.support.fakes.served_namenode import METHODS, ServedNameNode, frame_of
+from tests.support.fakes.small_namenode import CLIENT
+from tests.support.fakes.stages import set_stages
+from tests.support.random_calls import USERS, RandomCalls
+from tests.support.twin_seeds import comparable, parameter_of
+from tests.support.waiting import until
+from tests.unit.rpc.scheduling.test_scheduler import FAIR
+from tests.unit.rpc.test_runs import mkdirs
+from tests.unit.rpc.test_runs_sent_elsewhere import LOCATE, OPENING, with_a_file
+
+pytestmark = pytest.mark.usefixtures("extension")
+
+STAT = c.GetFileInfoRequestProto(src="/f").SerializeToString()
+HOSTS = ("10.0.0.1", "10.0.0.2")
+TURNS = 120
+CALLS_PER_TURN_MAX = 6
+
+
+class Peer(RecordingTransport):
+    """A client's connection. Only connections with a socket share runs."""
+
+    def __init__(self, host: str, port: int, *, has_socket: bool = True) -> None:
+        super().__init__()
+        self.info = {"peername": (host, port), "socket": object() if has_socket else None}
+
+    def get_extra_info(self, name: str) -> object:
+        return self.info[name]
+
+    def replies(self) -> list[Response]:
+        written, self.writes = self.writes, []
+        return ClientConnection(CLIENT).receive(b"".join(written))
+
+
+def in_loop(test: Callable[..., Awaitable[None]]) -> Callable[..., None]:
+    return wraps(test)(lambda **arguments: asyncio.run(test(**arguments)))
+
+
+@pytest.fixture(autouse=True)
+def _constants(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(shared_runs, "UNGATHERED", 0)
+    monkeypatch.setattr(client_files, "COMPLETE_WAIT_MS", 0)  # Its call must end within its turn.
+
+
+@pytest.fixture
+def node() -> ServedNameNode:
+    return ServedNameNode(extension=True)
+
+
+async def connect(node: ServedNameNode, peer: Peer, user: str = "hdfs") -> Peer:
+    """Connects and makes a first call, after which the connection shares runs."""
+    await node.connect(user, peer)
+    node.send(peer, [frame_of("getFileInfo", STAT, 10**6)])
+    node.server.routes.find(read_delimited(METHODS["mkdirs"].request_header, 0)[0])
+    return peer
+
+
+async def three(node: ServedNameNode) -> list[Peer]:
+    return [await connect(node, Peer(f"10.0.0.{number}", 1)) for number in range(3)]
+
+
+async def turn(peers: list[Peer], frames: list[bytes]) -> list[list[Response]]:
+    """Delivers one piece of data to each connection in one turn of the loop."""
+    for peer, data in zip(peers, frames, strict=True):
+        peer.protocol.data_received(data)
+    await asyncio.sleep(0)
+    return [peer.replies() for peer in peers]
+
+
+def ids(replies: list[list[Response]]) -> list[list[int]]:
+    return [[reply.call_id for reply in some] for some in replies]
+
+
+@pytest.mark.parametrize(
+    ("seed", "is_audited", "keys"),
+    [
+        (0, False, {}),
+        (1, True, {"dfs__block__access__token__enable": "true"}),
+        (
+            2,
+            True,
+            {
+                "hadoop__caller__context__enabled": "true",
+                "dfs__namenode__audit__log__with__remote__port": "true",
+            },
+        ),
+    ],
+)
+@in_loop
+async def test_replies_edits_audit_log_and_counts_are_those_of_python(
+    seed: int, is_audited: bool, keys: dict[str, str], caplog: pytest.LogCaptureFixture
+) -> None:
+    caplog.set_level(logging.INFO, AUDIT)
+    logs = RecordedAudit(), RecordedAudit()
+    shared, python = twins = [
+        ServedNameNode(extension=extension, audit=log if is_audited else None, **keys)
+        for extension, log in zip((True, False), logs, strict=True)
+    ]
+    calls = RandomCalls(seed, python)
+    random = calls.random
+    places = list(product(sorted(set(USERS)), HOSTS, range(1, 4)))
+    peers = [
+        [await connect(twin, Peer(*at, has_socket=twin is shared), user) for user, *at in places]
+        for twin in twins
+    ]
+    for first_id in range(0, TURNS * CALLS_PER_TURN_MAX, CALLS_PER_TURN_MAX):
+        # Neighbours are chosen in order, so that groups keep the order of their calls.
+        method, event, start = calls.method(), calls.event(), random.randrange(len(places))
+        chosen = range(start, min(len(places), start + random.randint(2, CALLS_PER_TURN_MAX)))
+        frames = [frame_of(method, parameter_of(calls, method), first_id + n % 6) for n in chosen]
+        cuts = [random.choice((0, 0, random.randrange(len(frame)))) for frame in frames]
+        results = []
+        for twin, own in zip(twins, peers, strict=True):
+            twin.clock.ms += 1
+            twin.state.blocks.locations._dice._random.seed(first_id)
+            event(twin)
+            random_calls.report_written(twin)
+            twin.state.blocks.statistics.datanode_report(c.ALL, twin.clock.ms)
+            some = [own[index] for index in chosen]
+            await turn(some, [frame[:cut] for frame, cut in zip(frames, cuts, strict=True)])
+            replies = await turn(some, [f[cut:] for f, cut in zip(frames, cuts, strict=True)])
+            await until(lambda server=twin.server: server.unanswered() == (0, 0))
+            replies = [early + peer.replies() for early, peer in zip(replies, some, strict=True)]
+            results.append(
+                [
+                    [comparable(twin, method, reply, places[index][1]) for reply in received]
+                    for index, received in zip(chosen, replies, strict=True)
+                ]
+            )
+        assert results[0] == results[1], (method, frames)
+    assert b"".join(shared.log.frames) == b"".join(python.log.frames)
+    call_ids = range(TURNS * CALLS_PER_TURN_MAX)
+    assert shared.contents(call_ids) == python.contents(call_ids)
+    assert logs[0].text.splitlines() == logs[1].text.splitlines()
+    assert bool(logs[0].text) == is_audited
+    assert (shared.longest_run > 1) == ("dfs__namenode__audit__log__with__remote__port" not in keys)
+    by_user = [
+        {
+            (user, method): (counts.calls, counts.failures)
+            for user in USERS
+            for method, counts in twin.server.counts.of_user(user).items()
+        }
+        for twin in twins
+    ]
+    assert by_user[0] == by_user[1]
+    assert shared.server.counts.received_bytes == python.server.counts.received_bytes
+
+
+@in_loop
+async def test_replies_are_held_until_their_edits_are_durable(node: ServedNameNode) -> None:
+    peers, held = await three(node), []
+    set_stages(node.server.policy, hold=lambda call, outcome: not held.append((call, outcome)))
+    node.server.limits = ServerLimits(unanswered_max=1)
+    assert await turn(peers, mkdirs(1, 2, 3)) == [[], [], []]
+    assert (node.server.unanswered(), peers[2].log) == ((0, 3), ["pause"])
+    assert not peers[2].protocol.idle_since(2**60)
+    peers[1].abort()
+    ((call, outcome),) = held
+    call.reply(outcome)
+    assert ids([peer.replies() for peer in peers]) == [[1], [], [3]]
+    assert (node.server.unanswered(), peers[2].log) == ((0, 0), ["pause", "resume"])
+    assert node.server.counts.methods()["mkdirs"].calls == 3
+
+
+@in_loop
+async def test_a_held_run_that_fails_ends_only_its_connections(node: ServedNameNode) -> None:
+    peers, held = await three(node), []
+    set_stages(node.server.policy, hold=lambda call, outcome: not held.append(call))
+    await turn(peers, [*mkdirs(1, 2), *mkdirs(3, retry_count=1)])
+    held[0].fail(StandbyError("no longer active"))
+    assert [peer.log for peer in peers] == [["abort"], ["abort"], []]
+
+
+@in_loop
+async def test_a_standby_refuses_each_call(node: ServedNameNode) -> None:
+    peers = await three(node)
+    set_stages(node.server.policy, check_state=gate_for(HAState.STANDBY, allow_stale_reads=False))
+    replies = await turn(peers, mkdirs(1, 2, 3))
+    assert [type(reply.fault) for (reply,) in replies] == [StandbyError] * 3
+
+
+@in_loop
+async def test_an_observer_delays_only_the_caller_that_is_ahead(node: ServedNameNode) -> None:
+    peers, txid = await three(node), node.state.applied_txid
+    node.state.ha_state = HAState.OBSERVER
+    caught_up = asyncio.Event()
+    set_stages(
+        node.server.policy, wait_for_state=lambda seen: caught_up.wait() if seen > txid else None
+    )
+    frames = [frame_of("getFileInfo", STAT, n, state_id=txid + n % 2) for n in range(3)]
+    replies = await turn(peers, frames)
+    assert [[reply.state_id for reply in some] for some in replies] == [[txid], [], [txid]]
+    caught_up.set()
+    await until(lambda: peers[1].writes)
+
+
+@in_loop
+async def test_an_attempt_after_its_retry_is_not_executed(node: ServedNameNode) -> None:
+    replies = await turn(await three(node), [*mkdirs(1, retry_count=1), *mkdirs(1, 2)])
+    assert [reply.fault and reply.fault.message for (reply,) in replies] == [None, TOO_LATE, None]
+
+
+@in_loop
+async def test_calls_wait_for_the_groups_of_their_user(node: ServedNameNode) -> None:
+    peers, known = await three(node), asyncio.Event()
+    set_stages(node.server.policy, look_up=lambda caller: None if known.is_set() else known.wait())
+    assert await turn(peers, mkdirs(1, 2, 3)) == [[], [], []]
+    assert (node.server.unanswered(), node.log.frames) == ((3, 0), [])
+    known.set()
+    await until(lambda: node.server.unanswered() == (0, 0))
+    assert ids([peer.replies() for peer in peers]) == [[1], [2], [3]]
+
+
+@in_loop
+async def test_new_service_rules_apply_to_every_connection(node: ServedNameNode) -> None:
+    keys: dict[str, str] = {}
+    services = ServiceAuthorization(
+        lambda: service_rules(Configuration.parse([], keys), lambda host: (host,))
+    )
+    node.server.policy.impersonation = Impersonation(services=services)
+    peers = await three(node)
+    assert ids(await turn(peers, mkdirs(1, 2, 3))) == [[1], [2], [3]]
+    assert node.longest_run == 3
+    keys["security.client.protocol.hosts"] = "10.0.0.0"
+    services.reload()
+    for peer, frame in zip(peers, mkdirs(4, 5, 6), strict=True):
+        peer.protocol.data_received(frame)
+    await asyncio.sleep(0)
+    assert [peer.log for peer in peers] == [[], ["close"], ["close"]]
+    assert node.server.counts.methods()["mkdirs"].calls == 4
+
+
+@in_loop
+async def test_a_call_queue_gets_the_calls(node: ServedNameNode) -> None:
+    peers = await three(node)
+    node.server.set_call_queue(node.server.read_call_queue(Configuration.parse([], FAIR)))
+    assert await turn(peers, mkdirs(1, 2, 3)) == [[], [], []]
+    assert node.server.unanswered() == (3, 0)
+    await until(lambda: node.server.unanswered() == (0, 0))
+    assert ids([peer.replies() for peer in peers]) == [[1], [2], [3]]
+
+
+@in_loop
+async def test_the_calls_of_a_connection_keep_their_order(node: ServedNameNode) -> None:
+    first, second, _ = await three(node)
+    one, two, three_, four, five = mkdirs(1, 2, 3, 4, 5)
+    replies = await turn([first, second, first, first], [one, two, three_ + four, five])
+    assert ids(replies)[:2] == [[1, 3, 4, 5], [2]]
+
+
+@in_loop
+async def test_a_peer_that_does_not_read_is_not_served_further(node: ServedNameNode) -> None:
+    peers = await three(node)
+    peers[1].slow = True
+    await turn(peers, mkdirs(1, 2, 3))
+    assert [peer.log for peer in peers] == [[], ["pause"], []]
+    peers[1].slow = False
+    peers[1].protocol.resume_writing()
+    assert ids(await turn(peers, mkdirs(4, 5, 6))) == [[4], [5], [6]]
+
+
+@in_loop
+async def test_damage_and_lost_connections_do_not_affect_the_others(node: ServedNameNode) -> None:
+    peers = [*await three(node), *await three(node)]
+    peers[0].protocol.data_received(*mkdirs(0))
+    peers[0].abort()
+    one, two, three_, four = mkdirs(1, 2, 3, 4)
+    replies = await turn(peers[1:], [one, b"\xff" * 8, two + b"\xff" * 8, three_, four])
+    assert ids(replies) == [[1], [], [2], [3], [4]]
+    assert [peer.log for peer in peers[1:]] == [[], ["close"], ["close"], [], []]
+    assert node.server.counts.methods()["mkdirs"].calls == 4
+
+
+@in_loop
+async def test_an_unexpected_error_leaves_no_client_waiting(node: ServedNameNode) -> None:
+    peers = [*await three(node), await connect(node, Peer("10.0.0.9", 1), "alice")]
+    set_stages(node.server.policy, look_up=lambda caller: {"alice": None}[caller.user])
+    assert ids(await turn(peers, mkdirs(1, 2, 3, 4))) == [[], [], [], [4]]
+    assert [peer.log for peer in peers] == [["abort"]] * 3 + [[]]
+
+
+@in_loop
+async def test_a_run_that_fails_half_way_stops_the_server(node: ServedNameNode) -> None:
+    peers = await three(node)
+    node.log.append = None
+    assert await turn(peers, mkdirs(1, 2, 3)) == [[], [], []]
+    with pytest.raises(InvariantBroken, match="a run of mkdirs failed half-way"):
+        await node.server.run()
+
+
+@in_loop
+async def test_a_server_that_is_not_busy_answers_at_once(
+    node: ServedNameNode, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(shared_runs, "UNGATHERED", 2)
+    peer, *_ = await three(node)
+    await turn([peer], mkdirs(0))
+    assert [len(node.send(peer, [frame])) for frame in mkdirs(1, 2, 3)] == [1, 1, 0]
+
+
+def test_large_replies_pass_full_buffers_before_the_end() -> None:
+    """Thirty replies are enough for a run that is encoded later (rpc.runs.Replies)."""
+    clients, rounds = 30, 8
+
+    async def read_all(sock: socket.socket) -> list[Response]:
+        reader, writer = await asyncio.open_connection(sock=sock)
+        with closing(writer):
+            return ClientConnection(CLIENT).receive(await reader.read())
+
+    async def story() -> None:
+        node, socks = with_a_file(), []
+        await node.server.start(TcpNetwork(), Address("127.0.0.1", 0))
+        for _ in range(clients):
+            socks.append(sock := socket.socket())
+            sock.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
+            sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            sock.connect(("127.0.0.1", node.server.address.port))
+            sock.sendall(OPENING)
+        await until(lambda: node.server.connection_count == clients)
+        for connection in node.server._connections:
+            served = connection._transport.get_extra_info("socket")
+            served.setsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF, 4096)
+        for done in range(1, rounds + 1):
+            for index, sock in enumerate(socks):
+                sock.sendall(frame_of("getBlockLocations", LOCATE, 100 * index + done))
+                if done == rounds:
+                    sock.shutdown(socket.SHUT_WR)
+            await until(lambda n=done * clients: node.answered_natively.total() == n)
+        for index, replies in enumerate(await asyncio.gather(*map(read_all, socks))):
+            assert [one.call_id - 100 * index for one in replies] == list(range(1, rounds + 1))
+            for reply in replies:
+                found = c.GetBlockLocationsResponseProto.FromString(reply.payload)
+                assert len(found.locations.blocks) == 20
+        assert node.longest_run == clients
+        await node.server.stop()
+
+    uvloop.run(story())
