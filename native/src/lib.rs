@@ -21,6 +21,7 @@ mod objects;
 mod outcome;
 mod output;
 mod packets;
+mod read_runs;
 mod reads;
 mod relay;
 mod replay;
@@ -61,6 +62,8 @@ fn _native(module: &Bound<PyModule>) -> PyResult<()> {
     module.add_function(wrap_pyfunction!(reports::take_replicas, module)?)?;
     module.add_function(wrap_pyfunction!(packets::chunk_crcs, module)?)?;
     module.add_class::<relay::Relay>()?;
+    module.add_class::<read_runs::ReadGrants>()?;
+    module.add_class::<read_runs::ReadRuns>()?;
     module.add_function(wrap_pyfunction!(replica_reads::open_replica, module)?)?;
     module.add_function(wrap_pyfunction!(replica_reads::close_replica, module)?)?;
     module.add_function(wrap_pyfunction!(replica_reads::send_ranges, module)?)?;

@@ -29,7 +29,7 @@ const LENGTHS_BYTES: usize = 6;
 /// The replica's length on disk, its acknowledged length, and the checksum of an incomplete chunk.
 type Lengths = (usize, usize, Vec<u8>);
 /// A socket, its receive buffer, and the start and end of the unused bytes.
-type Connection = (RawFd, PyBuffer<u8>, usize, usize);
+pub type Connection = (RawFd, PyBuffer<u8>, usize, usize);
 /// The sequence number of a packet, and the offset in the block after it.
 type Written = (i64, usize);
 
@@ -101,15 +101,15 @@ impl Relay {
     }
 }
 
-struct Stream<'a> {
-    socket: RawFd,
+pub struct Stream<'a> {
+    pub socket: RawFd,
     buffer: &'a mut [u8],
-    start: usize,
-    end: usize,
+    pub start: usize,
+    pub end: usize,
 }
 
 impl<'a> Stream<'a> {
-    fn of((socket, buffer, start, end): &'a mut Connection) -> PyResult<Self> {
+    pub fn of((socket, buffer, start, end): &'a mut Connection) -> PyResult<Self> {
         let size = buffer.len_bytes();
         if buffer.readonly() || !buffer.is_c_contiguous() || start > end || *end > size {
             return Err(PyBufferError::new_err("the receive buffer is not usable"));
@@ -120,11 +120,11 @@ impl<'a> Stream<'a> {
         Ok(Self { socket: *socket, buffer, start: *start, end: *end })
     }
 
-    fn unused(&self) -> &[u8] {
+    pub fn unused(&self) -> &[u8] {
         &self.buffer[self.start..self.end]
     }
 
-    fn fill(&mut self) -> Option<()> {
+    pub fn fill(&mut self) -> Option<()> {
         if self.start == self.end {
             (self.start, self.end) = (0, 0);
         }

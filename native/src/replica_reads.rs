@@ -3,7 +3,7 @@
 
 use std::fs::File;
 use std::os::fd::{AsRawFd, IntoRawFd, RawFd};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use pyo3::prelude::*;
 
@@ -21,15 +21,19 @@ pub fn open_replica(
     sizes: (u64, u64),
     header: &[u8],
 ) -> Option<(RawFd, RawFd)> {
+    let [data, meta] = py.detach(|| open_files((&paths.0, &paths.1), sizes, header))?;
+    Some((data.into_raw_fd(), meta.into_raw_fd()))
+}
+
+/// Does the work of `open_replica`.
+pub fn open_files(paths: (&Path, &Path), sizes: (u64, u64), header: &[u8]) -> Option<[File; 2]> {
     let open = |path, size| {
         File::open(path).ok().filter(|file| file.metadata().is_ok_and(|found| found.len() >= size))
     };
-    py.detach(|| {
-        let (data, meta) = (open(&paths.0, sizes.0)?, open(&paths.1, sizes.1)?);
-        let mut found = vec![];
-        read_at(meta.as_raw_fd(), 0, header.len(), &mut found)?;
-        (found == header).then(|| (data.into_raw_fd(), meta.into_raw_fd()))
-    })
+    let (data, meta) = (open(paths.0, sizes.0)?, open(paths.1, sizes.1)?);
+    let mut found = vec![];
+    read_at(meta.as_raw_fd(), 0, header.len(), &mut found)?;
+    (found == header).then_some([data, meta])
 }
 
 /// Closes the descriptors of `open_replica`. Nothing was written, so there is no error to report.

@@ -1,6 +1,7 @@
 //! System calls on descriptors that Python owns. A failure gives `None` and no reason, because
-//! Python repeats the call and reports its error.
+//! Python repeats the call and reports its error. Only the calls that wait return their error.
 
+use std::io;
 use std::os::fd::RawFd;
 use std::time::Duration;
 
@@ -30,6 +31,58 @@ pub fn send_now(socket: RawFd, data: &[u8]) -> &[u8] {
     // SAFETY: the pointer and the length are those of one slice.
     let count = unsafe { libc::send(socket, data.as_ptr().cast(), data.len(), flags) };
     &data[usize::try_from(count).unwrap_or(0)..]
+}
+
+/// Repeats a call that a signal has interrupted, and returns its count.
+fn retrying(mut call: impl FnMut() -> isize) -> io::Result<usize> {
+    loop {
+        match usize::try_from(call()).map_err(|_| io::Error::last_os_error()) {
+            Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
+            result => return result,
+        }
+    }
+}
+
+/// Waits until a socket has data or has ended. A limit of 0 means no limit.
+pub fn await_readable(socket: RawFd, limit_ms: u64) -> io::Result<()> {
+    let mut polled = libc::pollfd { fd: socket, events: libc::POLLIN, revents: 0 };
+    let limit_ms = if limit_ms == 0 { -1 } else { limit_ms.try_into().unwrap_or(i32::MAX) };
+    // SAFETY: the pointer is that of one entry.
+    match retrying(|| unsafe { libc::poll(&mut polled, 1, limit_ms) } as isize)? {
+        0 => Err(io::Error::from_raw_os_error(libc::ETIMEDOUT)),
+        _ => Ok(()),
+    }
+}
+
+/// Sends all of `data`. Each call waits at most for the socket's own timeout.
+pub fn send_all(socket: RawFd, mut data: &[u8]) -> io::Result<()> {
+    while !data.is_empty() {
+        // SAFETY: the pointer and the length are those of one slice.
+        let send =
+            || unsafe { libc::send(socket, data.as_ptr().cast(), data.len(), libc::MSG_NOSIGNAL) };
+        data = &data[retrying(send)?..];
+    }
+    Ok(())
+}
+
+/// Sends two descriptors with one byte.
+pub fn send_descriptors(socket: RawFd, descriptors: [RawFd; 2], mut byte: u8) -> io::Result<()> {
+    let size = size_of_val(&descriptors) as u32;
+    let mut control = [0u64; 4];
+    let mut payload = libc::iovec { iov_base: (&raw mut byte).cast(), iov_len: 1 };
+    // SAFETY: zeros are a valid msghdr. `control` is aligned and has room for a header and both
+    // descriptors, and all that the message points to outlives the call.
+    unsafe {
+        let mut message: libc::msghdr = std::mem::zeroed();
+        (message.msg_iov, message.msg_iovlen) = (&raw mut payload, 1);
+        message.msg_control = control.as_mut_ptr().cast();
+        message.msg_controllen = libc::CMSG_SPACE(size) as _;
+        let header = libc::CMSG_FIRSTHDR(&message);
+        ((*header).cmsg_level, (*header).cmsg_type) = (libc::SOL_SOCKET, libc::SCM_RIGHTS);
+        (*header).cmsg_len = libc::CMSG_LEN(size) as _;
+        libc::CMSG_DATA(header).cast::<[RawFd; 2]>().write_unaligned(descriptors);
+        retrying(|| libc::sendmsg(socket, &message, libc::MSG_NOSIGNAL)).map(drop)
+    }
 }
 
 /// Writes all of `data`.

@@ -80,6 +80,10 @@ def _delay_requests(faults: CurrentFaults) -> None:
             time.sleep(delay_s)
         return original(xceiver, op)
 
+    @around(Xceiver, "_run_natively")
+    def run_natively(original: Any, xceiver: Xceiver) -> None:
+        """Leaves all operations to Python, because the extension would not delay them."""
+
 
 class _Aborted(asyncio.Protocol):
     def connection_made(self, transport: asyncio.BaseTransport) -> None:

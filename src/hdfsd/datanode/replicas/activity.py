@@ -5,7 +5,7 @@ from __future__ import annotations
 import threading
 import time
 from collections import Counter
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 
 
@@ -16,6 +16,9 @@ class Activity:
         self._lock = threading.Lock()
         self._counts: Counter[str] = Counter()
         self._nanos: Counter[str] = Counter()
+        self.collect: Callable[[], None] = lambda: None
+        """A function that adds what the extension has counted. Every look-up calls it first."""
+        self._collecting = threading.Lock()
 
     def add(self, **amounts: int) -> None:
         with self._lock:
@@ -46,15 +49,19 @@ class Activity:
         yield
         self.add_duration(name, time.monotonic_ns() - began_ns)
 
-    def add_duration(self, name: str, duration_ns: int) -> None:
+    def add_duration(self, name: str, duration_ns: int, operations: int = 1) -> None:
         with self._lock:
-            self._counts[name] += 1
+            self._counts[name] += operations
             self._nanos[name] += duration_ns
 
     def count(self, name: str) -> int:
+        with self._collecting:
+            self.collect()
         return self._counts[name]
 
     def nanos(self) -> Mapping[str, int]:
         """Returns the total duration of each operation in nanoseconds."""
+        with self._collecting:
+            self.collect()
         with self._lock:
             return dict(self._nanos)

@@ -11,6 +11,7 @@ from collections.abc import Sequence
 from contextlib import ExitStack, closing, suppress
 
 from hdfsd.base.errors import InvalidRequest, IOFault, LinkError
+from hdfsd.base.ids import BlockId
 from hdfsd.config.settings.data_port import SOCKET_PATH_KEY
 from hdfsd.datanode.namenodes.messages import extended_block_of
 from hdfsd.datanode.replicas.activity import Activity
@@ -21,6 +22,7 @@ from hdfsd.datanode.transfer.peers import OPERATION_ERRORS, op_reply, reason_of
 from hdfsd.datanode.transfer.stream import ReplicaStream
 from hdfsd.datanode.volumes.store import Store
 from hdfsd.wire.checksum import META_VERSION
+from hdfsd.wire.integers import int64
 from hdfsd.wire.messages import data_transfer
 from hdfsd.wire.packets import Status
 from hdfsd.wire.replica_state import ReplicaState
@@ -142,6 +144,24 @@ class DomainOperations(LocalOperations):
             self._reply(reply(status=Status.ERROR_INVALID, error=error.message))
             return False
         self._reply(reply(status=Status.SUCCESS))
+        return True
+
+    def try_register(self, request: data_transfer.OpRequestShortCircuitAccessProto) -> bool:
+        if self._segments is None or request.maxVersion < META_VERSION:
+            return False
+        if request.HasField("slotId"):
+            block_id = BlockId(int64(request.header.block.blockId))
+            self._segments.register(_slot_of(request.slotId), block_id)
+        return True
+
+    def abandon(self, request: data_transfer.OpRequestShortCircuitAccessProto) -> None:
+        if self._segments is not None and request.HasField("slotId"):
+            _abandon(self._segments, _slot_of(request.slotId))
+
+    def try_release(self, request: data_transfer.ReleaseShortCircuitAccessRequestProto) -> bool:
+        if self._segments is None:
+            return False
+        self._segments.release(_slot_of(request.slotId))
         return True
 
 

@@ -43,5 +43,19 @@ class LocalOperations:
         )
         return False
 
+    # -- the decisions alone, for the extension, which sends the replies
+
+    def try_register(self, request: data_transfer.OpRequestShortCircuitAccessProto) -> bool:
+        """Returns whether descriptors may be passed, and if so registers the request's slot. Raises
+        InvalidRequest."""
+        return False
+
+    def abandon(self, request: data_transfer.OpRequestShortCircuitAccessProto) -> None:
+        """Frees the slot of a request whose descriptors may not have arrived."""
+
+    def try_release(self, request: data_transfer.ReleaseShortCircuitAccessRequestProto) -> bool:
+        """Frees a slot, or returns False if this connection has none. Raises InvalidRequest."""
+        return False
+
     def _reply(self, message: Message) -> None:
         self._stream.send(delimited(message))

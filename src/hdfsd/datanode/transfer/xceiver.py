@@ -13,8 +13,10 @@ import socket
 import threading
 import time
 from collections.abc import Callable, Mapping, Sequence
+from contextlib import closing, suppress
 from typing import Any
 
+from hdfsd.base import native
 from hdfsd.base.errors import (
     ConfigError,
     CorruptData,
@@ -22,6 +24,7 @@ from hdfsd.base.errors import (
     IOFault,
     LinkError,
     PeerError,
+    ReplicaNotFound,
 )
 from hdfsd.base.ids import Address, Block
 from hdfsd.base.missing_features import refusal
@@ -35,6 +38,7 @@ from hdfsd.datanode.transfer.block_move import BlockMove
 from hdfsd.datanode.transfer.block_write import BlockWrite
 from hdfsd.datanode.transfer.connection_threads import ConnectionThreads
 from hdfsd.datanode.transfer.local_operations import LocalOperations
+from hdfsd.datanode.transfer.native_reads import RUN_OPERATIONS, Grants, ReadRuns
 from hdfsd.datanode.transfer.op_rights import RIGHTS, base_header, check_request, token_refusal
 from hdfsd.datanode.transfer.packet_writer import BadChecksum
 from hdfsd.datanode.transfer.peers import (
@@ -99,6 +103,7 @@ class XceiverServer(Copier):
         self._connections: Admission[ReplicaStream] = Admission(self._settings.transfers_max)
         self._has_handshake = False
         self._copies = 0
+        self._grants = Grants(store, peers) if native.AVAILABLE else None
 
     def start(self, address: Address) -> Address:
         """Listens; returns the address with its real port. Raises ConfigError."""
@@ -190,7 +195,9 @@ class XceiverServer(Copier):
                 on_proven = functools.partial(self._admit, stream)
             else:
                 self._admit(stream)
-            xceiver = Xceiver(self._store, self._peers, stream, on_proven, local)
+            xceiver = Xceiver(
+                self._store, self._peers, stream, on_proven, local, grants=self._grants
+            )
             if CONNECTIONS.admit(sock, xceiver.idle_ms, stream.interrupt, TRANSFER_DESCRIPTORS):
                 xceiver.run(with_handshake=has_handshake)
         except LinkError as error:
@@ -227,6 +234,8 @@ class Xceiver:
         stream: ReplicaStream,
         on_proven: Callable[[], None] | None = None,
         local: LocalOperations | None = None,
+        *,
+        grants: Grants | None = None,
     ) -> None:
         """Creates the server of one connection. If `on_proven` is given, the peer is restricted
         until its handshake or its first token has been accepted. The function is called then, and
@@ -238,12 +247,14 @@ class Xceiver:
         self._settings = peers.settings
         self._stream = stream
         self._idle_since_s: float | None = time.monotonic()
+        self._runs = ReadRuns(grants, store, peers, stream, self._local) if grants else None
 
     def idle_ms(self) -> int | None:
         """Returns how long the connection has waited for an operation, or None during an
         operation."""
-        since_s = self._idle_since_s
-        return None if since_s is None else int((time.monotonic() - since_s) * 1000)
+        if (since_s := self._idle_since_s) is None:
+            return self._runs.idle_ms() if self._runs else None
+        return int((time.monotonic() - since_s) * 1000)
 
     def run(self, *, with_handshake: bool = False) -> None:
         """Handles operations until one of them or the peer ends the connection. Raises the
@@ -265,8 +276,28 @@ class Xceiver:
                 more = self._dispatch(op)
             if not more or not self._settings.keepalive_ms:
                 return
+            if op in RUN_OPERATIONS and self._stream.is_plain:
+                self._run_natively()
             self._idle_since_s = time.monotonic()
             self._stream.set_timeouts(self._settings.keepalive_ms, self._settings.write_timeout_ms)
+
+    def _run_natively(self) -> None:
+        """Lets the extension serve the next operations, as long as they are ordinary."""
+        self._idle_since_s = None
+        if self._runs is None or (unconfirmed := self._runs.run()) is None:
+            return
+        block, elapsed_ns = unconfirmed
+        began_ns = time.monotonic_ns() - elapsed_ns
+        if (
+            self._stream.message(data_transfer.ClientReadStatusProto).status
+            == Status.ERROR_CHECKSUM
+        ):
+            # The extension has closed the files, and the replica may be gone by now.
+            with suppress(ReplicaNotFound, CorruptData):
+                snapshot = self._store.open_for_read(block)
+                with closing(snapshot.files):
+                    self._check_reported(snapshot)
+        self._peers.activity.add_duration("ReadBlockOp", time.monotonic_ns() - began_ns)
 
     def _next_operation(self) -> int:
         prefix = self._stream.take(OP_PREFIX_BYTES)

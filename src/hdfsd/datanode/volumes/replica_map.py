@@ -43,8 +43,8 @@ class ReplicaMap:
         """An event that is set at each change of `in_memory`."""
         self.activity = Activity()
         self.memory_counts = RamDiskCounts(self.activity)
-        self.on_outdated: Callable[[BlockId], None] = lambda block_id: None
-        """A function that gets each finalized replica that is changed or removed."""
+        self.watchers: list[Callable[[BlockId], None]] = []
+        """The functions that get each finalized replica that is changed or removed."""
         self.growing: dict[BlockId, Callable[[], None]] = {}
         """The replicas that the extension is writing, each with a function that brings its lengths
         up to date. Every look-up calls that function first."""
@@ -156,6 +156,10 @@ class ReplicaMap:
             self.rereads.add(replica.block_id, self.now_ms())
         else:
             self.rereads.discard(replica.block_id)
+
+    def on_outdated(self, block_id: BlockId) -> None:
+        for watcher in self.watchers:
+            watcher(block_id)
 
     def mark_corrupt(self, replica: Replica, reason: str) -> bool:
         """Stops serving the replica and notifies the listener; returns False if the replica has

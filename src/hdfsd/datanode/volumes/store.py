@@ -304,7 +304,7 @@ class Store:
     def watch_finalized(self, on_outdated: Callable[[BlockId], None]) -> None:
         """Has the function called whenever a finalized replica is changed, moved or removed. It
         runs under the lock of the replicas."""
-        self._replicas.on_outdated = on_outdated
+        self._replicas.watchers.append(on_outdated)
 
     async def invalidate(self, blocks: Sequence[Block]) -> None:
         await asyncio.to_thread(self._invalidate, blocks)
@@ -468,6 +468,18 @@ class Store:
             self.corrupt_replicas.mark(replica, reason)
             raise CorruptData(files.path, None, reason)
         return ReplicaSnapshot(replica, files, opened.last_crc if opened else b"")
+
+    def finalized_files(self, block: Block) -> tuple[str, str, int] | None:
+        """Returns the paths and the length of a good finalized replica on a disk, which hold until
+        the watchers are called. Returns None for any other replica."""
+        with self._replicas.lock:
+            replica = self._replicas.get(block.block_id)
+            if replica is None or replica.state is not ReplicaState.FINALIZED:
+                return None
+            volume = self._replicas.volume_of(replica)
+        if replica.corrupt or replica.gen_stamp < block.gen_stamp or volume.is_transient:
+            return None
+        return *volume.paths_of(replica), replica.on_disk
 
     def _open_finalized(self, block: Block) -> ReplicaSnapshot | None:
         """Opens a good finalized replica without holding the lock, which other readers would wait

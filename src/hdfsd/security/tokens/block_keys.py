@@ -43,7 +43,8 @@ class BlockKey:
     secret: bytes = field(repr=False)
 
     def mac(self, data: bytes) -> bytes:
-        return hmac.digest(self.secret, data, "sha1")
+        # `hmac.digest` would release the GIL, and a hand-over costs more than this short hash.
+        return hmac.new(self.secret, data, "sha1").digest()
 
 
 @dataclass(frozen=True, slots=True)
