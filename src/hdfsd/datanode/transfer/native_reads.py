@@ -132,21 +132,23 @@ class ReadRuns:
         if self._peers.limits.reads.is_limited():
             return None
         try:
-            return self._grant(parse(data_transfer.OpReadBlockProto, body).header.baseHeader)
+            block = self._permitted(parse(data_transfer.OpReadBlockProto, body).header.baseHeader)
         except HdfsdError:
             return None
+        return None if block is None else self._store.finalized_files(block)
 
     def grant_descriptors(self, body: bytes) -> tuple[_Replica, bool] | None:
-        """Registers the slot, and returns the replica and whether the client sends a receipt. The
-        extension declines if the replica changes before the slot can notice it."""
+        """Registers the slot, and returns the replica and whether the client sends a receipt."""
         try:
             request = parse(data_transfer.OpRequestShortCircuitAccessProto, body)
-            replica = self._grant(request.header)
-            if replica is None or not self._local.try_register(request):
+            block = self._permitted(request.header)
+            # The slot comes first, so that it misses no change of the replica.
+            if block is None or not self._local.try_register(request):
                 return None
         except HdfsdError:
             return None
-        return replica, request.supportsReceiptVerification
+        replica = self._store.finalized_files(block)
+        return None if replica is None else (replica, request.supportsReceiptVerification)
 
     def release(self, body: bytes) -> bool:
         try:
@@ -155,13 +157,15 @@ class ReadRuns:
         except HdfsdError:
             return False
 
-    def _grant(self, header: data_transfer.BaseHeaderProto) -> _Replica | None:
-        peers, block = self._peers, header.block
+    def _permitted(self, header: data_transfer.BaseHeaderProto) -> Block | None:
+        """Returns the block if the extension may serve it to the bearer of this token on any
+        connection. Raises InvalidToken."""
+        peers, namespace = self._peers, self._store.namespace
         if peers.watch is not None and peers.watch.settings.disk_percentage > 0:
             return None
-        replica = self._store.finalized_files(extended_block_of(block))
-        if replica is not None:
-            end_ms = wall_ms() + GRANT_MS
-            peers.keys.check_access(header.token, block, AccessMode.READ, now_ms=end_ms)
-            self._local.check_pool(block.poolId)
-        return replica
+        # The domain socket refuses another block pool, although the data port accepts it.
+        if namespace is None or namespace.block_pool_id != header.block.poolId:
+            return None
+        end_ms = wall_ms() + GRANT_MS
+        peers.keys.check_access(header.token, header.block, AccessMode.READ, now_ms=end_ms)
+        return extended_block_of(header.block)

@@ -472,25 +472,26 @@ class Store:
     def finalized_files(self, block: Block) -> tuple[str, str, int] | None:
         """Returns the paths and the length of a good finalized replica on a disk, which hold until
         the watchers are called. Returns None for any other replica."""
+        if (found := self._good_finalized(block)) is None:
+            return None
+        replica, volume = found
+        return None if volume.is_transient else (*volume.paths_of(replica), replica.on_disk)
+
+    def _good_finalized(self, block: Block) -> tuple[Replica, Volume] | None:
         with self._replicas.lock:
             replica = self._replicas.get(block.block_id)
             if replica is None or replica.state is not ReplicaState.FINALIZED:
                 return None
-            volume = self._replicas.volume_of(replica)
-        if replica.corrupt or replica.gen_stamp < block.gen_stamp or volume.is_transient:
-            return None
-        return *volume.paths_of(replica), replica.on_disk
+            if replica.corrupt or replica.gen_stamp < block.gen_stamp:
+                return None
+            return replica, self._replicas.volume_of(replica)
 
     def _open_finalized(self, block: Block) -> ReplicaSnapshot | None:
         """Opens a good finalized replica without holding the lock, which other readers would wait
         for. Returns None for any other replica, and for one that has changed meanwhile."""
-        with self._replicas.lock:
-            replica = self._replicas.get(block.block_id)
-            if replica is None or replica.state is not ReplicaState.FINALIZED:
-                return None
-            volume = self._replicas.volume_of(replica)
-        if replica.corrupt or replica.gen_stamp < block.gen_stamp:
+        if (found := self._good_finalized(block)) is None:
             return None
+        replica, volume = found
         if (files := volume.open_complete(replica)) is None:
             return None
         with self._replicas.lock:

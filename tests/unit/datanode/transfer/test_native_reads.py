@@ -15,14 +15,18 @@ from unittest.mock import Mock
 import pytest
 
 from hdfsd.base import native
+from hdfsd.base.errors import LinkError
 from hdfsd.datanode.namenodes.messages import extended_block_of
+from hdfsd.datanode.short_circuit.operations import DomainStream
 from hdfsd.datanode.transfer import native_reads, xceiver
 from hdfsd.datanode.transfer.stream import ReplicaStream
 from hdfsd.datanode.transfer.xceiver import Xceiver
+from hdfsd.datanode.volumes.volume import Volume
+from hdfsd.io.files.disk import RealDisk
 from hdfsd.rpc.connection_budget import CONNECTIONS
 from hdfsd.security.tokens.block_tokens import AccessMode
 from hdfsd.wire.messages import data_transfer as pb
-from hdfsd.wire.packets import Op, Status, delimited, operation
+from hdfsd.wire.packets import Op, Status, delimited, message_bounds, operation, parse
 from tests.support.fakes.domain_cluster import DATA, DomainCluster, domain_cluster
 from tests.support.waiting import wait_for
 from tests.unit.datanode.short_circuit.test_domain_server import CHANGES, VALID, Client
@@ -189,10 +193,18 @@ def change_replica(name: str) -> Callable[[DomainCluster], object]:
     return lambda cluster: CHANGES[name](cluster.node.store, extended_block_of(cluster.block))
 
 
+def mark_corrupt(cluster: DomainCluster) -> None:
+    store = cluster.node.store
+    replica = store.find(extended_block_of(cluster.block).block_id)
+    assert replica is not None
+    assert store.corrupt_replicas.mark(replica, "a test")
+
+
 @pytest.mark.parametrize(
     "change",
     [
         *map(change_replica, CHANGES),
+        mark_corrupt,
         lambda cluster: block_file(cluster).unlink(),
         lambda cluster: os.truncate(block_file(cluster), 5000),
     ],
@@ -206,6 +218,61 @@ def test_a_grant_ends_with_a_change_of_the_replica(
         sock.sendall(request + OK)
         rest_of(sock)
     assert in_python == [Op.READ_BLOCK] * 2
+
+
+def test_a_moved_replica_is_read_from_its_new_volume(
+    cluster: DomainCluster, tmp_path: Path
+) -> None:
+    store, request = cluster.node.store, read(header(cluster))
+    volume = Volume.open(str(tmp_path / "ssd"), "SSD", mode=0o700, lock=RealDisk().lock)
+    with contextlib.closing(volume), in_a_run(cluster, request) as sock:
+        old = {path: path.read_bytes() for path in block_file(cluster).parent.iterdir()}
+        store.add_volume(volume)
+        store.moves.move(extended_block_of(cluster.block), "SSD", "", lambda size: None)
+        for path, content in old.items():  # A grant that had survived would serve these zeros.
+            path.write_bytes(content[:7].ljust(len(content), b"\0"))
+        sock.sendall(request + OK)
+        assert DATA[:512] in rest_of(sock)[0]
+
+
+@pytest.mark.parametrize("fault", ["no token", "password", "user", "mode", "expired", "block"])
+def test_a_grant_does_not_cover_another_token(cluster: DomainCluster, fault: str) -> None:
+    with in_a_run(cluster, read(base := header(cluster))) as sock:
+        cluster.expired_tokens = int(fault == "expired")
+        match fault:
+            case "no token":
+                base.ClearField("token")
+            case "password":
+                base.token.password = bytes(len(base.token.password))
+            case "user":
+                base.token.identifier = base.token.identifier.replace(b"alice", b"carol")
+            case "block":
+                base.block.blockId += 1
+            case _:
+                base = header(cluster, AccessMode.WRITE if fault == "mode" else AccessMode.READ)
+        sock.sendall(read(base) + OK)
+        received = rest_of(sock)[0]
+    bounds = message_bounds(received, 0, len(received))
+    assert bounds is not None
+    assert bounds[1] == len(received)
+    assert parse(pb.BlockOpResponseProto, received[bounds[0] :]).status == Status.ERROR_ACCESS_TOKEN
+
+
+def test_a_read_over_tcp_does_not_open_another_pool_to_the_domain_socket(
+    cluster: DomainCluster,
+) -> None:
+    cluster.node.keys.required = False
+    (foreign := header(cluster)).block.poolId = "BP-other"
+    near, far = socket.socketpair()
+    with near, far:
+        near.sendall((read(foreign) + OK) * 2)
+        near.shutdown(socket.SHUT_WR)
+        node, stream = cluster.node, DomainStream(far, "a peer of the data port", 60_000)
+        with contextlib.closing(stream), pytest.raises(LinkError, match="closed the connection"):
+            Xceiver(node.store, node.peers, stream, grants=node.server._grants).run()
+    with in_a_run(cluster, read(header(cluster))) as sock:
+        sock.sendall(read(foreign) + OK)
+        assert rest_of(sock)[0] == b""
 
 
 def test_throttled_reads_are_left_to_python(cluster: DomainCluster, in_python: list[int]) -> None:
