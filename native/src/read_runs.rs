@@ -330,7 +330,13 @@ impl Run<'_> {
             counts.remote_bytes += count;
         }
         drop(counts);
-        self.await_bytes(self.rules.timeout_ms)?;
+        // Hadoop's client sends the length of its status and the rest separately.
+        while CHECKSUM_OK[..2].starts_with(self.stream.unused()) {
+            await_readable(self.stream.socket, self.rules.timeout_ms)?;
+            if self.stream.fill().is_none() {
+                break;
+            }
+        }
         if ![CHECKSUM_OK, SUCCESS].iter().any(|status| self.stream.unused().starts_with(status)) {
             return Ok(false);
         }

@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 import contextlib
+import fcntl
 import os
 import random
 import socket
 from collections.abc import Callable, Iterator
 from dataclasses import replace
 from pathlib import Path
+from termios import TIOCOUTQ
 from typing import Any
 from unittest.mock import Mock
 
@@ -183,6 +185,20 @@ def test_python_decides_once_on_repeated_reads_over_tcp(
     assert (in_python, find.call_count) == ([Op.WRITE_BLOCK, Op.READ_BLOCK], 1)
     wait_for("all reads are counted", lambda: node.peers.activity.count("ReadBlockOp") == 10)
     assert node.peers.activity.count("BytesRead") == 10 << 16
+
+
+def test_a_status_in_pieces_does_not_end_a_run(
+    cluster: DomainCluster, in_python: list[int]
+) -> None:
+    with in_a_run(cluster, request := read(header(cluster))) as sock:
+        sock.sendall(request)
+        sock.recv(SHORT_REPLY_BYTES, socket.MSG_WAITALL)
+        for byte in OK:
+            sock.sendall(bytes([byte]))
+            wait_for("it is received", lambda: not any(fcntl.ioctl(sock, TIOCOUTQ, bytes(4))))
+        sock.sendall(request + OK[:1])
+        assert DATA[:512] in rest_of(sock)[0]
+    assert in_python == [Op.READ_BLOCK]
 
 
 def block_file(cluster: DomainCluster) -> Path:
