@@ -31,6 +31,7 @@ mod requests;
 mod retry_cache;
 mod run;
 mod sending;
+mod sockets;
 mod status;
 mod summary;
 mod system_calls;
@@ -48,6 +49,8 @@ fn _native(module: &Bound<PyModule>) -> PyResult<()> {
     module.add("VERSION", env!("CARGO_PKG_VERSION"))?;
     module.add_class::<retry_cache::RetryCache>()?;
     module.add_class::<sending::Replies>()?;
+    module.add_class::<sockets::Sockets>()?;
+    module.add_function(wrap_pyfunction!(sockets::send_now, module)?)?;
     module.add_function(wrap_pyfunction!(journal::read_batch, module)?)?;
     module.add_function(wrap_pyfunction!(client::call_frame, module)?)?;
     module.add_function(wrap_pyfunction!(client::split_replies, module)?)?;

@@ -9,6 +9,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable
 
+from hdfsd.base import native
 from hdfsd.rpc.call_counts import CallCounts
 from hdfsd.rpc.runs import Frames, Replies
 
@@ -16,12 +17,22 @@ from hdfsd.rpc.runs import Frames, Replies
 class Outbox:
     """The pending output of a connection. It is dropped while there is no open transport."""
 
-    __slots__ = ("_collected", "_counts", "_sending", "_transport", "collected_bytes", "wrap")
+    __slots__ = (
+        "_collected",
+        "_counts",
+        "_sending",
+        "_transport",
+        "collected_bytes",
+        "lent_socket",
+        "wrap",
+    )
 
     def __init__(self, counts: CallCounts) -> None:
         self.collected_bytes = 0
         self.wrap: Callable[[bytes], bytes] | None = None
         """The function that signs or encrypts all output, if the connection has agreed on that."""
+        self.lent_socket: int | None = None
+        """The descriptor of the socket while the extension may use it (rpc.shared_runs)."""
         self._counts = counts
         self._transport: asyncio.Transport | None = None
         self._collected: list[bytes] = []
@@ -40,14 +51,22 @@ class Outbox:
         self.collected_bytes += len(data)
 
     def send(self, data: bytes) -> None:
-        """Adds the data and flushes."""
+        """Adds the data and flushes. The extension sends it if no other output is pending."""
         transport = self._transport
-        if self._collected or self._sending is not None or self.wrap is not None:
-            self.add(data)
-            self.flush()
-        elif transport is not None and not transport.is_closing():
-            transport.write(data)
-            self._counts.sent_bytes += len(data)
+        if (
+            self.lent_socket is not None
+            and not (self._collected or self._sending or self.wrap)
+            and not (
+                transport is None or transport.is_closing() or transport.get_write_buffer_size()
+            )
+        ):
+            sent_bytes = native.extension.send_now(self.lent_socket, data)
+            self._counts.sent_bytes += sent_bytes
+            if sent_bytes == len(data):
+                return
+            data = data[sent_bytes:]
+        self.add(data)
+        self.flush()
 
     def add_frames(self, frames: Frames) -> None:
         if isinstance(frames, bytes):

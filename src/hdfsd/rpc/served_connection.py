@@ -215,6 +215,7 @@ class ServedConnection(asyncio.Protocol):
 
     def connection_lost(self, exc: Exception | None) -> None:
         self._transport = None
+        self.reclaim_socket()
         if self._handshake_timer is not None:
             self._handshake_timer.cancel()
         if self._waiting_for is not None:
@@ -294,6 +295,23 @@ class ServedConnection(asyncio.Protocol):
                     return
         self._mark_ns = self._now_ns()
         self._accept(events)
+
+    def lend_socket(self) -> None:
+        """Lets the extension read the socket in place of the transport."""
+        transport = self._transport
+        if transport is not None and self._reading and not transport.is_closing():
+            socket = transport.get_extra_info("socket").fileno()
+            if self._server.shared_runs.watch(socket, self, transport.is_closing):
+                self.outbox.lent_socket = socket
+                transport.pause_reading()
+
+    def reclaim_socket(self) -> None:
+        """Lets the transport read the socket again, if the extension does that now."""
+        socket, self.outbox.lent_socket = self.outbox.lent_socket, None
+        if socket is not None:
+            self._server.shared_runs.unwatch(socket)
+            if self._transport is not None and not self._transport.is_closing():
+                self._transport.resume_reading()
 
     def admit(self, request: Request) -> bool:
         """Returns whether a call from `take_call` is admitted now. Otherwise it waits for its
@@ -626,6 +644,7 @@ class ServedConnection(asyncio.Protocol):
         if wanted:
             self._transport.resume_reading()
         else:
+            self.reclaim_socket()
             self._transport.pause_reading()
 
     # -- idleness and closing

@@ -175,6 +175,7 @@ class RpcServer:
         if self._listener is not None:
             await self._listener.close()
         self._abort_connections()
+        self.shared_runs.close()
         await self.dispatcher.cancel_handlers()
 
     # -- the call queue

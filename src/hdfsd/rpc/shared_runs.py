@@ -4,6 +4,9 @@ Most clients have one call in flight. The data that their connections receive in
 event loop is therefore served together, at the start of the next turn. Calls of one method whose
 callers are alike for its handler share a run. A connection serves everything else itself, including
 each call that the handler leaves.
+
+While many connections are ready in each turn, the extension reads their sockets in place of their
+transports. A transport takes its socket back when reading pauses, fails or ends.
 """
 
 from __future__ import annotations
@@ -11,10 +14,11 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections import defaultdict
-from collections.abc import Hashable
+from collections.abc import Callable, Hashable
 from dataclasses import dataclass, field
 from typing import Protocol
 
+from hdfsd.base import native
 from hdfsd.ports.clock import Clock
 from hdfsd.rpc.call import HeldRun, RunPeer
 from hdfsd.rpc.call_counts import MethodCounts
@@ -32,6 +36,8 @@ BYTES_MAX = 1 << 20
 UNGATHERED = 15
 """The number of reads that are served at once after a turn in which only one connection has
 received data. Gathering costs time, and saves none on a server that is not busy."""
+BUSY_MIN = 16
+"""The number of connections with data in one turn from which the extension reads their sockets."""
 
 
 class Member(RunPeer, Protocol):
@@ -44,6 +50,8 @@ class Member(RunPeer, Protocol):
     def caller(self) -> Caller | None: ...
     def serve_data(self, data: bytes) -> None: ...
     def take_call(self, data: bytes, now_ns: int, groups: Groups) -> None: ...
+    def lend_socket(self) -> None: ...
+    def reclaim_socket(self) -> None: ...
     def admit(self, request: Request) -> bool: ...
     def serve_call(self, request: Request) -> None: ...
     def begin_dispatch(self, now_ns: int) -> None: ...
@@ -62,6 +70,37 @@ class SharedRuns:
         self._now_ns = clock.now_ns
         self._arrived: dict[Member, bytes] = {}
         self._ungathered = 0
+        self._sockets: native.extension.Sockets | None = None
+
+    def watch(self, socket: int, member: Member, is_closing: Callable[[], bool]) -> bool:
+        """Lets the extension read a socket until `unwatch`. Returns False if it can't."""
+        if self._sockets is None:
+            try:
+                self._sockets = native.extension.Sockets()
+            except OSError:
+                return False  # The process has no descriptor left.
+            asyncio.get_running_loop().add_reader(self._sockets.fileno(), self._serve_sockets)
+        return self._sockets.add(socket, member, is_closing)
+
+    def unwatch(self, socket: int) -> None:
+        if self._sockets is not None:
+            self._sockets.remove(socket)
+
+    def close(self) -> None:
+        sockets, self._sockets = self._sockets, None
+        if sockets is not None:
+            asyncio.get_running_loop().remove_reader(sockets.fileno())
+
+    def _serve_sockets(self) -> None:
+        assert self._sockets is not None
+        if self._arrived:
+            self.serve()  # A connection's earlier data may be among it.
+        arrived: dict[Member, bytes] = self._sockets.receive()
+        if len(arrived) == 1 or not all(arrived.values()):
+            for member, data in arrived.items():
+                if not data or len(arrived) == 1:
+                    member.reclaim_socket()
+        self._serve(arrived)
 
     def add(self, member: Member, data: bytes) -> None:
         if member in self._arrived:
@@ -80,6 +119,12 @@ class SharedRuns:
         arrived, self._arrived = self._arrived, {}
         if len(arrived) == 1:
             self._ungathered = UNGATHERED
+        self._serve(arrived)
+        if len(arrived) >= BUSY_MIN:
+            for member in arrived:
+                member.lend_socket()
+
+    def _serve(self, arrived: dict[Member, bytes]) -> None:
         groups: Groups = defaultdict(dict)
         now_ns = self._now_ns()
         for member, data in arrived.items():

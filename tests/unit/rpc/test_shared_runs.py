@@ -329,40 +329,136 @@ async def test_a_server_that_is_not_busy_answers_at_once(
     assert [len(node.send(peer, [frame])) for frame in mkdirs(1, 2, 3)] == [1, 1, 0]
 
 
-def test_large_replies_pass_full_buffers_before_the_end() -> None:
-    """Thirty replies are enough for a run that is encoded later (rpc.runs.Replies)."""
-    clients, rounds = 30, 8
+CLIENTS = 30
+"""Enough clients for the extension to read their sockets, and for a run whose replies are encoded
+later (rpc.runs.Replies)."""
 
-    async def read_all(sock: socket.socket) -> list[Response]:
-        reader, writer = await asyncio.open_connection(sock=sock)
-        with closing(writer):
-            return ClientConnection(CLIENT).receive(await reader.read())
 
-    async def story() -> None:
-        node, socks = with_a_file(), []
-        await node.server.start(TcpNetwork(), Address("127.0.0.1", 0))
-        for _ in range(clients):
-            socks.append(sock := socket.socket())
+class Crowd:
+    """A NameNode with clients on real sockets that have small buffers."""
+
+    def __init__(self) -> None:
+        self.node = with_a_file()
+        self.sockets = [socket.socket() for _ in range(CLIENTS)]
+
+    async def start(self) -> None:
+        server = self.node.server
+        await server.start(TcpNetwork(), Address("127.0.0.1", 0))
+        for count, sock in enumerate(self.sockets, 1):
             sock.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
             sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-            sock.connect(("127.0.0.1", node.server.address.port))
+            sock.connect(("127.0.0.1", server.address.port))
             sock.sendall(OPENING)
-        await until(lambda: node.server.connection_count == clients)
-        for connection in node.server._connections:
+            await until(lambda count=count: server.connection_count == count)
+        self.served = list(server._connections)
+        for connection in self.served:
             served = connection._transport.get_extra_info("socket")
             served.setsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF, 4096)
-        for done in range(1, rounds + 1):
-            for index, sock in enumerate(socks):
-                sock.sendall(frame_of("getBlockLocations", LOCATE, 100 * index + done))
-                if done == rounds:
-                    sock.shutdown(socket.SHUT_WR)
-            await until(lambda n=done * clients: node.answered_natively.total() == n)
-        for index, replies in enumerate(await asyncio.gather(*map(read_all, socks))):
-            assert [one.call_id - 100 * index for one in replies] == list(range(1, rounds + 1))
-            for reply in replies:
-                found = c.GetBlockLocationsResponseProto.FromString(reply.payload)
-                assert len(found.locations.blocks) == 20
-        assert node.longest_run == clients
-        await node.server.stop()
+        for call_id in range(2):
+            await self.send(frame_of("getFileInfo", STAT, call_id))
+        assert self.lent() == CLIENTS
 
-    uvloop.run(story())
+    def lent(self) -> int:
+        return sum(connection.outbox.lent_socket is not None for connection in self.served)
+
+    async def send(self, data: bytes, start: int = 0) -> None:
+        """Sends the data on the sockets from `start` on, and waits until the server has it."""
+        counts = self.node.server.counts
+        await until(lambda: all(connection.caller for connection in self.served))
+        expected = counts.received_bytes + len(data) * (CLIENTS - start)
+        for sock in self.sockets[start:]:
+            sock.sendall(data)
+        await until(lambda: counts.received_bytes == expected)
+
+    async def replies(self, start: int = 0) -> list[list[Response]]:
+        """Ends the input of the sockets from `start` on, and reads until the server closes them."""
+
+        async def read_all(sock: socket.socket) -> list[Response]:
+            reader, writer = await asyncio.open_connection(sock=sock)
+            with closing(writer):
+                writer.write_eof()
+                return ClientConnection(CLIENT).receive(await reader.read())
+
+        return await asyncio.gather(*map(read_all, self.sockets[start:]))
+
+
+def in_crowd(test: Callable[[Crowd], Awaitable[None]]) -> Callable[[], None]:
+    async def play() -> None:
+        crowd = Crowd()
+        try:
+            await crowd.start()
+            await test(crowd)
+            await until(lambda: crowd.node.server.connection_count == 0)
+            assert crowd.lent() == 0
+        finally:
+            await crowd.node.server.stop()
+            for sock in crowd.sockets:
+                sock.close()
+
+    return lambda: uvloop.run(play())
+
+
+@in_crowd
+async def test_large_replies_pass_full_buffers_in_order(crowd: Crowd) -> None:
+    for call_id in range(2, 10):
+        await crowd.send(frame_of("getBlockLocations", LOCATE, call_id))
+    assert all(connection._transport.get_write_buffer_size() for connection in crowd.served)
+    replies = await crowd.replies()
+    assert ids(replies) == [list(range(10))] * CLIENTS
+    for reply in (reply for some in replies for reply in some[2:]):
+        found = c.GetBlockLocationsResponseProto.FromString(reply.payload)
+        assert len(found.locations.blocks) == 20
+    assert crowd.node.longest_run == CLIENTS
+
+
+@in_crowd
+async def test_the_extension_reads_split_and_pipelined_frames(crowd: Crowd) -> None:
+    data = b"".join(frame_of("getFileInfo", STAT, call_id) for call_id in range(2, 6))
+    for piece in (data[:3], data[3:50], data[50:-1], data[-1:]):
+        await crowd.send(piece)
+    assert crowd.lent() == CLIENTS
+    replies = await crowd.replies()
+    assert ids(replies) == [list(range(6))] * CLIENTS
+    assert len({reply.payload for some in replies for reply in some}) == 1
+
+
+@in_crowd
+async def test_the_extension_sends_no_reply_past_the_protection(crowd: Crowd) -> None:
+    for connection in crowd.served:
+        connection.outbox.wrap = lambda data: data * 2
+    await crowd.send(frame_of("getFileInfo", STAT, 2))
+    assert crowd.lent() == CLIENTS
+    assert ids(await crowd.replies()) == [[0, 1, 2, 2]] * CLIENTS
+
+
+@in_crowd
+async def test_resets_and_damage_end_only_their_connections(crowd: Crowd) -> None:
+    crowd.sockets[0].close()  # It has unread replies, so the server gets a reset.
+    crowd.sockets[1].sendall(b"\xff" * 8)
+    crowd.served[2].close("idle")
+    await until(lambda: crowd.node.server.connection_count == CLIENTS - 3)
+    await crowd.send(frame_of("getFileInfo", STAT, 2), start=3)
+    assert ids(await crowd.replies(start=3)) == [[0, 1, 2]] * (CLIENTS - 3)
+
+
+@in_crowd
+async def test_the_extension_stops_reading_at_the_limit_of_calls(crowd: Crowd) -> None:
+    server, held = crowd.node.server, []
+    server.limits = ServerLimits(unanswered_max=1)
+    set_stages(server.policy, hold=lambda call, outcome: not held.append((call, outcome)))
+    await crowd.send(frame_of("getFileInfo", STAT, 2))
+    assert (server.unanswered(), crowd.lent()) == ((0, CLIENTS), 0)
+    assert not any(connection._transport.is_reading() for connection in crowd.served)
+    set_stages(server.policy, hold=None)
+    for call, outcome in held:
+        call.reply(outcome)
+    await crowd.send(frame_of("getFileInfo", STAT, 3))
+    assert ids(await crowd.replies()) == [[0, 1, 2, 3]] * CLIENTS
+
+
+@in_crowd
+async def test_a_lone_caller_returns_to_its_transport(crowd: Crowd) -> None:
+    for call_id in (2, 3):
+        await crowd.send(frame_of("getFileInfo", STAT, call_id), start=CLIENTS - 1)
+    assert crowd.lent() == CLIENTS - 1
+    assert ids(await crowd.replies())[-1] == [0, 1, 2, 3]
