@@ -85,6 +85,7 @@ class Call:
     """The time of the dispatch. This and `counts` are set only for a call that is answered
     later."""
     counts: MethodCounts
+    callers = 1
 
     def __init__(
         self, connection: Replier, caller: Caller, method: Method, request: Request
@@ -178,6 +179,7 @@ class HeldRun:
     method: Method
     count: int
     frames: Frames
+    callers: int = 1
     counts: MethodCounts = field(init=False)
     """This and `began_ns` are set when the run is held."""
     began_ns: int = field(init=False)

@@ -222,9 +222,17 @@ class Dispatcher:
         state_id = None if self._state_id is None else self._state_id()
         events = cast(list[ServerEvent], requests)
         run = Run(caller, events, index, header, self._repeats.retries, state_id, bytes_max)
-        return self._dispatch_run(peers, route.run_handler, route.method, run)
+        return self._dispatch_run(peers, route.run_handler, route.method, run, is_shared=True)
 
-    def _dispatch_run(self, peer: RunPeer, handler: RunHandler, method: Method, run: Run) -> int:
+    def _dispatch_run(
+        self,
+        peer: RunPeer,
+        handler: RunHandler,
+        method: Method,
+        run: Run,
+        *,
+        is_shared: bool = False,
+    ) -> int:
         """Applies stages d, f and g to a run as a whole, and returns the number of calls that the
         handler has taken. The handler must leave the calls that would wait in stage e."""
         stages = self._policy.stages
@@ -241,7 +249,7 @@ class Dispatcher:
             return len(run.events) - run.start
         if count:
             self._native_counts.answered[method.name] += count
-            held = HeldRun(peer, method, count, frames)
+            held = HeldRun(peer, method, count, frames, count if is_shared else 1)
             if stages.hold is not None and stages.hold(held, _IN_THE_FRAMES):
                 peer.defer(held, count)
             else:

@@ -32,6 +32,11 @@ class HeldCall(Protocol):
 
     method: Method
 
+    @property
+    def callers(self) -> int:
+        """The number of connections that wait for the reply."""
+        ...
+
     def reply(self, message: Message) -> None: ...
 
     def fail(self, error: Exception) -> None: ...

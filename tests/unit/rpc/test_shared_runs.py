@@ -187,6 +187,7 @@ async def test_replies_are_held_until_their_edits_are_durable(node: ServedNameNo
     assert not peers[2].protocol.idle_since(2**60)
     peers[1].abort()
     ((call, outcome),) = held
+    assert call.callers == 3
     call.reply(outcome)
     assert ids([peer.replies() for peer in peers]) == [[1], [], [3]]
     assert (node.server.unanswered(), peers[2].log) == ((0, 0), ["pause", "resume"])

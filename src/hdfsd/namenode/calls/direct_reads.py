@@ -65,6 +65,7 @@ class _Answer:
 
     def __init__(self) -> None:
         self.method = READ
+        self.callers = 1
         self.released: asyncio.Future[None] = asyncio.get_running_loop().create_future()
 
     def reply(self, message: Message) -> None:

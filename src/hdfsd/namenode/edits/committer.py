@@ -167,7 +167,7 @@ class Committer:
             return False
         self._held.append((self.last_txid, call, outcome))
         if self._gather_ms:
-            self._gathering.note_held(self.last_txid)
+            self._gathering.note_held(self.last_txid, call.callers)
             if self._is_gathering and self._has_gathered():
                 self._is_gathering = False
                 self._loop.call_soon(self._advance)

@@ -16,8 +16,8 @@ EDITS_ENOUGH = 64
 
 
 class Gathering:
-    """The numbers of writers that wait for each flush. A writer is a call, or a run of calls, that
-    has logged edits."""
+    """The numbers of writers that wait for each flush. A writer is a call, or one connection's
+    part of a run, that has logged edits."""
 
     def __init__(self) -> None:
         self._flushing: deque[int] = deque()
@@ -25,11 +25,12 @@ class Gathering:
         self._expected = 0
         self._last_txid = 0
 
-    def note_held(self, txid: int) -> None:
-        """Counts a held reply as a writer, unless nothing was logged since the previous one."""
+    def note_held(self, txid: int, callers: int = 1) -> None:
+        """Counts the callers of a held reply as writers, but at most one for each edit that was
+        logged since the previous reply."""
         if txid > self._last_txid:
+            self._buffered += min(callers, txid - self._last_txid)
             self._last_txid = txid
-            self._buffered += 1
 
     def note_flush_started(self) -> None:
         self._flushing.append(self._buffered)

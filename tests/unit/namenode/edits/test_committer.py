@@ -61,6 +61,7 @@ class Shared(Local):
 class Replier:
     def __init__(self, protocol: str = CLIENT_PROTOCOL, name: str = "delete") -> None:
         self.method = PROTOCOLS[protocol].methods[name]
+        self.callers = 1
         self.got: list[Any] = []
 
     def reply(self, response: Any) -> None:
@@ -171,6 +172,22 @@ def test_writers_that_return_one_by_one_share_a_flush() -> None:
         shared.waiting = None
         await committer.roll()
         assert all(replier.got for replier in repliers), "a roll waits for no writer"
+
+    scenario(run, gather_ms=3_600_000)
+
+
+def test_writers_that_return_in_one_shared_run_do_not_wait() -> None:
+    async def run(committer: Committer, local: Local, shared: Shared) -> None:
+        write(committer, 8)
+        await committer.durable()
+        shared.waiting = []
+        together = Replier()
+        together.callers = 8
+        for _ in range(8):
+            committer.log(op("/a"))
+        assert committer.hold(together, ANSWER)
+        await turns()
+        assert len(shared.waiting) == 1
 
     scenario(run, gather_ms=3_600_000)
 

@@ -30,6 +30,15 @@ def test_a_flush_waits_for_three_quarters_of_the_writers() -> None:
         assert gathering.is_complete(count) == (count == 12)
 
 
+def test_a_shared_run_has_a_writer_for_each_caller_with_an_edit() -> None:
+    gathering = after_a_flush(range(1, 17))
+    gathering.note_held(16 + 20, callers=10)
+    gathering.note_held(16 + 21, callers=30)
+    assert not gathering.is_complete(21)
+    gathering.note_held(16 + 22)
+    assert gathering.is_complete(22)
+
+
 def test_a_large_batch_does_not_wait() -> None:
     gathering = after_a_flush(range(1, 1000))
     assert not gathering.is_complete(EDITS_ENOUGH - 1)
