@@ -36,6 +36,9 @@ BYTES_MAX = 1 << 20
 UNGATHERED = 15
 """The number of reads that are served at once after a turn in which only one connection has
 received data. Gathering costs time, and saves none on a server that is not busy."""
+EMPTY_RUNS_MAX = 2
+"""The number of shared runs in a row that answer nothing, after which the rest of their group is
+served call by call. A connection offers a declined call again, so each such run is wasted."""
 BUSY_MIN = 16
 """The number of connections with data in one turn from which the extension reads their sockets."""
 
@@ -149,10 +152,13 @@ class SharedRuns:
                 index = 1
         caller = first.caller
         assert caller is not None
+        empty_runs = 0
         while index < len(members):
-            if is_shared and index + 1 < len(members):
+            if is_shared and empty_runs < EMPTY_RUNS_MAX and index + 1 < len(members):
                 peers = _Peers(members, index, self._now_ns())
-                index += self._dispatcher.dispatch_shared(peers, caller, requests, index, BYTES_MAX)
+                count = self._dispatcher.dispatch_shared(peers, caller, requests, index, BYTES_MAX)
+                index += count
+                empty_runs = 0 if count else empty_runs + 1
             if index < len(members):
                 members[index].serve_call(requests[index])
                 index += 1

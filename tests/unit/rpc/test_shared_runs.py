@@ -204,6 +204,20 @@ async def test_a_held_run_that_fails_ends_only_its_connections(node: ServedNameN
 
 
 @in_loop
+async def test_few_declined_calls_are_offered_twice(
+    node: ServedNameNode, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    peers, offers = [*await three(node), *await three(node)], []
+    offer = node.server.dispatcher.dispatch_shared
+    monkeypatch.setattr(
+        node.server.dispatcher, "dispatch_shared", lambda *a: offers.append(a) or offer(*a)
+    )
+    root = c.GetFileInfoRequestProto(src="/").SerializeToString()
+    assert ids(await turn(peers, [frame_of("getFileInfo", root, 1)] * 6)) == [[1]] * 6
+    assert len(offers) == shared_runs.EMPTY_RUNS_MAX
+
+
+@in_loop
 async def test_a_standby_refuses_each_call(node: ServedNameNode) -> None:
     peers = await three(node)
     set_stages(node.server.policy, check_state=gate_for(HAState.STANDBY, allow_stale_reads=False))
