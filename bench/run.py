@@ -126,7 +126,8 @@ def java_parts(mode: Mode, theirs: Figures, ours: Figures, measured_with: str) -
         "java-cluster": comparison((*CONNECTION_ROWS, GAP_ROW), theirs, ours, OPERATION_COSTS),
         "java-facts": (
             f"{measured_with}\nRounds: {mode.rounds}. Each row warmed up for at most"
-            f" {mode.java_warmup_s:g} s and was measured for {2 * mode.seconds:g} s,"
+            f" {mode.java_warmup_s:g} s and was measured in {java_round.TURNS} turns of"
+            f" {mode.seconds / 2:g} s,"
             f" {'with' if mode.is_audited else 'without'} block tokens and the audit log."
         ),
     }
@@ -172,8 +173,8 @@ def main() -> int:
     sides = {options.only: both[options.only]} if options.only else both
     began = monotonic()
     if mode.has(*JAVA_ROUND_KEYS):
-        for side in [*sides] * mode.rounds:
-            java_round.measure(side, sides[side], mode)
+        for _ in range(mode.rounds):
+            java_round.measure(sides, mode)
     if mode.has(*(row.key for row in CLUSTER_ROWS)):
         measure_clusters(mode, sides, inf if options.rounds else CLUSTERS_S)
     if mode.has(*(row.key for row in SECURE_ROWS)):

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager
 from dataclasses import asdict, dataclass
 from pathlib import Path
 from time import monotonic, sleep
@@ -34,6 +35,8 @@ class Rate:
     p99_ms: float
     daemons_us: float
     """The CPU time of all daemons for each operation, without that of their JIT compilers."""
+    client_us: float
+    """The same figure for the client. It limits the rate that any cluster can reach."""
     jit_percent: float
     """The share of the JIT compilers in the CPU time of the client and the daemons."""
 
@@ -67,15 +70,22 @@ class JavaClient:
     def measure(self, row: str, daemons: Sequence[int], warmup_s: float, seconds: float) -> Rate:
         """Repeats the row's operation until the JVMs are warm or `warmup_s` has passed, and then
         measures it. Raises RuntimeError if an operation fails or has a wrong result."""
+        with self.warmed_up(row, daemons, warmup_s) as run:
+            return run(seconds)
+
+    @contextmanager
+    def warmed_up(
+        self, row: str, daemons: Sequence[int], warmup_s: float
+    ) -> Iterator[Callable[[float], Rate]]:
+        """Warms the row up, and yields a function that measures it for some seconds."""
         threads, unit = (LARGE_THREADS, LARGE_MB) if row in LARGE_CASES else (self._threads, 1.0)
         self._program.ask("open", row, threads)
         end = monotonic() + warmup_s
         while monotonic() < end:
             if self._run(daemons, warmup_s / WARMUP_STEPS, unit).jit_percent < WARM_PERCENT:
                 break
-        rate = self._run(daemons, seconds, unit)
+        yield lambda seconds: self._run(daemons, seconds, unit)
         self._program.ask("close")
-        return rate
 
     def longest_gap_s(self, disturb: Callable[[], None], step_s: float = GAP_STEP_S) -> float:
         """Returns the longest time between two whole files of one writer around a disturbance."""
@@ -103,6 +113,7 @@ class JavaClient:
             p50_ms=found["p50_ms"],
             p99_ms=found["p99_ms"],
             daemons_us=(daemons_s - daemons_jit_s) / count * 1e6,
+            client_us=(client_s - client_jit_s) / count * 1e6,
             jit_percent=(client_jit_s + daemons_jit_s) / (client_s + daemons_s) * 100,
         )
 

@@ -52,7 +52,10 @@ OPERATION_COSTS = {
     "p99_ms": "99th percentile, ms",
     "daemons_us": "daemons' CPU, µs each",
 }
-JAVA_DETAILS = OPERATION_COSTS | {"jit_percent": "JIT, % of all CPU time"}
+JAVA_DETAILS = OPERATION_COSTS | {
+    "client_us": "client's CPU, µs each",
+    "jit_percent": "JIT, % of all CPU time",
+}
 
 BALANCER_ROWS = (
     Row("balancer", "`balancer`: 1 GiB to an empty DataNode at 100 MiB/s, from start to end", "s"),

@@ -47,7 +47,7 @@ class Mode:
     warmup_calls: int
     """The number of each kind of write in the warm-up; reads get three times as many."""
     seconds: float
-    """The duration of a timed row. Small files and the Java client get twice as long."""
+    """The duration of a timed row. Small files and the Java client get at least twice as long."""
     calls: int
     """The number of each kind of write that is measured: both clusters get the same namespace."""
     read_files: int

@@ -84,14 +84,15 @@ def test_the_main_table_ends_with_the_geometric_means_of_the_rows_that_both_side
         ours.add(key, rate, p50_ms=cost, p99_ms=cost, daemons_us=cost, jit_percent=0)
     ours.fail("java_mix", "no reply")
     last = run.java_parts(FULL, theirs, ours, "")["java-client"].splitlines()[-1]
-    assert last == "| **geometric mean of 2 rows** |  |  | **4.00×** | 1.00× | 4.00× | 3.00× |  |"
+    assert last == "| **geometric mean of 2 rows** |  |  | **4.00×** | 1.00× | 4.00× | 3.00× |  |  |"
 
 
 def test_a_run_of_the_main_table_keeps_the_other_tables_and_ratios(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    def measure(side: str, found: Figures, _: object) -> None:
-        found.add("java_stat", 300 if side == "hdfsd" else 100, p50_ms=1, p99_ms=1, daemons_us=1)
+    def measure(sides: dict[str, Figures], _: object) -> None:
+        for side, rate in (("Hadoop", 100), ("hdfsd", 300)):
+            sides[side].add("java_stat", rate, p50_ms=1, p99_ms=1, daemons_us=1)
 
     page, stored = Path(shutil.copy(pages.BENCHMARKS, tmp_path)), tmp_path / "baseline.json"
     stored.write_text('{"java_stat": 0.5, "kill": 7.0}')
