@@ -109,6 +109,7 @@ test-packages:
 	  curl curl "tests of published ports" \
 	  /usr/sbin/logrotate logrotate "a test of the example for it" \
 	  fusermount3 fuse3 "tests of mounts that fail" \
+	  /usr/lib/$$(uname -m)-linux-gnu/libisal.so.2 libisal2 "tests of erasure coding" \
 	  systemd-analyze systemd "tests of the units and of the deployment guide" \
 	  /usr/sbin/krb5kdc krb5-kdc "tests of secure mode" \
 	  /usr/sbin/kadmin.local krb5-admin-server "tests of secure mode" \
