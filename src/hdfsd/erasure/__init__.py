@@ -1,1 +1,1 @@
-"""Erasure coding: where the bytes of a block group are, and the arithmetic of its parity."""
+"""Core. Erasure coding: where the bytes of a block group are, and the arithmetic of its parity."""
