@@ -63,6 +63,11 @@ def _parsers() -> tuple[argparse.ArgumentParser, ...]:
     )
     up.add_argument("--datanodes", type=int, metavar="N", help="number of DataNodes; default: 3")
     up.add_argument(
+        "--erasure-coding",
+        metavar="POLICY",
+        help="stripe all files, as with RS-6-3-1024k; the default is then a DataNode for each unit",
+    )
+    up.add_argument(
         "--volumes", type=int, metavar="N", help="data directories per DataNode; default: 1"
     )
     up.add_argument(
@@ -148,6 +153,7 @@ def _parsers() -> tuple[argparse.ArgumentParser, ...]:
 def _up(options: argparse.Namespace) -> int:
     names: tuple[str, ...] = ("namenodes", "journalnodes", "datanodes", "volumes", "zookeeper")
     names += ("bind", "advertise", "standard_ports", "secure", "protection", "kms", "racks")
+    names += ("erasure_coding",)
     requested = {
         name: getattr(options, name) for name in names if getattr(options, name) is not None
     }

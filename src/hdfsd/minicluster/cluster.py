@@ -20,10 +20,16 @@ from hdfsd.io.site import SITE_FILES, current_user
 from hdfsd.io.site_variables import site_variables
 from hdfsd.minicluster.credentials import create_keys, namenode_login, realm_of
 from hdfsd.minicluster.guard import GuardedLauncher
+from hdfsd.minicluster.hardware import layout_named
 from hdfsd.minicluster.layout import ClusterDaemon, ClusterPlan
 from hdfsd.minicluster.planning import record_for
 from hdfsd.minicluster.processes import ProcessId, pss_kib
-from hdfsd.minicluster.readiness import create_homes, states_of, wait_for_first_write
+from hdfsd.minicluster.readiness import (
+    create_homes,
+    set_erasure_coding,
+    states_of,
+    wait_for_first_write,
+)
 from hdfsd.minicluster.realm import PACKAGES, program
 from hdfsd.minicluster.record import ClusterRecord, RunMode, take_lock
 from hdfsd.minicluster.reservations import PortReservations
@@ -99,18 +105,21 @@ def running(
 
 def _await_readiness(plan: ClusterPlan, launcher: GuardedLauncher) -> str | None:
     """Returns what a first write still lacks, if anything. Gives the users of a secure cluster new
-    tickets, and at the first time their home directories."""
-    is_new = False
+    tickets, and at the first time their home directories. Sets the requested erasure coding."""
+    is_new, policy = False, plan.options.erasure_coding
     if plan.options.secure:
         realm = realm_of(plan)
         is_new = not realm.ticket_cache(SUPERUSER).exists()
         for user in USERS:
             realm.kinit(user)
-    missing = asyncio.run(wait_for_first_write(plan, READY_S, launcher.is_running))
+    datanodes = None if policy is None else plan.options.datanodes
+    missing = asyncio.run(wait_for_first_write(plan, READY_S, launcher.is_running, datanodes))
     if not launcher.is_running():
         raise HdfsdError(f"the cluster stopped before it took writes: see {launcher.log_path}")
     if is_new and missing is None:
         asyncio.run(create_homes(plan, USERS))
+    if policy is not None and missing is None:
+        asyncio.run(set_erasure_coding(plan, "/", layout_named(policy)))
     return missing
 
 

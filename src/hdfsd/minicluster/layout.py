@@ -11,7 +11,7 @@ from hdfsd.base.errors import ConfigError
 from hdfsd.base.ids import Address
 from hdfsd.config.settings.security import Protection
 from hdfsd.minicluster.exposure import HOST, check_advertised, check_bind, standard_port
-from hdfsd.minicluster.hardware import racks_of, volume_types_of
+from hdfsd.minicluster.hardware import layout_named, racks_of, volume_types_of
 
 NAMESERVICE = "hdfsd"
 PORT_MAX = 65535
@@ -62,6 +62,8 @@ class ClusterOptions:
     """The number of racks, or the rack of each DataNode, separated by commas."""
     storage_types: tuple[str, ...] = ()
     """The types of the volumes, with commas: one text for all DataNodes, or one for each."""
+    erasure_coding: str | None = None
+    """The policy that this start sets on the root. The namespace keeps it, not cluster.json."""
 
     def check(self) -> None:
         """Raises ConfigError for a cluster that could not work."""
@@ -74,6 +76,14 @@ class ClusterOptions:
             )
         if self.datanodes < 1:
             raise ConfigError(f"--datanodes {self.datanodes}: files need at least 1")
+        if self.erasure_coding is not None:
+            layout = layout_named(self.erasure_coding)
+            if self.datanodes < layout.data_units:
+                raise ConfigError(
+                    f"--erasure-coding {self.erasure_coding} needs at least {layout.data_units}"
+                    f" DataNodes, and {layout.units} for all of its parity: the cluster has"
+                    f" {self.datanodes}"
+                )
         if self.volumes < 1:
             raise ConfigError(f"--volumes {self.volumes}: a DataNode needs at least 1")
         volume_types_of(self.storage_types, self.datanodes, self.volumes)

@@ -14,6 +14,7 @@ from shlex import quote
 from hdfsd.base.errors import ConfigError, StorageError
 from hdfsd.io.site import is_local_host
 from hdfsd.minicluster.exposure import EVERY_ADDRESS, HOST, inner_host
+from hdfsd.minicluster.hardware import layout_named
 from hdfsd.minicluster.layout import (
     ROLES,
     ClusterOptions,
@@ -29,7 +30,7 @@ from hdfsd.minicluster.secure_site import check_directory
 
 CHANGEABLE = frozenset(
     ("overrides", "bind", "advertise", "standard_ports", "secure", "protection", "kms", "racks")
-)
+) | {"erasure_coding"}
 """The options that may change between starts. The numbers of daemons may not."""
 
 
@@ -83,6 +84,9 @@ def _options(
         overrides={**known.overrides, **options.overrides},
         standard_ports=options.standard_ports and port_base is None,
     )
+    if old is None and options.erasure_coding is not None and "datanodes" not in requested:
+        units = layout_named(options.erasure_coding).units
+        options = replace(options, datanodes=max(units, options.datanodes))
     if "bind" in requested and "advertise" not in requested:
         # The name for an earlier address no longer applies.
         defaults = {HOST: None, EVERY_ADDRESS: socket.gethostname()}

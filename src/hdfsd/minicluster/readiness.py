@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import asyncio
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
 
-from hdfsd.base.errors import HdfsdError, LinkError, RemoteFault, StandbyError
+from hdfsd.base.errors import HdfsdError, LinkError, RemoteFault, RetriableError, StandbyError
 from hdfsd.base.ids import Address
+from hdfsd.erasure.layout import BUILT_IN, Layout
 from hdfsd.io.network import TcpNetwork
 from hdfsd.io.randomness import RealDice
 from hdfsd.io.site import current_user
@@ -16,12 +17,14 @@ from hdfsd.minicluster.credentials import namenode_login
 from hdfsd.minicluster.layout import NAMESERVICE, ClusterPlan
 from hdfsd.ports.login import Login
 from hdfsd.rpc.client import RpcClient
-from hdfsd.wire.messages import acl, client_namenode, ha_service, qjournal
+from hdfsd.wire.messages import acl, client_namenode, erasure_coding, ha_service, hdfs, qjournal
 from hdfsd.wire.services import CLIENT_PROTOCOL, HA_SERVICE_PROTOCOL, QJOURNAL_PROTOCOL
 
 CALL_MS = 1_000
 CHANGE_MS = 60_000
 POLL_S = 0.01
+_UNASSIGNED_ID = (1 << 32) - 1
+"""The id that Hadoop's client gives to a new policy: -1, without a sign."""
 
 
 async def namenode_state(address: Address, login: Login | None = None) -> str:
@@ -114,14 +117,26 @@ async def _missing_at(client: RpcClient, datanodes: int) -> str | None:
 
 async def create_homes(plan: ClusterPlan, users: Sequence[str]) -> None:
     """Gives each user a home directory, unless it exists. Raises HdfsdError."""
-    for client in _namenode_clients(plan):
-        try:
-            with suppress(StandbyError, LinkError):
-                for user in users:
-                    await _create_home(client, user)
-                return
-        finally:
-            await client.close()
+
+    async def create(client: RpcClient) -> None:
+        for user in users:
+            await _create_home(client, user)
+
+    await _at_active(plan, create)
+
+
+async def _at_active(plan: ClusterPlan, change: Callable[[RpcClient], Awaitable[None]]) -> None:
+    """Makes a repeatable change, and makes it again after a failover. Raises HdfsdError."""
+    end = time.monotonic() + CHANGE_MS / 1000
+    while time.monotonic() < end:
+        for client in _namenode_clients(plan):
+            try:
+                with suppress(StandbyError, RetriableError, LinkError):
+                    return await change(client)
+            finally:
+                await client.close()
+        await asyncio.sleep(POLL_S)
+    raise HdfsdError(f"no NameNode has been active for {CHANGE_MS // 1000} s")
 
 
 async def _create_home(client: RpcClient, user: str) -> None:
@@ -132,6 +147,35 @@ async def _create_home(client: RpcClient, user: str) -> None:
         await client.call("mkdirs", creation, deadline_ms=CHANGE_MS)
         change = client_namenode.SetOwnerRequestProto(src=path, username=user)
         await client.call("setOwner", change, deadline_ms=CHANGE_MS)
+
+
+async def set_erasure_coding(plan: ClusterPlan, path: str, layout: Layout | None) -> None:
+    """Defines and enables a policy if necessary, and sets it on a directory. Without a layout, the
+    directory's new files are replicated. Raises HdfsdError."""
+
+    async def change(client: RpcClient) -> None:
+        name = "replication" if layout is None else await _enable(client, layout)
+        request = erasure_coding.SetErasureCodingPolicyRequestProto(src=path, ecPolicyName=name)
+        await client.call("setErasureCodingPolicy", request, deadline_ms=CHANGE_MS)
+
+    await _at_active(plan, change)
+
+
+async def _enable(client: RpcClient, layout: Layout) -> str:
+    if layout not in BUILT_IN.values():
+        schema = hdfs.ECSchemaProto(
+            codecName=layout.codec, dataUnits=layout.data_units, parityUnits=layout.parity_units
+        )
+        policy = hdfs.ErasureCodingPolicyProto(
+            name=layout.name, schema=schema, cellSize=layout.cell_bytes, id=_UNASSIGNED_ID
+        )
+        addition = erasure_coding.AddErasureCodingPoliciesRequestProto(ecPolicies=[policy])
+        added = await client.call("addErasureCodingPolicies", addition, deadline_ms=CHANGE_MS)
+        if not added.responses[0].succeed:
+            raise HdfsdError(f"{layout.name} can't be added: {added.responses[0].errorMsg}")
+    request = erasure_coding.EnableErasureCodingPolicyRequestProto(ecPolicyName=layout.name)
+    await client.call("enableErasureCodingPolicy", request, deadline_ms=CHANGE_MS)
+    return layout.name
 
 
 def _namenode_clients(plan: ClusterPlan) -> list[RpcClient]:

@@ -15,6 +15,7 @@ from typing import Protocol, Self, cast
 from hdfsd.base.errors import ConfigError
 from hdfsd.injection.records import EXCLUSION_MS, Kind
 from hdfsd.minicluster.layout import ROLES
+from hdfsd.testing import replicas
 from hdfsd.testing.chaos_plan import ACTIVE, Step, steps, targets_by_kind
 from hdfsd.testing.control import Control
 from hdfsd.testing.daemon import Daemon
@@ -34,7 +35,6 @@ class Target(Protocol):
     @property
     def active(self) -> Daemon: ...
     def __getitem__(self, daemon_id: str) -> Daemon: ...
-    def holders(self, path: str) -> list[DataNode]: ...
     def wait_until_healthy(self) -> None: ...
     def failover(self) -> Daemon: ...
     def enter_safe_mode(self) -> Fault: ...
@@ -177,8 +177,8 @@ class Chaos:
 
     def _replicated_file(self, step: Step) -> str:
         path = _pick(list(self._files()), step.position, "no file has any data")
-        if len(self._cluster.holders(path)) < 2:
-            raise ClusterError(f"{path} has only one replica")
+        if not replicas.can_lose_one(self._control, path):
+            raise ClusterError(f"{path} has only one replica, or no spare unit")
         return path
 
     def _files(self) -> Iterator[str]:

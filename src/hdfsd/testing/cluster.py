@@ -49,7 +49,7 @@ class Cluster:
         self,
         *,
         namenodes: int = 2,
-        datanodes: int = 3,
+        datanodes: int | None = None,
         journalnodes: int = 3,
         volumes: int = 1,
         racks: int | Sequence[str] | None = None,
@@ -62,12 +62,15 @@ class Cluster:
         secure: bool = False,
         protection: str | None = None,
         kms: bool = False,
+        erasure_coding: str | None = None,
         options: Sequence[str] = (),
     ) -> None:
         """Describes a cluster without starting it.
 
         `racks` is a number of racks, or the rack of each DataNode. `storage_types` lists the types
-        of the volumes of all DataNodes, or has such a list for each DataNode.
+        of the volumes of all DataNodes, or has such a list for each DataNode. `erasure_coding` is
+        the policy for all files, such as `RS-3-2-1024k`. By default there are three `datanodes`, or
+        one for each unit of that policy.
 
         `settings` are keys of the site files. `faults` allows the faults that act inside of the
         daemons. A given `directory` is kept, and the default one is deleted by `close`. `timeout`
@@ -78,7 +81,8 @@ class Cluster:
         keys = {**CLIENT_SETTINGS, **(settings or {})}
         self._options = [
             f"--namenodes={namenodes}",
-            f"--datanodes={datanodes}",
+            *([] if datanodes is None else [f"--datanodes={datanodes}"]),
+            *([] if erasure_coding is None else [f"--erasure-coding={erasure_coding}"]),
             f"--journalnodes={journalnodes}",
             f"--volumes={volumes}",
             *([] if racks is None else [f"--racks={_listed(racks)}"]),
@@ -298,10 +302,18 @@ class Cluster:
 
         return self[self._control.wait_for("a standby NameNode", first_standby)]
 
-    def holders(self, path: str | os.PathLike[str], block: int = 0) -> list[DataNode]:
-        """Returns the DataNodes whose volumes have a finalized replica of a file's block."""
-        found = replicas.block_of(self._control, os.fspath(path), block)
+    def holders(
+        self, path: str | os.PathLike[str], block: int = 0, *, unit: int | None = None
+    ) -> list[DataNode]:
+        """Returns the DataNodes whose volumes have a finalized replica of a file's block. For a
+        striped file, those have any unit of the block group, or the one with the index `unit`."""
+        found = replicas.units_of(self._control, os.fspath(path), block, unit)
         return [node for node in self.datanodes if replicas.files_of(self._control, node.id, found)]
+
+    def set_erasure_coding(self, path: str | os.PathLike[str], policy: str | None) -> None:
+        """Gives a directory's new files a policy such as `RS-3-2-4k`, which is defined and enabled
+        if necessary. With None, they are replicated."""
+        namespace.set_policy(self._control, os.fspath(path), policy)
 
     def wait_for_active(self, timeout: float | None = None) -> Daemon:
         """Returns the active NameNode as soon as there is exactly one. Raises ClusterTimeout."""

@@ -13,7 +13,8 @@ from hdfsd.testing.fault import Fault
 
 
 class DataNode(Daemon):
-    """A DataNode. Volumes and blocks are numbered from 0."""
+    """A DataNode. Volumes and blocks are numbered from 0. In a striped file, a block is a block
+    group, and the DataNode's replica is its unit of that group."""
 
     @property
     def rack(self) -> str:

@@ -1,9 +1,11 @@
-"""Adapter. The calls to NameNodes and controllers that cause and heal faults of a whole cluster."""
+"""Adapter. The calls to NameNodes and controllers that change or disturb a whole cluster."""
 
 from __future__ import annotations
 
 from hdfsd.base.errors import HdfsdError
-from hdfsd.testing.control import Control
+from hdfsd.minicluster.hardware import layout_named
+from hdfsd.minicluster.readiness import set_erasure_coding
+from hdfsd.testing.control import Control, run
 from hdfsd.testing.errors import ClusterError, ClusterTimeout
 from hdfsd.wire.messages import client_namenode, ha_service, zkfc
 from hdfsd.wire.services import CLIENT_PROTOCOL, HA_SERVICE_PROTOCOL, ZKFC_PROTOCOL
@@ -31,6 +33,17 @@ def fail_over(control: Control, namenode_id: str) -> None:
     except ClusterTimeout as error:
         error.add_note(f"The last answer of {controller} was: {refusal}")
         raise
+
+
+def set_policy(control: Control, path: str, policy: str | None) -> None:
+    try:
+        layout = None if policy is None else layout_named(policy)
+        control.wait_for_active()
+        run(set_erasure_coding(control.plan, path, layout))
+    except ClusterError:
+        raise
+    except HdfsdError as error:
+        raise ClusterError(str(error)) from error
 
 
 def enter_safe_mode(control: Control) -> None:

@@ -4,34 +4,59 @@ from __future__ import annotations
 
 import os
 import shutil
+from collections.abc import Iterable
 from contextlib import suppress
+from copy import copy
+from itertools import product
 from pathlib import Path
 from typing import Any
 
 from hdfsd.base.ids import BlockId, GenStamp
 from hdfsd.datanode.replicas import layout
+from hdfsd.erasure.layout import Layout, layout_of
 from hdfsd.injection.records import FaultRecord, Kind
 from hdfsd.testing.control import Control
 from hdfsd.testing.errors import ClusterError
+from hdfsd.wire.integers import int64
 from hdfsd.wire.messages import client_namenode
 
 WHOLE_FILE = (1 << 63) - 1
 
 
-def block_of(control: Control, path: str, index: int) -> Any:
-    """Returns the ExtendedBlockProto of a file's block. Raises ClusterError."""
+def _located(control: Control, path: str, index: int) -> tuple[Any, Layout | None]:
     request = client_namenode.GetBlockLocationsRequestProto(src=path, offset=0, length=WHOLE_FILE)
-    blocks = control.call_active("getBlockLocations", request).locations.blocks
+    located = control.call_active("getBlockLocations", request).locations
+    blocks = located.blocks
     if not -len(blocks) <= index < len(blocks):
         raise ClusterError(f"{path} has {len(blocks)} blocks, so there is no block {index}")
-    return blocks[index].b
+    return blocks[index].b, layout_of(located.ecPolicy) if located.HasField("ecPolicy") else None
 
 
-def files_of(control: Control, daemon_id: str, block: Any) -> tuple[str, ...]:
-    """Returns the block file and the meta file of a DataNode's finalized replica, if it has one."""
-    block_id = BlockId(block.blockId)
-    names = layout.block_name(block_id), layout.meta_name(block_id, GenStamp(block.generationStamp))
-    for volume in control.plan.find(daemon_id).dirs:
+def _unit(group: Any, index: int) -> Any:
+    unit = copy(group)
+    unit.blockId += index
+    return unit
+
+
+def units_of(control: Control, path: str, index: int, unit: int | None = None) -> list[Any]:
+    """Returns the ExtendedBlockProto of a file's block, or those of all units of its block group,
+    or that of one `unit`. Raises ClusterError."""
+    block, coding = _located(control, path, index)
+    if coding is None:
+        if unit is not None:
+            raise ClusterError(f"{path} is not erasure-coded, so it has no units")
+        return [block]
+    if unit is not None and not 0 <= unit < coding.units:
+        raise ClusterError(f"{path} has the units 0 to {coding.units - 1}, not {unit}")
+    return [_unit(block, each) for each in range(coding.units) if unit in (None, each)]
+
+
+def files_of(control: Control, daemon_id: str, units: Iterable[Any]) -> tuple[str, ...]:
+    """Returns the block file and the meta file of the first of these blocks of which a DataNode has
+    a finalized replica, if there is one."""
+    for block, volume in product(units, control.plan.find(daemon_id).dirs):
+        block_id, stamp = BlockId(int64(block.blockId)), GenStamp(block.generationStamp)
+        names = layout.block_name(block_id), layout.meta_name(block_id, stamp)
         pool = Path(volume, layout.CURRENT, block.poolId, layout.CURRENT)
         files = [pool / layout.FINALIZED / layout.subdirs(block_id) / name for name in names]
         if all(file.exists() for file in files):
@@ -39,9 +64,20 @@ def files_of(control: Control, daemon_id: str, block: Any) -> tuple[str, ...]:
     return ()
 
 
+def can_lose_one(control: Control, path: str) -> bool:
+    """Returns whether a file's first block stays readable without any one replica or unit."""
+    block, coding = _located(control, path, 0)
+    nodes = [node.id for node in control.plan.of_role("datanode")]
+    if coding is None:
+        return sum(bool(files_of(control, node, [block])) for node in nodes) > 1
+    units = [_unit(block, index) for index in coding.stored_indices(block.numBytes)]
+    stored = sum(any(files_of(control, node, [unit]) for node in nodes) for unit in units)
+    return stored > coding.used_data_units(block.numBytes)
+
+
 def describe(control: Control, kind: Kind, daemon_id: str, path: str, index: int) -> FaultRecord:
     """Returns the record for damage to a replica. Raises ClusterError if there is no replica."""
-    files = files_of(control, daemon_id, block_of(control, path, index))
+    files = files_of(control, daemon_id, units_of(control, path, index))
     if not files:
         raise ClusterError(f"{daemon_id} has no finalized replica of block {index} of {path}")
     if any(record.local_paths == files for record in control.ledger.read().values()):

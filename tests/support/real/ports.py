@@ -17,7 +17,7 @@ from hdfsd.minicluster.processes import is_free
 HOST = "127.0.0.1"
 PORT_FIRST, PORT_END = 10_000, 20_000
 """Below the ports that `hdfsd cluster up` chooses by itself, and those of outgoing connections."""
-BLOCK = 48
+BLOCK = 64
 """The number of ports for one cluster."""
 POSITION = Path(tempfile.gettempdir(), f"hdfsd-test-ports-{os.getuid()}")
 

@@ -3,7 +3,8 @@ from __future__ import annotations
 import pytest
 
 from hdfsd.base.errors import ConfigError
-from hdfsd.minicluster.hardware import racks_of, volume_types_of
+from hdfsd.erasure.layout import BUILT_IN, Layout
+from hdfsd.minicluster.hardware import layout_named, racks_of, volume_types_of
 from hdfsd.minicluster.layout import ClusterOptions, ClusterPlan, plan, port_names
 from hdfsd.minicluster.site_files import own_site, site_files
 
@@ -51,3 +52,23 @@ def test_the_files_of_such_a_cluster(directory: str, start: str) -> None:
     data = f"{start and 'file://'}{start}data/dn1"
     volumes = own_site(made, made.find("dn1"))["dfs.datanode.data.dir"]
     assert volumes == f"[SSD]{data}/volume1,{data}/volume2"
+
+
+def test_policies_by_name() -> None:
+    assert [layout_named(layout.name) for layout in BUILT_IN.values()] == [*BUILT_IN.values()]
+    assert layout_named(" rs-3-2-4K") == Layout("rs", 3, 2, 4096)
+    assert layout_named("RS-10-4") == BUILT_IN[5]
+
+
+@pytest.mark.parametrize(
+    ("name", "cause"),
+    [
+        ("RS_6_3", "as in RS-6-3-1024k"),
+        ("RS-6-3-0k", "may be 0"),
+        ("RS-14-3", "at most 16 units"),
+        ("XOR-2-2", "only one parity unit"),
+    ],
+)
+def test_impossible_policies(name: str, cause: str) -> None:
+    with pytest.raises(ConfigError, match=cause):
+        layout_named(name)

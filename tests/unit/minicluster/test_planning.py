@@ -79,3 +79,13 @@ def test_an_address_of_another_machine(tmp_path: Path, monkeypatch: pytest.Monke
     monkeypatch.setattr(planning, "is_local_host", lambda host: False)
     with pytest.raises(ConfigError, match="this machine has no such address"):
         planned(tmp_path, bind="192.0.2.1")
+
+
+def test_a_policy_decides_the_default_number_of_datanodes(tmp_path: Path) -> None:
+    with pytest.raises(ConfigError, match="at least 10 DataNodes, and 14 for all of its parity"):
+        planned(tmp_path, erasure_coding="RS-10-4-1024k", datanodes=9)
+    assert planned(tmp_path, erasure_coding="RS-3-2-1024k").plan.options.datanodes == 5
+    assert planned(tmp_path).plan.options.erasure_coding is None
+    assert planned(tmp_path, erasure_coding="XOR-2-1-1024k").plan.options.datanodes == 5
+    with pytest.raises(ConfigError, match=r"at least 6 DataNodes, .*: the cluster has 5"):
+        planned(tmp_path, erasure_coding="RS-6-3-1024k")
