@@ -3,6 +3,9 @@
 One row of packed columns per block: about 60 bytes, including replicas (three storages in the row,
 further ones in a side table). Rows are internal to this package. A row is reused after its block is
 removed, so anything that outlives a call must store block ids.
+
+A block group has a row without replicas, followed by one row for each unit. A unit is a block with
+a replication of 1, whose file, state, generation stamp and length follow from those of its group.
 """
 
 from __future__ import annotations
@@ -17,6 +20,7 @@ from hdfsd.base import native
 from hdfsd.base.errors import ensure
 from hdfsd.base.ids import FIRST_BLOCK_ID, Block, BlockId, GenStamp, InodeId
 from hdfsd.blocks.datanodes import DataNode, Storage
+from hdfsd.erasure.layout import Layout, group_id, unit_index
 from hdfsd.wire.replica_state import ReplicaState
 from hdfsd.wire.storage_policies import HOT, BlockStoragePolicy
 
@@ -29,7 +33,10 @@ SEQUENTIAL_END = FIRST_BLOCK_ID + (1 << 40)
 looked up in a dict."""
 NO_ROW = -1
 SAFE = 0x80
-"""The flag in the column of states which says that the block counts as safe."""
+"""The flag in the column of states which says that the block counts as safe. On a unit, it
+says that the unit is not empty and has a good replica."""
+UNIT = 0x40
+"""The flag in the column of states for the row of a unit."""
 STATE = 0x0F
 
 
@@ -80,6 +87,8 @@ class WrittenReplica:
     chosen_primary: bool = False
     reported: bool = False
     """False while the replica is only expected on its DataNode."""
+    length: int = 0
+    """The length in its last report."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -115,7 +124,7 @@ class UnderConstruction:
     """False if no file or snapshot has the block `copy_of`, which is then removed together with
     this data."""
 
-    def note(self, storage: Storage, gen_stamp: int, state: int) -> None:
+    def note(self, storage: Storage, gen_stamp: int, state: int, length: int = 0) -> None:
         """Records a reported replica; only the last report of each node counts
         (addReplicaIfNotPresent). An RBW report with an older stamp is late and changes nothing: a
         pipeline has its new stamp before the NameNode learns of its members."""
@@ -123,9 +132,11 @@ class UnderConstruction:
             if replica.storage.node is storage.node:
                 if gen_stamp >= replica.gen_stamp or state != ReplicaState.RBW:
                     replica.storage, replica.gen_stamp, replica.state = storage, gen_stamp, state
-                    replica.reported = True
+                    replica.reported, replica.length = True, length
                 return
-        self.replicas.append(WrittenReplica(storage, gen_stamp, state, reported=True))
+        self.replicas.append(
+            WrittenReplica(storage, gen_stamp, state, reported=True, length=length)
+        )
 
     def drop_outdated(self, gen_stamp: int, *, keeps_newer: bool = False) -> None:
         """Moves replicas with an older stamp to `outdated` (getStaleReplicas). Replicas with a
@@ -183,6 +194,15 @@ class BlockMap:
         self._pages: dict[int, array[int]] = {}
         self._page_counts: dict[int, int] = {}
         self._others: dict[int, int] = {}
+        self.layouts: dict[int, Layout] = {}
+        """The layout of each block group, by row."""
+        self._free_groups: dict[int, list[int]] = {}
+        """The rows of removed groups, by the number of unit rows that follow them."""
+        self._uncounted = 0
+        """The number of rows of units and of removed groups."""
+        self._corrupt_units: dict[int, set[int]] = {}
+        """The rows of the units in `corrupt`, by the row of their group."""
+        self._corrupt_unit_count = 0
         self.corrupt: dict[int, dict[int, CorruptMark]] = {}
         """The replicas that are known to be corrupt, by row and storage index."""
         self.open: dict[int, UnderConstruction] = {}
@@ -194,7 +214,16 @@ class BlockMap:
         self.safe_count = 0
 
     def __len__(self) -> int:
-        return len(self._ids) - len(self._free)
+        return len(self._ids) - len(self._free) - self._uncounted
+
+    @property
+    def corrupt_count(self) -> int:
+        """The number of blocks and groups that have a corrupt replica."""
+        return len(self.corrupt) - self._corrupt_unit_count + self.corrupt_group_count
+
+    @property
+    def corrupt_group_count(self) -> int:
+        return len(self._corrupt_units)
 
     # --- rows ----------------------------------------------------------------------------------
 
@@ -205,6 +234,18 @@ class BlockMap:
             return page[block_id & PAGE_MASK] - 1 if page is not None else NO_ROW
         return self._others.get(block_id, NO_ROW)
 
+    def replica_row(self, block_id: int) -> int:
+        """Works like `row` for the id of a replica, which may be that of a unit. A block with a
+        random id may lie among the ids of a group, so the exact id comes first."""
+        if FIRST_BLOCK_ID <= block_id < SEQUENTIAL_END:
+            page = self._pages.get(block_id >> PAGE_BITS)
+            return page[block_id & PAGE_MASK] - 1 if page is not None else NO_ROW
+        row = self._others.get(block_id, NO_ROW)
+        if row != NO_ROW and row not in self.layouts:
+            return row
+        units = self.unit_rows(self._others.get(group_id(block_id), NO_ROW))
+        return units[unit_index(block_id)] if unit_index(block_id) < len(units) else NO_ROW
+
     def require_row(self, block_id: int) -> int:
         """Returns the row of a block. Raises KeyError if the block is not in the map."""
         row = self.row(block_id)
@@ -213,7 +254,8 @@ class BlockMap:
         return row
 
     def rows(self) -> Iterator[int]:
-        """Yields all rows in use. Rows may be added (these may be missed) or removed meanwhile."""
+        """Yields the rows of all blocks and groups. Rows may be added (these may be missed) or
+        removed meanwhile."""
         for row in range(len(self._ids)):
             if self._inodes[row]:
                 yield row
@@ -288,9 +330,7 @@ class BlockMap:
             start = end
 
     def remove(self, row: int) -> None:
-        """Removes the block and all of its replicas."""
-        for storage in self.holders(row):
-            storage.rows.discard(row)
+        """Removes the block or group, and all of its replicas."""
         flags = self._states[row]
         if flags & STATE == BlockState.COMPLETE:
             self.complete_count -= 1
@@ -298,13 +338,21 @@ class BlockMap:
             self.safe_count -= 1
         self._unindex(self._ids[row])
         self._inodes[row] = 0
+        self._clear(row)
+        if row in self.layouts:
+            self._remove_units(row)
+        else:
+            self._free.append(row)
+
+    def _clear(self, row: int) -> None:
+        for storage in self.holders(row):
+            storage.rows.discard(row)
         self._states[row] = 0
         for slot in range(row * WIDTH, row * WIDTH + WIDTH):
             self._slots[slot] = 0
         self._extra.pop(row, None)
         self.corrupt.pop(row, None)
         self.open.pop(row, None)
-        self._free.append(row)
 
     def _index(self, block_id: int, row: int) -> None:
         if not FIRST_BLOCK_ID <= block_id < SEQUENTIAL_END:
@@ -337,6 +385,81 @@ class BlockMap:
         else:
             del self._pages[number], self._page_counts[number]
 
+    # --- groups --------------------------------------------------------------------------------
+
+    def add_group(self, inode_id: InodeId, group: Block, layout: Layout, state: BlockState) -> int:
+        """Adds the rows of a group and of its units. Raises InvariantBroken when the id is already
+        there."""
+        ensure("B1", self.row(group.block_id) == NO_ROW, f"{group} is in the map already")
+        if free := self._free_groups.get(layout.units):
+            row = free.pop()
+        else:
+            row, count = len(self._ids), layout.units + 1
+            for column in (self._ids, self._stamps, self._lengths, self._inodes, self._replication):
+                column.frombytes(bytes(column.itemsize * count))
+            self._states.extend(bytes(count))
+            self._slots.extend((0,) * (WIDTH * count))
+            self._uncounted += count
+        self._uncounted -= 1
+        self.layouts[row] = layout
+        self._ids[row], self._inodes[row] = group.block_id, inode_id
+        self._states[row] = BlockState.UNDER_CONSTRUCTION
+        self._index(group.block_id, row)
+        for unit_id, unit in enumerate(self.unit_rows(row), group.block_id):
+            self._ids[unit], self._replication[unit], self._states[unit] = unit_id, 1, UNIT
+        self.set_block(row, group)
+        self.set_state(row, state)
+        return row
+
+    def layout(self, row: int) -> Layout | None:
+        """Returns the layout of a group, and None for any other row."""
+        return self.layouts.get(row)
+
+    def unit_rows(self, row: int) -> range:
+        """Returns the rows of a group's units by index, and none for any other row."""
+        layout = self.layouts.get(row)
+        return range(row + 1, row + 1 + (layout.units if layout else 0))
+
+    def parts(self, row: int) -> Sequence[int]:
+        """Returns the rows that have the replicas: the units of a group, or the row itself."""
+        return self.unit_rows(row) if row in self.layouts else (row,)
+
+    def is_unit(self, row: int) -> bool:
+        return self._states[row] & UNIT != 0
+
+    def owner(self, row: int) -> int:
+        """Returns the row of a unit's group, and any other row itself."""
+        return row - 1 - unit_index(self._ids[row]) if self._states[row] & UNIT else row
+
+    def _remove_units(self, row: int) -> None:
+        for unit in self.unit_rows(row):
+            self._clear(unit)
+        self._corrupt_unit_count -= len(self._corrupt_units.pop(row, ()))
+        self._free_groups.setdefault(self.layouts.pop(row).units, []).append(row)
+        self._uncounted += 1
+
+    def _resize_units(self, row: int) -> None:
+        layout, length, stored = self.layouts[row], self._lengths[row], 0
+        for index, unit in enumerate(self.unit_rows(row)):
+            self._lengths[unit] = layout.unit_bytes(length, index)
+            self._stamps[unit] = self._stamps[row]
+            self._flag_unit(unit)
+            stored += self._lengths[unit] > 0
+        self._replication[row] = stored
+        self._recount(row)
+
+    def _flag_unit(self, row: int) -> None:
+        is_live = self._lengths[row] > 0 and self.live_count(row) > 0
+        self._states[row] = self._states[row] & ~SAFE | (SAFE if is_live else 0)
+
+    def _count_corrupt_unit(self, row: int) -> None:
+        """Call this when a unit has got its first corrupt replica, or lost its last one."""
+        units = self._corrupt_units.setdefault(self.owner(row), set())
+        units ^= {row}
+        self._corrupt_unit_count += 1 if row in units else -1
+        if not units:
+            del self._corrupt_units[self.owner(row)]
+
     # --- columns -------------------------------------------------------------------------------
 
     def tables(self) -> tuple[object, ...]:
@@ -357,14 +480,14 @@ class BlockMap:
         return self._lengths[row]
 
     def inode_id(self, row: int) -> InodeId:
-        return InodeId(self._inodes[row])
+        return InodeId(self._inodes[row] or self._inodes[self.owner(row)])
 
     def policy(self, row: int) -> BlockStoragePolicy:
         """Returns the storage policy that applies to the block now."""
-        return self.policy_of_file(InodeId(self._inodes[row]))
+        return self.policy_of_file(InodeId(self._inodes[row] or self.inode_id(row)))
 
     def replication(self, row: int) -> int:
-        """Returns the expected number of replicas."""
+        """Returns the expected number of replicas, or of a group's units that are not empty."""
         return self._replication[row]
 
     def state(self, row: int) -> BlockState:
@@ -376,12 +499,15 @@ class BlockMap:
     def set_block(self, row: int, block: Block) -> None:
         """Sets length and generation stamp."""
         self._lengths[row], self._stamps[row] = block.num_bytes, block.gen_stamp
+        if row in self.layouts:
+            self._resize_units(row)
 
     def set_inode(self, row: int, inode_id: InodeId) -> None:
         self._inodes[row] = inode_id
 
     def set_replication(self, row: int, replication: int) -> None:
-        self._replication[row] = replication
+        if row not in self.layouts:
+            self._replication[row] = replication
 
     def set_state(self, row: int, state: BlockState) -> None:
         """Sets the state of a block. COMPLETE drops the data about construction; every other state
@@ -394,6 +520,13 @@ class BlockMap:
         else:
             self.open.setdefault(row, UnderConstruction())
             self.complete_count -= was_complete
+        if row in self.layouts:
+            for unit in self.unit_rows(row):
+                self._states[unit] = (self._states[unit] & ~STATE) | state
+                if state == BlockState.COMPLETE:
+                    self.open.pop(unit, None)
+                else:
+                    self.open.setdefault(unit, UnderConstruction())
         self._recount(row)
 
     # --- replicas ------------------------------------------------------------------------------
@@ -417,6 +550,24 @@ class BlockMap:
         if row in self.corrupt:
             count -= len(self.corrupt[row])
         return count
+
+    def has_minimum(self, row: int, minimum: int) -> bool:
+        """Returns whether a block has `minimum` good replicas. A group, or that of a unit, needs as
+        many different units as it has data units that are not empty."""
+        if self._states[row] & UNIT:
+            row = self.owner(row)
+        elif row not in self.layouts:
+            return self.live_count(row) >= minimum
+        live = sum(self._states[unit] >= SAFE for unit in self.unit_rows(row))
+        return live >= self.layouts[row].used_data_units(self._lengths[row])
+
+    def expected(self, row: int) -> list[Storage]:
+        """Returns the storages on which an incomplete block is being written, or the holders of a
+        complete one."""
+        construction = self.open.get(row)
+        if construction is None:
+            return self.holders(row)
+        return [replica.storage for replica in construction.replicas]
 
     def good_holders(self, row: int) -> list[Storage]:
         """Returns the storages with a finalized replica that is not known to be corrupt."""
@@ -470,6 +621,8 @@ class BlockMap:
         """Marks a replica as corrupt, so that it no longer counts as live. The storage must have
         the replica."""
         ensure("B2", row in storage.rows, f"no replica of row {row} on {storage}")
+        if row not in self.corrupt and self.is_unit(row):
+            self._count_corrupt_unit(row)
         self.corrupt.setdefault(row, {})[storage.index] = mark
         self._recount(row)
 
@@ -494,6 +647,8 @@ class BlockMap:
         marks = self.corrupt.get(row)
         if marks is not None and marks.pop(index, None) is not None and not marks:
             del self.corrupt[row]
+            if self.is_unit(row):
+                self._count_corrupt_unit(row)
 
     def _add_holder(self, row: int, index: int) -> None:
         for slot in range(row * WIDTH, row * WIDTH + WIDTH):
@@ -519,7 +674,15 @@ class BlockMap:
 
     def _recount(self, row: int) -> None:
         flags = self._states[row]
-        safe = flags & STATE == 0 and self.live_count(row) >= self._safe_replication
+        if flags & UNIT:
+            self._flag_unit(row)
+            if flags != self._states[row]:
+                self._recount(self.owner(row))
+            return
+        if row in self.layouts:
+            safe = flags & STATE == 0 and self.has_minimum(row, self._safe_replication)
+        else:
+            safe = flags & STATE == 0 and self.live_count(row) >= self._safe_replication
         if safe != bool(flags & SAFE):
             self._states[row] = flags ^ SAFE
             self.safe_count += 1 if safe else -1

@@ -29,6 +29,10 @@ EXCLUSION_MS = 600_000
 """How long clients avoid a DataNode that has failed them, by default."""
 SCHEDULED_ROLL_MS = 600_000
 """Scheduled writes that are never reported are dropped after one to two of these intervals."""
+MAINTENANCE = (
+    hdfs.DatanodeInfoProto.ENTERING_MAINTENANCE,
+    hdfs.DatanodeInfoProto.IN_MAINTENANCE,
+)
 
 
 class Storage:
@@ -120,6 +124,17 @@ class Transfer:
     targets: tuple[Storage, ...]
 
 
+@dataclass(frozen=True, slots=True)
+class Reconstruction:
+    """The units of a block group that a node must compute from others."""
+
+    group_id: BlockId
+    sources: Mapping[int, DataNode]
+    """The node to read each unit from, by index, in the order of preference."""
+    targets: Mapping[int, Storage]
+    """The storage for each new unit, by index."""
+
+
 class DataNode:
     """One registered DataNode: identity, statistics, and the work that waits for its heartbeat."""
 
@@ -151,6 +166,7 @@ class DataNode:
         "location",
         "must_register",
         "placed",
+        "reconstructions",
         "recoveries",
         "registrations",
         "report_asked",
@@ -216,6 +232,7 @@ class DataNode:
         self.scheduled_now, self.scheduled_then = _per_type(), _per_type()
         self.scheduled_rolled_ms = 0
         self.transfers: deque[Transfer] = deque()
+        self.reconstructions: deque[Reconstruction] = deque()
         self.info: hdfs.DatanodeInfoProto | None = None
         """The node's description for clients, as of its last heartbeat; None until it is needed."""
         self.recoveries: dict[BlockId, None] = {}
@@ -295,6 +312,7 @@ class DataNode:
     def cancel_work(self) -> list[PagedDict[Deletion]]:
         """Cancels all work. Returns the deletions, because the caller has to free them in steps."""
         self.transfers.clear()
+        self.reconstructions.clear()
         self.recoveries.clear()
         self.scheduled_now, self.scheduled_then = _per_type(), _per_type()
         return self.invalidate.take_all()
@@ -580,13 +598,15 @@ class DataNodeRegistry:
     def select(self, node_uuids: Sequence[str], storage_ids: Sequence[str]) -> list[Storage]:
         """Returns the storages of these pairs of ids in order, and leaves out unknown pairs
         (DatanodeManager.getDatanodeStorageInfos)."""
-        found = []
-        for node_uuid, storage_id in zip(node_uuids, storage_ids):
-            node = self._nodes.get(node_uuid)
-            storage = node.storages.get(storage_id) if node else None
-            if storage is not None:
-                found.append(storage)
-        return found
+        return list(filter(None, self.select_with_gaps(node_uuids, storage_ids)))
+
+    def select_with_gaps(
+        self, node_uuids: Sequence[str], storage_ids: Sequence[str]
+    ) -> list[Storage | None]:
+        """Works like `select`, but has None for an unknown pair. In a list for a block group, the
+        position is the index of the unit."""
+        nodes = map(self._nodes.get, node_uuids)
+        return [node.storages.get(one) if node else None for node, one in zip(nodes, storage_ids)]
 
 
 def _per_type() -> list[int]:

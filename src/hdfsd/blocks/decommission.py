@@ -264,13 +264,13 @@ class Decommission:
 
     def _check_block(self, node: DataNode, block_id: BlockId, leaving: Leaving) -> None:
         """Adds the block to `leaving` if it lacks copies."""
-        row = self._blocks.row(block_id)
+        row = self._blocks.replica_row(block_id)
         if row == NO_ROW:
             return
         counts = self._redundancy.counts(row)
         if self._lacks_copies(node, row, counts):
             leaving.blocks.append(block_id)
-            leaving.without_others += not counts.live
+            leaving.without_others += not (counts.live or self._has_enough_units(row))
             leaving.in_open_files += not self._blocks.is_complete(row)
 
     def _lacks_copies(self, node: DataNode, row: int, counts: ReplicaCounts) -> bool:
@@ -279,12 +279,22 @@ class Decommission:
         live, replication = counts.live, self._blocks.replication(row)
         if not self._blocks.is_complete(row):
             return self._staying_writers(row) < self._settings.replication_min
-        if node.admin_state == _States.ENTERING_MAINTENANCE:
+        returns = node.admin_state == _States.ENTERING_MAINTENANCE
+        if self._blocks.is_unit(row):
+            return self._redundancy.groups.holds_back(row, returns=returns)
+        if returns:
             return live < min(replication, self._settings.maintenance_min)
         wanted = self._redundancy.wanted(row, counts)
         if live >= wanted:
             return self._redundancy.is_misplaced_without(row, node)
         return live < self._settings.default_replication
+
+    def _has_enough_units(self, row: int) -> bool:
+        """Returns whether the row is a unit of a group that is readable without leaving nodes."""
+        if not (self._blocks.is_unit(row) and self._blocks.is_complete(row)):
+            return False
+        census = self._redundancy.census(self._blocks.owner(row))
+        return census.live >= census.needed
 
     def _staying_writers(self, row: int) -> int:
         """Counts the DataNodes that stay and are known to have a block under construction. Hadoop
@@ -299,7 +309,7 @@ class Decommission:
     def blocking_files(self) -> frozenset[InodeId]:
         """Returns the files with blocks that keep a DataNode from leaving."""
         rows = (
-            self._blocks.row(block_id)
+            self._blocks.replica_row(block_id)
             for leaving in self._waiting.values()
             for block_id in leaving.blocks
         )

@@ -12,6 +12,9 @@ Deletion = tuple[int, GenStamp, int]
 """The length and generation stamp of a replica, and the time of the decision to delete it. The
 garbage collector does not track tuples of numbers; three million objects would block the event loop
 for a quarter of a second."""
+UNIT_IDS_END = -(1 << 63) + (1 << 44)
+"""The end of the ids of block groups, which count up from the lowest id. Hardly any random id of
+an old block is so low."""
 
 
 class Deletions:
@@ -30,6 +33,11 @@ class Deletions:
 
     def __len__(self) -> int:
         return sum(map(len, self._queues))
+
+    @property
+    def unit_count(self) -> int:
+        """The number of deletions of units of block groups."""
+        return sum(queue.count_below(UNIT_IDS_END) for queue in self._queues)
 
     def ids(self) -> list[BlockId]:
         return [BlockId(block_id) for queue in self._queues for block_id in queue]

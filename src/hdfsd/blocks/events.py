@@ -49,6 +49,9 @@ NODE_WAITS = Kind(
 BLOCK_MISSING = Kind(
     "blk_{} is missing: it has no good replica", "missing blocks", BLOCKS_MAX, True
 )
+GROUP_MISSING = Kind(
+    "blk_{} is missing: too few of its units are left", "missing block groups", BLOCKS_MAX, True
+)
 REPLICA_CORRUPT = Kind(
     "the replica of {} on {} is corrupt: {}", "corrupt replicas", BLOCKS_MAX, True
 )

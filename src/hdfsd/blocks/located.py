@@ -179,6 +179,9 @@ class BlockRecovery:
     truncate_to: int | None
     result_id: BlockId
     """The id of the resulting block, which is another one when a truncation copies the block."""
+    indices: bytes = b""
+    """The index of the unit on each storage, for a block group."""
+    policy: hdfs.ErasureCodingPolicyProto | None = None
 
 
 _Command = datanode.DatanodeCommandProto
@@ -248,6 +251,8 @@ def recovery_command(work: Sequence[BlockRecovery], pool: str) -> datanode.Datan
         recovering = hdfs_server.RecoveringBlockProto(
             newGenStamp=task.recovery_id,
             block=located_block(task.block, pool, 0, task.storages),
+            blockIndices=task.indices or None,
+            ecPolicy=task.policy,
         )
         if task.truncate_to is not None:
             cut = Block(task.result_id, task.truncate_to, task.recovery_id)

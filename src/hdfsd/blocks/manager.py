@@ -136,6 +136,7 @@ class BlockManager:
         )
         self.heartbeats = Heartbeats(
             pool=pool,
+            blocks=blocks,
             datanodes=datanodes,
             redundancy=redundancy,
             decommission=decommission,

@@ -13,7 +13,8 @@ from hdfsd.blocks.blockmap import NO_ROW
 from hdfsd.blocks.datanodes import DEFAULT_RACK, DataNode, Storage
 from hdfsd.blocks.located import node_info
 from hdfsd.blocks.manager import BlockManager
-from hdfsd.blocks.redundancy import MAINTENANCE
+from hdfsd.blocks.redundancy import MAINTENANCE, ReplicaCounts
+from hdfsd.blocks.striped.census import Census
 from hdfsd.wire.messages import hdfs
 
 STEP_LINES = 1_000
@@ -76,17 +77,17 @@ class MetaSave:
         self.lines += [_node_line(node) for node in sorted(nodes, key=lambda node: node.uuid)]
 
     def _name(self, block_id: BlockId) -> str:
-        row = self._blocks.blocks.row(block_id)
+        row = self._blocks.blocks.replica_row(block_id)
         return f"blk_{block_id}" if row == NO_ROW else str(self._blocks.blocks.block(row))
 
     def _blocks_of(self, block_ids: Iterable[BlockId]) -> Lines:
         chars = 0
         for number, block_id in enumerate(block_ids, 1):
-            row = self._blocks.blocks.row(block_id)
+            row = self._blocks.blocks.replica_row(block_id)
             if row == NO_ROW:
                 self.lines.append(f"Block blk_{block_id} is Null")
             else:
-                self.lines.append(self._block_line(row))
+                self.lines.append(self._block_line(self._blocks.blocks.owner(row)))
             chars += len(self.lines[-1])
             if number % STEP_LINES == 0 or chars >= STEP_CHARS:
                 chars = 0
@@ -95,10 +96,18 @@ class MetaSave:
     def _block_line(self, row: int) -> str:
         """Describes a block as BlockManager.dumpBlockMeta does."""
         blocks = self._blocks.blocks
-        counts = self._blocks.redundancy.counts(row)
-        gone = counts.leaving - counts.maintained
-        lost = "" if counts.live + gone else " MISSING"
-        holders = "".join(f" {self._holder(row, storage)} : " for storage in blocks.holders(row))
+        if row in blocks.layouts:
+            census = self._blocks.redundancy.census(row)
+            counts, is_lost = _counts_of(census), census.is_lost
+        else:
+            counts = self._blocks.redundancy.counts(row)
+            is_lost = not counts.live + counts.leaving - counts.maintained
+        gone, lost = counts.leaving - counts.maintained, " MISSING" if is_lost else ""
+        holders = "".join(
+            f" {self._holder(part, storage)} : "
+            for part in blocks.parts(row)
+            for storage in blocks.holders(part)
+        )
         return (
             f"{self._path_of(blocks.inode_id(row))}: {blocks.block(row)}{lost} (replicas:"
             f" live: {counts.live} decommissioning and decommissioned: {gone}"
@@ -140,6 +149,18 @@ class MetaSave:
                     )
             if number % STEP_LINES == 0:
                 yield
+
+
+def _counts_of(census: Census) -> ReplicaCounts:
+    """Returns the counts of a group, in which only different units are live."""
+    units = census.units
+    return ReplicaCounts(
+        live=census.live,
+        leaving=sum(len(unit.leaving) + len(unit.maintained) for unit in units),
+        maintained=sum(len(unit.maintained) for unit in units),
+        corrupt=sum(len(unit.corrupt) for unit in units),
+        excess=sum(len(unit.surplus) for unit in units),
+    )
 
 
 def _node_line(node: DataNode) -> str:

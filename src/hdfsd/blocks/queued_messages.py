@@ -38,6 +38,8 @@ class QueuedMessages:
         self.count = 0
         self.size_bytes = 0
         """The total size of the queued replicas."""
+        self.unit_bytes = 0
+        """The part of that size in units of block groups."""
         self.last_number = 0
         self._is_closed = False
 
@@ -62,6 +64,8 @@ class QueuedMessages:
         messages[storage.index] = message
         self.count += 1
         self.size_bytes += message.size_bytes
+        if block.block_id < 0:
+            self.unit_bytes += message.size_bytes
 
     def drop(self, storage: Storage, block_id: BlockId) -> None:
         """Drops the storage's queued message, because a newer one has been processed."""
@@ -70,6 +74,8 @@ class QueuedMessages:
         if message is not None:
             self.count -= 1
             self.size_bytes -= message.size_bytes
+            if block_id < 0:
+                self.unit_bytes -= message.size_bytes
             if not messages:
                 del self._by_block[block_id]
 
@@ -84,13 +90,16 @@ class QueuedMessages:
     def take(self, block_id: BlockId) -> list[QueuedMessage]:
         messages = list(self._by_block.pop(block_id, {}).values())
         self.count -= len(messages)
-        self.size_bytes -= sum(message.size_bytes for message in messages)
+        size_bytes = sum(message.size_bytes for message in messages)
+        self.size_bytes -= size_bytes
+        if block_id < 0:
+            self.unit_bytes -= size_bytes
         return messages
 
     def take_all(self) -> list[QueuedMessage]:
         taken = [message for messages in self._by_block.values() for message in messages.values()]
         self._by_block.clear()
-        self.count = self.size_bytes = 0
+        self.count = self.size_bytes = self.unit_bytes = 0
         return taken
 
     def forget(self, node: DataNode) -> None:

@@ -14,4 +14,4 @@ def copy_to_another_rack(manager: BlockManager, block_id: BlockId) -> bool:
     if row == NO_ROW or not manager.lifecycle.sends_commands:
         return False
     manager.redundancy.evaluate(row)
-    return manager.blocks.live_count(row) > 0 and manager.redundancy.is_misplaced(row)
+    return manager.blocks.has_minimum(row, 1) and manager.redundancy.is_misplaced(row)

@@ -14,7 +14,7 @@ from dataclasses import replace
 
 from hdfsd.base import native
 from hdfsd.base.errors import UnregisteredNode
-from hdfsd.base.ids import Block, BlockId, GenStamp, is_legacy, is_striped
+from hdfsd.base.ids import Block, BlockId, GenStamp, is_legacy
 from hdfsd.blocks.blockmap import (
     BEING_WRITTEN,
     NO_ROW,
@@ -29,6 +29,7 @@ from hdfsd.blocks.queued_messages import QueuedMessage, QueuedMessages
 from hdfsd.blocks.redundancy import Redundancy
 from hdfsd.blocks.reports import replicas_of
 from hdfsd.blocks.rowset import RowSet
+from hdfsd.erasure.layout import group_id
 from hdfsd.wire.messages import datanode
 from hdfsd.wire.replica_state import ReplicaState
 
@@ -52,6 +53,8 @@ class Reconciler:
         """The highest generation stamp of the edits applied."""
         self.block_id_seen = 0
         """The highest block id of the edits applied, except random ones."""
+        self.group_id_seen = -(1 << 63)
+        """The highest id of a block group in the edits applied."""
         self.legacy_limit = GenStamp(0)
         """The generation stamp below which blocks have random ids (Hadoop 1)."""
         self.accepts_loss = False
@@ -71,17 +74,14 @@ class Reconciler:
         self, storage: Storage, block: Block, state: int, delete_hint: DataNode | None = None
     ) -> None:
         """Processes the report that a storage has this replica in this state."""
-        row = self._blocks.row(block.block_id)
+        row = self._blocks.replica_row(block.block_id)
         if row != NO_ROW and storage.scan is not None:
             storage.scan.add(row)
         if self._must_wait(block, row):
             self.queued_messages.add(storage, block, state)
             return
         if row == NO_ROW:
-            # The map has the block group of an erasure-coded file under another id, or none, when
-            # this NameNode was made active by mistake.
-            if not is_striped(block, self.legacy_limit):
-                self._redundancy.invalidate(storage.node, block)
+            self._redundancy.invalidate(storage.node, block)
             return
         if self._redundancy.is_invalidated(storage.node, block):
             return
@@ -94,7 +94,7 @@ class Reconciler:
             self._redundancy.mark_corrupt(row, storage, block, bad)
         elif self._is_being_written(row, state):
             construction = self._blocks.open[row]
-            construction.note(storage, block.gen_stamp, state)
+            construction.note(storage, block.gen_stamp, state, block.num_bytes)
             construction.drop_outdated(self._blocks.gen_stamp(row), keeps_newer=True)
             if state == ReplicaState.FINALIZED:
                 self.store(row, storage, delete_hint)
@@ -109,14 +109,14 @@ class Reconciler:
     ) -> None:
         """Call this when a replica has just been finalized (incremental report)."""
         storage.node.block_arrived(storage.storage_type)
-        row = self._blocks.row(block.block_id)
+        row = self._blocks.replica_row(block.block_id)
         if row != NO_ROW and self._blocks.gen_stamp(row) == block.gen_stamp:
             self._redundancy.received(block.block_id, storage)
         self.process_replica(storage, block, ReplicaState.FINALIZED, delete_hint)
 
     def replica_deleted(self, storage: Storage, block: Block) -> None:
         """Call this when a replica has been deleted (incremental report)."""
-        row = self._blocks.row(block.block_id)
+        row = self._blocks.replica_row(block.block_id)
         if self.standby and self._is_ahead(block, row):
             self.queued_messages.add(storage, block, None)
             return
@@ -140,12 +140,29 @@ class Reconciler:
         some of which may be queued again."""
         if self.queued_messages.count:
             self.replay_messages(self.queued_messages.take(block_id))
+            if block_id < 0:
+                for unit in self._blocks.unit_rows(self._blocks.row(block_id))[1:]:
+                    self.replay_messages(self.queued_messages.take(self._blocks.block_id(unit)))
+
+    def check_unit_lengths(self, row: int) -> None:
+        """Call this when a group is committed. Units are finalized before the length of their group
+        is known, so those that do not fit it are evaluated again."""
+        for unit in self._blocks.unit_rows(row):
+            construction, block = self._blocks.open[unit], self._blocks.block(unit)
+            for replica in construction.replicas:
+                is_final = replica.state == ReplicaState.FINALIZED
+                is_current = replica.gen_stamp == block.gen_stamp
+                if is_final and is_current and replica.length != block.num_bytes:
+                    construction.forget(replica.storage)
+                    if self._blocks.remove_replica(unit, replica.storage):
+                        reported = replace(block, num_bytes=replica.length)
+                        self.process_replica(replica.storage, reported, replica.state)
 
     def take_ready(self) -> list[QueuedMessage]:
         """Takes the messages that need not wait any more. Call this after `standby` is off."""
         ready = []
         for message in self.queued_messages.take_all():
-            row = self._blocks.row(message.block.block_id)
+            row = self._blocks.replica_row(message.block.block_id)
             if message.state is not None and self._must_wait(message.block, row):
                 self.queued_messages.add(message.storage, message.block, message.state)
             else:
@@ -169,8 +186,11 @@ class Reconciler:
         if block.gen_stamp > self.gen_stamp_seen:
             return True
         # The stamp of a new block is logged in a separate edit, before the block.
-        is_new = row == NO_ROW and block.block_id > self.block_id_seen
-        return is_new and not is_legacy(block, self.legacy_limit)
+        if row != NO_ROW or is_legacy(block, self.legacy_limit):
+            return False
+        if block.block_id < 0:
+            return group_id(block.block_id) > self.group_id_seen
+        return block.block_id > self.block_id_seen
 
     def _corruption(self, row: int, block: Block, state: int) -> CorruptReason | None:
         """Returns why this replica is corrupt, or None (BlockManager.checkReplicaCorrupt)."""
@@ -215,8 +235,10 @@ class Reconciler:
             blocks.unmark_corrupt(row, storage)
         blocks.add_replica(row, storage)
         self._redundancy.received(blocks.block_id(row), storage)
-        if blocks.state(row) == BlockState.COMMITTED and blocks.live_count(row) >= self._minimum:
-            self.complete(row)
+        if blocks.state(row) == BlockState.COMMITTED and blocks.has_minimum(row, self._minimum):
+            self.complete(owner := blocks.owner(row))
+            if owner != row:
+                self._redundancy.evaluate(owner)
         self._redundancy.evaluate(row, delete_hint, storage.node)
 
     def _follow_move(self, row: int, storage: Storage) -> None:
@@ -232,14 +254,15 @@ class Reconciler:
                     blocks.mark_corrupt(row, storage, mark)
 
     def complete(self, row: int) -> None:
-        """Call this when a committed block has its minimal replicas."""
-        construction = self._blocks.open[row]
-        construction.drop_outdated(self._blocks.gen_stamp(row))
-        if not self.standby:
-            block_id = self._blocks.block_id(row)
-            self._abandoned_replicas += [
-                (block_id, old) for old in construction.abandoned_replicas()
-            ]
+        """Call this when a committed block or group has its minimal replicas."""
+        for part in self._blocks.parts(row):
+            construction = self._blocks.open[part]
+            construction.drop_outdated(self._blocks.gen_stamp(part))
+            if construction.outdated and not self.standby:
+                block_id = self._blocks.block_id(part)
+                self._abandoned_replicas += [
+                    (block_id, old) for old in construction.abandoned_replicas()
+                ]
         self._blocks.set_state(row, BlockState.COMPLETE)
 
     def delete_abandoned_replicas(self) -> Iterator[None]:
@@ -249,7 +272,7 @@ class Reconciler:
         report their updated replicas only then."""
         waiting, self._abandoned_replicas = self._abandoned_replicas, []
         for number, (block_id, old) in enumerate(waiting, 1):
-            row, storage = self._blocks.row(block_id), old.storage
+            row, storage = self._blocks.replica_row(block_id), old.storage
             if row != NO_ROW and self._blocks.is_complete(row) and not storage.failed:
                 holders = [holder.node.uuid for holder in self._blocks.holders(row)]
                 if storage.node.registered and storage.node.uuid not in holders:
@@ -331,7 +354,7 @@ class Reconciler:
         """Returns whether the map has exactly this replica, and records it in `scan` if so. This is
         the fast path for nearly every replica of a full report."""
         blocks = self._blocks
-        row = blocks.row(block_id)
+        row = blocks.replica_row(block_id)
         if (
             row == NO_ROW
             or state != ReplicaState.FINALIZED

@@ -28,10 +28,17 @@ def choose_primary(construction: UnderConstruction) -> DataNode | None:
     return primary.storage.node
 
 
-def assign_recovery(construction: UnderConstruction, block_id: BlockId, until_ms: int) -> bool:
+def assign_recovery(
+    construction: UnderConstruction,
+    block_id: BlockId,
+    until_ms: int,
+    units: Sequence[UnderConstruction] = (),
+) -> bool:
     """Chooses the primary DataNode, which gets the command with the reply to its next heartbeat.
-    Returns False if there is none. `until_ms` is the time at which another attempt may start."""
-    primary = choose_primary(construction)
+    Returns False if there is none. `until_ms` is the time at which another attempt may start. A
+    block group has its replicas in its `units`."""
+    replicas = [replica for part in (construction, *units) for replica in part.replicas]
+    primary = choose_primary(UnderConstruction(replicas))
     if primary is None:
         return False
     primary.recoveries[block_id] = None

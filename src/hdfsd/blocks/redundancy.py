@@ -5,6 +5,9 @@ It works only while `populating` (an active NameNode after startup safe mode). N
 while a storage with the block is stale after a failover, nor before enough other DataNodes with the
 block have sent a heartbeat since the decision (P5). Behaviour: Hadoop's BlockManager,
 LowRedundancyBlocks, PendingReconstructionBlocks, ExcessRedundancyMap, InvalidateBlocks.
+
+The unit of a block group counts as a block with a replication of 1, so only a second copy of the
+same unit is ever surplus. Whatever depends on the whole group is decided by blocks.striped.
 """
 
 from __future__ import annotations
@@ -20,6 +23,7 @@ from hdfsd.base.containers.paged_dict import PagedDict
 from hdfsd.base.errors import ensure
 from hdfsd.base.ids import Block, BlockId, GenStamp
 from hdfsd.blocks.blockmap import NO_ROW, BlockMap, BlockState, CorruptMark, CorruptReason
+from hdfsd.blocks.datanodes import MAINTENANCE as MAINTENANCE
 from hdfsd.blocks.datanodes import DataNode, DataNodeRegistry, Storage, Transfer
 from hdfsd.blocks.deletions import Deletion
 from hdfsd.blocks.events import BLOCK_MISSING, REPLICA_CORRUPT, REPLICA_OUTDATED
@@ -27,6 +31,8 @@ from hdfsd.blocks.placement.choice import Placement
 from hdfsd.blocks.placement.excess import choose_excess_replica
 from hdfsd.blocks.placement.verdict import is_repair, shortfall
 from hdfsd.blocks.settings import BlockSettings
+from hdfsd.blocks.striped.census import Census, Urgency
+from hdfsd.blocks.striped.repairs import GroupRepairs
 from hdfsd.ports.randomness import Dice
 from hdfsd.wire.messages import hdfs
 
@@ -43,12 +49,6 @@ RESCAN_STEPS = 100
 FRUITLESS_REPAIRS_MAX = 100
 """The number of misplaced blocks without a better place, after which a round tries no others."""
 REMEMBERED_MOVES_MAX = 100_000
-
-
-MAINTENANCE = (
-    hdfs.DatanodeInfoProto.ENTERING_MAINTENANCE,
-    hdfs.DatanodeInfoProto.IN_MAINTENANCE,
-)
 
 
 class DeletionDecision(Enum):
@@ -108,6 +108,7 @@ class Redundancy:
         self._datanodes = datanodes
         self._placement = placement
         self._dice = dice
+        self.groups = GroupRepairs(settings, blocks, datanodes, placement, self)
         self.populating = False
         self._needed: list[dict[BlockId, None]] = [{} for _ in range(QUEUES)]
         self._queue_of: PagedDict[int] = PagedDict()
@@ -135,18 +136,20 @@ class Redundancy:
 
     @property
     def low_redundancy_count(self) -> int:
-        """The number of blocks below their replication, missing and misplaced ones included."""
-        return len(self._queue_of)
+        """The number of blocks and groups that lack replicas, missing and misplaced ones
+        included."""
+        return len(self._queue_of) + self.groups.queued_count
 
     @property
     def misplaced_count(self) -> int:
         """The number of blocks that have enough replicas, but in too few racks or upgrade domains,
         and wait for a copy."""
-        return len(self._needed[BADLY_DISTRIBUTED])
+        return len(self._needed[BADLY_DISTRIBUTED]) + len(self.groups.queues[Urgency.MISPLACED])
 
     @property
     def missing_count(self) -> int:
-        return len(self._needed[MISSING]) + self.missing_single_count
+        lost_groups = len(self.groups.queues[Urgency.LOST])
+        return len(self._needed[MISSING]) + self.missing_single_count + lost_groups
 
     @property
     def missing_single_count(self) -> int:
@@ -172,6 +175,15 @@ class Redundancy:
         """Returns the indexes of the storages whose replica of this block is surplus."""
         return self._excess.get(block_id) or ()
 
+    def awaited(self, block_id: BlockId) -> Sequence[Storage]:
+        """Returns the storages that are about to report a replica of this block."""
+        pending = self._pending.get(block_id)
+        return pending.targets if pending else ()
+
+    def census(self, row: int) -> Census:
+        """Counts the units of the group in this row."""
+        return self.groups.census(row)
+
     @property
     def postponed_count(self) -> int:
         return len(self._postponed)
@@ -183,7 +195,8 @@ class Redundancy:
 
     def waiting(self) -> list[BlockId]:
         """Returns the blocks that wait for copies, those with the fewest replicas first."""
-        return [block_id for queue in self._needed[:MISSING] for block_id in queue]
+        levels = zip(self._needed[:MISSING], self.groups.queues)
+        return [block_id for queues in levels for block_id in chain(*queues)]
 
     def postponed(self) -> list[BlockId]:
         """Returns the blocks with too many replicas, whose DataNodes have to report first."""
@@ -195,8 +208,8 @@ class Redundancy:
         return [(block_id, one.since_ms, len(one.targets)) for block_id, one in found]
 
     def missing(self, start: int = 0, stop: int | None = None) -> list[BlockId]:
-        """Returns the blocks without any good replica, or a part of the list."""
-        queues = chain(self._needed[MISSING], self._needed[MISSING_SINGLE])
+        """Returns the blocks without a good replica and the lost groups, or a part of them."""
+        queues = chain(*self._needed[MISSING:], self.groups.queues[Urgency.LOST])
         return list(islice(queues, start, stop))
 
     def counts(self, row: int) -> ReplicaCounts:
@@ -232,7 +245,7 @@ class Redundancy:
     def clear(self) -> None:
         """Drops all work, when this NameNode becomes active or standby."""
         self.populating = False
-        for queue in self._needed:
+        for queue in (*self._needed, *self.groups.queues):
             queue.clear()
         self._queue_of.clear()
         self._pending.clear()
@@ -250,6 +263,8 @@ class Redundancy:
     def forget(self, block_id: BlockId) -> None:
         """Call this when the block is removed from the map, or is written again."""
         self._dequeue(block_id)
+        if block_id < 0:
+            self.groups.forget(block_id)
         self._pending.pop(block_id, None)
         self.excess_count -= len(self._excess.get(block_id) or ())
         self._excess.discard(block_id)
@@ -273,6 +288,10 @@ class Redundancy:
             self._choose_excess(row, replication)
         if counts.corrupt:
             self._handle_all_corrupt(row)
+        if row in self._blocks.layouts:
+            for unit in self._blocks.unit_rows(row):
+                if unit in self._blocks.corrupt or self._blocks.live_count(unit) > 1:
+                    self.evaluate(unit)
 
     def expect(self, row: int, targets: Sequence[Storage], now_ms: int) -> None:
         """Call this when a block is committed. `targets` will report it soon, so it need not be
@@ -283,6 +302,11 @@ class Redundancy:
             self._pending[self._blocks.block_id(row)] = _PendingCopies(
                 waiting, now_ms, written=True
             )
+
+    def await_copy(self, row: int, source: DataNode, target: Storage, now_ms: int) -> None:
+        """Call this when `source` is to send a unit to `target`."""
+        self._pending[self._blocks.block_id(row)] = _PendingCopies([target], now_ms, source=source)
+        target.node.block_scheduled(target.storage_type)
 
     def unreported(self, block_id: BlockId) -> list[Storage]:
         """Returns the storages that finalized a replica in the writer's pipeline but did not report
@@ -368,7 +392,7 @@ class Redundancy:
         """Call this at the end of a storage's full report. Deletions of replicas that it still has
         are queued again, because the command may have been lost."""
         for number, block_id in enumerate(list(self._excess), 1):
-            row = self._blocks.row(block_id)
+            row = self._blocks.replica_row(block_id)
             indexes = self._excess.get(block_id) or ()
             if storage.index in indexes and self._blocks.holds(row, storage):
                 self.invalidate(storage.node, self._blocks.block(row))
@@ -407,6 +431,9 @@ class Redundancy:
         """Puts the block into the queue that it belongs to, if any."""
         counts = self.counts(row)
         block_id = self._blocks.block_id(row)
+        if block_id < 0 and (group := self._blocks.owner(row)) in self._blocks.layouts:
+            self.groups.requeue(group)
+            return counts
         pending = self._pending.get(block_id)
         effective = counts.live + (len(pending.targets) if pending else 0)
         replication = self.wanted(row, counts)
@@ -426,7 +453,7 @@ class Redundancy:
         return counts
 
     def _requeue_id(self, block_id: BlockId) -> None:
-        row = self._blocks.row(block_id)
+        row = self._blocks.replica_row(block_id)
         if row != NO_ROW and self.populating:
             self._requeue(row)
 
@@ -448,10 +475,14 @@ class Redundancy:
     def schedule(self, now_ms: int) -> Iterator[None]:
         """Schedules one round of new copies: at most `work_multiplier` blocks per live node, those
         with the fewest replicas first. Yields every STEP_COPIES. A block that can't be copied now
-        goes to the end of its queue (BlockManager.computeReconstructionWorkForBlocks)."""
+        goes to the end of its queue (BlockManager.computeReconstructionWorkForBlocks).
+
+        Groups have a budget of their own, which only orders use up: in a cluster with too few
+        DataNodes for their policy, they would otherwise keep all less urgent work waiting."""
         budget = budget_max = self._settings.work_multiplier * self._datanodes.live_count()
-        scheduled = 0
+        scheduled = groups = 0
         for queue in (HIGHEST, VERY_LOW, LOW):
+            groups += yield from self.groups.schedule(Urgency(queue), budget_max - groups, now_ms)
             waiting = self._needed[queue]
             for block_id in list(islice(waiting, budget)):
                 budget -= 1
@@ -462,10 +493,13 @@ class Redundancy:
                     waiting[block_id] = None
                 if budget and budget % STEP_COPIES == 0:
                     yield
-        self.scheduled_count = scheduled
+        self.scheduled_count = scheduled + groups
         # A DataNode whose rack is unresolved is in the default rack only for the time being.
-        if self._needed[BADLY_DISTRIBUTED] and not self._datanodes.racks.unresolved:
+        if self.misplaced_count and not self._datanodes.racks.unresolved:
             yield from self._schedule_repairs(budget_max - scheduled, now_ms)
+            budget = min(budget_max - groups, FRUITLESS_REPAIRS_MAX)
+            moved = yield from self.groups.schedule(Urgency.MISPLACED, budget, now_ms)
+            self.scheduled_count += moved
 
     def _schedule_block(self, block_id: BlockId, queue: int, now_ms: int) -> bool:
         row = self._blocks.row(block_id)
@@ -482,7 +516,7 @@ class Redundancy:
         if self._order_copies(row, source, missing, now_ms):
             return True
         if counts.corrupt and not on_the_way:
-            self._make_room(row, counts)
+            self._make_room(row)
         return False
 
     def _order_copies(
@@ -519,7 +553,7 @@ class Redundancy:
         self._requeue(row)
         return True
 
-    def _make_room(self, row: int, counts: ReplicaCounts) -> None:
+    def _make_room(self, row: int) -> None:
         """Deletes one corrupt replica when no other DataNode can take a copy. Hadoop keeps it, and
         a cluster with no more DataNodes than replicas never repairs the block."""
         for storage in self._blocks.holders(row):
@@ -527,9 +561,14 @@ class Redundancy:
             if mark is None or not node.in_service or self._datanodes.is_silent(node):
                 continue
             if self._other_confirmed_nodes(row, node, leaving=True):
-                replica = replace(self._blocks.block(row), gen_stamp=GenStamp(mark.gen_stamp))
-                self._delete_corrupt(row, storage, replica, counts)
+                self.discard_corrupt(row, storage)
             return
+
+    def discard_corrupt(self, row: int, storage: Storage) -> None:
+        """Deletes a corrupt replica that is in the way of a new one."""
+        gen_stamp = GenStamp(self._blocks.corrupt[row][storage.index].gen_stamp)
+        replica = replace(self._blocks.block(row), gen_stamp=gen_stamp)
+        self._delete_corrupt(row, storage, replica, self.counts(row))
 
     def _source(self, row: int, queue: int) -> DataNode | None:
         """Returns a node with a good replica and a free stream; the HIGHEST queue may use more
@@ -565,7 +604,11 @@ class Redundancy:
         return shortfall(self._settings.placement, nodes, self._blocks.replication(row), racks)
 
     def is_misplaced(self, row: int) -> bool:
-        """Returns whether a complete block is in too few racks or upgrade domains."""
+        """Returns whether a complete block or group is in too few racks or upgrade domains."""
+        if row in self._blocks.layouts:
+            return (
+                self._blocks.is_complete(row) and self.groups.spread(self.census(row)).is_misplaced
+            )
         if self._datanodes.index.rack_count < 2 and not self._settings.placement.upgrade_domains:
             return False
         nodes = [storage.node for storage in self._staying(row)]
@@ -615,7 +658,8 @@ class Redundancy:
         """Returns whether a node with replicas has moved, or a rack that the policy can use has
         appeared, since the last call."""
         datanodes, index = self._datanodes, self._datanodes.index
-        is_useful = index.fewest_racks < 2 or self._settings.placement.spreads_racks
+        spreads = self._settings.placement.spreads_racks or bool(self._blocks.layouts)
+        is_useful = index.fewest_racks < 2 or spreads
         has_grown = is_useful and index.rack_count > max(index.fewest_racks, 1)
         changed = has_grown or datanodes.relocated
         datanodes.relocated, index.fewest_racks = False, index.rack_count
@@ -642,15 +686,18 @@ class Redundancy:
         block = self._blocks.block(row)
         while len(good) > replication:
             racks_min = min(_rack_count(good), replication)
-            excess_replica = choose_excess_replica(
-                good,
-                self._datanodes,
-                delete_hint,
-                added=added,
-                replication=replication,
-                rules=self._settings.placement,
-                policy=self._blocks.policy(row),
-            )
+            if self._blocks.is_unit(row):
+                excess_replica = self.groups.choose_surplus(row, good, delete_hint)
+            else:
+                excess_replica = choose_excess_replica(
+                    good,
+                    self._datanodes,
+                    delete_hint,
+                    added=added,
+                    replication=replication,
+                    rules=self._settings.placement,
+                    policy=self._blocks.policy(row),
+                )
             good.remove(excess_replica)
             if excess_replica.node is not delete_hint:
                 ensure("B3", _rack_count(good) >= racks_min, f"{block} would lose a rack")
@@ -687,6 +734,8 @@ class Redundancy:
         replication = self._blocks.replication(row)
         if good >= replication:
             return True
+        if self._blocks.is_unit(row):
+            return self._blocks.is_complete(row) and not self._blocks.length(row)
         during_write = self._blocks.gen_stamp(row) > corrupt.gen_stamp
         enough = good >= self._settings.replication_min
         return enough and (during_write or good + bad > replication)
@@ -731,7 +780,7 @@ class Redundancy:
         """Checks postponed blocks again."""
         waiting, self._postponed = self._postponed, PagedDict()
         for number, block_id in enumerate(waiting, 1):
-            row = self._blocks.row(block_id)
+            row = self._blocks.replica_row(block_id)
             if row != NO_ROW:
                 self.evaluate(row)
             if number % STEP_BLOCKS == 0:
@@ -746,12 +795,14 @@ class Redundancy:
 
     # --- work for a heartbeat ------------------------------------------------------------------
 
-    def take_transfers(self, node: DataNode) -> list[tuple[Block, Sequence[Storage]]]:
-        """Takes as many copy orders as the node has free streams."""
+    def take_transfers(
+        self, node: DataNode, used: int = 0
+    ) -> list[tuple[Block, Sequence[Storage]]]:
+        """Takes as many copy orders as the node has free streams, beside `used` ones."""
         taken: list[tuple[Block, Sequence[Storage]]] = []
-        while node.transfers and len(taken) < self._settings.streams_max - node.xmits:
+        while node.transfers and len(taken) < self._settings.streams_max - node.xmits - used:
             transfer = node.transfers.popleft()
-            row = self._blocks.row(transfer.block_id)
+            row = self._blocks.replica_row(transfer.block_id)
             if row != NO_ROW and self._blocks.state(row) == BlockState.COMPLETE:
                 taken.append((self._blocks.block(row), transfer.targets))
         return taken
@@ -772,14 +823,17 @@ class Redundancy:
     def _decide_deletion(self, node: DataNode, block: Block, since_ms: int) -> DeletionDecision:
         """Checks whether enough other replicas are on running DataNodes (P5). A heartbeat from
         before the decision does not prove that: the DataNode may have frozen right after it."""
-        row = self._blocks.row(block.block_id)
+        row = self._blocks.replica_row(block.block_id)
         if row == NO_ROW:
             return DeletionDecision.DELETE
         excess_replica = self._good_replica(row, node, block.gen_stamp)
         confirmed = self._other_confirmed_nodes(row, node, leaving=excess_replica is None)
         heard = [other for other in confirmed if other.last_update_ms > since_ms]
         if excess_replica is None:
-            return DeletionDecision.DELETE if heard else DeletionDecision.WAIT
+            is_safe = heard or (
+                self._blocks.is_unit(row) and self.groups.can_rebuild(row, since_ms)
+            )
+            return DeletionDecision.DELETE if is_safe else DeletionDecision.WAIT
         if self._can_replace(row, heard, node):
             return DeletionDecision.DELETE
         if self._can_replace(row, confirmed, node):

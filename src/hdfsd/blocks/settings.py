@@ -76,6 +76,10 @@ class BlockSettings:
     safemode_replication_min: int | None = None
     """dfs.namenode.safemode.replication.min: the same as `replication_min` when None."""
     placement: PlacementPolicy = field(default_factory=PlacementPolicy)
+    ec_placement: PlacementPolicy = field(
+        default_factory=lambda: PlacementPolicy(spreads_racks=True)
+    )
+    """dfs.block.placement.ec.classname: the placement of the units of block groups."""
     queue_threshold: float | None = None
     """dfs.namenode.replqueue.threshold-pct: with None, the queues fill when safe mode ends."""
     deletion_delay_ms: int = 0

@@ -9,6 +9,7 @@ from hdfsd.config.configuration import Configuration
 from hdfsd.config.fields import is_accepted, unprotected
 
 CLASS_KEY = "dfs.block.replicator.classname"
+EC_CLASS_KEY = "dfs.block.placement.ec.classname"
 _PACKAGE = "org.apache.hadoop.hdfs.server.blockmanagement."
 CLASSES = (
     "BlockPlacementPolicyDefault",
@@ -55,8 +56,9 @@ class PlacementPolicy:
     slow_nodes_interval_ms: int = 1_800_000
 
     @classmethod
-    def from_configuration(cls, conf: Configuration) -> PlacementPolicy:
-        """Raises ConfigError for a value out of range, and NotBuilt for another Java class."""
+    def from_configuration(cls, conf: Configuration, *, striped: bool = False) -> PlacementPolicy:
+        """Reads the policy for replicated blocks, or with `striped` that for block groups. Raises
+        ConfigError for a value out of range, and NotBuilt for another Java class."""
         policy = cls(
             prefers_local_node=conf.get_bool(
                 "dfs.namenode.block-placement-policy.default.prefer-local-node"
@@ -71,7 +73,11 @@ class PlacementPolicy:
             slow_nodes_max=_at_least(conf, "dfs.namenode.max.slowpeer.collect.nodes", 0),
             slow_nodes_interval_ms=conf.get_duration_ms("dfs.namenode.slowpeer.collect.interval"),
         )
-        name = _class_name(conf)
+        name = (
+            _class_name(conf, EC_CLASS_KEY, conf.get(EC_CLASS_KEY), default=CLASSES[1])
+            if striped
+            else _class_name(conf, CLASS_KEY, conf.get(CLASS_KEY), default=CLASSES[0])
+        )
         if "UpgradeDomain" in name:
             factor = _at_least(conf, "dfs.namenode.upgrade.domain.factor", 1)
             return replace(policy, upgrade_domains=factor)
@@ -80,14 +86,13 @@ class PlacementPolicy:
         return replace(policy, spreads_racks=spreads, space=space)
 
 
-def _class_name(conf: Configuration) -> str:
-    name = conf.get(CLASS_KEY)
-    if name is None or is_accepted(conf, CLASS_KEY):
-        return CLASSES[0]
+def _class_name(conf: Configuration, key: str, name: str | None, *, default: str) -> str:
+    if name is None or is_accepted(conf, key):
+        return default
     if name not in [_PACKAGE + known for known in CLASSES]:
         why = f"is none of {_PACKAGE}{', '.join(CLASSES)}"
         consequence = "its rules for placing replicas would not be kept"
-        raise NotBuilt(unprotected(conf, CLASS_KEY, consequence, why))
+        raise NotBuilt(unprotected(conf, key, consequence, why))
     return name
 
 

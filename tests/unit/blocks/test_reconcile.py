@@ -81,16 +81,15 @@ def test_an_active_has_unknown_replicas_deleted(world):
     assert world.deletions(world.heartbeat("a")) == [world.FIRST + 7, world.FIRST + 8]
 
 
-def test_parts_of_block_groups_are_never_deleted_as_unknown(world):
+def test_units_of_an_unknown_block_group_are_deleted(world):
     """In an erasure-coded file, a part's id is the id of its block group plus the part's index."""
     world.add_node("a")
     world.manager.edits.update_gen_stamp(world.block(7).gen_stamp)
     group = Block(BlockId(-(2**63) + 16), 7, GenStamp(1001))
     parts = [replace(group, block_id=BlockId(group.block_id + part)) for part in range(9)]
     world.full_report("a", [*parts, world.block(7)])
-    for part in parts:
-        world.received("a", part)
-    assert world.deletions(world.heartbeat("a")) == [world.FIRST + 7]
+    units = [part.block_id & (1 << 64) - 1 for part in parts]
+    assert world.deletions(world.heartbeat("a")) == [world.FIRST + 7, *units]
 
 
 def test_orphans_from_the_time_of_random_ids_are_deleted(world):
@@ -98,8 +97,8 @@ def test_orphans_from_the_time_of_random_ids_are_deleted(world):
     world.add_node("a")
     world.manager.edits.set_legacy_limit(GenStamp(1001))
     world.manager.edits.update_gen_stamp(GenStamp(1001))
-    old, part = (Block(BlockId(-(2**60)), 7, GenStamp(stamp)) for stamp in (1000, 1001))
-    world.full_report("a", [old, replace(part, block_id=BlockId(part.block_id + 16))])
+    old = Block(BlockId(-(2**60)), 7, GenStamp(1000))
+    world.full_report("a", [old])
     assert world.deletions(world.heartbeat("a")) == [old.block_id & (1 << 64) - 1]
 
 

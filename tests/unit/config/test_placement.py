@@ -7,7 +7,7 @@ import pytest
 from hdfsd.base.errors import ConfigError, NotBuilt
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.fields import ACCEPTED_KEY
-from hdfsd.config.placement import CLASS_KEY, PlacementPolicy, SpacePreference
+from hdfsd.config.placement import CLASS_KEY, EC_CLASS_KEY, PlacementPolicy, SpacePreference
 
 PACKAGE = "org.apache.hadoop.hdfs.server.blockmanagement."
 KEYS = {
@@ -42,6 +42,18 @@ def read(keys):
 )
 def test_hadoops_classes_select_a_policy(name, expected):
     assert read({**KEYS, CLASS_KEY: PACKAGE + name}) == PlacementPolicy(**expected)
+
+
+def test_block_groups_have_a_class_of_their_own():
+    def striped(keys):
+        return PlacementPolicy.from_configuration(Configuration.parse([], keys), striped=True)
+
+    default = PACKAGE + "BlockPlacementPolicyDefault"
+    assert striped({CLASS_KEY: default}) == PlacementPolicy(spreads_racks=True)
+    assert striped({EC_CLASS_KEY: default}) == PlacementPolicy()
+    with pytest.raises(NotBuilt, match=rf"{EC_CLASS_KEY}=org\.example\.Own"):
+        striped({EC_CLASS_KEY: "org.example.Own"})
+    assert striped({EC_CLASS_KEY: "org.example.Own", ACCEPTED_KEY: EC_CLASS_KEY}).spreads_racks
 
 
 def test_another_class_is_refused_unless_its_absence_is_accepted():

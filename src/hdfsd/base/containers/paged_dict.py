@@ -32,6 +32,10 @@ class PagedDict(Generic[V]):
     def __len__(self) -> int:
         return sum([len(page) for page in self._pages.values()])
 
+    def count_below(self, limit: int) -> int:
+        """Counts the keys below `limit`, which has to be the first key of a page."""
+        return sum([len(page) for at, page in self._pages.items() if at < limit >> _PAGE_BITS])
+
     def __iter__(self) -> Iterator[int]:
         return chain.from_iterable(self._pages.values())
 

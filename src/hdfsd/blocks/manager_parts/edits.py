@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from array import array
 from collections.abc import Collection, Sequence
+from dataclasses import replace
 from typing import NamedTuple
 
 from hdfsd.base.ids import FIRST_BLOCK_ID, Block, BlockId, GenStamp, InodeId, is_legacy
@@ -13,6 +14,7 @@ from hdfsd.blocks.manager_parts.lifecycle import BlockLifecycle
 from hdfsd.blocks.manager_parts.writes import BlockWrites
 from hdfsd.blocks.reconcile import Reconciler
 from hdfsd.blocks.redundancy import Redundancy
+from hdfsd.erasure.layout import Layout
 from hdfsd.wire.replica_state import ReplicaState
 
 
@@ -54,10 +56,17 @@ class BlockEdits:
         replication: int,
         under_construction: bool,
         targets: Sequence[Storage] = (),
+        *,
+        layout: Layout | None = None,
     ) -> None:
-        """Adds a block of a file. The block is complete at once unless it is under construction."""
+        """Adds a block of a file, or with `layout` a block group. It is complete at once unless it
+        is under construction."""
         state = BlockState.UNDER_CONSTRUCTION if under_construction else BlockState.COMPLETE
-        self._blocks.add(inode_id, block, replication, state)
+        if layout is None:
+            self._blocks.add(inode_id, block, replication, state)
+        else:
+            self._blocks.add_group(inode_id, block, layout, state)
+            self._reconciler.group_id_seen = max(self._reconciler.group_id_seen, block.block_id)
         self.note_block(block)
         if targets:
             self._writes.set_expected(block.block_id, targets)
@@ -133,6 +142,9 @@ class BlockEdits:
             if self._lifecycle.active:
                 self._writes.commit(row)
             else:
+                if row in self._blocks.layouts:
+                    self._blocks.set_state(row, BlockState.COMMITTED)
+                    self._reconciler.check_unit_lengths(row)
                 self._blocks.set_state(row, BlockState.COMPLETE)
             self.drop_source(construction)
         self._reconciler.replay(new.block_id)
@@ -174,13 +186,18 @@ class BlockEdits:
                 self._copies[block_id].keeps_source = False
                 continue
             row = self._blocks.require_row(block_id)
-            block = self._blocks.block(row)
-            for storage in self._blocks.holders(row):
-                mark = self._blocks.corrupt_mark(row, storage)
-                stamp = block.gen_stamp if mark is None else GenStamp(mark.gen_stamp)
-                self._redundancy.delete(storage, Block(block_id, block.num_bytes, stamp))
-            self._redundancy.forget(block_id)
-            self._reconciler.queued_messages.take(block_id)
+            for part in self._blocks.parts(row):
+                block = self._blocks.block(part)
+                for storage in self._blocks.holders(part):
+                    mark = self._blocks.corrupt_mark(part, storage)
+                    replica = (
+                        block
+                        if mark is None
+                        else replace(block, gen_stamp=GenStamp(mark.gen_stamp))
+                    )
+                    self._redundancy.delete(storage, replica)
+                self._redundancy.forget(block.block_id)
+                self._reconciler.queued_messages.take(block.block_id)
             construction = self._blocks.open.get(row)
             self._blocks.remove(row)
             if construction is not None:
@@ -215,17 +232,20 @@ class BlockEdits:
         finalized with it still count (BlockManager.removeStaleReplicas)."""
         restamped = self._blocks.gen_stamp(row) != block.gen_stamp
         self._blocks.set_block(row, block)
-        if not restamped:
-            return
+        if restamped:
+            for part in self._blocks.parts(row):
+                self._drop_outdated(part, block.gen_stamp)
+
+    def _drop_outdated(self, row: int, gen_stamp: GenStamp) -> None:
         construction = self._blocks.open.get(row)
         written = construction.replicas if construction is not None else []
         current = {
             r.storage.index
             for r in written
-            if r.gen_stamp == block.gen_stamp and r.state == ReplicaState.FINALIZED
+            if r.gen_stamp == gen_stamp and r.state == ReplicaState.FINALIZED
         }
         for storage in self._blocks.holders(row):
             if storage.index not in current:
                 self._reconciler.remove_replica(row, storage)
         if construction is not None:
-            construction.drop_outdated(block.gen_stamp)
+            construction.drop_outdated(gen_stamp)

@@ -6,6 +6,7 @@ Only an active NameNode sends commands (P5). Behaviour: Hadoop's DatanodeManager
 from __future__ import annotations
 
 from hdfsd.blocks import located
+from hdfsd.blocks.blockmap import BlockMap
 from hdfsd.blocks.datanodes import DataNode, DataNodeRegistry
 from hdfsd.blocks.decommission import Decommission, refusal
 from hdfsd.blocks.leases import NO_LEASE, ReportLeases
@@ -14,6 +15,7 @@ from hdfsd.blocks.manager_parts.losses import Losses
 from hdfsd.blocks.manager_parts.recoveries import BlockRecoveries
 from hdfsd.blocks.redundancy import Redundancy
 from hdfsd.blocks.slow_datanodes import SlowDataNodes
+from hdfsd.blocks.striped.messages import reconstruction_command
 from hdfsd.wire.messages import datanode
 
 
@@ -24,6 +26,7 @@ class Heartbeats:
         self,
         *,
         pool: str,
+        blocks: BlockMap,
         datanodes: DataNodeRegistry,
         redundancy: Redundancy,
         decommission: Decommission,
@@ -34,6 +37,7 @@ class Heartbeats:
         losses: Losses,
     ) -> None:
         self._pool = pool
+        self._blocks = blocks
         self._datanodes = datanodes
         self._redundancy = redundancy
         self._decommission = decommission
@@ -100,9 +104,12 @@ class Heartbeats:
         if recoveries:
             return [located.recovery_command(recoveries, self._pool)]
         commands = []
-        transfers = self._redundancy.take_transfers(node)
+        tasks = self._redundancy.groups.take_reconstructions(node) if node.reconstructions else []
+        transfers = self._redundancy.take_transfers(node, len(tasks))
         if transfers:
             commands.append(located.transfer_command(transfers, self._pool))
+        if tasks:
+            commands.append(reconstruction_command(tasks, self._blocks, self._pool))
         may_delete = self._datanodes.now_ms >= self._lifecycle.deletes_from_ms
         if may_delete and (deletions := self._redundancy.take_invalidations(node)):
             commands.append(located.invalidate_command(deletions, self._pool))

@@ -39,7 +39,7 @@ class LateDeletions:
                 left -= 1
                 self._chosen.append((now_ms, block_id, storage))
                 if not storage.contents_stale:
-                    block = self._blocks.block(self._blocks.row(block_id))
+                    block = self._blocks.block(self._blocks.replica_row(block_id))
                     self._redundancy.invalidate(storage.node, block)
             seen += 1
             if seen % STEP_BLOCKS == 0:

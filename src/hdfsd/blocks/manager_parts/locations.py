@@ -9,6 +9,8 @@ from hdfsd.blocks import located
 from hdfsd.blocks.blockmap import BlockMap
 from hdfsd.blocks.datanodes import DataNode, DataNodeRegistry, Storage
 from hdfsd.blocks.settings import BlockSettings
+from hdfsd.blocks.striped.locating import expected_units, readable_units
+from hdfsd.blocks.striped.messages import add_unknown_units, located_group
 from hdfsd.blocks.topology.racks import levels_apart
 from hdfsd.ports.randomness import Dice
 from hdfsd.wire.messages import hdfs
@@ -66,6 +68,10 @@ class BlockLocations:
         ones if so configured. `into` is the message to fill, for example one inside a reply. Raises
         KeyError."""
         row = self._blocks.require_row(block_id)
+        answer = hdfs.LocatedBlockProto() if into is None else into
+        if row in self._blocks.layouts:
+            answer.CopyFrom(self._located_group(row, offset, reader))
+            return answer
         construction = self._blocks.open.get(row)
         corrupt = False
         if construction is not None:
@@ -78,9 +84,16 @@ class BlockLocations:
                 storages = [s for s in storages if corrupt or s.index not in marks]
         storages = list(filter(_is_offered, storages))
         self._sort_for_reader(storages, reader)
-        answer = hdfs.LocatedBlockProto() if into is None else into
         self._located.fill(answer, self._blocks.block(row), offset, storages, corrupt=corrupt)
         return answer
+
+    def _located_group(self, row: int, offset: int, reader: str | None) -> hdfs.LocatedBlockProto:
+        """Locates the units of a group. Readers use the first location of each index."""
+        good, damaged = readable_units(self._blocks, row)
+        good.sort(key=lambda unit: self._rank(unit[1], reader))
+        units = [(index, storage) for index, storage in good + damaged if _is_offered(storage)]
+        group = self._blocks.block(row)
+        return located_group(group, self._pool, offset, units, corrupt=bool(damaged))
 
     def _sort_for_reader(self, storages: list[Storage], reader: str | None) -> None:
         """Sorts like NetworkTopology.sortByDistance: the reader's node, its rack, then the rest,
@@ -135,5 +148,19 @@ class BlockLocations:
         self, block: Block, targets: Sequence[Storage], offset: int
     ) -> hdfs.LocatedBlockProto:
         """Builds a located block with exactly these storages in this order, for replies to addBlock
-        and similar calls."""
+        and similar calls. Each storage of a group gets the index of the unit expected there."""
+        if block.block_id < 0 and (row := self._blocks.row(block.block_id)) in self._blocks.layouts:
+            units = [unit for unit in expected_units(self._blocks, row) if unit[1] in targets]
+            if units:
+                return located_group(block, self._pool, offset, units)
         return located.located_block(block, self._pool, offset, targets)
+
+    def renewed_block(self, block: Block, offset: int) -> hdfs.LocatedBlockProto:
+        """Locates a block that is being written, for its writer's new generation stamp."""
+        row = self._blocks.require_row(block.block_id)
+        layout = self._blocks.layout(row)
+        if layout is None:
+            return located.located_block(block, self._pool, offset, self._blocks.expected(row))
+        answer = located_group(block, self._pool, offset, expected_units(self._blocks, row))
+        add_unknown_units(answer, layout)
+        return answer

@@ -9,11 +9,12 @@ from collections.abc import Callable, Generator, Iterator, Sequence
 from itertools import islice, zip_longest
 
 from hdfsd.base.errors import HadoopIllegalArgument, IllegalArgument
-from hdfsd.base.ids import InodeId
+from hdfsd.base.ids import Block, InodeId
 from hdfsd.blocks.blockmap import BlockMap
 from hdfsd.blocks.datanodes import DataNodeRegistry, Storage
 from hdfsd.blocks.located import block_proto
 from hdfsd.blocks.redundancy import Redundancy
+from hdfsd.blocks.striped.locating import movable_units
 from hdfsd.ports.randomness import Dice
 from hdfsd.wire.integers import int64
 from hdfsd.wire.messages import hdfs_server, namenode
@@ -45,28 +46,28 @@ class MovableBlocks:
         answer = namenode.GetBlocksResponseProto()
         answer.blocks.SetInParent()
         listed, blocks = answer.blocks.blocks, self._blocks
-        hot: list[hdfs_server.BlockWithLocationsProto] = []
+        hot: list[tuple[hdfs_server.BlockWithLocationsProto, int]] = []
         rows = islice(self._rows(self._storages(request)), EXAMINED_MAX)
         for number, (storage, row) in enumerate(rows, 1):
             if wanted_bytes <= 0 or len(listed) >= LISTED_MAX:
                 break
             if number % STEP_ROWS == 0:
                 yield
-            if not blocks.holds(row, storage) or blocks.length(row) < least_bytes:
+            if not blocks.holds(row, storage) or blocks.length(blocks.owner(row)) < least_bytes:
                 continue
             is_late = is_hot(blocks.inode_id(row))
             if (is_late and len(hot) >= LISTED_MAX) or not (entry := self._entry(row, storage)):
                 continue
             if is_late:
-                hot.append(entry)
+                hot.append((entry, blocks.length(row)))
             else:
                 listed.append(entry)
-                wanted_bytes -= entry.block.numBytes
-        for number, entry in enumerate(hot[: LISTED_MAX - len(listed)], 1):
+                wanted_bytes -= blocks.length(row)
+        for number, (entry, length) in enumerate(hot[: LISTED_MAX - len(listed)], 1):
             if wanted_bytes <= 0:
                 break
             listed.append(entry)
-            wanted_bytes -= entry.block.numBytes
+            wanted_bytes -= length
             if number % STEP_ROWS == 0:
                 yield
         return answer
@@ -98,13 +99,32 @@ class MovableBlocks:
     def _entry(self, row: int, storage: Storage) -> hdfs_server.BlockWithLocationsProto | None:
         """Describes a block with the replicas that stay, if that of the storage is among them."""
         blocks = self._blocks
+        if not blocks.is_complete(row):
+            return None
+        if blocks.is_unit(row):
+            return self._group_entry(row, storage)
         excess = self._redundancy.excess_storages(blocks.block_id(row))
         holders = [holder for holder in blocks.good_holders(row) if holder.index not in excess]
-        if storage not in holders or not blocks.is_complete(row):
+        return _described(blocks.block(row), holders) if storage in holders else None
+
+    def _group_entry(
+        self, row: int, storage: Storage
+    ) -> hdfs_server.BlockWithLocationsProto | None:
+        group = self._blocks.owner(row)
+        units = movable_units(self._redundancy.census(group), row, storage)
+        if not units:
             return None
-        return hdfs_server.BlockWithLocationsProto(
-            block=block_proto(blocks.block(row)),
-            datanodeUuids=[holder.node.uuid for holder in holders],
-            storageUuids=[holder.storage_id for holder in holders],
-            storageTypes=[holder.storage_type for holder in holders],
-        )
+        entry = _described(self._blocks.block(group), [holder for _, holder in units])
+        layout = self._blocks.layouts[group]
+        entry.indices = bytes(index for index, _ in units)
+        entry.dataBlockNum, entry.cellSize = layout.data_units, layout.cell_bytes
+        return entry
+
+
+def _described(block: Block, holders: Sequence[Storage]) -> hdfs_server.BlockWithLocationsProto:
+    return hdfs_server.BlockWithLocationsProto(
+        block=block_proto(block),
+        datanodeUuids=[holder.node.uuid for holder in holders],
+        storageUuids=[holder.storage_id for holder in holders],
+        storageTypes=[holder.storage_type for holder in holders],
+    )

@@ -15,6 +15,7 @@ from hdfsd.blocks.manager_parts.writes import BlockWrites
 from hdfsd.blocks.reconcile import Reconciler
 from hdfsd.blocks.recovery import assign_recovery, participants, recoverable, source_row
 from hdfsd.blocks.settings import BlockSettings
+from hdfsd.blocks.striped.recovery import group_recovery
 
 
 class BlockRecoveries:
@@ -57,12 +58,13 @@ class BlockRecoveries:
         construction = self._blocks.open.get(row)
         if construction is None:
             raise KeyError(block_id)
-        known = {replica.storage.node for replica in construction.replicas}
-        construction.replicas += [
-            WrittenReplica(storage, self._blocks.gen_stamp(row))
-            for storage in recoverable(self._blocks, row)
-            if storage.node not in known
-        ]
+        for part in self._blocks.parts(row):
+            known = {storage.node for storage in self._blocks.expected(part)}
+            self._blocks.open[part].replicas += [
+                WrittenReplica(storage, self._blocks.gen_stamp(row))
+                for storage in recoverable(self._blocks, part)
+                if storage.node not in known
+            ]
         self._blocks.set_state(row, BlockState.UNDER_RECOVERY)
         construction.recovery_id = recovery_id
         if new_length is not None:
@@ -71,7 +73,8 @@ class BlockRecoveries:
 
     def _assign(self, row: int, until_ms: int) -> bool:
         construction, block_id = self._blocks.open[row], self._blocks.block_id(row)
-        is_assigned = assign_recovery(construction, block_id, until_ms)
+        units = [self._blocks.open[unit] for unit in self._blocks.unit_rows(row)]
+        is_assigned = assign_recovery(construction, block_id, until_ms, units)
         primary = construction.attempt and construction.attempt.primary
         self._datanodes.events.add(
             RECOVERY_STARTED if is_assigned else RECOVERY_WAITS,
@@ -100,6 +103,11 @@ class BlockRecoveries:
             construction = self._blocks.open.get(row)
             if construction is None or construction.recovery_id is None:
                 continue
+            if row in self._blocks.layouts:
+                task = group_recovery(self._blocks, row, construction.recovery_id, self._datanodes)
+                if task is not None:
+                    taken.append(task)
+                continue
             # A DataNode whose volume has failed finds no replica, and would have the block deleted
             # although DataNodes that have not reported yet may have it (P11).
             construction.replicas[:] = [r for r in construction.replicas if not r.storage.failed]
@@ -119,10 +127,11 @@ class BlockRecoveries:
         node.recoveries.clear()
         return taken
 
-    def finish_recovery(self, block: Block, targets: Sequence[Storage]) -> None:
+    def finish_recovery(self, block: Block, targets: Sequence[Storage | None]) -> None:
         """Call this after the edit of a recovered block is applied; the replicas at `targets` now
         match `block`. They are finalized if the file was closed, otherwise writing continues there
-        (FSNamesystem.commitBlockSynchronization)."""
+        (FSNamesystem.commitBlockSynchronization). The targets of a group are in the order of its
+        units, with None for a unit that was not recovered."""
         row = self._blocks.require_row(block.block_id)
         if self._blocks.state(row) in BEING_WRITTEN:
             self._blocks.set_state(row, BlockState.UNDER_CONSTRUCTION)
@@ -131,6 +140,13 @@ class BlockRecoveries:
             self._edits.drop_source(self._blocks.open[row])
             self._writes.set_expected(block.block_id, targets)
             return
+        if row in self._blocks.layouts:
+            for unit, target in zip(self._blocks.unit_rows(row), targets):
+                self._store(unit, [target] if target else [])
+        else:
+            self._store(row, list(filter(None, targets)))
+
+    def _store(self, row: int, targets: Sequence[Storage]) -> None:
         for storage in targets:
             self._reconciler.store(row, storage)
         self._decommission.pipeline_changed(targets)

@@ -13,6 +13,7 @@ from hdfsd.blocks.leases import ReportLeases
 from hdfsd.blocks.manager_parts.lifecycle import BlockLifecycle
 from hdfsd.blocks.reconcile import Reconciler
 from hdfsd.blocks.redundancy import Redundancy
+from hdfsd.blocks.striped.locating import reported_unit
 from hdfsd.wire.integers import int64
 from hdfsd.wire.messages import datanode, hdfs
 from hdfsd.wire.replica_state import ReplicaState
@@ -109,15 +110,17 @@ class ReplicaReports:
         stamp is ignored: its reader may have seen the replica while it was changed."""
         all_known = True
         for bad in blocks:
-            row = self._blocks.row(int64(bad.b.blockId))
+            row = named = self._blocks.replica_row(int64(bad.b.blockId))
             if row == NO_ROW or self._blocks.gen_stamp(row) != bad.b.generationStamp:
                 all_known = False
                 continue
-            reported = Block(
-                self._blocks.block_id(row), bad.b.numBytes, GenStamp(bad.b.generationStamp)
-            )
-            holders = {storage.node.uuid: storage for storage in self._blocks.holders(row)}
-            for info in bad.locs:
+            for position, info in enumerate(bad.locs):
+                if self._blocks.is_unit(named):
+                    row = reported_unit(self._blocks, named, bad, position)
+                reported = Block(
+                    self._blocks.block_id(row), bad.b.numBytes, GenStamp(bad.b.generationStamp)
+                )
+                holders = {storage.node.uuid: storage for storage in self._blocks.holders(row)}
                 storage = holders.get(info.id.datanodeUuid)
                 if storage is None:
                     all_known = False

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from typing import NamedTuple
 
 from hdfsd.blocks import located
 from hdfsd.blocks.blockmap import BlockMap
@@ -10,6 +11,7 @@ from hdfsd.blocks.datanodes import DataNode, DataNodeRegistry
 from hdfsd.blocks.decommission import Decommission
 from hdfsd.blocks.reconcile import Reconciler
 from hdfsd.blocks.redundancy import Redundancy
+from hdfsd.blocks.striped.census import Urgency
 from hdfsd.wire.messages import client_namenode, hdfs
 
 _STATE_OF_REPORT: Mapping[int, hdfs.DatanodeInfoProto.AdminState] = {
@@ -17,6 +19,19 @@ _STATE_OF_REPORT: Mapping[int, hdfs.DatanodeInfoProto.AdminState] = {
     client_namenode.ENTERING_MAINTENANCE: hdfs.DatanodeInfoProto.ENTERING_MAINTENANCE,
     client_namenode.IN_MAINTENANCE: hdfs.DatanodeInfoProto.IN_MAINTENANCE,
 }
+
+
+class BlockCounts(NamedTuple):
+    """The figures of either the replicated blocks or the block groups."""
+
+    total: int
+    low_redundancy: int
+    corrupt: int
+    """The number of those that have a corrupt replica."""
+    missing: int
+    highest_priority: int
+    bytes_in_future: int
+    pending_deletion: int
 
 
 class ClusterStatistics:
@@ -44,11 +59,35 @@ class ClusterStatistics:
             used=sum(info.dfsUsed for info in infos),
             remaining=sum(info.remaining for info in infos),
             under_replicated=self._redundancy.low_redundancy_count,
-            corrupt_blocks=len(self._blocks.corrupt),
+            corrupt_blocks=self._blocks.corrupt_count,
             missing_blocks=self._redundancy.missing_count,
             missing_repl_one_blocks=self._redundancy.missing_single_count,
             blocks_in_future=self._reconciler.bytes_in_future,
             pending_deletion_blocks=self._redundancy.deletion_count,
+        )
+
+    def striped(self) -> BlockCounts:
+        groups, reconciler = self._redundancy.groups, self._reconciler
+        return BlockCounts(
+            total=len(self._blocks.layouts),
+            low_redundancy=groups.queued_count,
+            corrupt=self._blocks.corrupt_group_count,
+            missing=len(groups.queues[Urgency.LOST]),
+            highest_priority=len(groups.queues[Urgency.HIGHEST]),
+            bytes_in_future=0 if reconciler.standby else reconciler.queued_messages.unit_bytes,
+            pending_deletion=sum(node.invalidate.unit_count for node in self._datanodes.nodes()),
+        )
+
+    def replicated(self) -> BlockCounts:
+        striped, redundancy = self.striped(), self._redundancy
+        return BlockCounts(
+            total=len(self._blocks) - striped.total,
+            low_redundancy=redundancy.low_redundancy_count - striped.low_redundancy,
+            corrupt=self._blocks.corrupt_count - striped.corrupt,
+            missing=redundancy.missing_count - striped.missing,
+            highest_priority=redundancy.highest_priority_count,
+            bytes_in_future=self._reconciler.bytes_in_future - striped.bytes_in_future,
+            pending_deletion=redundancy.deletion_count - striped.pending_deletion,
         )
 
     def datanode_report(self, kind: int, now_ms: int) -> list[hdfs.DatanodeInfoProto]:

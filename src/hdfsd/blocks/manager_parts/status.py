@@ -11,6 +11,7 @@ from hdfsd.blocks.manager_parts.lifecycle import BlockLifecycle
 from hdfsd.blocks.recovery import recoverable
 from hdfsd.blocks.redundancy import Redundancy
 from hdfsd.blocks.settings import BlockSettings
+from hdfsd.blocks.striped.recovery import has_enough_units, has_no_stripe
 from hdfsd.wire.replica_state import ReplicaState
 
 
@@ -50,10 +51,7 @@ class BlockStatus:
         """Returns the storages on which an incomplete block is being written, or the holders of a
         complete one."""
         row = self._blocks.require_row(block_id)
-        construction = self._blocks.open.get(row)
-        if construction is None:
-            return self._blocks.holders(row)
-        return [replica.storage for replica in construction.replicas]
+        return [one for part in self._blocks.parts(row) for one in self._blocks.expected(part)]
 
     def location_count(self, block_id: BlockId) -> int:
         """Counts the expected locations of a block under construction."""
@@ -99,23 +97,28 @@ class BlockStatus:
 
     def has_minimum_replicas(self, block_id: BlockId) -> bool:
         """Returns whether a block has enough finalized replicas to be complete."""
-        return (
-            self._blocks.live_count(self._blocks.require_row(block_id))
-            >= self._settings.replication_min
-        )
+        row = self._blocks.require_row(block_id)
+        return self._blocks.has_minimum(row, self._settings.replication_min)
 
     def is_sufficiently_replicated(self, block_id: BlockId) -> bool:
         """Returns whether there are the minimal replicas, or one on every live node when there are
         fewer nodes. One replica is always needed: otherwise an append has no node to write to
         (Hadoop allows that while no node is live)."""
+        row = self._blocks.require_row(block_id)
+        if row in self._blocks.layouts:
+            return not self._redundancy.census(row).is_lost
         wanted = max(1, min(self._settings.replication_min, self._datanodes.live_count()))
-        return self._redundancy.counts(self._blocks.require_row(block_id)).live >= wanted
+        return self._redundancy.counts(row).live >= wanted
 
     def is_unwritten(self, block_id: BlockId) -> bool:
         """Returns whether no DataNode has a replica of a block under construction. Edits do not
         name the DataNodes, so this is certain only when each of them has reported or counts as
-        dead."""
-        now_ms = self._datanodes.now_ms
+        dead. A group is unwritten if it has no whole stripe; its writer was promised nothing, so
+        the DataNodes only get the time to register."""
+        now_ms, row = self._datanodes.now_ms, self._blocks.require_row(block_id)
+        if row in self._blocks.layouts:
+            is_due = now_ms >= self._lifecycle.datanodes_until_ms and row in self._blocks.open
+            return is_due and has_no_stripe(self._blocks, row, self._datanodes)
         if (
             self.location_count(block_id)
             or now_ms - self._lifecycle.loaded_ms <= self._settings.dead_after_ms
@@ -140,9 +143,14 @@ class BlockStatus:
         construction = self._blocks.open.get(row)
         if construction is None:
             return False
+        if row in self._blocks.layouts and not has_enough_units(self._blocks, row):
+            return False
         attempt = construction.attempt
         nodes = [
-            storage.node for storage in recoverable(self._blocks, row) if storage.node.registered
+            storage.node
+            for part in self._blocks.parts(row)
+            for storage in recoverable(self._blocks, part)
+            if storage.node.registered
         ]
         if attempt is None or not attempt.is_running(self._datanodes.now_ms):
             return bool(nodes)
@@ -159,6 +167,8 @@ class BlockStatus:
 
     def _may_wait(self, block_id: BlockId) -> bool:
         """Returns whether a block may get its minimal replicas later
-        (INodeFile.checkBlockComplete)."""
+        (INodeFile.checkBlockComplete). A group may not."""
+        if self._blocks.row(block_id) in self._blocks.layouts:
+            return False
         enough = self.location_count(block_id) > self._settings.replication_min
         return self.is_committed(block_id) and enough

@@ -59,7 +59,7 @@ class Survey:
         self._was_in_safe_mode = is_on
 
     def _check_damage(self) -> None:
-        damaged = self._redundancy.missing_count, len(self._blocks.corrupt)
+        damaged = self._redundancy.missing_count, self._blocks.corrupt_count
         if damaged != self._damaged:
             kind = events.BLOCKS_DAMAGED if any(damaged) else events.BLOCKS_UNDAMAGED
             self._events.add(kind, *damaged)

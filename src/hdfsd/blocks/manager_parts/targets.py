@@ -9,6 +9,8 @@ from hdfsd.blocks.datanodes import DataNode, DataNodeRegistry, Storage
 from hdfsd.blocks.manager_parts.lifecycle import BlockLifecycle
 from hdfsd.blocks.placement.choice import Placement
 from hdfsd.blocks.settings import BlockSettings
+from hdfsd.blocks.striped.spread import striped_policy
+from hdfsd.erasure.layout import Layout
 from hdfsd.wire.storage_policies import HOT, TYPE_NAMES, BlockStoragePolicy
 
 
@@ -39,23 +41,42 @@ class WriteTargets:
         path: str = "",
         policy: BlockStoragePolicy = HOT,
         avoids_writer: bool = False,
+        layout: Layout | None = None,
     ) -> list[Storage]:
         """Chooses at most `count` storages for a new block. `writer` is the caller's IP address or
         host, `excluded` holds DataNode uuids, and `favored` holds names of the form host:port.
-        With `avoids_writer`, the writer's machine gets a replica only if too few others can.
+        With `avoids_writer`, the writer's machine gets a replica only if too few others can. With
+        `layout`, it chooses one storage for each unit of a group, and at least for its data units.
 
         Raises IOFault with Hadoop's text when fewer than the minimal replication are found, and
         NotReplicatedYet, which clients retry, while the DataNodes have had no time to register."""
         wanted = list(filter(None, map(self._datanodes.by_name, favored))) if favored else []
         least, targets = self._settings.replication_min, []
+        is_group = layout is not None
+        if layout is not None:
+            count, least, policy = layout.units, layout.data_units, striped_policy(policy)
         if avoids_writer and writer:
             others = [*excluded, *(node.uuid for node in self._datanodes.at_host(writer))]
             targets = self._choose(
-                count, block_size, writer, others, policy=policy, favored=wanted, least=0
+                count,
+                block_size,
+                writer,
+                others,
+                policy=policy,
+                favored=wanted,
+                least=0,
+                is_group=is_group,
             )
         if len(targets) < count:
             targets = self._choose(
-                count, block_size, writer, excluded, policy=policy, favored=wanted, least=least
+                count,
+                block_size,
+                writer,
+                excluded,
+                policy=policy,
+                favored=wanted,
+                least=least,
+                is_group=is_group,
             )
         if len(targets) < least:
             if self.awaits_restart():
@@ -65,9 +86,10 @@ class WriteTargets:
                 and self._datanodes.now_ms < self._lifecycle.datanodes_until_ms
             ):
                 raise NotReplicatedYet(f"{path}: no DataNode has registered since the start")
+            kind = f"required nodes for {layout.name}" if layout else "minReplication nodes"
             raise IOFault(
                 f"File {path} could only be written to {len(targets)} of the "
-                f"{self._settings.replication_min} minReplication nodes. There are "
+                f"{least} {kind}. There are "
                 f"{self._datanodes.live_count()} datanode(s) running and "
                 f"{len(excluded) or 'no'} node(s) are excluded in this operation."
                 f"{self._lacking_types(policy)}"
@@ -118,6 +140,7 @@ class WriteTargets:
         least: int,
         chosen: Sequence[Storage] = (),
         favored: Sequence[DataNode] = (),
+        is_group: bool = False,
     ) -> list[Storage]:
         """Chooses storages. If too few are left, a DataNode that the client has excluded is chosen
         after all, if it is back from an orderly stop. Otherwise a rolling restart would use up a
@@ -133,9 +156,10 @@ class WriteTargets:
             excluded=excluded,
             favored=favored,
             at_least=least,
+            is_group=is_group,
             policy=policy,
         )
-        if len(targets) < least and excluded:
+        if excluded and len(targets) < (count if is_group else least):
             back = {n.uuid for n in self._datanodes.nodes() if self._datanodes.has_restarted(n)}
             if not back.isdisjoint(excluded):
                 return self._choose(
@@ -147,6 +171,7 @@ class WriteTargets:
                     least=least,
                     chosen=chosen,
                     favored=favored,
+                    is_group=is_group,
                 )
         return targets
 

@@ -34,10 +34,24 @@ class BlockWrites:
         self._reconciler = reconciler
         self._decommission = decommission
 
-    def set_expected(self, block_id: BlockId, targets: Sequence[Storage]) -> None:
+    def set_expected(self, block_id: BlockId, targets: Sequence[Storage | None]) -> None:
         """Sets the storages on which a block is being written (addBlock, updatePipeline). A
-        DataNode chooses the volume itself, so a replica that it has reported stays where it is."""
+        DataNode chooses the volume itself, so a replica that it has reported stays where it is.
+        The targets of a group are in the order of its units, with None for a unit without one."""
         row = self._blocks.require_row(block_id)
+        if row in self._blocks.layouts:
+            for index, unit in enumerate(self._blocks.unit_rows(row)):
+                self._expect(unit, list(filter(None, targets[index : index + 1])))
+        else:
+            self._expect(row, list(filter(None, targets)))
+
+    def set_pipeline(
+        self, block_id: BlockId, node_uuids: Sequence[str], storage_ids: Sequence[str]
+    ) -> None:
+        """Works like `set_expected`, with the ids that a client has sent."""
+        self.set_expected(block_id, self._datanodes.select_with_gaps(node_uuids, storage_ids))
+
+    def _expect(self, row: int, targets: Sequence[Storage]) -> None:
         construction, stamp = self._blocks.open[row], self._blocks.gen_stamp(row)
         reported = {
             r.storage.node: r for r in construction.replicas if r.reported and r.gen_stamp == stamp
@@ -74,12 +88,26 @@ class BlockWrites:
         return True
 
     def commit(self, row: int) -> None:
-        construction = self._blocks.open[row]
-        construction.drop_outdated(self._blocks.gen_stamp(row))
-        expected = [replica.storage for replica in construction.replicas]
-        if self._blocks.state(row) != BlockState.COMMITTED:
-            self._blocks.set_state(row, BlockState.COMMITTED)
-            self._redundancy.expect(row, expected, self._datanodes.now_ms)
-        if self._blocks.live_count(row) >= self._settings.replication_min:
+        blocks = self._blocks
+        for part in blocks.parts(row):
+            blocks.open[part].drop_outdated(blocks.gen_stamp(part))
+        if blocks.state(row) != BlockState.COMMITTED:
+            blocks.set_state(row, BlockState.COMMITTED)
+            if row in blocks.layouts:
+                self._commit_units(row)
+            else:
+                self._redundancy.expect(row, blocks.expected(row), self._datanodes.now_ms)
+        if blocks.has_minimum(row, self._settings.replication_min):
             self._reconciler.complete(row)
             self._redundancy.evaluate(row)
+
+    def _commit_units(self, row: int) -> None:
+        """Awaits the units of a group, except the empty ones. These will never arrive, so they give
+        their reserved space back."""
+        self._reconciler.check_unit_lengths(row)
+        for unit in self._blocks.unit_rows(row):
+            if self._blocks.length(unit):
+                self._redundancy.expect(unit, self._blocks.expected(unit), self._datanodes.now_ms)
+            elif not self._blocks.holders(unit):
+                for storage in self._blocks.expected(unit):
+                    storage.node.block_arrived(storage.storage_type)

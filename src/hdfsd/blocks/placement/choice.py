@@ -12,7 +12,7 @@ from itertools import islice
 from hdfsd.blocks.datanodes import DataNode, DataNodeRegistry, Storage
 from hdfsd.blocks.node_index import ROOMY_BYTES
 from hdfsd.blocks.settings import BlockSettings
-from hdfsd.config.placement import SpacePreference
+from hdfsd.config.placement import PlacementPolicy, SpacePreference
 from hdfsd.ports.randomness import Dice
 from hdfsd.wire.storage_policies import HOT, RAM_DISK, BlockStoragePolicy
 
@@ -44,6 +44,7 @@ class Placement:
         at_least: int = 0,
         policy: BlockStoragePolicy = HOT,
         is_copy: bool = False,
+        is_group: bool = False,
         condition: Callable[[DataNode], bool] | None = None,
     ) -> list[Storage]:
         """Chooses at most `count` further storages, in pipeline order from the writer.
@@ -51,9 +52,13 @@ class Placement:
         `writer_rack` is the rack of a writer that is no DataNode. The storages in `chosen` already
         have the block, and `excluded` holds node uuids. Nodes whose connection has ended are left
         out, unless fewer than `at_least` storages are found without them. With a `condition` that
-        the nodes must meet, the search gives up early.
+        the nodes must meet, the search gives up early. The units of a group have rules of their
+        own, and go to busy nodes if the others are too few.
         """
-        choice = _Choice(self._settings, self._datanodes, self._dice, block_size, now_ms)
+        settings = self._settings
+        rules = settings.ec_placement if is_group else settings.placement
+        choice = _Choice(settings, rules, self._datanodes, self._dice, block_size, now_ms=now_ms)
+        choice.may_take_busy = is_group
         choice.start(count, chosen, excluded, policy, new_block=not (chosen or is_copy))
         choice.writer, choice.condition = writer, condition
         choice.near = writer.location if writer is not None else writer_rack
@@ -83,17 +88,21 @@ class _Choice:
     """The writer's rack."""
     condition: Callable[[DataNode], bool] | None = None
     needs_connection = True
+    may_take_busy = False
 
     def __init__(
         self,
         settings: BlockSettings,
+        rules: PlacementPolicy,
         datanodes: DataNodeRegistry,
         dice: Dice,
         block_size: int,
+        *,
         now_ms: int,
     ) -> None:
         self._settings = settings
-        self._rules = rules = settings.placement
+        self._rules = rules
+        self._avoids_busy = settings.consider_load
         self._datanodes = datanodes
         self._index = index = datanodes.index
         self._fraction = dice.fraction
@@ -155,7 +164,9 @@ class _Choice:
         while len(self._all) < self._total:
             if take_next():
                 continue
-            if self._avoids_stale:
+            if self._avoids_busy and self.may_take_busy:
+                self._avoids_busy = False
+            elif self._avoids_stale:
                 self._avoids_stale = False
             elif not set(self._types).issubset(self._unavailable):
                 self.fall_back_from({*self._unavailable, *self._types})
@@ -287,7 +298,7 @@ class _Choice:
             or node.stopping
             or (self.needs_connection and not node.connected)
             or (self._avoids_stale and self._datanodes.is_stale(node, self._now_ms))
-            or (node.xceivers and self._settings.consider_load and self._is_busy(node))
+            or (node.xceivers and self._avoids_busy and self._is_busy(node))
             or (rules.excludes_slow_nodes and node in self._datanodes.slow_nodes)
         ):
             return False

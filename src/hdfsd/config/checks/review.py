@@ -79,6 +79,7 @@ listed."""
 PROTECTIONS: Mapping[str, str] = MappingProxyType(
     {
         "dfs.block.access.token.enable": "whoever reaches a DataNode could read every block",
+        "dfs.block.placement.ec.classname": "its rules for placing replicas would not be kept",
         "dfs.block.replicator.classname": "its rules for placing replicas would not be kept",
         "dfs.data.transfer.protection": "block transfers would not be authenticated",
         "dfs.encrypt.data.transfer": "blocks would cross the network unencrypted",

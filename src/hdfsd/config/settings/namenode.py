@@ -245,6 +245,9 @@ class ReplicationSettings:
     report_lease_ms: int = setting("dfs.namenode.full.block.report.lease.length.ms")
     slow_reported_max: int = setting("dfs.datanode.max.nodes.to.report")
     placement: PlacementPolicy = field(default_factory=PlacementPolicy)
+    ec_placement: PlacementPolicy = field(
+        default_factory=lambda: PlacementPolicy(spreads_racks=True)
+    )
     deletion_delay_ms: int = setting(
         "dfs.namenode.startup.delay.block.deletion.sec", least=0, unset=0
     )
@@ -263,7 +266,11 @@ class ReplicationSettings:
 
     @classmethod
     def from_configuration(cls, conf: Configuration) -> ReplicationSettings:
-        return cls(**keyed_values(cls, conf), placement=PlacementPolicy.from_configuration(conf))
+        return cls(
+            **keyed_values(cls, conf),
+            placement=PlacementPolicy.from_configuration(conf),
+            ec_placement=PlacementPolicy.from_configuration(conf, striped=True),
+        )
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -156,6 +156,11 @@ class BlockAccess:
 
 
 def _sign(block: hdfs.LocatedBlockProto, template: Template) -> None:
-    token = block.blockToken
-    token.identifier, token.password = template.signed(int64(block.b.blockId))
+    token, block_id = block.blockToken, int64(block.b.blockId)
+    token.identifier, token.password = template.signed(block_id)
     token.kind = KIND
+    if block_id < 0:
+        # DataNodes check the id of the unit, so a group has a token for each location.
+        for index, token in zip(block.blockIndices, block.blockTokens):
+            token.identifier, token.password = template.signed(block_id + index)
+            token.kind = KIND

@@ -414,9 +414,7 @@ class ClientFiles:
         self._require_writer(file, call)
         context.commit(mutate.next_gen_stamp(state.namespace))
         renewed = Block(block.block_id, block.num_bytes, state.namespace.gen_stamp)
-        located = state.blocks.locations.new_located_block(
-            renewed, state.blocks.status.expected(block.block_id), NO_OFFSET
-        )
+        located = state.blocks.locations.renewed_block(renewed, NO_OFFSET)
         if (access := context.block_access) is not None:
             # The new pipeline may have DataNodes that this NameNode does not expect yet.
             access.allow(located, call.caller.user, AccessMode.WRITE, any_storage=True)
@@ -441,10 +439,8 @@ class ClientFiles:
             new,
         )
         context.commit(ops)
-        targets = state.blocks.datanodes.select(
-            [node.datanodeUuid for node in request.newNodes], list(request.storageIDs)
-        )
-        state.blocks.writes.set_expected(new.block_id, targets)
+        uuids = [node.datanodeUuid for node in request.newNodes]
+        state.blocks.writes.set_pipeline(new.block_id, uuids, list(request.storageIDs))
         return context.remember(call, answer)
 
     # --- leases ---

@@ -378,30 +378,29 @@ class ClientReads:
     def get_fs_replicated_block_stats(
         self, request: client_namenode.GetFsReplicatedBlockStatsRequestProto, call: Call
     ) -> client_namenode.GetFsReplicatedBlockStatsResponseProto:
-        stats = self._context.state.blocks.statistics.fs_stats()
+        blocks = self._context.state.blocks
+        counts = blocks.statistics.replicated()
         return client_namenode.GetFsReplicatedBlockStatsResponseProto(
-            low_redundancy=stats.under_replicated,
-            corrupt_blocks=stats.corrupt_blocks,
-            missing_blocks=stats.missing_blocks,
-            missing_repl_one_blocks=stats.missing_repl_one_blocks,
-            blocks_in_future=stats.blocks_in_future,
-            pending_deletion_blocks=stats.pending_deletion_blocks,
-            highest_prio_low_redundancy_blocks=(
-                self._context.state.blocks.redundancy.highest_priority_count
-            ),
+            low_redundancy=counts.low_redundancy,
+            corrupt_blocks=counts.corrupt,
+            missing_blocks=counts.missing,
+            missing_repl_one_blocks=blocks.redundancy.missing_single_count,
+            blocks_in_future=counts.bytes_in_future,
+            pending_deletion_blocks=counts.pending_deletion,
+            highest_prio_low_redundancy_blocks=counts.highest_priority,
         )
 
     def get_fs_ec_block_group_stats(
         self, request: client_namenode.GetFsECBlockGroupStatsRequestProto, call: Call
     ) -> client_namenode.GetFsECBlockGroupStatsResponseProto:
-        """Returns zeros: there are no striped files, so there are no block groups."""
+        counts = self._context.state.blocks.statistics.striped()
         return client_namenode.GetFsECBlockGroupStatsResponseProto(
-            low_redundancy=0,
-            corrupt_blocks=0,
-            missing_blocks=0,
-            blocks_in_future=0,
-            pending_deletion_blocks=0,
-            highest_prio_low_redundancy_blocks=0,
+            low_redundancy=counts.low_redundancy,
+            corrupt_blocks=counts.corrupt,
+            missing_blocks=counts.missing,
+            blocks_in_future=counts.bytes_in_future,
+            pending_deletion_blocks=counts.pending_deletion,
+            highest_prio_low_redundancy_blocks=counts.highest_priority,
         )
 
     def get_datanode_report(

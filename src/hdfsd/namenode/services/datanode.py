@@ -18,7 +18,6 @@ from hdfsd.namenode.calls.handler_context import HandlerContext, block_of
 from hdfsd.namenode.services.namenode import HEARTBEAT_STATES, namespace_info
 from hdfsd.namenode.state.background_work import run_in_steps
 from hdfsd.namespace import mutate
-from hdfsd.rpc.coverage import partial
 from hdfsd.rpc.server import Call
 from hdfsd.security.tokens.block_keys import no_keys
 from hdfsd.wire.messages import datanode, datanode_lifeline, hdfs, hdfs_server
@@ -80,7 +79,6 @@ class DatanodeService:
         log_events(self._state, self._clock.now_ms())
         return datanode.RegisterDatanodeResponseProto(registration=accepted)
 
-    @partial("no erasure coding commands")
     def send_heartbeat(
         self, request: datanode.HeartbeatRequestProto, call: Call
     ) -> datanode.HeartbeatResponseProto:
@@ -225,7 +223,7 @@ class DatanodeService:
         )
         context.commit(ops)
         if not request.deleteBlock:
-            targets = blocks.datanodes.select(
+            targets = blocks.datanodes.select_with_gaps(
                 [node.datanodeUuid for node in request.newTaragets],
                 list(request.newTargetStorages),
             )

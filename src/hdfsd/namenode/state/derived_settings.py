@@ -76,6 +76,7 @@ def block_settings(settings: NameNodeSettings) -> BlockSettings:
             replication.stale_heartbeats_min * replication.heartbeat_interval_ms,
         ),
         placement=replication.placement,
+        ec_placement=replication.ec_placement,
         avoid_stale_for_read=replication.avoid_stale_for_read,
         avoid_slow_for_read=replication.avoid_slow_for_read,
         read_considers_load=replication.read_considers_load,

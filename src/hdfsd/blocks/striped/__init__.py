@@ -1,0 +1,1 @@
+"""Core. The decisions about the block groups of erasure-coded files."""

@@ -1,0 +1,60 @@
+"""Core. Finds the units of a group that readers, balancers and bad-block reports refer to."""
+
+from __future__ import annotations
+
+from hdfsd.blocks.blockmap import BlockMap, CorruptReason
+from hdfsd.blocks.datanodes import Storage
+from hdfsd.blocks.striped.census import Census
+from hdfsd.blocks.striped.messages import Placed
+from hdfsd.wire.integers import int64
+from hdfsd.wire.messages import hdfs
+
+
+def expected_units(blocks: BlockMap, row: int) -> list[Placed]:
+    """Returns where the units of an incomplete group are being written, or the holders of those of
+    a complete one."""
+    return [
+        (index, storage)
+        for index, unit in enumerate(blocks.unit_rows(row))
+        for storage in blocks.expected(unit)
+    ]
+
+
+def readable_units(blocks: BlockMap, row: int) -> tuple[list[Placed], list[Placed]]:
+    """Returns the good copies of a group's units. If these are too few, it also returns the copies
+    with damaged checksums, whose other bytes may still be right."""
+    if not blocks.is_complete(row):
+        return expected_units(blocks, row), []
+    good, damaged = [], []
+    for index, unit in enumerate(blocks.unit_rows(row)):
+        for storage in blocks.holders(unit) if blocks.length(unit) else ():
+            mark = blocks.corrupt_mark(unit, storage)
+            if mark is None:
+                good.append((index, storage))
+            elif mark.reason is CorruptReason.REPORTED:
+                damaged.append((index, storage))
+    return good, [] if blocks.has_minimum(row, 1) else damaged
+
+
+def movable_units(census: Census, row: int, storage: Storage) -> list[Placed]:
+    """Returns the live units for a balancer that may move the one in this row from the storage, or
+    nothing if that copy is not live. Hadoop's balancer drops leaving and repeated DataNodes from
+    the list, and then takes the wrong indices, so there are none."""
+    own = [(u.index, storage) for u in census.units if u.row == row and storage in u.live]
+    if not own:
+        return []
+    by_node = {s.node: (unit.index, s) for unit in census.units for s in unit.live}
+    return list((by_node | {storage.node: own[0]}).values())
+
+
+def reported_unit(blocks: BlockMap, row: int, bad: hdfs.LocatedBlockProto, position: int) -> int:
+    """Returns the row of the unit that a bad-block report means at one of its locations. `row` is
+    the unit with the report's id, which is also the first one if the report names the group."""
+    group, uuid = blocks.owner(row), bad.locs[position].id.datanodeUuid
+    if int64(bad.b.blockId) != blocks.block_id(group):
+        return row
+    units = blocks.unit_rows(group)
+    if position < len(bad.blockIndices) and bad.blockIndices[position] < len(units):
+        return units[bad.blockIndices[position]]
+    held = [unit for unit in units if any(s.node.uuid == uuid for s in blocks.holders(unit))]
+    return held[0] if len(held) == 1 and bad.b.numBytes == blocks.length(group) else row

@@ -1,0 +1,260 @@
+"""Core. Queues the block groups that need work, and orders their units rebuilt or copied.
+
+A unit without a good copy is rebuilt from the others. A unit that still has one, on a leaving
+DataNode or in a crowded rack, is copied like any replica. Each order is recorded for its unit, so
+no unit is ordered twice. Behaviour: Hadoop's ErasureCodingWork.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Generator, Sequence
+from functools import partial
+from itertools import islice
+from typing import Protocol
+
+from hdfsd.base.ids import BlockId
+from hdfsd.blocks.blockmap import BlockMap
+from hdfsd.blocks.datanodes import DataNode, DataNodeRegistry, Reconstruction, Storage, Transfer
+from hdfsd.blocks.events import GROUP_MISSING
+from hdfsd.blocks.placement.choice import Placement
+from hdfsd.blocks.settings import BlockSettings
+from hdfsd.blocks.striped.census import Census, Orders, Unit, Urgency, take_census
+from hdfsd.blocks.striped.spread import Spread, striped_policy
+
+STEP_GROUPS = 10
+"""The number of groups for which targets are chosen in one step."""
+
+
+class Ledger(Orders, Protocol):
+    """The part of blocks.redundancy that treats units like other replicas."""
+
+    def await_copy(self, row: int, source: DataNode, target: Storage, now_ms: int) -> None: ...
+
+    def discard_corrupt(self, row: int, storage: Storage) -> None: ...
+
+
+class GroupRepairs:
+    """The queues of groups, and the choices about their units."""
+
+    def __init__(
+        self,
+        settings: BlockSettings,
+        blocks: BlockMap,
+        datanodes: DataNodeRegistry,
+        placement: Placement,
+        ledger: Ledger,
+    ) -> None:
+        self._settings = settings
+        self._blocks = blocks
+        self._datanodes = datanodes
+        self._placement = placement
+        self._ledger = ledger
+        self.queues: list[dict[BlockId, None]] = [{} for _ in Urgency]
+        """The ids of the groups that need work, by urgency."""
+
+    def census(self, row: int) -> Census:
+        return take_census(self._blocks, row, self._ledger)
+
+    def spread(self, census: Census) -> Spread:
+        return Spread(census, self._settings.ec_placement, self._datanodes.index.rack_count)
+
+    # --- queues --------------------------------------------------------------------------------
+
+    @property
+    def queued_count(self) -> int:
+        return sum(map(len, self.queues))
+
+    def requeue(self, row: int) -> Urgency | None:
+        """Puts the group into the queue that it belongs to, if any, and returns that queue."""
+        group_id, urgency = self._blocks.block_id(row), None
+        if self._blocks.is_complete(row):
+            census = self.census(row)
+            urgency = census.urgency()
+            if urgency is None and self.spread(census).is_misplaced:
+                urgency = Urgency.MISPLACED
+        if urgency is None or group_id not in self.queues[urgency]:
+            self.forget(group_id)
+            if urgency is not None:
+                self.queues[urgency][group_id] = None
+            if urgency is Urgency.LOST:
+                inode_id = self._blocks.inode_id(row)
+                self._datanodes.events.add(GROUP_MISSING, group_id, inode_id=inode_id)
+        return urgency
+
+    def forget(self, group_id: BlockId) -> None:
+        for queue in self.queues:
+            queue.pop(group_id, None)
+
+    # --- orders --------------------------------------------------------------------------------
+
+    def schedule(self, urgency: Urgency, budget: int, now_ms: int) -> Generator[None, None, int]:
+        """Tries the first `budget` groups of a queue, and returns how many of them got orders. The
+        others go to the end of the queue."""
+        waiting, scheduled = self.queues[urgency], 0
+        for number, group_id in enumerate(list(islice(waiting, budget)), 1):
+            row = self._blocks.row(group_id)
+            if group_id in waiting and self.requeue(row) is urgency:
+                waiting[group_id] = waiting.pop(group_id)
+                if self._repair(row, urgency, now_ms):
+                    scheduled += 1
+                    self.requeue(row)
+            if number % STEP_GROUPS == 0:
+                yield
+        return scheduled
+
+    def _repair(self, row: int, urgency: Urgency, now_ms: int) -> bool:
+        census, settings = self.census(row), self._settings
+        limit = settings.streams_hard_max if urgency is Urgency.HIGHEST else settings.streams_max
+        if urgency is Urgency.MISPLACED:
+            spread = self.spread(census)
+            unit = spread.most_crowded()
+            return unit is not None and self._copy(
+                row, unit, limit, now_ms, partial(spread.is_better, unit)
+            )
+        lacking = census.lacking()
+        unreadable = [unit for unit in lacking if not self._sources(unit)]
+        if unreadable and self._readers(census) >= census.needed:
+            # These come first, because the copies could take the last free DataNodes.
+            return self._rebuild(row, census, unreadable, limit, now_ms)
+        return sum(self._copy(row, unit, limit, now_ms) for unit in lacking) > 0
+
+    def _sources(self, unit: Unit) -> list[DataNode]:
+        """Returns the running DataNodes with a good copy, those with the least work first."""
+        nodes = [s.node for s in unit.good if not self._datanodes.is_silent(s.node)]
+        return sorted(nodes, key=_queued_work)
+
+    def _readers(self, census: Census) -> int:
+        return sum(1 for unit in census.units if self._sources(unit))
+
+    def _rebuild(
+        self, row: int, census: Census, units: Sequence[Unit], limit: int, now_ms: int
+    ) -> bool:
+        """Orders one task for as many of the units as there are targets. Busy sources are listed
+        too, but last, so the DataNode reads them only if others fail."""
+        sources = [(u.index, nodes[0]) for u in census.units if (nodes := self._sources(u))]
+        sources.sort(key=lambda source: _queued_work(source[1]) >= limit)
+        if _queued_work(sources[census.needed - 1][1]) >= limit:
+            return False
+        targets = self._targets(row, census, units, now_ms)
+        if not targets:
+            self._make_room(census)
+            return False
+        # The first target does the work.
+        targets.sort(key=lambda target: _queued_work(target.node))
+        worker = targets[0].node
+        if _queued_work(worker) >= limit:
+            return False
+        for unit, target in zip(units, targets):
+            self._ledger.await_copy(unit.row, worker, target, now_ms)
+        rebuilt = {unit.index: target for unit, target in zip(units, targets)}
+        worker.reconstructions.append(
+            Reconstruction(self._blocks.block_id(row), dict(sources), rebuilt)
+        )
+        return True
+
+    def _copy(
+        self,
+        row: int,
+        unit: Unit,
+        limit: int,
+        now_ms: int,
+        condition: Callable[[DataNode], bool] | None = None,
+    ) -> bool:
+        sources = self._sources(unit)
+        if not sources or _queued_work(sources[0]) >= limit:
+            return False
+        # The census is new, because it has to include the copies that were just ordered.
+        census = self.census(row)
+        targets = self._targets(row, census, [unit], now_ms, condition)
+        if not targets:
+            self._make_room(census)
+            return False
+        sources[0].transfers.append(Transfer(self._blocks.block_id(unit.row), (targets[0],)))
+        self._ledger.await_copy(unit.row, sources[0], targets[0], now_ms)
+        return True
+
+    def _targets(
+        self,
+        row: int,
+        census: Census,
+        units: Sequence[Unit],
+        now_ms: int,
+        condition: Callable[[DataNode], bool] | None = None,
+    ) -> list[Storage]:
+        """Chooses at most one storage for each of the units, on DataNodes without any unit."""
+        blocks = self._blocks
+        rows = {unit.row for unit in units}
+        others = [unit for unit in census.units if unit.row not in rows]
+        targets = self._placement.choose(
+            len(units),
+            blocks.length(units[0].row),
+            now_ms,
+            chosen=[storage for unit in others for storage in (unit.coming or unit.staying)[:1]],
+            excluded=[s.node.uuid for unit in census.units for s in blocks.holders(unit.row)],
+            policy=striped_policy(blocks.policy(row)),
+            is_copy=True,
+            is_group=True,
+            condition=condition,
+        )
+        # A DataNode refuses a unit while it still has an old copy.
+        unit_ids = [blocks.block_id(unit.row) for unit in units]
+        return [t for t in targets if not any(map(t.node.invalidate.get, unit_ids))]
+
+    def _make_room(self, census: Census) -> None:
+        """Deletes one corrupt unit, if the group is readable without it, so that its DataNode can
+        take a new one."""
+        if self._readers(census) < census.needed:
+            return
+        for unit in census.units:
+            for storage in unit.corrupt:
+                if storage.node.in_service and not self._datanodes.is_silent(storage.node):
+                    self._ledger.discard_corrupt(unit.row, storage)
+                    return
+
+    def take_reconstructions(self, node: DataNode) -> list[Reconstruction]:
+        """Takes tasks for the node's free streams, which they share with its waiting copies. A task
+        whose units are no longer awaited is dropped."""
+        free, waiting = self._settings.streams_max - node.xmits, len(node.reconstructions)
+        share = -(-free * waiting // (waiting + len(node.transfers)))
+        taken: list[Reconstruction] = []
+        while node.reconstructions and len(taken) < share:
+            task = node.reconstructions.popleft()
+            if any(
+                target in self._ledger.awaited(BlockId(task.group_id + index))
+                for index, target in task.targets.items()
+            ):
+                taken.append(task)
+        return taken
+
+    # --- single units --------------------------------------------------------------------------
+
+    def choose_surplus(
+        self, row: int, copies: Sequence[Storage], delete_hint: DataNode | None
+    ) -> Storage:
+        """Chooses the copy to delete among several of the unit in this row."""
+        spread = self.spread(self.census(self._blocks.owner(row)))
+        policy = striped_policy(self._blocks.policy(row))
+        return spread.choose_surplus(row, copies, delete_hint, policy, self._datanodes.is_silent)
+
+    def can_rebuild(self, row: int, since_ms: int) -> bool:
+        """Returns whether the unit in this row can be computed from others, on DataNodes that have
+        sent a heartbeat after `since_ms` (P5)."""
+        if not self._blocks.is_complete(row):
+            return False
+        census = self.census(self._blocks.owner(row))
+        heard = sum(
+            any(node.last_update_ms > since_ms for node in self._sources(unit))
+            for unit in census.units
+        )
+        return heard >= census.needed
+
+    def holds_back(self, row: int, *, returns: bool) -> bool:
+        """Returns whether the unit in this row keeps its DataNode from leaving service. A DataNode
+        that `returns` may go as soon as the group is readable without it."""
+        census = self.census(self._blocks.owner(row))
+        is_single = any(unit.row == row and not unit.live for unit in census.units)
+        return is_single and not (returns and census.live >= census.needed)
+
+
+def _queued_work(node: DataNode) -> int:
+    return len(node.transfers) + len(node.reconstructions)

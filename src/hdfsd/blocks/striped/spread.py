@@ -1,0 +1,87 @@
+"""Core. Judges the places of a group's units: which unit to move, and which copy to delete.
+
+Both choices use one measure, so the copy that a repair has made is the one that stays.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+
+from hdfsd.blocks.datanodes import DataNode, Storage
+from hdfsd.blocks.placement.verdict import shortfall
+from hdfsd.blocks.striped.census import Census, Unit
+from hdfsd.config.placement import PlacementPolicy
+from hdfsd.wire.storage_policies import ALL_SSD, COLD, HOT, BlockStoragePolicy
+
+
+def striped_policy(policy: BlockStoragePolicy) -> BlockStoragePolicy:
+    """Returns the storage policy that applies to a group. Units are equals, so a policy that treats
+    the first replica differently counts as unset."""
+    return policy if policy in (COLD, ALL_SSD) else HOT
+
+
+@dataclass(frozen=True, slots=True)
+class Spread:
+    """The places of one group in a cluster with so many racks."""
+
+    census: Census
+    rules: PlacementPolicy
+    racks: int
+
+    def _faults(self, places: Sequence[DataNode]) -> int:
+        """Counts the lacking racks and upgrade domains, and the units that share a DataNode."""
+        lacking = shortfall(self.rules, places, len(self.census.units), self.racks)
+        return sum(lacking) + len(places) - len(set(places))
+
+    def _without(self, row: int) -> list[DataNode]:
+        return [u.staying[0].node for u in self.census.units if u.staying and u.row != row]
+
+    @property
+    def is_misplaced(self) -> bool:
+        """Whether the group has all of its units, and a better place for one is to be found."""
+        if any(unit.coming or len(unit.staying) != 1 for unit in self.census.units):
+            return False
+        return self._faults(self.census.places()) > 0
+
+    def most_crowded(self) -> Unit | None:
+        """Returns the live unit that shares its DataNode, rack or upgrade domain with the most
+        others."""
+        places = self.census.places()
+
+        def crowd(unit: Unit) -> tuple[int, ...]:
+            node = unit.live[0].node
+            in_rack = sum(place.location == node.location for place in places)
+            in_domain = sum(place.domain == node.domain for place in places)
+            return -self._faults(self._without(unit.row)), in_rack, in_domain
+
+        return max((unit for unit in self.census.units if unit.live), key=crowd, default=None)
+
+    def is_better(self, unit: Unit, target: DataNode) -> bool:
+        """Returns whether the group is spread better with this unit on `target`."""
+        return self._faults([*self._without(unit.row), target]) < self._faults(self.census.places())
+
+    def choose_surplus(
+        self,
+        row: int,
+        copies: Sequence[Storage],
+        delete_hint: DataNode | None,
+        policy: BlockStoragePolicy,
+        is_silent: Callable[[DataNode], bool],
+    ) -> Storage:
+        """Chooses one of several copies of the unit in this row. The hint of a move counts only
+        among copies that the group can spare equally well."""
+        others = self._without(row)
+
+        def worth(copy: Storage) -> tuple[int, ...]:
+            node = copy.node
+            return (
+                min(self._faults([*others, kept.node]) for kept in copies if kept is not copy),
+                copy.storage_type in policy.storage_types,
+                not is_silent(node),
+                node is not delete_hint,
+                -sum(other.location == node.location for other in others),
+                copy.remaining,
+            )
+
+        return min(copies, key=worth)
