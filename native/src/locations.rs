@@ -66,9 +66,10 @@ pub fn get_block_locations<'py>(
     Ok((count, frames_or_replies(py, locator.found)?))
 }
 
-/// Returns the blocks of a closed file that is not too large.
+/// Returns the blocks of a closed, replicated file that is not too large.
 pub fn closed_blocks(tree: &mut Tree, row: Row) -> Outcome<Vec<Block>> {
     require(!tree.open_files.has(row)?)?;
+    tree.layout(row)?;
     let blocks = tree.blocks(row)?;
     require(blocks.len() <= BLOCKS_MAX && blocks.iter().all(|block| block.length > 0))?;
     Ok(blocks)

@@ -36,9 +36,10 @@ impl<'py> Reader<'py> {
             require(present(call.state_id)? <= observed_txid)?;
         }
         let place = self.tree.place(path)?;
-        // Python adds the keys and flags of encryption zones.
+        // Python adds the keys and flags of encryption zones, and erasure coding policies.
         let innermost = place.row.unwrap_or(place.directory);
         require(self.tree.inherited(&self.tree.zones, innermost)?.is_none())?;
+        require(self.tree.inherited(&self.tree.coded, innermost)?.is_none())?;
         call.audit_path(path);
         self.who.check_traverse(&mut self.tree, place.directory)?;
         Ok(place)

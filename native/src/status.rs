@@ -50,7 +50,7 @@ impl Status {
                 let layout = tree.layout(row)?;
                 (IS_FILE, tree.length(row)?, layout, 0, layout.policy_id.into())
             }
-            DIRECTORY if !tree.zones.has(row)? => {
+            DIRECTORY if !tree.zones.has(row)? && !tree.coded.has(row)? => {
                 flags |= if tree.snapshottable.has(row)? { SNAPSHOT_ENABLED } else { 0 };
                 let child_count = tree.children.get(row)?.map_or(Ok(0), |rows| rows.len())?;
                 let policy = tree.policies.get(row)?.map_or(Ok(0), |id| id.extract())?;

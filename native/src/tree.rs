@@ -85,6 +85,8 @@ pub struct Tree<'py> {
     pub policies: SideTable<'py>,
     pub snapshottable: SideTable<'py>,
     pub zones: SideTable<'py>,
+    /// The directories that have an erasure coding policy.
+    pub coded: SideTable<'py>,
     permissions: HashMap<u32, Arc<Permission>>,
     layouts: HashMap<u32, Layout>,
     /// The last directory that was looked up. The extension neither moves nor removes directories.
@@ -115,6 +117,7 @@ impl<'py> Tree<'py> {
             policies: SideTable::of(attr!(ns.directory_policies))?,
             snapshottable: SideTable::of(attr!(ns.snapshots.directories))?,
             zones: SideTable::of(attr!(ns.zones))?,
+            coded: SideTable::of(attr!(ns.directory_ec_policies))?,
             permissions: HashMap::new(),
             layouts: HashMap::new(),
             last_directory: (String::new(), ROOT),
@@ -217,13 +220,15 @@ impl<'py> Tree<'py> {
             .clone())
     }
 
+    /// Returns the layout of a replicated file, and declines a striped one.
     pub fn layout(&mut self, file: Row) -> Outcome<Layout> {
         let (ns, index) = (&self.namespace, self.layout_of.get(file));
         if let Some(known) = self.layouts.get(&index) {
             return Ok(*known);
         }
         let values = attr!(ns.layouts).get_item(index)?.extract::<(_, _, _, i8)>();
-        let (replication, block_size, policy_id, _) = present(values.ok())?;
+        let (replication, block_size, policy_id, ec_policy_id) = present(values.ok())?;
+        require(ec_policy_id == 0)?;
         Ok(*self.layouts.entry(index).or_insert(Layout { replication, block_size, policy_id }))
     }
 

@@ -62,7 +62,7 @@ def test_probes_tell_what_is_there_from_what_is_not(
     assert not probes.data_operation_is_built(Op.CUSTOM)
     assert probes.is_issued(AddOp)
     assert not probes.is_issued(SetGenstampV1Op)
-    assert "erasure-coded files are not implemented" in probes.refusals()["INODE"]
+    assert probes.refusals()["INODE"] == []
     assert probes.refusals()["SNAPSHOT"] == []
     assert probes.refusals()["NS_INFO"] == []
 

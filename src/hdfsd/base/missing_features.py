@@ -8,9 +8,7 @@ from types import MappingProxyType
 
 FEATURES: Mapping[str, str] = MappingProxyType(
     {
-        "erasure coding": """
-            setErasureCodingPolicy SETECPOLICY getECTopologyResultForPolicies
-            addErasureCodingPolicies removeErasureCodingPolicy BLOCK_GROUP_CHECKSUM""",
+        "erasure coding": "BLOCK_GROUP_CHECKSUM",
         "the legacy local block reader": "getBlockLocalPathInfo",
     }
 )

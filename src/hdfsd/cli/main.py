@@ -55,6 +55,7 @@ COMMANDS: dict[str, tuple[str, str]] = {
         "hdfsd.cli.admin.storage_policies",
         "show and set the kinds of storage that files are kept on",
     ),
+    "ec": ("hdfsd.cli.admin.ec", "manage erasure coding policies, and set them on directories"),
     "diskbalancer": ("hdfsd.cli.admin.disk_balancer", "even out the volumes of a DataNode"),
     "balancer": ("hdfsd.cli.admin.balancer", "move replicas from full DataNodes to empty ones"),
     "mover": ("hdfsd.cli.admin.mover", "move replicas to the storage types of their policies"),
@@ -100,7 +101,7 @@ HELP = frozenset(("-h", "-help", "--help"))
 CLUSTER_TOOLS = frozenset(
     (
         *("haadmin", "dfsadmin", "fsck", "groups", "storagepolicies", "cacheadmin"),
-        *("lsSnapshottableDir", "lsSnapshot", "snapshotDiff", "crypto"),
+        *("lsSnapshottableDir", "lsSnapshot", "snapshotDiff", "crypto", "ec"),
     )
 )
 """The commands that work only with a cluster, and that say so if no configuration names one."""

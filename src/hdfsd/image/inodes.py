@@ -5,7 +5,6 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from hdfsd.base.errors import NotBuilt
 from hdfsd.base.ids import Block, BlockId, GenStamp, InodeId
 from hdfsd.image.packing import (
     PROTO_OF_STORAGE_TYPE,
@@ -13,7 +12,6 @@ from hdfsd.image.packing import (
     StringNumbers,
     StringTable,
 )
-from hdfsd.namespace.state import unsupported
 from hdfsd.namespace.state.inode import DirectoryRow, FileLayout, FileRow, SymlinkRow
 from hdfsd.namespace.state.tree import Namespace
 from hdfsd.wire.integers import UINT64_MAX, int64
@@ -47,17 +45,18 @@ class InodePacker:
         self, file: pb.INodeSection.INodeFile, row: FileRow, *, with_blocks: bool = True
     ) -> None:
         layout = self._namespace.layouts[row.layout]
-        file.replication = layout.replication
+        if layout.ec_policy_id:
+            file.erasureCodingPolicyID = layout.ec_policy_id
+        else:
+            file.replication = layout.replication
         file.modificationTime = row.mtime_ms
         file.accessTime = row.atime_ms
         file.preferredBlockSize = layout.block_size
         file.permission = self.permission(row.permission)
         file.storagePolicyID = layout.storage_policy_id
-        file.blockType = hdfs.CONTIGUOUS
-        for block in row.blocks if with_blocks else ():
-            file.blocks.add(
-                blockId=block.block_id, genStamp=block.gen_stamp, numBytes=block.num_bytes
-            )
+        file.blockType = hdfs.STRIPED if layout.ec_policy_id else hdfs.CONTIGUOUS
+        if with_blocks:
+            add_blocks(file, row.blocks)
         if row.writer is not None:
             file.fileUC.clientName, file.fileUC.clientMachine = row.writer
         if row.acl:
@@ -102,11 +101,10 @@ class InodeUnpacker:
     Raises KeyError, ValueError or OverflowError for invalid values.
     """
 
-    def __init__(self, namespace: Namespace, strings: StringTable, where: str) -> None:
-        """Creates an unpacker. `where` names the file and section in errors."""
+    def __init__(self, namespace: Namespace, strings: StringTable, where: str = "") -> None:
+        """Creates an unpacker. `where` is accepted for programs written for earlier releases."""
         self._namespace = namespace
         self._strings = strings
-        self._where = where
         self._permissions: dict[int, int] = {}
         self._layouts: dict[FileLayout, int] = {}
 
@@ -114,17 +112,16 @@ class InodeUnpacker:
         acl = self._strings.acl(file.acl) if file.HasField("acl") else ()
         xattrs = self._strings.xattrs(file.xAttrs) if file.HasField("xAttrs") else ()
         blocks = blocks_of(file.blocks)
-        policy_id = file.erasureCodingPolicyID or file.blockType != hdfs.CONTIGUOUS
-        if unsupported.of_file(policy_id, blocks, self._namespace.gen_stamp_v1_limit):
-            raise NotBuilt(
-                f"{self._where}: erasure-coded files are not implemented, and inode {inode_id}"
-                f" ({name.decode(errors='replace')!r}) has the policy"
-                f" {file.erasureCodingPolicyID}"
+        policy_id = file.erasureCodingPolicyID
+        if bool(policy_id) != (file.blockType == hdfs.STRIPED):
+            raise ValueError(
+                f"the block type of inode {inode_id} contradicts its policy {policy_id}"
             )
         writer = None
         if file.HasField("fileUC"):
             writer = (file.fileUC.clientName, file.fileUC.clientMachine)
-        layout = FileLayout(file.replication, file.preferredBlockSize, file.storagePolicyID, 0)
+        replication = 1 if policy_id else file.replication
+        layout = FileLayout(replication, file.preferredBlockSize, file.storagePolicyID, policy_id)
         return FileRow(
             InodeId(inode_id),
             name,
@@ -169,9 +166,12 @@ class InodeUnpacker:
         )
 
     def layout(self, layout: FileLayout) -> int:
-        """Returns the index of a layout in the namespace."""
+        """Returns the index of a layout in the namespace. Raises KeyError for an unknown erasure
+        coding policy."""
         index = self._layouts.get(layout)
         if index is None:
+            if layout.ec_policy_id:
+                self._namespace.retained.ec_policy(layout.ec_policy_id)
             index = self._layouts[layout] = self._namespace.intern_layout(layout)
         return index
 
@@ -185,5 +185,16 @@ class InodeUnpacker:
         return index
 
 
+def add_blocks(
+    message: pb.INodeSection.INodeFile | pb.SnapshotDiffSection.FileDiff, blocks: Iterable[Block]
+) -> None:
+    for block in blocks:
+        message.blocks.add(
+            blockId=block.block_id & UINT64_MAX, genStamp=block.gen_stamp, numBytes=block.num_bytes
+        )
+
+
 def blocks_of(blocks: Iterable[hdfs.BlockProto]) -> tuple[Block, ...]:
-    return tuple([Block(BlockId(b.blockId), b.numBytes, GenStamp(b.genStamp)) for b in blocks])
+    return tuple(
+        [Block(BlockId(int64(b.blockId)), b.numBytes, GenStamp(b.genStamp)) for b in blocks]
+    )

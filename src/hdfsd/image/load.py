@@ -10,15 +10,16 @@ import itertools
 from collections.abc import Callable, Generator, Sequence
 from typing import Any, Literal, TypeVar, cast
 
-from hdfsd.base.errors import CorruptData
+from hdfsd.base.errors import CorruptData, IllegalArgument
 from hdfsd.base.ids import ROOT_INODE_ID, BlockId, GenStamp, InodeId, TxId
 from hdfsd.editlog.ops import (
     CacheDirective,
     CachePool,
     DelegationKey,
     DelegationTokenIdentifier,
-    ErasureCodingPolicy,
 )
+from hdfsd.erasure.layout import BUILT_IN, layout_of
+from hdfsd.erasure.policies import CODERS
 from hdfsd.image import sections
 from hdfsd.image.inodes import InodeUnpacker
 from hdfsd.image.load_snapshots import SnapshotLoader
@@ -27,10 +28,10 @@ from hdfsd.image.sections import ImageHeader, ImageReader
 from hdfsd.image.string_table import read_strings
 from hdfsd.namespace.state import inode_records, usage
 from hdfsd.namespace.state.inode import BATCH_ROWS, COLUMNS_FROM
-from hdfsd.namespace.state.retained import BUILT_IN_EC_NAMES, EcPolicyRecord
+from hdfsd.namespace.state.retained import EcPolicyRecord, schema_in
 from hdfsd.namespace.state.tree import Namespace
 from hdfsd.wire.integers import int64
-from hdfsd.wire.messages import client_namenode
+from hdfsd.wire.messages import client_namenode, hdfs
 from hdfsd.wire.messages import fsimage as pb
 
 REQUIRED_SECTIONS = (sections.NS_INFO, sections.STRING_TABLE, sections.INODE, sections.INODE_DIR)
@@ -107,21 +108,25 @@ def _load_header(reader: ImageReader, namespace: Namespace) -> ImageHeader:
 
 def _load_erasure_coding(reader: ImageReader, namespace: Namespace) -> None:
     for message in reader.messages(sections.ERASURE_CODING):
-        policies = {}
         for policy in cast("pb.ErasureCodingSection", message).policies:
-            schema = None
-            name = policy.name or BUILT_IN_EC_NAMES.get(policy.id, f"policy {policy.id}")
-            if policy.HasField("schema"):
-                options = tuple((o.key, o.value) for o in policy.schema.options)
-                schema = ErasureCodingPolicy(
-                    policy.schema.codecName,
-                    policy.schema.dataUnits,
-                    policy.schema.parityUnits,
-                    policy.cellSize,
-                    options,
-                )
-            policies[name] = EcPolicyRecord(policy.id, name, policy.state, schema)
-        namespace.retained.ec_policies = policies
+            record = _ec_policy(policy, namespace, f"{reader.where} ({sections.ERASURE_CODING})")
+            namespace.retained.ec_policies[record.name] = record
+
+
+def _ec_policy(
+    policy: hdfs.ErasureCodingPolicyProto, namespace: Namespace, where: str
+) -> EcPolicyRecord:
+    """Converts a stored policy. As in Hadoop, one that could not be added now is disabled."""
+    try:
+        layout = layout_of(policy)
+    except IllegalArgument as error:
+        raise CorruptData(where, None, str(error)) from error
+    state = policy.state
+    is_usable = layout.codec in CODERS and layout.cell_bytes <= namespace.limits.ec_cell_bytes_max
+    if state == hdfs.ENABLED and not is_usable:
+        state = hdfs.DISABLED
+    schema = None if policy.id in BUILT_IN else schema_in(policy)
+    return EcPolicyRecord(policy.id, layout.name, state, schema)
 
 
 def _load_files_under_construction(reader: ImageReader, namespace: Namespace) -> None:
@@ -221,7 +226,7 @@ class _InodeLoader:
     def __init__(self, reader: ImageReader, namespace: Namespace, strings: StringTable) -> None:
         self._records = reader.records(sections.INODE)
         self._namespace = namespace
-        self.unpacker = InodeUnpacker(namespace, strings, self._records.where)
+        self.unpacker = InodeUnpacker(namespace, strings)
         self._has_root = False
         self.count = 0
         self._last_id = 0

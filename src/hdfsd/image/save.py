@@ -67,16 +67,7 @@ def _ns_info(namespace: Namespace, header: ImageHeader) -> Iterator[bytes]:
 def _erasure_coding(namespace: Namespace) -> Iterator[bytes]:
     section = pb.ErasureCodingSection()
     for policy in namespace.retained.ec_policies.values():
-        out = section.policies.add(id=policy.policy_id, state=policy.state)
-        if policy.schema is None:
-            continue
-        out.name = policy.name
-        out.cellSize = policy.schema.cell_size
-        out.schema.codecName = policy.schema.codec
-        out.schema.dataUnits = policy.schema.data_units
-        out.schema.parityUnits = policy.schema.parity_units
-        for key, value in policy.schema.options:
-            out.schema.options.add(key=key, value=value)
+        section.policies.add(state=policy.state).MergeFrom(policy.message())
     yield delimited(section)
 
 

@@ -11,9 +11,9 @@ from collections.abc import Iterator, Sequence
 
 from hdfsd.base.ids import Block
 from hdfsd.image import saved_snapshots
-from hdfsd.image.inodes import InodePacker
+from hdfsd.image.inodes import InodePacker, add_blocks
 from hdfsd.image.sections import delimited
-from hdfsd.namespace.state import inode_records
+from hdfsd.namespace.state import attributes, inode_records
 from hdfsd.namespace.state.children import name_order
 from hdfsd.namespace.state.inode import DIRECTORY, FILE
 from hdfsd.namespace.state.tree import Namespace
@@ -156,8 +156,10 @@ class SnapshotSaver:
         newer = saved_snapshots.last_blocks(ns, row)
         real = ns.snapshots.grown_blocks | {block.block_id: block for block in newer}
         # Hadoop needs the blocks in every diff of a renamed file, because changes at the new place
-        # do not update a diff that belongs to the old place.
-        moved = row in ns.snapshots.renamed_from
+        # do not update a diff that belongs to the old place. Striped files are never truncated, and
+        # Hadoop expects no groups in diffs.
+        is_striped = attributes.ec_policy_id(ns, versions[0][1])
+        moved = row in ns.snapshots.renamed_from and not is_striped
         for snapshot_id, copy, member in reversed(versions):
             record = inode_records.file_record(ns, copy)
             size = sum(block.num_bytes for block in record.blocks)
@@ -167,10 +169,7 @@ class SnapshotSaver:
             self._packer.file(diff.snapshotCopy, record, with_blocks=False)
             if moved or not _same(record.blocks, saved_snapshots.cut(newer, size)):
                 newer = tuple(real.get(block.block_id, block) for block in record.blocks)
-                for block in newer:
-                    diff.blocks.add(
-                        blockId=block.block_id, genStamp=block.gen_stamp, numBytes=block.num_bytes
-                    )
+                add_blocks(diff, newer)
             yield delimited(diff)
 
 

@@ -17,7 +17,7 @@ from hdfsd.base.ids import Block, BlockId, GenStamp, InodeId
 from hdfsd.editlog import ops
 from hdfsd.editlog.ops import EditOp
 from hdfsd.namespace.snapshot_sharing import ACCESS_TIMES, WRITES, is_shared
-from hdfsd.namespace.state import acl, attributes, removal, unsupported, usage
+from hdfsd.namespace.state import acl, attributes, removal, usage
 from hdfsd.namespace.state import snapshot_history as history
 from hdfsd.namespace.state.containing_snapshots import newest_snapshot
 from hdfsd.namespace.state.effects import (
@@ -52,11 +52,8 @@ def apply(namespace: Namespace, op: EditOp, now_ms: int = 0) -> Sequence[Effect]
     """Applies one op and returns its effects on blocks. `now_ms` is used only for leases: a replay
     passes 0 and calls `leases.renew_all` afterwards.
 
-    Raises NotBuilt, before anything changes, for an op of a feature whose data hdfsd would damage,
-    and InvariantBroken when the op doesn't fit the tree (a replayed log must always fit).
+    Raises InvariantBroken when the op doesn't fit the tree (a replayed log must always fit).
     """
-    if type(op) in unsupported.FEATURE_CHECKS:
-        unsupported.refuse(op, namespace.gen_stamp_v1_limit)
     return _APPLIERS[type(op)](namespace, op, now_ms)
 
 
@@ -130,6 +127,11 @@ def _inode_id(ns: Namespace, wanted: int) -> int:
 
 def _add(ns: Namespace, op: ops.AddOp, now_ms: int) -> Sequence[Effect]:
     directory, name = _place(ns, op, op.path)
+    if op.erasure_coding_policy_id:
+        try:
+            ns.retained.ec_policy(op.erasure_coding_policy_id)
+        except KeyError:
+            raise _mismatch(op, "its erasure coding policy is unknown") from None
     old = ns.children.find(directory, name)
     effects: Sequence[Effect] = _NOTHING
     if old >= 0:
@@ -159,7 +161,7 @@ def _add(ns: Namespace, op: ops.AddOp, now_ms: int) -> Sequence[Effect]:
         ns.xattrs[row] = op.xattrs
     if op.blocks:
         ns.blocks.set(row, op.blocks)
-        effects = (*effects, BlocksAdded(_id(ns, row), op.replication, op.blocks, True))
+        effects = (*effects, _added(ns, row, op.blocks, True))
     ns.open_file(row, op.client_name, op.client_machine, bool(op.blocks), now_ms)
     ns.totals.add(directory, inodes=1)
     if op.blocks:
@@ -306,6 +308,11 @@ def _rename(ns: Namespace, op: ops.RenameOp, now_ms: int) -> Sequence[Effect]:
 # ---- blocks
 
 
+def _added(ns: Namespace, row: int, blocks: tuple[Block, ...], is_last_open: bool) -> BlocksAdded:
+    replication, striping = history.replication(ns, row), attributes.striping(ns, row)
+    return BlocksAdded(_id(ns, row), replication, blocks, is_last_open, striping)
+
+
 def _update_blocks(
     ns: Namespace, op: EditOp, row: int, new: tuple[Block, ...], *, closing: bool
 ) -> Sequence[Effect]:
@@ -327,9 +334,7 @@ def _update_blocks(
         if old[at] != new[at] or (closing and at == last):
             effects.append(BlockUpdated(inode_id, old[at], new[at], complete))
     if len(new) > common:
-        effects.append(
-            BlocksAdded(inode_id, history.replication(ns, row), new[common:], not closing)
-        )
+        effects.append(_added(ns, row, new[common:], not closing))
     if old != new:
         effects.extend(_removed(history.release_blocks(ns, row, common)))
         ns.blocks.set(row, new)
@@ -380,7 +385,7 @@ def _add_block(ns: Namespace, op: ops.AddBlockOp, now_ms: int) -> Sequence[Effec
     new = op.blocks[-1]
     ns.blocks.append(row, new)
     record.last_open = True
-    effects.append(BlocksAdded(inode_id, history.replication(ns, row), (new,), True))
+    effects.append(_added(ns, row, (new,), True))
     usage.change(ns, row, before)
     return effects
 
@@ -392,8 +397,9 @@ def _append(ns: Namespace, op: ops.AppendOp, now_ms: int) -> Sequence[Effect]:
     history.record_modification(ns, row)
     before = usage.held(ns, row)
     last = ns.blocks.last(row)
-    block_size = ns.layouts[ns.layout_of[row]].block_size
-    reopened = last is not None and not op.new_block and last.num_bytes != block_size
+    layout = ns.layouts[ns.layout_of[row]]
+    is_continued = not op.new_block and not layout.ec_policy_id
+    reopened = last is not None and is_continued and last.num_bytes != layout.block_size
     ns.open_file(row, op.client_name, op.client_machine, reopened, now_ms)
     usage.change(ns, row, before)
     if reopened and last is not None:

@@ -31,6 +31,8 @@ class JournalContent:
     """If set, every call fails with QuorumLost."""
     held: list[tuple[asyncio.Future[None], int, bytes]] | None = None
     """If this is a list, writes wait in it for `release`."""
+    newer_from: int | None = None
+    """The first transaction that has the layout of a newer Hadoop."""
     log: list[str] = field(default_factory=list)
     returned: asyncio.Event = field(default_factory=asyncio.Event)
     """Set when a node is back that lacks a part of the open segment."""
@@ -169,9 +171,15 @@ class MemoryJournal:
         if since_txid not in frames and self.content.newest >= since_txid:
             raise CorruptData("the journal", None, f"transaction {since_txid} is missing")
         txids = [t for t in sorted(frames) if t >= since_txid][:max_txns]
+        layout, newer_from = NAMENODE_LAYOUT_VERSION, self.content.newer_from
+        if newer_from is not None and since_txid >= newer_from:
+            layout -= 1
+        elif newer_from in txids:
+            max_txns = newer_from - since_txid
+            del txids[max_txns:]
         data = b"".join(frames[txid] for txid in txids)
         count = len(txids)
-        return EditsChunk(since_txid, count, data, NAMENODE_LAYOUT_VERSION, is_end=count < max_txns)
+        return EditsChunk(since_txid, count, data, layout, is_end=count < max_txns)
 
     async def newest_txid(self) -> TxId:
         return self.content.newest

@@ -23,9 +23,9 @@ def test_every_listed_call_exists() -> None:
     [
         ("getFoo", "getFoo is not implemented in hdfsd; see docs/reference/coverage.md"),
         (
-            "SETECPOLICY",
-            "SETECPOLICY needs erasure coding, which is not implemented in hdfsd;"
-            " see docs/reference/coverage.md",
+            "getBlockLocalPathInfo",
+            "getBlockLocalPathInfo needs the legacy local block reader, which is not implemented in"
+            " hdfsd; see docs/reference/coverage.md",
         ),
     ],
 )
@@ -34,5 +34,5 @@ def test_texts(name: str, text: str) -> None:
 
 
 def test_whether_a_call_is_missing() -> None:
-    assert is_missing("SETECPOLICY")
+    assert is_missing("getBlockLocalPathInfo")
     assert not is_missing("MKDIRS")

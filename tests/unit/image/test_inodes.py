@@ -1,10 +1,9 @@
-"""Inodes converted to messages and back; unsupported features are refused by name."""
+"""Inodes converted to messages and back."""
 
 from __future__ import annotations
 
 import pytest
 
-from hdfsd.base.errors import NotBuilt
 from hdfsd.base.ids import Block, BlockId, GenStamp, InodeId
 from hdfsd.editlog.ops import AclEntry, XAttr
 from hdfsd.image.inodes import InodePacker, InodeUnpacker, blocks_of
@@ -91,11 +90,14 @@ def test_unknown_strings() -> None:
         both.unpacker().file(message.id, message.name, message.file)
 
 
-def test_striped_files_are_refused() -> None:
+def test_a_striped_file_needs_a_known_policy() -> None:
     both = Both()
     message = both.packer.inode(a_file(both.ns))
     message.file.blockType = hdfs.STRIPED
-    with pytest.raises(NotBuilt, match=r"fsimage_9 \(INODE\): erasure-coded .*16390 \('f'\)"):
+    with pytest.raises(ValueError, match="inode 16390 contradicts its policy 0"):
+        both.unpacker().file(message.id, message.name, message.file)
+    message.file.erasureCodingPolicyID = 64
+    with pytest.raises(KeyError, match="erasure coding policy 64"):
         both.unpacker().file(message.id, message.name, message.file)
 
 

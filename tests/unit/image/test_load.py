@@ -1,4 +1,4 @@
-"""Loading an image into a namespace; unsupported features and invalid images are refused."""
+"""Loading an image into a namespace; invalid images are refused."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from hdfsd.base.errors import CorruptData, NotBuilt
+from hdfsd.base.errors import CorruptData
 from hdfsd.base.ids import Block
 from hdfsd.editlog.ops import AclEntry, CacheDirective, CachePool, XAttr
 from hdfsd.image import sections
@@ -194,18 +194,12 @@ def inode(image: Parts, index: int) -> Any:
 
 def striped(image: Parts) -> None:
     inode(image, 2).file.blockType = hdfs.STRIPED
-    inode(image, 2).file.erasureCodingPolicyID = 3
+    inode(image, 2).file.erasureCodingPolicyID = 70
 
 
-@pytest.mark.parametrize(
-    ("change", "reason"),
-    [
-        (striped, r"\(INODE\): erasure-coded files .*inode 16387 \('f'\) has the policy 3"),
-    ],
-)
-def test_unsupported_data_is_named(change: Change, reason: str) -> None:
-    with pytest.raises(NotBuilt, match="fsimage_55 " + reason):
-        loaded(changed(change))
+def without_units(image: Parts) -> None:
+    section: Any = image[sections.ERASURE_CODING][0]
+    section.policies.add(id=64, name="RS-0-0-1k", cellSize=1024)
 
 
 def relative(image: Parts) -> None:
@@ -220,6 +214,8 @@ def relative(image: Parts) -> None:
             lambda i: setattr(i[sections.CACHE_MANAGER][2], "pool", "q"),
             r"\(CACHE_MANAGER\): directive 5 is in the pool 'q', which is missing",
         ),
+        (striped, r"\(INODE\).*erasure coding policy 70"),
+        (without_units, r"\(ERASURE_CODING\).*id 64 has no valid schema"),
         (lambda i: i["INODE"].pop(), "the section ends within the length of a record"),
         (lambda i: i["INODE"].append(inode(i, 0)), "bytes follow the last record"),
         (lambda i: setattr(inode(i, 2), "id", 16386), "inode 16386 occurs twice"),

@@ -13,9 +13,16 @@ from typing import TypeVar
 
 from hdfsd.base.command_syntax import PATH, Argument, Option, Syntax
 from hdfsd.base.errors import AccessControl, FileNotFound, HdfsdError, RemoteFault
-from hdfsd.cli.common.admin_helper import MISUSED, REFUSED, WordsCommand, error_text, run_tool
+from hdfsd.cli.common.admin_helper import (
+    MISUSED,
+    REFUSED,
+    WordsCommand,
+    error_text,
+    hdfs_of,
+    run_tool,
+)
 from hdfsd.cli.common.daemon_calls import default_hdfs
-from hdfsd.cli.common.paths_and_commands import UsageError, absolute, message_of, resolved
+from hdfsd.cli.common.paths_and_commands import UsageError, message_of
 from hdfsd.cli.common.table_listing import TableListing
 from hdfsd.cli.common.valued_options import pop_option
 from hdfsd.fs import zones
@@ -80,19 +87,6 @@ def _listed(entries: Iterator[T]) -> list[T]:
         raise RemoteFault(error.message, error.wire_class) from error
 
 
-def _hdfs_of(filesystems: FileSystems, text: str | None) -> tuple[HdfsFileSystem, str]:
-    """Returns the file system and the absolute path of a typed path. Raises UsageError."""
-    if not text:
-        raise UsageError(
-            f"Can not create a Path from {'a null' if text is None else 'an empty'} string"
-        )
-    filesystem = filesystems.of(text)
-    filesystem, path = resolved(filesystem, absolute(filesystem, text))
-    if not isinstance(filesystem, HdfsFileSystem):
-        raise UsageError(f"'{filesystem.uri}' is not an HDFS URI.")
-    return filesystem, path
-
-
 def run_create(filesystems: FileSystems, words: list[str]) -> int | None:
     if (text := pop_option(words, "-path")) is None:
         return _failed("You must specify a path with -path.", MISUSED)
@@ -100,7 +94,7 @@ def run_create(filesystems: FileSystems, words: list[str]) -> int | None:
         return _failed("You must specify a key name with -keyName.", MISUSED)
     if words:
         return _not_understood(words)
-    filesystem, path = _hdfs_of(filesystems, text)
+    filesystem, path = hdfs_of(filesystems, text)
     request = encryption.CreateEncryptionZoneRequestProto(src=path, keyName=key_name)
     try:
         filesystem.call_active("createEncryptionZone", request)
@@ -120,7 +114,7 @@ def run_provision_trash(filesystems: FileSystems, words: list[str]) -> int | Non
     text = pop_option(words, "-path")
     if words:
         return _not_understood(words)
-    filesystem, path = _hdfs_of(filesystems, text)
+    filesystem, path = hdfs_of(filesystems, text)
     root = zones.zone_of(filesystem.call_active, path)
     if root is None:
         raise UsageError(f"{path} is not an encryption zone.")
@@ -152,7 +146,7 @@ def run_file_info(filesystems: FileSystems, words: list[str]) -> int | None:
     text = pop_option(words, "-path")
     if words:
         return _not_understood(words)
-    filesystem, path = _hdfs_of(filesystems, text)
+    filesystem, path = hdfs_of(filesystems, text)
     request = client_namenode.GetFileInfoRequestProto(src=path)
     try:
         found = filesystem.call_active("getFileInfo", request)
@@ -187,7 +181,7 @@ def run_reencrypt(filesystems: FileSystems, words: list[str]) -> int | None:
     if text is None:
         return _failed("You must specify a zone directory with [-path]. ", NO_ZONE)
     action = actions.pop()[1:].upper()
-    filesystem, path = _hdfs_of(filesystems, text)
+    filesystem, path = hdfs_of(filesystems, text)
     request = encryption.ReencryptEncryptionZoneRequestProto(
         action=f"{action}_REENCRYPT", zone=path
     )

@@ -23,9 +23,9 @@ from hdfsd.base.errors import (
     UnresolvedPath,
 )
 from hdfsd.cli.common.generic_usage import GENERIC_USAGE
-from hdfsd.cli.common.paths_and_commands import UsageError, message_of
+from hdfsd.cli.common.paths_and_commands import UsageError, absolute, message_of, resolved
 from hdfsd.cli.common.valued_options import pop_option
-from hdfsd.fs.filesystems import FileSystems
+from hdfsd.fs.filesystems import FileSystems, HdfsFileSystem
 from hdfsd.io.site import configuration_of
 
 MISUSED, REFUSED, FAILED = 1, 2, 255
@@ -106,6 +106,19 @@ def _run(name: str, command: AnyCommand, filesystems: FileSystems, words: list[s
             return MISUSED
         values[option] = value
     return command.run(filesystems, values) or 0
+
+
+def hdfs_of(filesystems: FileSystems, text: str | None) -> tuple[HdfsFileSystem, str]:
+    """Returns the file system and the absolute path of a typed path. Raises UsageError."""
+    if not text:
+        raise UsageError(
+            f"Can not create a Path from {'a null' if text is None else 'an empty'} string"
+        )
+    filesystem = filesystems.of(text)
+    filesystem, path = resolved(filesystem, absolute(filesystem, text))
+    if not isinstance(filesystem, HdfsFileSystem):
+        raise UsageError(f"'{filesystem.uri}' is not an HDFS URI.")
+    return filesystem, path
 
 
 def error_text(error: HdfsdError) -> str:

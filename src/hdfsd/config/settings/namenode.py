@@ -202,10 +202,39 @@ class LimitSettings:
     diff_of_descendants: bool = setting(
         "dfs.namenode.snapshotdiff.allow.snap-root-descendant", unset=True
     )
+    default_ec_policy: str = "RS-6-3-1024k"
+    ec_cell_bytes_max: int = setting(
+        "dfs.namenode.ec.policies.max.cellsize", least=1, unset=4 << 20
+    )
+    user_ec_policies_allowed: bool = setting(
+        "dfs.namenode.ec.userdefined.policy.allowed", unset=True
+    )
 
     @classmethod
     def from_configuration(cls, conf: Configuration) -> LimitSettings:
-        return cls(protected_directories=protected_directories(conf), **keyed_values(cls, conf))
+        return cls(
+            protected_directories=protected_directories(conf),
+            default_ec_policy=default_ec_policy(conf),
+            **keyed_values(cls, conf),
+        )
+
+
+BUILT_IN_EC_POLICIES = (
+    "RS-10-4-1024k",
+    "RS-3-2-1024k",
+    "RS-6-3-1024k",
+    "RS-LEGACY-6-3-1024k",
+    "XOR-2-1-1024k",
+)
+
+
+def default_ec_policy(conf: Configuration) -> str:
+    """Reads the name of the default erasure coding policy, which is empty if there is none."""
+    key = "dfs.namenode.ec.system.default.policy"
+    name = (conf.get(key) or "").strip()
+    if name and name not in BUILT_IN_EC_POLICIES:
+        raise conf.bad_value(key, f"one of {', '.join(BUILT_IN_EC_POLICIES)}, or empty")
+    return name
 
 
 @formerly(minimum="replication_min", maximum="replication_max")

@@ -63,6 +63,7 @@ class InodeEncoder:
         self._replications = _numbers(layout.replication for layout in ns.layouts)
         self._block_sizes = _numbers(layout.block_size for layout in ns.layouts)
         self._policies = _numbers(layout.storage_policy_id for layout in ns.layouts)
+        self._ec_policies = _numbers(layout.ec_policy_id for layout in ns.layouts)
 
     def records(self) -> Iterator[bytes]:
         """Yields the records of all inodes by ascending id, many in each piece."""
@@ -101,6 +102,7 @@ class InodeEncoder:
             fits &= ~is_file | _is_small(np.frombuffer(column, np.uint64)[rows])
         if len(ns.layouts):
             fits &= ~is_file | _is_small(self._block_sizes[layouts * is_file])
+            fits &= ~is_file | (self._ec_policies[layouts * is_file] == 0)
         return np.where(fits, kinds, FREE).astype(np.uint8)
 
     def _in_order(self, rows: Rows, kinds: NDArray[np.uint8]) -> tuple[Numbers, list[bytes]]:

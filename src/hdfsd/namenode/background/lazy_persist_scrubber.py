@@ -62,6 +62,8 @@ def _lost_file(state: NameNodeState, block_id: BlockId) -> str | None:
     row = NO_ROW if inode_id is None else ns.row_of(inode_id)
     if row == NO_ROW or attributes.own_policy(ns, row) != LAZY_PERSIST_ID:
         return None
+    if attributes.striping(ns, row) is not None:
+        return None  # The policy does not apply to striped files.
     block_row = blocks.row(block_id)
     is_lost = all(blocks.is_corrupt(block_row, storage) for storage in blocks.holders(block_row))
     return ns.path_of_row(row) if is_lost else None

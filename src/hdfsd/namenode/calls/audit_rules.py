@@ -14,9 +14,9 @@ from typing import Any, TypeAlias
 
 from hdfsd.base.errors import AccessControl, RemoteFault
 from hdfsd.base.java.formats import duration_text, iso_date_text
+from hdfsd.erasure.policies import completed
 from hdfsd.namenode.calls.audit_lines import NULL, permission_text
 from hdfsd.namespace.checks.resolve import resolve
-from hdfsd.namespace.mutate.erasure_coding import policies
 from hdfsd.namespace.state.inode import NO_ROW, QUOTA_DONT_SET, QUOTA_RESET
 from hdfsd.namespace.state.tree import Namespace
 from hdfsd.security.tokens.encoding import parse_identifier, summarize_identifier
@@ -286,15 +286,27 @@ def _rolling_upgrade(request: Any, reply: Any, ns: Namespace) -> Iterator[Entry]
 
 def _before_policy_change(command: str, request: Any, ns: Namespace) -> Rule:
     """Makes the rule of a call that is logged only if it changes an erasure coding policy."""
-    before = list(policies(ns))
+    before = ns.retained.version
 
     def rule(request: Any, reply: Any, ns: Namespace) -> Iterator[Entry]:
         if reply is None:
             yield False, command, None, None, NULL
-        elif list(policies(ns)) != before:
+        elif ns.retained.version != before:
             yield True, command, request.ecPolicyName, None, NULL
 
     return rule
+
+
+def _add_policies(request: Any, reply: Any, ns: Namespace) -> Iterable[Entry]:
+    if reply is None:
+        return ((False, "addErasureCodingPolicies", None, None, NULL),)
+    names = ", ".join(completed(each.policy).name for each in reply.responses if each.succeed)
+    return ((True, "addErasureCodingPolicies", f"[{names}]", None, NULL),)
+
+
+def _remove_policy(request: Any, reply: Any, ns: Namespace) -> Iterable[Entry]:
+    name = None if reply is None else request.ecPolicyName
+    return ((reply is not None, "removeErasureCodingPolicy", name, None, NULL),)
 
 
 def _with_path_if_denied(command: str, source: _Text) -> Rule:
@@ -362,6 +374,8 @@ _CLIENT_RULES: Mapping[str, Rule] = {
     "removeCachePool": _plain(
         "removeCachePool", lambda request: f"{{poolName: {request.poolName}}}"
     ),
+    "addErasureCodingPolicies": _add_policies,
+    "removeErasureCodingPolicy": _remove_policy,
     "setSafeMode": _named_by(_safe_mode_command),
     "restoreFailedStorage": _named_by(_failed_storage_command),
     "rollingUpgrade": _rolling_upgrade,
@@ -375,7 +389,8 @@ _CLIENT_RULES: Mapping[str, Rule] = {
     ),
     **_same_names(
         """listCachePools getDatanodeStorageReport saveNamespace finalizeUpgrade refreshNodes
-        setBalancerBandwidth metaSave getErasureCodingPolicies getErasureCodingCodecs""",
+        setBalancerBandwidth metaSave getErasureCodingPolicies getErasureCodingCodecs
+        getECTopologyResultForPolicies""",
         _plain,
     ),
     "listCorruptFileBlocks": _only_denied("listCorruptFileBlocks", _path),

@@ -1,29 +1,20 @@
-"""Driver. ClientProtocol, calls for erasure coding policies. Files are never striped."""
+"""Driver. ClientProtocol, calls for erasure coding policies."""
 
 from __future__ import annotations
 
+from hdfsd.base.errors import HadoopIllegalArgument
+from hdfsd.erasure.layout import Layout
+from hdfsd.erasure.policies import CODERS, REPLICATION, completed, verify_topology
 from hdfsd.namenode.calls.handler_context import HandlerContext
 from hdfsd.namespace.mutate import erasure_coding as mutate_erasure_coding
-from hdfsd.namespace.state.retained import EcPolicyRecord, schema_of
-from hdfsd.rpc.coverage import partial
+from hdfsd.namespace.query import status as query
+from hdfsd.namespace.state.retained import ec_policy_name, schema_in
 from hdfsd.rpc.server import Call
-from hdfsd.wire.messages import erasure_coding, hdfs
+from hdfsd.wire.messages import erasure_coding
 
-
-def _shown(policy: EcPolicyRecord) -> hdfs.ErasureCodingPolicyProto:
-    schema = schema_of(policy)
-    return hdfs.ErasureCodingPolicyProto(
-        name=policy.name,
-        schema=hdfs.ECSchemaProto(
-            codecName=schema.codec,
-            dataUnits=schema.data_units,
-            parityUnits=schema.parity_units,
-            options=[hdfs.ECSchemaOptionEntryProto(key=k, value=v) for k, v in schema.options],
-        ),
-        cellSize=schema.cell_size,
-        id=policy.policy_id,
-        state=policy.state,  # type: ignore[arg-type]
-    )
+_REPLICATION_LAYOUT = Layout(REPLICATION, 1, 2, 1 << 20)
+"""The units with which Hadoop checks the topology for the policy `replication`."""
+_Added = erasure_coding.AddErasureCodingPoliciesResponseProto
 
 
 class ClientErasureCoding:
@@ -34,14 +25,87 @@ class ClientErasureCoding:
     def get_erasure_coding_policies(
         self, request: erasure_coding.GetErasureCodingPoliciesRequestProto, call: Call
     ) -> erasure_coding.GetErasureCodingPoliciesResponseProto:
-        found = mutate_erasure_coding.policies(self._context.state.namespace)
-        return erasure_coding.GetErasureCodingPoliciesResponseProto(ecPolicies=map(_shown, found))
+        namespace = self._context.state.namespace
+        answer = erasure_coding.GetErasureCodingPoliciesResponseProto()
+        for policy in mutate_erasure_coding.policies(namespace):
+            shown = answer.ecPolicies.add(state=namespace.retained.ec_state(policy))
+            shown.MergeFrom(policy.message(whole=True))
+        return answer
 
-    @partial("there are none: files are never striped")
+    def get_erasure_coding_policy(
+        self, request: erasure_coding.GetErasureCodingPolicyRequestProto, call: Call
+    ) -> erasure_coding.GetErasureCodingPolicyResponseProto:
+        context = self._context
+        who = context.who(call.caller)
+        policy = query.erasure_coding_policy(context.state.namespace, who, request.src)
+        message = None if policy is None else policy.message()
+        return erasure_coding.GetErasureCodingPolicyResponseProto(ecPolicy=message)
+
     def get_erasure_coding_codecs(
         self, request: erasure_coding.GetErasureCodingCodecsRequestProto, call: Call
     ) -> erasure_coding.GetErasureCodingCodecsResponseProto:
-        return erasure_coding.GetErasureCodingCodecsResponseProto()
+        codecs = [erasure_coding.CodecProto(codec=name, coders=CODERS[name]) for name in CODERS]
+        return erasure_coding.GetErasureCodingCodecsResponseProto(codec=codecs)
+
+    def get_ec_topology_result_for_policies(
+        self, request: erasure_coding.GetECTopologyResultForPoliciesRequestProto, call: Call
+    ) -> erasure_coding.GetECTopologyResultForPoliciesResponseProto:
+        self._context.require_superuser(call.caller, "getECTopologyResultForPolicies")
+        state = self._context.state
+        enabled = [policy.name for policy in state.namespace.retained.enabled_ec_policies()]
+        layouts = dict(map(self._named_layout, request.policies or enabled))
+        datanodes = state.blocks.datanodes
+        racks = len({node.location for node in datanodes.live()})
+        result = verify_topology(layouts, len(datanodes.nodes()), racks)
+        return erasure_coding.GetECTopologyResultForPoliciesResponseProto(response=result)
+
+    def _named_layout(self, name: str) -> tuple[str, Layout]:
+        if (policy := self._context.state.namespace.retained.ec_policies.get(name)) is not None:
+            return name, policy.layout
+        if name.lower() == REPLICATION:
+            return REPLICATION, _REPLICATION_LAYOUT
+        raise HadoopIllegalArgument(f"The given erasure coding policy {name} does not exist.")
+
+    def add_erasure_coding_policies(
+        self, request: erasure_coding.AddErasureCodingPoliciesRequestProto, call: Call
+    ) -> _Added:
+        """Adds each policy that is acceptable. A NameNode that knows the call only from the journal
+        repeats it, which is harmless, and adds the policies whose edits were lost."""
+        context = self._context
+        context.require_administrator(call.caller, "addErasureCodingPolicies")
+        earlier = context.earlier(call, lambda: self._add_policies(request, call))
+        return self._add_policies(request, call) if earlier is None else earlier
+
+    def _add_policies(
+        self, request: erasure_coding.AddErasureCodingPoliciesRequestProto, call: Call
+    ) -> _Added:
+        context, answer = self._context, _Added()
+        namespace, info = context.state.namespace, context.request(call)
+        schemas = [schema_in(completed(policy)) for policy in request.ecPolicies]
+        for schema in schemas:
+            mutate_erasure_coding.check_schema(schema)
+        context.refuse_in_safe_mode("Cannot add erasure coding policy")
+        for policy, schema in zip(request.ecPolicies, schemas, strict=True):
+            try:
+                context.commit(mutate_erasure_coding.add(namespace, info, schema))
+            except HadoopIllegalArgument as error:
+                answer.responses.add(policy=policy, succeed=False, errorMsg=str(error))
+            else:
+                added = namespace.retained.ec_policies[ec_policy_name(schema)]
+                answer.responses.add(policy=added.message(), succeed=True)
+        return context.remember(call, answer)
+
+    def remove_erasure_coding_policy(
+        self, request: erasure_coding.RemoveErasureCodingPolicyRequestProto, call: Call
+    ) -> erasure_coding.RemoveErasureCodingPolicyResponseProto:
+        name = request.ecPolicyName
+        return self._context.change_once(
+            call,
+            erasure_coding.RemoveErasureCodingPolicyResponseProto(),
+            lambda ns, info: mutate_erasure_coding.remove(ns, info, name),
+            in_safe_mode=f"Cannot remove erasure coding policy {name}",
+            operation="removeErasureCodingPolicy",
+        )
 
     def enable_erasure_coding_policy(
         self, request: erasure_coding.EnableErasureCodingPolicyRequestProto, call: Call
@@ -67,18 +131,18 @@ class ClientErasureCoding:
             operation="disableErasureCodingPolicy",
         )
 
-    @partial("a request that Hadoop would carry out is refused: files are never striped")
     def set_erasure_coding_policy(
         self, request: erasure_coding.SetErasureCodingPolicyRequestProto, call: Call
     ) -> erasure_coding.SetErasureCodingPolicyResponseProto:
-        context = self._context
-        context.refuse_in_safe_mode(f"Cannot set erasure coding policy on {request.src}")
-        context.commit(
-            mutate_erasure_coding.set_policy(
-                context.state.namespace, context.request(call), request.src, request.ecPolicyName
-            )
+        path, name = request.src, request.ecPolicyName
+        if not request.HasField("ecPolicyName"):
+            name = self._context.state.namespace.limits.default_ec_policy
+        return self._context.change_once(
+            call,
+            erasure_coding.SetErasureCodingPolicyResponseProto(),
+            lambda ns, info: mutate_erasure_coding.set_policy(ns, info, path, name),
+            in_safe_mode=f"Cannot set erasure coding policy on {path}",
         )
-        return erasure_coding.SetErasureCodingPolicyResponseProto()
 
     def unset_erasure_coding_policy(
         self, request: erasure_coding.UnsetErasureCodingPolicyRequestProto, call: Call

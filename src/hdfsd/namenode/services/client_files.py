@@ -256,6 +256,7 @@ class ClientFiles:
             favored=list(request.favoredNodes),
             path=new.file.path,
             policy=policy_or_default(state.namespace, new.file.storage_policy_id),
+            layout=new.file.striping,
         )
         if previous is not None:
             state.blocks.writes.commit_block(previous)

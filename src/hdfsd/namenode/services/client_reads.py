@@ -14,9 +14,8 @@ from hdfsd.namenode.state.background_work import Answer, begin, in_steps
 from hdfsd.namespace import mutate
 from hdfsd.namespace.query import status as query
 from hdfsd.namespace.state.storage_policy import POLICIES, POLICY_BY_ID, StoragePolicy
-from hdfsd.rpc.coverage import partial
 from hdfsd.rpc.server import Call
-from hdfsd.wire.messages import acl, client_namenode, erasure_coding, ha_service, hdfs, xattr
+from hdfsd.wire.messages import acl, client_namenode, ha_service, hdfs, xattr
 
 CHECKSUM_TYPES = {
     "NULL": hdfs.CHECKSUM_NULL,
@@ -134,7 +133,8 @@ class ClientReads:
             if status.fileType == hdfs.HdfsFileStatusProto.IS_FILE:
                 file = query.located_row(namespace, row, in_snapshot=listing.in_snapshot)
                 yield from self._add_locations(status, file, path, call)
-                budget -= len(status.locations.blocks) * status.block_replication
+                each = file.ec_policy.layout.units if file.ec_policy else status.block_replication
+                budget -= len(status.locations.blocks) * each
         return listing.statuses
 
     @in_steps
@@ -347,6 +347,8 @@ class ClientReads:
         answer.fileLength = found.length
         if found.encryption is not None:
             answer.fileEncryptionInfo.CopyFrom(found.encryption)
+        if found.ec_policy is not None:
+            answer.ecPolicy.CopyFrom(found.ec_policy.message())
         answer.underConstruction = found.under_construction
         answer.isLastBlockComplete = (
             bool(found.blocks)
@@ -464,15 +466,6 @@ class ClientReads:
         return client_namenode.GetStoragePoliciesResponseProto(
             policies=[_policy(policy) for policy in POLICIES]
         )
-
-    @partial("files are never striped: an erasure coding policy is never reported")
-    def get_erasure_coding_policy(
-        self, request: erasure_coding.GetErasureCodingPolicyRequestProto, call: Call
-    ) -> erasure_coding.GetErasureCodingPolicyResponseProto:
-        context = self._context
-        who = context.who(call.caller)
-        query.check_erasure_coding_read(context.state.namespace, who, request.src)
-        return erasure_coding.GetErasureCodingPolicyResponseProto()
 
     def get_data_encryption_key(
         self, request: client_namenode.GetDataEncryptionKeyRequestProto, call: Call

@@ -40,6 +40,7 @@ UNCHECKED_CLIENT_METHODS = frozenset(
         "finalizeUpgrade",
         "getDatanodeReport",
         "getDatanodeStorageReport",
+        "getECTopologyResultForPolicies",
         "getFsECBlockGroupStats",
         "getFsReplicatedBlockStats",
         "getFsStats",

@@ -126,7 +126,10 @@ def _count_blocks(
     replication: int,
     wanted: dict[BlockId, int],
 ) -> int:
-    """Adds the blocks of a file to `wanted`; returns how many bytes of them are cached."""
+    """Adds the blocks of a file to `wanted`; returns how many bytes of them are cached. Block
+    groups are never cached."""
+    if ns.layouts[ns.layout_of[row]].ec_policy_id:
+        return 0
     cached_bytes = 0
     for block in ns.blocks.of(row):
         at = blocks.row(block.block_id)

@@ -58,6 +58,9 @@ def namespace_limits(settings: NameNodeSettings) -> Limits:
         skip_access_times=limits.skip_access_times,
         replays_like_hadoop=limits.replays_like_hadoop,
         diff_of_descendants=limits.diff_of_descendants,
+        default_ec_policy=limits.default_ec_policy,
+        ec_cell_bytes_max=limits.ec_cell_bytes_max,
+        user_ec_policies_allowed=limits.user_ec_policies_allowed,
         lease_soft_limit_ms=settings.lease.soft_limit_ms,
         lease_hard_limit_ms=settings.lease.hard_limit_ms,
     )

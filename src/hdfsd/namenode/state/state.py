@@ -11,7 +11,7 @@ from functools import partial
 from typing import Protocol
 
 from hdfsd.base import native
-from hdfsd.base.errors import IllegalArgument, InvariantBroken, NotBuilt, StandbyError
+from hdfsd.base.errors import IllegalArgument, InvariantBroken, StandbyError
 from hdfsd.base.ids import InodeId, NamespaceInfo, TxId
 from hdfsd.blocks.blockmap import NO_ROW
 from hdfsd.blocks.manager import BlockManager
@@ -100,8 +100,8 @@ class NameNodeState:
         self.in_transition = False
         self.unfit: str | None = None
         """Why this NameNode must not be active, even if no other one can be; None if it may. It has
-        read a transaction of an unsupported feature (namespace.state.unsupported): none is applied
-        after it, and being active would damage data."""
+        met transactions that it can't read, such as those of a newer Hadoop, so being active would
+        damage data."""
         self.upgrade_finalized = True
         """False while a rollback to the state before an upgrade is possible; DataNodes then keep
         their old state too (namenode.upgrade.pending)."""
@@ -142,11 +142,11 @@ class NameNodeState:
             if namespace.kinds[row] != FILE:
                 continue
             replication = namespace.layouts[namespace.layout_of[row]].replication
-            last = namespace.blocks.count(row) - 1
+            striping, last = attributes.striping(namespace, row), namespace.blocks.count(row) - 1
             for index, block in enumerate(namespace.blocks.of(row)):
                 being_written = row in namespace.open_files and index == last
                 blocks.edits.add_block(
-                    InodeId(namespace.ids[row]), block, replication, being_written
+                    InodeId(namespace.ids[row]), block, replication, being_written, layout=striping
                 )
         self._load_held_blocks()
         self._load_truncations()
@@ -159,7 +159,9 @@ class NameNodeState:
             for block in history.snapshot_blocks(namespace, row).values():
                 if blocks.blocks.row(block.block_id) == NO_ROW:
                     replication = history.replication(namespace, row)
-                    blocks.edits.add_block(InodeId(namespace.ids[row]), block, replication, False)
+                    striping = attributes.striping(namespace, row)
+                    inode_id = InodeId(namespace.ids[row])
+                    blocks.edits.add_block(inode_id, block, replication, False, layout=striping)
 
     def _load_truncations(self) -> None:
         """Adds the truncations that were unfinished when the image was saved."""
@@ -191,17 +193,10 @@ class NameNodeState:
 
     def replay(self, op: EditOp, txid: TxId, now_ms: int) -> None:
         """Applies an op that another NameNode committed. Leases are renewed in the transition to
-        active.
-
-        Raises NotBuilt, which names the transaction, for an op of an unsupported feature. Then
-        nothing is changed, and no later op can be applied.
-        """
+        active."""
         if txid != self.applied_txid + 1:
             raise InvariantBroken(f"P4: txid {txid} after {self.applied_txid}")
-        try:
-            self._apply(op, 0)
-        except NotBuilt as error:
-            raise NotBuilt(f"transaction {txid} ({op.NAME}): {error}") from error
+        self._apply(op, 0)
         self.applied_txid = txid
         self.replayed_ms = now_ms
         if getattr(op, "client_id", NO_CLIENT_ID):
@@ -252,11 +247,13 @@ class NameNodeState:
     def _update_blocks(self, effect: Effect) -> None:
         blocks = self.blocks
         match effect:
-            case BlocksAdded(inode_id, replication, added, under_construction):
+            case BlocksAdded(inode_id, replication, added, under_construction, striping):
                 last = len(added) - 1
                 for index, block in enumerate(added):
                     being_written = under_construction and index == last
-                    blocks.edits.add_block(inode_id, block, replication, being_written)
+                    blocks.edits.add_block(
+                        inode_id, block, replication, being_written, layout=striping
+                    )
             case BlockUpdated(inode_id, old, new, complete):
                 blocks.edits.update_block(inode_id, old, new, complete)
             case BlockReopened(_, block, truncate_to):

@@ -24,6 +24,7 @@ from hdfsd.namespace.state import attributes
 from hdfsd.namespace.state.acl import split
 from hdfsd.namespace.state.inode import NO_ROW, FileLayout, Permission
 from hdfsd.namespace.state.tree import Namespace
+from hdfsd.wire.integers import int64
 from hdfsd.wire.messages import Message, acl, client_namenode, hdfs
 from hdfsd.wire.services import CLIENT_PROTOCOL, NAMENODE_PROTOCOL, PROTOCOLS
 
@@ -94,7 +95,7 @@ def known_from(op: EditOp, namespace: Namespace, blocks: BlockManager) -> Rememb
     if isinstance(op, ops.AddOp):
         row = namespace.row_of(op.inode_id)
         # In logs so old that they have no inode ids, an OP_ADD may be an append as well.
-        return _with_key(created(namespace, row), op, namespace) if row >= 0 else None
+        return _completed(created(namespace, row), op, namespace) if row >= 0 else None
     if isinstance(op, ops.AppendOp):
         return packed(appended(op, namespace, blocks))
     if isinstance(op, ops.CreateSnapshotOp):
@@ -135,18 +136,23 @@ def recalled_from(op: EditOp, namespace: Namespace, blocks: BlockManager) -> Rem
         attributes.effective_policy(namespace, row) if row >= 0 else op.storage_policy_id,
         bool(op.acl_entries),
     )
-    return _with_key(file, op, namespace) if row >= 0 else file
+    return _completed(file, op, namespace)
 
 
-def _with_key(file: Created, op: ops.AddOp, namespace: Namespace) -> Remembered:
-    """Adds the key of an existing file in a zone. Without it, the client would write plain text."""
-    root = zones.zone_above(namespace, namespace.row_of(op.inode_id)) if op.xattrs else NO_ROW
+def _completed(file: Created, op: ops.AddOp, namespace: Namespace) -> Remembered:
+    """Adds the policy of a striped file, and the key of an existing file in a zone. Without them,
+    the client would write replicas, or plain text."""
+    row = namespace.row_of(op.inode_id) if op.xattrs else NO_ROW
+    root = NO_ROW if row == NO_ROW else zones.zone_above(namespace, row)
     info = None if root == NO_ROW else zones.encryption_info(namespace.zones[root], op.xattrs)
-    if info is None:
+    if info is None and not op.erasure_coding_policy_id:
         return file
     answer = file.answer()
-    answer.fs.flags |= hdfs.HdfsFileStatusProto.HAS_CRYPT
-    answer.fs.fileEncryptionInfo.CopyFrom(info)
+    if op.erasure_coding_policy_id:
+        query.add_ec_policy(answer.fs, namespace.retained.ec_policy(op.erasure_coding_policy_id))
+    if info is not None:
+        answer.fs.flags |= hdfs.HdfsFileStatusProto.HAS_CRYPT
+        answer.fs.fileEncryptionInfo.CopyFrom(info)
     return packed(answer)
 
 
@@ -200,7 +206,7 @@ def located(
         answer.stat.ClearField("fileEncryptionInfo")
     if not answer.HasField("block") or answer.block.offset == NO_OFFSET:
         return answer
-    block_id = BlockId(answer.block.b.blockId)
+    block_id = BlockId(int64(answer.block.b.blockId))
     if blocks.status.inode_of(block_id) is None:
         return answer
     whole = client_namenode.AppendResponseProto(stat=answer.stat)

@@ -56,6 +56,15 @@ class Resolved(NamedTuple):
     """The root of the encryption zone at the time of the snapshot, for a path in a snapshot."""
     zone_distance: int = 0
     """The number of names of the path below that root, if the root is in the snapshot."""
+    ec_policy: str = ""
+    """The erasure coding policy of the nearest directory that had one, for a path in a snapshot."""
+
+
+def ec_policy_name_at(ns: Namespace, at: Resolved) -> str:
+    """Returns the erasure coding policy of the nearest directory on a path that has one, or ""."""
+    if at.snapshot_id != CURRENT:
+        return at.ec_policy
+    return attributes.ec_policy_name_above(ns, at.row if at.row >= 0 else at.ancestor)
 
 
 def plain(ns: Namespace, path: str) -> str:
@@ -194,6 +203,8 @@ def _below(
     zone, distance = row, len(names) - 1
     if row not in ns.zones:
         zone = ns.zone_search.nearest(ns.parents[root]) if ns.zones else NO_ROW
+    ec_policies = ns.directory_ec_policies
+    ec_policy = ec_policies.get(row) or attributes.ec_policy_name_above(ns, ns.parents[root])
     for index, name in enumerate(names[1:], 1):
         if ns.kinds[row] != DIRECTORY:
             _refuse_ancestor(ns, row, "/".join(names[index:]), path, creating)
@@ -207,6 +218,7 @@ def _below(
         directory, row = row, snapshots.version_at(child, snapshot_id)
         if row in ns.zones:
             zone, distance = row, len(names) - 1 - index
+        ec_policy = ec_policies.get(row, ec_policy)
     if follow and ns.kinds[row] == SYMLINK:
         raise _unresolved(ns, row, path, "")
     if len(names) == 1:
@@ -215,7 +227,17 @@ def _below(
         policy = attributes.latest_policy(ns, ns.ids[row])
     last = names[-1].encode()
     return Resolved(
-        path, row, directory, last, directory, snapshot_id, NO_ROW, policy, zone, distance
+        path,
+        row,
+        directory,
+        last,
+        directory,
+        snapshot_id,
+        NO_ROW,
+        policy,
+        zone,
+        distance,
+        ec_policy,
     )
 
 

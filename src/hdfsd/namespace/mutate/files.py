@@ -24,13 +24,15 @@ from hdfsd.base.errors import (
 from hdfsd.base.ids import Block, BlockId, GenStamp, InodeId
 from hdfsd.config.storage_policies import NO_PROVIDED
 from hdfsd.editlog import ops
-from hdfsd.editlog.ops import XATTR_SYSTEM, AclEntry, EditOp, PermissionStatus
+from hdfsd.editlog.ops import AclEntry, EditOp, PermissionStatus
+from hdfsd.erasure.layout import UNITS_MAX, group_id
 from hdfsd.namespace.apply import blocks_up_to
 from hdfsd.namespace.checks import permission, quota, zones
 from hdfsd.namespace.checks.open_paths import path_for_edit
 from hdfsd.namespace.checks.permission import READ, WRITE, Principal
 from hdfsd.namespace.checks.resolve import Resolved, invalid_path, require_file, resolve
 from hdfsd.namespace.mutate import leases as mutate_leases
+from hdfsd.namespace.mutate.erasure_coding import policy_of_new_file
 from hdfsd.namespace.mutate.leases import Client, close_op
 from hdfsd.namespace.mutate.names import (
     Modes,
@@ -74,9 +76,6 @@ from hdfsd.namespace.state.storage_policy import (
 from hdfsd.namespace.state.tree import Namespace
 from hdfsd.namespace.state.usage import Use
 
-EC_XATTR = "hdfs.erasurecoding.policy"
-
-
 # ---- create
 
 
@@ -85,6 +84,11 @@ def create(ns: Namespace, request: RequestInfo, new: NewFile, blocks: BlockState
     status in the reply needs. Raises `zones.KeyNeeded` for a file in an encryption zone."""
     check_path_length(new.path, "create")
     _refuse_reserved(new.path)
+    if new.ec_policy and new.flags & SHOULD_REPLICATE:
+        raise HadoopIllegalArgument(
+            "SHOULD_REPLICATE flag and ecPolicyName are exclusive parameters. Set both is not"
+            " allowed!"
+        )
     try:
         at = resolve(ns, request.who, new.path, creating=True)
     except InvalidPath:
@@ -96,8 +100,11 @@ def create(ns: Namespace, request: RequestInfo, new: NewFile, blocks: BlockState
             f"Specified block size {new.block_size} is less than configured minimum value"
             f" dfs.namenode.fs-limits.min-block-size={limits.block_size_min}"
         )
-    _refuse_striped(ns, new, at)
-    check_replication(ns, new.path, new.replication, new.client_machine)
+    ec_policy_id = (
+        policy_of_new_file(ns, new, at) if new.ec_policy or ns.directory_ec_policies else 0
+    )
+    if not ec_policy_id:
+        check_replication(ns, new.path, new.replication, new.client_machine)
     if at.row >= 0 and not new.flags & OVERWRITE:
         plan = mutate_leases.take_over(
             ns,
@@ -110,7 +117,7 @@ def create(ns: Namespace, request: RequestInfo, new: NewFile, blocks: BlockState
         exists = FileAlreadyExists(f"{at.path} for client {new.client_machine} already exists")
         return plan._replace(failure=plan.failure or exists, again=False)
     check_object_limit(ns)
-    return EditPlan(_creation(ns, request, new, at))
+    return EditPlan(_creation(ns, request, new, at, ec_policy_id))
 
 
 def _refuse_reserved(path: str) -> None:
@@ -141,20 +148,6 @@ def _check_create(ns: Namespace, request: RequestInfo, new: NewFile, at: Resolve
         raise FileNotFound(f"Can't overwrite non-existent {new.path}")
 
 
-def _refuse_striped(ns: Namespace, new: NewFile, at: Resolved) -> None:
-    if new.flags & SHOULD_REPLICATE:
-        return
-    inherited = False
-    row = at.ancestor
-    while ns.xattrs and row != NO_ROW and not inherited:
-        inherited = any(
-            a.namespace == XATTR_SYSTEM and a.name == EC_XATTR for a in ns.xattrs.get(row, ())
-        )
-        row = ns.parents[row]
-    if new.ec_policy or inherited:
-        raise NotBuilt(f"{new.path}: hdfsd can't write erasure-coded files yet")
-
-
 def check_replication(
     ns: Namespace, path: str, replication: int, client_machine: str | None
 ) -> None:
@@ -170,7 +163,9 @@ def check_replication(
     raise IOFault(f"Requested replication factor of {replication}{wrong} for {path}{client}")
 
 
-def _creation(ns: Namespace, request: RequestInfo, new: NewFile, at: Resolved) -> list[EditOp]:
+def _creation(
+    ns: Namespace, request: RequestInfo, new: NewFile, at: Resolved, ec_policy_id: int
+) -> list[EditOp]:
     """Returns the ops that create the missing ancestors and then the file."""
     made: list[EditOp] = []
     parent_acl: Sequence[AclEntry] = ()
@@ -198,7 +193,7 @@ def _creation(ns: Namespace, request: RequestInfo, new: NewFile, at: Resolved) -
         ops.AddOp(
             ns.last_inode_id + 1 + len(made),
             at.path,
-            new.replication,
+            1 if ec_policy_id else new.replication,
             request.now_ms,
             request.now_ms,
             new.block_size,
@@ -210,7 +205,7 @@ def _creation(ns: Namespace, request: RequestInfo, new: NewFile, at: Resolved) -
             new.client_machine,
             bool(new.flags & OVERWRITE),
             _policy_of_new_file(ns, new, at.ancestor),
-            0,
+            ec_policy_id,
             request.client_id,
             request.call_id,
         )
@@ -296,6 +291,7 @@ def _open_file(ns: Namespace, row: int) -> OpenFile:
         attributes.effective_policy(ns, row),
         record.client_name,
         record.client_machine,
+        attributes.striping(ns, row) if layout.ec_policy_id else None,
     )
 
 
@@ -339,7 +335,7 @@ def add_block(
                 f" does not match actual last block in file {_named(last)}"
             )
     _check_progress(file, blocks, ns.limits.committed_allowed)
-    return _new_block(ns, file, previous, length)
+    return _new_block(ns, file, previous, length, blocks)
 
 
 def _penultimate(file: OpenFile) -> Block | None:
@@ -365,7 +361,9 @@ def _check_progress(file: OpenFile, blocks: BlockStates, committed_allowed: int)
         raise NotReplicatedYet(f"Not replicated yet: {file.path}")
 
 
-def _new_block(ns: Namespace, file: OpenFile, previous: Block | None, length: int) -> NewBlock:
+def _new_block(
+    ns: Namespace, file: OpenFile, previous: Block | None, length: int, blocks: BlockStates
+) -> NewBlock:
     limit = ns.limits.blocks_per_file_max
     if len(file.blocks) >= limit:
         raise IOFault(
@@ -374,9 +372,13 @@ def _new_block(ns: Namespace, file: OpenFile, previous: Block | None, length: in
         )
     if not quota.is_unlimited(ns):
         row, size = ns.row_of(file.inode_id), file.block_size
-        more = usage.of_bytes(ns, row, size, size * file.replication)
+        if file.striping is None:
+            more = usage.of_bytes(ns, row, size, size * file.replication)
+        else:
+            more = usage.of_bytes(ns, row, 0, size * file.striping.units)
         quota.verify(ns, ns.parents[row], more)
-    block = Block(BlockId(ns.last_block_id + 1), 0, GenStamp(ns.gen_stamp + 1))
+    block_id = ns.last_block_id + 1 if file.striping is None else _next_group_id(ns, blocks)
+    block = Block(BlockId(block_id), 0, GenStamp(ns.gen_stamp + 1))
     logged: tuple[Block, ...] = (block,)
     if file.blocks:
         committed = previous or file.blocks[-1]
@@ -390,6 +392,15 @@ def _new_block(ns: Namespace, file: OpenFile, previous: Block | None, length: in
         ops.AddBlockOp(file.path, logged),
     )
     return NewBlock(file, made, block, length, False)
+
+
+def _next_group_id(ns: Namespace, blocks: BlockStates) -> int:
+    """Returns the first free range of ids after the last group. Blocks from before Hadoop 2 have
+    random ids, which may lie in it."""
+    first = group_id(ns.last_striped_block_id) + UNITS_MAX
+    while any(blocks.stored(BlockId(first + index)) for index in range(UNITS_MAX)):
+        first += UNITS_MAX
+    return first
 
 
 def abandon_block(
@@ -526,17 +537,22 @@ def append(
         )
     permission.check(ns, request.who, at.row, WRITE)
     row = require_file(ns, at)
+    is_striped = bool(ns.layouts[ns.layout_of[row]].ec_policy_id)
+    if is_striped and not new_block:
+        raise Unsupported(
+            "Append on EC file without new block is not supported. Use NEW_BLOCK create flag while"
+            " appending file."
+        )
     _refuse_lazy_persist(ns, row, "append to", at.path)
     check_append(ns, path, row)
-    if ns.layouts[ns.layout_of[row]].ec_policy_id:
-        raise NotBuilt(f"{at.path}: hdfsd can't write erasure-coded files yet")
     plan = mutate_leases.take_over(ns, request, row, client, mutate_leases.APPEND_FILE, blocks)
     if plan.ops:
         return plan
     last = ns.blocks.last(row)
     if last is not None:
         _check_appendable(at.path, last, blocks)
-        _verify_reopened(ns, row, last)
+        if not is_striped:
+            _verify_reopened(ns, row, last)
     op = ops.AppendOp(at.path, client[0], client[1], new_block, request.client_id, request.call_id)
     return EditPlan([op])
 

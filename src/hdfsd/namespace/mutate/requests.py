@@ -8,6 +8,7 @@ from typing import NamedTuple, Protocol
 from hdfsd.base.errors import RemoteFault
 from hdfsd.base.ids import Block, BlockId, GenStamp, InodeId
 from hdfsd.editlog.ops import EditOp
+from hdfsd.erasure.layout import Layout
 from hdfsd.namespace.checks.permission import Principal
 from hdfsd.ports.key_provider import EncryptedKey
 
@@ -74,6 +75,8 @@ class OpenFile(NamedTuple):
     storage_policy_id: int
     client_name: str
     client_machine: str
+    striping: Layout | None = None
+    """The layout of the file's block groups, or None if the file is replicated."""
 
 
 class Recovery(NamedTuple):

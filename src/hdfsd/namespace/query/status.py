@@ -25,6 +25,7 @@ from hdfsd.namespace.checks import permission, zones
 from hdfsd.namespace.checks.permission import EXECUTE, READ, STICKY, Principal
 from hdfsd.namespace.checks.resolve import (
     Resolved,
+    ec_policy_name_at,
     is_raw_path,
     plain,
     require_any,
@@ -51,6 +52,7 @@ from hdfsd.namespace.state.inode import (
     FileLayout,
     Permission,
 )
+from hdfsd.namespace.state.retained import EcPolicyRecord
 from hdfsd.namespace.state.snapshot import CURRENT
 from hdfsd.namespace.state.storage_policy import QUOTA_STORAGE_TYPES, STORAGE_TYPE_COUNT
 from hdfsd.namespace.state.tree import Namespace
@@ -65,7 +67,7 @@ _TYPE_OF_KIND = {
     FILE: hdfs.HdfsFileStatusProto.IS_FILE,
     SYMLINK: hdfs.HdfsFileStatusProto.IS_SYMLINK,
 }
-_HAS_ACL, _HAS_CRYPT, _SNAPSHOT_ENABLED = 1, 2, 8
+_HAS_ACL, _HAS_CRYPT, _HAS_EC, _SNAPSHOT_ENABLED = 1, 2, 4, 8
 """Bits of HdfsFileStatusProto.Flags."""
 _SNAPSHOT_SUFFIX = f"/{paths.SNAPSHOT_DIRECTORY}"
 _DOT_INODES_ID, _RAW_ID = 16387, 16388
@@ -92,6 +94,7 @@ class LocatedFile(NamedTuple):
     """Whether the last block is left out of `length`, so that readers must ask its DataNodes for
     its length."""
     encryption: hdfs.FileEncryptionInfoProto | None = None
+    ec_policy: EcPolicyRecord | None = None
 
 
 class Listing(NamedTuple):
@@ -154,8 +157,10 @@ def _status(
     status.modification_time = ns.mtimes[row]
     status.access_time = ns.atimes[row]
     status.fileId = ns.ids[row]
-    if kind == FILE:
+    if layout is not None:
         status.length = ns.blocks.length(row)
+        if layout.ec_policy_id:
+            add_ec_policy(status, ns.retained.ec_policy(layout.ec_policy_id))
     elif kind == DIRECTORY:
         status.childrenNum = len(ns.children.rows.get(row, ()))
     else:
@@ -167,6 +172,12 @@ def _named_status(ns: Namespace, row: int, policy_id: int) -> hdfs.HdfsFileStatu
     status = _status(ns, row, policy_id)
     status.path = ns.names[row]
     return status
+
+
+def add_ec_policy(status: hdfs.HdfsFileStatusProto, policy: EcPolicyRecord | None) -> None:
+    if policy is not None:
+        status.flags |= _HAS_EC
+        status.ecPolicy.CopyFrom(policy.message())
 
 
 def _add_encryption(
@@ -225,6 +236,8 @@ def file_status(
             into.CopyFrom(virtual)
         return virtual
     status = _status(namespace, at.row, _policy(namespace, at), into)
+    if namespace.directory_ec_policies and namespace.kinds[at.row] == DIRECTORY:
+        add_ec_policy(status, _ec_policy(namespace, at))
     if namespace.zones:
         _add_encryption(namespace, at.row, zones.zone_at(namespace, at), status, path)
     return status
@@ -289,6 +302,15 @@ def listing(
         root = zones.zone_at(ns, at)
         for status, row in zip(found.statuses, found.rows, strict=True):
             _add_encryption(ns, row, root, status, path)
+    if found is not None and ns.directory_ec_policies:
+        is_of_snapshots = at.snapshots_of >= 0
+        above = attributes.ec_policy_name_above
+        inherited = (
+            above(ns, ns.parents[at.directory]) if is_of_snapshots else ec_policy_name_at(ns, at)
+        )
+        for status, row in zip(found.statuses, found.rows, strict=True):
+            if row != NO_ROW and ns.kinds[row] == DIRECTORY:
+                add_ec_policy(status, attributes.ec_policy(ns, row, inherited))
     return found
 
 
@@ -330,13 +352,18 @@ def listed_rows(
     namespace: Namespace, who: Principal | None, path: str, start_after: bytes
 ) -> ListedRows | None:
     """Returns the inodes that `listing` shows, or None unless the path is a directory that is an
-    inode, none of them is encrypted, and none has changed its policy since its snapshot."""
+    inode, none of them is encrypted or a directory with an erasure coding policy, and none has
+    changed its storage policy since its snapshot."""
     at = resolve(namespace, who, path, reading=True)
     if at.row < 0 or namespace.kinds[at.row] != DIRECTORY or start_after.startswith(b"/"):
         return None
     chosen, remaining = _page(namespace, who, at, start_after)
     if namespace.zones and (
         zones.zone_at(namespace, at) != NO_ROW or not namespace.zones.keys().isdisjoint(chosen)
+    ):
+        return None
+    if (coded := namespace.directory_ec_policies) and (
+        ec_policy_name_at(namespace, at) or not coded.keys().isdisjoint(chosen)
     ):
         return None
     if at.snapshot_id != CURRENT and any(
@@ -387,6 +414,10 @@ def _snapshots(ns: Namespace, directory: int, start_after: bytes) -> Listing:
 def _policy(ns: Namespace, at: Resolved) -> int:
     """Returns the effective storage policy of an existing inode."""
     return attributes.effective_policy(ns, at.row) if at.snapshot_id == CURRENT else at.policy_id
+
+
+def _ec_policy(ns: Namespace, at: Resolved) -> EcPolicyRecord | None:
+    return attributes.ec_policy(ns, at.row, ec_policy_name_at(ns, at))
 
 
 def _start_name(ns: Namespace, start_after: bytes) -> bytes:
@@ -466,7 +497,9 @@ def _located(ns: Namespace, row: int, atime_due: bool, *, in_snapshot: bool = Fa
     if last_open:
         length -= blocks[-1].num_bytes
     is_open = record is not None
-    return LocatedFile(InodeId(ns.ids[row]), length, blocks, is_open, atime_due, last_open)
+    policy = attributes.ec_policy(ns, row, "")
+    inode_id = InodeId(ns.ids[row])
+    return LocatedFile(inode_id, length, blocks, is_open, atime_due, last_open, None, policy)
 
 
 def resolve_readable(namespace: Namespace, who: Principal, path: str) -> Resolved:
@@ -477,13 +510,14 @@ def resolve_readable(namespace: Namespace, who: Principal, path: str) -> Resolve
     return at
 
 
-def check_erasure_coding_read(namespace: Namespace, who: Principal, path: str) -> None:
-    """Makes the checks of getErasureCodingPolicy, which accepts `/.reserved` and any
-    `.snapshot`."""
-    if path != paths.RESERVED:
-        at = resolve_readable(namespace, who, path)
-        if at.row < 0 and not at.path.endswith(_SNAPSHOT_SUFFIX):
-            raise FileNotFound(f"Path not found: {path}")
+def erasure_coding_policy(namespace: Namespace, who: Principal, path: str) -> EcPolicyRecord | None:
+    """Answers getErasureCodingPolicy, which accepts `/.reserved` and any `.snapshot`."""
+    if path == paths.RESERVED:
+        return None
+    at = resolve_readable(namespace, who, path)
+    if at.row < 0 and not at.path.endswith(_SNAPSHOT_SUFFIX):
+        raise FileNotFound(f"Path not found: {path}")
+    return _ec_policy(namespace, at) if at.row >= 0 else None
 
 
 def preferred_block_size(namespace: Namespace, who: Principal | None, path: str) -> int:
@@ -597,9 +631,9 @@ def content_summary(
             raise FileNotFound(f"File does not exist: {at.path}")
     elif who is not None:
         _check_snapshot_root(namespace, who, at)
+    ec_policy_name = _summarized_ec_policy(namespace, at)
     counts, deleted = yield from tree_counts.count(namespace, who, at)
     limits = attributes.quotas_of(namespace, at.row)
-    is_file = namespace.kinds[at.row] == FILE
     return hdfs.ContentSummaryProto(
         length=counts.length + deleted.length,
         fileCount=counts.files + deleted.files,
@@ -612,8 +646,18 @@ def content_summary(
         snapshotFileCount=deleted.files,
         snapshotDirectoryCount=deleted.directories,
         snapshotSpaceConsumed=deleted.space,
-        erasureCodingPolicy=_REPLICATED_POLICY_NAME if is_file else "",
+        erasureCodingPolicy=ec_policy_name,
     )
+
+
+def _summarized_ec_policy(ns: Namespace, at: Resolved) -> str:
+    """Returns the policy that a content summary names. A directory may show `replication`."""
+    if ns.kinds[at.row] == DIRECTORY:
+        return ec_policy_name_at(ns, at)
+    if ns.kinds[at.row] != FILE:
+        return ""
+    policy = attributes.ec_policy(ns, at.row, "")
+    return _REPLICATED_POLICY_NAME if policy is None else policy.name
 
 
 def _check_snapshot_root(ns: Namespace, who: Principal, at: Resolved) -> None:

@@ -112,9 +112,10 @@ def _count_current(
 def _count_ordinary(
     ns: Namespace, directory: int, rows: Sequence[int], counts: Counts
 ) -> list[int]:
-    """Counts the closed files that have not changed since a snapshot; returns the other rows.
-
-    Their usage follows from their layouts and lengths alone, so it is computed once per layout."""
+    """Counts the closed, replicated files that have not changed since a snapshot; returns the other
+    rows. Their usage follows from their layouts and lengths alone, so it is computed once per
+    layout.
+    """
     kinds, layout_of, open_files, blocks = ns.kinds, ns.layout_of, ns.open_files, ns.blocks
     versions, has_versions = ns.snapshots.versions, bool(ns.snapshots.versions)
     others: list[int] = []
@@ -125,6 +126,10 @@ def _count_ordinary(
         else:
             index = layout_of[row]
             lengths[index] = lengths.get(index, 0) + blocks.length(row)
+    if striped := {index for index in lengths if ns.layouts[index].ec_policy_id}:
+        known = set(others)
+        others = [row for row in rows if row in known or layout_of[row] in striped]
+        lengths = {index: length for index, length in lengths.items() if index not in striped}
     counts.files += len(rows) - len(others)
     for index, length in lengths.items():
         layout = ns.layouts[index]
@@ -215,15 +220,16 @@ def _count_one(ns: Namespace, who: Principal | None, row: int, counts: Counts) -
 
 
 def _count_file(ns: Namespace, row: int, counts: Counts) -> None:
-    size, replication = usage.held_bytes(ns, row)
     counts.files += 1
     counts.length += ns.blocks.length(row)
-    counts.space += size * replication
+    counts.space += usage.held(ns, row)[1]
     policy_id = attributes.latest_policy(ns, ns.ids[row])
     if policy_id:
-        # Hadoop counts only the current file by storage type, not what snapshots hold.
-        own, raw = ns.layouts[ns.layout_of[row]].replication or 1, usage.raw_bytes(ns, row)
-        _count_types(counts, policy_id, raw, raw * own)
+        # Hadoop counts only the current file by storage type, not what snapshots hold, and
+        # of a striped file only its data.
+        layout = ns.layouts[ns.layout_of[row]]
+        raw = ns.blocks.length(row) if layout.ec_policy_id else usage.raw_bytes(ns, row)
+        _count_types(counts, policy_id, raw, raw * (layout.replication or 1))
 
 
 def _count_types(counts: Counts, policy_id: int, size: int, space: int) -> None:

@@ -23,8 +23,8 @@ class Shape:
         self.kinds = kinds
         self.changes = 0
         """A counter that grows when a directory is moved, deleted or freed, when its storage policy
-        changes, when it becomes a zone, and when a snapshot is deleted. What was derived from the
-        ancestors of a row is valid until then."""
+        changes, when it becomes a zone, when it gains or loses an erasure coding policy, and when a
+        snapshot is deleted. What was derived from the ancestors of a row is valid until then."""
 
 
 class AncestorSearch:

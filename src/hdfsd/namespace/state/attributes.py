@@ -1,17 +1,27 @@
-"""Core. Quotas, storage policies, encryption zones and extended attributes of inodes."""
+"""Core. Quotas, storage and erasure coding policies, encryption zones and xattrs of inodes."""
 
 from __future__ import annotations
 
+from collections.abc import Iterable
+
 from google.protobuf.message import DecodeError
 
-from hdfsd.editlog.ops import XATTR_RAW, XAttr
+from hdfsd.editlog.ops import XATTR_RAW, XATTR_SYSTEM, XAttr
+from hdfsd.erasure.layout import Layout
 from hdfsd.namespace.state.inode import DIRECTORY, FILE, NO_QUOTAS, NO_ROW, ROOT, Quotas
-from hdfsd.namespace.state.storage_policy import asks_satisfier, policy_of_xattrs
+from hdfsd.namespace.state.retained import EcPolicyRecord
+from hdfsd.namespace.state.storage_policy import (
+    STRIPING_POLICY_IDS,
+    asks_satisfier,
+    policy_of_xattrs,
+)
 from hdfsd.namespace.state.tree import Namespace
 from hdfsd.wire.messages import hdfs
 from hdfsd.wire.storage_policies import POLICY_BY_ID, BlockStoragePolicy
 
 ZONE_XATTR = "hdfs.crypto.encryption.zone"
+EC_XATTR = "hdfs.erasurecoding.policy"
+_LENGTH_BYTES = 4
 
 
 def quotas_of(ns: Namespace, row: int) -> Quotas:
@@ -36,7 +46,9 @@ def own_policy(ns: Namespace, row: int) -> int:
 def effective_policy(ns: Namespace, row: int) -> int:
     """Returns the storage policy id of the row or of its nearest ancestor that has one, or 0."""
     if ns.kinds[row] == FILE:
-        own = ns.layouts[ns.layout_of[row]].storage_policy_id
+        _, _, own, is_striped = ns.layouts[ns.layout_of[row]]
+        if is_striped:
+            return _for_striped(own or effective_policy(ns, ns.parents[row]))
         if own:
             return own
         row = ns.parents[row]
@@ -45,6 +57,10 @@ def effective_policy(ns: Namespace, row: int) -> int:
         return 0
     directory = ns.policy_search.nearest(row)
     return 0 if directory == NO_ROW else policies[directory]
+
+
+def _for_striped(policy_id: int) -> int:
+    return policy_id if policy_id in STRIPING_POLICY_IDS else 0
 
 
 def latest_own_policy(ns: Namespace, inode_id: int) -> int:
@@ -65,8 +81,11 @@ def latest_policy(ns: Namespace, inode_id: int) -> int:
     row = ns.newest_row(inode_id)
     if row == NO_ROW:
         return 0
-    if own := latest_own_policy(ns, inode_id):
-        return own
+    policy_id = latest_own_policy(ns, inode_id) or _policy_above_deleted(ns, row)
+    return _for_striped(policy_id) if striping(ns, row) else policy_id
+
+
+def _policy_above_deleted(ns: Namespace, row: int) -> int:
     holder = ns.kept_policy_search.nearest(ns.parents[row])
     if holder == NO_ROW:
         return 0
@@ -89,6 +108,55 @@ def policy_or_default(ns: Namespace, policy_id: int) -> BlockStoragePolicy:
 def placement_policy(ns: Namespace, inode_id: int) -> BlockStoragePolicy:
     """Returns the policy that places the blocks of a file."""
     return policy_or_default(ns, latest_policy(ns, inode_id))
+
+
+def ec_policy_id(ns: Namespace, row: int) -> int:
+    """Returns the erasure coding policy of a file, or 0. The row that a renamed or deleted file
+    leaves behind may have its layout only in its snapshot copies."""
+    versions = ns.snapshots.versions
+    if versions and (own := versions.get(row)):
+        row = own[0][1]
+    return ns.layouts[ns.layout_of[row]].ec_policy_id
+
+
+def striping(ns: Namespace, row: int) -> Layout | None:
+    """Returns the layout of a file's block groups, or None for any inode but a striped file."""
+    policy_id = ec_policy_id(ns, row) if ns.kinds[row] == FILE else 0
+    return ns.retained.ec_policy(policy_id).layout if policy_id else None
+
+
+def ec_policy_name_above(ns: Namespace, row: int) -> str:
+    """Returns the erasure coding policy of the nearest directory at or above a row, or ""."""
+    holder = ns.ec_policy_search.nearest(row) if ns.directory_ec_policies else NO_ROW
+    return "" if holder == NO_ROW else ns.directory_ec_policies[holder]
+
+
+def ec_policy(ns: Namespace, row: int, inherited: str) -> EcPolicyRecord | None:
+    """Returns the erasure coding policy of an inode. A file keeps the one that it was created with;
+    a directory without its own has the `inherited` one."""
+    if ns.kinds[row] == FILE:
+        policy_id = ns.layouts[ns.layout_of[row]].ec_policy_id
+        return ns.retained.ec_policy(policy_id) if policy_id else None
+    if ns.kinds[row] != DIRECTORY:
+        return None
+    return ns.retained.ec_policies.get(ns.directory_ec_policies.get(row, inherited))
+
+
+def ec_xattr(name: str) -> XAttr:
+    """Returns the xattr that gives a directory an erasure coding policy."""
+    text = name.encode()
+    return XAttr(XATTR_SYSTEM, EC_XATTR, len(text).to_bytes(_LENGTH_BYTES, "big") + text)
+
+
+def is_ec_xattr(attribute: XAttr) -> bool:
+    return attribute.namespace == XATTR_SYSTEM and attribute.name == EC_XATTR
+
+
+def ec_policy_name_of_xattrs(xattrs: Iterable[XAttr]) -> str:
+    """Returns the name of the erasure coding policy in a directory's xattrs, or ""."""
+    attribute = next(filter(is_ec_xattr, xattrs), None)
+    value = attribute.value if attribute is not None else None
+    return (value or b"")[_LENGTH_BYTES:].decode(errors="replace")
 
 
 def is_zone(attribute: XAttr) -> bool:
@@ -135,6 +203,13 @@ def set_xattrs(ns: Namespace, row: int, xattrs: tuple[XAttr, ...]) -> None:
             ns.directory_policies[row] = policy
         else:
             ns.directory_policies.pop(row, None)
+        ec_name = ec_policy_name_of_xattrs(xattrs)
+        if bool(ec_name) != (row in ns.directory_ec_policies):
+            ns.shape.changes += 1
+        if ec_name:
+            ns.directory_ec_policies[row] = ec_name
+        else:
+            ns.directory_ec_policies.pop(row, None)
         zone = zone_of_xattrs(xattrs)
         if (zone is not None) != (row in ns.zones):
             ns.shape.changes += 1

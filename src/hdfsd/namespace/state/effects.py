@@ -8,6 +8,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from hdfsd.base.ids import Block, BlockId, InodeId
+from hdfsd.erasure.layout import Layout
 
 
 @dataclass(frozen=True, slots=True)
@@ -19,6 +20,8 @@ class BlocksAdded:
     replication: int
     blocks: tuple[Block, ...]
     under_construction: bool
+    striping: Layout | None = None
+    """The layout of the blocks, if they are groups."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -8,6 +8,7 @@ from typing import Final, NamedTuple
 from hdfsd.base.ids import Block, InodeId
 from hdfsd.base.renamed import formerly
 from hdfsd.editlog.ops import AclEntry, XAttr
+from hdfsd.namespace.state.retained import DEFAULT_EC_POLICY
 from hdfsd.namespace.state.storage_policy import HOT_ID, STORAGE_TYPE_COUNT
 
 ROOT: Final = 0
@@ -44,7 +45,7 @@ class Permission(NamedTuple):
 
 class FileLayout(NamedTuple):
     """The replication, block size and policies of a file. Layouts are interned, as most files share
-    one. `replication` is 0 for striped files."""
+    one. `replication` is 1 for striped files, as in their statuses and edits."""
 
     replication: int
     block_size: int
@@ -164,3 +165,6 @@ class Limits:
     policies_superuser_only: bool = False  # dfs.storage.policy.permissions.superuser-only
     has_satisfier: bool = False  # dfs.storage.policy.satisfier.mode
     satisfier_paths_max: int = 10_000  # dfs.storage.policy.satisfier.max.outstanding.paths
+    default_ec_policy: str = DEFAULT_EC_POLICY  # dfs.namenode.ec.system.default.policy
+    ec_cell_bytes_max: int = 4 << 20  # dfs.namenode.ec.policies.max.cellsize
+    user_ec_policies_allowed: bool = True  # dfs.namenode.ec.userdefined.policy.allowed

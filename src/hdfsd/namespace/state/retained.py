@@ -1,7 +1,7 @@
 """Core. Records that belong to the namespace, but not to an inode.
 
 These are delegation tokens and their keys, cache pools and directives, rolling upgrades, and
-erasure coding policies, which have no effect yet.
+erasure coding policies.
 """
 
 from __future__ import annotations
@@ -17,14 +17,18 @@ from hdfsd.editlog.ops import (
     EditOp,
     ErasureCodingPolicy,
 )
+from hdfsd.erasure.layout import BUILT_IN, Layout
+from hdfsd.erasure.policies import described
 from hdfsd.security.tokens.delegation import DelegationState
+from hdfsd.wire.messages import hdfs
 
 _Record = TypeVar("_Record", CachePool, CacheDirective)
 
 EC_DISABLED, EC_ENABLED, EC_REMOVED = 1, 2, 3
 """The values of HdfsProtos.ErasureCodingPolicyState."""
-_FIRST_USER_EC_POLICY_ID = 64
-"""The id of the first user-defined policy (ErasureCodeConstants.USER_DEFINED_POLICY_START_ID)."""
+FIRST_USER_EC_POLICY_ID, LAST_EC_POLICY_ID = 64, 127
+"""The range of the ids of user-defined policies (ErasureCodeConstants)."""
+DEFAULT_EC_POLICY = BUILT_IN[1].name
 
 
 @dataclass(frozen=True, slots=True)
@@ -37,35 +41,59 @@ class EcPolicyRecord:
     state: int
     schema: ErasureCodingPolicy | None
 
+    @property
+    def layout(self) -> Layout:
+        return BUILT_IN[self.policy_id] if self.schema is None else layout_of_schema(self.schema)
 
-BUILT_IN_EC_POLICIES = (
-    EcPolicyRecord(1, "RS-6-3-1024k", EC_ENABLED, None),
-    EcPolicyRecord(2, "RS-3-2-1024k", EC_DISABLED, None),
-    EcPolicyRecord(3, "RS-LEGACY-6-3-1024k", EC_DISABLED, None),
-    EcPolicyRecord(4, "XOR-2-1-1024k", EC_DISABLED, None),
-    EcPolicyRecord(5, "RS-10-4-1024k", EC_DISABLED, None),
+    def message(self, *, whole: bool = False) -> hdfs.ErasureCodingPolicyProto:
+        """Returns the policy without its state. A built-in one has only its id, unless `whole` is
+        set."""
+        if self.schema is None and not whole:
+            return hdfs.ErasureCodingPolicyProto(id=self.policy_id)
+        return described(self.policy_id, self.layout, self.schema.options if self.schema else ())
+
+
+BUILT_IN_EC_POLICIES = tuple(
+    EcPolicyRecord(policy_id, layout.name, EC_DISABLED, None)
+    for policy_id, layout in BUILT_IN.items()
 )
 BUILT_IN_EC_NAMES = {policy.policy_id: policy.name for policy in BUILT_IN_EC_POLICIES}
 
 
 def schema_of(policy: EcPolicyRecord) -> ErasureCodingPolicy:
-    """Returns the schema of a policy. That of a built-in policy is derived from its name."""
-    if policy.schema is not None:
-        return policy.schema
-    codec, data_units, parity_units, cell = policy.name.rsplit("-", 3)
-    cell_bytes = int(cell.removesuffix("k")) * 1024
-    return ErasureCodingPolicy(codec.lower(), int(data_units), int(parity_units), cell_bytes, ())
+    """Returns the schema of a policy, also of a built-in one."""
+    layout = policy.layout
+    return policy.schema or ErasureCodingPolicy(
+        layout.codec, layout.data_units, layout.parity_units, layout.cell_bytes, ()
+    )
+
+
+def schema_in(message: hdfs.ErasureCodingPolicyProto) -> ErasureCodingPolicy:
+    """Returns the schema in the message of a user-defined policy."""
+    schema = message.schema
+    options = tuple((option.key, option.value) for option in schema.options)
+    return ErasureCodingPolicy(
+        schema.codecName, schema.dataUnits, schema.parityUnits, message.cellSize, options
+    )
+
+
+def layout_of_schema(schema: ErasureCodingPolicy) -> Layout:
+    return Layout(schema.codec, schema.data_units, schema.parity_units, schema.cell_size)
 
 
 class Retained(DelegationState):
     """All retained records of a namespace. The dictionaries keep the order in which records were
     added."""
 
-    def __init__(self) -> None:
+    def __init__(self, default_ec_policy: str = DEFAULT_EC_POLICY) -> None:
         super().__init__()
         self.version = 0
         """Counts the changes of these records since the start, except those of tokens."""
         self.ec_policies: dict[str, EcPolicyRecord] = {p.name: p for p in BUILT_IN_EC_POLICIES}
+        """The policies by name, in the states that edits gave them and that images store."""
+        self.ec_enabled_at_start = default_ec_policy
+        """The default policy, which each start enables without an edit; empty once an edit has
+        disabled it."""
         self.next_directive_id = 1
         self.cache_pools: dict[str, CachePool] = {}
         self.cache_directives: dict[int, CacheDirective] = {}
@@ -74,6 +102,22 @@ class Retained(DelegationState):
         self.rolling_upgrade_finalize_ms: int | None = None
         """The end of the last upgrade, if it is later than the image. DataNodes are still notified
         of it."""
+
+    def ec_state(self, policy: EcPolicyRecord) -> int:
+        """Returns the state of a policy as clients see it."""
+        return EC_ENABLED if policy.name == self.ec_enabled_at_start else policy.state
+
+    def enabled_ec_policies(self) -> list[EcPolicyRecord]:
+        """Returns the enabled policies, sorted by name."""
+        policies = (self.ec_policies[name] for name in sorted(self.ec_policies))
+        return [policy for policy in policies if self.ec_state(policy) == EC_ENABLED]
+
+    def ec_policy(self, policy_id: int) -> EcPolicyRecord:
+        """Returns the policy of a striped file. Raises KeyError for an unknown id."""
+        for policy in self.ec_policies.values():
+            if policy.policy_id == policy_id:
+                return policy
+        raise KeyError(f"erasure coding policy {policy_id}")
 
     def apply(self, op: EditOp) -> None:
         """Applies an op to these records. Raises InvariantBroken when a record is unknown."""
@@ -148,17 +192,18 @@ class Retained(DelegationState):
         name = ec_policy_name(schema)
         if name not in self.ec_policies:
             ids = [record.policy_id for record in self.ec_policies.values()]
-            number = max(_FIRST_USER_EC_POLICY_ID, max(ids) + 1)
+            number = max(FIRST_USER_EC_POLICY_ID, max(ids) + 1)
             self.ec_policies[name] = EcPolicyRecord(number, name, EC_DISABLED, schema)
 
     def _set_ec_state(self, name: str, state: int) -> None:
         self.ec_policies[name] = replace(self.ec_policies[name], state=state)
+        if name == self.ec_enabled_at_start and state != EC_ENABLED:
+            self.ec_enabled_at_start = ""
 
 
 def ec_policy_name(schema: ErasureCodingPolicy) -> str:
     """Returns a policy's name, such as `RS-6-3-1024k` (ErasureCodingPolicy.composePolicyName)."""
-    cell_kib = schema.cell_size // 1024
-    return f"{schema.codec.upper()}-{schema.data_units}-{schema.parity_units}-{cell_kib}k"
+    return layout_of_schema(schema).name
 
 
 def _changed(old: _Record, new: _Record) -> _Record:

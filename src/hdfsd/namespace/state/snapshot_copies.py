@@ -23,6 +23,8 @@ def copy_inode(ns: Namespace, row: int) -> int:
         ns.children.copy(row, copy)
         if row in ns.directory_policies:
             ns.directory_policies[copy] = ns.directory_policies[row]
+        if row in ns.directory_ec_policies:
+            ns.directory_ec_policies[copy] = ns.directory_ec_policies[row]
         if row in ns.zones:
             ns.zones[copy] = ns.zones[row]
         if (quotas := quotas_of(ns, row)) != NO_QUOTAS:

@@ -74,6 +74,10 @@ PROVIDED_ID = 1
 HOT_ID = 7
 LAZY_PERSIST_ID = 15
 UNSPECIFIED_ID = 0
+STRIPING_POLICY_IDS = frozenset(
+    p.policy_id for p in POLICIES if p.name in ("HOT", "COLD", "ALL_SSD")
+)
+"""The policies that apply to striped files. For those, any other one counts as unset."""
 
 
 def policy_by_name(name: str) -> StoragePolicy | None:

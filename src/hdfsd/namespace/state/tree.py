@@ -101,7 +101,7 @@ class Namespace:
         """Creates a new namespace with a root directory (16385) and a fresh set of counters."""
         self.limits = limits
         self.leases = Leases(limits.lease_soft_limit_ms, limits.lease_hard_limit_ms)
-        self.retained = Retained()
+        self.retained = Retained(limits.default_ec_policy)
         self.snapshots = SnapshotManager()
         self.last_inode_id = ROOT_INODE_ID
         self.gen_stamp = _FIRST_GEN_STAMP
@@ -131,6 +131,8 @@ class Namespace:
         self.acls: dict[int, tuple[AclEntry, ...]] = {}
         self.xattrs: dict[int, tuple[XAttr, ...]] = {}
         self.directory_policies: dict[int, int] = {}
+        self.directory_ec_policies: dict[int, str] = {}
+        """The name of the erasure coding policy of each directory and snapshot copy with one."""
         self.satisfier_queue: OrderedDict[int, None] = OrderedDict()
         """The inodes that wait for the storage policy satisfier, oldest first."""
         self.satisfier_taken: dict[int, bytes] = {}
@@ -158,6 +160,7 @@ class Namespace:
             _PolicyHolders(self.ids, self.index, self.snapshots, self.directory_policies),
         )
         self.zone_search = AncestorSearch(self.shape, self.zones)
+        self.ec_policy_search = AncestorSearch(self.shape, self.directory_ec_policies)
         self._detached_search = AncestorSearch(self.shape, self.detached)
         self.extra_rows = 0
         """Number of rows whose inode has another row: snapshot copies, and deleted rows left by
@@ -236,6 +239,7 @@ class Namespace:
             self.shape.changes += 1
             self.children.clear(row)
             self.directory_policies.pop(row, None)
+            self.directory_ec_policies.pop(row, None)
             self.zones.pop(row, None)
             self.snapshots.directories.pop(row, None)
             self.snapshots.copied_quotas.pop(row, None)

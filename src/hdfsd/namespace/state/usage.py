@@ -4,7 +4,8 @@ Totals are updated by differences: each change of an inode, or of its place, is 
 directories above. So setting quotas and moving or deleting trees needs no count.
 
 Usage is counted as in Hadoop (INodeFile.storagespaceConsumed): every block times the file's
-replication, and a block that is being written as a full one.
+replication, and a block that is being written as a full one. A block group counts with the bytes of
+all its units, and has no bytes "of one replica".
 `usage_by_type` divides it among storage types.
 """
 
@@ -13,11 +14,11 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import NamedTuple
 
+from hdfsd.erasure.layout import Layout
 from hdfsd.namespace.state import attributes
 from hdfsd.namespace.state.inode import COLUMNS_FROM, DIRECTORY, FILE, FREE, NO_ROW
-from hdfsd.namespace.state.storage_policy import STORAGE_TYPE_COUNT
 from hdfsd.namespace.state.tree import Namespace
-from hdfsd.namespace.state.usage_by_type import Decided, add_decided, decide
+from hdfsd.namespace.state.usage_by_type import Decided, add_decided, decide, of_striped, types_of
 from hdfsd.namespace.state.usage_by_type import by_type as by_type
 
 
@@ -48,7 +49,7 @@ def add(first: Use, second: Use, sign: int = 1) -> Use:
 def types_at(ns: Namespace, directory: int, use: Use) -> tuple[int, ...]:
     """Returns the bytes by storage type of usage that is in a directory or will be added to it."""
     policy_id = attributes.effective_policy(ns, directory)
-    return decide(policy_id, use.size, use.space, use.decided)[2:] or (0,) * STORAGE_TYPE_COUNT
+    return types_of(decide(policy_id, use.size, use.space, use.decided))
 
 
 # ---- usage of inodes and trees
@@ -84,10 +85,31 @@ def held_bytes(ns: Namespace, row: int) -> tuple[int, int]:
     return size, replication
 
 
+def _held_by_groups(ns: Namespace, row: int) -> int:
+    """Returns the bytes of all units that a file and its snapshots hold at this place."""
+    striping = attributes.striping(ns, row)
+    assert striping is not None
+    space = _stored_bytes(ns, row, 0, striping)
+    record = ns.open_files.get(row)
+    if record is not None and record.last_open and (last := ns.blocks.last(row)) is not None:
+        full = ns.layouts[ns.layout_of[row]].block_size * striping.units
+        space += full - striping.stored_bytes(last.num_bytes)
+    newer = row
+    for _, copy in reversed(ns.snapshots.versions.get(row, ())):
+        space += _stored_bytes(ns, copy, ns.blocks.common(copy, newer), striping)
+        newer = copy
+    return space
+
+
+def _stored_bytes(ns: Namespace, row: int, first: int, striping: Layout) -> int:
+    return sum(striping.stored_bytes(group.num_bytes) for group in ns.blocks.of(row)[first:])
+
+
 def of_bytes(ns: Namespace, row: int, size: int, space: int) -> Use:
-    """Returns the usage of a number of bytes in a file."""
+    """Returns the usage of a number of bytes in a file. `size` is 0 for a striped one."""
     policy_id = ns.layouts[ns.layout_of[row]].storage_policy_id
-    return Use(0, size, space, decide(policy_id, size, space, ()) if policy_id else ())
+    decided = of_striped(space) if not size and attributes.ec_policy_id(ns, row) else ()
+    return Use(0, size, space, decide(policy_id, size, space, decided) if policy_id else decided)
 
 
 def of_inode(ns: Namespace, row: int) -> Use:
@@ -131,6 +153,8 @@ def charge(ns: Namespace, directory: int, use: Use, sign: int = 1) -> None:
 
 def held(ns: Namespace, row: int) -> tuple[int, int]:
     """Returns the bytes of a file in one replica and in all replicas."""
+    if attributes.ec_policy_id(ns, row):
+        return 0, _held_by_groups(ns, row)
     size, replication = held_bytes(ns, row)
     return size, size * replication
 
@@ -141,7 +165,8 @@ def change(ns: Namespace, row: int, before: tuple[int, int]) -> None:
     if (size, space) == before:
         return
     size, space = size - before[0], space - before[1]
-    if ns.layouts[ns.layout_of[row]].storage_policy_id:
+    layout = ns.layouts[ns.layout_of[row]]
+    if layout.storage_policy_id or layout.ec_policy_id:
         charge(ns, ns.parents[row], of_bytes(ns, row, size, space))
     else:
         ns.totals.add(ns.parents[row], size=size, space=space)

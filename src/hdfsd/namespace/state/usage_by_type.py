@@ -3,6 +3,8 @@
 The usage of a tree by storage type depends on the policy above it. The part that does not is kept
 as *decided*: files with a policy of their own, or below a directory with one. The rest follows from
 two numbers, as all policies have one type for the first replica and one for the others.
+
+Striped files follow only some policies, so their bytes are kept apart until a policy decides them.
 """
 
 from __future__ import annotations
@@ -13,12 +15,24 @@ from hdfsd.namespace.state.storage_policy import (
     POLICY_BY_ID,
     QUOTA_STORAGE_TYPES,
     STORAGE_TYPE_COUNT,
+    STRIPING_POLICY_IDS,
 )
 
 Decided = tuple[int, ...]
-"""A decided usage: the bytes of one replica, the bytes of all replicas, and then the latter by
-storage type. It is empty if nothing is decided."""
-_NOTHING_DECIDED = (0,) * (2 + STORAGE_TYPE_COUNT)
+"""A decided usage: the bytes of one replica, the bytes of all replicas, the latter by storage
+type, and the part of them in striped files that still waits for a policy. It is empty if nothing is
+decided."""
+_NO_TYPES = (0,) * STORAGE_TYPE_COUNT
+_NOTHING_DECIDED = (0, 0, *_NO_TYPES, 0)
+
+
+def of_striped(space: int) -> Decided:
+    """Returns the decided usage of the units of striped files, before any policy."""
+    return (0, space, *_NO_TYPES, space) if space else ()
+
+
+def types_of(decided: Decided) -> tuple[int, ...]:
+    return decided[2:-1] or _NO_TYPES
 
 
 def add_decided(first: Sequence[int], second: Sequence[int], sign: int = 1) -> Decided:
@@ -45,6 +59,7 @@ def by_type(policy_id: int, size: int, space: int) -> tuple[int, ...]:
 def decide(policy_id: int, size: int, space: int, decided: Decided) -> Decided:
     """Applies a policy to the part of a usage that was not decided below."""
     if not decided:
-        return (size, space, *by_type(policy_id, size, space))
-    rest = by_type(policy_id, size - decided[0], space - decided[1])
-    return add_decided((size, space, *rest), (0, 0, *decided[2:]))
+        return (size, space, *by_type(policy_id, size, space), 0)
+    striped = decided[-1] if policy_id in STRIPING_POLICY_IDS else 0
+    rest = by_type(policy_id, size - decided[0], space - decided[1] + striped)
+    return add_decided((size, space, *rest, 0), (0, 0, *types_of(decided), 0))

@@ -12,8 +12,8 @@ from hdfsd.namespace.state.tree import Namespace
 
 
 def count_ordinary(ns: Namespace) -> tuple[Iterator[tuple[int, int, int, int]], list[int]]:
-    """Counts the closed files with at most one block that have no snapshots and no storage policy
-    of their own.
+    """Counts the closed, replicated files with at most one block that have no snapshots and no
+    storage policy of their own.
 
     Returns (row, number of such files, their bytes in one replica, their bytes in all replicas) for
     each directory that has any, and a list of all other rows in use.
@@ -21,7 +21,9 @@ def count_ordinary(ns: Namespace) -> tuple[Iterator[tuple[int, int, int, int]], 
     kinds = np.frombuffer(ns.kinds, np.uint8)
     ids = np.frombuffer(ns.blocks.ids, np.int64)
     layouts = np.frombuffer(ns.layout_of, np.uint32)
-    has_policy = np.array([layout.storage_policy_id != 0 for layout in ns.layouts], np.bool_)
+    has_policy = np.array(
+        [bool(each.storage_policy_id or each.ec_policy_id) for each in ns.layouts], np.bool_
+    )
     ordinary = (kinds == FILE) & (ids != MANY_BLOCKS)
     ordinary[ordinary] = ~has_policy[layouts[ordinary]]
     ordinary[list(ns.open_files)] = False

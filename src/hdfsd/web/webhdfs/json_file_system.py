@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Any
 
+from hdfsd.erasure.policies import completed
 from hdfsd.web.webhdfs.json_status import options_of
 from hdfsd.wire.integers import int64
 from hdfsd.wire.messages import erasure_coding, hdfs
@@ -96,6 +97,7 @@ def erasure_coding_policies(policies: Iterable[hdfs.ErasureCodingPolicyProto]) -
 
 def erasure_coding_policy(policy: hdfs.ErasureCodingPolicyProto) -> Json:
     """Builds the reply to GETECPOLICY from the properties of Hadoop's class ErasureCodingPolicy."""
+    policy = completed(policy)
     schema = {
         "codecName": policy.schema.codecName,
         "numDataUnits": policy.schema.dataUnits,

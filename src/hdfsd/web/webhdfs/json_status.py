@@ -7,6 +7,7 @@ from functools import lru_cache
 from json.encoder import encode_basestring
 from typing import Any
 
+from hdfsd.erasure.policies import completed
 from hdfsd.wire.messages import hdfs
 
 Status = hdfs.HdfsFileStatusProto
@@ -48,9 +49,9 @@ def file_status(status: Status) -> dict[str, Any]:
         shown |= {name: True for flag, name in FLAGS if status.flags & flag}
     if status.fileType == Status.IS_SYMLINK:
         shown["symlink"] = name_text(status.symlink)
-    if status.HasField("ecPolicy") and status.ecPolicy.name:
-        shown["ecPolicy"] = status.ecPolicy.name
-        shown["ecPolicyObj"] = _policy(status.ecPolicy)
+    if status.HasField("ecPolicy"):
+        policy = completed(status.ecPolicy)
+        shown["ecPolicy"], shown["ecPolicyObj"] = policy.name, _policy(policy)
     return shown
 
 

@@ -1,9 +1,8 @@
-"""A standby that reads an unsupported op keeps running, but never becomes active."""
+"""A standby that meets the edits of a newer Hadoop keeps running, but never becomes active."""
 
 from __future__ import annotations
 
 import asyncio
-from dataclasses import replace
 
 import pytest
 
@@ -15,7 +14,7 @@ from tests.support.fakes.small_namenode import LivingNameNode, on_virtual_time
 from tests.support.sample_ops import OWNER, add_op
 
 PLAIN = add_op(inode_id=20_001, block_size=1 << 20)
-STRIPED = replace(PLAIN, inode_id=20_002, path="/ec/f", erasure_coding_policy_id=1)
+NEWER = "of a newer Hadoop"
 SOON = {"dfs.namenode.checkpoint.txns": "1", "dfs.namenode.checkpoint.check.period": "2s"}
 HOUR_S = 3600
 
@@ -25,7 +24,9 @@ def directory(number: int) -> MkdirOp:
 
 
 def content_of(made: LivingNameNode) -> JournalContent:
+    """Returns a journal whose layout is newer from the third transaction on."""
     assert made.content is not None
+    made.content.newer_from = 3
     return made.content
 
 
@@ -50,9 +51,9 @@ def test_it_stays_up_as_a_standby_that_says_why(observer: bool) -> None:
         if observer:
             await life.become_observer()
         living = asyncio.ensure_future(life.run())
-        content.add(MkdirOp(20_000, "/ec", 1, 1, OWNER), PLAIN, STRIPED, directory(1))
+        content.add(PLAIN, directory(1), directory(2), directory(3))
         reason = await refused(made)
-        assert "transaction 3 (OP_ADD): /ec/f: erasure-coded files are not implemented" in reason
+        assert NEWER in reason
         assert "Keep the other NameNode active" in reason
         assert life.not_ready == reason
         before = images(made)
@@ -61,9 +62,9 @@ def test_it_stays_up_as_a_standby_that_says_why(observer: bool) -> None:
         assert (made.state.applied_txid, images(made)) == (2, before)
         assert made.state.ha_state is HAState.STANDBY
         for change in (life.become_active, life.become_observer):
-            with pytest.raises(ServiceFailed, match=r"transaction 3 .*/ec/f"):
+            with pytest.raises(ServiceFailed, match=NEWER):
                 await change()
-        with pytest.raises(StorageError, match=r"No image is written.*/ec/f"):
+        with pytest.raises(StorageError, match=f"No image is written.*{NEWER}"):
             await life.images.save_namespace()
         assert await life.catch_up() == 2
         assert (made.state.ha_state, content.epoch, living.done()) == (HAState.STANDBY, 0, False)
@@ -78,13 +79,13 @@ def test_an_unsupported_edit_ends_the_transition_to_active() -> None:
         await life.start()
         await asyncio.sleep(5)
         living = asyncio.ensure_future(life.run())
-        content.add(PLAIN, directory(1), STRIPED)
-        with pytest.raises(ServiceFailed, match=r"transaction 3 .*/ec/f"):
+        content.add(PLAIN, directory(1), directory(3))
+        with pytest.raises(ServiceFailed, match=NEWER):
             await life.become_active()
         assert (made.state.ha_state, life.writer, content.segments) == (HAState.STANDBY, None, [])
         await asyncio.sleep(HOUR_S)
         assert not living.done()
-        with pytest.raises(ServiceFailed, match=r"transaction 3 .*/ec/f"):
+        with pytest.raises(ServiceFailed, match=NEWER):
             await life.become_active()
         assert content.epoch == 1
         living.cancel()
@@ -95,7 +96,7 @@ def test_an_unsupported_edit_ends_the_transition_to_active() -> None:
 def test_reports_of_blocks_that_never_come_are_not_kept() -> None:
     async def story(made: LivingNameNode) -> None:
         await made.lifecycle.start()
-        content_of(made).add(directory(1), directory(2), STRIPED)
+        content_of(made).add(directory(1), directory(2), directory(3))
         await refused(made)
         assert made.state.blocks.reconciler.queued_messages._is_closed
 

@@ -36,9 +36,7 @@ def test_a_policy_is_enabled_on_every_namenode() -> None:
     assert listed(active)[NAME].state == hdfs.DISABLED
 
 
-def test_there_is_no_codec_and_no_satisfier() -> None:
+def test_there_is_no_satisfier() -> None:
     rig = HandlerRig()
-    request = erasure_coding.GetErasureCodingCodecsRequestProto()
-    assert not rig.ask("get_erasure_coding_codecs", request).codec
     with pytest.raises(UnsupportedAction, match="has been disabled by admin"):
         rig.ask("satisfy_storage_policy", client_namenode.SatisfyStoragePolicyRequestProto(src="/"))

@@ -214,8 +214,8 @@ def test_a_standby_that_still_replays_is_not_ready_to_become_active() -> None:
 
 def test_a_namenode_that_must_not_be_active_is_unhealthy() -> None:
     made = Service()
-    made.rig.state.unfit = made.life.not_ready = "/ec/f: erasure-coded files are not implemented"
-    with pytest.raises(HealthCheckFailed, match="/ec/f"):
+    made.rig.state.unfit = made.life.not_ready = "the edits are of a newer Hadoop"
+    with pytest.raises(HealthCheckFailed, match="newer Hadoop"):
         made.ask("monitor_health", h.MonitorHealthRequestProto())
     status = made.ask("get_service_status", h.GetServiceStatusRequestProto())
     assert (status.readyToBecomeActive, status.notReadyReason) == (False, made.rig.state.unfit)

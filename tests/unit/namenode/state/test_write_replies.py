@@ -14,10 +14,11 @@ from hdfsd.base.errors import AlreadyBeingCreated, FileNotFound, Unsupported
 from hdfsd.base.ids import Block, GenStamp, TxId
 from hdfsd.blocks.blockmap import BlockState
 from hdfsd.editlog import ops
-from hdfsd.editlog.ops import XATTR_SYSTEM, PermissionStatus, XAttr
+from hdfsd.editlog.ops import PermissionStatus
+from hdfsd.erasure.layout import Layout
+from hdfsd.erasure.policies import described
 from hdfsd.namenode.state.retry_cache import RetryCache
 from hdfsd.namenode.state.write_replies import known_from
-from hdfsd.namespace.mutate.files import EC_XATTR
 from hdfsd.namespace.query import status as query
 from hdfsd.wire.messages import acl, client_namenode, datanode, xattr
 from hdfsd.wire.messages import erasure_coding as ec
@@ -128,12 +129,29 @@ def _delete(pair: Pair) -> Any:
 
 
 def _unset_erasure_coding_policy(pair: Pair) -> Any:
-    """Removes the policy of a directory that Hadoop made striped."""
-    pair.does("mkdirs", c.MkdirsRequestProto(src="/d", masked=MODE, createParent=True))
-    policy = XAttr(XATTR_SYSTEM, EC_XATTR, b"RS-6-3-1024k")
-    pair.active.context.commit([ops.SetXAttrOp("/d", (policy,))])
-    pair.tail()
+    pair.does("set_erasure_coding_policy", _set_erasure_coding_policy(pair))
     return ec.UnsetErasureCodingPolicyRequestProto(src="/d")
+
+
+def _set_erasure_coding_policy(pair: Pair) -> Any:
+    pair.does("mkdirs", c.MkdirsRequestProto(src="/d", masked=MODE, createParent=True))
+    return ec.SetErasureCodingPolicyRequestProto(src="/d")
+
+
+def _add_erasure_coding_policies(pair: Pair) -> Any:
+    layouts = Layout("rs", 3, 2, 4096), Layout("none", 3, 2, 4096), Layout("xor", 2, 1, 1024)
+    return ec.AddErasureCodingPoliciesRequestProto(ecPolicies=[described(0, x) for x in layouts])
+
+
+def _remove_erasure_coding_policy(pair: Pair) -> Any:
+    pair.does("add_erasure_coding_policies", _add_erasure_coding_policies(pair))
+    return ec.RemoveErasureCodingPolicyRequestProto(ecPolicyName="RS-3-2-4k")
+
+
+def _create_striped(pair: Pair) -> Any:
+    request = creation("/f")
+    request.ecPolicyName, request.blockSize = "RS-6-3-1024k", 1 << 20
+    return request
 
 
 def _create(pair: Pair) -> Any:
@@ -356,6 +374,12 @@ CASES = {
         lambda pair: ec.DisableErasureCodingPolicyRequestProto(ecPolicyName="RS-6-3-1024k"),
     ),
     "unsetErasureCodingPolicy": Case("unset_erasure_coding_policy", _unset_erasure_coding_policy),
+    "setErasureCodingPolicy": Case("set_erasure_coding_policy", _set_erasure_coding_policy),
+    "addErasureCodingPolicies": Case("add_erasure_coding_policies", _add_erasure_coding_policies),
+    "removeErasureCodingPolicy": Case(
+        "remove_erasure_coding_policy", _remove_erasure_coding_policy
+    ),
+    "create, striped": Case("create", _create_striped),
 }
 
 
@@ -369,19 +393,10 @@ def said(answer: Any) -> Any:
     return told
 
 
-NOT_BUILT = frozenset(
-    {
-        *("addErasureCodingPolicies", "removeErasureCodingPolicy"),
-    }
-)
-"""Not implemented: the RPC server answers UnsupportedOperationException, also to a retry."""
-
 WITH_A_KMS = frozenset({"createEncryptionZone", "reencryptEncryptionZone"})
 """tests/unit/namenode/services/test_client_zones.py retries these."""
 
-NO_EDITS = frozenset(
-    {"saveNamespace", "createSymlink", "satisfyStoragePolicy", "setErasureCodingPolicy"}
-)
+NO_EDITS = frozenset({"saveNamespace", "createSymlink", "satisfyStoragePolicy"})
 """A repeated saveNamespace saves again, and the others are always refused."""
 
 
@@ -389,9 +404,9 @@ def test_every_at_most_once_method_is_proven_or_named() -> None:
     methods = PROTOCOLS[CLIENT_PROTOCOL].methods.values()
     once = {m for m in methods if m.retry is RetryClass.AT_MOST_ONCE}
     proven = {case.handler for case in CASES.values()}
-    assert {m.name for m in once if m.handler not in proven} == NOT_BUILT | NO_EDITS | WITH_A_KMS
+    assert {m.name for m in once if m.handler not in proven} == NO_EDITS | WITH_A_KMS
     served = HandlerRig().client
-    assert {m.name for m in once if not hasattr(served, m.handler)} == NOT_BUILT
+    assert all(hasattr(served, m.handler) for m in once)
 
 
 @pytest.mark.parametrize("name", CASES)

@@ -67,7 +67,7 @@ def test_the_directory_of_snapshots(world: Any) -> None:
     assert not status.HasField("permission")
     with pytest.raises(FileNotFound):
         query.acl_status(world.ns, world.bob, "/d/s/.snapshot")
-    query.check_erasure_coding_read(world.ns, world.bob, "/d/.snapshot")
+    query.erasure_coding_policy(world.ns, world.bob, "/d/.snapshot")
     with pytest.raises(IOFault, match="is not a symbolic link"):
         query.link_target(world.ns, world.bob, "/d/.snapshot")
 

@@ -12,7 +12,6 @@ from hdfsd.base.errors import (
     HadoopIllegalArgument,
     IOFault,
     NoErasureCodingPolicySet,
-    Unsupported,
 )
 from hdfsd.editlog import ops
 from hdfsd.editlog.ops import XATTR_SYSTEM, XAttr
@@ -54,7 +53,6 @@ def test_a_policy_is_not_set(world: Any) -> None:
         ("/d", OTHER, HadoopIllegalArgument),
         ("/none", DEFAULT, FileNotFound),
         ("/d/f", DEFAULT, IOFault),
-        ("/d", DEFAULT, Unsupported),
     ):
         with pytest.raises(error):
             changes.set_policy(world.ns, world.request(), path, name)

@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from hdfsd.base.errors import AlreadyBeingCreated, NotBuilt, RemoteFault
+from hdfsd.base.errors import AlreadyBeingCreated, RemoteFault
 from hdfsd.base.ids import Block, BlockId, GenStamp
 from hdfsd.editlog import ops
 from hdfsd.editlog.ops import PermissionStatus
@@ -17,7 +17,6 @@ from hdfsd.namespace.mutate.requests import (
     CREATE,
     LAZY_PERSIST,
     OVERWRITE,
-    SHOULD_REPLICATE,
     NewFile,
     RequestInfo,
 )
@@ -73,17 +72,6 @@ def test_policy_of_a_new_file(
         world.do(mutate.set_storage_policy, "/d", directory_policy)
     plan = mutate.create(world.ns, world.request(), NEW._replace(**changes), world.blocks)
     assert plan.ops[-1].storage_policy_id == policy
-
-
-def test_erasure_coded_files_are_not_built(world: Any) -> None:
-    world.mkdir("/d")
-    policy = ops.XAttr(ops.XATTR_SYSTEM, "hdfs.erasurecoding.policy", b"RS-6-3-1024k")
-    with pytest.raises(NotBuilt, match="erasure-coded"):
-        world.do(mutate.create, NEW._replace(ec_policy="RS-6-3-1024k"), world.blocks)
-    world.apply([ops.SetXAttrOp("/d", (policy,))])
-    with pytest.raises(NotBuilt, match="erasure-coded"):
-        world.do(mutate.create, NEW, world.blocks)
-    world.do(mutate.create, NEW._replace(flags=CREATE | SHOULD_REPLICATE), world.blocks)
 
 
 def test_first_and_next_block(world: Any) -> None:

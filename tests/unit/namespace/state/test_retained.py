@@ -21,7 +21,7 @@ POOL = ops.CachePool("p", "o", "g", 0o755, 100, 200, 1)
 
 def test_erasure_coding_policies() -> None:
     retained = Retained()
-    assert retained.ec_policies["RS-6-3-1024k"].state == EC_ENABLED
+    assert [policy.name for policy in retained.enabled_ec_policies()] == ["RS-6-3-1024k"]
     retained.apply(ops.EnableErasureCodingPolicyOp("XOR-2-1-1024k"))
     retained.apply(ops.DisableErasureCodingPolicyOp("RS-6-3-1024k"))
     assert retained.ec_policies["XOR-2-1-1024k"].state == EC_ENABLED

@@ -31,7 +31,7 @@ def test_nothing_has_a_type_without_a_policy() -> None:
 
 
 def test_add() -> None:
-    decided = (5, 15, 0, 15, 0, 0, 0, 0)
+    decided = (5, 15, 0, 15, 0, 0, 0, 0, 0)
     assert add(Use(1, 10, 30), Use(2, 5, 15, decided)) == Use(3, 15, 45, decided)
     assert add(Use(1, 5, 15, decided), Use(2, 5, 15, decided), -1) == Use(-1)
 
