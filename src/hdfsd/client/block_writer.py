@@ -8,7 +8,9 @@ from __future__ import annotations
 
 import logging
 import time
+from abc import ABC, abstractmethod
 from collections import deque
+from collections.abc import Sequence
 from dataclasses import dataclass, replace
 
 from hdfsd.base.errors import HdfsdError, IOFault, NotReplicatedYet
@@ -23,6 +25,7 @@ from hdfsd.client.pipeline import (
     address_of,
     needs_replacement,
 )
+from hdfsd.erasure.layout import Layout, layout_of
 from hdfsd.wire.checksum import BytesLike
 from hdfsd.wire.messages import client_namenode, data_transfer, hdfs, security
 from hdfsd.wire.packets import Op, Stage, Status, operation, packet_header
@@ -48,69 +51,35 @@ class WritableFile:
     favored_nodes: tuple[str, ...] = ()
     lazy_persist: bool = False
     """Whether a DataNode may keep the blocks in memory and save them later."""
+    layout: Layout | None = None
+    """The layout of the block groups, or None for a replicated file."""
 
     @classmethod
     def of(cls, path: str, status: hdfs.HdfsFileStatusProto) -> WritableFile:
-        is_lazy = status.storagePolicy == LAZY_PERSIST.policy_id
         return cls(
-            path, status.fileId, status.blocksize, status.block_replication, lazy_persist=is_lazy
+            path,
+            status.fileId,
+            status.blocksize,
+            status.block_replication,
+            lazy_persist=status.storagePolicy == LAZY_PERSIST.policy_id,
+            layout=layout_of(status.ecPolicy) if status.HasField("ecPolicy") else None,
         )
 
 
-class BlockWriter:
-    """Writes one block. Packets are kept until they are acknowledged, and sent again after each
-    pipeline recovery."""
+class BlockCalls:
+    """The calls to the NameNode for one block or group of a file. They raise HdfsdError."""
 
     def __init__(self, namenode: NameNode, datanodes: DataNodes, file: WritableFile) -> None:
-        self.offset = 0
-        """The offset of the next byte in the block."""
+        self.block = hdfs.ExtendedBlockProto()
+        """The block that was allocated last."""
+        self.reasons: list[str] = []
+        """The reasons why DataNodes were excluded."""
         self._namenode = namenode
         self._datanodes = datanodes
         self._file = file
-        self._located = hdfs.LocatedBlockProto()
-        self._targets = Targets((), (), ())
-        self._connection: BlockConnection | LocalConnection | None = None
-        self._unacknowledged: deque[OutgoingPacket] = deque()
-        self._seqno = 0
-        self._appended = False
-        self._reasons: list[str] = []
-        self._restarts = 0
-        """The number of recoveries since the last acknowledgement in which no further DataNode was
-        excluded."""
-        self._blamed: set[str] = set()
-        """The DataNodes that have failed since the last acknowledgement."""
-        self._restarting: dict[str, float] = {}
-        """The DataNodes that have announced a restart, and when the wait for each of them ends."""
         self._retried_failed = False
-        """Whether DataNodes that had failed were tried again."""
-        self._refusals = 0
-        """The number of refused tokens and keys since the last pipeline was set up."""
 
-    # -- start of the block
-
-    def create(self, previous: hdfs.ExtendedBlockProto | None) -> None:
-        """Allocates the block that follows `previous`, and connects to its DataNodes; if one does
-        not respond, another block is allocated. Raises HdfsdError."""
-        while True:
-            self._located = self._add_block(previous)
-            self._targets = Targets.of(self._located)
-            stage, is_lazy = Stage.PIPELINE_SETUP_CREATE, self._file.lazy_persist
-            try:
-                self._connect(WriteSetup(self._located, stage, lazy_persist=is_lazy))
-                return
-            except PipelineFailed as failure:
-                self._abandon()
-                if not self._await_credentials(failure):
-                    self._exclude(failure)
-
-    def append_to(self, located: hdfs.LocatedBlockProto) -> None:
-        """Opens an existing block for append. Raises HdfsdError."""
-        self._located, self._targets = located, Targets.of(located)
-        self.offset = located.b.numBytes
-        self._appended = True
-        self._rebuild(Stage.PIPELINE_SETUP_APPEND)
-
-    def _add_block(self, previous: hdfs.ExtendedBlockProto | None) -> hdfs.LocatedBlockProto:
+    def add(self, previous: hdfs.ExtendedBlockProto | None) -> hdfs.LocatedBlockProto:
         request = client_namenode.AddBlockRequestProto(
             src=self._file.path,
             clientName=self._datanodes.client_name,
@@ -130,32 +99,105 @@ class BlockWriter:
                 log.info("%s: %s", self._file.path, error)
                 time.sleep(delay_s)
             except IOFault as error:
-                if self._retried_failed or not request.excludeNodes:
-                    raise self._with_reasons(error) from error
-                # Too few DataNodes are left: those that failed earlier may have recovered.
-                self._retried_failed = True
-                self._datanodes.forget_failures()
+                if not (request.excludeNodes and self.forget_failures()):
+                    raise self.with_reasons(error) from error
                 del request.excludeNodes[:]
             else:
+                self.block = located.b
                 return located
 
-    def _with_reasons(self, error: IOFault) -> IOFault:
-        """Adds the reasons why this client excluded DataNodes to the NameNode's error about too
-        few of them."""
-        if not self._reasons:
+    def forget_failures(self) -> bool:
+        """Makes excluded DataNodes available again when too few are left, because they may have
+        recovered. Returns False if that was tried before."""
+        if self._retried_failed:
+            return False
+        self._retried_failed = True
+        self._datanodes.forget_failures()
+        return True
+
+    def with_reasons(self, error: IOFault) -> IOFault:
+        """Adds the reasons why this client excluded DataNodes to an error about too few of them."""
+        if not self.reasons:
             return error
         first, _, rest = error.message.partition("\n")
-        block = name_of(self._located.b)
-        return IOFault(f"{first} ({block}: {'; '.join(self._reasons)})\n{rest}")
+        return IOFault(f"{first} ({name_of(self.block)}: {'; '.join(self.reasons)})\n{rest}")
 
-    def _abandon(self) -> None:
+    def abandon(self, block: hdfs.ExtendedBlockProto) -> None:
         request = client_namenode.AbandonBlockRequestProto(
-            b=self._located.b,
+            b=block,
             src=self._file.path,
             holder=self._datanodes.client_name,
             fileId=self._file.file_id,
         )
         self._namenode("abandonBlock", request)
+
+    def new_stamp(self, block: hdfs.ExtendedBlockProto) -> hdfs.LocatedBlockProto:
+        request = client_namenode.UpdateBlockForPipelineRequestProto(
+            block=block, clientName=self._datanodes.client_name
+        )
+        located: hdfs.LocatedBlockProto = self._namenode("updateBlockForPipeline", request).block
+        return located
+
+    def update_pipeline(
+        self,
+        block: hdfs.ExtendedBlockProto,
+        stamp: int,
+        nodes: Sequence[hdfs.DatanodeIDProto],
+        storage_ids: Sequence[str],
+    ) -> None:
+        """Reports the new generation stamp and DataNodes, and gives `block` that stamp."""
+        request = client_namenode.UpdatePipelineRequestProto(
+            clientName=self._datanodes.client_name,
+            oldBlock=block,
+            newBlock=block,
+            newNodes=nodes,
+            storageIDs=storage_ids,
+        )
+        request.newBlock.generationStamp = stamp
+        self._namenode("updatePipeline", request)
+        block.generationStamp = stamp
+
+
+class PipelineWriter(ABC):
+    """The sender of one pipeline. Packets are kept until they are acknowledged, and sent again
+    after each pipeline recovery."""
+
+    def __init__(self, datanodes: DataNodes, file: WritableFile) -> None:
+        self.offset = 0
+        """The offset of the next byte in the block."""
+        self._datanodes = datanodes
+        self._file = file
+        self._located = hdfs.LocatedBlockProto()
+        self._targets = Targets((), (), ())
+        self._connection: BlockConnection | LocalConnection | None = None
+        self._unacknowledged: deque[OutgoingPacket] = deque()
+        self._seqno = 0
+        self._restarts = 0
+        """The number of recoveries since the last acknowledgement in which no further DataNode was
+        excluded."""
+        self._blamed: set[str] = set()
+        """The DataNodes that have failed since the last acknowledgement."""
+        self._restarting: dict[str, float] = {}
+        """The DataNodes that have announced a restart, and when the wait for each of them ends."""
+        self._refusals = 0
+        """The number of refused tokens and keys since the last pipeline was set up."""
+
+    def _connect(self, setup: WriteSetup) -> None:
+        self.disconnect()
+        if favored := self._file.favored_nodes:
+            setup = replace(setup, pinnings=self._targets.among(favored))
+        local, first = self._datanodes.local, self._targets.nodes[0]
+        # The other stages are rare and take over an existing replica, which only the data port can
+        # do.
+        if (
+            local is not None
+            and local.datanode_uuid == first.id.datanodeUuid
+            and setup.stage is Stage.PIPELINE_SETUP_CREATE
+        ):
+            self._connection = LocalConnection(local, self._datanodes, self._targets, setup)
+        else:
+            self._connection = BlockConnection(self._datanodes, self._targets, setup)
+        self._refusals = 0
 
     # -- packets
 
@@ -209,9 +251,8 @@ class BlockWriter:
             self._restarts = 0
             self._blamed.clear()
 
-    def finish(self) -> hdfs.ExtendedBlockProto:
-        """Completes the block on all remaining DataNodes, and disconnects."""
-        self._wait_for_acks(0)
+    def send_last(self) -> None:
+        """Ends the block, all of whose data is acknowledged. Raises PipelineFailed."""
         head = packet_header(
             offset=self.offset,
             seqno=self._seqno,
@@ -220,19 +261,19 @@ class BlockWriter:
             last=True,
             sync=self._file.syncs_blocks,
         )
-        last = OutgoingPacket(self._seqno, self.offset, head, b"")
-        self._unacknowledged.append(last)
+        self._unacknowledged.append(OutgoingPacket(self._seqno, self.offset, head, b""))
+        self._resend()
+
+    def wait_for_last(self) -> None:
+        """Waits until the DataNodes have finalized the block. Raises PipelineFailed."""
         assert self._connection is not None
-        try:
-            self._connection.send(last)
-            while self._unacknowledged:
-                self._remove_acknowledged(self._connection.acknowledged())
-        except PipelineFailed as failure:
-            # Some DataNodes may have finalized the block, and only need its new generation stamp.
-            self._unacknowledged.clear()
-            self._recover(failure, Stage.PIPELINE_CLOSE)
-        self.disconnect()
-        return self._located.b
+        while self._unacknowledged:
+            self._remove_acknowledged(self._connection.acknowledged())
+
+    def _resend(self) -> None:
+        assert self._connection is not None
+        for packet in self._unacknowledged:
+            self._connection.send(packet)
 
     def keep_alive(self) -> None:
         """Sends a heartbeat if one is due. Another thread calls this."""
@@ -246,40 +287,9 @@ class BlockWriter:
 
     # -- failures
 
+    @abstractmethod
     def _recover(self, failure: PipelineFailed, stage: Stage) -> None:
-        """Rebuilds the pipeline without the failed DataNodes, and sends all
-        unacknowledged packets again."""
-        while True:
-            if not self._await_restart(failure):
-                self._exclude(failure)
-                self._add_datanode(stage)
-            self._rebuild(RECOVERY_STAGES[stage])
-            assert self._connection is not None
-            try:
-                for packet in self._unacknowledged:
-                    self._connection.send(packet)
-            except PipelineFailed as again:
-                failure = again
-            else:
-                return
-
-    def _rebuild(self, stage: Stage) -> None:
-        """Sets up a pipeline of the targets that respond, with a new generation stamp."""
-        while True:
-            new = self._new_stamp()
-            self._located.blockToken.CopyFrom(new.blockToken)
-            setup = WriteSetup(
-                self._located, stage, self._located.b.numBytes, self.offset, new.b.generationStamp
-            )
-            try:
-                self._connect(setup)
-                break
-            except PipelineFailed as failure:
-                if not (self._await_credentials(failure) or self._await_restart(failure)):
-                    self._exclude(failure)
-                stage = RECOVERY_STAGES.get(stage, stage)
-        self._restarting.clear()
-        self._update_pipeline(new)
+        """Makes the pipeline work again, and sends all unacknowledged packets again."""
 
     def _await_credentials(self, failure: PipelineFailed) -> bool:
         """Pauses after a refused token or key; returns whether to try the DataNode again with a
@@ -315,44 +325,94 @@ class BlockWriter:
             has_been_away = True
         return False
 
-    def _new_stamp(self) -> hdfs.LocatedBlockProto:
-        request = client_namenode.UpdateBlockForPipelineRequestProto(
-            block=self._located.b, clientName=self._datanodes.client_name
-        )
-        located: hdfs.LocatedBlockProto = self._namenode("updateBlockForPipeline", request).block
-        return located
 
-    def _update_pipeline(self, new: hdfs.LocatedBlockProto) -> None:
-        request = client_namenode.UpdatePipelineRequestProto(
-            clientName=self._datanodes.client_name,
-            oldBlock=self._located.b,
-            newBlock=self._located.b,
-            newNodes=[node.id for node in self._targets.nodes],
-            storageIDs=self._targets.storage_ids,
-        )
-        request.newBlock.generationStamp = new.b.generationStamp
-        self._namenode("updatePipeline", request)
-        self._located.b.generationStamp = new.b.generationStamp
+class BlockWriter(PipelineWriter):
+    """Writes one block of a replicated file."""
+
+    def __init__(self, namenode: NameNode, datanodes: DataNodes, file: WritableFile) -> None:
+        super().__init__(datanodes, file)
+        self._namenode = namenode
+        self._calls = BlockCalls(namenode, datanodes, file)
+        self._reasons = self._calls.reasons
+        self._appended = False
+
+    def create(self, previous: hdfs.ExtendedBlockProto | None) -> None:
+        """Allocates the block that follows `previous`, and connects to its DataNodes; if one does
+        not respond, another block is allocated. Raises HdfsdError."""
+        while True:
+            self._located = self._calls.add(previous)
+            self._targets = Targets.of(self._located)
+            stage, is_lazy = Stage.PIPELINE_SETUP_CREATE, self._file.lazy_persist
+            try:
+                self._connect(WriteSetup(self._located, stage, lazy_persist=is_lazy))
+                return
+            except PipelineFailed as failure:
+                self._calls.abandon(self._located.b)
+                if not self._await_credentials(failure):
+                    self._exclude(failure)
+
+    def append_to(self, located: hdfs.LocatedBlockProto) -> None:
+        """Opens an existing block for append. Raises HdfsdError."""
+        self._located, self._targets = located, Targets.of(located)
+        self.offset = located.b.numBytes
+        self._appended = True
+        self._rebuild(Stage.PIPELINE_SETUP_APPEND)
+
+    def finish(self) -> hdfs.ExtendedBlockProto:
+        """Completes the block on all remaining DataNodes, and disconnects."""
+        self._wait_for_acks(0)
+        try:
+            self.send_last()
+            self.wait_for_last()
+        except PipelineFailed as failure:
+            # Some DataNodes may have finalized the block, and only need its new generation stamp.
+            self._unacknowledged.clear()
+            self._recover(failure, Stage.PIPELINE_CLOSE)
+        self.disconnect()
+        return self._located.b
 
     def _connect(self, setup: WriteSetup) -> None:
-        self.disconnect()
         if not self._targets.nodes:
+            self.disconnect()
             reasons = "; ".join(self._reasons) or "the NameNode returned no DataNodes"
             raise IOFault(f"All datanodes of {name_of(self._located.b)} are bad: {reasons}")
-        if favored := self._file.favored_nodes:
-            setup = replace(setup, pinnings=self._targets.among(favored))
-        local, first = self._datanodes.local, self._targets.nodes[0]
-        # The other stages are rare and take over an existing replica, which only the data port can
-        # do.
-        if (
-            local is not None
-            and local.datanode_uuid == first.id.datanodeUuid
-            and setup.stage is Stage.PIPELINE_SETUP_CREATE
-        ):
-            self._connection = LocalConnection(local, self._datanodes, self._targets, setup)
-        else:
-            self._connection = BlockConnection(self._datanodes, self._targets, setup)
-        self._refusals = 0
+        super()._connect(setup)
+
+    # -- failures
+
+    def _recover(self, failure: PipelineFailed, stage: Stage) -> None:
+        """Rebuilds the pipeline without the failed DataNodes, and sends all
+        unacknowledged packets again."""
+        while True:
+            if not self._await_restart(failure):
+                self._exclude(failure)
+                self._add_datanode(stage)
+            self._rebuild(RECOVERY_STAGES[stage])
+            try:
+                self._resend()
+            except PipelineFailed as again:
+                failure = again
+            else:
+                return
+
+    def _rebuild(self, stage: Stage) -> None:
+        """Sets up a pipeline of the targets that respond, with a new generation stamp."""
+        while True:
+            new = self._calls.new_stamp(self._located.b)
+            self._located.blockToken.CopyFrom(new.blockToken)
+            setup = WriteSetup(
+                self._located, stage, self._located.b.numBytes, self.offset, new.b.generationStamp
+            )
+            try:
+                self._connect(setup)
+                break
+            except PipelineFailed as failure:
+                if not (self._await_credentials(failure) or self._await_restart(failure)):
+                    self._exclude(failure)
+                stage = RECOVERY_STAGES.get(stage, stage)
+        self._restarting.clear()
+        nodes, storage_ids = [node.id for node in self._targets.nodes], self._targets.storage_ids
+        self._calls.update_pipeline(self._located.b, new.b.generationStamp, nodes, storage_ids)
 
     def _exclude(self, failure: PipelineFailed) -> None:
         """Removes the failed DataNodes from the targets. Raises IOFault after too many failures

@@ -2,22 +2,29 @@
 
 from __future__ import annotations
 
+import logging
 import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Protocol
 
-from hdfsd.base.errors import HdfsdError, InvalidEncryptionKey, InvalidToken, IOFault, LinkError
+from hdfsd.base.errors import HdfsdError, InvalidEncryptionKey, LinkError
 from hdfsd.base.ids import Address
 from hdfsd.client.encryption_keys import EncryptionKeys, NameNode
 from hdfsd.config.settings.client import DataTransferSettings
 from hdfsd.config.settings.data_port import DataPortSecurity
 from hdfsd.transfer.handshake import credentials_for
+from hdfsd.transfer.replica_reads import require_success as require_success
 from hdfsd.transfer.short_circuit import ShortCircuit
 from hdfsd.transfer.stream import PER_NODE_MS, Stream
 from hdfsd.wire.checksum import ChecksumType, ChunkChecksum
+from hdfsd.wire.integers import int64
 from hdfsd.wire.messages import client_namenode, data_transfer, hdfs, security
-from hdfsd.wire.packets import Ack, Op, Status, operation
+from hdfsd.wire.packets import Ack, Op, operation
 
+log = logging.getLogger(__name__)
+
+DOUBT_S = 60
+"""How long reads of erasure-coded files decode around a DataNode that was slow or failed."""
 PROBE_MS = 5_000
 RENEWALS_MAX = 5
 
@@ -77,6 +84,7 @@ class DataNodes:
         if settings.domain_socket.short_circuit and settings.domain_socket.path:
             self.short_circuit = ShortCircuit(settings.domain_socket, settings.socket_timeout_ms)
         self._failed: dict[str, tuple[hdfs.DatanodeInfoProto, float]] = {}
+        self._doubted_s: dict[str, float] = {}
 
     def connect(
         self,
@@ -84,10 +92,12 @@ class DataNodes:
         count: int = 1,
         *,
         token: security.TokenProto | None = None,
+        timeout_ms: int | None = None,
     ) -> Stream:
         """Connects to the first DataNode of a pipeline of `count`, for a request with this token.
         Raises LinkError, PeerError, and RemoteFault if the handshake fails."""
-        return self._connect(node, self.timeout_ms(count), token or security.TokenProto())
+        timeout_ms = timeout_ms or self.timeout_ms(count)
+        return self._connect(node, timeout_ms, token or security.TokenProto())
 
     def timeout_ms(self, count: int) -> int:
         """Returns how long a pipeline of `count` DataNodes may be silent."""
@@ -134,6 +144,16 @@ class DataNodes:
         since = time.monotonic() - self.settings.exclusion_ms / 1000
         # Another thread may record a failure meanwhile, hence the copy.
         return [node for node, failed_s in self._failed.copy().values() if failed_s > since]
+
+    def doubt(self, node: hdfs.DatanodeInfoProto) -> None:
+        """Records a slow or failed read of a unit. The DataNode still gets new blocks, because
+        without it a small cluster could not store whole groups."""
+        self._doubted_s[node.id.datanodeUuid] = time.monotonic()
+        self._forget_key()
+
+    def is_doubtful(self, node: hdfs.DatanodeInfoProto) -> bool:
+        doubted_s = self._doubted_s.get(node.id.datanodeUuid)
+        return doubted_s is not None and time.monotonic() < doubted_s + DOUBT_S
 
     def forget_failures(self) -> None:
         self._failed.clear()
@@ -192,13 +212,23 @@ def located_again(
     return block
 
 
-def require_success(reply: data_transfer.BlockOpResponseProto) -> None:
-    """Raises InvalidToken or IOFault if a DataNode has refused an operation."""
-    if reply.status != Status.SUCCESS:
-        kind = InvalidToken if reply.status == Status.ERROR_ACCESS_TOKEN else IOFault
-        raise kind(reply.message or Status.Name(reply.status))
+def report_corrupt(
+    namenode: NameNode, block: hdfs.LocatedBlockProto, node: hdfs.DatanodeInfoProto
+) -> None:
+    """Reports a corrupt replica to the NameNode; a failure is only logged."""
+    bad = hdfs.LocatedBlockProto()
+    bad.CopyFrom(block)
+    index = [place.id.datanodeUuid for place in bad.locs].index(node.id.datanodeUuid)
+    del bad.locs[:], bad.isCached[:]
+    bad.locs.append(node)
+    bad.storageIDs[:] = bad.storageIDs[index : index + 1]
+    bad.storageTypes[:] = bad.storageTypes[index : index + 1]
+    try:
+        namenode("reportBadBlocks", client_namenode.ReportBadBlocksRequestProto(blocks=[bad]))
+    except HdfsdError as error:
+        log.warning("can't report the corrupt replica of %s: %s", name_of(bad.b), error)
 
 
 def name_of(block: hdfs.ExtendedBlockProto) -> str:
     """Returns the block in the format of Hadoop's ExtendedBlock.toString."""
-    return f"{block.poolId}:blk_{block.blockId}_{block.generationStamp}"
+    return f"{block.poolId}:blk_{int64(block.blockId)}_{block.generationStamp}"

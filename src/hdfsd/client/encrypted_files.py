@@ -17,6 +17,7 @@ from hdfsd.client.datanodes import DataNodes
 from hdfsd.client.file_reader import FileRanges
 from hdfsd.client.file_writer import FileWriter
 from hdfsd.client.new_file import RPC_FLAGS, NewFile
+from hdfsd.client.striped.write_rules import check_chunks
 from hdfsd.config.settings.client import ClientSettings
 from hdfsd.ports.http import HttpClient
 from hdfsd.ports.key_provider import EncryptedKey, KeyProvider
@@ -184,13 +185,15 @@ def writer_of(
 ) -> FileWriter:
     """Returns the writer of a file that was just opened, which encrypts if the file has a key.
 
-    If the key can't be decrypted, a new file is deleted, another file is closed as it was, and
-    HdfsdError is raised.
+    If the key can't be decrypted or the settings don't fit the file's policy, a new file is
+    deleted, another file is closed as it was, and HdfsdError is raised.
     """
-    if not is_encrypted(opened):
-        return FileWriter(namenode, datanodes, file)
     status = _status_of(opened)
     try:
+        if file.layout is not None:
+            check_chunks(file.layout, datanodes.checksum.bytes_per_checksum)
+        if not is_encrypted(opened):
+            return FileWriter(namenode, datanodes, file)
         cipher = cipher_of(status.fileEncryptionInfo)
         return _EncryptingWriter(namenode, datanodes, file, cipher, status.length)
     except HdfsdError:

@@ -13,9 +13,10 @@ import time
 from dataclasses import dataclass
 
 from hdfsd.base.errors import IOFault, LinkError, PeerError, RemoteFault
-from hdfsd.client.datanodes import DataNodes, located_again, name_of, require_success
+from hdfsd.client.datanodes import DataNodes, located_again, name_of
 from hdfsd.client.file_reader import reason_of, shown_bytes
 from hdfsd.transfer.handshake import STALE_CREDENTIALS
+from hdfsd.transfer.replica_reads import require_success
 from hdfsd.transfer.stream import Stream
 from hdfsd.wire.checksum import ChecksumType, appended_crc
 from hdfsd.wire.messages import Message, data_transfer, hdfs
@@ -52,7 +53,7 @@ def file_checksum(
             raise IOFault(f"`{path}': its blocks have different kinds of checksums")
         crc = 0
         for block, answer in zip(located.blocks, answers, strict=True):
-            crc = appended_crc(kind, crc, answer.blockChecksum, block.b.numBytes)
+            crc = appended_crc(kind, crc, answer.blockChecksum, shown_bytes(located, block))
         return FileChecksum(f"COMPOSITE-{kind.name}", crc.to_bytes(4, "big"))
     sizes = {answer.bytesPerCrc for answer in answers}
     if len(sizes) > 1:
@@ -85,7 +86,9 @@ def _ask(
     composite: bool,
 ) -> data_transfer.OpBlockChecksumResponseProto:
     """Returns the reply of the first DataNode that can supply the checksum of a block."""
-    block.b.numBytes = shown_bytes(located, block)
+    if not located.HasField("ecPolicy"):
+        # A group keeps its length, from which the lengths of its units follow.
+        block.b.numBytes = shown_bytes(located, block)
     renewals_s = iter(datanodes.renewal_delays_s)
     while True:
         request, reasons, is_refused = _request(datanodes, located, block, composite), [], False
@@ -138,7 +141,7 @@ def _group_request(
         blockTokens=block.blockTokens,
         ecPolicy=located.ecPolicy,
         blockIndices=block.blockIndices,
-        requestedNumBytes=block.b.numBytes,
+        requestedNumBytes=shown_bytes(located, block),
         blockChecksumOptions=options,
     )
 

@@ -1,6 +1,6 @@
 """Adapter. Reads a file block by block, each from the first DataNode that can deliver it.
 
-Source: Hadoop's DFSInputStream and BlockReaderRemote.
+Source: Hadoop's DFSInputStream.
 """
 
 from __future__ import annotations
@@ -24,21 +24,18 @@ from hdfsd.base.errors import (
 )
 from hdfsd.base.ids import Address
 from hdfsd.client.block_writer import NameNode
-from hdfsd.client.datanodes import DataNodes, located_again, name_of, require_success
-from hdfsd.client.pipeline import address_of
+from hdfsd.client.datanodes import DataNodes, located_again, name_of, report_corrupt
+from hdfsd.client.pipeline import reason_of as reason_of
+from hdfsd.client.striped.group_reader import StripedFile
 from hdfsd.security.tokens.block_tokens import token_of
 from hdfsd.transfer.handshake import STALE_CREDENTIALS
+from hdfsd.transfer.replica_reads import BadReplica as BadReplica
+from hdfsd.transfer.replica_reads import replied_pieces
 from hdfsd.transfer.stream import Stream
-from hdfsd.wire.checksum import ChecksumType, ChunkChecksum
 from hdfsd.wire.messages import client_datanode, client_namenode, data_transfer, hdfs
-from hdfsd.wire.packets import Op, Packet, Status, delimited, operation, packet_bytes_wanted
-from hdfsd.wire.packets import scan_packet as scan
+from hdfsd.wire.packets import Op, operation
 
 log = logging.getLogger(__name__)
-
-
-class BadReplica(HdfsdError):
-    """The data from a DataNode does not match its checksums."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -68,6 +65,10 @@ def read_file(
 ) -> Iterator[bytes]:
     """Reads the file, including what its writer has flushed so far. Raises IOFault if no DataNode
     delivers a block."""
+    if located.HasField("ecPolicy"):
+        striped = StripedFile(path, located)
+        yield from striped.read(namenode, datanodes, span.start, ALL, verify=span.verify)
+        return
     located = with_last_locations(namenode, datanodes, path, located)
     for block in readable_blocks(call_datanode, datanodes, located):
         if block.offset + block.b.numBytes > span.start:
@@ -152,6 +153,10 @@ class FileRanges:
         path: str,
         located: hdfs.LocatedBlocksProto,
     ) -> None:
+        self._striped = StripedFile(path, located) if located.HasField("ecPolicy") else None
+        if self._striped is not None:
+            self.length = self._striped.length
+            return
         located = with_last_locations(namenode, datanodes, path, located)
         self._path = path
         self._blocks = readable_blocks(call_datanode, datanodes, located)
@@ -162,6 +167,9 @@ class FileRanges:
     ) -> Iterator[bytes]:
         """Yields the bytes from `start` up to `end` or the end of the file. Raises IOFault if no
         DataNode delivers a block."""
+        if self._striped is not None:
+            yield from self._striped.read(namenode, datanodes, start, end)
+            return
         end = min(end, self.length)
         while start < end:
             index = bisect_right(self._blocks, start, key=lambda block: block.offset) - 1
@@ -255,7 +263,7 @@ class BlockReader:
                 stream.close()
         except BadReplica as error:
             self._failed(node, error)
-            self._report(node)
+            report_corrupt(self._namenode, self._block, node)
         except SaslFailed as error:
             self._mismatches += 1
             self._failed(node, error)
@@ -270,22 +278,6 @@ class BlockReader:
         self._reasons.append(reason_of(node, error))
         self._datanodes.exclude(node)
 
-    def _report(self, node: hdfs.DatanodeInfoProto) -> None:
-        """Reports a corrupt replica to the NameNode."""
-        bad = hdfs.LocatedBlockProto()
-        bad.CopyFrom(self._block)
-        places = [place.id.datanodeUuid for place in bad.locs]
-        index = places.index(node.id.datanodeUuid)
-        del bad.locs[:], bad.isCached[:]
-        bad.locs.append(node)
-        bad.storageIDs[:] = bad.storageIDs[index : index + 1]
-        bad.storageTypes[:] = bad.storageTypes[index : index + 1]
-        request = client_namenode.ReportBadBlocksRequestProto(blocks=[bad])
-        try:
-            self._namenode("reportBadBlocks", request)
-        except HdfsdError as error:
-            log.warning("can't report the corrupt replica of %s: %s", name_of(bad.b), error)
-
     def _packets(self, stream: Stream) -> Iterator[bytes]:
         request = data_transfer.OpReadBlockProto(
             offset=self._offset,
@@ -294,47 +286,6 @@ class BlockReader:
         )
         request.header.CopyFrom(self._datanodes.header(self._block))
         stream.send(operation(Op.READ_BLOCK, request))
-        reply = stream.message(data_transfer.BlockOpResponseProto)
-        require_success(reply)
-        sent = reply.readOpChecksumInfo.checksum
-        kind = sent.type if self._verify else ChecksumType.NULL
-        checksum = ChunkChecksum.checked(kind, sent.bytesPerChecksum)
-        while True:
-            packet = _next_packet(stream)
-            if packet.last:
-                break
-            yield self._data_of(packet, stream, checksum)
-        status = Status.CHECKSUM_OK if self._verify else Status.SUCCESS
-        done = data_transfer.ClientReadStatusProto(status=status)
-        stream.send(delimited(done))
-
-    def _data_of(self, packet: Packet, stream: Stream, checksum: ChunkChecksum) -> bytes:
-        data = stream.view[packet.data_start : packet.end]
-        crcs = stream.view[packet.crcs_start : packet.data_start]
-        if len(crcs) != checksum.crcs_bytes(len(data)):
-            raise PeerError(f"{len(crcs)} bytes of checksums for {len(data)} bytes of data")
-        if checksum.first_mismatch(data, crcs) is not None:
-            raise BadReplica(f"Checksum error at {packet.offset_in_block}")
-        # The first packet starts with a whole chunk, and the last may end with one.
-        start = self._offset - packet.offset_in_block
-        if start < 0:
-            raise PeerError(f"bytes from {self._offset} are missing")
-        wanted = bytes(data[start : self._block.b.numBytes - packet.offset_in_block])
-        self._offset += len(wanted)
-        return wanted
-
-
-def _next_packet(stream: Stream) -> Packet:
-    while (packet := scan(stream.view, stream.start, stream.end)) is None:
-        stream.make_room(packet_bytes_wanted(stream.view, stream.start, stream.end))
-        stream.fill()
-    stream.start = packet.end
-    return packet
-
-
-def reason_of(node: hdfs.DatanodeInfoProto, error: HdfsdError) -> str:
-    """Describes why a DataNode failed, including its address, which a LinkError already
-    contains."""
-    if isinstance(error, LinkError):
-        return str(error)
-    return f"{address_of(node)}: {error.message if isinstance(error, RemoteFault) else error}"
+        for piece in replied_pieces(stream, request):
+            self._offset += len(piece)
+            yield piece

@@ -19,6 +19,8 @@ from hdfsd.base.errors import HdfsdError, IOFault
 from hdfsd.client.block_writer import BlockWriter, NameNode, WritableFile
 from hdfsd.client.datanodes import DataNodes, name_of
 from hdfsd.client.late_start import LateStart
+from hdfsd.client.striped.group_writer import GroupWriter
+from hdfsd.client.striped.write_rules import group_bytes_max
 from hdfsd.wire.checksum import BytesLike
 from hdfsd.wire.messages import client_namenode, hdfs
 from hdfsd.wire.packets import PACKET_HEADER_BYTES_MAX
@@ -42,13 +44,17 @@ class FileWriter:
         chunk = datanodes.checksum.bytes_per_checksum + datanodes.checksum.crc_bytes
         space = datanodes.settings.packet_bytes - PACKET_HEADER_BYTES_MAX
         self._packet_bytes = max(1, space // chunk) * datanodes.checksum.bytes_per_checksum
+        self._block_bytes = file.block_size
+        """The amount of data in a full block or block group."""
+        if file.layout is not None:
+            self._block_bytes = group_bytes_max(file.layout, file.block_size)
         self._unsent = b""
         """Bytes that do not fill a packet yet."""
         self._packet: bytearray | None = None
         """The packet that `write_from` is filling, up to `_filled`."""
         self._filled = 0
         self._previous: hdfs.ExtendedBlockProto | None = None
-        self._writing: BlockWriter | None = None
+        self._writing: BlockWriter | GroupWriter | None = None
         self._failed = self._is_abandoned = False
         self._stopped = threading.Event()
         self._renewal_threads: list[threading.Thread] = []
@@ -99,8 +105,9 @@ class FileWriter:
         self._is_abandoned = True
 
     def continue_after(self, last: hdfs.LocatedBlockProto, *, new_block: bool) -> None:
-        """Appends to the last block of the file, which is not full, or starts a new one."""
-        if new_block:
+        """Appends to the last block of the file, which is not full, or starts a new one. An
+        erasure-coded file always gets a new group."""
+        if new_block or self._file.layout is not None:
             self._previous = last.b
             return
         self._writing = BlockWriter(self._namenode, self._datanodes, self._file)
@@ -152,15 +159,20 @@ class FileWriter:
         size = self._packet_bytes
         if unaligned:
             size = self._datanodes.checksum.bytes_per_checksum - unaligned
-        return min(size, self._file.block_size - offset)
+        return min(size, self._block_bytes - offset)
 
     def _send(self, data: BytesLike) -> None:
         if self._writing is None:
-            self._writing = BlockWriter(self._namenode, self._datanodes, self._file)
+            self._writing = self._next_writer()
             self._writing.create(self._previous)
         self._writing.send(data)
-        if self._writing.offset >= self._file.block_size:
+        if self._writing.offset >= self._block_bytes:
             self._end_block()
+
+    def _next_writer(self) -> BlockWriter | GroupWriter:
+        if self._file.layout is None:
+            return BlockWriter(self._namenode, self._datanodes, self._file)
+        return GroupWriter(self._namenode, self._datanodes, self._file, self._packet_bytes)
 
     def _end_block(self) -> None:
         assert self._writing is not None
@@ -170,15 +182,24 @@ class FileWriter:
     def flush(self, *, sync: bool = False) -> None:
         """Waits until every new reader can get all bytes that were written (hflush). With `sync`,
         the block that is being written is also on the disks of its DataNodes (hsync). Raises
-        HdfsdError."""
+        HdfsdError.
+
+        As in Hadoop, this has no effect on an erasure-coded file, because the parity of an
+        incomplete stripe could not be changed later."""
+        if self._file.layout is not None:
+            if sync:
+                log.warning("%s: a sync has no effect on an erasure-coded file", self._file.path)
+            return
         with self._recording_failure():
             self._send_rest()
-            if self._writing is not None:
+            if isinstance(self._writing, BlockWriter):
                 self._writing.flush(sync=sync)
 
     def update_length(self) -> None:
         """Reports the flushed length to the NameNode, whose listings otherwise count only full
         blocks until the file is closed (SyncFlag.UPDATE_LENGTH). Raises HdfsdError."""
+        if self._file.layout is not None:
+            return
         if self._writing is not None:
             length = self._writing.offset
         elif self._previous is not None:

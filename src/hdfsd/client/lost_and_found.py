@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import logging
 from collections import deque
-from collections.abc import Iterable
+from collections.abc import Iterator
 
 from hdfsd.base.errors import FileNotFound, HdfsdError, IOFault
 from hdfsd.client.block_writer import NameNode, WritableFile
@@ -18,6 +18,8 @@ from hdfsd.client.datanodes import DataNodes
 from hdfsd.client.encrypted_files import VERSIONS, CipherOf, writer_of
 from hdfsd.client.file_reader import WHOLE, BlockReader
 from hdfsd.client.file_writer import FileWriter
+from hdfsd.client.striped.group_reader import GroupReader
+from hdfsd.erasure.layout import Layout, layout_of
 from hdfsd.wire.messages import acl, client_namenode, hdfs
 
 log = logging.getLogger(__name__)
@@ -60,7 +62,7 @@ class LostAndFound:
         self._make_directory(target, status.permission.perm)
         request = client_namenode.GetBlockLocationsRequestProto(src=path, offset=0, length=ALL)
         located = self._namenode("getBlockLocations", request).locations
-        failed = self._copy(path, located.blocks, target)
+        failed = self._copy(path, located, target)
         if failed:
             raise IOFault(f"{path}: {failed} of {len(located.blocks)} blocks can't be copied")
         log.info("copied the remains of the corrupted file %s to %s", path, target)
@@ -82,19 +84,18 @@ class LostAndFound:
         if not self._namenode("mkdirs", request).result:
             raise IOFault(f"failed to create directory {path}")
 
-    def _copy(self, path: str, blocks: Iterable[hdfs.LocatedBlockProto], target: str) -> int:
+    def _copy(self, path: str, located: hdfs.LocatedBlocksProto, target: str) -> int:
         """Copies the readable blocks, and returns the number of blocks that could not be read."""
-        waiting, number, failed = deque(blocks), 0, 0
+        layout = layout_of(located.ecPolicy) if located.HasField("ecPolicy") else None
+        waiting, number, failed = deque(located.blocks), 0, 0
         while waiting:
-            if not waiting[0].locs:
+            if _is_missing(layout, waiting[0]):
                 waiting.popleft()
                 continue
             with self._create(f"{target}/{number}") as writer:
-                while waiting and waiting[0].locs:
-                    block = waiting.popleft()
-                    reader = BlockReader(self._namenode, self._datanodes, path, block, WHOLE)
+                while waiting and not _is_missing(layout, waiting[0]):
                     try:
-                        for chunk in reader.read():
+                        for chunk in self._read(path, layout, waiting.popleft()):
                             writer.write(chunk)
                     except HdfsdError as error:
                         log.error("%s: %s", path, error)
@@ -102,6 +103,14 @@ class LostAndFound:
                         break
             number += 1
         return failed
+
+    def _read(
+        self, path: str, layout: Layout | None, block: hdfs.LocatedBlockProto
+    ) -> Iterator[bytes]:
+        if layout is None:
+            return BlockReader(self._namenode, self._datanodes, path, block, WHOLE).read()
+        reader = GroupReader(self._namenode, self._datanodes, path, layout, block)
+        return reader.read(0, block.b.numBytes)
 
     def _create(self, path: str) -> FileWriter:
         request = client_namenode.CreateRequestProto(
@@ -115,8 +124,13 @@ class LostAndFound:
             cryptoProtocolVersion=() if self._cipher_of is None else VERSIONS,
         )
         created = self._namenode("create", request)
-        status = created.fs
-        file = WritableFile(path, status.fileId, status.blocksize, status.block_replication)
+        file = WritableFile.of(path, created.fs)
         if self._cipher_of is None:
             return FileWriter(self._namenode, self._datanodes, file)
         return writer_of(self._namenode, self._datanodes, file, created, self._cipher_of)
+
+
+def _is_missing(layout: Layout | None, block: hdfs.LocatedBlockProto) -> bool:
+    if layout is None:
+        return not block.locs
+    return len(set(block.blockIndices)) < layout.used_data_units(block.b.numBytes)

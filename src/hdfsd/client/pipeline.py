@@ -9,7 +9,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Self
 
-from hdfsd.base.errors import HdfsdError, RemoteFault
+from hdfsd.base.errors import HdfsdError, LinkError, RemoteFault
 from hdfsd.transfer.handshake import STALE_CREDENTIALS
 from hdfsd.wire.messages import hdfs
 from hdfsd.wire.packets import Stage, Status
@@ -85,6 +85,14 @@ class Targets:
 def address_of(node: hdfs.DatanodeInfoProto) -> str:
     """Returns an address in the format in which DataNodes name each other in `firstBadLink`."""
     return f"{node.id.ipAddr}:{node.id.xferPort}"
+
+
+def reason_of(node: hdfs.DatanodeInfoProto, error: HdfsdError) -> str:
+    """Describes why a DataNode failed, including its address, which a LinkError already
+    contains."""
+    if isinstance(error, LinkError):
+        return str(error)
+    return f"{address_of(node)}: {error.message if isinstance(error, RemoteFault) else error}"
 
 
 def refusing_node(nodes: Sequence[hdfs.DatanodeInfoProto], bad_link: str) -> int:

@@ -13,7 +13,7 @@ from dataclasses import dataclass, replace
 from functools import partial
 from typing import Any, TypeVar
 
-from hdfsd.base.errors import FileNotFound, RemoteFault, RetryStartFile, Unsupported
+from hdfsd.base.errors import FileNotFound, RemoteFault, RetryStartFile
 from hdfsd.base.ids import Address
 from hdfsd.base.tokens import Token
 from hdfsd.client.async_writer import AsyncWriter
@@ -34,6 +34,7 @@ from hdfsd.client.file_reader import ALL, BlockReader, Span, readable_blocks, wi
 from hdfsd.client.new_file import FLAGS, NewFile
 from hdfsd.client.piece_reader import pieces_from
 from hdfsd.client.proxy import NameNodeProxy
+from hdfsd.client.striped.group_reader import StripedFile
 from hdfsd.config.settings.client import ClientSettings
 from hdfsd.wire.messages import Message, client_namenode, hdfs
 
@@ -104,12 +105,18 @@ class UserFiles:
         """Opens a part of a file, up to its end if `length` is None. Includes what the writer of an
         open file has flushed. Raises HdfsdError."""
         located = await self._located(path, offset, ALL if length is None else max(1, length))
-        blocks = await self._in_thread(lambda: self._readable_blocks(path, located))
-        size = max((b.offset + b.b.numBytes for b in blocks), default=located.fileLength)
+        read: Callable[[int, int], Iterator[bytes]]
+        if located.HasField("ecPolicy"):
+            size = located.fileLength
+            read = partial(StripedFile(path, located).read, self._call, self._datanodes)
+        else:
+            blocks = await self._in_thread(lambda: self._readable_blocks(path, located))
+            size = max((b.offset + b.b.numBytes for b in blocks), default=located.fileLength)
+            read = partial(self._read, path, blocks)
         if offset > size:
             raise RemoteFault.of("java.io.EOFException", "Cannot seek after EOF")
         end = size if length is None else min(size, offset + length)
-        source = self._read(path, blocks, offset, end)
+        source = read(offset, end)
         if located.HasField("fileEncryptionInfo"):
             cipher = await self._ciphers.of(located.fileEncryptionInfo)
             source = cipher.decrypted(source, offset)
@@ -145,8 +152,6 @@ class UserFiles:
         if not response.HasField("locations"):
             raise FileNotFound(f"File does not exist: {path}")
         located: hdfs.LocatedBlocksProto = response.locations
-        if located.HasField("ecPolicy"):
-            raise Unsupported(f"{path}: erasure coding is not implemented in hdfsd's WebHDFS")
         return located
 
     async def checksum(self, path: str) -> FileChecksum | None:
@@ -164,11 +169,7 @@ class UserFiles:
             with suppress(RetryStartFile):
                 created = await self._namenode.call("create", request)
                 break
-        status = created.fs
-        file = _writable(path, status, new)
-        if status.HasField("ecPolicy"):
-            await self._delete(file)
-            raise Unsupported(f"{path}: erasure coding is not implemented in hdfsd's WebHDFS")
+        file = _writable(path, created.fs, new)
         return await self._async_writer(file, created, lambda: self._delete(file))
 
     async def _delete(self, file: WritableFile) -> None:
@@ -197,8 +198,9 @@ class UserFiles:
         self, file: WritableFile, opened: Opened, undo: Callable[[], Awaitable[None]] | None
     ) -> AsyncWriter:
         make = partial(writer_of, self._call, self._datanodes, file, opened, self._cipher_of)
+        makes_calls = is_encrypted(opened) or file.layout is not None
         return AsyncWriter(
-            await self._in_thread(make) if is_encrypted(opened) else make(),
+            await self._in_thread(make) if makes_calls else make(),
             self._threads,
             heartbeat_ms=self._settings.data.socket_timeout_ms // 4,
             undo=undo,

@@ -11,7 +11,7 @@ from dataclasses import replace
 from typing import Any
 
 from hdfsd.base import uris
-from hdfsd.base.errors import AccessControl, ConfigError, FileNotFound, NotBuilt, RetryStartFile
+from hdfsd.base.errors import AccessControl, ConfigError, FileNotFound, RetryStartFile
 from hdfsd.base.ids import Address
 from hdfsd.base.tokens import Token
 from hdfsd.client.block_writer import WritableFile
@@ -32,6 +32,7 @@ from hdfsd.client.proxy import NameNodeProxy, namenodes_behind
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.nameservices import namenodes
 from hdfsd.config.settings.client import ClientSettings
+from hdfsd.erasure.layout import layout_of
 from hdfsd.fs.filesystem_types import (
     Capacity,
     ContentSummary,
@@ -45,7 +46,6 @@ from hdfsd.fs.filesystem_types import (
 from hdfsd.fs.local_filesystem import LocalFileSystem, chunks_of
 from hdfsd.fs.mount_table import MountTable, is_within
 from hdfsd.fs.namenode_calls import ask_daemon, namenode_proxy
-from hdfsd.fs.native_files import NativeFiles
 from hdfsd.fs.runners import Runner, SerialRunner
 from hdfsd.fs.snapshots import Snapshots
 from hdfsd.fs.view_filesystem import ViewFileSystem
@@ -113,7 +113,6 @@ class HdfsFileSystem:
         )
         self._ciphers = Ciphers(self._call_proxy, settings, self._key_provider)
         self._http: HttpClient | None = None
-        self._native = NativeFiles(conf, settings, authority)
 
     @property
     def is_logical(self) -> bool:
@@ -205,14 +204,8 @@ class HdfsFileSystem:
 
     def read(self, path: str, span: Span = WHOLE) -> Iterator[bytes]:
         located = self._located(path)
-        is_encrypted = located.HasField("fileEncryptionInfo")
-        if located.HasField("ecPolicy"):
-            if is_encrypted:
-                raise _erasure_coded(path)
-            yield from self._native.read(path, span.start)
-            return
         chunks = read_file(self._call, self._call_datanode, self._datanodes, path, located, span)
-        if is_encrypted:
+        if located.HasField("fileEncryptionInfo"):
             chunks = self._cipher_of(located.fileEncryptionInfo).decrypted(chunks, span.start)
         yield from chunks
 
@@ -237,10 +230,8 @@ class HdfsFileSystem:
         return key_provider(settings, self._http, own, uri).acting_for(self.user)
 
     def open_ranges(self, path: str) -> FileRanges:
-        """Opens a file for `read_range`. Raises NotBuilt unless hdfsd's own client can read it."""
+        """Opens a file for `read_range`."""
         located = self._located(path)
-        if located.HasField("ecPolicy"):
-            raise _erasure_coded(path)
         opened = self._call, self._call_datanode, self._datanodes, path, located
         if located.HasField("fileEncryptionInfo"):
             return DecryptedRanges(self._cipher_of(located.fileEncryptionInfo), *opened)
@@ -284,16 +275,12 @@ class HdfsFileSystem:
         created = self._create(
             path, NewFile(flags, masked, mode, replication=1 if lazy_persist else None)
         )
-        if created.fs.HasField("ecPolicy") and not created.fs.HasField("fileEncryptionInfo"):
-            self._native.write(path, chunks)
-            return
         with self._new_writer(path, created) as writer:
             for chunk in chunks:
                 writer.write(chunk)
 
     def create(self, path: str, new: NewFile) -> FileWriter:
-        """Creates a file and returns its writer, which the caller must keep alive and end. Raises
-        NotBuilt unless hdfsd's own client can write the file."""
+        """Creates a file and returns its writer, which the caller must keep alive and end."""
         return self._new_writer(path, self._create(path, new), new.favored_nodes)
 
     def _new_writer(
@@ -302,9 +289,6 @@ class HdfsFileSystem:
         created: client_namenode.CreateResponseProto,
         favored_nodes: tuple[str, ...] = (),
     ) -> FileWriter:
-        if created.fs.HasField("ecPolicy"):
-            self.delete(path, recursive=False)
-            raise _erasure_coded(path)
         file = replace(_writable(path, created.fs), favored_nodes=favored_nodes)
         return writer_of(self._call, self._datanodes, file, created, self._cipher_of)
 
@@ -585,13 +569,9 @@ def _status_of(row: Any, path: str) -> FileStatus:
         replication=row.block_replication,
         block_size=row.blocksize,
         has_acl=bool(row.flags & hdfs.HdfsFileStatusProto.HAS_ACL),
-        erasure_coding=row.ecPolicy.name if row.HasField("ecPolicy") else "",
+        erasure_coding=layout_of(row.ecPolicy).name if row.HasField("ecPolicy") else "",
     )
 
 
 def _writable(path: str, status: hdfs.HdfsFileStatusProto) -> WritableFile:
     return WritableFile.of(path, status)
-
-
-def _erasure_coded(path: str) -> NotBuilt:
-    return NotBuilt(f"{path}: hdfsd's own client does not implement erasure coding")

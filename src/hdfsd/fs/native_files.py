@@ -1,5 +1,7 @@
-"""Adapter. Reads and writes through hdfs-native what the project's own client does not support:
-erasure-coded files."""
+"""Adapter. Reads and writes files through hdfs-native.
+
+hdfsd itself does not use this module. It stays for programs that import it from an earlier release.
+"""
 
 from __future__ import annotations
 

@@ -91,7 +91,7 @@ class WriteFile(AbstractBufferedFile):  # type: ignore[misc]
 
     def flush(self, force: bool = False) -> None:
         """Waits until new readers get everything that was written (Hadoop's hflush). `force` makes
-        no difference."""
+        no difference. As in Hadoop, this and `fsync` have no effect on an erasure-coded file."""
         self._upload.run(FileWriter.flush)
 
     def fsync(self) -> None:

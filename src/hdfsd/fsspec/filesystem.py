@@ -400,7 +400,9 @@ class HdfsdFileSystem(AbstractFileSystem):  # type: ignore[misc]
         """Changes the replication of a file. The cluster adds or removes replicas later."""
         with self._at(path) as (hdfs, path):
             if not hdfs.set_replication(path, _positive("replication", replication)):
-                raise _error(errno.EISDIR if self.isdir(path) else errno.ENOENT, path)
+                if (status := status_or_none(hdfs, path)) is None or status.is_directory:
+                    raise _error(errno.ENOENT if status is None else errno.EISDIR, path)
+                raise _error(errno.ENOTSUP, path, "an erasure-coded file has no replication")
 
     # -- content
 
@@ -436,14 +438,15 @@ class HdfsdFileSystem(AbstractFileSystem):  # type: ignore[misc]
             return self._create(path, mode, new, autocommit=autocommit)
         if not autocommit:
             raise NotImplementedError("an append can't be undone, so no transaction can have one")
-        try:
-            offset = self.size(path)
-        except FileNotFoundError:
+        with self._at(path) as (hdfs, _):
+            status = status_or_none(hdfs, path)
+        if status is None:
             return self._create(path, mode, new, autocommit=True)
         session = self._session
         with os_errors(path):
-            upload = session.upload(path, session.hdfs.reopen(path))
-        return WriteFile(self, path, mode, upload, offset=offset)
+            # The last group of an erasure-coded file can't grow.
+            writer = session.hdfs.reopen(path, new_block=bool(status.erasure_coding))
+        return WriteFile(self, path, mode, session.upload(path, writer), offset=status.length)
 
     def _new_file(
         self,

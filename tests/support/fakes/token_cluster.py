@@ -21,6 +21,7 @@ from hdfsd.datanode.transfer.peers import wall_ms
 from hdfsd.security.tokens.block_keys import DataNodeKeys, NameNodeKeys, key_ids
 from hdfsd.security.tokens.block_tokens import KIND, AccessMode, BlockTokenIdentifier
 from hdfsd.security.tokens.encoding import to_proto
+from hdfsd.wire.integers import int64
 from hdfsd.wire.messages import client_namenode as pb
 from hdfsd.wire.messages import hdfs, security
 from tests.unit.datanode.conftest import NAMESPACE, SETTINGS, Node
@@ -67,7 +68,13 @@ class TokenCluster:
         self.expired_tokens = max(0, self.expired_tokens - 1)
         key = self.keys.current
         identifier = BlockTokenIdentifier(
-            expiry_ms, key.key_id, "alice", POOL, self.block.blockId, (mode, *more), **storages
+            expiry_ms,
+            key.key_id,
+            "alice",
+            POOL,
+            int64(self.block.blockId),
+            (mode, *more),
+            **storages,
         ).encode()
         return to_proto(Token(identifier, key.mac(identifier), KIND))
 

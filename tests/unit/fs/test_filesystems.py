@@ -12,7 +12,7 @@ from hdfsd.config.configuration import Configuration
 from hdfsd.config.proxy_providers import KEY, PACKAGE, Search
 from hdfsd.config.settings.all import ClientSettings
 from hdfsd.fs.filesystems import HdfsFileSystem
-from hdfsd.fs.native_files import fault_of
+from hdfsd.fs.native_files import NativeFiles, fault_of
 
 HA = {
     "dfs.nameservices": "ns",
@@ -25,6 +25,11 @@ HA = {
 def file_system(authority: str, **values: str) -> HdfsFileSystem:
     conf = Configuration.parse([], {**HA, **values})
     return HdfsFileSystem(conf, ClientSettings.from_configuration(conf), authority)
+
+
+def native_values(authority: str, **values: str) -> dict[str, str]:
+    conf = Configuration.parse([], {**HA, **values})
+    return NativeFiles(conf, ClientSettings.from_configuration(conf), authority).values()
 
 
 def test_a_nameservice_has_all_its_namenodes_an_address_itself() -> None:
@@ -49,7 +54,7 @@ def test_a_nameservice_has_all_its_namenodes_an_address_itself() -> None:
 def test_hdfs_native_is_told_of_a_provider_that_it_knows(
     authority: str, key: str, name: str, told: str
 ) -> None:
-    native = file_system(authority, **{f"{KEY}.{key}": f"{PACKAGE}.{name}"})._native.values()
+    native = native_values(authority, **{f"{KEY}.{key}": f"{PACKAGE}.{name}"})
     assert native[f"{KEY}.{key}"] == f"{PACKAGE}.{told}"
     assert native["dfs.nameservices"] == "ns"
 
@@ -60,7 +65,7 @@ def test_hdfs_native_gets_plain_lists_and_addresses() -> None:
         "dfs.ha.namenodes.ns": "nn1\nnn2,",
         "dfs.namenode.rpc-address.ns.nn1": "hdfs://h1:8020/",
     }
-    native = file_system("ns", **values)._native.values()
+    native = native_values("ns", **values)
     assert {key: native[key] for key in HA} == HA
 
 

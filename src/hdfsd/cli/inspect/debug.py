@@ -22,15 +22,21 @@ from hdfsd.cli.common.daemon_calls import default_hdfs
 from hdfsd.cli.common.paths_and_commands import UsageError, absolute, message_of
 from hdfsd.cli.common.valued_options import integer, pop_option
 from hdfsd.cli.inspect.debug_meta import COMPUTE, VERIFY, run_compute, run_verify
+from hdfsd.client.file_reader import ALL
+from hdfsd.client.striped.parity_check import check_parity
 from hdfsd.config.configuration import Configuration
+from hdfsd.erasure.layout import layout_of
 from hdfsd.fs.filesystems import FileSystems, HdfsFileSystem, NotFound
 from hdfsd.io.site import configuration_of
+from hdfsd.wire.integers import int64
 from hdfsd.wire.messages import client_namenode
 
 RETRY_MS = 5000
 LEASED = Option("-path", PATH, required=True)
 RETRIES = Option("-retries", Argument("<num-retries>"))
 FILE = Option("-file", Argument("<file>", Source.PATHS), required=True)
+GROUP = Option("-blockId", Argument("<blk_Id>"))
+GO_ON = Option("-skipFailureBlocks")
 
 
 @dataclass(frozen=True, slots=True)
@@ -145,23 +151,25 @@ def _recover(filesystem: HdfsFileSystem, text: str, tries: int) -> int:
 
 
 def run_verify_ec(conf: Configuration, words: list[str]) -> int:
-    """Prints why a file can't be verified: it is not erasure-coded, or the check is not
-    implemented."""
+    """Encodes the data of a file again and compares it with the stored parity."""
     text = pop_option(words, FILE.name)
     if text is None:
         print("You must specify a file with -file", file=sys.stderr)
         return 1
+    only = pop_option(words, GROUP.name)
     filesystems = FileSystems(conf)
     try:
         filesystem = default_hdfs(filesystems)
-        print(f"File {text} {_why_not_verified(filesystem, text)}", file=sys.stderr)
+        path = absolute(filesystem, text)
+        if (reason := _why_not_verified(filesystem, path)) is not None:
+            print(f"File {text} {reason}", file=sys.stderr)
+            return 1
+        return _verify_groups(filesystem, path, only, goes_on=GO_ON.name in words)
     finally:
         filesystems.close()
-    return 1
 
 
-def _why_not_verified(filesystem: HdfsFileSystem, text: str) -> str:
-    path = absolute(filesystem, text)
+def _why_not_verified(filesystem: HdfsFileSystem, path: str) -> str | None:
     try:
         status = filesystem.status(path)
     except NotFound:
@@ -171,9 +179,34 @@ def _why_not_verified(filesystem: HdfsFileSystem, text: str) -> str:
     request = client_namenode.IsFileClosedRequestProto(src=path)
     if not filesystem.call_active("isFileClosed", request).result:
         return "is not closed."
-    if not status.erasure_coding:
-        return "is not erasure coded."
-    return f"is erasure coded ({status.erasure_coding}): verifying this is not implemented in hdfsd"
+    return None if status.erasure_coding else "is not erasure coded."
+
+
+def _verify_groups(
+    filesystem: HdfsFileSystem, path: str, only: str | None, *, goes_on: bool
+) -> int:
+    request = client_namenode.GetBlockLocationsRequestProto(src=path, offset=0, length=ALL)
+    located = filesystem.call_active("getBlockLocations", request).locations
+    groups = {f"blk_{int64(group.b.blockId)}": group for group in located.blocks}
+    if only is not None:
+        groups = {name: group for name, group in groups.items() if name == only}
+        if not groups:
+            print(f"Nothing was checked: {path} has no block group {only}.", file=sys.stderr)
+    code = 0
+    for name, group in groups.items():
+        print(f"Checking EC block group: {name}", flush=True)
+        try:
+            check_parity(filesystem.datanodes, layout_of(located.ecPolicy), group)
+        except HdfsdError as error:
+            print(f"Status: ERROR, message: {message_of(error)}", file=sys.stderr)
+            code = 1
+            if not goes_on:
+                break
+        else:
+            print("Status: OK")
+    if code == 0 and only is None:
+        print("\nAll EC block group status: OK")
+    return code
 
 
 COMMANDS: Mapping[str, DebugCommand] = {
@@ -194,13 +227,10 @@ COMMANDS: Mapping[str, DebugCommand] = {
         "Closes a file whose writer is gone.",
     ),
     "verifyEC": DebugCommand(
-        Syntax(
-            FILE,
-            Option("-blockId", Argument("<blk_Id>"), supported=False),
-            Option("-skipFailureBlocks", supported=False),
-        ),
+        Syntax(FILE, GROUP, GO_ON),
         run_verify_ec,
-        "Checks erasure-coded files: not implemented in hdfsd.",
+        "Checks that the parity of an erasure-coded file belongs to its data.\n"
+        "  -blockId checks one block group only; -skipFailureBlocks goes on after a bad one.",
     ),
 }
 SYNTAX = Syntax(commands={name: command.syntax for name, command in COMMANDS.items()})

@@ -78,19 +78,16 @@ def test_erasure_coding(calls: DaemonCalls, capsys: Capture) -> None:
         client_namenode.GetFileInfoResponseProto,
         client_namenode.IsFileClosedResponseProto,
     )
-    file, coded = status("", directory=False), status("", directory=False)
-    coded.ecPolicy.id, coded.ecPolicy.name = 1, "RS-6-3-1024k"
-    coded.ecPolicy.schema.codecName = "rs"
-    files = [None, status(""), file, file, coded]
+    file = status("", directory=False)
+    files = [None, status(""), file, file]
     calls.answers["getFileInfo"] = [info(fs=found) for found in files]
-    calls.answers["isFileClosed"] = [closed(result=result) for result in (False, True, True)]
-    assert [main(VERIFY) for _ in files] == [1] * 5
+    calls.answers["isFileClosed"] = [closed(result=result) for result in (False, True)]
+    assert [main(VERIFY) for _ in files] == [1] * 4
     assert capsys.readouterr().err.splitlines() == [
         "File /f does not exist.",
         "File /f is not a regular file.",
         "File /f is not closed.",
         "File /f is not erasure coded.",
-        "File /f is erasure coded (RS-6-3-1024k): verifying this is not implemented in hdfsd",
     ]
 
 

@@ -1,0 +1,1 @@
+"""Adapter. Reads and writes the block groups of erasure-coded files."""

@@ -1,0 +1,225 @@
+"""Adapter. Writes one block group: encodes each stripe, and goes on without DataNodes that fail.
+
+Source: Hadoop's DFSStripedOutputStream.
+"""
+
+from __future__ import annotations
+
+import logging
+import time
+from collections.abc import Callable
+from functools import partial
+
+from hdfsd.client.block_writer import BlockCalls, NameNode, WritableFile
+from hdfsd.client.datanodes import DataNodes, name_of
+from hdfsd.client.pipeline import PipelineFailed
+from hdfsd.client.striped.unit_writer import UnitWriter
+from hdfsd.client.striped.units import token_of_unit, units_of
+from hdfsd.client.striped.write_rules import acknowledged_bytes, refusal, warning
+from hdfsd.wire.checksum import BytesLike
+from hdfsd.wire.messages import hdfs
+
+log = logging.getLogger(__name__)
+
+NO_DATANODE = hdfs.DatanodeIDProto(
+    ipAddr="null", hostName="null", datanodeUuid="null", xferPort=0, infoPort=0, ipcPort=0
+)
+"""The placeholder for a lost unit in updatePipeline (DatanodeID.EMPTY_DATANODE_ID)."""
+UNPLACED = "the NameNode found no DataNode for it, see `hdfsd ec -verifyClusterSetup`"
+Failure = tuple[UnitWriter, PipelineFailed]
+
+
+class GroupWriter:
+    """The counterpart of a BlockWriter. Methods raise HdfsdError if too many units are lost or the
+    NameNode refuses."""
+
+    def __init__(
+        self, namenode: NameNode, datanodes: DataNodes, file: WritableFile, packet_bytes: int
+    ) -> None:
+        assert file.layout is not None
+        self.offset = 0
+        """The offset of the next byte in the group."""
+        self._calls = BlockCalls(namenode, datanodes, file)
+        self._datanodes = datanodes
+        self._file = file
+        self._layout = file.layout
+        self._packet_bytes = packet_bytes
+        self._previous: hdfs.ExtendedBlockProto | None = None
+        self._group: hdfs.ExtendedBlockProto | None = None
+        self._stripe = bytearray()
+        self._writers: dict[int, UnitWriter] = {}
+        self._lost: dict[int, str] = {}
+        """The reason for each unit that the group lacks."""
+
+    def create(self, previous: hdfs.ExtendedBlockProto | None) -> None:
+        """Begins the group after `previous`. The group is allocated with its first stripe, which
+        shows whether some data units stay empty and get no replica."""
+        self._previous = previous
+
+    def send(self, data: BytesLike) -> None:
+        view, stripe_bytes = memoryview(data), self._layout.stripe_bytes
+        while view:
+            size = min(len(view), stripe_bytes - len(self._stripe))
+            self._stripe += view[:size]
+            self.offset += size
+            view = view[size:]
+            if len(self._stripe) == stripe_bytes:
+                self._send_stripe()
+
+    def _send_stripe(self) -> None:
+        from hdfsd.erasure.coder import encode  # Other commands start faster without the coder.
+
+        layout, size = self._layout, self._layout.cell_bytes
+        # Packets refer to the buffer until they are acknowledged, so each stripe gets a new one.
+        stripe, self._stripe = memoryview(self._stripe), bytearray()
+        cells = [stripe[at : at + size] for at in range(0, layout.stripe_bytes, size)]
+        cells += map(memoryview, encode(layout, cells))
+        if self._group is None:
+            self._allocate()
+        for at in range(0, len(cells[0]), self._packet_bytes):
+            for index, cell in enumerate(cells):
+                if at < len(cell) and index in self._writers:
+                    self._writers[index].send(cell[at : at + self._packet_bytes])
+
+    def finish(self) -> hdfs.ExtendedBlockProto:
+        """Completes the group on all remaining DataNodes, and disconnects."""
+        if self._stripe:
+            self._send_stripe()
+        for index in list(self._writers):
+            if index in self._writers:
+                self._writers[index].flush(sync=False)
+        # A DataNode that fails now has all its bytes, so its replica needs no new stamp.
+        for step in (UnitWriter.send_last, UnitWriter.wait_for_last):
+            for writer in list(self._writers.values()):
+                try:
+                    step(writer)
+                except PipelineFailed as failure:
+                    self._lose(writer, failure)
+        self.disconnect()
+        self._require_enough()
+        assert self._group is not None
+        if self._lost:
+            path, name = self._file.path, name_of(self._group)
+            log.warning("%s: Block group %s %s", path, name, warning(self._layout, self._lost))
+        self._group.numBytes = self.offset
+        return self._group
+
+    def keep_alive(self) -> None:
+        """Sends the heartbeats that are due. Another thread calls this."""
+        for writer in self._writers.copy().values():
+            writer.keep_alive()
+
+    def disconnect(self) -> None:
+        # The writers refer to this object, and would keep their packets until a garbage collection.
+        writers, self._writers = self._writers, {}
+        for writer in writers.values():
+            writer.give_up()
+
+    # -- start of the group
+
+    def _allocate(self) -> None:
+        """Allocates the group and creates its replicas. While DataNodes fail at that, it asks for
+        another group without them, since spare DataNodes can make that one whole."""
+        datanodes, attempts = self._datanodes, self._datanodes.settings.recoveries_max
+        renewals_s = iter(datanodes.renewal_delays_s)
+        while True:
+            group, failures = self._try_group()
+            if error := refusal(self._layout, datanodes.settings.lost_units_max, self._lost):
+                self._calls.abandon(group)
+                if not self._calls.forget_failures():
+                    raise self._calls.with_reasons(error)
+                continue
+            if not failures:
+                break
+            self._calls.reasons += (str(failure) for _, failure in failures)
+            is_refused = any(failure.is_refusal for _, failure in failures)
+            if is_refused and (pause_s := next(renewals_s, None)) is not None:
+                time.sleep(pause_s)
+            elif attempts > 0:
+                attempts -= 1
+                for writer, _ in failures:
+                    datanodes.exclude(writer.unit.node)
+            else:
+                break
+            self.disconnect()
+            self._calls.abandon(group)
+        self._group = group
+        for writer, failure in failures:
+            self._lose(writer, failure)
+        if failures:
+            self._renew_stamp()
+
+    def _try_group(self) -> tuple[hdfs.ExtendedBlockProto, list[Failure]]:
+        located = self._calls.add(self._previous)
+        units = {unit.index: unit for unit in units_of(self._layout, located)}
+        stored = self._layout.stored_indices(self.offset)
+        self._lost = {index: UNPLACED for index in stored if index not in units}
+        failures = []
+        if not refusal(self._layout, self._datanodes.settings.lost_units_max, self._lost):
+            for index in filter(units.__contains__, stored):
+                writer = UnitWriter(self._datanodes, self._file, units[index], self._recover)
+                self._writers[index] = writer
+                try:
+                    writer.create()
+                except PipelineFailed as failure:
+                    failures.append((writer, failure))
+        return located.b, failures
+
+    # -- failures
+
+    def _recover(self, writer: UnitWriter, failure: PipelineFailed) -> None:
+        self._renew_stamp((writer, failure))
+
+    def _renew_stamp(self, failed: Failure | None = None) -> None:
+        """Gives the remaining units a new generation stamp, which outdates the lost ones."""
+        while True:
+            suspect = None
+            if failed is not None:
+                suspect, failure = failed
+                log.info("%s: %s", name_of(suspect.unit.block.b), failure)
+                if not suspect.awaits_retry(failure):
+                    self._lose(suspect, failure)
+            self._require_enough()
+            if (failed := self._try_stamp(suspect)) is None:
+                return
+
+    def _try_stamp(self, suspect: UnitWriter | None) -> Failure | None:
+        assert self._group is not None
+        new = self._calls.new_stamp(self._group)
+        stamp = new.b.generationStamp
+
+        def reopen(writer: UnitWriter) -> None:
+            writer.reopen(stamp, token_of_unit(new, new.blockIndices.find(writer.unit.index)))
+
+        # The suspect comes first: if it fails again, the others need yet another stamp.
+        writers = sorted(self._writers.values(), key=lambda writer: writer is not suspect)
+        if (failed := _first_failure(writers, reopen)) is not None:
+            return failed
+        lengths = [writer.acknowledged_bytes for writer in writers]
+        sent = self.offset - len(self._stripe)
+        self._group.numBytes = acknowledged_bytes(self._layout, sent, lengths)
+        nodes, storage_ids = [NO_DATANODE] * self._layout.units, [""] * self._layout.units
+        for index, writer in self._writers.items():
+            nodes[index] = writer.unit.node.id
+            storage_ids[index] = "".join(writer.unit.block.storageIDs)
+        self._calls.update_pipeline(self._group, stamp, nodes, storage_ids)
+        return _first_failure(writers, partial(UnitWriter.resume, stamp=stamp))
+
+    def _lose(self, writer: UnitWriter, failure: PipelineFailed) -> None:
+        writer.give_up()
+        del self._writers[writer.unit.index]
+        self._lost[writer.unit.index] = str(failure)
+        self._datanodes.exclude(writer.unit.node)
+
+    def _require_enough(self) -> None:
+        if error := refusal(self._layout, self._datanodes.settings.lost_units_max, self._lost):
+            raise error
+
+
+def _first_failure(writers: list[UnitWriter], step: Callable[[UnitWriter], None]) -> Failure | None:
+    for writer in writers:
+        try:
+            step(writer)
+        except PipelineFailed as failure:
+            return writer, failure
+    return None
