@@ -8,7 +8,6 @@ from types import MappingProxyType
 
 FEATURES: Mapping[str, str] = MappingProxyType(
     {
-        "erasure coding": "BLOCK_GROUP_CHECKSUM",
         "the legacy local block reader": "getBlockLocalPathInfo",
     }
 )

@@ -31,6 +31,7 @@ from hdfsd.datanode.services import ClientDatanodeService, InterDatanodeService
 from hdfsd.datanode.short_circuit.domain_server import DomainServer, start_domain_server
 from hdfsd.datanode.transfer.limits import Limits
 from hdfsd.datanode.transfer.peers import Peers, TransferSettings
+from hdfsd.datanode.transfer.reconstruction import Reconstructions
 from hdfsd.datanode.transfer.xceiver import XceiverServer
 from hdfsd.datanode.volumes.block_scanner import BlockScanner, ScanSettings
 from hdfsd.datanode.volumes.directory_scanner import DirectoryScanner
@@ -105,6 +106,7 @@ class DataNodeServer:
         """The actors that run, by the address of their NameNode."""
         self._volumes: list[Volume] = []
         self._xceivers: XceiverServer | None = None
+        self._reconstructions: Reconstructions | None = None
         self._domain: DomainServer | None = None
         self._rpc: RpcServer | None = None
         self._store: Store | None = None
@@ -156,7 +158,9 @@ class DataNodeServer:
             keys=self.keys,
             limits=self.limits,
             is_slow=self._is_slow,
+            report_corrupt=listener.remote_replica_corrupt,
         )
+        self._reconstructions = Reconstructions(store, peers)
         self._xceivers = xceivers = XceiverServer(store, peers)
         data = xceivers.start(settings.data)
         socket_failure = self._serve_domain_socket(data.port, store, peers, xceivers)
@@ -174,7 +178,14 @@ class DataNodeServer:
             settings.http, settings.https
         )
         self.nameservice = nameservice = Nameservice(
-            store, xceivers, recoverer, registered, self._cache, peers.activity, keys=self.keys
+            store,
+            xceivers,
+            recoverer,
+            registered,
+            self._cache,
+            peers.activity,
+            keys=self.keys,
+            reconstructor=self._reconstructions,
         )
         listener.nameservice = nameservice
         nameservice.socket_failure = socket_failure
@@ -463,6 +474,8 @@ class DataNodeServer:
             await asyncio.to_thread(self._block_scanner.stop)
         if self._domain is not None:
             self._domain.stop()
+        if self._reconstructions is not None:
+            self._reconstructions.stop()
         if self._xceivers is not None:
             self._xceivers.stop()
         if self._http is not None:

@@ -8,10 +8,15 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 
+from hdfsd.base.errors import HdfsdError
 from hdfsd.erasure import kernels
 from hdfsd.erasure.kernels import Bytes
 from hdfsd.erasure.layout import Layout
-from hdfsd.erasure.matrices import combination
+from hdfsd.erasure.matrices import combination, depends_on_data
+
+
+class UnitsDisagree(HdfsdError):
+    """The units of a group are not an encoding of the same data."""
 
 
 def encode(layout: Layout, cells: Sequence[Bytes]) -> list[bytearray]:
@@ -35,6 +40,25 @@ def decode(layout: Layout, units: Mapping[int, Bytes], wanted: Sequence[int]) ->
     if len(used) < len(inputs):
         matrix = tuple(bytes(row[at] for at in used) for row in matrix)
     return kernels.chosen()[1].multiply(matrix, [_padded(inputs[at], length) for at in used])
+
+
+def verify(layout: Layout, units: Mapping[int, Bytes], decoded: Mapping[int, Bytes]) -> None:
+    """Checks what was decoded from `units`: the last of these must follow from the results and the
+    others. Raises UnitsDisagree.
+
+    This finds any wrong result. If there are more than k units, the last one had no part in the
+    decoding, so this also finds a unit with wrong bytes or under a wrong index.
+    """
+    *others, (witness, expected) = units.items()
+    results = [each for each in decoded.items() if depends_on_data(layout, each[0])]
+    for at in range(0, len(results), layout.data_units):
+        (found,) = decode(layout, dict(results[at : at + layout.data_units] + others), [witness])
+        length = max(len(found), len(expected))
+        if _padded(found, length) != _padded(expected, length):
+            raise UnitsDisagree(
+                f"The units {sorted(units)} and the decoded units {sorted(decoded)} do not agree,"
+                " so at least one of them has wrong bytes; see `hdfsd debug verifyEC`"
+            )
 
 
 def _padded(data: Bytes, length: int) -> Bytes:

@@ -78,6 +78,11 @@ def parity_rows(layout: Layout) -> Matrix:
     raise IllegalArgument(f"Unknown erasure codec {layout.codec!r}: expected one of {CODECS}")
 
 
+def depends_on_data(layout: Layout, index: int) -> bool:
+    """Returns False for the further parity units of XOR, which are of no use for decoding."""
+    return index <= layout.data_units or layout.codec.lower() != "xor"
+
+
 @lru_cache(maxsize=256)
 def combination(layout: Layout, sources: tuple[int, ...], targets: tuple[int, ...]) -> Matrix:
     """Returns the weights that give the units `targets` from the units `sources`.

@@ -48,3 +48,8 @@ def plan(
     if not missing[:targets]:
         raise IllegalArgument("The command has no missing unit with a target")
     return Plan(tuple(sources), tuple(missing[:targets]))
+
+
+def xmits(layout: Layout, group_bytes: int, targets: int, weight: float) -> int:
+    """Returns the number of copies that a reconstruction counts as in its DataNode's load."""
+    return max(1, int(max(layout.used_data_units(group_bytes), targets) * weight))

@@ -109,6 +109,10 @@ class ChunkChecksum:
     def chunk_start(self, block_offset: int) -> int:
         return block_offset - block_offset % self.bytes_per_checksum
 
+    def whole_chunks(self, size_bytes: int) -> int:
+        """Rounds a size down to whole chunks, but to at least one."""
+        return max(self.bytes_per_checksum, self.chunk_start(size_bytes))
+
     def crc(self, data: BytesLike) -> int:
         """Returns one CRC over all of the data."""
         if self.kind is ChecksumType.CRC32:
@@ -180,6 +184,21 @@ class ChunkChecksum:
         polynomial = _POLYNOMIALS[self.kind]
         return crc_folding.composite(polynomial, self.bytes_per_checksum, crcs, data_bytes)
 
+    def cell_crcs(self, crcs: bytes, data_bytes: int, cell_bytes: int = 0) -> bytes:
+        """Returns the composite CRC of each cell of the data, big-endian, joined. Without
+        `cell_bytes`, the data is one cell. Raises ValueError."""
+        if not 0 < cell_bytes < data_bytes:
+            return self.composite(crcs, data_bytes).to_bytes(CRC_BYTES, "big")
+        if cell_bytes % self.bytes_per_checksum:
+            raise ValueError(
+                f"{self.bytes_per_checksum} bytes per checksum don't divide {cell_bytes}"
+            )
+        step = self.crcs_bytes(cell_bytes)
+        return b"".join(
+            self.cell_crcs(crcs[cell * step : (cell + 1) * step], min(cell_bytes, data_bytes - at))
+            for cell, at in enumerate(range(0, data_bytes, cell_bytes))
+        )
+
     def _first_bad_chunk(self, data: BytesLike, crcs: BytesLike) -> int | None:
         expected = self.crcs(data)
         if expected == bytes(crcs):  # A memoryview would be compared item by item.
@@ -192,6 +211,12 @@ def block_md5(crcs: BytesLike) -> bytes:
     """Returns Hadoop's MD5CRC of a block: MD5 over its chunk checksums as stored in the meta
     file."""
     return hashlib.md5(crcs, usedforsecurity=False).digest()
+
+
+def padded_md5(digests: bytes) -> bytes:
+    """Returns the MD5 of joined checksums of blocks or units. Hadoop hashes its whole buffer, which
+    doubles from 32 bytes on and has zeros at its unused end."""
+    return block_md5(digests.ljust(max(32, 1 << (len(digests) - 1).bit_length()), b"\0"))
 
 
 def appended_crc(kind: ChecksumType, crc: int, part_crc: bytes, part_bytes: int) -> int:

@@ -10,7 +10,7 @@ from operator import xor
 import pytest
 
 from hdfsd.erasure import kernels
-from hdfsd.erasure.coder import decode, encode
+from hdfsd.erasure.coder import UnitsDisagree, decode, encode, verify
 from hdfsd.erasure.layout import BUILT_IN, Layout
 from hdfsd.erasure.matrices import parity_rows, product
 from tests.conftest import missing
@@ -58,6 +58,24 @@ def test_any_k_units_give_the_others(layout: Layout) -> None:
         lost = [index for index in range(layout.units) if index not in kept]
         found = decode(layout, {index: units[index] for index in reversed(kept)}, lost)
         assert found == [units[index] for index in lost]
+
+
+@each_layout
+def test_any_wrong_source_or_result_is_noticed(layout: Layout) -> None:
+    cells = cells_of(layout, 70)
+    units = dict(enumerate([*cells, *encode(layout, cells)]))
+    lost = range(max(1, layout.parity_units - 1))
+    for wrong in (None, *units):
+        spoilt = {i: bytes([u[0] ^ (i == wrong)]) + u[1:] for i, u in units.items()}
+        sources = {i: unit for i, unit in spoilt.items() if i not in lost}
+        decoded = dict(zip(lost, decode(layout, sources, lost)))
+        if wrong in lost:
+            decoded[wrong][0] ^= 1
+        elif wrong is None or layout.parity_units == 1:
+            verify(layout, sources, decoded)
+            continue
+        with pytest.raises(UnitsDisagree):
+            verify(layout, sources, decoded)
 
 
 def test_short_and_absent_cells_count_as_zeros() -> None:

@@ -4,7 +4,7 @@ import pytest
 
 from hdfsd.base.errors import IllegalArgument
 from hdfsd.erasure.layout import Layout
-from hdfsd.erasure.reconstruction import Plan, plan
+from hdfsd.erasure.reconstruction import Plan, plan, xmits
 
 LAYOUT = Layout("rs", 3, 2, 4096)
 FULL = 30000
@@ -39,3 +39,8 @@ def test_second_copies_come_last() -> None:
 def test_impossible_commands_are_refused(live: list[int], targets: int, message: str) -> None:
     with pytest.raises(IllegalArgument, match=message):
         plan(LAYOUT, FULL, live, [], targets)
+
+
+def test_xmits_follow_the_sources_or_the_targets() -> None:
+    assert [xmits(LAYOUT, FULL, 1, weight) for weight in (0, 0.5, 1, 2)] == [1, 1, 3, 6]
+    assert xmits(LAYOUT, 100, 2, 1) == 2

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
+import math
 from dataclasses import dataclass
 from enum import Enum, auto
 
 from hdfsd.base.errors import ConfigError
 from hdfsd.base.ids import Address
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.fields import is_accepted, uses_kerberos
+from hdfsd.config.fields import is_accepted, keyed_values, setting, uses_kerberos
 from hdfsd.config.settings.security import Protection, protection_levels
 from hdfsd.config.web_addresses import POLICY_KEY, TlsAddress
 
@@ -17,6 +18,7 @@ ENCRYPT_KEY = "dfs.encrypt.data.transfer"
 SUITES_KEY = "dfs.encrypt.data.transfer.cipher.suites"
 AES_SUITE = "AES/CTR/NoPadding"
 SOCKET_PATH_KEY = "dfs.domain.socket.path"
+STEP_BYTES_MAX = 64 << 20
 PRIVILEGED_PORTS = range(1, 1024)
 
 
@@ -143,6 +145,8 @@ class LimitSettings:
     read_bytes_per_s: int = 0
     write_bytes_per_s: int = 0
     transfer_bytes_per_s: int = 0
+    reconstruction_read_bytes_per_s: int = 0
+    reconstruction_write_bytes_per_s: int = 0
 
     @classmethod
     def from_configuration(cls, conf: Configuration) -> LimitSettings:
@@ -154,4 +158,36 @@ class LimitSettings:
             read_bytes_per_s=max(0, conf.value("dfs.datanode.data.read.bandwidthPerSec")),
             write_bytes_per_s=max(0, conf.value("dfs.datanode.data.write.bandwidthPerSec")),
             transfer_bytes_per_s=max(0, conf.value("dfs.datanode.data.transfer.bandwidthPerSec")),
+            reconstruction_read_bytes_per_s=max(
+                0, conf.value("dfs.datanode.ec.reconstruct.read.bandwidthPerSec")
+            ),
+            reconstruction_write_bytes_per_s=max(
+                0, conf.value("dfs.datanode.ec.reconstruct.write.bandwidthPerSec")
+            ),
         )
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ErasureSettings:
+    """The settings with which a DataNode decodes the units of block groups."""
+
+    threads: int = setting("dfs.datanode.ec.reconstruction.threads", least=1, unset=8)
+    step_bytes: int = setting(
+        "dfs.datanode.ec.reconstruction.stripedread.buffer.size", least=1, unset=256 << 10
+    )
+    read_ms: int = setting(
+        "dfs.datanode.ec.reconstruction.stripedread.timeout.millis", least=1, unset=5_000
+    )
+    verifies: bool = setting("dfs.datanode.ec.reconstruction.validation", unset=True)
+    xmits_weight: float = setting("dfs.datanode.ec.reconstruction.xmits.weight", least=0, unset=0.5)
+    checksum_ms: int = setting("dfs.checksum.ec.socket-timeout", least=0, unset=3_000)
+
+    @classmethod
+    def from_configuration(cls, conf: Configuration) -> ErasureSettings:
+        settings = cls(**keyed_values(cls, conf))
+        if settings.step_bytes > STEP_BYTES_MAX:
+            key = "dfs.datanode.ec.reconstruction.stripedread.buffer.size"
+            raise conf.bad_value(key, f"at most {STEP_BYTES_MAX}")
+        if not math.isfinite(settings.xmits_weight):
+            raise conf.bad_value("dfs.datanode.ec.reconstruction.xmits.weight", "a finite number")
+        return settings

@@ -21,7 +21,12 @@ from hdfsd.config.fields import (
 from hdfsd.config.nameservices import NameNodeAddresses, namenodes, nameservice_ids
 from hdfsd.config.settings.block_tokens import BlockTokenSettings
 from hdfsd.config.settings.caching import BlockCacheSettings
-from hdfsd.config.settings.data_port import DataPortSecurity, DomainSocketSettings, LimitSettings
+from hdfsd.config.settings.data_port import (
+    DataPortSecurity,
+    DomainSocketSettings,
+    ErasureSettings,
+    LimitSettings,
+)
 from hdfsd.config.settings.outliers import OutlierSettings
 from hdfsd.config.settings.space import NO_RESERVE, PlacementSettings, Reserve
 from hdfsd.config.settings.volumes import (
@@ -102,6 +107,7 @@ class DataNodeSettings:
     block_tokens: BlockTokenSettings = BlockTokenSettings()  # noqa: RUF009 (it is frozen)
     data_security: DataPortSecurity = DataPortSecurity()  # noqa: RUF009 (it is frozen)
     limits: LimitSettings = LimitSettings()  # noqa: RUF009 (it is frozen)
+    erasure: ErasureSettings = ErasureSettings()  # noqa: RUF009 (it is frozen)
     memory: MemorySettings = MemorySettings()  # noqa: RUF009 (it is frozen)
     disk_balancer: DiskBalancerSettings = DiskBalancerSettings()  # noqa: RUF009 (it is frozen)
     pins_blocks: bool = False
@@ -140,6 +146,7 @@ class DataNodeSettings:
             block_tokens=BlockTokenSettings.from_configuration(conf),
             data_security=DataPortSecurity.of_datanode(conf),
             limits=LimitSettings.from_configuration(conf),
+            erasure=ErasureSettings.from_configuration(conf),
             memory=MemorySettings.from_configuration(conf),
             disk_balancer=DiskBalancerSettings.from_configuration(conf),
             pins_blocks=conf.value("dfs.datanode.block-pinning.enabled"),

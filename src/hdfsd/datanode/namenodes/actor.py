@@ -45,7 +45,7 @@ from hdfsd.ports.clock import Clock
 from hdfsd.ports.randomness import Dice
 from hdfsd.rpc.client import RpcClient
 from hdfsd.security.tokens.block_keys import DataNodeKeys, no_keys
-from hdfsd.wire.messages import Message, datanode, hdfs_server
+from hdfsd.wire.messages import Message, datanode, hdfs, hdfs_server
 
 M = TypeVar("M", bound=Message)
 log = logging.getLogger(__name__)
@@ -188,6 +188,7 @@ class Actor:
         self._lease_id = 0
         self._reports_sent = 0
         self._corrupt: dict[tuple[str, Block], None] = {}
+        self._remote_corrupt: dict[Block, hdfs.DatanodeInfoProto] = {}
         self._accepts_corrupt = True
         """Whether to report corrupt replicas. It is False from a standby's refusal of such a report
         until that NameNode is active."""
@@ -231,6 +232,11 @@ class Actor:
     def replica_corrupt(self, block: Block, storage_id: str) -> None:
         """Queues a corrupt replica to be reported."""
         self._corrupt[(storage_id, block)] = None
+        self._wake.set()
+
+    def remote_replica_corrupt(self, block: Block, node: hdfs.DatanodeInfoProto) -> None:
+        """Queues the report of a corrupt replica that another DataNode has sent."""
+        self._remote_corrupt[block] = node
         self._wake.set()
 
     def report_now(self, *, incremental: bool) -> None:
@@ -312,6 +318,8 @@ class Actor:
                 await self._heartbeat(self._registration)
             elif self._corrupt and self._accepts_corrupt:
                 await self._report_corrupt(self._registration)
+            elif self._remote_corrupt:
+                await self._report_remote_corrupt()
             elif self._pending.changes and now_ms >= self._changes_due_ms:
                 await self._report_changes(self._registration)
             elif self._lease_id:
@@ -455,6 +463,15 @@ class Actor:
                         "%s refused the report of corrupt replica %s: %s", self.node, block, error
                     )
             self._corrupt.pop((storage_id, block), None)
+
+    async def _report_remote_corrupt(self) -> None:
+        """Sends one report, only once: the next reader of the replica finds the damage again."""
+        block, node = self._remote_corrupt.popitem()
+        request = messages.bad_block_report(self._pool_id(), block, node)
+        try:
+            await self._call("reportBadBlocks", request)
+        except RemoteFault as error:
+            log.info("%s refused the report of corrupt replica %s: %s", self.node, block, error)
 
     async def _report_cache(self) -> None:
         reporter = CacheReporter(

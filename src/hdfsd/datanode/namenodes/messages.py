@@ -216,16 +216,21 @@ def corrupt_replica_report(
     block: Block,
     storage: StorageUsage,
 ) -> datanode.ReportBadBlocksRequestProto:
-    request = datanode.ReportBadBlocksRequestProto()
-    located = request.blocks.add(
-        b=extended_block_message(block, pool_id),
-        offset=0,
-        corrupt=False,
-        storageIDs=[storage.storage_id],
-    )
-    located.locs.add(id=registered.datanodeID)
+    request = bad_block_report(pool_id, block, hdfs.DatanodeInfoProto(id=registered.datanodeID))
+    located = request.blocks[0]
+    located.storageIDs.append(storage.storage_id)
     kind = hdfs.StorageTypeProto.Value(storage.storage_type)
     located.storageTypes.append(kind)  # type: ignore[arg-type]
+    return request
+
+
+def bad_block_report(
+    pool_id: str, block: Block, node: hdfs.DatanodeInfoProto
+) -> datanode.ReportBadBlocksRequestProto:
+    request = datanode.ReportBadBlocksRequestProto()
+    located = request.blocks.add(
+        b=extended_block_message(block, pool_id), offset=0, corrupt=False, locs=[node]
+    )
     located.blockToken.identifier = located.blockToken.password = b""
     located.blockToken.kind = located.blockToken.service = ""
     return request

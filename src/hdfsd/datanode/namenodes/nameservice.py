@@ -18,7 +18,7 @@ from hdfsd.datanode.namenodes.actor import Actor
 from hdfsd.datanode.namenodes.recoverer import Recoverer
 from hdfsd.datanode.replicas.activity import Activity
 from hdfsd.datanode.replicas.block_change import BlockChange
-from hdfsd.datanode.replicas.dataset import Copier, Dataset
+from hdfsd.datanode.replicas.dataset import Copier, Dataset, Reconstructor
 from hdfsd.datanode.replicas.replica_cache import NoCache, ReplicaCache
 from hdfsd.datanode.replicas.volume_health import VolumeFailure
 from hdfsd.security.tokens.block_keys import DataNodeKeys
@@ -43,6 +43,7 @@ class Nameservice:
         activity: Activity | None = None,
         *,
         keys: DataNodeKeys | None = None,
+        reconstructor: Reconstructor | None = None,
     ) -> None:
         self.keys = keys or DataNodeKeys.without_tokens()
         self.addresses = addresses
@@ -58,6 +59,7 @@ class Nameservice:
         """Volumes that failed and have not been handled yet."""
         self._dataset = dataset
         self._copier = copier
+        self._reconstructor = reconstructor
         self._recoverer = recoverer
         self._actors: dict[NodeId, Actor] = {}
         self._has_announced_stop = False
@@ -107,6 +109,10 @@ class Nameservice:
         for actor in self._actors.values():
             actor.replica_corrupt(block, storage_id)
 
+    def remote_replica_corrupt(self, block: Block, node: hdfs.DatanodeInfoProto) -> None:
+        for actor in self._actors.values():
+            actor.remote_replica_corrupt(block, node)
+
     def volume_failed(self, failure: VolumeFailure) -> None:
         self.cache.volume_failed(failure.storage_id)
         self.failures.put_nowait(failure)
@@ -134,7 +140,8 @@ class Nameservice:
 
     @property
     def copies_running(self) -> int:
-        return self._copier.copies_running
+        xmits = 0 if self._reconstructor is None else self._reconstructor.xmits
+        return self._copier.copies_running + xmits
 
     @property
     def transfers_running(self) -> int:
@@ -169,6 +176,9 @@ class Nameservice:
             await self._block_command(command.blkCmd)
         elif kind == Command.BlockIdCommand:
             self._cache_command(command.blkIdCmd)
+        elif kind == Command.BlockECReconstructionCommand and self._reconstructor is not None:
+            for one in command.blkECReconstructionCmd.blockECReconstructioninfo:
+                self._reconstructor.submit(one)
         elif kind == Command.BalancerBandwidthCommand:
             self.balance_bandwidth = command.balancerCmd.bandwidth
         elif kind == Command.FinalizeCommand:

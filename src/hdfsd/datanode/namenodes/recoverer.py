@@ -12,15 +12,22 @@ import logging
 from collections.abc import Awaitable, Callable, Coroutine, Iterable
 from typing import Any, TypeVar
 
-from hdfsd.base.errors import HdfsdError, IOFault, NotBuilt, RecoveryInProgress
+from hdfsd.base.errors import HdfsdError, IOFault, RecoveryInProgress
 from hdfsd.base.ids import Address, Block, BlockId, GenStamp
 from hdfsd.datanode.namenodes import messages
 from hdfsd.datanode.replicas.dataset import Dataset
-from hdfsd.datanode.replicas.recovery import BlockRecoveryDecision, ReplicaRecoveryInfo, decide
+from hdfsd.datanode.replicas.recovery import (
+    BlockRecoveryDecision,
+    ReplicaRecoveryInfo,
+    decide,
+    decide_striped,
+)
+from hdfsd.datanode.replicas.replica import OLDER_STAMP
+from hdfsd.erasure.layout import layout_of
 from hdfsd.ports.network import Network
 from hdfsd.ports.randomness import Dice
 from hdfsd.rpc.client import RpcClient
-from hdfsd.wire.integers import int64
+from hdfsd.wire.integers import int64, uint64
 from hdfsd.wire.messages import datanode, hdfs, hdfs_server, inter_datanode
 from hdfsd.wire.replica_state import ReplicaState
 from hdfsd.wire.services import INTER_DATANODE_PROTOCOL
@@ -28,6 +35,10 @@ from hdfsd.wire.services import INTER_DATANODE_PROTOCOL
 T = TypeVar("T")
 log = logging.getLogger(__name__)
 Commit = Callable[[datanode.CommitBlockSynchronizationRequestProto], Awaitable[object]]
+NO_DATANODE = hdfs.DatanodeIDProto(
+    ipAddr="null", hostName="null", datanodeUuid="null", xferPort=0, infoPort=0, ipcPort=0
+)
+"""The target of a missing unit (Hadoop's DatanodeID.EMPTY_DATANODE_ID)."""
 
 
 class Recoverer:
@@ -55,9 +66,8 @@ class Recoverer:
         recovery if it gets no report."""
         block = messages.extended_block_of(command.block.b)
         try:
-            if command.HasField("ecPolicy"):
-                raise NotBuilt("recovery of striped blocks")
-            await _Recovery(self, command, block).run(commit)
+            kind = _GroupRecovery if command.HasField("ecPolicy") else _Recovery
+            await kind(self, command, block).run(commit)
         except RecoveryInProgress as error:
             log.info("another DataNode is recovering %s: %s", block, error)
         except HdfsdError as error:
@@ -126,7 +136,7 @@ class _Recovery:
         decision = decide(
             replicas,
             node_count=len(self._nodes),
-            failed=failed,
+            failed=len(failed),
             gen_stamp=self._block.gen_stamp,
             truncate_to=self._command.truncateBlock.numBytes if truncate else None,
         )
@@ -137,10 +147,12 @@ class _Recovery:
             raise IOFault("no replica could be updated")
         await commit(self._outcome(decision, updated))
 
-    async def _start(self) -> tuple[list[ReplicaRecoveryInfo], int]:
-        replicas, failed = [], 0
-        request = inter_datanode.InitReplicaRecoveryRequestProto(block=self._command)
-        answers = await _all(self._recoverer.start(node, request) for node in self._nodes)
+    async def _start(self) -> tuple[list[ReplicaRecoveryInfo], dict[int, HdfsdError]]:
+        replicas, failed = [], {}
+        answers = await _all(
+            self._recoverer.start(node, self._beginning(index))
+            for index, node in enumerate(self._nodes)
+        )
         for index, answer in enumerate(answers):
             node = self._nodes[index]
             if isinstance(answer, RecoveryInProgress):
@@ -153,18 +165,23 @@ class _Recovery:
                     node.ipcPort,
                     answer,
                 )
-                failed += 1
+                failed[index] = answer
             elif answer.replicaFound:
                 stamp = GenStamp(answer.block.genStamp)
                 state = ReplicaState(answer.state)
                 replicas.append(ReplicaRecoveryInfo(index, state, answer.block.numBytes, stamp))
         return replicas, failed
 
+    def _beginning(self, node: int) -> inter_datanode.InitReplicaRecoveryRequestProto:
+        return inter_datanode.InitReplicaRecoveryRequestProto(block=self._command)
+
     async def _update(
         self, decision: BlockRecoveryDecision, lengths: dict[int, int]
     ) -> list[tuple[int, str]]:
         answers = await _all(
-            self._recoverer.update(self._nodes[index], self._change(decision, lengths[index]))
+            self._recoverer.update(
+                self._nodes[index], self._change(decision, index, lengths[index])
+            )
             for index in decision.nodes
         )
         updated = []
@@ -177,7 +194,7 @@ class _Recovery:
         return updated
 
     def _change(
-        self, decision: BlockRecoveryDecision, old_length: int
+        self, decision: BlockRecoveryDecision, node: int, old_length: int
     ) -> inter_datanode.UpdateReplicaUnderRecoveryRequestProto:
         request = inter_datanode.UpdateReplicaUnderRecoveryRequestProto(
             recoveryId=self._recovery_id,
@@ -205,6 +222,61 @@ class _Recovery:
             newTaragets=[self._nodes[index] for index, _ in updated],
             newTargetStorages=[storage for _, storage in updated],
         )
+
+
+class _GroupRecovery(_Recovery):
+    """The recovery of a block group, in which each node has another unit."""
+
+    def __init__(
+        self, recoverer: Recoverer, command: hdfs_server.RecoveringBlockProto, block: Block
+    ) -> None:
+        super().__init__(recoverer, command, block)
+        self._layout = layout_of(command.ecPolicy)
+        self._indices = indices = list(command.blockIndices)
+        if len(indices) != len(self._nodes) or max(indices, default=0) >= self._layout.units:
+            # With shifted indices no unit would be found, and the group would be deleted.
+            raise IOFault(f"the indices {indices} don't fit the {len(self._nodes)} locations")
+        if command.HasField("truncateBlock"):
+            raise IOFault("a block group can't be truncated")
+
+    async def run(self, commit: Commit) -> None:
+        replicas, failed = await self._start()
+        decision = decide_striped(
+            self._layout,
+            self._indices,
+            replicas,
+            silent=[node for node, error in failed.items() if OLDER_STAMP not in str(error)],
+            gen_stamp=self._block.gen_stamp,
+        )
+        log.info("recovery of %s: %d bytes, %s", self._block, decision.length, decision.reason)
+        updated = await self._update(decision, {one.node: one.num_bytes for one in replicas})
+        if len(updated) < len(decision.nodes):
+            raise IOFault("not every unit could be updated")
+        outcome = self._outcome(decision, [])
+        by_index = {self._indices[node]: (self._nodes[node], storage) for node, storage in updated}
+        for index in range(self._layout.units):
+            target, storage = by_index.get(index, (NO_DATANODE, ""))
+            outcome.newTaragets.append(target)
+            outcome.newTargetStorages.append(storage)
+        await commit(outcome)
+
+    def _unit_id(self, node: int) -> int:
+        return uint64(self._block.block_id + self._indices[node])
+
+    def _beginning(self, node: int) -> inter_datanode.InitReplicaRecoveryRequestProto:
+        request = super()._beginning(node)
+        request.block.ClearField("ecPolicy")
+        request.block.ClearField("blockIndices")
+        request.block.block.b.blockId = self._unit_id(node)
+        return request
+
+    def _change(
+        self, decision: BlockRecoveryDecision, node: int, old_length: int
+    ) -> inter_datanode.UpdateReplicaUnderRecoveryRequestProto:
+        request = super()._change(decision, node, old_length)
+        request.block.blockId = request.newBlockId = self._unit_id(node)
+        request.newLength = self._layout.unit_bytes(decision.length, self._indices[node])
+        return request
 
 
 async def _all(calls: Iterable[Coroutine[Any, Any, T]]) -> list[T | HdfsdError]:

@@ -8,6 +8,7 @@ from hdfsd.base.ids import Block
 from hdfsd.datanode.namenodes.nameservice import Nameservice
 from hdfsd.datanode.replicas.block_change import BlockChange
 from hdfsd.datanode.replicas.volume_health import VolumeFailure
+from hdfsd.wire.messages import hdfs
 
 
 class EventLoopListener:
@@ -23,6 +24,10 @@ class EventLoopListener:
 
     def replica_corrupt(self, block: Block, storage_id: str, reason: str) -> None:
         self._loop.call_soon_threadsafe(self._corrupt, block, storage_id, reason)
+
+    def remote_replica_corrupt(self, block: Block, node: hdfs.DatanodeInfoProto) -> None:
+        assert self.nameservice is not None
+        self._loop.call_soon_threadsafe(self.nameservice.remote_replica_corrupt, block, node)
 
     def volume_failed(self, failure: VolumeFailure) -> None:
         self._loop.call_soon_threadsafe(self._volume_failed, failure)

@@ -15,7 +15,7 @@ from hdfsd.base.ids import Block, BlockId, GenStamp, NamespaceInfo
 from hdfsd.datanode.replicas.block_change import BlockChange
 from hdfsd.datanode.replicas.replica import Replica
 from hdfsd.datanode.replicas.volume_health import VolumeFailure
-from hdfsd.wire.messages import hdfs
+from hdfsd.wire.messages import erasure_coding, hdfs
 
 CONCURRENT_RECOVERIES_MAX = 64
 """How many `start_recovery` calls may run at the same time; each may wait for a writer to end."""
@@ -166,4 +166,17 @@ class Copier(Protocol):
     ) -> None:
         """Sends a finalized replica through a pipeline of the targets. Failures are logged; a
         replica that is shorter than the NameNode expects is reported as corrupt."""
+        ...
+
+
+class Reconstructor(Protocol):
+    """Rebuilds lost units of block groups, in the background."""
+
+    @property
+    def xmits(self) -> int:
+        """Returns the number of copies that the running and waiting reconstructions count as."""
+        ...
+
+    def submit(self, command: erasure_coding.BlockECReconstructionInfoProto) -> None:
+        """Queues a reconstruction. Failures are logged, and the NameNode orders it again."""
         ...

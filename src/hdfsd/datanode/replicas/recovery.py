@@ -1,15 +1,17 @@
 """Core. Block recovery: which replicas take part, and which length they get.
 
-Source: Hadoop's BlockRecoveryWorker.RecoveryTaskContiguous (recover, syncBlock).
+Source: Hadoop's BlockRecoveryWorker.RecoveryTaskContiguous (recover, syncBlock) and
+RecoveryTaskStriped.
 """
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 
 from hdfsd.base.errors import IOFault
 from hdfsd.base.ids import GenStamp
+from hdfsd.erasure.layout import Layout
 from hdfsd.wire.replica_state import ReplicaState
 
 
@@ -88,3 +90,42 @@ def _truncation(usable: Sequence[ReplicaRecoveryInfo], length: int) -> BlockReco
         longest = max((v.num_bytes for v in usable), default=0)
         raise IOFault(f"truncate to {length}, but the replicas have {longest} bytes")
     return BlockRecoveryDecision(nodes, length, f"{len(nodes)} replicas are truncated")
+
+
+def decide_striped(
+    layout: Layout,
+    indices: Sequence[int],
+    replicas: Sequence[ReplicaRecoveryInfo],
+    *,
+    silent: Collection[int],
+    gen_stamp: GenStamp,
+) -> BlockRecoveryDecision:
+    """Decides on a block group, whose nodes should have the units `indices`; raises IOFault.
+
+    The length is that of the whole stripes which k units have. `silent` are the nodes that may have
+    a current unit, but did not say so. A group is deleted only if it has no whole stripe.
+    """
+    needed, cell_bytes = layout.data_units, layout.cell_bytes
+    current = [v for v in replicas if v.gen_stamp >= gen_stamp and v.num_bytes > 0]
+    longest = {indices[v.node]: v for v in sorted(current, key=lambda v: v.num_bytes)}
+    lengths = sorted((v.num_bytes for v in longest.values()), reverse=True)
+    if len(lengths) >= needed:
+        share = lengths[needed - 1] // cell_bytes * cell_bytes
+    else:
+        possible = {index for index, v in longest.items() if v.num_bytes >= cell_bytes}
+        possible.update(indices[node] for node in silent)
+        if len(possible) >= needed or len(set(indices)) < needed:
+            raise IOFault(f"{needed} units are needed, but only {len(lengths)} have been found")
+        share = 0
+    if share and share == lengths[0] and any(v.state is ReplicaState.FINALIZED for v in current):
+        # The writer was closing the group, so the parity may be that of a partial stripe. Hadoop
+        # keeps such a stripe, and so appends zeros that nobody wrote.
+        answered = {index for node, index in enumerate(indices) if node not in silent}
+        found = {index: v.num_bytes for index, v in longest.items()}
+        absent_bytes = 0 if share == cell_bytes else share
+        if any(found.get(index, absent_bytes) < share for index in answered if index < needed):
+            share -= cell_bytes
+    if not share:
+        return BlockRecoveryDecision((), 0, "the group has no whole stripe")
+    nodes = tuple(v.node for _, v in sorted(longest.items()) if v.num_bytes >= share)
+    return BlockRecoveryDecision(nodes, needed * share, f"whole stripes of {len(nodes)} units")

@@ -15,6 +15,8 @@ from hdfsd.base.errors import IOFault, RecoveryInProgress, RemoteFault, ReplicaN
 from hdfsd.base.ids import Block, BlockId, GenStamp
 from hdfsd.wire.replica_state import ReplicaState
 
+OLDER_STAMP = "replica.getGenerationStamp() < block.getGenerationStamp()"
+"""Hadoop's words for a replica that is too old to take part in a recovery."""
 NO_RECOVERY = GenStamp(0)
 
 
@@ -269,10 +271,7 @@ def check_start_recovery(replica: Replica, block: Block, recovery_id: GenStamp) 
     Raises RecoveryInProgress or IOFault.
     """
     if replica.gen_stamp < block.gen_stamp:
-        raise IOFault(
-            f"replica.getGenerationStamp() < block.getGenerationStamp(), block={block}, "
-            f"replica={replica.describe()}"
-        )
+        raise IOFault(f"{OLDER_STAMP}, block={block}, replica={replica.describe()}")
     if replica.gen_stamp >= recovery_id:
         raise IOFault(
             "THIS IS NOT SUPPOSED TO HAPPEN: replica.getGenerationStamp() >= recoveryId = "

@@ -11,21 +11,17 @@ from dataclasses import dataclass
 
 from hdfsd.base.errors import CorruptData, IOFault
 from hdfsd.base.ids import Block
-from hdfsd.base.tokens import Token
 from hdfsd.datanode.namenodes.messages import extended_block_message
 from hdfsd.datanode.replicas.replica import Replica
-from hdfsd.datanode.transfer.peers import Peers, wall_ms
+from hdfsd.datanode.transfer.peers import Peers
 from hdfsd.datanode.transfer.sender import COPY_PACKET_BYTES, BlockSender, Range
 from hdfsd.datanode.transfer.stream import ReplicaStream
 from hdfsd.datanode.volumes.store import ReplicaSnapshot, Store
 from hdfsd.security.tokens.block_tokens import AccessMode
-from hdfsd.security.tokens.encoding import to_proto
+from hdfsd.wire.checksum import ChunkChecksum
 from hdfsd.wire.messages import data_transfer, hdfs
 from hdfsd.wire.packets import Op, Stage, Status, operation
 from hdfsd.wire.replica_state import ReplicaState
-
-TOKEN_USER = "datanode"
-"""The user in the tokens that DataNodes sign. Only logs show it."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -51,7 +47,7 @@ class BlockCopy:
                 # A client that rebuilds its pipeline waits for the copy.
                 throttle=None if client else peers.limits.transfers,
             )
-            request = self._request(store, peers, sender, stage, client)
+            request = self.request(store, peers, sender.checksum, stage, client)
             token = request.header.baseHeader.token
             stream = peers.connect(self.targets[0], len(self.targets), token=token)
             try:
@@ -81,9 +77,10 @@ class BlockCopy:
                 raise
         return replica
 
-    def _request(
-        self, store: Store, peers: Peers, sender: BlockSender, stage: Stage, client: str
+    def request(
+        self, store: Store, peers: Peers, checksum: ChunkChecksum, stage: Stage, client: str
     ) -> data_transfer.OpWriteBlockProto:
+        """Returns the request to the first target, with a token that this DataNode has signed."""
         request = data_transfer.OpWriteBlockProto(
             stage=int(stage),  # type: ignore[arg-type]
             pipelineSize=0,
@@ -98,28 +95,18 @@ class BlockCopy:
         namespace = store.namespace
         pool_id = namespace.block_pool_id if namespace else ""
         header.block.CopyFrom(extended_block_message(self.block, pool_id))
-        header.token.CopyFrom(to_proto(self._token(peers)))
+        header.token.CopyFrom(
+            peers.token(self.block, AccessMode.WRITE, self.storage_types, self.storage_ids)
+        )
         request.header.clientName = client
         request.source.id.CopyFrom(peers.datanode_id())
-        request.requestedChecksum.CopyFrom(sender.info().checksum)
+        request.requestedChecksum.type = int(checksum.kind)  # type: ignore[assignment]
+        request.requestedChecksum.bytesPerChecksum = checksum.bytes_per_checksum
         if self.storage_types:
             request.storageType = self.storage_types[0]  # type: ignore[assignment]
         if self.storage_ids:
             request.storageId = self.storage_ids[0]
         return request
-
-    def _token(self, peers: Peers) -> Token:
-        """Signs the token for the copy, which is empty in a cluster without tokens."""
-        if not peers.keys.required:
-            return Token(b"", b"")
-        return peers.keys.signer().token(
-            TOKEN_USER,
-            self.block.block_id,
-            AccessMode.WRITE,
-            now_ms=wall_ms(),
-            storage_types=self.storage_types,
-            storage_ids=self.storage_ids,
-        )
 
     def _await_close(self, stream: ReplicaStream) -> None:
         status = stream.message(data_transfer.DNTransferAckProto).status

@@ -69,6 +69,10 @@ class Limits:
         self.reads = Throttle(lambda: self.settings.read_bytes_per_s)
         self.writes = Throttle(lambda: self.settings.write_bytes_per_s)
         self.transfers = Throttle(lambda: self.settings.transfer_bytes_per_s)
+        self.reconstruction_reads = Throttle(lambda: self.settings.reconstruction_read_bytes_per_s)
+        self.reconstruction_writes = Throttle(
+            lambda: self.settings.reconstruction_write_bytes_per_s
+        )
         self._lock = threading.Lock()
         self._moves = 0
 

@@ -9,14 +9,17 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 
 from hdfsd.base.errors import HdfsdError, RemoteFault
-from hdfsd.base.ids import Address
+from hdfsd.base.ids import Address, Block
+from hdfsd.base.tokens import Token
 from hdfsd.config.settings.all import DataNodeSettings
-from hdfsd.config.settings.data_port import DataPortSecurity
+from hdfsd.config.settings.data_port import DataPortSecurity, ErasureSettings
 from hdfsd.datanode.replicas.activity import Activity
 from hdfsd.datanode.replicas.latency_watch import LatencyWatch
 from hdfsd.datanode.transfer.limits import Limits
 from hdfsd.datanode.transfer.stream import ReplicaStream
 from hdfsd.security.tokens.block_keys import DataNodeKeys
+from hdfsd.security.tokens.block_tokens import AccessMode
+from hdfsd.security.tokens.encoding import to_proto
 from hdfsd.transfer.handshake import credentials_for
 from hdfsd.transfer.stream import PER_NODE_MS, OnSocket
 from hdfsd.wire.checksum import ChunkChecksum
@@ -25,6 +28,8 @@ from hdfsd.wire.packets import CONGESTED, NOT_SLOW, PACKET_BYTES_MAX, SLOW, UNCO
 
 OPERATION_ERRORS = (HdfsdError, OSError)
 """Errors that an operation may raise without a defect in the code."""
+TOKEN_USER = "datanode"
+"""The user in the tokens that DataNodes sign. Only logs show it."""
 _CORES = os.cpu_count() or 1
 
 
@@ -54,6 +59,7 @@ class TransferSettings:
     syncs_behind: bool = False
     drops_written_pages: bool = False
     drops_read_pages: bool = False
+    erasure: ErasureSettings = field(default_factory=ErasureSettings)
 
     @classmethod
     def of(cls, settings: DataNodeSettings) -> TransferSettings:
@@ -74,6 +80,7 @@ class TransferSettings:
             syncs_behind=settings.syncs_behind,
             drops_written_pages=settings.drops_written_pages,
             drops_read_pages=settings.drops_read_pages,
+            erasure=settings.erasure,
         )
 
     def extended(self, timeout_ms: int, nodes: int) -> int:
@@ -97,6 +104,8 @@ class Peers:
     limits: Limits = field(default_factory=Limits)
     is_slow: Callable[[], bool] = bool
     """Whether a NameNode counts this DataNode among the slow ones."""
+    report_corrupt: Callable[[Block, hdfs.DatanodeInfoProto], None] = lambda block, node: None
+    """Tells the NameNodes that another DataNode has sent a corrupt replica."""
 
     def signals(self) -> int:
         """Returns the signals for acknowledgements. Hadoop's clients pause for a congested node,
@@ -124,6 +133,26 @@ class Peers:
             return None
         return self.watch.timer_to(targets[0].id)
 
+    def token(
+        self,
+        block: Block,
+        mode: AccessMode,
+        storage_types: Sequence[int] = (),
+        storage_ids: Sequence[str] = (),
+    ) -> security.TokenProto:
+        """Signs a token for a request of this DataNode. It is empty in a cluster without tokens."""
+        if not self.keys.required:
+            return to_proto(Token(b"", b""))
+        signed = self.keys.signer().token(
+            TOKEN_USER,
+            block.block_id,
+            mode,
+            now_ms=wall_ms(),
+            storage_types=storage_types,
+            storage_ids=storage_ids,
+        )
+        return to_proto(signed)
+
     def connect(
         self,
         target: hdfs.DatanodeInfoProto,
@@ -131,13 +160,15 @@ class Peers:
         on_socket: OnSocket | None = None,
         *,
         token: security.TokenProto | None = None,
+        timeout_ms: int | None = None,
     ) -> ReplicaStream:
         """Connects to the data port of another DataNode, the first of a pipeline of `nodes` nodes.
         `token` is that of the request which follows. `on_socket` and the errors are those of
-        ReplicaStream.connect."""
+        ReplicaStream.connect. `timeout_ms` replaces the usual limit for the peer's silence."""
         host = target.id.hostName if self.settings.use_hostname else target.id.ipAddr
         settings = self.settings
-        timeout_ms = settings.extended(settings.timeout_ms, nodes)
+        if timeout_ms is None:
+            timeout_ms = settings.extended(settings.timeout_ms, nodes)
         address = Address(host, target.id.xferPort)
         key = None
         if settings.security.encrypts:

@@ -33,6 +33,7 @@ from hdfsd.datanode.namenodes.messages import extended_block_of
 from hdfsd.datanode.replicas.dataset import Copier
 from hdfsd.datanode.transfer.admission import Admission
 from hdfsd.datanode.transfer.authentication import authenticate, refuse
+from hdfsd.datanode.transfer.block_checksums import group_checksum, replica_checksum
 from hdfsd.datanode.transfer.block_copy import BlockCopy
 from hdfsd.datanode.transfer.block_move import BlockMove
 from hdfsd.datanode.transfer.block_write import BlockWrite
@@ -54,7 +55,6 @@ from hdfsd.datanode.transfer.stream import ReplicaStream
 from hdfsd.datanode.volumes.store import ReplicaSnapshot, Store
 from hdfsd.rpc.connection_budget import CONNECTIONS
 from hdfsd.transfer import handshake
-from hdfsd.wire.checksum import block_md5
 from hdfsd.wire.messages import data_transfer, hdfs
 from hdfsd.wire.packets import (
     OP_PREFIX_BYTES,
@@ -84,6 +84,7 @@ OPERATIONS: Mapping[int, str] = {
     Op.READ_BLOCK: "ReadBlockOp",
     Op.WRITE_BLOCK: "WriteBlockOp",
     Op.BLOCK_CHECKSUM: "BlockChecksumOp",
+    Op.BLOCK_GROUP_CHECKSUM: "BlockChecksumOp",
     Op.TRANSFER_BLOCK: "TransferBlockOp",
     Op.COPY_BLOCK: "CopyBlockOp",
     Op.REPLACE_BLOCK: "ReplaceBlockOp",
@@ -354,12 +355,7 @@ class Xceiver:
 
     def _unsupported(self, op: int) -> bool:
         name = Op(op).name if op in tuple(Op) else f"operation {op}"
-        reason = refusal(name)
-        if op != Op.BLOCK_GROUP_CHECKSUM:
-            raise PeerError(reason)
-        self._stream.send(delimited(op_reply(Status.ERROR_UNSUPPORTED, reason)))
-        self._stream.discard_until_closed()
-        return False
+        raise PeerError(refusal(name))
 
     # -- short-circuit reads
 
@@ -436,9 +432,9 @@ class Xceiver:
             time.sleep(READ_WAIT_MS / 1000)
         return self._store.open_for_read(block)
 
-    def _reply_error(self, reason: str) -> bool:
+    def _reply_error(self, reason: str, status: int = Status.ERROR) -> bool:
         log.info("%s: %s", self._stream.peer, reason)
-        self._stream.send(delimited(op_reply(Status.ERROR, reason)))
+        self._stream.send(delimited(op_reply(status, reason)))
         self._stream.discard_until_closed()
         return False
 
@@ -450,13 +446,27 @@ class Xceiver:
         try:
             snapshot = self._snapshot(block, 0)
             try:
-                answer = _block_checksum_of(snapshot, block.num_bytes, options.blockChecksumType)
+                answer = replica_checksum(snapshot, block.num_bytes, options)
             finally:
                 snapshot.files.close()
         except (*OPERATION_ERRORS, ValueError) as error:
             return self._reply_error(
                 f"opBlockChecksum {block} received exception {reason_of(error)}"
             )
+        return self._reply_checksum(answer)
+
+    def _group_checksum(self, request: data_transfer.OpBlockGroupChecksumProto) -> bool:
+        try:
+            answer = group_checksum(self._peers, request, self._stream.check_interrupted)
+        except (*OPERATION_ERRORS, ValueError) as error:
+            group = extended_block_of(request.header.block)
+            return self._reply_error(
+                f"opBlockGroupChecksum {group} received exception {reason_of(error)}",
+                Status.ERROR_ACCESS_TOKEN if isinstance(error, InvalidToken) else Status.ERROR,
+            )
+        return self._reply_checksum(answer)
+
+    def _reply_checksum(self, answer: data_transfer.OpBlockChecksumResponseProto) -> bool:
         reply = op_reply(Status.SUCCESS)
         reply.checksumResponse.CopyFrom(answer)
         self._stream.send(delimited(reply))
@@ -506,37 +516,8 @@ _HANDLERS: Mapping[int, Callable[[Xceiver, Any], bool]] = {
     Op.WRITE_BLOCK: Xceiver._write_block,
     Op.REQUEST_SHORT_CIRCUIT_FDS: Xceiver._pass_descriptors,
     Op.BLOCK_CHECKSUM: Xceiver._block_checksum,
+    Op.BLOCK_GROUP_CHECKSUM: Xceiver._group_checksum,
     Op.TRANSFER_BLOCK: Xceiver._transfer_block,
     Op.COPY_BLOCK: Xceiver._copy_block,
     Op.REPLACE_BLOCK: Xceiver._replace_block,
 }
-
-
-def _block_checksum_of(
-    snapshot: ReplicaSnapshot, wanted: int, kind: int
-) -> data_transfer.OpBlockChecksumResponseProto:
-    """Returns the checksum of the first `wanted` bytes, or of the whole replica if it has no
-    more."""
-    files, checksum = snapshot.files, snapshot.files.checksum
-    length = snapshot.replica.visible
-    if 0 < wanted < length:
-        length = wanted
-    whole = checksum.chunk_start(length)
-    crcs = files.crcs(0, whole)
-    if whole < length:
-        chunk = min(checksum.bytes_per_checksum, snapshot.replica.on_disk - whole)
-        crcs += checksum.crcs(files.read(whole, chunk)[: length - whole])
-    composite = kind == hdfs.BlockChecksumTypeProto.COMPOSITE_CRC
-    digest = checksum.composite(crcs, length).to_bytes(4, "big") if composite else block_md5(crcs)
-    answer = data_transfer.OpBlockChecksumResponseProto(
-        bytesPerCrc=checksum.bytes_per_checksum,
-        crcPerBlock=len(crcs) // checksum.crc_bytes if checksum.crc_bytes else 0,
-        blockChecksum=digest,
-        crcType=int(checksum.kind),  # type: ignore[arg-type]
-    )
-    answer.blockChecksumOptions.blockChecksumType = (
-        hdfs.BlockChecksumTypeProto.COMPOSITE_CRC
-        if composite
-        else hdfs.BlockChecksumTypeProto.MD5CRC
-    )
-    return answer

@@ -21,7 +21,7 @@ from hdfsd.web.metrics.interval_means import IntervalMeans
 
 SECOND_MS = 1_000
 TIMED = (
-    *OPERATIONS.values(),
+    *dict.fromkeys(OPERATIONS.values()),
     *CALLS.values(),
     LIFELINES,
     "RamDiskBlocksEvictionWindowMs",
@@ -41,6 +41,17 @@ COUNTED = (
     "WritesFromRemoteClient",
     "RemoteBytesRead",
     "RemoteBytesWritten",
+    "EcReconstructionTasks",
+    "EcFailedReconstructionTasks",
+    "EcInvalidReconstructionTasks",
+    "EcDecodingTimeNanos",
+    "EcReconstructionBytesRead",
+    "EcReconstructionRemoteBytesRead",
+    "EcReconstructionBytesWritten",
+    "EcReconstructionReadTimeMillis",
+    "EcReconstructionDecodingTimeMillis",
+    "EcReconstructionValidateTimeMillis",
+    "EcReconstructionWriteTimeMillis",
     "RamDiskBlocksWrite",
     "RamDiskBlocksWriteFallback",
     "RamDiskBytesWrite",
@@ -58,6 +69,12 @@ METRICS: Mapping[str, tuple[str, str]] = {
     "BlocksReplicated": ("blocks_replicated", "Blocks copied to other DataNodes"),
     "BlocksRemoved": ("blocks_removed", "Replicas that a NameNode had deleted"),
     "BlocksGetLocalPathInfo": ("short_circuit_opens", "Replicas passed to local clients"),
+    "EcReconstructionTasks": ("reconstructions", "Reconstructions of units that have ended"),
+    "EcFailedReconstructionTasks": ("reconstructions_failed", "Reconstructions that have failed"),
+    "EcInvalidReconstructionTasks": (
+        "reconstructions_invalid",
+        "Reconstructions that have failed because the units of their group do not agree",
+    ),
 }
 
 

@@ -393,6 +393,21 @@ def test_corrupt_replicas_are_reported() -> None:
     play(act)
 
 
+def test_a_corrupt_replica_of_another_datanode_is_reported_once() -> None:
+    async def act(scene: Scene) -> None:
+        holder = (
+            block_command(datanode.BlockCommandProto.TRANSFER, 1).blkCmd.targets[0].datanodes[0]
+        )
+        scene.two.failures["bad"] = [StandbyError("WRITE is not supported in state standby")]
+        scene.nameservice.remote_replica_corrupt(BLOCK, holder)
+        for node in (scene.one, scene.two):
+            await scene.wait_for_beats(node, 3)
+            assert node.names().count("bad") == 1
+            assert list(node.last("bad").blocks[0].locs) == [holder]
+
+    play(act)
+
+
 def test_a_refused_report_of_a_corrupt_replica_does_not_block_later_reports() -> None:
     async def act(scene: Scene) -> None:
         await scene.one.wait(lambda: "report" in scene.one.names())

@@ -6,7 +6,13 @@ import pytest
 
 from hdfsd.base.errors import IOFault
 from hdfsd.base.ids import GenStamp
-from hdfsd.datanode.replicas.recovery import BlockRecoveryDecision, ReplicaRecoveryInfo, decide
+from hdfsd.datanode.replicas.recovery import (
+    BlockRecoveryDecision,
+    ReplicaRecoveryInfo,
+    decide,
+    decide_striped,
+)
+from hdfsd.erasure.layout import Layout
 from hdfsd.wire.replica_state import ReplicaState
 
 S = ReplicaState
@@ -98,3 +104,41 @@ def test_all_small_histories_keep_what_was_acknowledged() -> None:
             found = decision(replicas(*rows))
             assert found.length >= acked
             assert all(rows[node][1] >= found.length for node in found.nodes)
+
+
+def striped(
+    lengths: list[int], state: ReplicaState = S.RBW, indices: str = "01234", silent: str = ""
+) -> tuple[tuple[int, ...], int]:
+    found = decide_striped(
+        Layout("rs", 3, 2, 10),
+        list(map(int, indices)),
+        replicas(*((state, length) for length in lengths)),
+        silent=list(map(int, silent)),
+        gen_stamp=GS,
+    )
+    return found.nodes, found.length
+
+
+def test_a_group_keeps_the_whole_stripes_of_k_units() -> None:
+    assert striped([30, 25, 20, 20, 19]) == ((0, 1, 2, 3), 60)
+    assert striped([30, 0, 9, 35, 31]) == ((0, 3, 4), 90)
+    assert striped([30] * 5, S.FINALIZED) == ((0, 1, 2, 3, 4), 90)
+    assert striped([10, 10, 9, 0, 0]) == striped([10, 5, 0, 0, 0]) == ((), 0)
+
+
+def test_the_longer_copy_of_a_unit_counts() -> None:
+    assert striped([30, 10, 30, 20, 30], indices="00112") == ((0, 2, 4), 90)
+
+
+def test_the_parity_of_a_closed_partial_stripe_does_not_lengthen_the_group() -> None:
+    assert striped([30, 25, 20, 30, 30], S.FINALIZED) == ((0, 1, 2, 3, 4), 60)
+    assert striped([10, 0, 0, 10, 10], S.FINALIZED) == ((), 0)
+    assert striped([30, 30, 0, 30, 30], S.FINALIZED) == ((0, 1, 3, 4), 90)
+
+
+def test_a_group_that_may_have_a_stripe_is_not_deleted() -> None:
+    with pytest.raises(IOFault, match="3 units are needed"):
+        striped([10, 10], silent="2")
+    with pytest.raises(IOFault, match="3 units are needed"):
+        striped([10, 10], indices="01")
+    assert striped([10, 9], silent="2") == ((), 0)

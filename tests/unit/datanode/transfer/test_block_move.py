@@ -122,6 +122,16 @@ def test_a_slow_move_reports_progress_counts_as_running_and_follows_a_new_bandwi
     assert outcome(moving).status == Status.SUCCESS
 
 
+def test_a_unit_of_a_block_group_is_moved_copied_and_found_after_a_restart(lab: Any) -> None:
+    nodes, unit = [lab.start() for _ in range(3)], lab.block(-(2**63) + 19, size=len(DATA))
+    lab.write(nodes[:1], unit, DATA)
+    assert outcome(replies(lab, nodes[0], nodes[1], unit)).status == Status.SUCCESS
+    nodes[1].server.copy(unit, [nodes[2].target], [hdfs.DISK], [""])
+    nodes[2].listener.wait_for(BlockStatus.RECEIVED, unit.block_id)
+    assert nodes[2].files(f"current/finalized/subdir0/subdir0/blk_{unit.block_id}")
+    assert lab.read(lab.restart(nodes[2]), unit, 0, len(DATA)).data == DATA
+
+
 def test_a_move_whose_source_dies_leaves_nothing(lab: Any) -> None:
     source, target = with_block(lab), lab.start()
     source.balance_rate = 1

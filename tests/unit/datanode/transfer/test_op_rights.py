@@ -19,6 +19,7 @@ from tests.support.fakes.token_cluster import TokenCluster
 NEEDED = {
     Op.READ_BLOCK: AccessMode.READ,
     Op.BLOCK_CHECKSUM: AccessMode.READ,
+    Op.BLOCK_GROUP_CHECKSUM: AccessMode.READ,
     Op.REQUEST_SHORT_CIRCUIT_FDS: AccessMode.READ,
     Op.WRITE_BLOCK: AccessMode.WRITE,
     Op.TRANSFER_BLOCK: AccessMode.COPY,
@@ -42,6 +43,13 @@ def request_for(cluster: TokenCluster, op: Op, token: security.TokenProto) -> An
     checksum = data_transfer.ChecksumProto(type=hdfs.CHECKSUM_CRC32C, bytesPerChecksum=512)
     fields: dict[Op, dict[str, Any]] = {
         Op.READ_BLOCK: {"offset": 0, "len": 7},
+        Op.BLOCK_GROUP_CHECKSUM: {
+            "datanodes": hdfs.DatanodeInfosProto(datanodes=[cluster.nodes[0].target]),
+            "blockTokens": [token],
+            "ecPolicy": hdfs.ErasureCodingPolicyProto(id=2),
+            "blockIndices": [0],
+            "requestedNumBytes": 7,
+        },
         Op.REQUEST_SHORT_CIRCUIT_FDS: {"maxVersion": 1},
         Op.TRANSFER_BLOCK: {"targets": [other], "targetStorageTypes": [hdfs.DISK]},
         Op.REPLACE_BLOCK: {"delHint": "", "source": other},

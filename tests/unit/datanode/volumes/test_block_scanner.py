@@ -23,7 +23,7 @@ from hdfsd.datanode.volumes.block_scanner import BlockScanner, ScanSettings
 from hdfsd.wire.packets import Status
 
 DATA = random.Random(5).randbytes(3000)
-IDS = (1073741825, 1073741826, 1073741827)
+IDS = (-9223372036854775791, 1073741826, 1073741827)
 HOUR_MS = 3_600_000
 Start = Callable[..., BlockScanner]
 

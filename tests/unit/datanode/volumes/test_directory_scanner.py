@@ -17,7 +17,7 @@ from hdfsd.datanode.volumes.directory_scanner import DirectoryScanner
 from hdfsd.wire.packets import Status
 
 DATA = random.Random(4).randbytes(3000)
-FIRST, SECOND = 1073741825, 1073741826
+FIRST, SECOND = -9223372036854775791, 1073741826
 
 
 @pytest.fixture
