@@ -52,6 +52,8 @@ class StripedCluster(TokenCluster):
         self.layout, self.block_size = layout, block_cells * layout.cell_bytes
         self.groups: list[Group] = []
         self.reported: list[tuple[int, int]] = []
+        self.unreported: set[int] = set()
+        """The units of the open group that a NameNode has not heard of since a failover."""
         self.updates: list[pb.UpdatePipelineRequestProto] = []
         self.calls.clear()
         self.heal()
@@ -133,7 +135,8 @@ class StripedCluster(TokenCluster):
             case "abandonBlock":
                 assert self.groups.pop().block.blockId == request.b.blockId
             case "updateBlockForPipeline":
-                located = self._located(self.groups[-1], AccessMode.WRITE)
+                with self.without(*self.unreported):
+                    located = self._located(self.groups[-1], AccessMode.WRITE)
                 located.b.generationStamp = self._stamp = self._stamp + 1
                 del located.locs[:]
                 return pb.UpdateBlockForPipelineResponseProto(block=located)

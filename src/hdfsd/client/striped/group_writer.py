@@ -14,7 +14,7 @@ from hdfsd.client.block_writer import BlockCalls, NameNode, WritableFile
 from hdfsd.client.datanodes import DataNodes, name_of
 from hdfsd.client.pipeline import PipelineFailed
 from hdfsd.client.striped.unit_writer import UnitWriter
-from hdfsd.client.striped.units import token_of_unit, units_of
+from hdfsd.client.striped.units import renewed_token, units_of
 from hdfsd.client.striped.write_rules import acknowledged_bytes, refusal, warning
 from hdfsd.wire.checksum import BytesLike
 from hdfsd.wire.messages import hdfs
@@ -189,7 +189,7 @@ class GroupWriter:
         stamp = new.b.generationStamp
 
         def reopen(writer: UnitWriter) -> None:
-            writer.reopen(stamp, token_of_unit(new, new.blockIndices.find(writer.unit.index)))
+            writer.reopen(stamp, renewed_token(new, writer.unit))
 
         # The suspect comes first: if it fails again, the others need yet another stamp.
         writers = sorted(self._writers.values(), key=lambda writer: writer is not suspect)

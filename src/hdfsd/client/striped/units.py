@@ -48,7 +48,7 @@ def units_of(layout: Layout, group: hdfs.LocatedBlockProto) -> list[Unit]:
             locs=[group.locs[at]],
             storageIDs=group.storageIDs[at : at + 1],
             storageTypes=group.storageTypes[at : at + 1],
-            blockToken=token_of_unit(group, at),
+            blockToken=_token_at(group, at),
         )
         block.b.blockId += index
         block.b.numBytes = layout.unit_bytes(group.b.numBytes, index)
@@ -56,8 +56,15 @@ def units_of(layout: Layout, group: hdfs.LocatedBlockProto) -> list[Unit]:
     return units
 
 
-def token_of_unit(group: hdfs.LocatedBlockProto, position: int) -> security.TokenProto:
+def renewed_token(group: hdfs.LocatedBlockProto, unit: Unit) -> security.TokenProto:
+    """Returns a unit's token from a reply of updateBlockForPipeline, or else its old one. After a
+    failover, the NameNode names only the units that their DataNodes have reported to it."""
+    position = group.blockIndices.find(unit.index)
+    return unit.block.blockToken if position < 0 else _token_at(group, position)
+
+
+def _token_at(group: hdfs.LocatedBlockProto, position: int) -> security.TokenProto:
     """Returns the token at a position of `blockIndices`. A cluster without block tokens may send
     only the group's empty one."""
     tokens = group.blockTokens
-    return tokens[position] if 0 <= position < len(tokens) else group.blockToken
+    return tokens[position] if position < len(tokens) else group.blockToken

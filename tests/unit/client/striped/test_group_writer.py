@@ -4,6 +4,7 @@ every stored unit."""
 from __future__ import annotations
 
 import random
+import tracemalloc
 
 import pytest
 
@@ -95,6 +96,31 @@ def test_a_broken_connection_costs_no_unit(striped: StripedCluster) -> None:
         writer.write(DATA[STRIPE:GROUP])
     assert striped.check_units(DATA[:GROUP]) == [WHOLE]
     assert len(striped.updates) == 1
+
+
+def test_units_that_a_new_active_does_not_know_keep_their_tokens(striped: StripedCluster) -> None:
+    relay = striped.relay(1)
+    with striped.writer(striped.client(**SMALL_PACKETS)) as writer:
+        writer.write(DATA[:STRIPE])
+        striped.unreported = {2, 3, 4}
+        relay.kill()
+        writer.write(DATA[STRIPE:GROUP])
+    assert striped.check_units(DATA[:GROUP]) == [[0, 2, 3, 4]]
+
+
+def test_memory_does_not_grow_with_the_group(striped: StripedCluster) -> None:
+    striped.begin(Layout("rs", 3, 2, 64 << 10), block_cells=128)
+    striped.write(b"This loads the coder.")
+    striped.begin(striped.layout, block_cells=128)
+    tracemalloc.start()
+    try:
+        with striped.writer(striped.client(packets_in_flight_max=8)) as writer:
+            for _ in range(24):
+                writer.write(bytes(1 << 20))
+        assert tracemalloc.get_traced_memory()[1] < 12 << 20, "this includes the DataNodes"
+    finally:
+        tracemalloc.stop()
+    assert [group.block.numBytes for group in striped.groups] == [24 << 20]
 
 
 def test_a_silent_datanode_is_given_up_after_one_time_out(

@@ -6,7 +6,7 @@ import pytest
 
 from hdfsd.base.errors import PeerError
 from hdfsd.client.datanodes import name_of
-from hdfsd.client.striped.units import token_of_unit, units_of
+from hdfsd.client.striped.units import renewed_token, units_of
 from hdfsd.erasure.layout import Layout
 from hdfsd.wire.integers import uint64
 from hdfsd.wire.messages import hdfs
@@ -47,11 +47,13 @@ def test_indices_are_unsorted_and_may_repeat() -> None:
 def test_a_unit_without_a_token_gets_that_of_the_group() -> None:
     group = group_with(0)
     group.blockToken.identifier = b"group"
-    assert [token_of_unit(group, at).identifier for at in (-1, 0, 1)] == [
-        b"group",
-        b"token0",
-        b"group",
-    ]
+    del group.blockTokens[:]
+    assert units_of(LAYOUT, group)[0].block.blockToken.identifier == b"group"
+
+
+def test_a_unit_keeps_its_token_unless_it_gets_a_new_one() -> None:
+    units, new = units_of(LAYOUT, group_with(0, 1, 2)), group_with(2)
+    assert [renewed_token(new, unit).identifier for unit in units[1:]] == [b"token1", b"token0"]
 
 
 def test_indices_that_do_not_fit_are_refused() -> None:
