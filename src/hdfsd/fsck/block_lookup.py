@@ -28,18 +28,21 @@ class BlockLookup:
         self._maintenance = maintenance
 
     def text(self, name: str) -> str:
-        """Returns the lines about a block, given its name as the user typed it."""
+        """Returns the lines about a block, given its name as the user typed it. The name of a
+        unit stands for its whole group."""
         if "blk_" not in name:
             return f"Incorrect blockId format: {name}\n"
         match = _BLOCK.fullmatch(name)
-        row = self._blocks.row(int(match[1])) if match is not None else NO_ROW
+        row = self._blocks.replica_row(int(match[1])) if match is not None else NO_ROW
+        row = row if row == NO_ROW else self._blocks.owner(row)
         path = None if row == NO_ROW else last_path(self._ns, self._blocks.inode_id(row))
         if path is None:
             return f"\nBlock {name} does not exist\n"
         places = [
             f"Block replica on datanode/rack: {storage.node.host}{storage.node.location}"
-            f" is {self._state_of(row, storage)}\n"
-            for storage in reversed(self._blocks.holders(row))
+            f" is {self._state_of(part, storage)}\n"
+            for part in reversed(self._blocks.parts(row))
+            for storage in reversed(self._blocks.holders(part))
         ]
         return "".join([f"\nBlock Id: {name}\n", *self._numbers(row, path), *places])
 
@@ -56,6 +59,8 @@ class BlockLookup:
             yield f"No. of entering maintenance Replica: {states.entering_maintenance}\n"
             yield f"No. of in maintenance Replica: {states.in_maintenance}\n"
         yield f"No. of corrupted Replica: {states.corrupt}\n"
+        if states.units is not None:
+            yield f"No. of redundant Replica: {states.redundant}\n"
 
     def _state_of(self, row: int, storage: Storage) -> str:
         mark = self._blocks.corrupt_mark(row, storage)

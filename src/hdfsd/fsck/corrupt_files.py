@@ -27,9 +27,10 @@ class CorruptBlock(NamedTuple):
     block_id: BlockId
     replication: int
     path: str
+    ec_policy: str = ""
 
     def __str__(self) -> str:
-        return f"blk_{self.block_id}\t{self.replication}\t{self.path}"
+        return f"blk_{self.block_id}\t{self.ec_policy or self.replication}\t{self.path}"
 
 
 class Page(NamedTuple):
@@ -81,7 +82,9 @@ def _find(ns: Namespace, manager: BlockManager, block_id: BlockId) -> CorruptBlo
     path = None if row == NO_ROW else last_path(ns, manager.blocks.inode_id(row))
     if path is None:
         return None
-    return CorruptBlock(block_id, manager.blocks.replication(row), path)
+    layout = manager.blocks.layout(row)
+    policy = "" if layout is None else layout.name
+    return CorruptBlock(block_id, manager.blocks.replication(row), path, policy)
 
 
 def _number(cookie: str | None) -> int:

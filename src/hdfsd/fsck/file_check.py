@@ -17,11 +17,13 @@ from hdfsd.fsck.replicas import Replicas, ReplicaStates, storage_type_name
 from hdfsd.fsck.storage_summary import StorageSummary
 from hdfsd.fsck.totals import Totals
 from hdfsd.fsck.tree_walk import Found
+from hdfsd.namespace.state.attributes import striping
+from hdfsd.namespace.state.storage_policy import STRIPING_POLICY_IDS
 from hdfsd.namespace.state.tree import Namespace
 
 STEP_WORK = 2_000
 """The amount of work between two pauses, in units of roughly one microsecond."""
-FILE_WORK, QUICK_BLOCK_WORK, BLOCK_WORK = 5, 2, 25
+FILE_WORK, QUICK_BLOCK_WORK, BLOCK_WORK, UNIT_WORK = 5, 2, 25, 10
 LEVELS_PER_WORK = 8
 BLOCKS_IN_FILE_MAX = STEP_WORK // QUICK_BLOCK_WORK
 """A file with more blocks than this is checked in steps."""
@@ -32,6 +34,8 @@ FILES_PER_DOT = 100
 class _Findings:
     """The findings about the blocks of one file."""
 
+    totals: Totals
+    """The sums of the file's kind: replicated or erasure-coded."""
     missing: int = 0
     missing_size: int = 0
     corrupt: int = 0
@@ -43,8 +47,8 @@ class _Findings:
 
 
 class FileCheck:
-    """The check of single files. It adds its findings to `totals`, and the lines about them to
-    `text`."""
+    """The check of single files. It adds its findings to `totals` or `striped_totals`, and the
+    lines about them to `text`."""
 
     def __init__(
         self,
@@ -63,6 +67,7 @@ class FileCheck:
         self._minimum = manager.settings.replication_min
         self._shows_blocks = options.files and options.blocks
         self.totals = Totals()
+        self.striped_totals = Totals()
         self.storage = StorageSummary() if options.storage_policies else None
         self.text: list[str] = []
         self.work = 0
@@ -82,8 +87,8 @@ class FileCheck:
         if self._options.files or self.storage is not None or row in ns.open_files:
             return False
         block_ids, size = ns.blocks.tail(row, 0)
-        replication = ns.layouts[ns.layout_of[row]].replication
-        if replication < self._minimum or len(block_ids) > BLOCKS_IN_FILE_MAX:
+        replication, _, _, ec_policy_id = ns.layouts[ns.layout_of[row]]
+        if ec_policy_id or replication < self._minimum or len(block_ids) > BLOCKS_IN_FILE_MAX:
             return False
         for block_id in block_ids:
             if not self._replicas.are_sound(self._blocks.row(block_id), replication):
@@ -103,7 +108,8 @@ class FileCheck:
     def run(self, found: Found) -> Generator[None, None, None]:
         """Checks a file in steps."""
         self.is_damaged = False
-        ns, totals, options = self._ns, self.totals, self._options
+        ns, options, layout = self._ns, self._options, striping(self._ns, found.row)
+        totals = self.totals if layout is None else self.striped_totals
         size, blocks = ns.blocks.length(found.row), ns.blocks.of(found.row)
         is_open = not found.in_snapshot and found.row in ns.open_files
         written = self._written_block(blocks)
@@ -119,17 +125,20 @@ class FileCheck:
         totals.blocks += len(blocks)
         replication = ns.layouts[ns.layout_of[found.row]].replication
         if is_open or options.files:
+            kind = f"replicated: replication={replication}"
+            if layout is not None:
+                kind = f"erasure-coded: policy={layout.name}"
             self.text.append(
-                f"{self.path_of(found)} {size} bytes, replicated: replication={replication},"
+                f"{self.path_of(found)} {size} bytes, {kind},"
                 f" {len(blocks)} block(s){', OPENFORWRITE' if is_open else ''}: "
             )
         elif totals.files % FILES_PER_DOT == 0:
             self.text.append(".")
-        findings = _Findings()
+        findings = _Findings(totals)
         for block in blocks:
             if block is not written:
                 self._check(found, block, replication, findings)
-            self.work += BLOCK_WORK
+            self.work += BLOCK_WORK if layout is None else UNIT_WORK * layout.units
             if self.work >= STEP_WORK:
                 yield
         if written is not None and self._shows_blocks:
@@ -149,29 +158,32 @@ class FileCheck:
         if row == NO_ROW:
             return  # The file was deleted during a pause.
         states = self._replicas.states(row)
-        self._count(states, replication)
+        if states.units is not None:
+            replication = self._blocks.replication(row)
+        self._count(states, replication, findings.totals)
         self._judge(found, row, states, replication, findings)
 
-    def _count(self, states: ReplicaStates, replication: int) -> None:
-        totals = self.totals
+    def _count(self, states: ReplicaStates, replication: int, totals: Totals) -> None:
+        minimum = self._minimum if states.units is None else states.needed
         totals.expected_replicas += replication
         totals.decommissioned += states.decommissioned
         totals.decommissioning += states.decommissioning
         totals.entering_maintenance += states.entering_maintenance
         totals.in_maintenance += states.in_maintenance
         totals.replicas += states.readable
-        totals.below_minimum += states.readable < self._minimum
-        totals.minimum += states.readable >= self._minimum
+        totals.below_minimum += states.available < minimum
+        totals.minimum += states.available >= minimum
         totals.over_replicated += states.live > replication
 
     def _judge(
         self, found: Found, row: int, states: ReplicaStates, replication: int, findings: _Findings
     ) -> None:
         """Writes a line for each thing that is wrong with a block."""
-        block, totals, text = self._blocks.block(row), self.totals, self.text
+        block, totals, text = self._blocks.block(row), findings.totals, self.text
+        is_striped = states.units is not None
         name = f"{self._pool}:{block}"
         storages, is_corrupt = self._replicas.readable_at(row)
-        is_missing = states.readable == 0 and not is_corrupt
+        is_missing = states.is_lost and not is_corrupt
         if is_corrupt:
             findings.corrupt += 1
             findings.corrupt_size += block.num_bytes
@@ -180,13 +192,13 @@ class FileCheck:
         elif is_missing:
             findings.missing += 1
             findings.missing_size += block.num_bytes
-        if 0 < states.readable < replication:
-            totals.missing_replicas += replication - states.readable
+        if not states.is_lost and states.available < replication:
+            totals.missing_replicas += replication - states.available
             totals.under_replicated += 1
             findings.under_replicated += 1
             start = "" if self._options.files else f"\n{self.path_of(found)}: "
             text.append(f"{start} Under replicated {name}. {self._shortage(states, replication)}\n")
-        error = self._replicas.rack_error(storages, replication)
+        error = self._replicas.rack_error(storages, replication, striped=is_striped)
         if error is not None:
             start = "" if self._options.files else f"{self.path_of(found)}: "
             if start and not findings.under_replicated:
@@ -194,14 +206,14 @@ class FileCheck:
             text.append(f"{start} Replica placement policy is violated for {name}. {error}\n")
             findings.misplaced.append(block.block_id)
         if self.storage is not None:
-            policy_id = found.policy_id or self._ns.limits.default_policy_id
+            applies = not is_striped or found.policy_id in STRIPING_POLICY_IDS
+            policy_id = (found.policy_id if applies else 0) or self._ns.limits.default_policy_id
             self.storage.add(map(storage_type_name, storages), policy_id)
         if self._shows_blocks:
-            shown = " MISSING!" if is_missing else f" Live_repl={states.live}"
-            places = "" if is_missing else self._replicas.describe(row, self._options)
-            findings.lines.append(
-                f"{len(findings.lines)}. {name} len={block.num_bytes}{shown}{places}\n"
-            )
+            shown = " MISSING!" if is_missing else ""
+            if is_striped or not is_missing:
+                shown += f" Live_repl={states.live}{self._replicas.describe(row, self._options)}"
+            findings.lines.append(f"{len(findings.lines)}. {name} len={block.num_bytes}{shown}\n")
 
     def _shortage(self, states: ReplicaStates, replication: int) -> str:
         maintenance = "."
@@ -230,7 +242,7 @@ class FileCheck:
     # ---- the whole file
 
     def _conclude(self, found: Found, findings: _Findings) -> None:
-        totals, text, shows_files = self.totals, self.text, self._options.files
+        totals, text, shows_files = findings.totals, self.text, self._options.files
         totals.missing_blocks += findings.missing
         totals.missing_size += findings.missing_size
         totals.corrupt_blocks += findings.corrupt

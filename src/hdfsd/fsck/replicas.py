@@ -27,7 +27,7 @@ _IN_MAINTENANCE = {
 
 @dataclass(slots=True)
 class ReplicaStates:
-    """How many replicas of a block are in which state."""
+    """How many replicas of a block, or units of a block group, are in which state."""
 
     live: int = 0
     decommissioned: int = 0
@@ -39,6 +39,34 @@ class ReplicaStates:
     stale: int = 0
     """The replicas on storages that have not sent a full report since the last failover. They are
     counted in the fields above too."""
+    redundant: int = 0
+    """The further live copies of units. As in Hadoop, a unit counts only once as live or as
+    decommissioning."""
+    needed: int = 1
+    """The number of replicas or different units that a reader needs."""
+    units: int | None = None
+    """The number of different units with a readable copy; None for a replicated block."""
+
+    @property
+    def available(self) -> int:
+        """Returns `readable` without the copies of a unit that another one makes useless."""
+        return self.readable if self.units is None else self.units
+
+    @property
+    def is_lost(self) -> bool:
+        return self.available < self.needed
+
+    def add_unit(self, unit: ReplicaStates) -> None:
+        self.units = (self.units or 0) + (unit.readable > 0)
+        self.live += unit.live > 0
+        self.redundant += max(0, unit.live - 1)
+        self.decommissioning += unit.decommissioning > 0 and not unit.live
+        self.decommissioned += unit.decommissioned
+        self.entering_maintenance += unit.entering_maintenance
+        self.in_maintenance += unit.in_maintenance
+        self.corrupt += unit.corrupt
+        self.excess += unit.excess
+        self.stale += unit.stale
 
     @property
     def readable(self) -> int:
@@ -64,6 +92,7 @@ class Replicas:
         self.live_nodes = len(live)
         self.racks = len(set(live))
         self._policy = manager.settings.placement
+        self._ec_policy = manager.settings.ec_placement
         self._rack_count = manager.datanodes.index.rack_count
         self._has_rules = self._rack_count > 1 or self._policy.upgrade_domains > 0
 
@@ -72,6 +101,11 @@ class Replicas:
     def states(self, row: int) -> ReplicaStates:
         """Returns the numbers of replicas by state."""
         states = ReplicaStates()
+        if (layout := self._blocks.layout(row)) is not None:
+            states.needed, states.units = layout.used_data_units(self._blocks.length(row)), 0
+            for unit in filter(self._blocks.length, self._blocks.unit_rows(row)):
+                states.add_unit(self.states(unit))
+            return states
         excess = self._redundancy.excess_storages(self._blocks.block_id(row))
         for storage in self._blocks.holders(row):
             if storage.failed or storage.read_only:
@@ -107,16 +141,20 @@ class Replicas:
     # ---- places
 
     def readable_at(self, row: int) -> tuple[list[Storage], bool]:
-        """Returns the storages where clients can read a block, and whether all of its replicas are
-        corrupt. In that case the corrupt replicas are returned."""
-        holders = self._blocks.holders(row)
-        marks = self._blocks.corrupt.get(row, ())
-        corrupt = 0 < len(marks) == len(holders)
+        """Returns the storages where clients can read a block, and whether it is corrupt: all of
+        its replicas are, or a group is lost and some of its units are. In that case the corrupt
+        replicas are returned too."""
+        blocks = self._blocks
+        if blocks.layout(row) is None:
+            corrupt = 0 < len(blocks.corrupt.get(row, ())) == len(blocks.holders(row))
+        else:
+            corrupt = any(map(blocks.corrupt.get, blocks.parts(row))) and self.states(row).is_lost
         found = [
             storage
-            for storage in holders
+            for part in blocks.parts(row)
+            for storage in blocks.holders(part)
             if not storage.failed
-            and (corrupt or storage.index not in marks)
+            and (corrupt or not blocks.is_corrupt(part, storage))
             and (storage.node.in_service or storage.node.admin_state != _States.IN_MAINTENANCE)
         ]
         return found, corrupt
@@ -124,16 +162,16 @@ class Replicas:
     def expected_at(self, row: int) -> list[Storage]:
         """Returns the storages that a block is being written to, or those that hold a complete
         block."""
-        construction = self._blocks.open.get(row)
-        if construction is None:
-            return self._blocks.holders(row)
-        return [replica.storage for replica in construction.replicas]
+        blocks = self._blocks
+        return [storage for part in blocks.parts(row) for storage in blocks.expected(part)]
 
-    def rack_error(self, storages: Sequence[Storage], replication: int) -> str | None:
+    def rack_error(
+        self, storages: Sequence[Storage], replication: int, *, striped: bool = False
+    ) -> str | None:
         """Returns an error text if the replicas are in too few racks or upgrade domains, and
         otherwise None."""
-        nodes = [storage.node for storage in storages]
-        return violation(self._policy, nodes, replication, self._rack_count)
+        nodes, policy = [s.node for s in storages], self._ec_policy if striped else self._policy
+        return violation(policy, nodes, replication, self._rack_count)
 
     # ---- texts
 
@@ -142,7 +180,14 @@ class Replicas:
         request no locations."""
         if not options.shows_replicas:
             return ""
-        shown = [self._describe(row, storage, options) for storage in self.expected_at(row)]
+        blocks = self._blocks
+        names_units = blocks.layout(row) is not None and blocks.is_complete(row)
+        shown = [
+            (f"blk_{blocks.block_id(part)}:" if names_units else "")
+            + self._describe(part, storage, options)
+            for part in blocks.parts(row)
+            for storage in blocks.expected(part)
+        ]
         return f"  [{', '.join(shown)}]"
 
     def _describe(self, row: int, storage: Storage, options: FsckOptions) -> str:

@@ -15,7 +15,7 @@ from hdfsd.fsck.corrupt_files import lines_with_snapshots, list_corrupt_blocks
 from hdfsd.fsck.file_check import FILE_WORK, STEP_WORK, FileCheck
 from hdfsd.fsck.options import SHOW_PROGRESS, FsckOptions
 from hdfsd.fsck.replicas import Replicas
-from hdfsd.fsck.totals import Totals, erasure_coded_summary, replicated_summary
+from hdfsd.fsck.totals import erasure_coded_summary, replicated_summary
 from hdfsd.fsck.tree_walk import ENTERED, Found, TreeWalk
 from hdfsd.namespace.checks.permission import Principal, check_superuser
 from hdfsd.namespace.query.status import file_status
@@ -153,7 +153,8 @@ class Report:
                 take_break()
 
     def _count_inodes(self) -> int:
-        return self._directories + self._symlinks + self._check.totals.files
+        files = self._check.totals.files + self._check.striped_totals.files
+        return self._directories + self._symlinks + files
 
     def _note(self, found: Found) -> None:
         if found.kind == ENTERED:
@@ -167,7 +168,8 @@ class Report:
 
     def _summarise(self) -> None:
         totals, settings = self._check.totals, self._manager.settings
-        healthy = totals.is_healthy
+        striped = self._check.striped_totals
+        healthy = totals.is_healthy and striped.is_healthy
         replicated = replicated_summary(
             totals,
             default_replication=settings.default_replication,
@@ -180,7 +182,7 @@ class Report:
             f" Total dirs:\t\t\t{self._directories}\n"
             f" Total symlinks:\t\t{self._symlinks}\n"
             f"\nReplicated Blocks:\n{replicated}\n"
-            f"\nErasure Coded Block Groups:\n{erasure_coded_summary(Totals())}\n"
+            f"\nErasure Coded Block Groups:\n{erasure_coded_summary(striped)}\n"
         )
         if self._check.storage is not None:
             self._text.append(self._check.storage.text())

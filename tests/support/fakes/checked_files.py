@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from hdfsd.base.ids import Block
+from hdfsd.erasure.layout import Layout
 from hdfsd.fsck.options import FsckOptions
 from hdfsd.fsck.report import Report
 from hdfsd.namespace.checks.permission import Principal
@@ -35,10 +36,16 @@ class CheckedFiles:
         self.ask("mkdirs", c.MkdirsRequestProto(src=path, masked=permission, createParent=True))
 
     def add(
-        self, path: str, *lengths: int, on: tuple[str, ...] = ("a", "b"), close: bool = True
+        self,
+        path: str,
+        *lengths: int,
+        on: tuple[str, ...] = ("a", "b"),
+        close: bool = True,
+        layout: Layout | None = None,
     ) -> list[Block]:
         """A file whose blocks should have two replicas and are `on` these nodes. One that stays
-        open has no replicas of its last block."""
+        open has no replicas of its last block. With the `layout` of an enabled policy, the nodes
+        have the units in the order of their indices."""
         self.ask(
             "create",
             c.CreateRequestProto(
@@ -48,7 +55,8 @@ class CheckedFiles:
                 createFlag=1,
                 createParent=True,
                 replication=2,
-                blockSize=100,
+                blockSize=100 if layout is None else layout.cell_bytes,
+                ecPolicyName=layout and layout.name,
             ),
         )
         blocks: list[Block] = []
@@ -57,8 +65,13 @@ class CheckedFiles:
             if blocks:
                 request.previous.CopyFrom(extended(blocks[-1]))
             blocks.append(block_of(self.ask("add_block", request).block, length))
-            if close or index < len(lengths) - 1:
+            if not close and index == len(lengths) - 1:
+                break
+            if layout is None:
                 self.rig.received(blocks[-1], *on)
+            else:
+                for unit in layout.stored_indices(length):
+                    self.rig.received(layout.unit(blocks[-1], unit), on[unit])
         if close:
             complete = c.CompleteRequestProto(src=path, clientName="c1")
             if blocks:
@@ -69,9 +82,10 @@ class CheckedFiles:
     def lose(self, block: Block, *nodes: str) -> None:
         """Removes replicas, as if these nodes had reported that they are gone."""
         row = self.blocks.blocks.row(block.block_id)
-        for storage in self.blocks.blocks.holders(row):
-            if storage.node.host in nodes:
-                self.blocks.blocks.remove_replica(row, storage)
+        for part in self.blocks.blocks.parts(row):
+            for storage in self.blocks.blocks.holders(part):
+                if storage.node.host in nodes:
+                    self.blocks.blocks.remove_replica(part, storage)
         self.blocks.redundancy.evaluate(row)
 
     def corrupt(self, block: Block, *nodes: str) -> None:

@@ -46,6 +46,7 @@ from hdfsd.sim.ports.http import SimHttpClient, SimHttpServer
 from hdfsd.sim.ports.network import SimNetwork
 from hdfsd.sim.ports.randomness import SimDice
 from hdfsd.sim.ports.world import SimWorld
+from hdfsd.wire.integers import int64, uint64
 from hdfsd.wire.messages import acl, client_namenode, datanode, hdfs
 from hdfsd.wire.services import CLIENT_PROTOCOL, JOURNAL_PROTOCOL, PROTOCOLS
 from tests.support.child_ids import child_ids
@@ -272,7 +273,7 @@ class HandlerRig:
                             blocks=[
                                 datanode.ReceivedDeletedBlockInfoProto(
                                     block=hdfs.BlockProto(
-                                        blockId=block.block_id,
+                                        blockId=uint64(block.block_id),
                                         genStamp=block.gen_stamp,
                                         numBytes=block.num_bytes,
                                     ),
@@ -320,13 +321,13 @@ def new_context(chosen: NameNodeSettings, state: NameNodeState, clock: Any) -> H
 def block_of(located: hdfs.LocatedBlockProto, num_bytes: int | None = None) -> Block:
     b = located.b
     length = b.numBytes if num_bytes is None else num_bytes
-    return Block(BlockId(b.blockId), length, GenStamp(b.generationStamp))
+    return Block(BlockId(int64(b.blockId)), length, GenStamp(b.generationStamp))
 
 
 def extended(block: Block, pool: str = POOL) -> hdfs.ExtendedBlockProto:
     return hdfs.ExtendedBlockProto(
         poolId=pool,
-        blockId=block.block_id,
+        blockId=uint64(block.block_id),
         generationStamp=block.gen_stamp,
         numBytes=block.num_bytes,
     )

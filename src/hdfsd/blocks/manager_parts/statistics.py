@@ -26,6 +26,7 @@ class BlockCounts(NamedTuple):
 
     total: int
     low_redundancy: int
+    """The number of those that need a repair. As in Hadoop, missing ones are left out."""
     corrupt: int
     """The number of those that have a corrupt replica."""
     missing: int
@@ -70,7 +71,7 @@ class ClusterStatistics:
         groups, reconciler = self._redundancy.groups, self._reconciler
         return BlockCounts(
             total=len(self._blocks.layouts),
-            low_redundancy=groups.queued_count,
+            low_redundancy=groups.queued_count - len(groups.queues[Urgency.LOST]),
             corrupt=self._blocks.corrupt_group_count,
             missing=len(groups.queues[Urgency.LOST]),
             highest_priority=len(groups.queues[Urgency.HIGHEST]),
@@ -80,9 +81,10 @@ class ClusterStatistics:
 
     def replicated(self) -> BlockCounts:
         striped, redundancy = self.striped(), self._redundancy
+        repairable = redundancy.low_redundancy_count - redundancy.missing_count
         return BlockCounts(
             total=len(self._blocks) - striped.total,
-            low_redundancy=redundancy.low_redundancy_count - striped.low_redundancy,
+            low_redundancy=repairable - striped.low_redundancy,
             corrupt=self._blocks.corrupt_count - striped.corrupt,
             missing=redundancy.missing_count - striped.missing,
             highest_priority=redundancy.highest_priority_count,
