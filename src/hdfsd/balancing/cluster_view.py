@@ -1,7 +1,6 @@
 """Core. The DataNodes, storage groups and blocks of a cluster, as a tool that moves them sees them.
 
-A storage group is all storage of one type on one DataNode. Sources: Hadoop's Dispatcher and
-StripedBlockUtil.
+A storage group is all storage of one type on one DataNode. Source: Hadoop's Dispatcher.
 """
 
 from __future__ import annotations
@@ -9,6 +8,9 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 
+from hdfsd.base.errors import PeerError
+from hdfsd.base.ids import Block, BlockId, GenStamp
+from hdfsd.erasure.layout import Layout, layout_of
 from hdfsd.wire.integers import int64
 from hdfsd.wire.messages import client_namenode, hdfs, hdfs_server
 
@@ -97,21 +99,6 @@ class Move:
         )
 
 
-@dataclass(frozen=True, slots=True)
-class Striping:
-    """The layout of a block with erasure coding, and the number of the unit at each location."""
-
-    indices: bytes
-    data_units: int
-    cell_bytes: int
-
-    def unit_bytes(self, block_bytes: int, index: int) -> int:
-        """Returns the size of a unit. A parity unit is as long as the first data unit."""
-        stripes, rest = divmod(block_bytes, self.cell_bytes * self.data_units)
-        before = index * self.cell_bytes if index < self.data_units else 0
-        return stripes * self.cell_bytes + min(max(0, rest - before), self.cell_bytes)
-
-
 class ClusterView:
     """The storage groups of the live DataNodes that are in service."""
 
@@ -140,55 +127,37 @@ class ClusterView:
 
     def listed_block(self, listed: hdfs_server.BlockWithLocationsProto) -> LocatedBlock:
         """Converts an entry of the reply to getBlocks."""
-        striping = None
+        block, layout = listed.block, None
         if listed.indices:
-            striping = Striping(listed.indices, listed.dataBlockNum, listed.cellSize)
+            # The entry names neither the codec nor the parity, on which no length depends.
+            layout = Layout("", listed.dataBlockNum, 0, listed.cellSize)
+        whole = Block(BlockId(int64(block.blockId)), block.numBytes, GenStamp(block.genStamp))
         places = list(zip(listed.datanodeUuids, listed.storageTypes))
-        block = listed.block
-        return self._block(block.blockId, block.genStamp, block.numBytes, places, striping)
+        return self._block(whole, places, layout, listed.indices)
 
     def file_block(
         self, located: hdfs.LocatedBlockProto, coding: hdfs.ErasureCodingPolicyProto | None
     ) -> LocatedBlock:
         """Converts a block of a file, whose erasure coding is `coding`."""
-        striping = None
-        if coding is not None:
-            units, cell_bytes = _layout_of(coding)
-            striping = Striping(located.blockIndices, units, cell_bytes)
-        uuids = (node.id.datanodeUuid for node in located.locs)
-        places = list(zip(uuids, located.storageTypes))
-        block = located.b
-        return self._block(block.blockId, block.generationStamp, block.numBytes, places, striping)
+        block, layout = located.b, None if coding is None else layout_of(coding)
+        stamp = GenStamp(block.generationStamp)
+        whole = Block(BlockId(int64(block.blockId)), block.numBytes, stamp)
+        places = list(zip((node.id.datanodeUuid for node in located.locs), located.storageTypes))
+        return self._block(whole, places, layout, located.blockIndices)
 
     def _block(
-        self,
-        unsigned_id: int,
-        gen_stamp: int,
-        size_bytes: int,
-        places: Sequence[GroupId],
-        striping: Striping | None,
+        self, whole: Block, places: Sequence[GroupId], layout: Layout | None, indices: bytes
     ) -> LocatedBlock:
-        block_id, replicas = int64(unsigned_id), []
-        for position, place in enumerate(places):
-            if (group := self.groups.get(place)) is None:
-                continue
-            if striping is None:
-                replicas.append(Replica(group, block_id, size_bytes))
-            else:
-                index = striping.indices[position]
-                unit_bytes = striping.unit_bytes(size_bytes, index)
-                replicas.append(Replica(group, block_id + index, unit_bytes))
-        return LocatedBlock(block_id, gen_stamp, tuple(replicas), striping is not None)
-
-
-_BUILT_IN_DATA_UNITS = {1: 6, 2: 3, 3: 6, 4: 2, 5: 10}
-"""The number of data units of each built-in coding, by its id (SystemErasureCodingPolicies)."""
-_BUILT_IN_CELL_BYTES = 1 << 20
-
-
-def _layout_of(coding: hdfs.ErasureCodingPolicyProto) -> tuple[int, int]:
-    """Returns the number of data units and the size of a cell. Hadoop sends only the id of a
-    built-in coding."""
-    if coding.HasField("schema"):
-        return coding.schema.dataUnits, coding.cellSize
-    return _BUILT_IN_DATA_UNITS[coding.id], _BUILT_IN_CELL_BYTES
+        """Pairs each place with its unit before places are left out, so that no index shifts to
+        another DataNode (HDFS-16333)."""
+        parts = [whole] * len(places)
+        if layout is not None:
+            if len(indices) != len(places):
+                raise PeerError(f"{whole} has {len(places)} locations, but {len(indices)} indices")
+            parts = [layout.unit(whole, index) for index in indices]
+        replicas = tuple(
+            Replica(self.groups[place], part.block_id, part.num_bytes)
+            for place, part in zip(places, parts, strict=True)
+            if place in self.groups
+        )
+        return LocatedBlock(whole.block_id, whole.gen_stamp, replicas, layout is not None)

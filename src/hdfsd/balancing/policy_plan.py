@@ -10,17 +10,18 @@ from collections.abc import Collection, Iterable, Iterator, Sequence
 
 from hdfsd.balancing.cluster_view import Group, LocatedBlock, Move, Replica
 from hdfsd.balancing.schedule import Schedule
+from hdfsd.blocks.striped.spread import striped_policy
 from hdfsd.wire.storage_policies import MOVABLE_TYPES, BlockStoragePolicy, type_difference
 
 
 def wanted_types(
     policy: BlockStoragePolicy, replication: int, block: LocatedBlock
 ) -> Sequence[int]:
-    """Returns the storage types of a block's replicas. The units of a striped block follow only a
-    policy that has a single type, and otherwise stay where they are."""
+    """Returns the storage types of a block's replicas. The units of a striped block stay where they
+    are under a policy that does not apply to them."""
     if not block.is_striped:
         return policy.wanted_types(replication)
-    if len(set(policy.wanted_types(2))) > 1:
+    if striped_policy(policy) != policy:
         return [replica.group.storage_type for replica in block.replicas]
     return policy.wanted_types(len(block.replicas))
 
@@ -36,6 +37,10 @@ def misplaced(block: LocatedBlock, wanted: Sequence[int]) -> tuple[list[Replica]
         for replica, kind in zip(block.replicas, existing)
         if kind in unwanted and kind in MOVABLE_TYPES
     ]
+    if block.is_striped:
+        # The NameNode deletes the old copy of a unit that has been moved.
+        moved = {one.block_id for one in block.replicas if one.group.storage_type in wanted}
+        replicas = [replica for replica in replicas if replica.block_id not in moved]
     return (replicas, types) if replicas and types else ([], [])
 
 

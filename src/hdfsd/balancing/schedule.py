@@ -93,7 +93,9 @@ class Schedule:
     def allows(self, move: Move) -> bool:
         """Returns whether a move is safe, and its target has space for it."""
         has_space = move.replica.size_bytes <= move.target.remaining
-        return has_space and is_safe(move, self._settings.placement)
+        settings = self._settings
+        policy = settings.ec_placement if move.block.is_striped else settings.placement
+        return has_space and is_safe(move, policy)
 
     def add(self, move: Move) -> None:
         """Queues a move, and counts its bytes as moved until it fails."""

@@ -21,6 +21,7 @@ class MoveSettings:
     heartbeat_ms: int = setting("dfs.heartbeat.interval")
     redundancy_interval_ms: int = setting("dfs.namenode.redundancy.interval.seconds")
     placement: PlacementPolicy
+    ec_placement: PlacementPolicy
     moves_max: int
     moved_window_ms: int
     """The time for which a block that was moved stays where it is."""
@@ -43,6 +44,7 @@ class MoveSettings:
             raise conf.bad_value(threads_key, "at least 1")
         return cls(
             placement=PlacementPolicy.from_configuration(conf),
+            ec_placement=PlacementPolicy.from_configuration(conf, striped=True),
             moves_max=conf.value(threads_key),
             moved_window_ms=window_ms,
             **keyed_values(cls, conf),

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 from hdfsd.balancing.move_safety import is_safe
 from hdfsd.config.placement import PlacementPolicy
 from hdfsd.wire.messages import hdfs
@@ -21,3 +23,13 @@ def test_a_datanode_never_gets_a_second_replica() -> None:
     a, b = group("a"), group("b")
     assert not is_safe(move(1, a, group("b", kind=hdfs.SSD), b), POLICY)
     assert is_safe(move(1, a, group("a", kind=hdfs.SSD), b), POLICY)
+
+
+def test_the_fullest_rack_of_a_block_group_gets_no_further_unit() -> None:
+    first, *others = [group(f"n{n}", rack=f"/r{n // 2}") for n in range(5)]
+
+    def may_go_to(rack: str) -> bool:
+        planned = move(1, first, group("new", rack=rack), *others)
+        return is_safe(replace(planned, block=replace(planned.block, is_striped=True)), POLICY)
+
+    assert [may_go_to(f"/r{n}") for n in range(4)] == [True, False, True, True]

@@ -52,3 +52,11 @@ def test_striped_blocks_follow_only_policies_of_one_type() -> None:
     striped = replace(block(1, group("a"), group("b"), group("c")), is_striped=True)
     assert list(wanted_types(COLD, 1, striped)) == [ARCHIVE] * 3
     assert list(wanted_types(WARM, 1, striped)) == [DISK] * 3
+
+
+def test_a_unit_is_not_moved_again_while_its_old_copy_exists() -> None:
+    old, new, other = group("a"), group("b", kind=ARCHIVE), group("c")
+    units = (*block(1, old, new).replicas, *block(2, other).replicas)
+    striped = LocatedBlock(0, 1001, units, is_striped=True)
+    assert misplaced(striped, wanted_types(COLD, 1, striped)) == ([units[2]], [ARCHIVE])
+    assert not misplaced(striped, wanted_types(POLICY_BY_NAME["ALL_NVDIMM"], 1, striped))[0]

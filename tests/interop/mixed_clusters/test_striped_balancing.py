@@ -1,0 +1,108 @@
+"""Hadoop's balancer and mover and ours move units on our cluster, while a DataNode leaves it."""
+
+from __future__ import annotations
+
+import random
+import subprocess
+from pathlib import Path
+
+import pytest
+
+from hdfsd.testing import Cluster
+from tests.interop.hadoop import HADOOP, HDFSD, Hadoop
+from tests.interop.uneven_cluster import TOOLS, WITHOUT_METRICS
+from tests.support.real.commands import output_of, run_hdfsd
+from tests.support.real.mini_cluster import PATIENT
+from tests.support.real.processes import Processes
+from tests.support.real.small_volumes import BY_POOL, small_volumes
+from tests.support.real.units import check_units, located_blocks, stored_units
+from tests.support.waiting import PATIENCE_S, wait_for
+
+pytestmark = [pytest.mark.interop, pytest.mark.soak, pytest.mark.timeout(600)]
+
+SATISFIER = "org.apache.hadoop.hdfs.server.sps.ExternalStoragePolicySatisfier"
+UNIT_BYTES, GROUPS = 128 << 10, 12
+DATA = random.Random(1).randbytes(GROUPS * 3 * UNIT_BYTES - UNIT_BYTES // 2)
+SETTINGS = {
+    "dfs.blocksize": UNIT_BYTES,
+    "dfs.block.access.token.enable": True,
+    "dfs.storage.policy.satisfier.mode": "external",
+    "dfs.balancer.getBlocks.min-block-size": 1024,
+    # Hadoop's balancer computes amounts from the capacity of the whole disk.
+    "dfs.balancer.max-size-to-move": 2 * UNIT_BYTES,
+    "dfs.namenode.decommission.interval": "1s",
+}
+
+
+def said(cluster: Cluster, *words: str) -> str:
+    return output_of(run_hdfsd(*words, env=cluster.env))
+
+
+def wait_until_all_on(cluster: Cluster, storage_type: str) -> None:
+    """Waits until each unit has one copy, on this type of storage, and checks all of them."""
+    volumes = {
+        directory: kind
+        for node in cluster.datanodes[1:]
+        for directory, kind in zip(node.dirs, node.storage_types, strict=True)
+    }
+    wanted = [directory for directory, kind in volumes.items() if kind == storage_type]
+    located = located_blocks(cluster, "/data")
+
+    def is_settled() -> bool:
+        groups = list(stored_units(located, volumes))
+        is_whole = all(list(map(len, units.values())) == [1] * 5 for units in groups)
+        return is_whole and groups == list(stored_units(located, wanted))
+
+    wait_for(f"one copy of each unit on {storage_type}", is_settled)
+    check_units(cluster, "/data", DATA)
+    for group in located_blocks(cluster, "/data").blocks:
+        assert len({node.id.datanodeUuid for node in group.locs}) == len(group.locs)
+
+
+@pytest.mark.parametrize("tools", [HADOOP, HDFSD])
+def test_units_are_moved(hadoop: Hadoop, processes: Processes, tmp_path: Path, tools: str) -> None:
+    def run(name: str, *words: str) -> str:
+        if tools == HDFSD:
+            return said(cluster, name, *words)
+        java, *rest = hadoop.command(cluster.conf_dir, TOOLS[name], *words)
+        command = [java, WITHOUT_METRICS, *rest]
+        return output_of(subprocess.run(command, capture_output=True, timeout=300, check=False))
+
+    excluded = tmp_path / "excluded"
+    excluded.touch()
+    settings = PATIENT | SETTINGS | small_volumes(tmp_path, 2 * GROUPS * UNIT_BYTES)
+    with Cluster(
+        directory=tmp_path / "cluster",
+        erasure_coding="RS-3-2-64k",
+        datanodes=7,
+        journalnodes=1,
+        storage_types=["DISK", "ARCHIVE"],
+        settings=settings | {"dfs.hosts.exclude": excluded},
+        timeout=PATIENCE_S,
+    ) as cluster:
+        leaving, *_, sixth, seventh = cluster.datanodes
+        with sixth.stop(), seventh.stop():
+            cluster.fs.pipe_file("/data", DATA)
+        cluster.wait_until_healthy()
+        wait_for("the usage", lambda: "Would move" in said(cluster, "balancer", *BY_POOL, "--plan"))
+        excluded.write_text(f"{cluster._control.address(leaving.id, 'data')}\n")
+        said(cluster, "dfsadmin", "-refreshNodes")
+
+        assert "The cluster is balanced." in run("balancer", *BY_POOL, "-threshold", "10")
+        wait_for("decommission", lambda: ": Decommissioned" in said(cluster, "dfsadmin", "-report"))
+        wait_until_all_on(cluster, "DISK")
+        holders = [node for group in range(GROUPS) for node in cluster.holders("/data", group)]
+        assert holders.count(sixth) + holders.count(seventh) > GROUPS
+
+        said(cluster, "storagepolicies", "-setStoragePolicy", "-path", "/data", "-policy", "COLD")
+        assert "Mover Successful" in run("mover", "-p", "/data")
+        wait_until_all_on(cluster, "ARCHIVE")
+
+        said(cluster, "storagepolicies", "-setStoragePolicy", "-path", "/data", "-policy", "HOT")
+        if tools == HDFSD:
+            processes.hdfsd("sps", "sps", env=cluster.env)
+        else:
+            hadoop.start("sps", cluster.conf_dir, SATISFIER)
+        said(cluster, "storagepolicies", "-satisfyStoragePolicy", "-path", "/data")
+        wait_until_all_on(cluster, "DISK")
+        assert cluster.fs.cat_file("/data") == DATA
