@@ -12,6 +12,7 @@ from __future__ import annotations
 
 from array import array
 from bisect import bisect_right
+from collections import Counter
 from collections.abc import Callable, Collection, Iterator, Sequence
 from dataclasses import dataclass, field
 from enum import Enum, IntEnum
@@ -196,6 +197,8 @@ class BlockMap:
         self._others: dict[int, int] = {}
         self.layouts: dict[int, Layout] = {}
         """The layout of each block group, by row."""
+        self.group_counts: Counter[Layout] = Counter()
+        """The number of block groups with each layout."""
         self._free_groups: dict[int, list[int]] = {}
         """The rows of removed groups, by the number of unit rows that follow them."""
         self._uncounted = 0
@@ -402,6 +405,7 @@ class BlockMap:
             self._uncounted += count
         self._uncounted -= 1
         self.layouts[row] = layout
+        self.group_counts[layout] += 1
         self._ids[row], self._inodes[row] = group.block_id, inode_id
         self._states[row] = BlockState.UNDER_CONSTRUCTION
         self._index(group.block_id, row)
@@ -435,6 +439,7 @@ class BlockMap:
         for unit in self.unit_rows(row):
             self._clear(unit)
         self._corrupt_unit_count -= len(self._corrupt_units.pop(row, ()))
+        self.group_counts[self.layouts[row]] -= 1
         self._free_groups.setdefault(self.layouts.pop(row).units, []).append(row)
         self._uncounted += 1
 

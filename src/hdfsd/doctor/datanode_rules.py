@@ -29,11 +29,13 @@ def _count(node: NameNode | None, key: str) -> int:
 
 def blocks_missing(cluster: Cluster) -> Iterator[Finding]:
     for service, leader in _leaders(cluster):
-        count = _count(leader, "MissingBlocks")
+        count, groups = _count(leader, "MissingBlocks"), _count(leader, "MissingECBlockGroups")
         if count:
+            lost = [f"{count - groups} blocks have no replica"] if count > groups else []
+            lost += [f"{groups} block groups have too few units"] if groups else []
             yield critical(
                 service.title,
-                f"{count} blocks have no replica: their files can't be read",
+                f"{', and '.join(lost)}: their files can't be read",
                 "start every DataNode that is down, and remount failed disks. `hdfsd fsck /"
                 " -list-corruptfileblocks` names the files; if no replica is left, restore them"
                 " from a backup",

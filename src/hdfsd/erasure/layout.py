@@ -7,6 +7,7 @@ StripedBlockUtil and SystemErasureCodingPolicies.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping
 from dataclasses import dataclass
 from types import MappingProxyType
@@ -17,6 +18,7 @@ from hdfsd.wire.messages import hdfs
 
 UNITS_MAX = 16
 """The number of block ids that each group takes."""
+_NAME = re.compile(r"([a-z][a-z-]*)-([0-9]{1,9})-([0-9]{1,9})(?:-([0-9]{1,6})k)?")
 
 
 def group_id(unit_id: int) -> BlockId:
@@ -95,3 +97,11 @@ def layout_of(policy: hdfs.ErasureCodingPolicyProto) -> Layout:
     if not (layout.stripe_bytes and layout.parity_units and layout.units <= UNITS_MAX):
         raise IllegalArgument(f"The erasure coding policy with id {policy.id} has no valid schema")
     return layout
+
+
+def parse_layout(name: str) -> Layout | None:
+    """Reads a name like `RS-6-3-1024k` in any letter case, or returns None. Without the last part,
+    cells have the size of the built-in policies."""
+    if (match := _NAME.fullmatch(name.strip().lower())) is None:
+        return None
+    return Layout(match[1], int(match[2]), int(match[3]), int(match[4] or 1024) * 1024)

@@ -7,10 +7,10 @@ from collections.abc import Sequence
 
 from hdfsd.base.errors import ConfigError
 from hdfsd.blocks.topology.racks import rack_of, require_one_depth
-from hdfsd.erasure.layout import UNITS_MAX, Layout
+from hdfsd.erasure.layout import UNITS_MAX, Layout, parse_layout
+from hdfsd.erasure.policies import CODERS
 
 VOLUME_TYPES = ("DISK", "SSD", "ARCHIVE", "RAM_DISK", "NVDIMM")
-_POLICY = re.compile(r"(rs|rs-legacy|xor)-([0-9]{1,9})-([0-9]{1,9})(?:-([0-9]{1,6})k)?")
 
 
 def racks_of(option: str | None, datanodes: int) -> list[str]:
@@ -57,13 +57,12 @@ def volume_types_of(options: Sequence[str], datanodes: int, volumes: int) -> lis
 def layout_named(policy: str) -> Layout:
     """Returns the layout of an erasure coding policy such as `RS-6-3-1024k`. The size of a cell may
     be left out. Raises ConfigError."""
-    match = _POLICY.fullmatch(policy.strip().lower())
-    if match is None:
+    layout = parse_layout(policy)
+    if layout is None or layout.codec not in CODERS:
         raise ConfigError(
             f"{policy!r} is not an erasure coding policy: write RS, RS-LEGACY or XOR, the numbers"
             " of data and parity units, and the size of a cell, as in RS-6-3-1024k"
         )
-    layout = Layout(match[1], int(match[2]), int(match[3]), int(match[4] or 1024) * 1024)
     if not (layout.stripe_bytes and layout.parity_units and layout.units <= UNITS_MAX):
         raise ConfigError(
             f"{policy}: no number of a policy may be 0, and it has at most {UNITS_MAX} units"

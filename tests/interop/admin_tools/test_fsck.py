@@ -5,6 +5,7 @@ All four runs of the transcript give the same output, apart from times, addresse
 
 from __future__ import annotations
 
+import json
 import os
 import re
 import shlex
@@ -13,8 +14,9 @@ from collections.abc import Callable, Iterator
 import pytest
 from hdfs_native import Client
 
+from tests.interop.admin_tools.bean_comparison import beans_at
 from tests.interop.clusters import BOTH_KINDS, MixedCluster
-from tests.interop.hadoop import HDFSD, HOST, NAMESERVICE, NewHadoop
+from tests.interop.hadoop import HDFSD, HOST, NAMESERVICE, Hadoop, NewHadoop
 from tests.interop.java_shell import SUPERUSER
 from tests.support.real.commands import run_hdfsd
 from tests.support.real.files import files_in
@@ -45,6 +47,15 @@ alice: /t/d
 alice: /
 alice: /t -list-corruptfileblocks
 alice: -blockId BLOCK
+"""
+STRIPED_TRANSCRIPT = """
+/
+/e -files -blocks -locations
+/e -files -blocks -racks -maintenance
+/e -files -blocks -replicaDetails -upgradedomains
+/e/few -storagepolicies -files
+/e -list-corruptfileblocks
+-blockId BLOCK
 """
 NORMAL_FORMS = (
     (re.compile(r"\w{3} \w{3} \d\d \d\d:\d\d:\d\d \w+ \d{4}"), "DATE"),
@@ -107,9 +118,11 @@ def _outcome(code: int, out: str, err: str) -> Outcome:
     return code & 255, out, err.partition("Usage: ")[0]
 
 
-def transcript(cluster: MixedCluster, by: By, block: str) -> dict[str, Outcome]:
+def transcript(
+    cluster: MixedCluster, by: By, block: str, lines: str = TRANSCRIPT
+) -> dict[str, Outcome]:
     found = {}
-    for line in TRANSCRIPT.strip().splitlines():
+    for line in lines.strip().splitlines():
         user, colon, rest = line.partition(": ")
         words = shlex.split((rest if colon else line).replace("BLOCK", block))
         found[line] = by(cluster, user if colon else SUPERUSER, words)
@@ -153,3 +166,64 @@ def test_the_remains_of_a_damaged_file_are_saved(cluster: MixedCluster) -> None:
     assert cluster.shell.must("dfs", "-cat", "/lost+found/t/lost/*") == "x" * 1024
     assert by_hdfsd(cluster, SUPERUSER, ["/t/lost", "-delete"])[0] == 1
     assert by_hdfsd(cluster, SUPERUSER, ["/t"])[0] == 0
+
+
+def figures_of_groups(cluster: MixedCluster, namenode: str) -> dict[str, object]:
+    """Returns what the beans, dfsadmin and a writer with too few DataNodes are told."""
+    beans, prefix = beans_at(cluster.ports[namenode]["http"]), "Hadoop:service=NameNode,name="
+    groups = dict(beans[f"{prefix}ECBlockGroupsState"])
+    groups.pop("UsedEcPolicies", None)
+    report = cluster.shell.must("dfsadmin", *cluster.only(namenode), "-report")
+    refusal = cluster.shell.run("dfs", "-put", "-", "/wide/f").err
+    return {
+        **groups,
+        "verdict": json.loads(beans[f"{prefix}NameNodeInfo"]["VerifyECWithTopologyResult"]),
+        "report": report[report.index("Replicated Blocks:") : report.index("-----")].splitlines(),
+        "refusal": re.findall("File .* could only be written .* running", refusal)[0],
+    }
+
+
+@pytest.mark.soak
+def test_the_same_words_about_block_groups(hadoop: Hadoop) -> None:
+    datanodes = dict.fromkeys(("dn0", "dn1", "dn2", "dn3", "dn4"), HDFSD)
+    keys = {"dfs.namenode.redundancy.interval.seconds": "1h", "dfs.blocksize": str(1 << 20)}
+    with MixedCluster(hadoop, BOTH_KINDS | datanodes, keys) as cluster:
+        cluster.create()
+        shell = cluster.shell
+        shell.must("dfs", "-mkdir", "/e", "/wide")
+        shell.must("ec", "-enablePolicy", "-policy", "RS-3-2-1024k")
+        shell.must("ec", "-setPolicy", "-path", "/e", "-policy", "RS-3-2-1024k")
+        shell.must("ec", "-setPolicy", "-path", "/wide", "-policy", "RS-6-3-1024k")
+        files = {"empty": (0, ""), "good": ((3 << 20) + 1, ""), "few": (3 << 20, "04")}
+        for name, (size, lost) in (files | {"lost": (3 << 20, "123")}).items():
+            shell.must("dfs", "-put", "-", f"/e/{name}", stdin=b"x" * size)
+            text = by_hadoop(cluster, SUPERUSER, [f"/e/{name}", "-files", "-blocks", "-racks"])[1]
+            units = re.findall(r"(blk_-\d+):", text)
+            for index in lost:
+                for file in files_in(cluster.root / "data", f"dn*/**/{units[int(index)]}*"):
+                    file.unlink()
+        cluster.kill(*datanodes)
+        for cached in files_in(cluster.root / "data", "dn*/**/replicas"):
+            cached.unlink()
+        cluster.start(*datanodes)
+
+        def when_reported(namenode: str) -> tuple[dict[str, Outcome], dict[str, object]]:
+            cluster.activate(namenode)
+            for name in datanodes:  # Replicas are stale from a failover until the next report.
+                shell.must("dfsadmin", "-triggerBlockReport", cluster.at(name))
+            words = ["-blockId", units[4]]
+            wait_for(
+                "reports", lambda: "stale Replica: 0" in by_hdfsd(cluster, SUPERUSER, words)[1]
+            )
+            lacking = ("MISSING BLOCK GROUPS:\t1", "Missing internal blocks:\t2 ")
+            wait_for(
+                "the losses are known",
+                lambda: all(part in by_hdfsd(cluster, SUPERUSER, ["/"])[1] for part in lacking),
+            )
+            said = transcript(cluster, by_hadoop, units[4], STRIPED_TRANSCRIPT)
+            return said, figures_of_groups(cluster, namenode)
+
+        expected, found = when_reported("nn1"), when_reported("nn2")
+        assert_equal(expected[0], found[0], "hdfsd")
+        for name, figure in expected[1].items():
+            assert found[1][name] == figure, name

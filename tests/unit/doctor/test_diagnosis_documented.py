@@ -34,6 +34,8 @@ METRICS: Mapping[str, str] = {
     '`hdfsd_namenode_blocks{state="under_replicated"}`': "blocks-under-replicated",
     '`hdfsd_namenode_blocks{state="corrupt"}`': "blocks-corrupt",
     '`hdfsd_namenode_datanodes{state="dead"}`, `{state="stale"}`': "datanode-dead datanode-stale",
+    '`hdfsd_namenode_block_groups{state="at_risk"}`': "blocks-under-replicated",
+    "`hdfsd_namenode_ec_policy_supported`": "too-few-datanodes-for-policy too-few-racks-for-policy",
     "`hdfsd_namenode_remaining_bytes`": "cluster-nearly-full",
     "`hdfsd_rpc_call_seconds_total` / `hdfsd_rpc_calls_total`": "event-loop-blocked",
     "`hdfsd_rpc_waiting_calls`, `hdfsd_rpc_unanswered_calls`": "event-loop-blocked",

@@ -69,6 +69,7 @@ def json_report(filesystems: FileSystems, words: Sequence[str]) -> object:
     blocks = ask(
         "getFsReplicatedBlockStats", client_namenode.GetFsReplicatedBlockStatsRequestProto()
     )
+    groups = ask("getFsECBlockGroupStats", client_namenode.GetFsECBlockGroupStatsRequestProto())
     known = list(REPORT.options)
     wanted = [word for word in known if word in words] or known
     return {
@@ -76,11 +77,14 @@ def json_report(filesystems: FileSystems, words: Sequence[str]) -> object:
         "capacity": stats.capacity,
         "used": stats.used,
         "remaining": stats.remaining,
-        "underReplicatedBlocks": blocks.low_redundancy,
-        "corruptBlocks": blocks.corrupt_blocks,
-        "missingBlocks": blocks.missing_blocks,
+        "underReplicatedBlocks": stats.under_replicated,
+        "corruptBlocks": blocks.corrupt_blocks + groups.corrupt_blocks,
+        "missingBlocks": blocks.missing_blocks + groups.missing_blocks,
         "missingBlocksWithReplicationOne": blocks.missing_repl_one_blocks,
-        "pendingDeletionBlocks": blocks.pending_deletion_blocks,
+        "pendingDeletionBlocks": blocks.pending_deletion_blocks + groups.pending_deletion_blocks,
+        "lowRedundancyBlockGroups": groups.low_redundancy,
+        "corruptBlockGroups": groups.corrupt_blocks,
+        "missingBlockGroups": groups.missing_blocks,
         "bytesInFuture": stats.blocks_in_future,
         "datanodes": {word[1:]: [_node_json(n) for n in _nodes(ask, word)[1]] for word in wanted},
     }

@@ -11,6 +11,7 @@ from hdfsd.namenode.state.allowed_calls import HAState
 from hdfsd.namenode.state.state import NameNodeState
 from hdfsd.ports.clock import Clock
 from hdfsd.web.metrics.monitoring import SteppedCollector
+from hdfsd.web.namenode import ec_policies
 
 PREFIX = "hdfsd_namenode"
 
@@ -54,8 +55,28 @@ class ClusterMetrics(SteppedCollector):
                 "missing": redundancy.missing_count,
                 "under_replicated": redundancy.low_redundancy_count,
                 "misplaced": redundancy.misplaced_count,
-                "corrupt": len(state.blocks.blocks.corrupt),
+                "corrupt": state.blocks.blocks.corrupt_count,
             },
+        )
+        groups = state.blocks.statistics.striped()
+        yield _by_label(
+            "block_groups",
+            "The erasure-coded ones among the blocks: all, with too few units to be read, lacking"
+            " units or misplaced, lost with the next unit, with a corrupt unit",
+            "state",
+            {
+                "all": groups.total,
+                "missing": groups.missing,
+                "low_redundancy": groups.low_redundancy,
+                "at_risk": groups.highest_priority,
+                "corrupt": groups.corrupt,
+            },
+        )
+        yield _by_label(
+            "ec_policy_supported",
+            "1 if there are enough DataNodes and racks for an erasure coding policy that is in use",
+            "policy",
+            {one: ec_policies.verdict(state, [one]).isSupported for one in ec_policies.used(state)},
         )
         leaving = {
             str(node): why.progress for node, why in state.blocks.decommission.leaving.items()

@@ -21,7 +21,7 @@ from hdfsd.ports.clock import Clock
 from hdfsd.ports.journal import JournalHealth
 from hdfsd.web.metrics.beans import VERSIONS, Attributes, Bean, Once, Work
 from hdfsd.web.metrics.common_beans import CommonBeans
-from hdfsd.web.namenode import datanode_lists, snapshot_lists
+from hdfsd.web.namenode import datanode_lists, ec_policies, snapshot_lists
 from hdfsd.web.namenode.checkpoint_metrics import CheckpointPages
 from hdfsd.web.namenode.edit_log_status import journal_rows
 from hdfsd.web.namenode.namesystem_beans import NAME, SYSTEM, NamesystemBeans
@@ -98,6 +98,7 @@ class NameNodeBeans:
         state, info = self._state, self._state.info
         found = yield from totals.get()
         space, redundancy = found.space, state.blocks.redundancy
+        groups = state.blocks.statistics.striped()
         nodes = yield from self._nodes()
         yield
         usage = datanode_lists.usage_text(found.usages)
@@ -128,7 +129,8 @@ class NameNodeBeans:
             "NumberOfMissingBlocks": redundancy.missing_count,
             "NumberOfMissingBlocksWithReplicationFactorOne": redundancy.missing_single_count,
             "HighestPriorityLowRedundancyReplicatedBlocks": redundancy.highest_priority_count,
-            "HighestPriorityLowRedundancyECBlocks": 0,
+            "HighestPriorityLowRedundancyECBlocks": groups.highest_priority,
+            "VerifyECWithTopologyResult": self._topology_verdict(),
             **nodes,
             "NodeUsage": _json({"nodeUsage": usage}),
             "DistinctVersionCount": len(found.versions),
@@ -147,6 +149,11 @@ class NameNodeBeans:
                 }
             ),
         }
+
+    def _topology_verdict(self) -> str:
+        result = ec_policies.verdict(self._state, ec_policies.enabled(self._state))
+        supported = str(result.isSupported).lower()
+        return _json({"isSupported": supported, "resultMessage": result.resultMessage})
 
     def _nodes(self) -> Generator[None, None, dict[str, str]]:
         """Returns the attributes that list the live, dead and leaving DataNodes."""

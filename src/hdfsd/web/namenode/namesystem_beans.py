@@ -1,7 +1,5 @@
 """Driver. The beans with the numbers of a file system, such as FSNamesystem, with Hadoop's
 attributes.
-
-hdfsd has no erasure coding yet, so its counts are 0.
 """
 
 from __future__ import annotations
@@ -10,12 +8,14 @@ import json
 from collections.abc import Sequence
 
 from hdfsd.blocks.datanode_totals import DataNodeTotals
+from hdfsd.blocks.manager_parts.statistics import BlockCounts
 from hdfsd.namenode.state.allowed_calls import HAState
 from hdfsd.namenode.state.state import NameNodeState
 from hdfsd.namespace.checks.zones import current_zones
 from hdfsd.ports.clock import Clock
 from hdfsd.rpc.policy import Counted
 from hdfsd.web.metrics.beans import Attributes, Bean, Once, Work
+from hdfsd.web.namenode import ec_policies
 from hdfsd.web.namenode.checkpoint_metrics import CheckpointPages
 from hdfsd.web.namenode.top_users import top_users
 from hdfsd.wire.messages import hdfs
@@ -24,14 +24,6 @@ NAME = "Hadoop:service=NameNode,name="
 SYSTEM = "org.apache.hadoop.hdfs.server.namenode.FSNamesystem"
 GIGABYTE = 1 << 30
 _States = hdfs.DatanodeInfoProto
-_STRIPED = {
-    "LowRedundancyECBlockGroups": 0,
-    "CorruptECBlockGroups": 0,
-    "MissingECBlockGroups": 0,
-    "BytesInFutureECBlockGroups": 0,
-    "PendingDeletionECBlocks": 0,
-    "TotalECBlockGroups": 0,
-}
 
 
 class NamesystemBeans:
@@ -52,7 +44,6 @@ class NamesystemBeans:
         self._deletes_from_wall_ms = clock.wall_ms() + deletes_from_ms - clock.now_ms()
 
     def __call__(self, totals: Once[DataNodeTotals]) -> list[Bean]:
-        striped = {"modelerType": SYSTEM, **_STRIPED, "EnabledEcPolicies": ""}
         return [
             Bean(
                 f"{NAME}FSNamesystem",
@@ -61,19 +52,19 @@ class NamesystemBeans:
                 counters=frozenset({"ExpiredHeartbeats"}),
             ),
             Bean(f"{NAME}FSNamesystemState", lambda: self._system_state(totals)),
-            Bean(f"{NAME}ReplicatedBlocksState", lambda: self._blocks_state(totals)),
-            Bean(f"{NAME}ECBlockGroupsState", lambda: striped),
+            Bean(f"{NAME}ReplicatedBlocksState", self._blocks_state),
+            Bean(f"{NAME}ECBlockGroupsState", self._groups_state),
             Bean(f"{NAME}BlockStats", lambda: _block_stats(totals)),
         ]
 
     def _system(self, totals: Once[DataNodeTotals]) -> Work:
         state, redundancy = self._state, self._state.blocks.redundancy
         found = yield from totals.get()
-        space, log = found.space, state.log
+        space, log, groups = found.space, state.log, state.blocks.statistics.striped()
         return {
             "modelerType": "FSNamesystem",
             "tag.Context": "dfs",
-            "tag.EnabledEcPolicies": "",
+            "tag.EnabledEcPolicies": ", ".join(ec_policies.enabled(state)),
             "tag.HAState": state.ha_state.value,
             **self._counts(found),
             "StaleDataNodes": found.stale,
@@ -85,7 +76,7 @@ class NamesystemBeans:
             "SnapshottableDirectories": len(state.namespace.snapshots.snapshottable()),
             "NumFilesUnderConstruction": len(state.namespace.leases),
             "NumActiveClients": state.namespace.leases.holder_count,
-            "CorruptBlocks": len(state.blocks.blocks.corrupt),
+            "CorruptBlocks": state.blocks.blocks.corrupt_count,
             "MissingBlocks": redundancy.missing_count,
             "MissingReplOneBlocks": redundancy.missing_single_count,
             "BadlyDistributedBlocks": redundancy.misplaced_count,
@@ -96,10 +87,10 @@ class NamesystemBeans:
             "NumTimedOutPendingReconstructions": redundancy.timed_out_count,
             "PendingDataNodeMessageCount": state.blocks.reconciler.queued_messages.count,
             "ExpiredHeartbeats": state.blocks.datanodes.expired_count,
-            **self._replicated_blocks(found),
-            **_STRIPED,
+            **self._replicated_blocks(),
+            **_block_groups(groups),
             "HighestPriorityLowRedundancyReplicatedBlocks": redundancy.highest_priority_count,
-            "HighestPriorityLowRedundancyECBlocks": 0,
+            "HighestPriorityLowRedundancyECBlocks": groups.highest_priority,
             "LastWrittenTransactionId": state.applied_txid,
             "TransactionsSinceLastLogRoll": (
                 log.last_txid - log.segment_first_txid + 1
@@ -166,21 +157,39 @@ class NamesystemBeans:
         follows = self._state.ha_state in (HAState.STANDBY, HAState.OBSERVER)
         return self._clock.now_ms() - self._state.replayed_ms if follows else 0
 
-    def _blocks_state(self, totals: Once[DataNodeTotals]) -> Work:
-        found = yield from totals.get()
-        return {"modelerType": SYSTEM, **self._replicated_blocks(found)}
+    def _blocks_state(self) -> Attributes:
+        return {"modelerType": SYSTEM, **self._replicated_blocks()}
 
-    def _replicated_blocks(self, found: DataNodeTotals) -> Attributes:
-        blocks, redundancy = self._state.blocks, self._state.blocks.redundancy
+    def _groups_state(self) -> Attributes:
         return {
-            "LowRedundancyReplicatedBlocks": redundancy.low_redundancy_count,
-            "CorruptReplicatedBlocks": len(blocks.blocks.corrupt),
-            "MissingReplicatedBlocks": redundancy.missing_count,
-            "MissingReplicationOneBlocks": redundancy.missing_single_count,
-            "BytesInFutureReplicatedBlocks": blocks.reconciler.bytes_in_future,
-            "PendingDeletionReplicatedBlocks": found.deletions,
-            "TotalReplicatedBlocks": self._state.namespace.blocks.total,
+            "modelerType": SYSTEM,
+            **_block_groups(self._state.blocks.statistics.striped()),
+            "EnabledEcPolicies": ", ".join(ec_policies.enabled(self._state)),
+            "UsedEcPolicies": ", ".join(ec_policies.used(self._state)),
         }
+
+    def _replicated_blocks(self) -> Attributes:
+        counts = self._state.blocks.statistics.replicated()
+        return {
+            "LowRedundancyReplicatedBlocks": counts.low_redundancy,
+            "CorruptReplicatedBlocks": counts.corrupt,
+            "MissingReplicatedBlocks": counts.missing,
+            "MissingReplicationOneBlocks": self._state.blocks.redundancy.missing_single_count,
+            "BytesInFutureReplicatedBlocks": counts.bytes_in_future,
+            "PendingDeletionReplicatedBlocks": counts.pending_deletion,
+            "TotalReplicatedBlocks": counts.total,
+        }
+
+
+def _block_groups(counts: BlockCounts) -> Attributes:
+    return {
+        "LowRedundancyECBlockGroups": counts.low_redundancy,
+        "CorruptECBlockGroups": counts.corrupt,
+        "MissingECBlockGroups": counts.missing,
+        "BytesInFutureECBlockGroups": counts.bytes_in_future,
+        "PendingDeletionECBlocks": counts.pending_deletion,
+        "TotalECBlockGroups": counts.total,
+    }
 
 
 def _by_state(found: DataNodeTotals) -> dict[str, int]:

@@ -50,7 +50,7 @@ function overview() {
     showOverview(found);
   };
   return Promise.all([showErrors(), showGraphs(), load(draw, `${NAMENODE}NameNodeInfo`, `${NAMENODE}FSNamesystem`,
-    `${NAMENODE}FSNamesystemState`, `${NAMENODE}BlockStats`, "hdfsd:service=NameNode,name=*", "java.lang:type=Memory")]);
+    `${NAMENODE}FSNamesystemState`, `${NAMENODE}ECBlockGroupsState`, `${NAMENODE}BlockStats`, "hdfsd:service=NameNode,name=*", "java.lang:type=Memory")]);
 }
 
 tabs({

@@ -87,7 +87,7 @@ function draw() {
     { title: "Owner", value: (row) => row.owner },
     { title: "Group", value: (row) => row.group },
     { title: "Permissions", value: (row) => rights(row) },
-    { title: "Replication", value: (row) => row.replication, cell: (row) => (row.type === "FILE" ? row.replication : "–"), number: true, minor: true },
+    { title: "Replication", value: (row) => row.replication, cell: (row) => row.ecPolicy ?? (row.type === "FILE" ? row.replication : "–"), number: true, minor: true },
   ], entries, { caption: false, key: (row) => row.pathSuffix, empty: error ? "This directory can't be read." : "This directory is empty." }),
   remaining > 0 && element("p", {}, `${remaining} more entries are not loaded. `, element("button", {
     class: "button", type: "button", onclick: () => more(listing).then(draw, explain),

@@ -52,6 +52,7 @@ export async function showDetails(path, changed) {
     facts(["Type", { FILE: "file", DIRECTORY: "directory", SYMLINK: "symbolic link" }[status.type]],
       ["Size", isFile && `${bytes(status.length)} (${count(status.length)} bytes)`],
       ["Block size", isFile && bytes(status.blockSize)],
+      ["Erasure coding", status.ecPolicy ?? false],
       ["Changed", time(status.modificationTime)], ["Read", isFile && time(status.accessTime)],
       ["Permissions", rights(status)], ["Owner", `${status.owner}:${status.group}`]),
     ...(isFile ? contents(path, status, run) : [summary(path, run)]),
@@ -68,7 +69,7 @@ export async function showDetails(path, changed) {
       await change("PUT", path, "SETOWNER", { owner: owner.value, group: group.value });
       await after();
     }),
-    isFile && form("", [field("Replication", "copies", status.replication, 4, { type: "number", min: 1, max: 512 })], "Set", async ({ copies }) => {
+    isFile && !status.ecPolicy && form("", [field("Replication", "copies", status.replication, 4, { type: "number", min: 1, max: 512 })], "Set", async ({ copies }) => {
       await change("PUT", path, "SETREPLICATION", { replication: copies.value });
       await after();
     }),
@@ -91,7 +92,7 @@ function contents(path, status, run) {
     const text = new TextDecoder().decode(found.subarray(begin), { stream: true });
     show(preview, element("pre", { tabindex: 0, "aria-label": title }, text));
   });
-  const where = run(async () => show(blocks, await blocksOf(path)));
+  const where = run(async () => show(blocks, await blocksOf(path, status.ecPolicyObj)));
   return [
     element("div", { class: "above actions" },
       element("a", { class: "button main", href: address(path, "OPEN"), download: path.slice(path.lastIndexOf("/") + 1) }, "Download"),
@@ -115,16 +116,23 @@ function summary(path, run) {
   return element("div", {}, element("p", {}, element("button", { class: "button", type: "button", onclick: sum }, "How much is in it?")), place);
 }
 
-async function blocksOf(path) {
+function holders({ block, locations, isCorrupt }, policy) {
+  const names = locations.map((node) => `${node.hostName}:${node.xferPort}`).join(", ");
+  if (!names) return "none: the block is missing";
+  const isLost = policy && (isCorrupt || locations.length < Math.min(policy.numDataUnits, Math.ceil(block.numBytes / policy.cellSize)));
+  return isLost ? `too few good units to read it: ${names}` : names;
+}
+
+async function blocksOf(path, policy) {
   // Block ids may have more digits than JavaScript's numbers can hold.
   const reply = await fetch(address(path, "GET_BLOCK_LOCATIONS"));
   const text = (await reply.text()).replace(/"blockId":(-?\d+)/g, '"blockId":"$1"');
   const found = JSON.parse(text);
   if (!reply.ok) throw new Error(found.RemoteException.message);
-  return table("Blocks", [
-    { title: "Block", value: (row) => `blk_${row.block.blockId}_${row.block.generationStamp}` },
+  return table(policy ? "Block groups" : "Blocks", [
+    { title: policy ? "Block group" : "Block", value: (row) => `blk_${row.block.blockId}_${row.block.generationStamp}` },
     { title: "From byte", value: (row) => row.startOffset, number: true },
     { title: "Size", value: (row) => row.block.numBytes, cell: (row) => bytes(row.block.numBytes), number: true },
-    { title: "DataNodes", value: (row) => row.locations.map((node) => `${node.hostName}:${node.xferPort}`).join(", ") || "none: the block is missing", long: true },
+    { title: "DataNodes", value: (row) => holders(row, policy), long: true },
   ], found.LocatedBlocks.locatedBlocks);
 }

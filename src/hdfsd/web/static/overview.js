@@ -8,7 +8,7 @@ const NEARLY_FULL = 0.9;
 const CONTENTS = { IMAGE_AND_EDITS: "images and edits", IMAGE: "images", EDITS: "edits" };
 
 export function showOverview(found) {
-  const { NameNodeInfo: info, NameNodeStatus: status, FSNamesystem: system } = found;
+  const { NameNodeInfo: info, NameNodeStatus: status, FSNamesystem: system, ECBlockGroupsState: groups } = found;
   const isActive = status.State === "active";
   show("summary", notices(info), element("div", { class: "tiles" }, tiles(system, isActive)), isActive && damagedFiles(info, system));
   show(
@@ -26,6 +26,7 @@ export function showOverview(found) {
       panel("NameNode", about(info, status, system)),
       panel("Process", process(info, found["java.lang:type=Memory"], found.EventLoop)),
     ),
+    Boolean(groups?.UsedEcPolicies) && panel("Erasure coding", blockGroups(groups, system, isActive)),
     panel("Journals", journals(info, found.Failover)),
     panel("Storage directories", directories(info)),
     panel("Storage types", storageTypes(found.BlockStats)),
@@ -71,7 +72,7 @@ function unexpectedlyDead(system) {
 }
 
 function damagedFiles(info, system) {
-  const rows = inner(info.CorruptFiles, []).map((line) => line.match(/^(\S+)\s(.*)$/s)).map(([, block, path]) => ({ block, path }));
+  const rows = inner(info.CorruptFiles, []).map((line) => line.match(/^(\S+)\s[^/]*(.*)$/s)).map(([, block, path]) => ({ block, path }));
   const directory = (path) => `/explorer.html#${encoded(path.replace(/\/[^/]*$/, "") || "/")}`;
   return system.MissingBlocks > 0 && element("details", { class: "panel", "data-key": "damaged" },
     element("summary", {}, `Files of the ${plural(system.MissingBlocks, "missing block")}`),
@@ -112,6 +113,18 @@ function objects(system, isActive) {
     ["Waiting for deletion", count(system.PendingDeletionBlocks)],
     ["Files being written", count(system.NumFilesUnderConstruction)],
     ["Snapshots", count(system.Snapshots)],
+  );
+}
+
+function blockGroups(groups, system, isActive) {
+  return facts(
+    ["Policies in use", groups.UsedEcPolicies],
+    ["Enabled policies", groups.EnabledEcPolicies || "none"],
+    ["Block groups", count(groups.TotalECBlockGroups)],
+    ["Low redundancy", isActive && flagged("warn", groups.LowRedundancyECBlockGroups)],
+    ["Without a spare unit", isActive && flagged("bad", system.HighestPriorityLowRedundancyECBlocks)],
+    ["Missing", isActive && flagged("bad", groups.MissingECBlockGroups)],
+    ["With a corrupt unit", isActive && flagged("warn", groups.CorruptECBlockGroups)],
   );
 }
 
