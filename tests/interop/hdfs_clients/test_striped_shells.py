@@ -308,3 +308,7 @@ def test_datanodes_die_during_our_write(cluster: Striping) -> None:
     assert sorted(located.blocks[0].blockIndices) == [0, 2, 4]
     check_stored_units(located, cluster.disks, data, missing=2)
     cluster.must_have(path, data)
+    # The NameNode has not noticed the dead DataNodes, so it offers them for the next file too.
+    cluster.put(HDFSD, path := f"{path}-later", 60_000)
+    check_stored_units(cluster.located(path), cluster.disks, DATA[:60_000], missing=2)
+    cluster.must_have(path, DATA[:60_000])

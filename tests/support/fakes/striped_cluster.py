@@ -54,6 +54,9 @@ class StripedCluster(TokenCluster):
         self.reported: list[tuple[int, int]] = []
         self.unreported: set[int] = set()
         """The units of the open group that a NameNode has not heard of since a failover."""
+        self.keeps_abandoned = False
+        """Whether addBlock returns an abandoned group again, as Hadoop's NameNode does."""
+        self._abandoned: Group | None = None
         self.updates: list[pb.UpdatePipelineRequestProto] = []
         self.calls.clear()
         self.heal()
@@ -111,6 +114,10 @@ class StripedCluster(TokenCluster):
             group.places = [place for place in reversed(group.places) if place[0] in stored]
 
     def _add(self, request: pb.AddBlockRequestProto) -> hdfs.LocatedBlockProto:
+        again, self._abandoned = self._abandoned, None
+        if again is not None and self.keeps_abandoned:
+            self.groups.append(again)
+            return self._located(again, AccessMode.WRITE)
         self._commit(request.previous)
         free = [n for n, target in enumerate(self.targets) if target not in request.excludeNodes]
         if len(free) < self.layout.data_units:
@@ -133,7 +140,8 @@ class StripedCluster(TokenCluster):
             case "addBlock":
                 return pb.AddBlockResponseProto(block=self._add(request))
             case "abandonBlock":
-                assert self.groups.pop().block.blockId == request.b.blockId
+                self._abandoned = self.groups.pop()
+                assert self._abandoned.block.blockId == request.b.blockId
             case "updateBlockForPipeline":
                 with self.without(*self.unreported):
                     located = self._located(self.groups[-1], AccessMode.WRITE)

@@ -7,14 +7,14 @@ from __future__ import annotations
 
 import logging
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterable, Iterator
 from functools import partial
 
 from hdfsd.client.block_writer import BlockCalls, NameNode, WritableFile
 from hdfsd.client.datanodes import DataNodes, name_of
 from hdfsd.client.pipeline import PipelineFailed
 from hdfsd.client.striped.unit_writer import UnitWriter
-from hdfsd.client.striped.units import renewed_token, units_of
+from hdfsd.client.striped.units import units_of
 from hdfsd.client.striped.write_rules import acknowledged_bytes, refusal, warning
 from hdfsd.wire.checksum import BytesLike
 from hdfsd.wire.messages import hdfs
@@ -90,11 +90,8 @@ class GroupWriter:
                 self._writers[index].flush(sync=False)
         # A DataNode that fails now has all its bytes, so its replica needs no new stamp.
         for step in (UnitWriter.send_last, UnitWriter.wait_for_last):
-            for writer in list(self._writers.values()):
-                try:
-                    step(writer)
-                except PipelineFailed as failure:
-                    self._lose(writer, failure)
+            for writer, failure in _failures(list(self._writers.values()), step):
+                self._lose(writer, failure)
         self.disconnect()
         self._require_enough()
         assert self._group is not None
@@ -120,50 +117,61 @@ class GroupWriter:
     def _allocate(self) -> None:
         """Allocates the group and creates its replicas. While DataNodes fail at that, it asks for
         another group without them, since spare DataNodes can make that one whole."""
-        datanodes, attempts = self._datanodes, self._datanodes.settings.recoveries_max
-        renewals_s = iter(datanodes.renewal_delays_s)
-        while True:
-            group, failures = self._try_group()
-            if error := refusal(self._layout, datanodes.settings.lost_units_max, self._lost):
-                self._calls.abandon(group)
-                if not self._calls.forget_failures():
-                    raise self._calls.with_reasons(error)
-                continue
-            if not failures:
-                break
+        attempts = self._datanodes.settings.recoveries_max
+        renewals_s = iter(self._datanodes.renewal_delays_s)
+        failures = self._begin(group := self._add_group())
+        while failures:
             self._calls.reasons += (str(failure) for _, failure in failures)
-            is_refused = any(failure.is_refusal for _, failure in failures)
-            if is_refused and (pause_s := next(renewals_s, None)) is not None:
+            refused = [writer for writer, failure in failures if failure.is_refusal]
+            if refused and (pause_s := next(renewals_s, None)) is not None:
                 time.sleep(pause_s)
             elif attempts > 0:
-                attempts -= 1
+                attempts, refused = attempts - 1, []
                 for writer, _ in failures:
-                    datanodes.exclude(writer.unit.node)
+                    self._datanodes.exclude(writer.unit.node)
             else:
                 break
-            self.disconnect()
-            self._calls.abandon(group)
-        self._group = group
+            # Hadoop's NameNode never abandons a group, and returns it again with new tokens. So
+            # the connections stay open until the reply is known.
+            self._calls.abandon(group.b)
+            if (new := self._add_group()).b.blockId != group.b.blockId:
+                failures = self._begin(group := new)
+            elif refused:
+                failures = [failed for failed in failures if failed[0] not in refused]
+                failures += _failures(refused, partial(UnitWriter.create, group=new))
+            else:
+                break
         for writer, failure in failures:
             self._lose(writer, failure)
         if failures:
             self._renew_stamp()
 
-    def _try_group(self) -> tuple[hdfs.ExtendedBlockProto, list[Failure]]:
-        located = self._calls.add(self._previous)
-        units = {unit.index: unit for unit in units_of(self._layout, located)}
+    def _add_group(self) -> hdfs.LocatedBlockProto:
+        """Returns a group that has enough DataNodes."""
+        tolerated = self._datanodes.settings.lost_units_max
+        while True:
+            group = self._calls.add(self._previous)
+            if (error := refusal(self._layout, tolerated, self._unplaced(group))) is None:
+                return group
+            self._calls.abandon(group.b)
+            if not self._calls.forget_failures():
+                raise self._calls.with_reasons(error)
+
+    def _unplaced(self, group: hdfs.LocatedBlockProto) -> dict[int, str]:
         stored = self._layout.stored_indices(self.offset)
-        self._lost = {index: UNPLACED for index in stored if index not in units}
-        failures = []
-        if not refusal(self._layout, self._datanodes.settings.lost_units_max, self._lost):
-            for index in filter(units.__contains__, stored):
-                writer = UnitWriter(self._datanodes, self._file, units[index], self._recover)
-                self._writers[index] = writer
-                try:
-                    writer.create()
-                except PipelineFailed as failure:
-                    failures.append((writer, failure))
-        return located.b, failures
+        return {index: UNPLACED for index in stored if index not in group.blockIndices}
+
+    def _begin(self, group: hdfs.LocatedBlockProto) -> list[Failure]:
+        """Creates the replicas of a new group."""
+        self.disconnect()
+        self._group, self._lost = group.b, self._unplaced(group)
+        stored = self._layout.stored_indices(self.offset)
+        self._writers = {
+            unit.index: UnitWriter(self._datanodes, self._file, unit, self._recover)
+            for unit in units_of(self._layout, group)
+            if unit.index in stored
+        }
+        return list(_failures(self._writers.values(), partial(UnitWriter.create, group=group)))
 
     # -- failures
 
@@ -187,13 +195,9 @@ class GroupWriter:
         assert self._group is not None
         new = self._calls.new_stamp(self._group)
         stamp = new.b.generationStamp
-
-        def reopen(writer: UnitWriter) -> None:
-            writer.reopen(stamp, renewed_token(new, writer.unit))
-
         # The suspect comes first: if it fails again, the others need yet another stamp.
         writers = sorted(self._writers.values(), key=lambda writer: writer is not suspect)
-        if (failed := _first_failure(writers, reopen)) is not None:
+        for failed in _failures(writers, partial(UnitWriter.reopen, group=new)):
             return failed
         lengths = [writer.acknowledged_bytes for writer in writers]
         sent = self.offset - len(self._stripe)
@@ -203,7 +207,7 @@ class GroupWriter:
             nodes[index] = writer.unit.node.id
             storage_ids[index] = "".join(writer.unit.block.storageIDs)
         self._calls.update_pipeline(self._group, stamp, nodes, storage_ids)
-        return _first_failure(writers, partial(UnitWriter.resume, stamp=stamp))
+        return next(_failures(writers, partial(UnitWriter.resume, stamp=stamp)), None)
 
     def _lose(self, writer: UnitWriter, failure: PipelineFailed) -> None:
         writer.give_up()
@@ -216,10 +220,11 @@ class GroupWriter:
             raise error
 
 
-def _first_failure(writers: list[UnitWriter], step: Callable[[UnitWriter], None]) -> Failure | None:
+def _failures(
+    writers: Iterable[UnitWriter], step: Callable[[UnitWriter], None]
+) -> Iterator[Failure]:
     for writer in writers:
         try:
             step(writer)
         except PipelineFailed as failure:
-            return writer, failure
-    return None
+            yield writer, failure

@@ -12,8 +12,8 @@ from hdfsd.client.block_connection import WriteSetup
 from hdfsd.client.block_writer import PipelineWriter, WritableFile
 from hdfsd.client.datanodes import DataNodes
 from hdfsd.client.pipeline import PipelineFailed, Targets
-from hdfsd.client.striped.units import Unit
-from hdfsd.wire.messages import security
+from hdfsd.client.striped.units import Unit, renewed_token
+from hdfsd.wire.messages import hdfs
 from hdfsd.wire.packets import Stage
 
 
@@ -40,14 +40,16 @@ class UnitWriter(PipelineWriter):
     def acknowledged_bytes(self) -> int:
         return self._located.b.numBytes
 
-    def create(self) -> None:
-        """Creates the replica. Raises PipelineFailed."""
+    def create(self, group: hdfs.LocatedBlockProto) -> None:
+        """Creates the replica, with its token from `group`. Raises PipelineFailed."""
+        self._located.blockToken.CopyFrom(renewed_token(group, self.unit))
         self._connect(WriteSetup(self._located, Stage.PIPELINE_SETUP_CREATE))
 
-    def reopen(self, stamp: int, token: security.TokenProto) -> None:
-        """Continues the replica with a new generation stamp. Raises PipelineFailed."""
-        self._located.blockToken.CopyFrom(token)
-        stage = Stage.PIPELINE_SETUP_STREAMING_RECOVERY
+    def reopen(self, group: hdfs.LocatedBlockProto) -> None:
+        """Continues the replica with the new generation stamp and token of `group`. Raises
+        PipelineFailed."""
+        self._located.blockToken.CopyFrom(renewed_token(group, self.unit))
+        stage, stamp = Stage.PIPELINE_SETUP_STREAMING_RECOVERY, group.b.generationStamp
         self._connect(WriteSetup(self._located, stage, self.acknowledged_bytes, self.offset, stamp))
         self._restarting.clear()
 

@@ -57,7 +57,7 @@ def units_of(layout: Layout, group: hdfs.LocatedBlockProto) -> list[Unit]:
 
 
 def renewed_token(group: hdfs.LocatedBlockProto, unit: Unit) -> security.TokenProto:
-    """Returns a unit's token from a reply of updateBlockForPipeline, or else its old one. After a
+    """Returns a unit's token from a newer reply of the NameNode, or else its old one. After a
     failover, the NameNode names only the units that their DataNodes have reported to it."""
     position = group.blockIndices.find(unit.index)
     return unit.block.blockToken if position < 0 else _token_at(group, position)

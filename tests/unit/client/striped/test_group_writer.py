@@ -57,6 +57,17 @@ def test_a_spare_datanode_replaces_one_that_is_dead_at_the_start(striped: Stripe
     assert (relay.connections, striped.calls.count("abandonBlock")) == (1, 1)
 
 
+@pytest.mark.parametrize("expired_tokens", [0, 1, 6])
+def test_a_namenode_may_return_the_abandoned_group_again(
+    striped: StripedCluster, expired_tokens: int
+) -> None:
+    striped.keeps_abandoned, striped.expired_tokens = True, expired_tokens
+    (relay := striped.relay(1)).kill()
+    striped.write(DATA[: 2 * GROUP])
+    assert striped.check_units(DATA[: 2 * GROUP]) == [[0, 2, 3, 4], WHOLE]
+    assert relay.connections == 1
+
+
 def test_units_are_given_up_at_the_start_when_the_attempts_are_used_up(
     striped: StripedCluster,
 ) -> None:
