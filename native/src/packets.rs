@@ -22,9 +22,45 @@ pub fn chunk_crcs(
 ) -> PyResult<Vec<u8>> {
     let crc = crc_of(kind)?;
     let bytes = bytes_of(&data)?;
-    let compute =
-        || bytes.chunks(chunk_bytes.get()).flat_map(|chunk| crc(chunk).to_be_bytes()).collect();
+    let size = chunk_bytes.get();
+    let compute = || {
+        let mut crcs = Vec::new();
+        #[cfg(target_arch = "x86_64")]
+        if kind == CRC32C && size % 8 == 0 && is_x86_feature_detected!("sse4.2") {
+            // SAFETY: the processor has the instruction.
+            crcs = unsafe { interleaved_crc32cs(bytes, size) };
+        }
+        let rest = &bytes[crcs.len() / 4 * size..];
+        crcs.extend(rest.chunks(size).flat_map(|chunk| crc(chunk).to_be_bytes()));
+        crcs
+    };
     Ok(if bytes.len() < DETACHED_BYTES_MIN { compute() } else { py.detach(compute) })
+}
+
+/// Returns the CRC32C of the chunks, without a rest of fewer than four. `size` is a multiple of 8.
+///
+/// Each step of a CRC waits for the last one, so four CRCs take little longer than one. They come
+/// from the four quarters of the data, because the processor prefetches only long runs.
+#[cfg(target_arch = "x86_64")]
+#[target_feature(enable = "sse4.2")]
+unsafe fn interleaved_crc32cs(bytes: &[u8], size: usize) -> Vec<u8> {
+    let quarter = bytes.len() / size / 4;
+    let mut crcs = vec![0; 16 * quarter];
+    for first in 0..quarter {
+        let chunks = [0, 1, 2, 3].map(|part| part * quarter + first);
+        let [a, b, c, d] = chunks.map(|chunk| bytes[chunk * size..][..size].chunks_exact(8));
+        let mut sums = [u64::from(u32::MAX); 4];
+        for (((a, b), c), d) in a.zip(b).zip(c).zip(d) {
+            for (sum, word) in sums.iter_mut().zip([a, b, c, d]) {
+                let word = u64::from_le_bytes(word.try_into().expect("a word has 8 bytes"));
+                *sum = std::arch::x86_64::_mm_crc32_u64(*sum, word);
+            }
+        }
+        for (chunk, sum) in chunks.into_iter().zip(sums) {
+            crcs[4 * chunk..][..4].copy_from_slice(&(!(sum as u32)).to_be_bytes());
+        }
+    }
+    crcs
 }
 
 /// Returns the CRC function of a `ChecksumType`.
