@@ -173,7 +173,7 @@ class ErasureSettings:
 
     threads: int = setting("dfs.datanode.ec.reconstruction.threads", least=1, unset=8)
     step_bytes: int = setting(
-        "dfs.datanode.ec.reconstruction.stripedread.buffer.size", least=1, unset=256 << 10
+        "dfs.datanode.ec.reconstruction.stripedread.buffer.size", least=1, unset=1 << 20
     )
     read_ms: int = setting(
         "dfs.datanode.ec.reconstruction.stripedread.timeout.millis", least=1, unset=5_000

@@ -1,15 +1,18 @@
 """Adapter. Reads units of a block group from their DataNodes, and decodes other units from them.
 
-One thread reads all sources in turn. Each is asked for its whole range at once, so they all send in
-parallel, as far as the buffers of their connections allow. Source: Hadoop's StripedReader.
+Each source is asked for its whole range at once, and sends as far ahead as the buffers of its
+connection allow. A few threads receive and verify the bytes of a step, which costs far more than
+decoding them. Source: Hadoop's StripedReader.
 """
 
 from __future__ import annotations
 
 import logging
+import os
 import time
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
+from concurrent.futures import ThreadPoolExecutor, wait
 from contextlib import suppress
 from dataclasses import dataclass
 
@@ -35,6 +38,7 @@ from hdfsd.wire.packets import (
 )
 
 log = logging.getLogger(__name__)
+RECEIVING_THREADS = min(4, os.cpu_count() or 1)
 
 
 @dataclass(frozen=True, slots=True)
@@ -155,6 +159,7 @@ class UnitDecoder:
         self._readers: dict[int, UnitReader] = {}
         self._reasons: dict[str, str] = {}
         self._at = 0
+        self._threads = ThreadPoolExecutor(RECEIVING_THREADS, "unit-reader")
 
     def checksum(self) -> ChunkChecksum:
         """Connects to the sources, and returns their type of checksum."""
@@ -186,17 +191,19 @@ class UnitDecoder:
     def _read_to(self, end: int) -> dict[int, BytesLike]:
         found: dict[int, BytesLike] = {}
         self._connect()
-        while waiting := [index for index in self._readers if index not in found]:
-            reader = self._readers[index := waiting[0]]
-            try:
-                found[index] = data = reader.read_to(end)
-            except HdfsdError as error:
-                self._readers.pop(index).stream.close()
-                self._give_up(reader.source, error)
-                self._connect()
-            else:
-                self.counts["bytes"] += len(data)
-                self.counts["remote_bytes"] += 0 if reader.stream.is_local else len(data)
+        while waiting := [reader for index, reader in self._readers.items() if index not in found]:
+            reads = [self._threads.submit(reader.read_to, end) for reader in waiting]
+            wait(reads)
+            for reader, read in zip(waiting, reads):
+                try:
+                    found[reader.source.index] = data = read.result()
+                except HdfsdError as error:
+                    self._readers.pop(reader.source.index).stream.close()
+                    self._give_up(reader.source, error)
+                else:
+                    self.counts["bytes"] += len(data)
+                    self.counts["remote_bytes"] += 0 if reader.stream.is_local else len(data)
+            self._connect()
         if len(found) < self._needed:
             reasons = "".join(f"; {source}: {reason}" for source, reason in self._reasons.items())
             raise IOFault(
@@ -235,5 +242,6 @@ class UnitDecoder:
             self._peers.report_corrupt(source.unit, source.node)
 
     def close(self) -> None:
+        self._threads.shutdown()
         for reader in self._readers.values():
             reader.close()
