@@ -11,7 +11,8 @@ ROOT = Path(__file__).resolve().parents[2]
 PROJECT = tomllib.loads((ROOT / "pyproject.toml").read_text())
 DECLARED = PROJECT["project"]["dependencies"]
 RUNTIME, DEVELOPMENT, *_ = (ROOT / "docs/contributors/dependencies.md").read_text().split("\n## ")
-IMPORT = re.compile(r"^\s*(?:from|import) (\w+)", re.MULTILINE)
+IMPORT = re.compile(r'(?:^\s*(?:from|import) |find_spec\(")(\w+)', re.MULTILINE)
+"""An import, or the search for a package of which only the files are used."""
 
 
 def test_the_source_imports_exactly_the_declared_dependencies() -> None:
