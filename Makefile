@@ -253,6 +253,7 @@ $(BENCH_VENV)/.ready: pyproject.toml hatch_build.py $(wildcard native/Cargo.*) \
 bench bench-slopes bench-journal $(EXPERIMENTS): $(BENCH_VENV)/.ready $(HADOOP)/lib/.complete
 
 bench: $(LIBHADOOP)
+	@scripts/need /usr/lib/$$(uname -m)-linux-gnu/libisal.so.2 libisal2 "Hadoop's native coder"
 	$(BENCH_PYTHON) -m bench.run $(BENCH)
 
 bench-check:

@@ -25,6 +25,7 @@ from bench.report.rows import (
     CLUSTER_ROWS,
     CONNECTION_ROWS,
     COSTS,
+    ERASURE_ROWS,
     GAP_ROW,
     JAVA_DETAILS,
     JAVA_ROUND_ROWS,
@@ -35,7 +36,14 @@ from bench.report.rows import (
     SHORT_CIRCUIT_ROWS,
     progress,
 )
-from bench.rounds import balancer_round, java_round, million, secure_round, short_circuit_round
+from bench.rounds import (
+    balancer_round,
+    java_round,
+    million,
+    secure_round,
+    short_circuit_round,
+    striped_round,
+)
 from bench.rounds.cluster_round import FULL, QUICK, Mode, Round
 from bench.servers.clusters import EQUAL_SETTINGS, HadoopCluster, HdfsdCluster
 from bench.servers.many_files import ManyFiles
@@ -137,6 +145,7 @@ def printed_tables(mode: Mode, theirs: Figures, ours: Figures) -> list[str]:
     tables = (
         (SECURE_ROWS, JAVA_DETAILS),
         (SHORT_CIRCUIT_ROWS, JAVA_DETAILS),
+        (ERASURE_ROWS, JAVA_DETAILS),
         (BALANCER_ROWS, BALANCER_DETAILS),
         (CLUSTER_ROWS, COSTS),
         (MILLION_ROWS, COSTS),
@@ -153,6 +162,7 @@ def page_parts(theirs: Figures, ours: Figures, measured_with: str) -> dict[str, 
         "bench-facts": f"{measured_with}\nRounds: {rounds}.",
         "secure": comparison(SECURE_ROWS, theirs, ours, JAVA_DETAILS),
         "short-circuit": comparison(SHORT_CIRCUIT_ROWS, theirs, ours, JAVA_DETAILS),
+        "erasure-coding": comparison(ERASURE_ROWS, theirs, ours, JAVA_DETAILS),
         "cluster": comparison((*CLUSTER_ROWS, *BALANCER_ROWS), theirs, ours, {}),
     }
 
@@ -183,6 +193,9 @@ def main() -> int:
     if mode.has(*(row.key for row in SHORT_CIRCUIT_ROWS)):
         for side in [*sides] * min(mode.rounds, SECURE_ROUNDS_MAX):
             short_circuit_round.measure(side, sides[side], mode)
+    if mode.has(*(row.key for row in ERASURE_ROWS)):
+        for side, figures in sides.items():
+            striped_round.measure(side, figures, mode)
     if mode.has("balancer"):
         for side, figures in sides.items():
             balancer_round.measure(side, figures)

@@ -16,7 +16,7 @@ from bench.servers.single_namenode import java
 from tests.interop import hadoop
 
 THREADS = 16
-LARGE_CASES = ("java_write", "java_read", "local_read")
+LARGE_CASES = ("java_write", "java_read", "local_read", "striped_write", "striped_read")
 """The cases in which few threads move large files. Their rates and CPU times count MB."""
 LARGE_THREADS = 2
 LARGE_MB = (64 << 20) / 1e6

@@ -129,6 +129,13 @@ public class ClientLoad {
       case "local_open":
         writeTree(fs);
         return withoutTcp(n -> readSmall(fs, anyTreeFile()));
+      case "striped_write":
+        require(fs.mkdirs(own) && fs.getFileStatus(own).isErasureCoded(), "isErasureCoded");
+        return n -> writeLarge(fs, new Path(own, "large"));
+      case "striped_read":
+        writeLarge(fs);
+        require(fs.getFileStatus(LARGE).isErasureCoded(), "isErasureCoded");
+        return n -> readLarge(fs);
       default:
         throw new IllegalArgumentException("there is no row " + row);
     }

@@ -47,6 +47,23 @@ SHORT_CIRCUIT_ROWS = (
     _rate("local_open", "opening and reading 4 KiB files"),
 )
 """The rows of that client with short-circuit reads. Their cases have the same names."""
+STRIPED_ROWS = (
+    Row("striped_write", "writing 64 MiB files, two threads", "MB/s", more_is_better=True),
+    Row("striped_read", "reading them", "MB/s", more_is_better=True),
+)
+"""The rows of that client with erasure coding. Their cases have the same names."""
+RECONSTRUCTION_ROWS = (
+    Row(
+        "rebuild_isal",
+        "rebuilding a unit of 128 MiB, Hadoop with ISA-L",
+        "MB/s",
+        more_is_better=True,
+    ),
+    Row("rebuild_java", "the same, Hadoop with its Java coder", "MB/s", more_is_better=True),
+    Row("rebuild_small", "the DataNode's peak memory for a group of 96 MiB", "MiB"),
+    Row("rebuild_large", "the same for a group of 768 MiB", "MiB"),
+)
+ERASURE_ROWS = (*STRIPED_ROWS, *RECONSTRUCTION_ROWS)
 OPERATION_COSTS = {
     "p50_ms": "median, ms",
     "p99_ms": "99th percentile, ms",
@@ -105,6 +122,7 @@ ALL_ROWS = (
     *JAVA_ROUND_ROWS,
     *SECURE_ROWS,
     *SHORT_CIRCUIT_ROWS,
+    *ERASURE_ROWS,
     *BALANCER_ROWS,
     *CLUSTER_ROWS,
     *MILLION_ROWS,

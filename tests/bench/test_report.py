@@ -19,7 +19,9 @@ from bench.report.machine_facts import ROOT
 from bench.report.rows import ALL_ROWS, COSTS
 from bench.rounds import java_round
 from bench.rounds.cluster_round import FULL
+from bench.servers.striped_cluster import require_isal
 from bench.servers.twin_cluster import require_libhadoop
+from hdfsd.erasure import kernels
 
 IMPORT_ALL = """
 import importlib, pkgutil, sys, bench
@@ -113,6 +115,24 @@ def test_a_run_of_the_main_table_keeps_the_other_tables_and_ratios(
 def test_a_process_without_libhadoop_is_refused() -> None:
     with pytest.raises(RuntimeError, match=r"has not loaded libhadoop\.so"):
         require_libhadoop([os.getpid()])
+
+
+def test_a_coder_other_than_the_expected_one_is_refused() -> None:
+    with subprocess.Popen(["cat"], stdin=subprocess.PIPE) as without:
+        require_isal(without.pid, expected=False)
+        with pytest.raises(RuntimeError, match="has not loaded ISA-L"):
+            require_isal(without.pid)
+    if kernels.chosen()[0] != "numpy":
+        with pytest.raises(RuntimeError, match="has loaded ISA-L"):
+            require_isal(os.getpid(), expected=False)
+
+
+def test_the_table_of_erasure_coding_compares_rates_and_memory() -> None:
+    theirs = figures(rebuild_java=50, rebuild_large=200)
+    ours = figures(rebuild_java=200, rebuild_large=80)
+    table = run.page_parts(theirs, ours, "")["erasure-coding"]
+    assert "Java coder | 50.0 MB/s | 200 MB/s | 4.00× |" in table
+    assert "768 MiB | 200 MiB | 80.0 MiB | 2.50× |" in table
 
 
 def test_a_regression_is_a_lower_ratio_not_a_slower_machine() -> None:

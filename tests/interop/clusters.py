@@ -160,7 +160,7 @@ class SingleCluster(Cluster):
         self.conf = self.conf_of("client")
 
     def settings_of(self, name: str) -> dict[str, str]:
-        if name in ("client", "dn"):
+        if self.role_of(name) in ("client", "dn"):
             return super().settings_of(name)
         directory = f"file://{self.directory(name)}"
         if name == "secondary":
