@@ -52,8 +52,8 @@ MODES = ("MD5MD5CRC", "COMPOSITE_CRC")
 
 
 class Striping(MixedCluster):
-    def __init__(self, hadoop: Hadoop, kind: str, datanodes: int) -> None:
-        names = ["nn1", *(f"dn{number}" for number in range(datanodes))]
+    def __init__(self, hadoop: Hadoop, kind: str, namenodes: int, datanodes: int) -> None:
+        names = [*("nn1", "nn2")[:namenodes], *(f"dn{number}" for number in range(datanodes))]
         settings = SETTINGS | ENCRYPTED if kind == HADOOP else SETTINGS
         super().__init__(hadoop, {"jn0": HDFSD, **dict.fromkeys(names, kind)}, settings)
         self.ours = self.shell_of(HDFSD)
@@ -121,9 +121,9 @@ class Striping(MixedCluster):
 @pytest.fixture(
     scope="module",
     params=[
-        pytest.param((HDFSD, 5), id="ours"),
-        pytest.param((HDFSD, 14), id="ours-14", marks=pytest.mark.soak),
-        pytest.param((HADOOP, 5), id="hadoop", marks=pytest.mark.soak),
+        pytest.param((HDFSD, 1, 5), id="ours"),
+        pytest.param((HDFSD, 2, 14), id="ours-14", marks=pytest.mark.soak),
+        pytest.param((HADOOP, 2, 5), id="hadoop", marks=pytest.mark.soak),
     ],
 )
 def cluster(request: pytest.FixtureRequest, new_hadoop: NewHadoop) -> Iterator[Striping]:
@@ -290,18 +290,21 @@ def test_a_corrupt_unit_is_reported(cluster: Striping) -> None:
 
 
 @pytest.mark.soak
-def test_datanodes_die_during_our_write(cluster: Striping) -> None:
-    """This test comes last, because its DataNodes stay dead."""
+def test_two_datanodes_die_during_our_write(cluster: Striping) -> None:
+    """A failover comes between the two, if possible. This test comes last, because its
+    DataNodes stay dead."""
     path, data = f"{cluster.directory_with(SMALL)}/dying", DATA[: 6 << 20]
     new = NewFile(FLAGS["CREATE"], 0o644, 0o644, block_size=1 << 21)
     with cluster.filesystem() as filesystem, filesystem.create(path, new) as writer:
-        for index, at in ((1, 0), (3, 2 << 20)):
-            writer.write(data[at : at + (2 << 20)])
-            (group,) = cluster.located(path).blocks
-            port = group.locs[group.blockIndices.index(index)].id.xferPort
-            cluster.kill(
-                *(name for name in cluster.named("dn") if cluster.ports[name]["data"] == port)
-            )
+        writer.write(data[: 1 << 20])
+        (group,) = cluster.located(path).blocks
+        names = {cluster.ports[name]["data"]: name for name in cluster.named("dn")}
+        holders = dict(zip(group.blockIndices, (names[node.id.xferPort] for node in group.locs)))
+        cluster.kill(holders[1])
+        writer.write(data[1 << 20 : 4 << 20])
+        if "nn2" in cluster.named("nn"):
+            cluster.activate("nn2")
+        cluster.kill(holders[3])
         assert filesystem.length(path) == 0, "an unfinished group is not readable"
         writer.write(data[4 << 20 :])
     located = cluster.located(path)
