@@ -8,8 +8,10 @@ from __future__ import annotations
 import logging
 import time
 from collections.abc import Callable, Iterable, Iterator
+from contextlib import contextmanager
 from functools import partial
 
+from hdfsd.base.errors import IOFault
 from hdfsd.client.block_writer import BlockCalls, NameNode, WritableFile
 from hdfsd.client.datanodes import DataNodes, name_of
 from hdfsd.client.pipeline import PipelineFailed
@@ -50,6 +52,7 @@ class GroupWriter:
         self._writers: dict[int, UnitWriter] = {}
         self._lost: dict[int, str] = {}
         """The reason for each unit that the group lacks."""
+        self._is_broken = False
 
     def create(self, previous: hdfs.ExtendedBlockProto | None) -> None:
         """Begins the group after `previous`. The group is allocated with its first stripe, which
@@ -58,13 +61,24 @@ class GroupWriter:
 
     def send(self, data: BytesLike) -> None:
         view, stripe_bytes = memoryview(data), self._layout.stripe_bytes
-        while view:
-            size = min(len(view), stripe_bytes - len(self._stripe))
-            self._stripe += view[:size]
-            self.offset += size
-            view = view[size:]
-            if len(self._stripe) == stripe_bytes:
-                self._send_stripe()
+        with self._ending_on_error():
+            while view:
+                size = min(len(view), stripe_bytes - len(self._stripe))
+                self._stripe += view[:size]
+                self.offset += size
+                view = view[size:]
+                if len(self._stripe) == stripe_bytes:
+                    self._send_stripe()
+
+    @contextmanager
+    def _ending_on_error(self) -> Iterator[None]:
+        """Refuses all work after an error. Some units may lack a part of a stripe then, and later
+        data would take its place."""
+        if self._is_broken:
+            raise IOFault(f"{self._file.path}: an earlier write has failed")
+        self._is_broken = True
+        yield
+        self._is_broken = False
 
     def _send_stripe(self) -> None:
         from hdfsd.erasure.coder import encode  # Other commands start faster without the coder.
@@ -83,6 +97,10 @@ class GroupWriter:
 
     def finish(self) -> hdfs.ExtendedBlockProto:
         """Completes the group on all remaining DataNodes, and disconnects."""
+        with self._ending_on_error():
+            return self._finish()
+
+    def _finish(self) -> hdfs.ExtendedBlockProto:
         if self._stripe:
             self._send_stripe()
         for index in list(self._writers):

@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import random
 import tracemalloc
+from functools import partial
 
 import pytest
 
@@ -158,6 +159,22 @@ def test_one_loss_too_many_fails_the_write(striped: StripedCluster) -> None:
             relay.kill()
         writer.write(DATA[STRIPE:])
     assert "complete" not in striped.calls
+
+
+def test_a_failed_write_cannot_be_continued(striped: StripedCluster) -> None:
+    """The stripe that was being sent is gone, so later data would take its place."""
+    writer = striped.writer(striped.client(**SMALL_PACKETS))
+    try:
+        targets, striped.targets = striped.targets, []
+        with pytest.raises(IOFault, match="could only be written to 0"):
+            writer.write(DATA[: 2 * STRIPE])
+        striped.targets = targets
+        for step in (partial(writer.write, DATA[2 * STRIPE : GROUP]), writer.complete):
+            with pytest.raises(IOFault, match="/f: an earlier write has failed"):
+                step()
+    finally:
+        writer.disconnect()
+    assert striped.groups == []
 
 
 def test_a_group_without_spare_parity_is_warned_about(
