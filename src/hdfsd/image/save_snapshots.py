@@ -156,10 +156,9 @@ class SnapshotSaver:
         newer = saved_snapshots.last_blocks(ns, row)
         real = ns.snapshots.grown_blocks | {block.block_id: block for block in newer}
         # Hadoop needs the blocks in every diff of a renamed file, because changes at the new place
-        # do not update a diff that belongs to the old place. Striped files are never truncated, and
-        # Hadoop expects no groups in diffs.
+        # do not update a diff that belongs to the old place.
+        moved = row in ns.snapshots.renamed_from
         is_striped = attributes.ec_policy_id(ns, versions[0][1])
-        moved = row in ns.snapshots.renamed_from and not is_striped
         for snapshot_id, copy, member in reversed(versions):
             record = inode_records.file_record(ns, copy)
             size = sum(block.num_bytes for block in record.blocks)
@@ -167,7 +166,14 @@ class SnapshotSaver:
                 snapshotId=snapshot_id, fileSize=size, name=ns.names[member]
             )
             self._packer.file(diff.snapshotCopy, record, with_blocks=False)
-            if moved or not _same(record.blocks, saved_snapshots.cut(newer, size)):
+            if is_striped:
+                # Hadoop can't delete a striped file whose diff has blocks. A diff needs them only
+                # if a recovery has dropped a group, because such files are never truncated.
+                ids = [block.block_id for block in record.blocks]
+                has_blocks = ids != [block.block_id for block in newer[: len(ids)]]
+            else:
+                has_blocks = moved or not _same(record.blocks, saved_snapshots.cut(newer, size))
+            if has_blocks:
                 newer = tuple(real.get(block.block_id, block) for block in record.blocks)
                 add_blocks(diff, newer)
             yield delimited(diff)
