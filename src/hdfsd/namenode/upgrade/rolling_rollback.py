@@ -17,6 +17,7 @@ from hdfsd.config.settings.all import NameNodeSettings
 from hdfsd.editlog import codec, files
 from hdfsd.editlog.frames import offset_of
 from hdfsd.editlog.ops import EndLogSegmentOp, StartLogSegmentOp
+from hdfsd.erasure.layout import UNITS_MAX
 from hdfsd.image.load import load
 from hdfsd.image.save import save
 from hdfsd.image.sections import ImageHeader
@@ -102,6 +103,8 @@ class RollingRollback:
         namespace.retained.rolling_upgrade_start_ms = None
         namespace.gen_stamp = GenStamp(namespace.gen_stamp + SKIPPED_IDS)
         namespace.last_block_id = BlockId(namespace.last_block_id + SKIPPED_IDS)
+        last_group_id = namespace.last_striped_block_id + SKIPPED_IDS * UNITS_MAX
+        namespace.last_striped_block_id = BlockId(last_group_id)
         header = ImageHeader(info.storage.namespace_id, txid)
         await storage.save_image(
             txid,
