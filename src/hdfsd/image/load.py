@@ -1,7 +1,7 @@
 """Core. Loads an image into a new namespace.
 
-Anything that the namespace can't represent ends the load with NotBuilt, naming file, section and
-inode, so an image that loads is complete. The caller verifies the MD5 digest.
+Anything that the namespace can't represent ends the load with NotBuilt, naming the file and the
+section, so an image that loads is complete. The caller verifies the MD5 digest.
 """
 
 from __future__ import annotations
@@ -10,7 +10,7 @@ import itertools
 from collections.abc import Callable, Generator, Sequence
 from typing import Any, Literal, TypeVar, cast
 
-from hdfsd.base.errors import CorruptData, IllegalArgument
+from hdfsd.base.errors import CorruptData
 from hdfsd.base.ids import ROOT_INODE_ID, BlockId, GenStamp, InodeId, TxId
 from hdfsd.editlog.ops import (
     CacheDirective,
@@ -18,7 +18,7 @@ from hdfsd.editlog.ops import (
     DelegationKey,
     DelegationTokenIdentifier,
 )
-from hdfsd.erasure.layout import BUILT_IN, layout_of
+from hdfsd.erasure.layout import BUILT_IN
 from hdfsd.erasure.policies import CODERS
 from hdfsd.image import sections
 from hdfsd.image.inodes import InodeUnpacker
@@ -28,7 +28,7 @@ from hdfsd.image.sections import ImageHeader, ImageReader
 from hdfsd.image.string_table import read_strings
 from hdfsd.namespace.state import inode_records, usage
 from hdfsd.namespace.state.inode import BATCH_ROWS, COLUMNS_FROM
-from hdfsd.namespace.state.retained import EcPolicyRecord, schema_in
+from hdfsd.namespace.state.retained import EcPolicyRecord, layout_of_schema, schema_in
 from hdfsd.namespace.state.tree import Namespace
 from hdfsd.wire.integers import int64
 from hdfsd.wire.messages import client_namenode, hdfs
@@ -116,16 +116,17 @@ def _load_erasure_coding(reader: ImageReader, namespace: Namespace) -> None:
 def _ec_policy(
     policy: hdfs.ErasureCodingPolicyProto, namespace: Namespace, where: str
 ) -> EcPolicyRecord:
-    """Converts a stored policy. As in Hadoop, one that could not be added now is disabled."""
-    try:
-        layout = layout_of(policy)
-    except IllegalArgument as error:
-        raise CorruptData(where, None, str(error)) from error
+    """Converts a stored policy. As in Hadoop, one whose codec is unknown or whose cells are too
+    large now is disabled."""
+    schema = None if policy.id in BUILT_IN else schema_in(policy)
+    layout = BUILT_IN[policy.id] if schema is None else layout_of_schema(schema)
     state = policy.state
+    if not (layout.stripe_bytes and layout.parity_units):
+        problem = f"The erasure coding policy with id {policy.id} has no valid schema"
+        raise CorruptData(where, None, problem)
     is_usable = layout.codec in CODERS and layout.cell_bytes <= namespace.limits.ec_cell_bytes_max
     if state == hdfs.ENABLED and not is_usable:
         state = hdfs.DISABLED
-    schema = None if policy.id in BUILT_IN else schema_in(policy)
     return EcPolicyRecord(policy.id, layout.name, state, schema)
 
 

@@ -45,7 +45,8 @@ def merged(
 
     Raises CorruptData, NotBuilt or InvariantBroken if the files can't be merged.
     """
-    namespace = Namespace(Limits(), Permission("", "", 0), 0)
+    # The NameNode's limit is unknown here, and a lower one would disable its policies.
+    namespace = Namespace(Limits(ec_cell_bytes_max=1 << 32), Permission("", "", 0), 0)
     header = load(read_image(), namespace, image_path)
     if header.namespace_id != info.storage.namespace_id:
         raise CorruptData(image_path, None, f"the image belongs to namespace {header.namespace_id}")

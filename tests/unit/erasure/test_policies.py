@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import pytest
 
-from hdfsd.config.settings.namenode import BUILT_IN_EC_POLICIES
 from hdfsd.erasure.layout import BUILT_IN, Layout, layout_of
 from hdfsd.erasure.policies import completed, described, policy_text, verify_topology
 from hdfsd.wire.messages import hdfs
@@ -24,10 +23,6 @@ def test_a_user_defined_policy_has_its_schema() -> None:
     policy = completed(described(64, layout, [("a", "b")]))
     assert layout_of(policy) == layout
     assert "numParityUnits=2, a=b]], CellSize=4096, Id=64]" in policy_text(policy)
-
-
-def test_the_settings_know_every_built_in_policy() -> None:
-    assert list(BUILT_IN_EC_POLICIES) == sorted(layout.name for layout in BUILT_IN.values())
 
 
 @pytest.mark.parametrize(

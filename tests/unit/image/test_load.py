@@ -177,6 +177,19 @@ def test_sections_that_may_be_missing() -> None:
     assert namespace.inode_count == 5
 
 
+def test_a_policy_with_more_units_than_hadoop_allows_today_is_kept() -> None:
+    image = parts()
+    section: Any = image[sections.ERASURE_CODING][0]
+    wide = section.policies.add(id=100, name="RS-20-4-1k", cellSize=1024, state=hdfs.ENABLED)
+    wide.schema.codecName, wide.schema.dataUnits, wide.schema.parityUnits = "rs", 20, 4
+    namespace, _ = loaded(written(image))
+    assert namespace.retained.ec_policies["RS-20-4-1k"].state == hdfs.ENABLED
+    inode(image, 2).file.blockType = hdfs.STRIPED
+    inode(image, 2).file.erasureCodingPolicyID = 100
+    with pytest.raises(CorruptData, match="erasure coding policy 100"):
+        loaded(written(image))
+
+
 # -- refused ---------------------------------------------------------------------------------
 
 Change = Callable[[Parts], object]

@@ -8,7 +8,7 @@ import pytest
 
 from hdfsd.base.errors import CorruptData, NotBuilt
 from hdfsd.base.ids import TxId
-from hdfsd.editlog import segment
+from hdfsd.editlog import ops, segment
 from hdfsd.image.save import save
 from hdfsd.image.sections import ImageHeader
 from hdfsd.secondary.merge import SegmentToMerge, merged
@@ -109,3 +109,13 @@ def test_the_image_of_another_namespace_is_refused() -> None:
     foreign = b"".join(save(rig.state.namespace, ImageHeader(78, TxId(0))))
     with pytest.raises(CorruptData, match="the image belongs to namespace 78"):
         b"".join(merged(INFO, "/image", lambda: foreign, [], ""))
+
+
+def test_a_policy_with_cells_above_the_default_limit_stays_enabled() -> None:
+    rig = HandlerRig(ha=False)
+    schema = ops.ErasureCodingPolicy("rs", 3, 2, 8 << 20, ())
+    rig.context.commit(
+        [ops.AddErasureCodingPolicyOp(schema), ops.EnableErasureCodingPolicyOp("RS-3-2-8192k")]
+    )
+    before = image(rig, 2)
+    assert b"".join(merged(INFO, "/image", lambda: before, [], "")) == before

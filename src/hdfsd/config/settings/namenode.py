@@ -204,7 +204,7 @@ class LimitSettings:
     )
     default_ec_policy: str = "RS-6-3-1024k"
     ec_cell_bytes_max: int = setting(
-        "dfs.namenode.ec.policies.max.cellsize", least=1, unset=4 << 20
+        "dfs.namenode.ec.policies.max.cellsize", least=0, unset=4 << 20
     )
     user_ec_policies_allowed: bool = setting(
         "dfs.namenode.ec.userdefined.policy.allowed", unset=True
@@ -219,22 +219,11 @@ class LimitSettings:
         )
 
 
-BUILT_IN_EC_POLICIES = (
-    "RS-10-4-1024k",
-    "RS-3-2-1024k",
-    "RS-6-3-1024k",
-    "RS-LEGACY-6-3-1024k",
-    "XOR-2-1-1024k",
-)
-
-
 def default_ec_policy(conf: Configuration) -> str:
-    """Reads the name of the default erasure coding policy, which is empty if there is none."""
-    key = "dfs.namenode.ec.system.default.policy"
-    name = (conf.get(key) or "").strip()
-    if name and name not in BUILT_IN_EC_POLICIES:
-        raise conf.bad_value(key, f"one of {', '.join(BUILT_IN_EC_POLICIES)}, or empty")
-    return name
+    """Reads the name of the default erasure coding policy in any letter case. An unknown name does
+    not stop the NameNode, as in earlier releases; it fails the calls that need the default."""
+    name = (conf.get("dfs.namenode.ec.system.default.policy") or "").strip().upper()
+    return f"{name[:-1]}k" if name.endswith("K") else name
 
 
 @formerly(minimum="replication_min", maximum="replication_max")

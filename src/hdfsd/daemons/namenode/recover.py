@@ -14,7 +14,7 @@ import sys
 import time
 from collections.abc import Sequence
 
-from hdfsd.base.errors import ConfigError, HdfsdError, InvariantBroken, NotBuilt
+from hdfsd.base.errors import ConfigError, HdfsdError, InvariantBroken
 from hdfsd.base.ids import TxId
 from hdfsd.config.settings.all import NameNodeSettings
 from hdfsd.daemons.namenode.name_directories import FormatOptions, name_storage
@@ -160,13 +160,10 @@ def _replay(
 
 
 def _apply(state: NameNodeState, edit: Edit) -> Question | None:
-    """Applies one edit, or returns a question if that fails. Raises NotBuilt for an unsupported
-    edit, because skipping it would delete data that Hadoop's NameNode would keep (P10)."""
+    """Applies one edit, or returns a question if that fails."""
     state.applied_txid = TxId(edit.txid - 1)
     try:
         state.replay(edit.op, edit.txid, 0)
-    except NotBuilt:
-        raise
     except (HdfsdError, InvariantBroken, LookupError, ValueError) as error:
         state.applied_txid = edit.txid
         return not_applied(edit, error)

@@ -89,7 +89,7 @@ class ClientErasureCoding:
             try:
                 context.commit(mutate_erasure_coding.add(namespace, info, schema))
             except HadoopIllegalArgument as error:
-                answer.responses.add(policy=policy, succeed=False, errorMsg=str(error))
+                answer.responses.add(policy=policy, succeed=False, errorMsg=error.message)
             else:
                 added = namespace.retained.ec_policies[ec_policy_name(schema)]
                 answer.responses.add(policy=added.message(), succeed=True)

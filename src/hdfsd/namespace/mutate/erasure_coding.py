@@ -132,6 +132,10 @@ def policy_of_new_file(ns: Namespace, new: NewFile, at: Resolved) -> int:
         policy = ns.retained.ec_policies.get(attributes.ec_policy_name_above(ns, at.ancestor))
     if policy is None:
         return 0
+    if not policy.has_groups:
+        raise HadoopIllegalArgument(
+            f"The erasure coding policy {policy.name} has more than {UNITS_MAX} units"
+        )
     if new.block_size < (cell_bytes := policy.layout.cell_bytes):
         raise IOFault(
             f"Specified block size ({new.block_size}) is less than the cell size ({cell_bytes}) of"

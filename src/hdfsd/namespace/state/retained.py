@@ -17,7 +17,7 @@ from hdfsd.editlog.ops import (
     EditOp,
     ErasureCodingPolicy,
 )
-from hdfsd.erasure.layout import BUILT_IN, Layout
+from hdfsd.erasure.layout import BUILT_IN, UNITS_MAX, Layout
 from hdfsd.erasure.policies import described
 from hdfsd.security.tokens.delegation import DelegationState
 from hdfsd.wire.messages import hdfs
@@ -44,6 +44,12 @@ class EcPolicyRecord:
     @property
     def layout(self) -> Layout:
         return BUILT_IN[self.policy_id] if self.schema is None else layout_of_schema(self.schema)
+
+    @property
+    def has_groups(self) -> bool:
+        """Whether all units fit into the ids of a block group."""
+        schema = self.schema
+        return schema is None or schema.data_units + schema.parity_units <= UNITS_MAX
 
     def message(self, *, whole: bool = False) -> hdfs.ErasureCodingPolicyProto:
         """Returns the policy without its state. A built-in one has only its id, unless `whole` is
@@ -91,9 +97,11 @@ class Retained(DelegationState):
         """Counts the changes of these records since the start, except those of tokens."""
         self.ec_policies: dict[str, EcPolicyRecord] = {p.name: p for p in BUILT_IN_EC_POLICIES}
         """The policies by name, in the states that edits gave them and that images store."""
-        self.ec_enabled_at_start = default_ec_policy
-        """The default policy, which each start enables without an edit; empty once an edit has
-        disabled it."""
+        self.ec_enabled_at_start = (
+            default_ec_policy if default_ec_policy in self.ec_policies else ""
+        )
+        """The default policy if it is built in, which each start enables without an edit; empty
+        once an edit has disabled it."""
         self.next_directive_id = 1
         self.cache_pools: dict[str, CachePool] = {}
         self.cache_directives: dict[int, CacheDirective] = {}
@@ -113,9 +121,10 @@ class Retained(DelegationState):
         return [policy for policy in policies if self.ec_state(policy) == EC_ENABLED]
 
     def ec_policy(self, policy_id: int) -> EcPolicyRecord:
-        """Returns the policy of a striped file. Raises KeyError for an unknown id."""
+        """Returns the policy of a striped file. Raises KeyError for an unknown id, and for a policy
+        with more units than a group has ids, which earlier versions of Hadoop let users add."""
         for policy in self.ec_policies.values():
-            if policy.policy_id == policy_id:
+            if policy.policy_id == policy_id and policy.has_groups:
                 return policy
         raise KeyError(f"erasure coding policy {policy_id}")
 

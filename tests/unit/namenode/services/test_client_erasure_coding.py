@@ -4,11 +4,14 @@ from __future__ import annotations
 
 import pytest
 
-from hdfsd.base.errors import AccessControl, UnsupportedAction
+from hdfsd.base.errors import AccessControl, HadoopIllegalArgument, UnsupportedAction
+from hdfsd.sim.ports.key_provider import SimKeyProvider
 from hdfsd.wire.messages import client_namenode, erasure_coding, hdfs
 from tests.support.fakes.small_namenode import HandlerRig
+from tests.support.fakes.zones import ZoneRig, play
 
 NAME = "XOR-2-1-1024k"
+SET_DEFAULT = erasure_coding.SetErasureCodingPolicyRequestProto(src="/")
 
 
 def listed(rig: HandlerRig) -> dict[str, hdfs.ErasureCodingPolicyProto]:
@@ -34,6 +37,39 @@ def test_a_policy_is_enabled_on_every_namenode() -> None:
     request = erasure_coding.DisableErasureCodingPolicyRequestProto(ecPolicyName=NAME)
     active.ask("disable_erasure_coding_policy", request, call_id=8)
     assert listed(active)[NAME].state == hdfs.DISABLED
+
+
+@pytest.mark.parametrize("value", [NAME, " xor-2-1-1024K "])
+def test_the_default_policy_is_enabled_without_an_edit(value: str) -> None:
+    rig = HandlerRig(dfs__namenode__ec__system__default__policy=value)
+    assert [name for name, each in listed(rig).items() if each.state == hdfs.ENABLED] == [NAME]
+    assert not rig.log.ops()
+    rig.ask("set_erasure_coding_policy", SET_DEFAULT)
+    request = erasure_coding.GetErasureCodingPolicyRequestProto(src="/")
+    assert rig.ask("get_erasure_coding_policy", request).ecPolicy.id == 4
+
+
+def test_an_unknown_default_policy_fails_only_the_call_that_needs_it() -> None:
+    rig = HandlerRig(dfs__namenode__ec__system__default__policy="RS-6-3-64k")
+    with pytest.raises(HadoopIllegalArgument, match="Policy 'RS-6-3-64k' does not match any"):
+        rig.ask("set_erasure_coding_policy", SET_DEFAULT)
+
+
+def test_a_file_in_a_zone_has_its_key_and_its_policy_also_after_a_failover() -> None:
+    async def story(rig: ZoneRig, kms: SimKeyProvider) -> None:
+        await rig.zone("/z")
+        await rig.does("set_erasure_coding_policy", SET_DEFAULT)
+        status = await rig.create("/z/f", call_id=1)
+        assert (status.ecPolicy.id, status.fileEncryptionInfo.keyName) == (1, "k")
+        other = ZoneRig(kms, active=False)
+        rig.replay_into(other)
+        other.activate()
+        try:
+            assert await other.create("/z/f", call_id=1) == status
+        finally:
+            await other.step_down()
+
+    play(story)
 
 
 def test_there_is_no_satisfier() -> None:
