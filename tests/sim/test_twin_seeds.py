@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.support.twin_seeds import compare_calls, compare_replay
+from tests.support.twin_seeds import compare_calls, compare_replay, compare_striped
 
 pytestmark = [pytest.mark.sim, pytest.mark.usefixtures("extension")]
 
@@ -11,3 +11,8 @@ pytestmark = [pytest.mark.sim, pytest.mark.usefixtures("extension")]
 def test_replies_edits_and_state_are_equal(first: int) -> None:
     natively = [compare_replay(seed, compare_calls(seed)) for seed in range(first, first + 10)]
     assert any(natively)
+
+
+@pytest.mark.usefixtures("both_ways_to_load")
+def test_they_are_equal_with_striped_files() -> None:
+    assert sum(map(compare_striped, range(300, 305))) > 25

@@ -10,9 +10,12 @@ from random import Random
 
 from hdfsd.base.ids import Block
 from hdfsd.blocks.located import located_block
+from hdfsd.erasure.layout import Layout
+from hdfsd.erasure.policies import described
 from hdfsd.namespace.state.inode import DIRECTORY, FILE
 from hdfsd.wire.messages import Message, acl, hdfs, xattr
 from hdfsd.wire.messages import client_namenode as c
+from hdfsd.wire.messages import erasure_coding as ec
 from tests.support.fakes.small_namenode import POOL, HandlerRig, extended
 
 NODES = ("dn1", "dn2", "dn3", "dn4")
@@ -27,7 +30,12 @@ RARE = (
     *("setPermission", "setOwner", "setTimes", "setQuota", "setStoragePolicy", "modifyAclEntries"),
     *("setXAttr", "allowSnapshot", "createSnapshot", "createSnapshot", "deleteSnapshot", "append"),
 )
+STRIPING = (
+    *("setErasureCodingPolicy", "setErasureCodingPolicy", "unsetErasureCodingPolicy"),
+    *("append", "concat", "truncate", "setReplication", "create", "create"),
+)
 LONG_MAX = (1 << 63) - 1
+XOR = Layout("xor", 2, 1, 1024)
 
 
 class RandomCalls:
@@ -153,16 +161,63 @@ class RandomCalls:
         return f"{self._existing(DIRECTORY).rstrip('/')}/{name}"
 
 
+class StripedCalls(RandomCalls):
+    """Random calls that also set erasure coding policies and write striped files. The NameNodes
+    need `enable_striping`."""
+
+    def method(self) -> str:
+        return self.random.choice(STRIPING) if self.random.random() < 0.2 else super().method()
+
+    def request(self, method: str) -> Message:
+        pick, directory, file = self.random.choice, self._existing(DIRECTORY), self._existing(FILE)
+        match method:
+            case "setErasureCodingPolicy":
+                name = pick((XOR.name, XOR.name, "replication"))
+                return ec.SetErasureCodingPolicyRequestProto(src=directory, ecPolicyName=name)
+            case "unsetErasureCodingPolicy":
+                return ec.UnsetErasureCodingPolicyRequestProto(src=directory)
+            case "append":
+                return c.AppendRequestProto(src=file, clientName="one", flag=pick((4, 0x24, 0x24)))
+            case "concat":
+                return c.ConcatRequestProto(trg=file, srcs=[self._existing(FILE)])
+            case "truncate":
+                return c.TruncateRequestProto(src=file, newLength=0, clientName="one")
+            case "setReplication":
+                return c.SetReplicationRequestProto(src=file, replication=2)
+            case "setStoragePolicy":
+                name = pick(("ALL_SSD", "WARM", "HOT"))
+                return c.SetStoragePolicyRequestProto(src=pick((file, directory)), policyName=name)
+        request = super().request(method)
+        if isinstance(request, c.CreateRequestProto):
+            request.blockSize = self._usually(XOR.cell_bytes, 10)
+            if self.random.random() < 0.25:
+                request.ecPolicyName = XOR.name
+        return request
+
+
+def enable_striping(rig: HandlerRig) -> None:
+    added = ec.AddErasureCodingPoliciesRequestProto(ecPolicies=[described(0, XOR)])
+    rig.ask("add_erasure_coding_policies", added, client_id=b"a" * 16)
+    enabled = ec.EnableErasureCodingPolicyRequestProto(ecPolicyName=XOR.name)
+    rig.ask("enable_erasure_coding_policy", enabled, client_id=b"b" * 16)
+
+
 def written(block: Block) -> Block:
     """The block with its final length."""
-    return Block(block.block_id, (10, 10, 7, 10, 0)[block.block_id % 5], block.gen_stamp)
+    lengths = (2048, 2048, 7, 1500, 2048) if block.block_id < 0 else (10, 10, 7, 10, 0)
+    return Block(block.block_id, lengths[block.block_id % 5], block.gen_stamp)
 
 
 def report_written(rig: HandlerRig) -> None:
-    """One to four DataNodes report each block that is being written."""
+    """One to four DataNodes report each block that is being written, and one each unit."""
     blocks = rig.state.blocks.blocks
     for block in list(map(blocks.block, blocks.open)):
-        rig.received(written(block), *NODES[: (3, 1, 3, 4)[block.block_id % 4]])
+        block = written(block)
+        if block.block_id >= 0:
+            rig.received(block, *NODES[: (3, 1, 3, 4)[block.block_id % 4]])
+        elif blocks.layout(blocks.row(block.block_id)) is not None:
+            for index in XOR.stored_indices(block.num_bytes):
+                rig.received(XOR.unit(block, index), NODES[index])
 
 
 def damaged(data: bytes, random: Random) -> bytes:

@@ -9,14 +9,22 @@ from random import Random
 
 from hdfsd.base.ids import NAMENODE_LAYOUT_VERSION
 from hdfsd.editlog import ops
+from hdfsd.image.load import load
+from hdfsd.image.save import save
+from hdfsd.image.sections import ImageHeader
 from hdfsd.namenode.state.native_replay import replay_run
+from hdfsd.namenode.state.state import NameNodeState
+from hdfsd.namespace.state import usage
+from hdfsd.namespace.state.inode import ROOT
 from hdfsd.ports.audit_output import AuditOutput
 from hdfsd.rpc.connection import Response
 from hdfsd.standby.replay import replay
 from hdfsd.wire.messages import client_namenode
 from tests.support import random_calls
 from tests.support.fakes.served_namenode import ServedNameNode, frame_of
-from tests.support.random_calls import FREQUENT, USERS, RandomCalls
+from tests.support.fakes.small_namenode import new_state
+from tests.support.random_calls import FREQUENT, USERS, RandomCalls, StripedCalls
+from tests.support.usage_from_scratch import check_usage
 
 RUNS = 250
 CALLS_PER_RUN_MAX = 4
@@ -36,14 +44,18 @@ KEYS = (
 )
 
 
-def compare_calls(seed: int, audits: Sequence[AuditOutput | None] = (None, None)) -> ServedNameNode:
+def compare_calls(
+    seed: int, audits: Sequence[AuditOutput | None] = (None, None), *, striped: bool = False
+) -> ServedNameNode:
     """Compares every reply, the edit log and the state; returns the NameNode with the extension."""
     keys = KEYS[seed % len(KEYS)]
     rust, python = (
         ServedNameNode(extension=extension, audit=audit, **keys)
         for extension, audit in zip((True, False), audits, strict=True)
     )
-    asyncio.run(_call(RandomCalls(seed, python), rust, python))
+    for twin in (rust, python) if striped else ():
+        random_calls.enable_striping(twin)
+    asyncio.run(_call((StripedCalls if striped else RandomCalls)(seed, python), rust, python))
     assert b"".join(rust.log.frames) == b"".join(python.log.frames)
     assert rust.contents(CALL_IDS) == python.contents(CALL_IDS)
     return rust
@@ -96,6 +108,11 @@ def comparable(
         nodes = [twin.state.blocks.datanodes.get(node.id.datanodeUuid) for node in block.locs]
         replicas.append([twin.state.blocks.locations.distance(node, address) for node in nodes])
         replicas.append(dict(zip(block.storageIDs, map(str, block.locs), strict=True)))
+        if block.blockIndices:
+            units = zip(block.blockIndices, map(str, block.blockTokens), strict=True)
+            replicas.append(sorted(zip(block.storageIDs, units, strict=True)))
+            del block.blockTokens[:]
+            block.ClearField("blockIndices")
         if block.locs:
             del block.locs[:], block.storageIDs[:]
     return reply._replace(payload=(response, replicas))
@@ -137,3 +154,27 @@ def compare_replay(seed: int, active: ServedNameNode) -> Counter[type]:
         natively -= replay_into(rust, data, extension=True)
         assert rust.contents(CALL_IDS) == python.contents(CALL_IDS)
     return natively
+
+
+def compare_striped(seed: int) -> int:
+    """Compares calls, replay and an image, with striped files among replicated ones. Returns the
+    number of block groups that were allocated."""
+    active = compare_calls(seed, striped=True)
+    compare_replay(seed, active)
+    namespace, header = active.state.namespace, ImageHeader(77, active.state.applied_txid)
+    check_usage(namespace)
+    image, restarted = b"".join(save(namespace, header)), new_state(active.settings)
+    load(image, restarted.namespace, "image")
+    for _ in restarted.load_blocks_in_steps():
+        pass
+    assert b"".join(save(restarted.namespace, header)) == image
+    assert usage.below(restarted.namespace, ROOT) == usage.below(namespace, ROOT)
+    assert _groups(restarted) == _groups(active.state)
+    return sum(isinstance(op, ops.AllocateBlockIdOp) and op.block_id < 0 for op in active.log.ops())
+
+
+def _groups(state: NameNodeState) -> dict[int, object]:
+    blocks = state.blocks.blocks
+    layouts = {blocks.block_id(row): blocks.layout(row) for row in blocks.rows()}
+    assert all((layout is None) == (block_id >= 0) for block_id, layout in layouts.items())
+    return {block_id: layout for block_id, layout in layouts.items() if layout is not None}

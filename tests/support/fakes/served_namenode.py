@@ -95,11 +95,13 @@ class ServedNameNode(HandlerRig):
             "usage": used_below(ns),
             "versions": dict(ns.snapshots.versions.items()),
             "counters": (ns.last_inode_id, ns.gen_stamp, ns.last_block_id, state.applied_txid),
+            "striping": (ns.last_striped_block_id, ns.retained.ec_policies),
             "totals": (ns.inode_count, ns.blocks.total, blocks.complete_count, blocks.safe_count),
             "leases": list(ns.leases.open_files()),
             "blocks": {
                 blocks.block(row): (
                     *(blocks.inode_id(row), blocks.replication(row), blocks.state(row)),
+                    blocks.layout(row),
                     [storage.storage_id for storage in blocks.holders(row)],
                 )
                 for row in blocks.rows()

@@ -14,7 +14,7 @@ from tests.support.fakes.served_namenode import ServedNameNode
 from tests.support.fakes.small_namenode import CLIENT
 from tests.support.fakes.zones import Tree
 from tests.support.random_calls import damaged
-from tests.support.twin_seeds import compare_calls, compare_replay, replay_into
+from tests.support.twin_seeds import compare_calls, compare_replay, compare_striped, replay_into
 
 pytestmark = pytest.mark.usefixtures("extension")
 
@@ -55,6 +55,12 @@ def outcome(frames: list[bytes], *, extension: bool) -> tuple[object, object]:
 def test_a_standby_has_the_same_state_as_with_python() -> None:
     kinds = sum((compare_replay(seed, compare_calls(seed)) for seed in range(6, 10)), Counter())
     assert set(kinds) == {ops.MkdirOp, ops.RenameOldOp, ops.TimesOp, *map(type, written_file(0))}
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("both_ways_to_load")
+def test_calls_replay_and_images_with_striped_files() -> None:
+    assert compare_striped(3) > 5
 
 
 def test_files_that_fill_several_pages_of_the_indexes() -> None:
