@@ -35,7 +35,9 @@ def test_scan_finds_the_last_op_and_its_end(name: str) -> None:
     assert found.damage is None
 
 
-@pytest.mark.parametrize("name", [*RANGES, "edits_compressed", "all-opcodes.edits"])
+@pytest.mark.parametrize(
+    "name", [*RANGES, "edits_compressed", "edits_striped", "all-opcodes.edits"]
+)
 def test_decoded_ops_encode_to_the_same_bytes(name: str) -> None:
     data = read(name)
     layout_version, offset = segment.read_header(data, name)

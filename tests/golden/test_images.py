@@ -17,7 +17,8 @@ from hdfsd.image.load import load
 from hdfsd.image.save import save
 from hdfsd.image.sections import ImageHeader, ImageReader
 from hdfsd.namespace.apply import apply
-from hdfsd.namespace.state.inode import Limits, Permission
+from hdfsd.namespace.state import usage
+from hdfsd.namespace.state.inode import ROOT, Limits, Permission
 from hdfsd.namespace.state.tree import Namespace
 from tests.interop.image_trees import shown
 from tests.support.image_records import records
@@ -46,7 +47,9 @@ def loaded(name: str) -> tuple[Namespace, ImageHeader]:
     return namespace, load((DATA / name).read_bytes(), namespace, name)
 
 
-@pytest.mark.parametrize("name", [*WITH_SNAPSHOTS, "fsimage_new", "fsimage_plain"])
+@pytest.mark.parametrize(
+    "name", [*WITH_SNAPSHOTS, "fsimage_new", "fsimage_plain", "fsimage_striped"]
+)
 def test_every_section_is_written_as_it_was_read(name: str) -> None:
     data = (DATA / name).read_bytes()
     reader = ImageReader(data, name)
@@ -117,6 +120,21 @@ def test_snapshots_of_hadoops_image_are_the_same_in_ours() -> None:
     load(saved, again, "ours")
     assert shown(again) == shown(image)
     assert b"".join(save(again, header)) == saved
+
+
+def test_striped_files_of_hadoops_image_are_what_its_edits_make_and_what_we_save() -> None:
+    replayed, _ = loaded("fsimage_new")
+    replay(replayed, "edits_striped")
+    image, header = loaded("fsimage_striped")
+    assert without_times(shown(replayed)) == without_times(shown(image))
+    assert usage.below(replayed, ROOT) == usage.below(image, ROOT)
+    theirs = records((DATA / "fsimage_striped").read_bytes())
+    for namespace in (replayed, image):
+        ours = records(b"".join(save(namespace, header)))
+        for section in (sections.NS_INFO, sections.ERASURE_CODING, sections.INODE):
+            assert ours[section] == theirs[section], section
+        for diff in ours[sections.SNAPSHOT_DIFF]:
+            assert not getattr(diff, "blocks", ()), "Hadoop can't delete a file with such a diff"
 
 
 def without_times(lines: list[str]) -> list[str]:

@@ -12,6 +12,7 @@ import org.apache.hadoop.hdfs.*;
 import org.apache.hadoop.hdfs.protocol.*;
 import org.apache.hadoop.hdfs.protocol.HdfsConstants.*;
 import org.apache.hadoop.hdfs.tools.DFSAdmin;
+import org.apache.hadoop.io.erasurecode.ECSchema;
 import org.apache.hadoop.ipc.CallerContext;
 import org.apache.hadoop.security.UserGroupInformation;
 
@@ -153,7 +154,15 @@ public class AuditedCalls {
         () -> fs.getAllErasureCodingCodecs(),
         () -> fs.enableErasureCodingPolicy("XOR-2-1-1024k"),
         () -> fs.enableErasureCodingPolicy("XOR-2-1-1024k"),
+        () -> fs.setErasureCodingPolicy(p("dir"), "XOR-2-1-1024k"),
+        () -> fs.unsetErasureCodingPolicy(p("dir")),
         () -> fs.disableErasureCodingPolicy("XOR-2-1-1024k"),
+        () -> fs.addErasureCodingPolicies(new ErasureCodingPolicy[] {
+            new ErasureCodingPolicy(new ECSchema("rs", 2, 1), 1024),
+            new ErasureCodingPolicy(new ECSchema("none", 2, 1), 1024),
+            new ErasureCodingPolicy(new ECSchema("rs", 6, 3), 1 << 20)}),
+        () -> fs.removeErasureCodingPolicy("RS-2-1-1k"),
+        () -> fs.getECTopologyResultForPolicies(),
         () -> fs.listEncryptionZones().hasNext(),
         () -> namenode.listReencryptionStatus(0),
         () -> fs.listOpenFiles().hasNext(),

@@ -24,7 +24,7 @@ pytestmark = [pytest.mark.interop, pytest.mark.timeout(300)]
 
 IMAGES = (
     *("fsimage_new", "fsimage_plain", "fsimage_compressed", "fsimage_snapshots"),
-    *("fsimage_0000000000000000330", "fsimage_0000000000000000382"),
+    *("fsimage_0000000000000000330", "fsimage_0000000000000000382", "fsimage_striped"),
 )
 WITH_SNAPSHOTS = GOLDEN / "fsimage_0000000000000000330"
 OUTPUTS = (
