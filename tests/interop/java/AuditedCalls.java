@@ -154,8 +154,11 @@ public class AuditedCalls {
         () -> fs.getAllErasureCodingCodecs(),
         () -> fs.enableErasureCodingPolicy("XOR-2-1-1024k"),
         () -> fs.enableErasureCodingPolicy("XOR-2-1-1024k"),
-        () -> fs.setErasureCodingPolicy(p("dir"), "XOR-2-1-1024k"),
-        () -> fs.unsetErasureCodingPolicy(p("dir")),
+        () -> {
+          // Only the administrator reaches the second call, whose denial Hadoop does not log.
+          fs.setErasureCodingPolicy(p("dir"), "XOR-2-1-1024k");
+          fs.unsetErasureCodingPolicy(p("dir"));
+        },
         () -> fs.disableErasureCodingPolicy("XOR-2-1-1024k"),
         () -> fs.addErasureCodingPolicies(new ErasureCodingPolicy[] {
             new ErasureCodingPolicy(new ECSchema("rs", 2, 1), 1024),

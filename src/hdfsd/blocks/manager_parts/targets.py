@@ -87,11 +87,13 @@ class WriteTargets:
             ):
                 raise NotReplicatedYet(f"{path}: no DataNode has registered since the start")
             kind = f"required nodes for {layout.name}" if layout else "minReplication nodes"
+            # Hadoop's message counts the DataNodes that were chosen as excluded.
+            excluded_count = len(excluded) + (len(targets) if layout else 0)
             raise IOFault(
                 f"File {path} could only be written to {len(targets)} of the "
                 f"{least} {kind}. There are "
                 f"{self._datanodes.live_count()} datanode(s) running and "
-                f"{len(excluded) or 'no'} node(s) are excluded in this operation."
+                f"{excluded_count or 'no'} node(s) are excluded in this operation."
                 f"{self._lacking_types(policy)}"
             )
         for storage in targets:

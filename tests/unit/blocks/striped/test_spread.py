@@ -37,7 +37,7 @@ def test_a_group_needs_a_datanode_for_each_data_unit():
         choose(Groups(5, stored=False), BUILT_IN[1])
     assert str(raised.value).endswith(
         "File /f could only be written to 5 of the 6 required nodes for RS-6-3-1024k. There are 5"
-        " datanode(s) running and no node(s) are excluded in this operation."
+        " datanode(s) running and 5 node(s) are excluded in this operation."
     )
 
 
