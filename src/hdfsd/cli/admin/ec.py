@@ -67,7 +67,7 @@ def _too_many(command: str) -> int:
 
 
 def _plain(
-    command: str, run: Callable[[FileSystems], None], help_text: str
+    command: str, run: Callable[[FileSystems], int | None], help_text: str
 ) -> dict[str, WordsCommand]:
     """Declares a command without options."""
 
