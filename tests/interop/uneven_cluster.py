@@ -1,4 +1,4 @@
-"""Adapter. A cluster whose second DataNode is empty, for balancers and movers of either kind."""
+"""Adapter. A cluster whose last DataNode is empty, for balancers and movers of either kind."""
 
 from __future__ import annotations
 
@@ -23,7 +23,9 @@ VOLUMES = {"dn0": ("DISK",), "dn1": ("DISK", "ARCHIVE")}
 
 
 class UnevenCluster(SingleCluster):
-    """A NameNode and two DataNodes of one kind. Each volume could hold all blocks twice."""
+    """A NameNode and DataNodes of one kind. Each volume could hold all blocks twice."""
+
+    volumes: Mapping[str, tuple[str, ...]] = VOLUMES
 
     def __init__(
         self, hadoop: Hadoop, kind: str, block_bytes: int, blocks: int, overrides: Mapping[str, str]
@@ -37,27 +39,32 @@ class UnevenCluster(SingleCluster):
             "dfs.namenode.redundancy.considerLoad": "false",
             "dfs.namenode.redundancy.interval.seconds": "1",
         }
-        kinds = dict.fromkeys(("nn", *VOLUMES), kind)
+        kinds = dict.fromkeys(("nn", *self.volumes), kind)
         super().__init__(hadoop, kinds, settings | dict(overrides))
 
     def settings_of(self, name: str) -> dict[str, str]:
-        if name not in VOLUMES:
+        if name not in self.volumes:
             return super().settings_of(name)
-        volumes = (f"[{kind}]file://{self.directory(name) / kind}" for kind in VOLUMES[name])
+        volumes = (f"[{kind}]file://{self.directory(name) / kind}" for kind in self.volumes[name])
         own = super(SingleCluster, self).settings_of(name)
         return own | {"dfs.datanode.data.dir": ",".join(volumes)}
 
-    def create_uneven(self) -> None:
-        """Starts the cluster, and writes the file /data before dn1 joins."""
-        kind = self.kind_of.pop("dn1")
+    def create_uneven(self, policy: str | None = None) -> None:
+        """Starts the cluster, and writes the file /data before the last DataNode joins. `policy` is
+        a built-in erasure coding policy."""
+        *early, late = self.volumes
+        kind = self.kind_of.pop(late)
         self.prepare("nn", "-format", *UNATTENDED, kind=HDFSD)
-        self.start("nn", "dn0")
+        self.start("nn", *early)
         self.wait_until_writable("nn")
+        if policy is not None:
+            self.shell_of(HDFSD).must("ec", "-enablePolicy", "-policy", policy)
+            self.shell_of(HDFSD).must("ec", "-setPolicy", "-path", "/", "-policy", policy)
         with (self.local / "data").open("wb") as file:
             for _ in range(self._blocks):
                 file.write(os.urandom(self._block_bytes))
         self.shell_of(HDFSD).must("dfs", "-put", "data", "/data")
-        self.start("dn1", kind=kind)
+        self.start(late, kind=kind)
         self.wait_until_writable("nn")
 
         def is_reported() -> bool:

@@ -114,22 +114,34 @@ def losses_of(cluster: Cluster, path: str, layout: Layout) -> Iterator[list[Path
         yield [file for file in files if file.is_relative_to(directory)]
 
 
+def clients_for(layout: Layout) -> list[str]:
+    return ["java", "native"] if layout.codec == "rs" else ["java"]
+
+
 @pytest.mark.parametrize(
-    "layout",
-    [SMALL, *(pytest.param(one, marks=pytest.mark.soak) for one in BUILT_IN.values())],
-    ids=lambda layout: layout.name,
+    ("layout", "writers"),
+    [
+        pytest.param(SMALL, clients_for(SMALL), id=SMALL.name),
+        *(
+            pytest.param(layout, [name], marks=pytest.mark.soak, id=f"{layout.name}-{name}")
+            for layout in BUILT_IN.values()
+            for name in clients_for(layout)
+        ),
+    ],
 )
-def test_every_length_with_every_number_of_missing_units(hadoop: Hadoop, layout: Layout) -> None:
+def test_every_length_with_every_number_of_missing_units(
+    hadoop: Hadoop, layout: Layout, writers: list[str]
+) -> None:
     lengths = lengths_of(layout)
     data = random.Random(1).randbytes(lengths[-1])
     with cluster_for(layout) as cluster:
         java = JavaClient(hadoop, cluster.conf_dir, data)
         native = NativeClient(cluster.url, cluster.conf_dir, data)
-        writers = {"java": java, "native": native} if layout.codec == "rs" else {"java": java}
+        clients = {"java": java, "native": native}
         files = {}
-        for (name, writer), length in product(writers.items(), lengths):
+        for name, length in product(writers, lengths):
             path = f"/{name}-{length}"
-            assert writer.write(path, length, STRIPES * layout.cell_bytes) == "ok", path
+            assert clients[name].write(path, length, STRIPES * layout.cell_bytes) == "ok", path
             check_units(cluster, path, data[:length])
             files[path] = length
         for path, length in files.items():
@@ -140,9 +152,9 @@ def test_every_length_with_every_number_of_missing_units(hadoop: Hadoop, layout:
             for file in next(losses[path]):
                 file.unlink()
             length = files[path]
-            for name, reader in writers.items():
-                whole = reader.read(path, length)
-                part = reader.read_range(path, length // 3, length)
+            for name in clients_for(layout):
+                whole = clients[name].read(path, length)
+                part = clients[name].read_range(path, length // 3, length)
                 case = f"{name} reads {path} without {missing} units: {whole}; {part}"
                 if missing <= layout.parity_units:
                     assert whole == part == "ok", case

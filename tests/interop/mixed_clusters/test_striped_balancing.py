@@ -1,4 +1,4 @@
-"""Hadoop's balancer and mover and ours move units on our cluster, while a DataNode leaves it."""
+"""Both kinds of balancer, mover and satisfier move units on our cluster, and ours on Hadoop's."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ import pytest
 
 from hdfsd.testing import Cluster
 from tests.interop.hadoop import HADOOP, HDFSD, Hadoop
-from tests.interop.uneven_cluster import TOOLS, WITHOUT_METRICS
+from tests.interop.uneven_cluster import TOOLS, WITHOUT_METRICS, UnevenCluster
 from tests.support.real.commands import output_of, run_hdfsd
 from tests.support.real.mini_cluster import PATIENT
 from tests.support.real.processes import Processes
@@ -42,7 +42,8 @@ def wait_until_all_on(cluster: Cluster, storage_type: str) -> None:
     """Waits until each unit has one copy, on this type of storage, and checks all of them."""
     volumes = {
         directory: kind
-        for node in cluster.datanodes[1:]
+        for node in cluster.datanodes
+        if node.pid is not None
         for directory, kind in zip(node.dirs, node.storage_types, strict=True)
     }
     wanted = [directory for directory, kind in volumes.items() if kind == storage_type]
@@ -70,7 +71,8 @@ def test_units_are_moved(hadoop: Hadoop, processes: Processes, tmp_path: Path, t
 
     excluded = tmp_path / "excluded"
     excluded.touch()
-    settings = PATIENT | SETTINGS | small_volumes(tmp_path, 2 * GROUPS * UNIT_BYTES)
+    # Hadoop's satisfier reserves the size of the whole group for each unit.
+    settings = PATIENT | SETTINGS | small_volumes(tmp_path, 4 * GROUPS * UNIT_BYTES)
     with Cluster(
         directory=tmp_path / "cluster",
         erasure_coding="RS-3-2-64k",
@@ -84,15 +86,6 @@ def test_units_are_moved(hadoop: Hadoop, processes: Processes, tmp_path: Path, t
         with sixth.stop(), seventh.stop():
             cluster.fs.pipe_file("/data", DATA)
         cluster.wait_until_healthy()
-        wait_for("the usage", lambda: "Would move" in said(cluster, "balancer", *BY_POOL, "--plan"))
-        excluded.write_text(f"{cluster._control.address(leaving.id, 'data')}\n")
-        said(cluster, "dfsadmin", "-refreshNodes")
-
-        assert "The cluster is balanced." in run("balancer", *BY_POOL, "-threshold", "10")
-        wait_for("decommission", lambda: ": Decommissioned" in said(cluster, "dfsadmin", "-report"))
-        wait_until_all_on(cluster, "DISK")
-        holders = [node for group in range(GROUPS) for node in cluster.holders("/data", group)]
-        assert holders.count(sixth) + holders.count(seventh) > GROUPS
 
         said(cluster, "storagepolicies", "-setStoragePolicy", "-path", "/data", "-policy", "COLD")
         assert "Mover Successful" in run("mover", "-p", "/data")
@@ -105,4 +98,56 @@ def test_units_are_moved(hadoop: Hadoop, processes: Processes, tmp_path: Path, t
             hadoop.start("sps", cluster.conf_dir, SATISFIER)
         said(cluster, "storagepolicies", "-satisfyStoragePolicy", "-path", "/data")
         wait_until_all_on(cluster, "DISK")
+
+        # This comes last, because Hadoop's mover gives up at the units of decommissioned DataNodes.
+        wait_for("the usage", lambda: "Would move" in said(cluster, "balancer", *BY_POOL, "--plan"))
+        excluded.write_text(f"{cluster._control.address(leaving.id, 'data')}\n")
+        said(cluster, "dfsadmin", "-refreshNodes")
+
+        assert "The cluster is balanced." in run("balancer", *BY_POOL, "-threshold", "5")
+        wait_for("decommission", lambda: ": Decommissioned" in said(cluster, "dfsadmin", "-report"))
+        leaving.stop()
+        wait_until_all_on(cluster, "DISK")
+        holders = [node for group in range(GROUPS) for node in cluster.holders("/data", group)]
+        assert holders.count(sixth) + holders.count(seventh) > GROUPS
         assert cluster.fs.cat_file("/data") == DATA
+
+
+class FourDataNodes(UnevenCluster):
+    volumes = dict.fromkeys(("dn0", "dn1", "dn2", "dn3"), ("DISK", "ARCHIVE"))
+
+
+def test_our_tools_on_hadoops_cluster(hadoop: Hadoop) -> None:
+    groups = 8
+    keys = {
+        "dfs.block.access.token.enable": "true",
+        "dfs.storage.policy.satisfier.mode": "external",
+    }
+    with FourDataNodes(hadoop, HADOOP, 1 << 20, 2 * groups, keys) as cluster:
+        cluster.create_uneven("XOR-2-1-1024k")
+        shell = cluster.shell_of(HDFSD)
+
+        def wait_until_only_on(kind: str) -> None:
+            def is_settled() -> bool:
+                text = shell.must("fsck", "/data", "-files", "-blocks", "-locations")
+                return text.count(f",{kind}]") == text.count("WithStorage[") == 3 * groups
+
+            cluster.processes.wait_for(f"one copy of each unit on {kind}", is_settled)
+            assert "All EC block group status: OK" in shell.must(
+                "debug", "verifyEC", "-file", "/data"
+            )
+
+        text = output_of(cluster.tool(HDFSD, "balancer", *BY_POOL, "-threshold", "5"))
+        assert "The cluster is balanced." in text
+        assert 3 <= cluster.replicas("dn3") <= groups
+        wait_until_only_on("DISK")
+
+        shell.must("storagepolicies", "-setStoragePolicy", "-path", "/data", "-policy", "COLD")
+        assert "Mover Successful" in output_of(cluster.tool(HDFSD, "mover", "-p", "/data"))
+        wait_until_only_on("ARCHIVE")
+
+        shell.must("storagepolicies", "-setStoragePolicy", "-path", "/data", "-policy", "HOT")
+        cluster.processes.start("sps", ["--config", cluster.conf, "sps"], fork=True)
+        shell.must("storagepolicies", "-satisfyStoragePolicy", "-path", "/data")
+        wait_until_only_on("DISK")
+        assert cluster.shell.ask("dfs", "-cat", "/data")[1] == (cluster.local / "data").read_bytes()
