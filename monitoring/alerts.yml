@@ -55,6 +55,11 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations: {summary: "{{ $value }} blocks have no good replica: files cannot be read."}
+      - alert: HdfsdBlockGroupsAtRisk
+        expr: hdfsd_namenode_block_groups{state="at_risk"} > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $value }} block groups have no spare unit."}
       - alert: HdfsdCorruptBlocks
         expr: hdfsd_namenode_blocks{state="corrupt"} > 0
         for: 30m

@@ -13,6 +13,7 @@ from playwright.sync_api import Page, expect
 from hdfsd.testing import Cluster, ClusterError
 from tests.support.real.browser import layout_problems
 from tests.support.real.commands import run_hdfsd
+from tests.support.real.mini_cluster import StartCluster
 from tests.support.real.units import check_units
 from tests.support.waiting import wait_for
 
@@ -125,3 +126,12 @@ def test_a_lost_group_is_shown_everywhere(hdfs_cluster: Cluster, page: Page) -> 
     assert "CORRUPT BLOCK GROUPS: \t1" in said(cluster, "fsck", "/lost", "-move")
     saved = [cluster.fs.cat_file(f"/lost+found/lost/{number}") for number in (0, 1)]
     assert saved == [DATA[:GROUP_BYTES], DATA[2 * GROUP_BYTES :]]
+
+
+def test_cluster_up_starts_a_datanode_for_each_unit(start_own_cluster: StartCluster) -> None:
+    cluster = start_own_cluster("--erasure-coding", "RS-10-4-1024k").api
+    assert len(cluster.datanodes) == 14
+    data = random.Random(2).randbytes((9 << 20) + 1)
+    with cluster.fs.open("/wide", "wb") as file:
+        file.write(data)
+    check_units(cluster, "/wide", data)

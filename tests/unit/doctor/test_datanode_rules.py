@@ -141,3 +141,9 @@ def test_blocks_that_are_being_copied_are_no_fault() -> None:
     fewer = namenode_says(HEALTHY, "=FSNamesystem", UnderReplicatedBlocks=3)
     assert rules_of(replace(fewer, earlier=first)) == set()
     assert rules_of(replace(first, earlier=first)) == {"blocks-under-replicated"}
+
+
+def test_lost_block_groups_are_named_apart() -> None:
+    cluster = namenode_says(HEALTHY, "=FSNamesystem", MissingBlocks=3, MissingECBlockGroups=2)
+    text = "1 blocks have no replica, and 2 block groups have too few units"
+    check("blocks-missing", (cluster, text), CONSEQUENCES)

@@ -116,3 +116,15 @@ def test_missing_blocks_and_groups_do_not_count_as_low_redundancy(files: Checked
     for counts in (statistics.striped(), statistics.replicated()):
         assert (counts.low_redundancy, counts.missing) == (1, 1)
     assert statistics.fs_stats().under_replicated == 4
+
+
+def test_a_group_in_too_few_racks_is_queued(files: CheckedFiles) -> None:
+    [group] = add(files, FULL)
+    for node in files.blocks.datanodes.nodes():
+        node.location = "/far" if node.host == "f" else "/near"
+        files.blocks.datanodes.node_changed(node)
+    for index in range(LAYOUT.units):  # The NameNode had named other DataNodes for the units.
+        files.blocks.redundancy.forget(LAYOUT.unit(group, index).block_id)
+    text = files.fsck(path="/f", replicate=True).partition("Erasure Coded Block Groups:")[2]
+    assert "Unsatisfactory placement block groups:\t1 (100.0 %)" in text
+    assert "Blocks queued for replication:\t1" in text

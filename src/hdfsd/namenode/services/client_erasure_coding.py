@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from hdfsd.base.errors import HadoopIllegalArgument
 from hdfsd.erasure.layout import Layout
-from hdfsd.erasure.policies import CODERS, REPLICATION, completed, verify_topology
+from hdfsd.erasure.policies import CODERS, REPLICATION, completed
 from hdfsd.namenode.calls.handler_context import HandlerContext
+from hdfsd.namenode.state import ec_policies
 from hdfsd.namespace.mutate import erasure_coding as mutate_erasure_coding
 from hdfsd.namespace.query import status as query
 from hdfsd.namespace.state.retained import ec_policy_name, schema_in
@@ -52,11 +53,8 @@ class ClientErasureCoding:
     ) -> erasure_coding.GetECTopologyResultForPoliciesResponseProto:
         self._context.require_superuser(call.caller, "getECTopologyResultForPolicies")
         state = self._context.state
-        enabled = [policy.name for policy in state.namespace.retained.enabled_ec_policies()]
-        layouts = dict(map(self._named_layout, request.policies or enabled))
-        datanodes = state.blocks.datanodes
-        racks = len({node.location for node in datanodes.live()})
-        result = verify_topology(layouts, len(datanodes.nodes()), racks)
+        layouts = dict(map(self._named_layout, request.policies)) or ec_policies.enabled(state)
+        result = ec_policies.verdict(state, layouts)
         return erasure_coding.GetECTopologyResultForPoliciesResponseProto(response=result)
 
     def _named_layout(self, name: str) -> tuple[str, Layout]:

@@ -7,11 +7,11 @@ from collections.abc import Generator, Iterator, Mapping
 from prometheus_client.core import GaugeMetricFamily, Metric
 
 from hdfsd.blocks.datanode_totals import DataNodeTotals, totals_of
+from hdfsd.namenode.state import ec_policies
 from hdfsd.namenode.state.allowed_calls import HAState
 from hdfsd.namenode.state.state import NameNodeState
 from hdfsd.ports.clock import Clock
 from hdfsd.web.metrics.monitoring import SteppedCollector
-from hdfsd.web.namenode import ec_policies
 
 PREFIX = "hdfsd_namenode"
 
@@ -76,7 +76,10 @@ class ClusterMetrics(SteppedCollector):
             "ec_policy_supported",
             "1 if there are enough DataNodes and racks for an erasure coding policy that is in use",
             "policy",
-            {one: ec_policies.verdict(state, [one]).isSupported for one in ec_policies.used(state)},
+            {
+                name: ec_policies.verdict(state, {name: layout}).isSupported
+                for name, layout in ec_policies.used(state).items()
+            },
         )
         leaving = {
             str(node): why.progress for node, why in state.blocks.decommission.leaving.items()

@@ -13,6 +13,7 @@ from hdfsd.config.nameservices import JournalAddress
 from hdfsd.config.settings.all import NameNodeSettings
 from hdfsd.fsck.corrupt_files import first_corrupt_blocks
 from hdfsd.namenode.page_sources import Watched
+from hdfsd.namenode.state import ec_policies
 from hdfsd.namenode.state.allowed_calls import HAState
 from hdfsd.namenode.state.state import NameNodeState
 from hdfsd.namenode.storage.name_directories import NameStorage
@@ -21,7 +22,7 @@ from hdfsd.ports.clock import Clock
 from hdfsd.ports.journal import JournalHealth
 from hdfsd.web.metrics.beans import VERSIONS, Attributes, Bean, Once, Work
 from hdfsd.web.metrics.common_beans import CommonBeans
-from hdfsd.web.namenode import datanode_lists, ec_policies, snapshot_lists
+from hdfsd.web.namenode import datanode_lists, snapshot_lists
 from hdfsd.web.namenode.checkpoint_metrics import CheckpointPages
 from hdfsd.web.namenode.edit_log_status import journal_rows
 from hdfsd.web.namenode.namesystem_beans import NAME, SYSTEM, NamesystemBeans

@@ -9,13 +9,13 @@ from collections.abc import Sequence
 
 from hdfsd.blocks.datanode_totals import DataNodeTotals
 from hdfsd.blocks.manager_parts.statistics import BlockCounts
+from hdfsd.namenode.state import ec_policies
 from hdfsd.namenode.state.allowed_calls import HAState
 from hdfsd.namenode.state.state import NameNodeState
 from hdfsd.namespace.checks.zones import current_zones
 from hdfsd.ports.clock import Clock
 from hdfsd.rpc.policy import Counted
 from hdfsd.web.metrics.beans import Attributes, Bean, Once, Work
-from hdfsd.web.namenode import ec_policies
 from hdfsd.web.namenode.checkpoint_metrics import CheckpointPages
 from hdfsd.web.namenode.top_users import top_users
 from hdfsd.wire.messages import hdfs
