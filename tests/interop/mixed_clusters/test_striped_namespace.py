@@ -352,6 +352,7 @@ def test_the_other_namenode_takes_over_from_edits_and_from_an_image(
     used = cluster.shell.must("dfs", "-du", "-s", top, f"{top}-other")
     cluster.activate(first)
     assert cluster.shell.must("dfs", "-du", "-s", top, f"{top}-other") == used
+    assert "is HEALTHY" in cluster.shell.must("fsck", top)
 
 
 def test_rollbacks_restore_a_striped_file(new_hadoop: NewHadoop) -> None:
