@@ -120,6 +120,7 @@ def test_a_lost_group_is_shown_everywhere(hdfs_cluster: Cluster, page: Page) -> 
     row.get_by_text("lost").click()
     expect(page.locator("#details dt:text-is('Erasure coding') + dd")).to_have_text(POLICY)
     expect(page.locator("#details").get_by_label("Replication")).to_have_count(0)
+    expect(page.locator("#details")).not_to_contain_text("false")
     page.get_by_role("button", name="Where are its blocks?").click()
     expect(page.get_by_text("too few good units to read it")).to_have_count(1)
 

@@ -69,7 +69,7 @@ export async function showDetails(path, changed) {
       await change("PUT", path, "SETOWNER", { owner: owner.value, group: group.value });
       await after();
     }),
-    isFile && !status.ecPolicy && form("", [field("Replication", "copies", status.replication, 4, { type: "number", min: 1, max: 512 })], "Set", async ({ copies }) => {
+    !isFile || status.ecPolicy ? "" : form("", [field("Replication", "copies", status.replication, 4, { type: "number", min: 1, max: 512 })], "Set", async ({ copies }) => {
       await change("PUT", path, "SETREPLICATION", { replication: copies.value });
       await after();
     }),
