@@ -21,6 +21,7 @@ CELL = 1024
 RS_3_2 = Layout("rs", 3, 2, CELL)
 RS_6_3 = Layout("rs", 6, 3, CELL)
 NAMES = "abcdefghijklmnop"
+DAMAGED = b"damaged"
 States = hdfs.DatanodeInfoProto
 
 
@@ -92,12 +93,15 @@ class Groups(World):
     def damage(self, name, *, named=None, indices=None):
         """Spoils the DataNode's unit, and reports that as a reader does."""
         (index,) = self.disks[name]
-        self.disks[name][index] = b"damaged"
+        self.disks[name][index] = DAMAGED
+        self._report_bad(name, index, named, indices)
+
+    def _report_bad(self, name, index, named=None, indices=None):
         bad = self.manager.locations.new_located_block(named or self.unit(index), (), 0)
         bad.locs.add().id.datanodeUuid = f"uuid-{name}"
         if indices:
             bad.blockIndices = indices
-        assert self.manager.reports.report_bad_blocks([bad])
+        self.manager.reports.report_bad_blocks([bad])
 
     def leave(self, names="", *, maintained=""):
         def entry(name):
@@ -109,6 +113,9 @@ class Groups(World):
 
     def report_all(self, name):
         self.full_report(name, [self.unit(index) for index in self.disks[name]])
+        for index, content in self.disks[name].items():
+            if content is DAMAGED:
+                self._report_bad(name, index)
 
     def fail_over(self):
         self.manager.lifecycle.become_standby()
@@ -140,12 +147,16 @@ class Groups(World):
         for block, targets in zip(command.blkCmd.blocks, command.blkCmd.targets):
             index = unit_index(int64(block.blockId))
             if command.blkCmd.action == datanode.BlockCommandProto.INVALIDATE:
-                self.disks[name].pop(index)
+                self.disks[name].pop(index, None)
                 self.deleted(name, self.unit(index))
                 self.log.append(("delete", index, name))
             for target in targets.datanodes:
-                assert block.numBytes == len(self.disks[name][index])
-                self._write("copy", target, index, self.disks[name][index])
+                if self._can_read(name, index):
+                    assert block.numBytes == len(self.disks[name][index])
+                    self._write("copy", target, index, self.disks[name][index])
+
+    def _can_read(self, name, index):
+        return self.disks[name].get(index, DAMAGED) is not DAMAGED
 
     def _rebuild(self, task):
         layout, length = layout_of(task.ecPolicy), task.block.numBytes
@@ -153,7 +164,10 @@ class Groups(World):
         live, excluded = task.liveBlockIndices, task.excludeReconstructedIndices
         plan = reconstruction.plan(layout, length, live, excluded, len(targets))
         units = dict.fromkeys(range(layout.used_data_units(length), layout.data_units), b"")
-        units |= {index: self.disks[sources[at].id.hostName][index] for at, index in plan.sources}
+        named = [(sources[at].id.hostName, index) for at, index in plan.sources]
+        units |= {i: self.disks[name][i] for name, i in named if self._can_read(name, i)}
+        if len(units) < layout.data_units:
+            return
         rebuilt = coder.decode(layout, units, plan.targets)
         for target, index, content in zip(targets, plan.targets, rebuilt, strict=True):
             self._write(
@@ -162,8 +176,9 @@ class Groups(World):
 
     def _write(self, kind, target, index, content):
         name = target.id.hostName
-        assert index not in self.disks[name]
-        if name not in self.down:
+        if index in self.disks[name]:
+            self.log.append(("refused", index, name))
+        elif name not in self.down:
             self.put(name, index, content)
             self.log.append((kind, index, name))
 
