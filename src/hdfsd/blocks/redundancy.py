@@ -7,7 +7,7 @@ block have sent a heartbeat since the decision (P5). Behaviour: Hadoop's BlockMa
 LowRedundancyBlocks, PendingReconstructionBlocks, ExcessRedundancyMap, InvalidateBlocks.
 
 The unit of a block group counts as a block with a replication of 1, so only a second copy of the
-same unit is ever surplus. Whatever depends on the whole group is decided by blocks.striped.
+same unit is ever surplus (B4). blocks.striped decides whatever depends on the whole group.
 """
 
 from __future__ import annotations

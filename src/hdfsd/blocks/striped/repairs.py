@@ -238,7 +238,7 @@ class GroupRepairs:
 
     def can_rebuild(self, row: int, since_ms: int) -> bool:
         """Returns whether the unit in this row can be computed from others, on DataNodes that have
-        sent a heartbeat after `since_ms` (P5)."""
+        sent a heartbeat after `since_ms` (B4)."""
         if not self._blocks.is_complete(row):
             return False
         census = self.census(self._blocks.owner(row))

@@ -21,7 +21,7 @@ def intact(world):
 
 
 def disturb(world, dice):
-    name, kind = dice.choice(NODES), dice.choice("lose damage move leave failover".split())
+    name, kind = dice.choice(NODES), dice.choice(["lose", "damage", "move", "leave", "failover"])
     units, can_spare = world.disks[name], len(intact(world)) > world.census.needed
     if kind == "failover":
         world.fail_over()

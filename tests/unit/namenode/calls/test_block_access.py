@@ -17,7 +17,7 @@ from hdfsd.namenode.services.namenode import PeerService
 from hdfsd.security.tokens.block_keys import DataNodeKeys
 from hdfsd.security.tokens.block_tokens import AccessMode, BlockTokenIdentifier
 from hdfsd.sim.ports.randomness import SimDice
-from hdfsd.wire.messages import acl, datanode, hdfs, namenode
+from hdfsd.wire.messages import acl, datanode, erasure_coding, hdfs, namenode
 from hdfsd.wire.messages import client_namenode as c
 from tests.support.datanodes import registration
 from tests.support.fakes.small_namenode import POOL, HandlerRig, block_of, call, extended
@@ -52,7 +52,9 @@ class Rig(HandlerRig):
         wanted = acl.FsPermissionProto(perm=mode)
         self.ask("set_permission", c.SetPermissionRequestProto(src=path, permission=wanted), "hdfs")
 
-    def begin(self, path: str, user: str = "alice", mode: int = 0o600) -> hdfs.LocatedBlockProto:
+    def begin(
+        self, path: str, user: str = "alice", mode: int = 0o600, *, block_bytes: int = 1024
+    ) -> hdfs.LocatedBlockProto:
         """Creates a file with one open block. The lease's holder has the name of the user."""
         request = c.CreateRequestProto(
             src=path,
@@ -61,7 +63,7 @@ class Rig(HandlerRig):
             createFlag=1,
             createParent=False,
             replication=2,
-            blockSize=1024,
+            blockSize=block_bytes,
         )
         self.ask("create", request, user)
         added = self.ask("add_block", c.AddBlockRequestProto(src=path, clientName=user), user)
@@ -117,6 +119,24 @@ def test_writers_get_tokens_for_the_storages_of_their_pipelines() -> None:
     assert list(rig.rights(more, COPY).storage_ids) == more.storageIDs != []
     renewed = rig.ask("update_block_for_pipeline", new_stamp(block)).block
     assert rig.rights(renewed, WRITE).storage_ids == ()
+
+
+def test_each_unit_of_a_group_has_a_token_for_its_own_id() -> None:
+    rig = Rig()
+    rig.add_nodes("dn4", "dn5", "dn6", "dn7")
+    striped = erasure_coding.SetErasureCodingPolicyRequestProto(src="/")
+    rig.ask("set_erasure_coding_policy", striped, "hdfs")
+    added = rig.begin("/f", block_bytes=1 << 20)
+    renew = c.UpdateBlockForPipelineRequestProto(block=added.b, clientName="alice")
+    renewed = rig.ask("update_block_for_pipeline", renew).block
+    request = c.GetBlockLocationsRequestProto(src="/f", offset=0, length=1)
+    read = rig.ask("get_block_locations", request).locations.lastBlock
+    for group, mode, count in ((added, WRITE, 7), (renewed, WRITE, 9), (read, READ, 7)):
+        assert sorted(group.blockIndices) == list(range(count))
+        for index, token in zip(group.blockIndices, group.blockTokens, strict=True):
+            unit = hdfs.LocatedBlockProto(b=group.b, blockToken=token)
+            unit.b.blockId += index
+            rig.rights(unit, mode)
 
 
 def test_an_append_gets_a_token_and_so_does_its_retry_by_the_same_user() -> None:
