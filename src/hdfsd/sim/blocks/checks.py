@@ -30,8 +30,10 @@ from hdfsd.wire.messages import hdfs
 
 NEWS_S = 5.0
 """How long a command may be under way that a NameNode gave before it learned of some damage."""
-_GONE = (hdfs.DatanodeInfoProto.DECOMMISSIONED, hdfs.DatanodeInfoProto.IN_MAINTENANCE)
+GONE = (hdfs.DatanodeInfoProto.DECOMMISSIONED, hdfs.DatanodeInfoProto.IN_MAINTENANCE)
 _CHECKSUM = ChunkChecksum()
+GoodNodes = dict[BlockId, set[str]]
+"""The DataNodes with a good replica, for each block that has one."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -87,9 +89,9 @@ class BlockChecker:
             if found := blocks.get(beside) or blocks.get(f"{volume}:{name}"):
                 yield StoredReplica(node, block_id, stamp, found[0], meta_path, found[1], file)
 
-    def _good_nodes(self, blocks: BlockMap, only: BlockId | None = None) -> dict[BlockId, set[str]]:
-        """Returns the DataNodes with a good replica, for each block that has one, or for `only`."""
-        found: dict[BlockId, set[str]] = {}
+    def _good_nodes(self, blocks: BlockMap, only: BlockId | None = None) -> GoodNodes:
+        """Reads the replicas of all blocks, or of `only`."""
+        found: GoodNodes = {}
         for node in self._cluster.disks:
             for replica in self.replicas_on(node):
                 if only in (None, replica.block_id) and self._is_good(replica, blocks):
@@ -97,7 +99,7 @@ class BlockChecker:
         return found
 
     def _is_good(self, replica: StoredReplica, blocks: BlockMap) -> bool:
-        row = blocks.row(replica.block_id)
+        row = blocks.replica_row(replica.block_id)
         if row == NO_ROW or replica.gen_stamp < blocks.gen_stamp(row):
             return False
         if not blocks.is_complete(row):
@@ -123,7 +125,7 @@ class BlockChecker:
                 continue
             self.spoiled[replica.data] = None
             self._counted_s[replica.block_id, node] = self._cluster.world.loop.time()
-            if (row := blocks.row(replica.block_id)) != NO_ROW:
+            if (row := blocks.replica_row(replica.block_id)) != NO_ROW:
                 damage = self.damage.setdefault(blocks.inode_id(row), Damage())
                 damage.is_torn |= by_power
                 damage.is_hurt |= not by_power
@@ -133,11 +135,19 @@ class BlockChecker:
         self._find_losses(blocks)
 
     def _find_losses(self, blocks: BlockMap) -> None:
-        damaged = [blocks.row(block_id) for block_id, _ in self._counted_s]
+        damaged = [blocks.replica_row(block_id) for block_id, _ in self._counted_s]
         good = self._good_nodes(blocks) if any(row != NO_ROW for row in damaged) else {}
         for row in damaged:
-            if row != NO_ROW and blocks.block_id(row) not in good:
+            if row != NO_ROW and not self._is_readable(blocks, row, good):
                 self.damage.setdefault(blocks.inode_id(row), Damage()).is_lost = True
+
+    def _is_readable(self, blocks: BlockMap, row: int, good: GoodNodes) -> bool:
+        return blocks.block_id(row) in good
+
+    def _has_unknown_damage(self, block_id: BlockId) -> bool:
+        """Returns whether a current command may rely on a damaged replica of the block."""
+        recent_s = self._cluster.world.loop.time() - NEWS_S
+        return any(one == block_id and at > recent_s for (one, _), at in self._counted_s.items())
 
     # --- safety ---
 
@@ -156,15 +166,13 @@ class BlockChecker:
     def _check_deletion(self, node: str, block_id: BlockId, target: str) -> None:
         """Checks a deletion, which begins with the move of the block file to `tmp`."""
         blocks, disk = self._cluster.newest_state().blocks.blocks, self._cluster.disks[node]
-        row = blocks.row(block_id)
+        row = blocks.replica_row(block_id)
         if row == NO_ROW or not disk.file(target).data or self._good_nodes(blocks, block_id):
             return
         if row in blocks.open and blocks.open[row].copy_of is not None:
             return  # A repeated truncation replaces its earlier copy.
         damage = self.damage.setdefault(blocks.inode_id(row), Damage())
-        recent_s = self._cluster.world.loop.time() - NEWS_S
-        counted = [time_s for (one, _), time_s in self._counted_s.items() if one == block_id]
-        if damage.is_lost or max(counted, default=recent_s) > recent_s:
+        if damage.is_lost or self._has_unknown_damage(block_id):
             damage.is_lost = True
         elif blocks.is_complete(row) or blocks.length(row):
             self._report("P5", f"{node} deleted the last good replica of {blocks.block(row)}")
@@ -172,7 +180,7 @@ class BlockChecker:
     def _check_remaining(self, node: str, block_id: BlockId, source: str) -> None:
         """Checks the replicas and racks that remain when an undamaged block loses a replica."""
         blocks = self._cluster.newest_state().blocks.blocks
-        row = blocks.row(block_id)
+        row = blocks.replica_row(block_id)
         if row == NO_ROW or not blocks.is_complete(row) or f"/{layout.FINALIZED}/" not in source:
             return
         block = blocks.block(row)
@@ -199,7 +207,7 @@ class BlockChecker:
         blocks = state.blocks.blocks
         self._find_losses(blocks)
         for block_id, node in self._counted_s:
-            row = blocks.row(block_id)
+            row = blocks.replica_row(block_id)
             if row != NO_ROW and (
                 not blocks.is_complete(row)
                 or node in (s.node.host for s in blocks.good_holders(row))
@@ -207,10 +215,10 @@ class BlockChecker:
                 self._counted_s[block_id, node] = self._cluster.world.loop.time()
         for row in blocks.corrupt:
             self._check_marks(blocks, row)
-        gone = [n.host for n in state.blocks.datanodes.live() if n.admin_state in _GONE]
+        gone = [n.host for n in state.blocks.datanodes.live() if n.admin_state in GONE]
         for node in gone:
             if node not in self._gone:
-                self._check_gone(node, blocks)
+                self._check_gone(node, state)
         self._gone = dict.fromkeys(gone)
 
     def _check_marks(self, blocks: BlockMap, row: int) -> None:
@@ -231,9 +239,9 @@ class BlockChecker:
         replicas = (r for r in self.replicas_on(node) if r.block_id == block.block_id)
         return any(self._is_good(replica, blocks) for replica in replicas)
 
-    def _check_gone(self, node: str, blocks: BlockMap) -> None:
+    def _check_gone(self, node: str, state: NameNodeState) -> None:
         damaged = {block_id for block_id, _ in self._counted_s}
-        for block_id, nodes in self._good_nodes(blocks).items():
+        for block_id, nodes in self._good_nodes(state.blocks.blocks).items():
             if nodes == {node} and block_id not in damaged:
                 self._report("P5", f"{node} may be switched off, but only it has blk_{block_id}")
 
@@ -248,19 +256,26 @@ class BlockChecker:
         for node in manager.decommission.leaving:
             return f"{node.host} is still leaving"
         good = self._good_nodes(blocks)
-        in_service = {name for name, node in live.items() if node.in_service}
-        staying = in_service | {name for name in live if live[name].admin_state in MAINTENANCE}
         for row in blocks.rows():
-            block, counts = blocks.block(row), manager.redundancy.counts(row)
-            counted = {storage.node.host for storage in blocks.good_holders(row)}
             if not blocks.is_complete(row):
-                return f"{block} is {blocks.state(row).name}"
-            if bad := counted - good.get(block.block_id, set()):
-                return f"the bad replica of {block} on {min(bad)} counts as good"
-            wanted = min(manager.redundancy.wanted(row, counts), len(in_service))
-            if not wanted <= counts.live <= blocks.replication(row) or counts.corrupt:
-                return f"{block} should have {wanted} replicas: {counts}"
-            # A replica in maintenance keeps its place, so its rack counts.
-            if self._racks_of(counted & staying) < min(wanted, self._racks_of(in_service), 2):
-                return f"{block} stays in one rack"
+                return f"{blocks.block(row)} is {blocks.state(row).name}"
+            if obstacle := self._unfinished_block(state, row, good):
+                return obstacle
+        return ""
+
+    def _unfinished_block(self, state: NameNodeState, row: int, good: GoodNodes) -> str:
+        manager, blocks = state.blocks, state.blocks.blocks
+        live = manager.datanodes.live()
+        in_service = {node.host for node in live if node.in_service}
+        staying = in_service | {node.host for node in live if node.admin_state in MAINTENANCE}
+        block, counts = blocks.block(row), manager.redundancy.counts(row)
+        counted = {storage.node.host for storage in blocks.good_holders(row)}
+        if bad := counted - good.get(block.block_id, set()):
+            return f"the bad replica of {block} on {min(bad)} counts as good"
+        wanted = min(manager.redundancy.wanted(row, counts), len(in_service))
+        if not wanted <= counts.live <= blocks.replication(row) or counts.corrupt:
+            return f"{block} should have {wanted} replicas: {counts}"
+        # A replica in maintenance keeps its place, so its rack counts.
+        if self._racks_of(counted & staying) < min(wanted, self._racks_of(in_service), 2):
+            return f"{block} stays in one rack"
         return ""

@@ -5,6 +5,8 @@
 - all DataNodes of a rack are killed;
 - they are cut off from each other, from the clients or from a NameNode;
 - a volume fails, and later comes back as it was or empty; a bit of a replica flips;
+- a unit that its group can spare is spoiled and reported at once, so that other faults meet its
+  reconstruction;
 - the active NameNode is killed, frozen or asked to fail over; both NameNodes are killed;
 - operators restart DataNodes in turn, ask for full reports, decommission a DataNode, put one into
   maintenance and switch it off, leave half a copy of a replica on another volume, or run Hadoop's
@@ -19,9 +21,11 @@ from collections.abc import Callable
 from functools import partial
 
 from hdfsd.blocks.host_lists import FOR_EVER_MS, HostEntry, HostLists
+from hdfsd.blocks.located import located_block
 from hdfsd.datanode.replicas import layout
-from hdfsd.sim.blocks.checks import BlockChecker
+from hdfsd.sim.blocks.checks import BlockChecker, StoredReplica
 from hdfsd.sim.blocks.cluster import VOLUMES, BlockCluster
+from hdfsd.sim.blocks.group_checks import GroupChecker
 from hdfsd.sim.cluster import INFO, Main, Node
 from hdfsd.sim.nemesis import Nemesis, Pace
 from hdfsd.sim.operators import Operators
@@ -63,6 +67,8 @@ FAULTS = (
 )
 KILL_RACK = "kill a rack"
 """The fault that only a cluster with racks has."""
+SPOIL_UNIT = "spoil a unit"
+"""The fault that only a cluster with erasure-coded files has."""
 POLL_S = 0.05
 STEPS_MAX = 12
 
@@ -77,13 +83,19 @@ class BlockFaults(Nemesis):
         pace: Pace,
         dice: SimDice,
         outside: Machine,
+        *,
+        leaving_max: int = 1,
     ) -> None:
+        """`leaving_max` is the number of DataNodes that may be out of service at the same time."""
         super().__init__(cluster.world, pace, dice)
         self._cluster = cluster
         self._checker = checker
         self._outside = outside
         self._names = list(cluster.disks)
-        self._is_rolling = self._is_leaving = False
+        self._is_rolling = False
+        self._leaving_left = leaving_max
+        self._excluded: list[str] = []
+        self._maintained: list[str] = []
         self._holds: dict[str, int] = dict.fromkeys(self._names, 0)
         """How many faults keep each DataNode from starting."""
         self.injectors = {
@@ -92,6 +104,7 @@ class BlockFaults(Nemesis):
             "power of all datanodes": lambda: self._power(*self._names),
             "failed volume": self._fail_volume,
             "flipped bit": self._flip_bit,
+            SPOIL_UNIT: self._spoil_unit,
             "kill datanode": lambda: self._kill(self._some()),
             "kill datanode at a step": lambda: self._at_a_step(self._kill),
             "kill all datanodes": lambda: self._kill(*self._names),
@@ -227,15 +240,28 @@ class BlockFaults(Nemesis):
     def _flip_bit(self) -> None:
         name = self._some()
         if replicas := [r for r in self._checker.replicas_on(name) if r.data.data]:
-            replica = self._dice.pick(replicas)
-            disk, path = (
-                self._cluster.disks[name],
-                self._dice.pick((replica.path, replica.meta_path)),
-            )
-            first = 0 if path == replica.path else META_HEADER_BYTES
-            offset = first + self._dice.below(max(1, len(disk.file(path).data) - first))
-            self.world.loop.note(f"a bit flips at {offset} of {path} on {name}")
-            self._checker.while_damaging(name, lambda: disk.corrupt(path, offset), by_power=False)
+            self._flip_bit_of(self._dice.pick(replicas))
+
+    def _flip_bit_of(self, replica: StoredReplica) -> None:
+        name, path = replica.node, self._dice.pick((replica.path, replica.meta_path))
+        disk, first = self._cluster.disks[name], 0 if path == replica.path else META_HEADER_BYTES
+        offset = first + self._dice.below(max(1, len(disk.file(path).data) - first))
+        self.world.loop.note(f"a bit flips at {offset} of {path} on {name}")
+        self._checker.while_damaging(name, lambda: disk.corrupt(path, offset), by_power=False)
+
+    def _spoil_unit(self) -> None:
+        assert isinstance(self._checker, GroupChecker)
+        blocks = self._cluster.newest_state().blocks.blocks
+        if not (spare := self._checker.spare_units(blocks)):
+            return
+        self._flip_bit_of(unit := self._dice.pick(spare))
+        row = blocks.replica_row(unit.block_id)
+        holders = [storage for storage in blocks.holders(row) if storage.node.host == unit.node]
+        bad = located_block(blocks.block(row), INFO.block_pool_id, 0, holders)
+        request = client_namenode.ReportBadBlocksRequestProto(blocks=[bad])
+        for name in self._cluster.actives():
+            call = partial(self._cluster.call, name=name, method="reportBadBlocks", request=request)
+            self._operate(call)
 
     def _while_stopped(self, change: Callable[[str], None]) -> None:
         self._kill(name := self._some())
@@ -315,35 +341,43 @@ class BlockFaults(Nemesis):
             await asyncio.sleep(1 + self._dice.fraction())
         self._is_rolling = False
 
-    async def _set_lists(self, process: Process, lists: HostLists) -> None:
-        """Changes the lists, and repeats `refreshNodes` until every NameNode has them."""
-        self._cluster.host_lists = lists
+    async def _set_lists(self, process: Process) -> None:
+        """Writes the lists, and repeats `refreshNodes` until every NameNode has them."""
+        entries = {name: HostEntry(self._cluster.machines[name].host.ip) for name in self._names}
+        self._cluster.host_lists = HostLists(
+            excluded=[entries[name] for name in self._excluded],
+            maintained=[(entries[name], FOR_EVER_MS) for name in self._maintained],
+        )
         request = client_namenode.RefreshNodesRequestProto()
         for name in self._cluster.layout.namenodes:
             while await self._cluster.call(process, name, "refreshNodes", request) is None:  # noqa: ASYNC110
                 await asyncio.sleep(4 * POLL_S)
 
+    def _next_to_leave(self) -> str:
+        self._leaving_left -= 1
+        listed = self._excluded + self._maintained
+        return self._dice.pick([name for name in self._names if name not in listed])
+
     async def _decommission(self, process: Process) -> None:
         """Excludes one DataNode for good."""
-        if not self._is_leaving:
-            self._is_leaving = True
-            self.world.loop.note(f"{(name := self._some())} is excluded")
-            entry = HostEntry(self._cluster.machines[name].host.ip)
-            await self._set_lists(process, HostLists(excluded=[entry]))
+        if self._leaving_left:
+            self.world.loop.note(f"{(name := self._next_to_leave())} is excluded")
+            self._excluded.append(name)
+            await self._set_lists(process)
 
     async def _maintain(self, process: Process) -> None:
         """Puts a DataNode into maintenance, switches it off when that is allowed, and back on."""
-        if self._is_leaving:
+        if not self._leaving_left:
             return
-        self._is_leaving = True
-        self.world.loop.note(f"{(name := self._some())} goes into maintenance")
-        entry = HostEntry(self._cluster.machines[name].host.ip)
-        await self._set_lists(process, HostLists(maintained=[(entry, FOR_EVER_MS)]))
+        self.world.loop.note(f"{(name := self._next_to_leave())} goes into maintenance")
+        self._maintained.append(name)
+        await self._set_lists(process)
         if await self._wait_until(lambda: self._is_in_maintenance(name)):
             self._kill(name)
             await self._wait_until(lambda: not self._holds[name])
-            await self._set_lists(process, HostLists())
-            self._is_leaving = False
+            self._maintained.remove(name)
+            await self._set_lists(process)
+            self._leaving_left += 1
 
     def _is_in_maintenance(self, name: str) -> bool:
         state = self._cluster.active_state()

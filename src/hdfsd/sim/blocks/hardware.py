@@ -29,7 +29,8 @@ class Hardware:
         return f"racks {' '.join(self.racks.values())}, DISK and {self.second_type}, {self.policy}"
 
 
-def draw_hardware(dice: SimDice) -> Hardware:
-    racks = {f"dn{number}": f"/r{rack}" for number, rack in enumerate(dice.pick(_RACKS), 1)}
+def draw_hardware(dice: SimDice, datanodes: int = DATANODES) -> Hardware:
+    digits = dice.pick(_RACKS) + "".join(dice.pick("1234") for _ in range(datanodes - DATANODES))
+    racks = {f"dn{number}": f"/r{rack}" for number, rack in enumerate(digits, 1)}
     second_type = dice.pick(list(_POLICIES))
     return Hardware(racks, second_type, dice.pick(_POLICIES[second_type]))

@@ -1,7 +1,8 @@
 """Driver. A client that moves replicas with REPLACE_BLOCK, as balancers and movers do.
 
-Its moves are random, also those that would leave a block in fewer racks: a real balancer may act on
-outdated locations, so only the NameNode can keep the replicas safe.
+Its moves are random, also those that would leave a block in fewer racks or two units of a group on
+one DataNode: a real balancer may act on outdated locations, so only the NameNode can keep the
+replicas safe.
 """
 
 from __future__ import annotations
@@ -10,8 +11,11 @@ from collections.abc import Sequence
 from contextlib import closing
 
 from hdfsd.base.errors import HdfsdError
+from hdfsd.blocks.striped.spread import striped_policy
 from hdfsd.client.datanodes import require_success
 from hdfsd.client.file_reader import ALL
+from hdfsd.client.striped.units import units_of
+from hdfsd.erasure.layout import layout_of
 from hdfsd.namenode.calls.handler_context import block_of
 from hdfsd.sim.blocks.client import BlockClient
 from hdfsd.sim.blocks.hardware import Hardware
@@ -52,8 +56,9 @@ class Mover:
     def satisfy(self, path: str) -> str:
         """Moves one replica of a file to a type that the policy asks for, and returns what was
         wrong. Returns "" if all replicas are on the right types."""
-        policy = POLICY_BY_NAME[self._hardware.policy]
+        asked = POLICY_BY_NAME[self._hardware.policy]
         for block in self._blocks(path):
+            policy = striped_policy(asked) if block_of(block.b).block_id < 0 else asked
             types: list[int] = list(block.storageTypes)
             missing, unwanted = type_difference(policy.wanted_types(len(types)), types)
             if missing:
@@ -63,12 +68,16 @@ class Mover:
         return ""
 
     def _blocks(self, path: str) -> Sequence[hdfs.LocatedBlockProto]:
+        """Returns the complete blocks of a file, or each copy of each unit as a block."""
         request = pb.GetBlockLocationsRequestProto(src=path, offset=0, length=ALL)
         try:
             located = self._client.namenode("getBlockLocations", request).locations
         except HdfsdError:
             return []
         complete = located.blocks if located.isLastBlockComplete else located.blocks[:-1]
+        if located.HasField("ecPolicy"):
+            layout = layout_of(located.ecPolicy)
+            return [unit.block for group in complete for unit in units_of(layout, group)]
         return [block for block in complete if block.locs]
 
     def _move(

@@ -4,7 +4,8 @@ The faults are in sim.blocks.faults, the clients in sim.blocks.workload, and the
 sim.blocks.file_model and sim.blocks.checks. After all faults are repaired, every recovery and
 decommission must end without a further request, every block must have its replicas, and every file
 is read. Some seeds have racks, storage types and a mover (sim.blocks.hardware, sim.blocks.mover);
-there every block must also return to its racks and types.
+there every block must also return to its racks and types. In some seeds all files are erasure-coded
+(sim.blocks.striped_writer, sim.blocks.group_checks).
 """
 
 from __future__ import annotations
@@ -13,6 +14,7 @@ import asyncio
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 
+from hdfsd.erasure.layout import Layout
 from hdfsd.sim.blocks.checks import BlockChecker
 from hdfsd.sim.blocks.client import BlockClient
 from hdfsd.sim.blocks.cluster import BlockCluster
@@ -22,10 +24,13 @@ from hdfsd.sim.blocks.faults import (
     KILL_RACK,
     ROLLING_RESTART,
     ROLLING_STOP,
+    SPOIL_UNIT,
     BlockFaults,
 )
+from hdfsd.sim.blocks.group_checks import GroupChecker
 from hdfsd.sim.blocks.hardware import DATANODES, Hardware, draw_hardware
 from hdfsd.sim.blocks.mover import Mover
+from hdfsd.sim.blocks.striped_writer import CELL_BYTES, StripedWriter
 from hdfsd.sim.blocks.system import simulated_system
 from hdfsd.sim.blocks.workload import Workload, Writer, keep_reading
 from hdfsd.sim.checkers import Violation
@@ -43,6 +48,15 @@ RACKS_CHANCE = 0.4
 CALM_CHANCE = 0.08
 CALM = ((ROLLING_RESTART,), (ROLLING_STOP,))
 """If one of these is the only fault, writers must not fail either."""
+STRIPED_CHANCE = 0.2
+LAYOUTS = (
+    Layout("xor", 2, 1, CELL_BYTES),
+    Layout("rs", 2, 2, CELL_BYTES),
+    Layout("rs", 3, 2, CELL_BYTES),
+    Layout("rs-legacy", 2, 2, CELL_BYTES),
+)
+DURING_RECONSTRUCTION = ("fail over", "kill the active", "decommission", "maintenance")
+"""The faults that are more frequent in seeds with erasure-coded files."""
 OPTIONS = {
     "dfs.heartbeat.interval": "400ms",
     "dfs.namenode.heartbeat.recheck-interval": "500",
@@ -61,6 +75,8 @@ OPTIONS = {
     "dfs.client.retry.interval-ms.get-last-block-length": "100",
     "dfs.client.block.write.locateFollowingBlock.initial.delay.ms": "50",
     "dfs.datanode.directoryscan.interval": "5",
+    "dfs.datanode.ec.reconstruction.stripedread.buffer.size": "512",
+    "dfs.datanode.ec.reconstruction.stripedread.timeout.millis": "500",
     "ipc.client.connect.timeout": "2000",
     "ipc.client.rpc-timeout.ms": "3000",
     "ha.health-monitor.connect-retry-interval.ms": "100",
@@ -84,15 +100,19 @@ class BlockMix:
     network: NetworkFaults
     options: dict[str, str]
     hardware: Hardware | None = None
+    layout: Layout | None = None
+    """The layout of all files, or None if they are replicated."""
 
     def has_only(self, fault: str) -> bool:
-        return self.pace.faults == (fault,) and self.network.reset_mean_ms is None
+        is_alone = self.pace.faults == (fault,) and self.layout is None
+        return is_alone and self.network.reset_mean_ms is None
 
     def describe(self) -> str:
         limits = ", ".join(f"{key.rpartition('dfs.')[2]}={v}" for key, v in self.options.items())
+        kind = self.layout.name if self.layout else f"replication {self.replications}"
         return (
             f"{self.pace.describe()}; {self.datanodes} DataNodes, {self.writers} writers,"
-            f" replication {self.replications}; resets {self.network.reset_mean_ms}; {limits}"
+            f" {kind}; resets {self.network.reset_mean_ms}; {limits}"
         ) + (f"; {self.hardware.describe()}" if self.hardware else "")
 
 
@@ -158,6 +178,25 @@ def with_racks(mix: BlockMix, dice: SimDice, *, may_kill_racks: bool) -> BlockMi
     )
 
 
+def with_groups(mix: BlockMix, dice: SimDice, *, adds_faults: bool, has_mover: bool) -> BlockMix:
+    """Returns the parameters for a cluster with erasure-coded files, and one or two DataNodes more
+    than they need."""
+    layout, faults = dice.pick(LAYOUTS), mix.pace.faults
+    datanodes = layout.units + dice.pick((1, 1, 2))
+    if adds_faults:
+        added = [*DURING_RECONSTRUCTION, *([KILL_RACK] if has_mover else [])]
+        faults += tuple(fault for fault in added if dice.chance(0.3) and fault not in faults)
+        faults += (SPOIL_UNIT,) * (1 + len(faults) // 3)
+    return replace(
+        mix,
+        pace=replace(mix.pace, faults=faults),
+        datanodes=datanodes,
+        replications=(1,),
+        hardware=draw_hardware(dice, datanodes) if has_mover else None,
+        layout=layout,
+    )
+
+
 def run_seed(
     seed: int,
     *,
@@ -165,17 +204,22 @@ def run_seed(
     only: tuple[str, ...] = (),
     tokens: bool = False,
     racks: bool = False,
+    striped: bool = False,
 ) -> SeedResult:
     """Runs one seed from start to verdict, with the faults in `only` if there are any. It has block
-    tokens with `tokens` and racks with `racks`, and each by chance if the faults are drawn."""
+    tokens with `tokens`, racks with `racks` and erasure-coded files with `striped`, and each by
+    chance if the faults are drawn."""
     dice = SimDice(f"blocks {seed}")
     mix, token_dice = draw(dice.fork("mix"), only), dice.fork("block tokens")
     if tokens := tokens or (not only and not racks and token_dice.chance(TOKENS_CHANCE)):
         mix = replace(mix, options=mix.options | token_options(token_dice))
-    rack_dice = dice.fork("racks")
+    rack_dice, group_dice = dice.fork("racks"), dice.fork("striped files")
     # The simulated mover has no keys, so it can't make the tokens that a move needs.
     may_have_racks = not only and not tokens and mix.pace.faults not in CALM
-    if racks or (may_have_racks and rack_dice.chance(RACKS_CHANCE)):
+    if (group_dice.chance(STRIPED_CHANCE) and not only) or striped:
+        has_mover = racks or not (only or tokens)
+        mix = with_groups(mix, group_dice, adds_faults=not only, has_mover=has_mover)
+    elif racks or (may_have_racks and rack_dice.chance(RACKS_CHANCE)):
         mix = with_racks(mix, rack_dice, may_kill_racks=not only)
     world = SimWorld(f"world of blocks {seed}")
     if watch is not None:
@@ -199,9 +243,17 @@ class BlockRun:
             restart_ms=dice.pick((30, 300)),
             hardware=mix.hardware,
         )
-        self._checker = BlockChecker(self.cluster, min(mix.replications))
+        self._groups = GroupChecker(self.cluster, mix.layout) if mix.layout else None
+        self._checker = self._groups or BlockChecker(self.cluster, min(mix.replications))
         self._outside = world.add_machine("outside")
-        self._faults = BlockFaults(self.cluster, self._checker, mix.pace, dice, self._outside)
+        self._faults = BlockFaults(
+            self.cluster,
+            self._checker,
+            mix.pace,
+            dice,
+            self._outside,
+            leaving_max=mix.datanodes - mix.layout.units if mix.layout else 1,
+        )
         self._work = Workload(
             mix.replications,
             mix.pause_s,
@@ -213,7 +265,8 @@ class BlockRun:
         """What each client that has not ended is waiting for."""
 
     def counted(self) -> dict[str, int]:
-        return {"faults": self._faults.fault_count, **self._work.counts}
+        units = self._groups.counts if self._groups else {}
+        return {"faults": self._faults.fault_count, **self._work.counts, **units}
 
     async def scenario(self) -> None:
         """Raises Violation if an invariant did not hold."""
@@ -274,6 +327,8 @@ class BlockRun:
 
     def _write(self, client: BlockClient) -> None:
         writer = Writer(client, self._work)
+        if self._groups is not None:
+            writer = StripedWriter(client, self._work, self._groups)
         writer.run()
         while obstacle := self._unfinished(client, writer):
             self._obstacles[client.name] = obstacle

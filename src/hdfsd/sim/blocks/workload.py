@@ -58,6 +58,9 @@ def keep_reading(client: BlockClient, work: Workload) -> None:
 class Writer:
     """One client, which runs one operation at a time."""
 
+    block_bytes = BLOCK_BYTES
+    append_flag: int = pb.APPEND
+
     def __init__(self, client: BlockClient, work: Workload) -> None:
         self._client = client
         self._work = work
@@ -71,12 +74,15 @@ class Writer:
         self._pipeline_size = 0
         self._is_recovering = False
 
-    def run(self) -> None:
+    def _prepare(self) -> None:
         client = self._client
         client.insist(
             "mkdirs", pb.MkdirsRequestProto(src=self._directory, masked=MODE, createParent=True)
         )
         client.insist("allowSnapshot", pb.AllowSnapshotRequestProto(snapshotRoot=self._directory))
+
+    def run(self) -> None:
+        self._prepare()
         while not self._work.is_over:
             self.poll_recoveries()
             closed = [file for file in self.files if file.is_closed]
@@ -84,14 +90,17 @@ class Writer:
                 if len(self.files) < 2 * FILES_MAX:
                     self._create()
             else:
-                choices: list[Callable[[FileModel], None]] = [
-                    *(self._append, self._truncate) * 3,
-                    *(self._set_replication, self._change_snapshots) * 2,
-                    self.delete,
-                ]
-                self._dice.pick(choices)(self._dice.pick(closed))
+                self._dice.pick(self._changes())(self._dice.pick(closed))
             self._work.counts["operations"] += 1
             self._pause()
+
+    def _changes(self) -> list[Callable[[FileModel], None]]:
+        """Returns the operations on a closed file, each as often as it should be chosen."""
+        return [
+            *(self._append, self._truncate) * 3,
+            *(self._set_replication, self._change_snapshots) * 2,
+            self.delete,
+        ]
 
     def _pause(self) -> None:
         self._client.threads.sleep(2 * self._work.pause_s * self._dice.fraction())
@@ -110,7 +119,7 @@ class Writer:
             createFlag=pb.CREATE | pb.OVERWRITE,
             createParent=False,
             replication=self._dice.pick(self._work.replications),
-            blockSize=BLOCK_BYTES,
+            blockSize=self.block_bytes,
         )
         status = self._client.insist("create", request).fs
         file = FileModel(request.src, self._work.damage.setdefault(status.fileId, Damage()))
@@ -120,7 +129,9 @@ class Writer:
 
     def _append(self, file: FileModel) -> None:
         file.is_closed = False
-        request = pb.AppendRequestProto(src=file.path, clientName=self._client.name, flag=pb.APPEND)
+        request = pb.AppendRequestProto(
+            src=file.path, clientName=self._client.name, flag=self.append_flag
+        )
         try:
             answer = self._client.namenode("append", request)
         except HdfsdError as error:
@@ -131,17 +142,10 @@ class Writer:
     def _write(self, file: FileModel, status: Any, last: Any) -> None:
         """Writes for a while; then it closes the file, or has it recovered."""
         syncs_blocks = self._dice.chance(0.4)
-        writable = WritableFile(
-            file.path,
-            status.fileId,
-            BLOCK_BYTES,
-            status.block_replication,
-            syncs_blocks=syncs_blocks,
-        )
+        writable = self._writable(file, status, syncs_blocks=syncs_blocks)
         writer = FileWriter(self._namenode, self._client.datanodes(), writable)
         self._path, self._pipeline_size, self._is_recovering = file.path, 0, False
-        # Blocks that were closed without a sync may still be lost, and with them all later bytes.
-        can_sync = file.synced >= len(file.content) - len(file.content) % BLOCK_BYTES
+        can_sync = self._can_sync(file)
         try:
             if last is not None:
                 writer.continue_after(last, new_block=False)
@@ -164,6 +168,16 @@ class Writer:
                 self._recover(file, error)
         if self._dice.chance(0.7):  # Otherwise the DataNodes still have its connection.
             writer.disconnect()
+
+    def _writable(self, file: FileModel, status: Any, *, syncs_blocks: bool) -> WritableFile:
+        replication = status.block_replication
+        return WritableFile(
+            file.path, status.fileId, BLOCK_BYTES, replication, syncs_blocks=syncs_blocks
+        )
+
+    def _can_sync(self, file: FileModel) -> bool:
+        # Blocks that were closed without a sync may still be lost, and with them all later bytes.
+        return file.synced >= len(file.content) - len(file.content) % BLOCK_BYTES
 
     def _write_some(self, file: FileModel, writer: FileWriter, *, is_durable: bool) -> None:
         data = self._dice.token(1 + self._dice.below(self._dice.pick(WRITE_BYTES_MAX)))

@@ -1,0 +1,72 @@
+"""The world of blocks holds with erasure-coded files, and finds each bug that is planted there.
+
+As in test_block_seeds.py, each search begins at a seed that has found its bug.
+"""
+
+from __future__ import annotations
+
+from functools import partial
+
+import pytest
+
+from hdfsd.sim.blocks.faults import SPOIL_UNIT
+from hdfsd.sim.blocks.seeds import run_seed
+from tests.sim import planted_groups as bugs
+from tests.sim.planted import Plant, must_be_found
+
+pytestmark = pytest.mark.sim
+
+WRONG = r"P8 at .*: unit \d of .* has wrong bytes"
+SPOILED = {"only": (SPOIL_UNIT,)}
+MOVED = {"only": ("full report",), "racks": True}
+LEAVING = {"only": ("decommission", SPOIL_UNIT)}
+PLANTED: list[tuple[Plant, dict[str, object], int, str]] = [
+    (bugs.rebuild_parity_as_zeros, SPOILED, 0, WRONG),
+    (bugs.rebuild_another_index, SPOILED, 0, WRONG),
+    (bugs.delete_any_unit_of_a_group_with_a_second_copy, MOVED, 0, "P5 at .* the last good copy"),
+    (bugs.blame_the_first_unit_for_a_bad_one, SPOILED, 0, "P8 at .* is marked corrupt"),
+    (bugs.count_copies_instead_of_indices, LEAVING, 7, r"P12: .* has copies on \[\]"),
+    (
+        bugs.shift_the_indices_of_a_recovery,
+        {"only": ("full report",)},
+        0,
+        "P11 at .* a recovery kept",
+    ),
+    (
+        bugs.keep_a_partial_stripe_in_a_recovery,
+        {"only": ("kill all datanodes", "kill the active")},
+        10,
+        r"P11 at .* closed with \d+ bytes instead of",
+    ),
+    (bugs.end_a_decommission_once_the_group_is_readable, LEAVING, 0, "P5 at .* has left, but"),
+    (
+        bugs.begin_every_maintenance_at_once,
+        {"only": ("maintenance",)},
+        87,
+        "P5 at .* readers need its unit",
+    ),
+    (bugs.overlook_two_units_on_one_datanode, MOVED, 1, "P12: .* two units on one DataNode"),
+    (bugs.give_a_writer_one_datanode_twice, SPOILED, 0, "P5 at .* two units on one DataNode"),
+]
+
+
+@pytest.mark.parametrize(
+    ("plant", "options", "first_seed", "found"), PLANTED, ids=[row[0].__name__ for row in PLANTED]
+)
+def test_a_planted_bug_is_found(monkeypatch, plant, options, first_seed, found):
+    plant(monkeypatch)
+    run = partial(run_seed, striped=True, **options)
+    must_be_found(run, range(first_seed, first_seed + 200), found)
+
+
+def test_units_survive_failovers_decommission_and_moves_during_their_reconstruction():
+    faults = (SPOIL_UNIT, "fail over", "kill the active", "decommission")
+    result = run_seed(0, only=faults, racks=True, striped=True)
+    assert result.failure == ""
+    assert all(result.counts[kind] for kind in ("rebuilt units", "copied units", "moves", "reads"))
+
+
+def test_some_ordinary_seeds_have_striped_files_and_repeat_exactly():
+    first, second = run_seed(3), run_seed(3)
+    assert (first.failure, first.digest) == ("", second.digest)
+    assert first.counts["rebuilt units"]
