@@ -75,6 +75,7 @@ def nodes(cluster: MiniCluster, kind: int) -> list[hdfs.DatanodeInfoProto]:
     return list(ask_active(cluster, "getDatanodeReport", request).di)
 
 
+@pytest.mark.soak
 def test_a_unit_that_is_lost_with_its_datanode_is_rebuilt(
     cluster: MiniCluster, fails_over: bool
 ) -> None:
