@@ -56,5 +56,8 @@ def reported_unit(blocks: BlockMap, row: int, bad: hdfs.LocatedBlockProto, posit
     units = blocks.unit_rows(group)
     if position < len(bad.blockIndices) and bad.blockIndices[position] < len(units):
         return units[bad.blockIndices[position]]
+    # In a group of one cell, the first unit has the id and the length of the group.
+    if bad.b.numBytes != blocks.length(group) or bad.b.numBytes == blocks.length(row):
+        return row
     held = [unit for unit in units if any(s.node.uuid == uuid for s in blocks.holders(unit))]
-    return held[0] if len(held) == 1 and bad.b.numBytes == blocks.length(group) else row
+    return held[0] if len(held) == 1 else row

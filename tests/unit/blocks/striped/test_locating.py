@@ -41,10 +41,11 @@ def test_17003_a_bad_block_report_costs_only_the_bad_unit(form):
     world.check()
 
 
-def test_a_report_of_a_unit_that_the_datanode_does_not_have_marks_no_other():
-    world = Groups()
+@pytest.mark.parametrize("length", [7 * CELL, CELL], ids=["long", "as long as its first unit"])
+def test_a_report_of_a_unit_that_the_datanode_does_not_have_marks_no_other(length):
+    world = Groups(length=length)
     bad = world.manager.locations.new_located_block(world.unit(0), (), 0)
-    bad.locs.add().id.datanodeUuid = "uuid-c"
+    bad.locs.add().id.datanodeUuid = "uuid-d"
     assert not world.manager.reports.report_bad_blocks([bad])
     assert world.figures.corrupt == 0
 
