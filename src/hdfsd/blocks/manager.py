@@ -185,6 +185,7 @@ class BlockManager:
         yield from self.redundancy.rescan_after_topology_change()
         self._survey.check(now_ms)
         self.slow.collect(now_ms)
+        self.reconciler.mark_unfinished_units(is_active=self.lifecycle.sends_commands)
         if self.lifecycle.sends_commands:
             yield from self.reconciler.delete_abandoned_replicas()
             self.redundancy.expire_pending(now_ms)

@@ -103,6 +103,8 @@ class Reconciler:
                 self.remove_replica(row, storage)
         elif state == ReplicaState.FINALIZED:
             self.store(row, storage, delete_hint)
+        elif self._blocks.is_unit(row):
+            self._redundancy.groups.unfinished.note(row, storage)
 
     def replica_received(
         self, storage: Storage, block: Block, delete_hint: DataNode | None
@@ -229,7 +231,9 @@ class Reconciler:
             self._follow_move(row, storage)
         mark = blocks.corrupt_mark(row, storage)
         if mark is not None and (
-            mark.reason is CorruptReason.GEN_STAMP or blocks.is_outdated(row, storage)
+            mark.reason is CorruptReason.GEN_STAMP
+            or blocks.is_outdated(row, storage)
+            or (mark.reason is CorruptReason.STATE and blocks.is_unit(row))
         ):
             # The right replica was reported since. One with a bad checksum stays marked.
             blocks.unmark_corrupt(row, storage)
@@ -258,12 +262,22 @@ class Reconciler:
         for part in self._blocks.parts(row):
             construction = self._blocks.open[part]
             construction.drop_outdated(self._blocks.gen_stamp(part))
+            if part != row:
+                for replica in construction.replicas:
+                    if replica.reported:
+                        self._redundancy.groups.unfinished.note(part, replica.storage)
             if construction.outdated and not self.standby:
                 block_id = self._blocks.block_id(part)
                 self._abandoned_replicas += [
                     (block_id, old) for old in construction.abandoned_replicas()
                 ]
         self._blocks.set_state(row, BlockState.COMPLETE)
+
+    def mark_unfinished_units(self, *, is_active: bool) -> None:
+        """Marks the units as corrupt that their writers have left unfinished."""
+        for row, storage in self._redundancy.groups.unfinished.take_overdue(is_active=is_active):
+            unit = self._blocks.block(row)
+            self._redundancy.mark_corrupt(row, storage, unit, CorruptReason.STATE)
 
     def delete_abandoned_replicas(self) -> Iterator[None]:
         """Deletes the outdated replicas of DataNodes that dropped out of a pipeline. Until then

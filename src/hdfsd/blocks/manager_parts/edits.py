@@ -141,10 +141,11 @@ class BlockEdits:
         if complete and construction is not None:
             if self._lifecycle.active:
                 self._writes.commit(row)
+            elif row in self._blocks.layouts:
+                self._blocks.set_state(row, BlockState.COMMITTED)
+                self._reconciler.check_unit_lengths(row)
+                self._reconciler.complete(row)
             else:
-                if row in self._blocks.layouts:
-                    self._blocks.set_state(row, BlockState.COMMITTED)
-                    self._reconciler.check_unit_lengths(row)
                 self._blocks.set_state(row, BlockState.COMPLETE)
             self.drop_source(construction)
         self._reconciler.replay(new.block_id)

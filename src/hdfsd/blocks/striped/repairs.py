@@ -20,6 +20,7 @@ from hdfsd.blocks.placement.choice import Placement
 from hdfsd.blocks.settings import BlockSettings
 from hdfsd.blocks.striped.census import Census, Orders, Unit, Urgency, take_census
 from hdfsd.blocks.striped.spread import Spread, striped_policy
+from hdfsd.blocks.striped.unfinished import UnfinishedUnits
 
 STEP_GROUPS = 10
 """The number of groups for which targets are chosen in one step."""
@@ -51,6 +52,7 @@ class GroupRepairs:
         self._ledger = ledger
         self.queues: list[dict[BlockId, None]] = [{} for _ in Urgency]
         """The ids of the groups that need work, by urgency."""
+        self.unfinished = UnfinishedUnits(blocks, datanodes, settings.pending_timeout_ms)
 
     def census(self, row: int) -> Census:
         return take_census(self._blocks, row, self._ledger)
