@@ -117,14 +117,11 @@ def decide_striped(
         if len(possible) >= needed or len(set(indices)) < needed:
             raise IOFault(f"{needed} units are needed, but only {len(lengths)} have been found")
         share = 0
-    if share and share == lengths[0] and any(v.state is ReplicaState.FINALIZED for v in current):
-        # The writer was closing the group, so the parity may be that of a partial stripe. Hadoop
-        # keeps such a stripe, and so appends zeros that nobody wrote.
-        answered = {index for node, index in enumerate(indices) if node not in silent}
-        found = {index: v.num_bytes for index, v in longest.items()}
-        absent_bytes = 0 if share == cell_bytes else share
-        if any(found.get(index, absent_bytes) < share for index in answered if index < needed):
-            share -= cell_bytes
+    last = longest.get(needed - 1)
+    if share and share == lengths[0] and (last is None or last.num_bytes < share):
+        # Only the last data unit or a later stripe proves that a stripe is whole. Otherwise the
+        # parity may be that of a partial stripe, and Hadoop appends zeros that nobody wrote.
+        share -= cell_bytes
     if not share:
         return BlockRecoveryDecision((), 0, "the group has no whole stripe")
     nodes = tuple(v.node for _, v in sorted(longest.items()) if v.num_bytes >= share)

@@ -130,10 +130,12 @@ def test_the_longer_copy_of_a_unit_counts() -> None:
     assert striped([30, 10, 30, 20, 30], indices="00112") == ((0, 2, 4), 90)
 
 
-def test_the_parity_of_a_closed_partial_stripe_does_not_lengthen_the_group() -> None:
-    assert striped([30, 25, 20, 30, 30], S.FINALIZED) == ((0, 1, 2, 3, 4), 60)
-    assert striped([10, 0, 0, 10, 10], S.FINALIZED) == ((), 0)
-    assert striped([30, 30, 0, 30, 30], S.FINALIZED) == ((0, 1, 3, 4), 90)
+@pytest.mark.parametrize("state", [S.FINALIZED, S.RBW, S.RWR])
+def test_the_parity_of_a_partial_stripe_does_not_lengthen_the_group(state: ReplicaState) -> None:
+    assert striped([30, 25, 20, 30, 30], state) == ((0, 1, 2, 3, 4), 60)
+    assert striped([10, 0, 0, 10, 10], state) == ((), 0)
+    assert striped([30, 30, 0, 30, 30], state, silent="2") == ((0, 1, 3, 4), 60)
+    assert striped([30, 0, 30, 30, 30], state) == ((0, 2, 3, 4), 90)
 
 
 def test_a_group_that_may_have_a_stripe_is_not_deleted() -> None:
