@@ -26,7 +26,7 @@ from hdfsd.sim.ports.world import Process
 PACKAGES = ("hdfsd.datanode.", "hdfsd.client.", "hdfsd.transfer.")
 NAMES = (
     *("os", "shutil", "socket", "select", "threading", "time", "uuid", "random"),
-    *("ThreadPoolExecutor", "start_writeback", "native"),
+    *("ThreadPoolExecutor", "wait", "start_writeback", "native"),
 )
 _current: contextvars.ContextVar[System] = contextvars.ContextVar("hdfsd.sim.blocks.system")
 
@@ -43,7 +43,8 @@ class System:
             Event=functools.partial(Event, threads),
             Lock=functools.partial(Lock, threads),
         )
-        self.ThreadPoolExecutor = Pool
+        self.ThreadPoolExecutor = functools.partial(Pool, threads)
+        self.wait = threads.wait
         self.native = SimpleNamespace(AVAILABLE=False)  # Its system calls would be real ones.
         self.time = SimpleNamespace(
             monotonic=threads.loop.time,

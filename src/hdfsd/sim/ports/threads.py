@@ -110,6 +110,13 @@ class Threads:
         self.wait_for(task.done, None, done)
         return task.result()
 
+    def wait(self, futures: Iterable[asyncio.Future[Any]]) -> None:
+        """Waits until all futures are done, as concurrent.futures.wait does."""
+        for future in futures:
+            done = Signal()
+            future.add_done_callback(done.send, context=self.lane.context)
+            self.wait_for(future.done, None, done)
+
     def maybe_preempt(self) -> None:
         if self.in_thread and self.lane.alive and self._dice.chance(PREEMPTION_CHANCE):
             self.suspend(self._dice.pick(PREEMPTION_S) * self._dice.fraction())
@@ -121,7 +128,7 @@ class Signal:
     def __init__(self) -> None:
         self.waiting: list[Callable[[], None]] = []
 
-    def send(self) -> None:
+    def send(self, *causes: object) -> None:
         waiting, self.waiting = self.waiting, []
         for wake in waiting:
             wake()
@@ -218,8 +225,15 @@ class Pool:
 
     map = staticmethod(map)
 
-    def __init__(self, *limits: object) -> None:
+    def __init__(self, threads: Threads, *limits: object) -> None:
         """Ignores the limits, because the number of simulated threads is not limited."""
+        self._threads = threads
+
+    def submit(self, work: Callable[..., T], *arguments: object) -> asyncio.Future[T]:
+        return self._threads.start(lambda: work(*arguments))
+
+    def shutdown(self) -> None:
+        """Does nothing, because each thread ends with its work."""
 
     def __enter__(self) -> Self:
         return self
