@@ -13,7 +13,7 @@ from itertools import pairwise
 
 import pytest
 
-from hdfsd.blocks.redundancy import Redundancy
+from hdfsd.blocks.copy_orders import CopyOrders
 from hdfsd.client.block_writer import WritableFile
 from hdfsd.client.file_writer import FileWriter
 from hdfsd.sim.blocks.checks import BlockChecker
@@ -158,13 +158,13 @@ def test_every_block_returns_to_its_policy_the_rarest_first(
     monkeypatch: pytest.MonkeyPatch, datanodes: int, blocks: int, policy: str, spread: int
 ) -> None:
     rounds: dict[int, list[int]] = defaultdict(list)
-    order_copies = Redundancy._order_copies
+    order_copies = CopyOrders._order_copies
 
     def recorded(self, row, source, count, now_ms, *more):
-        rounds[now_ms].append(self.counts(row).live)
+        rounds[now_ms].append(self._ledger.counts(row).live)
         return order_copies(self, row, source, count, now_ms, *more)
 
-    monkeypatch.setattr(Redundancy, "_order_copies", recorded)
+    monkeypatch.setattr(CopyOrders, "_order_copies", recorded)
     story = FailingRacks(datanodes, blocks, policy, spread)
     with simulated_system():
         story.world.run(story.run())

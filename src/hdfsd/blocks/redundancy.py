@@ -7,7 +7,8 @@ block have sent a heartbeat since the decision (P5). Behaviour: Hadoop's BlockMa
 LowRedundancyBlocks, PendingReconstructionBlocks, ExcessRedundancyMap, InvalidateBlocks.
 
 The unit of a block group counts as a block with a replication of 1, so only a second copy of the
-same unit is ever surplus (B4). blocks.striped decides whatever depends on the whole group.
+same unit is ever surplus (B4). blocks.striped decides whatever depends on the whole group, and
+blocks.copy_orders chooses the sources and targets of copies.
 """
 
 from __future__ import annotations
@@ -16,38 +17,38 @@ from collections import OrderedDict
 from collections.abc import Callable, Collection, Iterator, Sequence
 from dataclasses import dataclass, replace
 from enum import Enum
-from functools import partial
 from itertools import chain, islice
 
 from hdfsd.base.containers.paged_dict import PagedDict
 from hdfsd.base.errors import ensure
 from hdfsd.base.ids import Block, BlockId, GenStamp
 from hdfsd.blocks.blockmap import NO_ROW, BlockMap, BlockState, CorruptMark, CorruptReason
+from hdfsd.blocks.copy_orders import (
+    BADLY_DISTRIBUTED,
+    HIGHEST,
+    LOW,
+    MISSING,
+    MISSING_SINGLE,
+    QUEUES,
+    VERY_LOW,
+    CopyOrders,
+)
 from hdfsd.blocks.datanodes import MAINTENANCE as MAINTENANCE
-from hdfsd.blocks.datanodes import DataNode, DataNodeRegistry, Storage, Transfer
+from hdfsd.blocks.datanodes import DataNode, DataNodeRegistry, Storage
 from hdfsd.blocks.deletions import Deletion
 from hdfsd.blocks.events import BLOCK_MISSING, REPLICA_CORRUPT, REPLICA_OUTDATED
 from hdfsd.blocks.placement.choice import Placement
 from hdfsd.blocks.placement.excess import choose_excess_replica
-from hdfsd.blocks.placement.verdict import is_repair, shortfall
+from hdfsd.blocks.placement.verdict import shortfall
 from hdfsd.blocks.settings import BlockSettings
 from hdfsd.blocks.striped.census import Census, Urgency
 from hdfsd.blocks.striped.repairs import GroupRepairs
 from hdfsd.ports.randomness import Dice
-from hdfsd.wire.messages import hdfs
 
-HIGHEST, VERY_LOW, LOW, BADLY_DISTRIBUTED, MISSING, MISSING_SINGLE = range(6)
-"""The queues of LowRedundancyBlocks. The last one is our own, for missing blocks with a replication
-of 1: their number is queried often."""
-QUEUES = 6
 _LOST = (MISSING, MISSING_SINGLE)
-STEP_COPIES = 25
-"""The number of blocks for which targets are chosen in one step."""
 STEP_BLOCKS = 1_000
 RESCAN_STEPS = 100
 """The steps per round of the search for misplaced blocks, which must not delay urgent copies."""
-FRUITLESS_REPAIRS_MAX = 100
-"""The number of misplaced blocks without a better place, after which a round tries no others."""
 REMEMBERED_MOVES_MAX = 100_000
 
 
@@ -106,11 +107,12 @@ class Redundancy:
         self._settings = settings
         self._blocks = blocks
         self._datanodes = datanodes
-        self._placement = placement
-        self._dice = dice
         self.groups = GroupRepairs(settings, blocks, datanodes, placement, self)
         self.populating = False
         self._needed: list[dict[BlockId, None]] = [{} for _ in range(QUEUES)]
+        self._copies = CopyOrders(
+            settings, blocks, datanodes, placement, dice, ledger=self, queues=self._needed
+        )
         self._queue_of: PagedDict[int] = PagedDict()
         self._pending: dict[BlockId, _PendingCopies] = {}
         self._excess: PagedDict[set[int]] = PagedDict()
@@ -129,8 +131,6 @@ class Redundancy:
         """The number of blocks so far whose ordered copies have all arrived."""
         self.timed_out_count = 0
         """The number of blocks so far whose ordered copies did not arrive in time."""
-        self.scheduled_count = 0
-        """The number of blocks for which the last round ordered copies."""
 
     # --- figures -------------------------------------------------------------------------------
 
@@ -161,6 +161,11 @@ class Redundancy:
         """The number of blocks with a single good replica, or with good replicas only on DataNodes
         that are leaving."""
         return len(self._needed[HIGHEST])
+
+    @property
+    def scheduled_count(self) -> int:
+        """The number of blocks for which the last round ordered copies."""
+        return self._copies.scheduled_count
 
     @property
     def pending_count(self) -> int:
@@ -262,7 +267,7 @@ class Redundancy:
 
     def forget(self, block_id: BlockId) -> None:
         """Call this when the block is removed from the map, or is written again."""
-        self._dequeue(block_id)
+        self.dequeue(block_id)
         if block_id < 0:
             self.groups.forget(block_id)
         self._pending.pop(block_id, None)
@@ -423,7 +428,7 @@ class Redundancy:
                 pending.targets = kept
                 if not kept:
                     del self._pending[block_id]
-                self._requeue_id(block_id)
+                self.requeue_id(block_id)
 
     # --- too few -------------------------------------------------------------------------------
 
@@ -446,18 +451,18 @@ class Redundancy:
             if queue in _LOST and before not in _LOST:
                 inode_id = self._blocks.inode_id(row)
                 self._datanodes.events.add(BLOCK_MISSING, block_id, inode_id=inode_id)
-            self._dequeue(block_id)
+            self.dequeue(block_id)
             if queue is not None:
                 self._queue_of[block_id] = queue
                 self._needed[queue][block_id] = None
         return counts
 
-    def _requeue_id(self, block_id: BlockId) -> None:
+    def requeue_id(self, block_id: BlockId) -> None:
         row = self._blocks.replica_row(block_id)
         if row != NO_ROW and self.populating:
             self._requeue(row)
 
-    def _dequeue(self, block_id: BlockId) -> None:
+    def dequeue(self, block_id: BlockId) -> None:
         queue = self._queue_of.get(block_id)
         if queue is not None:
             del self._queue_of[block_id]
@@ -470,90 +475,31 @@ class Redundancy:
         for block_id in late:
             del self._pending[block_id]
             self.timed_out_count += 1
-            self._requeue_id(block_id)
+            self.requeue_id(block_id)
 
     def schedule(self, now_ms: int) -> Iterator[None]:
-        """Schedules one round of new copies: at most `work_multiplier` blocks per live node, those
-        with the fewest replicas first. Yields every STEP_COPIES. A block that can't be copied now
-        goes to the end of its queue (BlockManager.computeReconstructionWorkForBlocks).
+        """Orders one round of new copies, in steps."""
+        return self._copies.schedule(now_ms)
 
-        Groups have a budget of their own, which only orders use up: in a cluster with too few
-        DataNodes for their policy, they would otherwise keep all less urgent work waiting."""
-        budget = budget_max = self._settings.work_multiplier * self._datanodes.live_count()
-        scheduled = groups = 0
-        for queue in (HIGHEST, VERY_LOW, LOW):
-            groups += yield from self.groups.schedule(Urgency(queue), budget_max - groups, now_ms)
-            waiting = self._needed[queue]
-            for block_id in list(islice(waiting, budget)):
-                budget -= 1
-                if self._schedule_block(block_id, queue, now_ms):
-                    scheduled += 1
-                elif block_id in waiting:
-                    del waiting[block_id]
-                    waiting[block_id] = None
-                if budget and budget % STEP_COPIES == 0:
-                    yield
-        self.scheduled_count = scheduled + groups
-        # A DataNode whose rack is unresolved is in the default rack only for the time being.
-        if self.misplaced_count and not self._datanodes.racks.unresolved:
-            yield from self._schedule_repairs(budget_max - scheduled, now_ms)
-            budget = min(budget_max - groups, FRUITLESS_REPAIRS_MAX)
-            moved = yield from self.groups.schedule(Urgency.MISPLACED, budget, now_ms)
-            self.scheduled_count += moved
-
-    def _schedule_block(self, block_id: BlockId, queue: int, now_ms: int) -> bool:
-        row = self._blocks.row(block_id)
-        if row == NO_ROW or not self._blocks.is_complete(row):
-            self._dequeue(block_id)
-            return False
-        source = self._source(row, queue)
-        pending = self._pending.get(block_id)
-        on_the_way = pending.targets if pending else []
+    def lacking(self, row: int) -> int:
+        """Returns how many replicas the block needs beside those that are on their way."""
         counts = self.counts(row)
-        missing = self.wanted(row, counts) - counts.live - len(on_the_way)
-        if source is None or missing <= 0:
-            return False
-        if self._order_copies(row, source, missing, now_ms):
-            return True
-        if counts.corrupt and not on_the_way:
-            self._make_room(row)
-        return False
-
-    def _order_copies(
-        self,
-        row: int,
-        source: DataNode,
-        count: int,
-        now_ms: int,
-        condition: Callable[[DataNode], bool] | None = None,
-    ) -> bool:
-        """Orders at most `count` copies from the source. Returns False if no node can take one."""
-        block_id = self._blocks.block_id(row)
-        pending = self._pending.get(block_id)
-        on_the_way = pending.targets if pending else []
-        targets = self._placement.choose(
-            count,
-            self._blocks.length(row),
-            now_ms,
-            writer=source,
-            chosen=[*self._staying(row), *on_the_way],
-            excluded=[storage.node.uuid for storage in self._blocks.holders(row)],
-            policy=self._blocks.policy(row),
-            is_copy=True,
-            condition=condition,
+        return (
+            self.wanted(row, counts) - counts.live - len(self.awaited(self._blocks.block_id(row)))
         )
-        # A DataNode may refuse a copy while it still has an old replica.
-        targets = [t for t in targets if t.node.invalidate.get(block_id) is None]
-        if not targets:
-            return False
-        source.transfers.append(Transfer(block_id, tuple(targets)))
-        self._pending[block_id] = _PendingCopies([*on_the_way, *targets], now_ms, source=source)
+
+    def await_copies(
+        self, row: int, source: DataNode, targets: Sequence[Storage], now_ms: int
+    ) -> None:
+        """Call this when `source` is to send further copies of a block."""
+        block_id = self._blocks.block_id(row)
+        awaited = [*self.awaited(block_id), *targets]
+        self._pending[block_id] = _PendingCopies(awaited, now_ms, source=source)
         for target in targets:
             target.node.block_scheduled(target.storage_type)
         self._requeue(row)
-        return True
 
-    def _make_room(self, row: int) -> None:
+    def make_room(self, row: int) -> None:
         """Deletes one corrupt replica when no other DataNode can take a copy. Hadoop keeps it, and
         a cluster with no more DataNodes than replicas never repairs the block."""
         for storage in self._blocks.holders(row):
@@ -570,25 +516,9 @@ class Redundancy:
         replica = replace(self._blocks.block(row), gen_stamp=gen_stamp)
         self._delete_corrupt(row, storage, replica, self.counts(row))
 
-    def _source(self, row: int, queue: int) -> DataNode | None:
-        """Returns a node with a good replica and a free stream; the HIGHEST queue may use more
-        streams."""
-        limit = self._settings.streams_hard_max if queue == HIGHEST else self._settings.streams_max
-        excess = self._excess.get(self._blocks.block_id(row)) or ()
-        good = [
-            storage.node
-            for storage in self._blocks.holders(row)
-            if not self._blocks.is_corrupt(row, storage)
-            and storage.index not in excess
-            and storage.node.registered
-            and len(storage.node.transfers) < limit
-        ]
-        there = [n for n in good if n.admin_state != hdfs.DatanodeInfoProto.DECOMMISSIONED]
-        return self._dice.pick(there or good) if good else None
-
     # --- misplaced -----------------------------------------------------------------------------
 
-    def _staying(self, row: int) -> list[Storage]:
+    def staying(self, row: int) -> list[Storage]:
         """Returns the storages with a good replica that is neither surplus nor decommissioned."""
         excess = self._excess.get(self._blocks.block_id(row)) or ()
         return [
@@ -611,41 +541,13 @@ class Redundancy:
             )
         if self._datanodes.index.rack_count < 2 and not self._settings.placement.upgrade_domains:
             return False
-        nodes = [storage.node for storage in self._staying(row)]
+        nodes = [storage.node for storage in self.staying(row)]
         return any(self._shortfall(row, nodes)) and self._blocks.is_complete(row)
 
     def is_misplaced_without(self, row: int, leaving: DataNode) -> bool:
         """Returns whether the block would be further from the placement policy without the node."""
-        nodes = [storage.node for storage in self._staying(row)]
+        nodes = [storage.node for storage in self.staying(row)]
         return self._shortfall(row, nodes) != self._shortfall(row, [*nodes, leaving])
-
-    def _schedule_repairs(self, budget: int, now_ms: int) -> Iterator[None]:
-        """Orders one copy for each of at most `budget` misplaced blocks. Its arrival makes a
-        replica in a crowded rack or upgrade domain surplus."""
-        waiting, fruitless = self._needed[BADLY_DISTRIBUTED], 0
-        for number, block_id in enumerate(list(islice(waiting, budget)), 1):
-            self._requeue_id(block_id)
-            if block_id in waiting:
-                waiting[block_id] = waiting.pop(block_id)
-                row = self._blocks.require_row(block_id)
-                if (source := self._source(row, BADLY_DISTRIBUTED)) is not None:
-                    is_ordered = self._order_copies(row, source, 1, now_ms, self._repairs(row))
-                    self.scheduled_count += is_ordered
-                    fruitless += not is_ordered
-            if fruitless == FRUITLESS_REPAIRS_MAX:
-                return
-            if number % STEP_COPIES == 0:
-                yield
-
-    def _repairs(self, row: int) -> Callable[[DataNode], bool]:
-        """Returns the test of whether a copy to a node would be a repair of the block."""
-        replication, racks = self._blocks.replication(row), self._datanodes.index.rack_count
-        nodes = [storage.node for storage in self._staying(row)]
-        live = [node for node in nodes if node.in_service]
-        # Only live replicas can become surplus.
-        places = live if len(live) >= replication else nodes
-        rules = self._settings.placement
-        return partial(is_repair, rules, places, replication=replication, racks=racks)
 
     def rescan_after_topology_change(self) -> Iterator[None]:
         """Continues the check of all blocks, which starts again when they may have become misplaced

@@ -2,15 +2,14 @@ from __future__ import annotations
 
 import pytest
 
-from hdfsd.blocks.redundancy import (
+from hdfsd.blocks.copy_orders import (
     HIGHEST,
     LOW,
     MISSING,
     MISSING_SINGLE,
-    STEP_COPIES,
     VERY_LOW,
-    priority,
 )
+from hdfsd.blocks.redundancy import priority
 from hdfsd.wire.messages import datanode
 
 MINUTE = 60_000
@@ -87,46 +86,6 @@ def test_work_of_a_dead_target_is_given_anew(worlds):
     world.tick(200)
     assert not world.manager.datanodes.get("uuid-b").alive
     assert world.transfers(world.heartbeat("a")) == [(what.block_id, ["c"])]
-
-
-def test_a_source_has_only_so_many_streams(worlds):
-    world = worlds(work_multiplier=100)
-    blocks = [world.add_block(number, replication=2) for number in range(6)]
-    world.add_node("a")
-    for what in blocks:
-        world.received("a", what)
-    world.add_node("b")
-    world.tick()
-    source = world.manager.datanodes.get("uuid-a")
-    assert len(source.transfers) == world.settings.streams_hard_max
-    assert len(world.transfers(world.heartbeat("a", xmits=1))) == 1
-    assert len(world.transfers(world.heartbeat("a", xmits=2))) == 0
-    assert len(world.transfers(world.heartbeat("a", xmits=0))) == 2
-
-
-def test_a_round_is_bounded_and_the_most_endangered_come_first(worlds):
-    world = worlds(work_multiplier=1)
-    low, high = world.add_block(0), world.add_block(1)
-    spread(world, "ab", low)
-    spread(world, "a", high)
-    world.add_node("c")
-    list(world.manager.redundancy.schedule(world.now_ms))
-    assert world.manager.redundancy.scheduled_count == 2
-    waiting = world.manager.datanodes.get("uuid-a").transfers
-    assert waiting[0].block_id == high.block_id
-
-
-def test_blocks_that_can_not_be_copied_do_not_delay_others(worlds):
-    world = worlds(work_multiplier=1)
-    huge = world.add_block(0, replication=2, length=1 << 50)
-    small = world.add_block(1, replication=2)
-    world.add_node("a")
-    world.received("a", huge)
-    world.received("a", small)
-    world.add_node("b")
-    for _ in range(2):
-        world.tick()
-    assert world.transfers(world.heartbeat("a")) == [(small.block_id, ["b"])]
 
 
 def test_the_emptiest_node_keeps_its_surplus_replica(world):
@@ -441,19 +400,3 @@ def test_postponed_deletions_do_not_delay_others(worlds):
         ("b", deleted.block_id),
         *(("c", what.block_id) for what in waiting),
     ]
-
-
-def test_a_large_round_of_copies_pauses_and_ends_with_the_right_to_command(worlds):
-    world = worlds(work_multiplier=2 * STEP_COPIES, streams_hard_max=1000)
-    for name in "ab":
-        world.add_node(name)
-    for number in range(4 * STEP_COPIES):
-        world.received("a", world.add_block(number, replication=2))
-    source = world.manager.datanodes.get("uuid-a")
-    steps = world.manager.tick(world.now_ms)
-    while not source.transfers:
-        next(steps)
-    assert len(source.transfers) == STEP_COPIES
-    world.manager.safe_mode.enter()
-    list(steps)
-    assert len(source.transfers) == STEP_COPIES

@@ -98,7 +98,7 @@ def test_upgrade_domains_are_repaired_with_one_copy_and_without_the_loss_of_a_ra
     world = build(worlds, upgrade_domains=3)
     for node in world.manager.datanodes.nodes():
         node.upgrade_domain = node.host[1]
-    world.manager.redundancy._dice._random.seed(seed)
+    world.manager.redundancy._copies._dice._random.seed(seed)
     block = stored(world, "a0 b0 c1")
     assert len(settle(world)) == 1
     assert racks_of(world, block) == "abc"
