@@ -32,7 +32,7 @@ def encoded_units(layout: Layout, data: bytes) -> list[bytes]:
     units, size = [b""] * layout.units, layout.cell_bytes
     for start in range(0, len(data), layout.stripe_bytes):
         cells = [data[at : at + size] for at in range(start, start + layout.stripe_bytes, size)]
-        for index, cell in enumerate([*cells, *encode(layout, cells)]):
+        for index, cell in enumerate(cells + [bytes(one) for one in encode(layout, cells)]):
             units[index] += cell
     return units
 
