@@ -24,6 +24,7 @@ from hdfsd.wire.messages import hdfs
 from tests.interop import hadoop
 from tests.interop.clusters import SingleCluster
 from tests.interop.native_library import library_option
+from tests.support.real.ports import HOST
 
 LAYOUT = BUILT_IN[1]
 CODERS_KEY = "io.erasurecode.codec.rs.rawcoders"
@@ -135,7 +136,7 @@ class StripedCluster(SingleCluster):
 
     def _call(self, name: str, **fields: object) -> Any:
         async def call() -> Any:
-            connection = await Connection.open(Address(hadoop.HOST, self.ports["nn"]["rpc"]))
+            connection = await Connection.open(Address(HOST, self.ports["nn"]["rpc"]))
             try:
                 method = CLIENT_METHODS[name]
                 return await connection.call(method, method.request(**fields))
