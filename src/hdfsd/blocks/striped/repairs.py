@@ -12,6 +12,7 @@ from functools import partial
 from itertools import islice
 from typing import Protocol
 
+from hdfsd.base.errors import ensure
 from hdfsd.base.ids import BlockId
 from hdfsd.blocks.blockmap import BlockMap
 from hdfsd.blocks.datanodes import DataNode, DataNodeRegistry, Reconstruction, Storage, Transfer
@@ -234,6 +235,7 @@ class GroupRepairs:
         self, row: int, copies: Sequence[Storage], delete_hint: DataNode | None
     ) -> Storage:
         """Chooses the copy to delete among several of the unit in this row."""
+        ensure("B4", len(copies) > 1, f"{self._blocks.block(row)} has no second copy")
         spread = self.spread(self.census(self._blocks.owner(row)))
         policy = striped_policy(self._blocks.policy(row))
         return spread.choose_surplus(row, copies, delete_hint, policy, self._datanodes.is_silent)
