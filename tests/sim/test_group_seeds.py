@@ -48,10 +48,16 @@ PLANTED: list[tuple[Plant, dict[str, object], int, str]] = [
     (bugs.overlook_two_units_on_one_datanode, MOVED, 1, "P12: .* two units on one DataNode"),
     (bugs.give_a_writer_one_datanode_twice, SPOILED, 0, "P5 at .* two units on one DataNode"),
 ]
+SLOW = (bugs.count_copies_instead_of_indices,)
+"""The bugs that show only after a long wait for the repairs."""
 
 
 @pytest.mark.parametrize(
-    ("plant", "options", "first_seed", "found"), PLANTED, ids=[row[0].__name__ for row in PLANTED]
+    ("plant", "options", "first_seed", "found"),
+    [
+        pytest.param(*row, id=row[0].__name__, marks=[pytest.mark.soak] * (row[0] in SLOW))
+        for row in PLANTED
+    ],
 )
 def test_a_planted_bug_is_found(monkeypatch, plant, options, first_seed, found):
     plant(monkeypatch)
