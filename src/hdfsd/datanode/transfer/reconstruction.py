@@ -165,7 +165,8 @@ class _Task:
         reads, writes = limits.reconstruction_reads, limits.reconstruction_writes
         usual = self._peers.settings.erasure.step_bytes
         step_bytes = min(usual, reads.packet_bytes(usual), writes.packet_bytes(usual))
-        paced_bytes, step = 0, {}
+        paced_bytes = 0
+        step: dict[int, bytearray] = {}
         for decoded in decoder.steps(wanted, checksum.whole_chunks(step_bytes)):
             reads.pace(counts["bytes"] - paced_bytes, check)
             paced_bytes, began_ns = counts["bytes"], time.monotonic_ns()
