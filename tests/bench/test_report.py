@@ -86,7 +86,9 @@ def test_the_main_table_ends_with_the_geometric_means_of_the_rows_that_both_side
         ours.add(key, rate, p50_ms=cost, p99_ms=cost, daemons_us=cost, jit_percent=0)
     ours.fail("java_mix", "no reply")
     last = run.java_parts(FULL, theirs, ours, "")["java-client"].splitlines()[-1]
-    assert last == "| **geometric mean of 2 rows** |  |  | **4.00×** | 1.00× | 4.00× | 3.00× |  |  |"
+    assert (
+        last == "| **geometric mean of 2 rows** |  |  | **4.00×** | 1.00× | 4.00× | 3.00× |  |  |"
+    )
 
 
 def test_a_run_of_the_main_table_keeps_the_other_tables_and_ratios(
