@@ -76,7 +76,7 @@ def send_block_keys_only_at_the_registration(patch: MonkeyPatch) -> None:
 
 
 def ignore_the_password_of_a_block_token(patch: MonkeyPatch) -> None:
-    trusting = SimpleNamespace(digest=hmac.digest, compare_digest=lambda ours, theirs: True)
+    trusting = SimpleNamespace(new=hmac.new, compare_digest=lambda ours, theirs: True)
     patch.setattr(block_keys, "hmac", trusting)
 
 
