@@ -80,7 +80,8 @@ def test_lifelines_and_health_checks(hadoop: Hadoop, namenode: str, others: str)
                 "a DataNode", lambda: bean(cluster, "FSNamesystemState")["NumLiveDataNodes"]
             )
             calls = f"RpcDetailedActivityForPort{cluster.ports['nn1']['rpc']}"
-            await until("its first report", lambda: bean(cluster, calls)["BlockReportNumOps"])
+            # Hadoop publishes a method's counter only after its first call.
+            await until("its first report", lambda: bean(cluster, calls).get("BlockReportNumOps"))
             before = count(cluster, "SendLifeline")
             link.stall()
             # Five lifelines take longer than the 12 seconds after which a silent node is dead.
