@@ -36,7 +36,8 @@ class Rate:
     daemons_us: float
     """The CPU time of all daemons for each operation, without that of their JIT compilers."""
     client_us: float
-    """The same figure for the client. It limits the rate that any cluster can reach."""
+    """The client's CPU time for each operation, without that of its JIT compilers. This time limits
+    the rate that any cluster can reach."""
     jit_percent: float
     """The share of the JIT compilers in the CPU time of the client and the daemons."""
 

@@ -56,7 +56,7 @@ class JavaClient:
 
 
 class NativeClient:
-    """The same methods with hdfs-native."""
+    """A client that writes and reads the test files with hdfs-native."""
 
     def __init__(self, url: str, conf: Path, data: bytes) -> None:
         self._client, self._data = Client(url, config_dir=str(conf)), data
