@@ -32,6 +32,19 @@ class Mount(NamedTuple):
         """Returns where a path below the mount point is in the target's file system."""
         return uris.normalized(f"{uris.file_path(self.target)}/{path.removeprefix(self.path)}")
 
+    def own_trash(self, user: str) -> str:
+        return posixpath.join(self.path, ".Trash", user)
+
+    def trash_root(self, target_trash: str, target_home: str, user: str) -> str:
+        """Returns a trash within this mount: the target's trash if the mount shows it, or else the
+        mount's own. A link to a whole file system does not use the trash in the home directory
+        there (ViewFileSystem.getTrashRoot)."""
+        top = self.target_path(self.path)
+        is_foreign_home = top == "/" and self.path != "/" and is_within(target_trash, target_home)
+        if is_foreign_home or not is_within(target_trash, top):
+            return self.own_trash(user)
+        return uris.normalized(f"{self.path}/{target_trash.removeprefix(top)}")
+
     @property
     def filesystem(self) -> tuple[str, str]:
         """Returns the scheme and the authority of the target."""
@@ -81,6 +94,11 @@ class MountTable:
         shows_links = conf.get_bool("fs.viewfs.mount.links.as.symlinks")
         return cls(links, fallback, home_prefix, strategy, shows_links)
 
+    @property
+    def mounts(self) -> list[Mount]:
+        """Returns the links and the fallback."""
+        return [*self.links.values(), *filter(None, [self.fallback])]
+
     def link_of(self, path: str) -> Mount | None:
         """Returns the innermost link at or above a path."""
         above = (link for point, link in self.links.items() if is_within(path, point))
@@ -108,6 +126,10 @@ class MountTable:
         if self.rename_strategy == SAME_TARGET:
             return source.target == target.target
         return source.filesystem == target.filesystem
+
+
+def has_table(conf: Configuration, name: str) -> bool:
+    return any(key.startswith(f"{PREFIX}{name}.") for key, _ in conf.set_keys())
 
 
 def is_within(path: str, directory: str) -> bool:

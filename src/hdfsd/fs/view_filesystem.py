@@ -49,11 +49,20 @@ class ViewFileSystem:
 
     def mounted(self, path: str, operation: str) -> tuple[StoringFileSystem, str]:
         """Returns the file system that holds a path, and the path there."""
-        return self._at(self._mount(path, operation), path)
+        return self._at(self.mount(path, operation), path)
 
     def mounted_filesystems(self) -> list[StoringFileSystem]:
-        mounts = filter(None, [*self._table.links.values(), self._table.fallback])
-        return list(dict.fromkeys(self._filesystem_of(mount.target) for mount in mounts))
+        return list(dict.fromkeys(self._filesystem_of(one.target) for one in self._table.mounts))
+
+    def trash_in_mount(self, path: str) -> str:
+        """Returns the user's trash for a path, as a path of the same mount."""
+        mount = self.mount(path, "delete")
+        filesystem, there = self._at(mount, path)
+        return mount.trash_root(filesystem.trash_root(there), filesystem.home, self._user)
+
+    def trashes_in_mounts(self) -> list[str]:
+        """Returns the user's trash at the top of each mount."""
+        return [mount.own_trash(self._user) for mount in self._table.mounts]
 
     def refuse_mount_point(self, path: str, operation: str) -> None:
         """Raises AccessControl for a path that belongs to the table itself."""
@@ -67,11 +76,16 @@ class ViewFileSystem:
         mounts = [mount] if mount else table.links_below(path) or filter(None, [table.fallback])
         return [(one, self._filesystem_of(one.target).capacity()) for one in mounts]
 
-    def _mount(self, path: str, operation: str) -> Mount:
+    def mount(self, path: str, operation: str) -> Mount:
+        """Returns the mount that holds a path, or raises the error of `operation`."""
         mount = self._table.mount_of(path)
         if mount is not None:
             return mount
         if operation in READING_OPERATIONS:
+            if not self._table.is_internal(path):
+                raise FileNotFound(f"File/Directory does not exist: {path}")
+            if operation == "open":
+                raise FileNotFound(f"Path is not a file: {path}")
             raise HdfsdError(f"{operation} on path `{path}' is not within a mount point")
         raise _read_only(operation, self.uri.removesuffix("/") + path)
 
@@ -106,7 +120,7 @@ class ViewFileSystem:
     def children(self, path: str) -> list[FileStatus]:
         table = self._table
         if not table.is_internal(path):
-            return self._listed(self._mount(path, "open"), path)
+            return self._listed(self.mount(path, "open"), path)
         found = {}
         if table.fallback is not None:
             status = status_or_none(*self._at(table.fallback, path))
@@ -114,12 +128,15 @@ class ViewFileSystem:
                 found = {child.path: child for child in self._listed(table.fallback, path)}
         for entry in table.entries_of(path):
             if entry in table.links:
-                found[entry] = self._mount_point_status(entry)
+                found.pop(entry, None)
+                if (status := self.mount_point_status(entry)) is not None:
+                    found[entry] = status
             elif entry not in found or not found[entry].is_directory:
                 found[entry] = self._own_status(entry, is_link=False)
         return [found[entry] for entry in sorted(found)]
 
-    def _mount_point_status(self, path: str) -> FileStatus:
+    def mount_point_status(self, path: str) -> FileStatus | None:
+        """Returns the entry of a mount point in a listing, or None to leave it out."""
         if self._table.shows_links:
             return self._own_status(path, is_link=True)
         try:
@@ -161,22 +178,25 @@ class ViewFileSystem:
         filesystem.append(there, chunks, new_block)
 
     def make_directory(self, path: str, mode: int, with_parents: bool) -> None:
+        if with_parents and self._table.is_internal(path):
+            return
         filesystem, there = self.mounted(path, "mkdirs")
         filesystem.make_directory(there, mode, with_parents)
 
     def rename(self, source: str, target: str) -> bool:
-        filesystem, old, new = self._renamed(source, target)
+        filesystem, old, new = self.renamed(source, target)
         return filesystem.rename(old, new)
 
     def move(
         self, source: str, target: str, *, overwrite: bool = False, to_trash: bool = False
     ) -> None:
-        filesystem, old, new = self._renamed(source, target)
+        filesystem, old, new = self.renamed(source, target)
         filesystem.move(old, new, overwrite=overwrite, to_trash=to_trash)
 
-    def _renamed(self, source: str, target: str) -> tuple[StoringFileSystem, str, str]:
+    def renamed(self, source: str, target: str) -> tuple[StoringFileSystem, str, str]:
+        """Returns the file system of a rename that the table allows, and both paths there."""
         self.refuse_mount_point(source, "rename")
-        old, new = self._mount(source, "rename"), self._mount(target, "rename")
+        old, new = self.mount(source, "rename"), self.mount(target, "rename")
         if not self._table.allows_rename(old, new):
             raise IOFault("Renames across Mount points not supported")
         return *self._at(old, source), new.target_path(target)

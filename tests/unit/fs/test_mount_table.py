@@ -8,7 +8,7 @@ import pytest
 
 from hdfsd.base.errors import ConfigError, NotBuilt
 from hdfsd.config.configuration import Configuration
-from hdfsd.fs.mount_table import PREFIX, MountTable
+from hdfsd.fs.mount_table import PREFIX, Mount, MountTable
 from tests.interop.java_shell import Answer
 from tests.interop.our_shell import OurShell
 
@@ -45,6 +45,21 @@ def test_the_innermost_link_holds_a_path() -> None:
     assert (table.entries_of("/"), table.home_prefix) == ({"/a", "/d"}, "/home")
 
 
+@pytest.mark.parametrize(
+    ("point", "target", "target_trash", "found"),
+    [
+        ("/d", "/data", "/user/bob/.Trash", "/d/.Trash/bob"),
+        ("/d", "/data", "/data/zone/.Trash/bob", "/d/zone/.Trash/bob"),
+        ("/home", "/user", "/user/bob/.Trash", "/home/bob/.Trash"),
+        ("/all", "/", "/user/bob/.Trash", "/all/.Trash/bob"),
+        ("/all", "/", "/zone/.Trash/bob", "/all/zone/.Trash/bob"),
+        ("/", "/", "/user/bob/.Trash", "/user/bob/.Trash"),
+    ],
+)
+def test_the_trash_within_a_mount(point: str, target: str, target_trash: str, found: str) -> None:
+    assert Mount(point, f"hdfs://n{target}").trash_root(target_trash, "/user/bob", "bob") == found
+
+
 REFUSED = [
     ({}, ConfigError, "Empty Mount table in config for viewfs://default/"),
     ({"linkMerge./a": "hdfs://n/a"}, NotBuilt, "linkMerge is not implemented"),
@@ -74,12 +89,10 @@ def test_where_the_shell_differs_from_hadoops(tmp_path: Path) -> None:
         return OurShell(tmp_path, tmp_path).run("dfs", "-fs", "viewfs://v/", link, *words)
 
     assert "operation delete not permitted on path viewfs://v/a/data" in dfs("-rm", "/a/*").err
-    assert "operation create not permitted" in dfs("-touchz", "/a/f").err
+    assert "operation create not permitted on path viewfs://v/a/f" in dfs("-touchz", "/a/f").err
     assert "operation setPermission not permitted" in dfs("-chmod", "700", "/a").err
     assert "subdirectory of itself" in dfs("-cp", "/a/data", f"file://{tmp_path}/data/sub").err
     assert dfs("-find", "-L", "/").out.split() == ["/", "/a", "/a/data", "/a/data/sub"]
-    trash = "-Dfs.viewfs.trash.force-inside-mount-point=true"
-    assert "mount-point=true is not implemented" in dfs(trash, "-rm", "-r", "/a/data/sub").err
     overloaded = "-Dfs.hdfs.impl=org.apache.hadoop.fs.viewfs.ViewFileSystemOverloadScheme"
     assert "ViewFileSystemOverloadScheme is not implemented" in dfs(overloaded, "-ls", "/").err
     assert (tmp_path / "data/sub").exists()

@@ -10,8 +10,9 @@ from hdfsd.base.command_syntax import (
     Syntax,
 )
 from hdfsd.base.errors import HdfsdError
+from hdfsd.cli.common.daemon_calls import default_hdfs
 from hdfsd.cli.common.paths_and_commands import absolute, message_of
-from hdfsd.fs.filesystems import FileSystems, HdfsFileSystem
+from hdfsd.fs.filesystems import FileSystems
 from hdfsd.fs.snapshots import table
 from hdfsd.io.site import configuration_of
 
@@ -32,9 +33,7 @@ def main(arguments: Sequence[str]) -> int:
     filesystems = FileSystems(conf)
     try:
         # Hadoop uses the default file system even if the path names another (AdminHelper.getDFS).
-        filesystem = filesystems.of("/")
-        if not isinstance(filesystem, HdfsFileSystem):
-            raise HdfsdError(f"FileSystem {filesystem.uri} is not an HDFS file system")
+        filesystem = default_hdfs(filesystems)
         print(table(filesystem.snapshots.of(absolute(filesystem, words[0]))), end="")
     except HdfsdError as error:
         print(f"lsSnapshot: {message_of(error)}", file=sys.stderr)

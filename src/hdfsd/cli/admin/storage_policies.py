@@ -11,8 +11,10 @@ from collections.abc import Mapping, Sequence
 from hdfsd.base.command_syntax import PATH, Argument, Option, Syntax
 from hdfsd.cli.common.admin_helper import REFUSED, HelperCommand, run_tool
 from hdfsd.cli.common.daemon_calls import default_hdfs
-from hdfsd.cli.common.paths_and_commands import UsageError, absolute, resolved
+from hdfsd.cli.common.paths_and_commands import UsageError, absolute
+from hdfsd.fs.filesystem_types import status_or_none
 from hdfsd.fs.filesystems import FileSystems, HdfsFileSystem
+from hdfsd.fs.view_filesystem import ViewFileSystem
 from hdfsd.wire.messages import client_namenode, hdfs
 
 UNSPECIFIED_ID = 0
@@ -28,11 +30,13 @@ def main(arguments: Sequence[str]) -> int:
     return run_tool("storagepolicies", COMMANDS, arguments)
 
 
-def _hdfs_of(filesystems: FileSystems, text: str) -> tuple[HdfsFileSystem, str]:
-    """Returns the file system and the absolute path of a typed path. Raises UsageError."""
+def _hdfs_of(filesystems: FileSystems, text: str, operation: str) -> tuple[HdfsFileSystem, str]:
+    """Returns the file system and the absolute path of a typed path. Raises UsageError, or the
+    error of a mount table about `operation`."""
     filesystem = filesystems.of(text)
     path = absolute(filesystem, text)
-    filesystem, path = resolved(filesystem, path)
+    if isinstance(filesystem, ViewFileSystem):
+        filesystem, path = filesystem.mounted(path, operation)
     if not isinstance(filesystem, HdfsFileSystem):
         raise UsageError(f"{text}: only HDFS has storage policies, not {filesystem.uri}")
     return filesystem, path
@@ -60,15 +64,26 @@ def policy_text(policy: hdfs.BlockStoragePolicyProto) -> str:
 
 
 def run_list(filesystems: FileSystems, values: Mapping[str, str]) -> None:
-    policies = _policies(default_hdfs(filesystems))
+    default = filesystems.of("/")
+    if isinstance(default, ViewFileSystem):
+        clusters = [one for one in default.mounted_filesystems() if isinstance(one, HdfsFileSystem)]
+    else:
+        clusters = [default_hdfs(filesystems)]
+    texts = dict.fromkeys(policy_text(one) for cluster in clusters for one in _policies(cluster))
     print("Block Storage Policies:")
-    for policy in policies:
-        print(f"\t{policy_text(policy)}")
+    for text in texts:
+        print(f"\t{text}")
 
 
 def run_get(filesystems: FileSystems, values: Mapping[str, str]) -> int | None:
     text = values[TARGET.name]
-    filesystem, path = _hdfs_of(filesystems, text)
+    view = filesystems.of(text)
+    if isinstance(view, ViewFileSystem) and not view.is_mounted(absolute(view, text)):
+        reason = f"-getStoragePolicy is not supported for filesystem viewfs on path {text}"
+        exists = status_or_none(view, absolute(view, text)) is not None
+        print(reason if exists else f"File/Directory does not exist: {text}", file=sys.stderr)
+        return REFUSED
+    filesystem, path = _hdfs_of(filesystems, text, "getStoragePolicy")
     found = filesystem.call_active("getFileInfo", client_namenode.GetFileInfoRequestProto(src=path))
     if not found.HasField("fs"):
         print(f"File/Directory does not exist: {text}", file=sys.stderr)
@@ -86,7 +101,7 @@ def run_get(filesystems: FileSystems, values: Mapping[str, str]) -> int | None:
 
 def run_set(filesystems: FileSystems, values: Mapping[str, str]) -> None:
     text, name = values[TARGET.name], values[POLICY.name]
-    filesystem, path = _hdfs_of(filesystems, text)
+    filesystem, path = _hdfs_of(filesystems, text, "setStoragePolicy")
     request = client_namenode.SetStoragePolicyRequestProto(src=path, policyName=name)
     filesystem.call_active("setStoragePolicy", request)
     print(f"Set storage policy {name} on {text}")
@@ -94,7 +109,7 @@ def run_set(filesystems: FileSystems, values: Mapping[str, str]) -> None:
 
 def run_unset(filesystems: FileSystems, values: Mapping[str, str]) -> None:
     text = values[TARGET.name]
-    filesystem, path = _hdfs_of(filesystems, text)
+    filesystem, path = _hdfs_of(filesystems, text, "unsetStoragePolicy")
     request = client_namenode.UnsetStoragePolicyRequestProto(src=path)
     filesystem.call_active("unsetStoragePolicy", request)
     print(f"Unset storage policy from {text}")
@@ -102,7 +117,7 @@ def run_unset(filesystems: FileSystems, values: Mapping[str, str]) -> None:
 
 def run_satisfy(filesystems: FileSystems, values: Mapping[str, str]) -> None:
     text = values[TARGET.name]
-    filesystem, path = _hdfs_of(filesystems, text)
+    filesystem, path = _hdfs_of(filesystems, text, "satisfyStoragePolicy")
     request = client_namenode.SatisfyStoragePolicyRequestProto(src=path)
     filesystem.call_active("satisfyStoragePolicy", request)
     print(f"Scheduled blocks to move based on the current storage policy on {text}")

@@ -31,7 +31,7 @@ from hdfsd.cli.common.paths_and_commands import (
 )
 from hdfsd.cli.common.valued_options import integer
 from hdfsd.cli.dfs.destination import CommandWithDestination
-from hdfsd.cli.dfs.trash import move_to_trash, refuse_trash_in_mount_points
+from hdfsd.cli.dfs.trash import INSIDE_MOUNT_KEY, move_to_trash
 from hdfsd.fs.filesystem_types import status_or_none
 from hdfsd.fs.modes import ModeChange
 from hdfsd.fs.view_filesystem import ViewFileSystem
@@ -111,12 +111,12 @@ class Rm(Command):
     def process(self, item: Item) -> None:
         if item.is_directory and not self.with_directories:
             raise PathError(item.text, "Is a directory")
+        inside_mount = False
         if isinstance(item.filesystem, ViewFileSystem):
             item.filesystem.refuse_mount_point(item.path, "delete")
-        if "skipTrash" not in self.chosen:
-            refuse_trash_in_mount_points(item.filesystem, self.filesystems.conf)
-            if move_to_trash(item):
-                return
+            inside_mount = self.filesystems.conf.get_bool(INSIDE_MOUNT_KEY)
+        if "skipTrash" not in self.chosen and move_to_trash(item, inside_mount=inside_mount):
+            return
         if "safely" in self.chosen and not self._is_confirmed(item):
             print("Delete aborted at user request.\n", file=sys.stderr)
             return

@@ -17,31 +17,36 @@ from hdfsd.base.errors import (
     AccessControl,
     FileAlreadyExists,
     HdfsdError,
-    NotBuilt,
     ParentNotDirectory,
     RemoteFault,
 )
 from hdfsd.cli.common.paths_and_commands import Command, Item
-from hdfsd.config.configuration import Configuration
 from hdfsd.fs.filesystem_types import StoringFileSystem, status_or_none
 from hdfsd.fs.filesystems import AnyFileSystem, HdfsFileSystem
 from hdfsd.fs.mount_table import is_within
 from hdfsd.fs.view_filesystem import ViewFileSystem
 from hdfsd.namespace import trash
 
+INSIDE_MOUNT_KEY = "fs.viewfs.trash.force-inside-mount-point"
 PERMISSION = 0o700
 ATTEMPTS = 2
 """The attempts to move an item. The NameNode may make a checkpoint between an attempt's two
 calls."""
 
 
-def move_to_trash(item: Item) -> bool:
-    """Moves the item to the user's trash; returns False if the trash is
-    disabled or contains the item."""
-    filesystem, path = item.stored("delete")
-    if filesystem.trash_interval_min() <= 0:
+def move_to_trash(item: Item, *, inside_mount: bool = False) -> bool:
+    """Moves the item to the user's trash; returns False if the trash is disabled or contains the
+    item. With `inside_mount`, an item of a mount table goes to a trash within its mount."""
+    stored, path = item.stored("delete")
+    if stored.trash_interval_min() <= 0:
         return False
-    root, uri = filesystem.trash_root(path), filesystem.uri.removesuffix("/")
+    filesystem: AnyFileSystem
+    if isinstance(item.filesystem, ViewFileSystem) and inside_mount:
+        filesystem, path = item.filesystem, item.path
+        root = item.filesystem.trash_in_mount(path)
+    else:
+        filesystem, root = stored, stored.trash_root(path)
+    uri = filesystem.uri.removesuffix("/")
     if is_within(path, root):
         return False
     if is_within(root, path):
@@ -52,13 +57,6 @@ def move_to_trash(item: Item) -> bool:
     target = _move(filesystem, path, f"{root}/{trash.CURRENT}")
     _tell(f"Moved: '{uri}{path}' to trash at: {uri}{target}")
     return True
-
-
-def refuse_trash_in_mount_points(filesystem: AnyFileSystem, conf: Configuration) -> None:
-    """Raises NotBuilt if Hadoop would keep a trash in each mount point of this file system."""
-    key = "fs.viewfs.trash.force-inside-mount-point"
-    if isinstance(filesystem, ViewFileSystem) and conf.get_bool(key):
-        raise NotBuilt(f"{key}=true is not implemented: set it to false, or use -rm -skipTrash")
 
 
 def _move(filesystem: AnyFileSystem, path: str, current: str) -> str:
@@ -126,10 +124,14 @@ class Expunge(Command):
             # Other commands take the host of fs.defaultFS; Hadoop's -expunge does not.
             raise HdfsdError(f"Incomplete HDFS URI, no host: {name}")
         filesystem = self.filesystems.of(name)
-        refuse_trash_in_mount_points(filesystem, self.filesystems.conf)
         if isinstance(filesystem, ViewFileSystem):
             for mounted in filesystem.mounted_filesystems():
                 self._expunge(mounted)
+            if self.filesystems.conf.get_bool(INSIDE_MOUNT_KEY):
+                # No NameNode empties these directories. Two links may lead to the same one.
+                roots = filesystem.trashes_in_mounts()
+                for stored, root in dict.fromkeys(filesystem.mounted(r, "open") for r in roots):
+                    self._expunge_root(stored, root)
         else:
             self._expunge(filesystem)
 

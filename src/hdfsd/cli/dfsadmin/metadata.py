@@ -136,6 +136,7 @@ def run_metasave(filesystems: FileSystems, words: Sequence[str]) -> None:
 
 
 def run_open_files(filesystems: FileSystems, words: Sequence[str]) -> None:
+    default_hdfs(filesystems)  # Another file system is refused before the heading.
     print(f"{'Client Host':<20}\t{'Client Name':<20}\tOpen File Path")
     try:
         for entry in _open_files(filesystems, words):

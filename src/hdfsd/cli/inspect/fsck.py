@@ -82,13 +82,13 @@ def _url(filesystems: FileSystems, request: FsckRequest) -> str | None:
     """Returns the URL of the report, or None if the path is not in HDFS. Raises HdfsdError, also if
     the path does not exist."""
     filesystem = filesystems.of(request.path)
-    path = absolute(filesystem, request.path)
+    filesystem, path = resolved(filesystem, absolute(filesystem, request.path))
+    is_plain = request.path.startswith("/") or filesystem is not filesystems.of(request.path)
     try:
         filesystem.status(path)
     except NotFound:
-        shown = path if request.path.startswith("/") else filesystem.uri.removesuffix("/") + path
+        shown = path if is_plain else filesystem.uri.removesuffix("/") + path
         raise FileNotFound(f"File does not exist: {shown}") from None
-    filesystem, path = resolved(filesystem, path)
     if not isinstance(filesystem, HdfsFileSystem):
         print(f"FileSystem is {filesystem.uri}", file=sys.stderr)
         return None

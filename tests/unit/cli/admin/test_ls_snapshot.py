@@ -44,7 +44,8 @@ def test_what_goes_wrong_is_one_line_and_a_code(
     told = capsys.readouterr().err.splitlines()
     assert told[:4] == [
         "lsSnapshot: not snapshottable",
-        "lsSnapshot: FileSystem file:/// is not an HDFS file system",
+        "lsSnapshot: FileSystem file:/// is not an HDFS file system. The fs class is:"
+        " org.apache.hadoop.fs.LocalFileSystem",
         "Invalid no of arguments",
         "Usage: ",
     ]
