@@ -115,7 +115,7 @@ class WriteFile(AbstractBufferedFile):  # type: ignore[misc]
         if self._upload.failure is not None:
             raise self._upload.failure
         with os_errors(self.path):
-            self.fs._session.hdfs.move(self._upload.path, self.path, overwrite=self.mode == "wb")
+            self.fs._clusters.files.move(self._upload.path, self.path, overwrite=self.mode == "wb")
 
     def discard(self) -> None:
         """Deletes the file of a transaction."""
@@ -123,7 +123,7 @@ class WriteFile(AbstractBufferedFile):  # type: ignore[misc]
             return
         self._upload.close(complete=False)
         with os_errors(self.path):
-            self.fs._session.hdfs.delete(self._upload.path, recursive=False)
+            self.fs._clusters.files.delete(self._upload.path, recursive=False)
 
     def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:
         # A failed write must not be reported a second time while its exception is propagating.

@@ -27,12 +27,11 @@ from hdfsd.client.file_reader import FileRanges
 from hdfsd.client.new_file import FLAGS, NewFile
 from hdfsd.client.proxy import namenodes_behind
 from hdfsd.config.settings.client import ClientSettings
-from hdfsd.fs.filesystem_types import FileStatus, status_or_none
-from hdfsd.fs.filesystems import HdfsFileSystem
+from hdfsd.fs.filesystem_types import FileStatus, FileSystem, status_or_none
 from hdfsd.fsspec import locations
+from hdfsd.fsspec.clusters import Clusters
 from hdfsd.fsspec.files import ReadFile, WriteFile
 from hdfsd.fsspec.os_errors import os_errors
-from hdfsd.fsspec.session import Session
 from hdfsd.io.security.login import login_of
 from hdfsd.io.site import read_configuration
 
@@ -94,10 +93,10 @@ class HdfsdFileSystem(AbstractFileSystem):  # type: ignore[misc]
     ) -> None:
         """Reads the configuration, but does not connect yet. Raises ValueError if it is unusable.
 
-        `host` is a nameservice or the host of a NameNode (default: fs.defaultFS). `conf_dir` has
-        the site files (default: $HADOOP_CONF_DIR), and `settings` override their keys. `user`
-        defaults to the owner of a ticket or token, then to $HADOOP_USER_NAME, then to the user of
-        the process. `replication` and `block_size` apply to new files.
+        `host` is a nameservice, a mount table or the host of a NameNode (default: fs.defaultFS).
+        `conf_dir` has the site files (default: $HADOOP_CONF_DIR), and `settings` override their
+        keys. `user` defaults to the owner of a ticket or token, then to $HADOOP_USER_NAME, then to
+        the user of the process. `replication` and `block_size` apply to new files.
         """
         if use_listings_cache:
             raise ValueError("use_listings_cache is not supported: listings are always current")
@@ -109,21 +108,21 @@ class HdfsdFileSystem(AbstractFileSystem):  # type: ignore[misc]
                 None if conf_dir is None else os.fspath(conf_dir)
             ).with_overrides({key: str(value) for key, value in values.items()}, "settings")
             self._settings = ClientSettings.from_configuration(self._conf)
-            self._authority = locations.authority_of(host, port, self._settings.default_fs)
-            self._namenodes = self._namenodes_of(self._authority)
+            named = host, port, self._settings.default_fs
+            mounted = locations.table_of(self._conf, *named)
+            self._authority, table = mounted or (locations.authority_of(*named), None)
+            self._namenodes = set() if table else self._namenodes_of(self._authority)
             self.user: str = user or login_of(self._settings.security).user
         except (ConfigError, NotBuilt) as error:
             raise ValueError(str(error).replace("--config=", "conf_dir=")) from error
-        self._sessions: dict[int, Session] = {}
-        """The session of each process id. A forked child never touches that of its parent."""
-        weakref.finalize(self, _close_forgotten, self._sessions)
+        self._clusters = Clusters(self._conf, self._settings, self.user, self._authority, table)
+        weakref.finalize(self, self._clusters.close_forgotten)
 
     def close(self, *, complete: bool = True) -> None:
         """Closes the files that are being written, the connections and the threads. If `complete`
         is false, those files stay open in HDFS, and nothing waits for the cluster. A later
         operation connects again, because fsspec may share an instance between callers."""
-        if (session := self._sessions.pop(os.getpid(), None)) is not None:
-            session.close(complete=complete)
+        self._clusters.close(complete=complete)
 
     def __enter__(self) -> Self:
         return self
@@ -131,19 +130,12 @@ class HdfsdFileSystem(AbstractFileSystem):  # type: ignore[misc]
     def __exit__(self, *_: object) -> None:
         self.close()
 
-    @property
-    def _session(self) -> Session:
-        pid = os.getpid()
-        return self._sessions.get(pid) or self._sessions.setdefault(
-            pid, Session(self._conf, self._settings, self._authority, self.user)
-        )
-
     @contextmanager
-    def _at(self, path: StrPath) -> Iterator[tuple[HdfsFileSystem, str]]:
+    def _at(self, path: StrPath) -> Iterator[tuple[FileSystem, str]]:
         """Yields the client and the absolute path, and translates the client's errors."""
         absolute = self._absolute(path)
         with os_errors(absolute):
-            yield self._session.hdfs, absolute
+            yield self._clusters.files, absolute
 
     # -- names
 
@@ -160,7 +152,7 @@ class HdfsdFileSystem(AbstractFileSystem):  # type: ignore[misc]
             raise _error(errno.EILSEQ, name, "HDFS has no names that are not UTF-8") from None
         if name.startswith("/"):
             return name
-        return uris.normalized(f"{self._settings.home_prefix}/{self.user}/{name}")
+        return uris.normalized(f"{self._clusters.home}/{name}")
 
     def _namenodes_of(self, authority: str) -> set[Address]:
         return set(namenodes_behind(authority, self._conf, self._settings)[0])
@@ -371,6 +363,8 @@ class HdfsdFileSystem(AbstractFileSystem):  # type: ignore[misc]
             return
         if target.startswith(f"{source.rstrip('/')}/"):
             raise _error(errno.EINVAL, source, f"a path can't be moved into itself ({target})")
+        with os_errors(source):
+            self._clusters.check_rename(source, target)
         if (replaced := self._type(target)) not in (None, kind):
             raise _error(errno.EISDIR if kind == "file" else errno.ENOTDIR, target)
         if replaced is None and not self.exists(parent := self._parent(target)):
@@ -442,10 +436,10 @@ class HdfsdFileSystem(AbstractFileSystem):  # type: ignore[misc]
             status = status_or_none(hdfs, path)
         if status is None:
             return self._create(path, mode, new, autocommit=True)
-        session = self._session
         with os_errors(path):
+            session, there = self._clusters.holding(path, "append")
             # The last group of an erasure-coded file can't grow.
-            writer = session.hdfs.reopen(path, new_block=bool(status.erasure_coding))
+            writer = session.hdfs.reopen(there, new_block=bool(status.erasure_coding))
         return WriteFile(self, path, mode, session.upload(path, writer), offset=status.length)
 
     def _new_file(
@@ -482,10 +476,10 @@ class HdfsdFileSystem(AbstractFileSystem):  # type: ignore[misc]
                 raise _error(errno.EEXIST if mode == "xb" else errno.EISDIR, path)
             # Hadoop's jobs and Arrow's data sets skip names that begin with a dot.
             written = f"{path.rpartition('/')[0]}/.{uuid.uuid4().hex}._COPYING_"
-        session = self._session
         try:
             with os_errors(path):
-                upload = session.upload(written, session.hdfs.create(written, new))
+                session, there = self._clusters.holding(written, "create")
+                upload = session.upload(written, session.hdfs.create(there, new))
         except OSError as error:
             if mode == "xb" and error.errno in (errno.EISDIR, errno.EBUSY):
                 raise _error(errno.EEXIST, path, error.strerror) from error
@@ -493,14 +487,16 @@ class HdfsdFileSystem(AbstractFileSystem):  # type: ignore[misc]
         return WriteFile(self, path, mode, upload)
 
     def _ranges(self, path: str) -> FileRanges:
-        with self._at(path) as (hdfs, path):
-            return hdfs.open_ranges(path)
+        with os_errors(path):
+            session, there = self._clusters.holding(path, "open")
+            return session.hdfs.open_ranges(there)
 
     def _read(self, path: str, ranges: FileRanges, start: int, end: int) -> bytes:
         # Unlike a join, the buffer never holds the data twice.
         data = io.BytesIO()
         with os_errors(path):
-            data.writelines(self._session.hdfs.read_range(ranges, start, end))
+            session, _ = self._clusters.holding(path, "open")
+            data.writelines(session.hdfs.read_range(ranges, start, end))
         return data.getvalue()
 
     def cat_file(
@@ -538,11 +534,6 @@ class HdfsdFileSystem(AbstractFileSystem):  # type: ignore[misc]
                 raise _error(errno.EINVAL, source, "the source and the target are the same file")
             with self.open(target, "wb", **kwargs) as writing:
                 copyfileobj(reading, writing, self.blocksize)
-
-
-def _close_forgotten(sessions: dict[int, Session]) -> None:
-    if (session := sessions.pop(os.getpid(), None)) is not None:
-        session.close_unasked(session.close)
 
 
 def _handle(on_error: OnError, error: OSError) -> None:

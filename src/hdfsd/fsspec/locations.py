@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from hdfsd.base import uris
 from hdfsd.base.errors import ConfigError
+from hdfsd.config.configuration import Configuration
+from hdfsd.fs.mount_table import MountTable, has_table
 
 SCHEME = "hdfsd"
 
@@ -28,6 +30,25 @@ def options_of(url: str) -> dict[str, str | int]:
     if name and port.isascii() and port.isdigit():
         options |= {"host": name, "port": int(port)}
     return {key: value for key, value in options.items() if value != ""}
+
+
+def table_of(
+    conf: Configuration, host: str | None, port: int | str | None, default_fs: str
+) -> tuple[str, MountTable] | None:
+    """Returns the mount table that the options choose and the authority of its URLs, or None if
+    they choose one cluster. A nameservice takes precedence over a table of the same name. Raises
+    ConfigError or NotBuilt."""
+    if port is not None:
+        return None
+    nameservices = conf.get_list("dfs.nameservices")
+    if host:
+        is_table = host not in nameservices and has_table(conf, host)
+        return (host, MountTable.of_authority(conf, host)) if is_table else None
+    scheme, name, _ = uris.default_filesystem(default_fs)
+    if scheme.lower() != "viewfs":
+        return None
+    is_ambiguous = name in nameservices or ":" in name
+    return "" if is_ambiguous else name, MountTable.of_authority(conf, name)
 
 
 def authority_of(host: str | None, port: int | str | None, default_fs: str) -> str:

@@ -43,6 +43,7 @@ _NUMBERS: tuple[tuple[type[HdfsdError], str, int], ...] = (
     (errors.DeadlineExceeded, "", errno.ETIMEDOUT),
     (errors.LinkError, "", errno.ECONNRESET),
     (errors.IOFault, "rename destination directory is not empty", errno.ENOTEMPTY),
+    (errors.IOFault, "Renames across Mount points", errno.EXDEV),
     (HdfsdError, "", errno.EIO),
 )
 """The class of an error, a part of its message, and its errno. The first matching row applies. The

@@ -177,7 +177,7 @@ def test_attributes_are_set_and_shown(fs: HdfsdFileSystem, connect: Connect, top
     fs.chown(path, "bob", "staff")
     fs.set_replication(path, 2)
     assert shown("mode", "owner", "group", "replication") == [0o100640, "bob", "staff", 2]
-    fs._session.hdfs.set_times(path, 1500, -1)
+    fs._clusters.files.set_times(path, 1500, -1)
     assert fs.modified(path) == datetime(1970, 1, 1, 0, 0, 1, 500_000, UTC)
     fs.touch(path, truncate=False)
     assert fs.modified(path).year > 2000
@@ -404,7 +404,7 @@ def test_an_idle_file_keeps_its_lease_and_its_pipeline(
 ) -> None:
     monkeypatch.setattr(file_writer, "LEASE_RENEWAL_MS", 10)
     with connect() as other:
-        other._session._heartbeat_s = 0.01
+        other._clusters.holding("/", "open")[0]._heartbeat_s = 0.01
         with other.open(f"{top}/f", "wb") as file:
             file.write(DATA)
             file.flush()

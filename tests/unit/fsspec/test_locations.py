@@ -5,7 +5,8 @@ from __future__ import annotations
 import pytest
 
 from hdfsd.base.errors import ConfigError
-from hdfsd.fsspec.locations import authority_of, options_of, split
+from hdfsd.config.configuration import Configuration
+from hdfsd.fsspec.locations import authority_of, options_of, split, table_of
 
 
 @pytest.mark.parametrize(
@@ -40,10 +41,32 @@ def test_the_host_takes_precedence_over_the_default_file_system() -> None:
     assert authority_of("other", None, "file:///") == "other"
 
 
-@pytest.mark.parametrize("default_fs", ["file:///", "viewfs://table", "hdfs:///"])
+@pytest.mark.parametrize("default_fs", ["file:///", "webhdfs://ns", "hdfs:///"])
 def test_a_default_that_is_no_cluster_is_refused(default_fs: str) -> None:
     with pytest.raises(ConfigError, match="names no HDFS cluster: set HADOOP_CONF_DIR"):
         authority_of(None, None, default_fs)
+
+
+@pytest.mark.parametrize(
+    ("host", "port", "default_fs", "found"),
+    [
+        (None, None, "viewfs://fed", ("fed", "/fed")),
+        (None, None, "viewfs:///", ("", "/default")),
+        (None, None, "viewfs://ns", ("", "/ns")),
+        ("fed", None, "hdfs://ns", ("fed", "/fed")),
+        ("fed", 8020, "viewfs://fed", None),
+        ("ns", None, "viewfs://ns", None),
+        ("host", None, "viewfs://fed", None),
+        (None, None, "hdfs://fed", None),
+    ],
+)
+def test_the_choice_of_a_mount_table(
+    host: str | None, port: int | None, default_fs: str, found: tuple[str, str] | None
+) -> None:
+    keys = {f"fs.viewfs.mounttable.{n}.link./{n}": "hdfs://ns/" for n in ("fed", "default", "ns")}
+    conf = Configuration.parse([], keys | {"dfs.nameservices": "ns"})
+    chosen = table_of(conf, host, port, default_fs)
+    assert (chosen and (chosen[0], *chosen[1].links)) == found
 
 
 def test_a_port_needs_a_host() -> None:
