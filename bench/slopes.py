@@ -27,6 +27,9 @@ FILES = (10_000, 100_000, 1_000_000, 10_000_000)
 REPORTED_FILES = 1_000_000
 """The size of the namespace whose blocks the DataNodes report."""
 PROJECTED_FILES = 100_000_000
+NAMESERVICES = 10
+NAMENODES = 2 * NAMESERVICES
+"""The NameNodes of the computed federation, in which each nameservice has PROJECTED_FILES."""
 HEARTBEAT_S = 3
 DEPTHS = (1, 4, 16, 64, 256, 1024)
 CONNECTIONS = (4, 16, 64, 256, 1000, 2000)
@@ -56,7 +59,7 @@ DATANODE_COLUMNS = {
     "replica_memory": "more memory per million blocks, MiB",
 }
 PAGE_TABLES = {
-    "files": ("files", "datanodes", "projection"),
+    "files": ("files", "datanodes", "projection", "federation"),
     "calls": ("connections",),
     "nnthroughput": (),
 }
@@ -107,6 +110,54 @@ def projection(files: Figures, count: int, nodes: Figures) -> str:
     )
 
 
+def federation(files: Figures, count: int, nodes: Figures) -> str:
+    """Extends the same figures to several nameservices on shared DataNodes, with the arithmetic."""
+    found = {key: values[0] for key, values in (files.values | nodes.values).items()}
+    shown = {key: _shown(value) for key, value in found.items()}
+    factor, millions = PROJECTED_FILES // count, PROJECTED_FILES // 1_000_000
+    datanodes, copies = many_datanodes.NODES, many_datanodes.REPLICAS
+    memory_gib = (found["memory"] * factor + found["replica_memory"] * millions) / 1024
+    replicas = PROJECTED_FILES * copies // datanodes
+    lines = (
+        (
+            "memory of one NameNode",
+            f"{shown['memory']} MiB × {factor} + {shown['replica_memory']} MiB × {millions}",
+            f"{_shown(memory_gib)} GiB",
+        ),
+        (
+            "memory of all NameNodes",
+            f"{_shown(memory_gib)} GiB × {NAMENODES}",
+            f"{_shown(memory_gib * NAMENODES)} GiB",
+        ),
+        (
+            "image load of one NameNode",
+            f"{shown['load']} s × {factor}",
+            f"{_shown(found['load'] * factor / 60)} minutes",
+        ),
+        (
+            "first reports to one NameNode",
+            f"{shown['replica_us']} µs × {millions} M × {copies}",
+            f"{_shown(found['replica_us'] * millions * copies / 60)} minutes of CPU",
+        ),
+        (
+            "heartbeats at all NameNodes",
+            f"{shown['heartbeat_us']} µs × {datanodes:,} × {NAMENODES} / {HEARTBEAT_S} s",
+            f"{_shown(found['heartbeat_us'] * datanodes * NAMENODES / HEARTBEAT_S / 1e6)} cores",
+        ),
+        (
+            "replicas on one DataNode",
+            f"{millions} M × {NAMESERVICES} × {copies} / {datanodes:,}",
+            f"{replicas * NAMESERVICES:,}",
+        ),
+        (
+            "full reports of one DataNode",
+            f"{shown['replica_bytes']} bytes × {replicas:,} × {NAMENODES}",
+            f"{_shown(found['replica_bytes'] * replicas * NAMENODES / 1e6)} MB",
+        ),
+    )
+    return markdown(["hdfsd", "arithmetic", "computed"], map(list, lines))
+
+
 def against_files(kinds: Kinds, counts: Sequence[int]) -> dict[str, str]:
     files, nodes = Table("files", FILE_COLUMNS), Table("DataNodes", DATANODE_COLUMNS)
     reporting = f"{many_datanodes.NODES:,}"
@@ -127,6 +178,7 @@ def against_files(kinds: Kinds, counts: Sequence[int]) -> dict[str, str]:
         largest, ours = max(counts), HdfsdSide.name
         measured = files.cells[f"{largest:,}"][ours]
         tables["projection"] = projection(measured, largest, nodes.cells[reporting][ours])
+        tables["federation"] = federation(measured, largest, nodes.cells[reporting][ours])
     return tables
 
 

@@ -156,6 +156,15 @@ def test_the_projection_extends_the_measurements_to_100_million_files() -> None:
     ]
 
 
+def test_the_federation_has_a_billion_files() -> None:
+    files = figures(memory=2048, load=18)
+    nodes = figures(heartbeat_us=240, replica_bytes=10, replica_us=0.6, replica_memory=20.48)
+    assert re.findall(r"\| (\d[^|]*) \|$", slopes.federation(files, 10**7, nodes), re.M) == [
+        *("22.0 GiB", "440 GiB", "3.00 minutes", "3.00 minutes of CPU"),
+        *("1.60 cores", "3,000,000", "60.0 MB"),
+    ]
+
+
 def test_an_update_replaces_only_the_named_part(tmp_path: Path) -> None:
     page = tmp_path / "page"
     rest = "<!-- end a -->\nText.\n<!-- begin ab -->\nkept\n<!-- end ab -->\n"
