@@ -4,6 +4,7 @@
 VENV ?= .venv
 HADOOP ?= .hadoop
 LIBHADOOP := $(HADOOP)/lib/native/libhadoop.so
+KUBERNETES := $(HADOOP)/kubernetes
 BIN := $(VENV)/bin
 READY := $(VENV)/.ready
 # With REPORTS, each target writes a JUnit report into that directory.
@@ -36,6 +37,7 @@ EXPERIMENTS := $(subst _,-,$(patsubst bench/experiments/%.py,bench-%,$(wildcard 
 # Without compiled modules each of the many processes that tests start would compile the package.
 unexport PYTHONDONTWRITEBYTECODE
 export HDFSD_HADOOP_LIB ?= $(abspath $(HADOOP)/lib)
+export HDFSD_KUBERNETES_BIN ?= $(abspath $(KUBERNETES)/bin)
 export HDFSD_BOOKKEEPER_LIB ?= $(abspath $(HADOOP)/bookkeeper)
 
 .PHONY: help setup lint lint-rust check test test-packages test-sim test-python test-python-cluster \
@@ -98,9 +100,20 @@ lint-rust:
 check: lint
 	$(PYTEST) -q -n auto -m "not slow and not sim and not soak and not interop" tests/style tests/unit
 
-test-packages:
+# Debian has no API server. Without micromamba, the tests that need one are skipped.
+$(KUBERNETES)/bin/kube-apiserver:
+	@if command -v micromamba >/dev/null; then \
+	  micromamba create -q -y -p $(abspath $(KUBERNETES)) --override-channels -c conda-forge \
+	    'kubernetes-server=1.34' 'kubernetes-client=1.34'; \
+	else \
+	  echo "Tests of Kubernetes need micromamba, which installs kube-apiserver from conda-forge." >&2; \
+	fi
+
+test-packages: $(KUBERNETES)/bin/kube-apiserver
 	@scripts/need \
 	  /usr/share/zookeeper/bin/zkServer.sh zookeeper "tests of failover through ZooKeeper" \
+	  etcd etcd-server "tests of failover through etcd and Kubernetes" \
+	  etcdctl etcd-client "tests of failover through etcd" \
 	  /usr/sbin/sshd openssh-server "tests of fencing through ssh" \
 	  fuser psmisc "tests of fencing through ssh" \
 	  nc netcat-openbsd "tests of fencing through ssh" \

@@ -18,6 +18,7 @@ from hdfsd.minicluster.realm import PACKAGES as KERBEROS_PACKAGES
 from hdfsd.minicluster.realm import Realm
 from hdfsd.testing import Cluster
 from tests.support.real.kdc import running_realm
+from tests.support.real.lease_servers import KUBERNETES_BIN
 from tests.support.real.mini_cluster import PATIENT, MiniCluster, StartCluster, clusters
 from tests.support.real.processes import Processes
 from tests.support.real.zookeeper import ZooKeeper
@@ -153,6 +154,18 @@ def zookeeper(
     with ZooKeeper(zookeeper_command, tmp_path_factory.mktemp("zookeeper")) as server:
         server.wait_until_serving()
         yield server
+
+
+@pytest.fixture(scope="session")
+def etcd_programs(need_program: Callable[[str, str], str]) -> None:
+    need_program("etcd", "etcd-server")
+    need_program("etcdctl", "etcd-client")
+
+
+@pytest.fixture(scope="session")
+def kubernetes_programs(etcd_programs: None) -> None:
+    if not (KUBERNETES_BIN / "kube-apiserver").exists():
+        missing(f"no kube-apiserver in {KUBERNETES_BIN}: make test-packages, with micromamba")
 
 
 @pytest.fixture(scope="session")

@@ -148,7 +148,7 @@ class HaSite:
     def start(self) -> None:
         """Starts a new cluster; returns when one NameNode is active and another could take over."""
         self.machines.make()
-        self.spawn_zookeeper().wait_for("serving", self._zookeeper_serves)
+        self.start_lock_service()
         for name in self.journals:
             self.spawn_journal(name)
         for name, (_, port) in self.journals.items():
@@ -179,6 +179,9 @@ class HaSite:
 
     def spawn_datanode(self, name: str) -> None:
         self.spawn_daemon(name, name, "datanode", self._datanode_conf(name))
+
+    def start_lock_service(self) -> None:
+        self.spawn_zookeeper().wait_for("serving", self._zookeeper_serves)
 
     def spawn_zookeeper(self) -> Process:
         conf = write_zoo_cfg(self.root / "zookeeper", f"clientPort={ZOOKEEPER_PORT}")

@@ -14,6 +14,7 @@ from hdfsd.base.command_syntax import Source, Syntax
 from hdfsd.base.errors import ConfigError
 from hdfsd.cli.common.argparse_syntax import syntax_of_parser
 from hdfsd.config.configuration import Configuration
+from hdfsd.config.lock_settings import ETCD_KEY
 from hdfsd.deploy import site_plan
 from hdfsd.deploy.shipped_files import MONITORING, shipped_text
 from hdfsd.deploy.site_plan import SitePlan
@@ -75,11 +76,13 @@ def _parser() -> argparse.ArgumentParser:
         add(
             f"--{role}", action="append", default=[], metavar="HOST,...", help=f"default: {default}"
         )
-    add(
+    lock = parser.add_mutually_exclusive_group()
+    lock.add_argument(
         "--zookeeper",
         metavar="HOST:PORT,...",
         help="an existing ZooKeeper; default: a server beside each JournalNode",
     )
+    lock.add_argument("--etcd", metavar="URL,...", help="an existing etcd, instead of ZooKeeper")
     for option, metavar, default, meaning in (
         ("--name", "NAME", site_plan.NAME, "the nameservice"),
         ("--user", "USER", site_plan.USER, "the user of the daemons"),
@@ -104,7 +107,9 @@ def _own_program() -> str:
 
 
 def _plan(options: argparse.Namespace) -> SitePlan:
-    settings = {}
+    if options.etcd is not None and not options.etcd.strip():
+        raise ConfigError("--etcd is empty: write the URLs of etcd's members")
+    settings = {ETCD_KEY: options.etcd} if options.etcd else {}
     for pair in options.D:
         key, equals, value = pair.partition("=")
         if not equals:

@@ -145,7 +145,7 @@ def _directories(conf: Configuration, roles: Sequence[str]) -> Iterator[str]:
         yield from (*names.name_dirs, *names.edits_dirs)
     if ZKFC in roles:
         failover = FailoverSettings.from_configuration(conf, is_local_host)
-        if failover.zookeeper is None and failover.lock_dir is not None:
-            yield failover.lock_dir
+        if failover.used_lock_dir is not None:
+            yield failover.used_lock_dir
     if DATANODE in roles:
         yield from (one.path for one in DataNodeSettings.from_configuration(conf).directories)

@@ -14,6 +14,7 @@ from hdfsd.base.errors import ConfigError, LinkError
 from hdfsd.base.ids import Address
 from hdfsd.config.checks.review import Daemon, review
 from hdfsd.config.configuration import Configuration
+from hdfsd.config.lock_settings import SERVERS_KEYS, LockKind
 from hdfsd.config.nameservices import WILDCARDS, SharedDirectory, shared_directory_of
 from hdfsd.config.settings.all import FailoverSettings
 from hdfsd.config.settings.failover import PAGES_KEY, configured_hosts
@@ -34,7 +35,7 @@ from hdfsd.failover.service import ADMINISTRATORS_KEY
 from hdfsd.failover.target import describe
 from hdfsd.io.http.spare_port import SparePortServer
 from hdfsd.io.java_addresses import host_name, resolved_address
-from hdfsd.io.locks.choose import coordination_of
+from hdfsd.io.locks.choose import coordination_of, place_of
 from hdfsd.io.process.heartbeat import LocalHeartbeats
 from hdfsd.io.process.process_figures import this_process
 from hdfsd.io.prompt import confirm
@@ -67,6 +68,9 @@ ZooKeeper?
 WARNING: Before proceeding, ensure that all HDFS services and
 failover controllers are stopped!
 ==============================================="""
+LEASE_EXISTS_WARNING = """\
+{0} already exists. Formatting clears its lock and the record of the last active NameNode.
+WARNING: Stop all NameNodes and failover controllers first."""
 
 
 def main(arguments: Sequence[str]) -> int:
@@ -84,8 +88,8 @@ def main(arguments: Sequence[str]) -> int:
             describe(settings.namenode),
         )
         return NOT_AUTOMATIC
-    if settings.zookeeper is None and settings.lock_dir is not None:
-        require_service_user(conf, (settings.lock_dir,))
+    if settings.used_lock_dir is not None:
+        require_service_user(conf, (settings.used_lock_dir,))
     if rest:
         force, interactive = FORCE.name in rest, NON_INTERACTIVE.name not in rest
         return uvloop.run(format_lock(settings, force=force, interactive=interactive))
@@ -153,14 +157,15 @@ async def format_lock(settings: FailoverSettings, *, force: bool, interactive: b
         if await coordination.parent_exists() and not force:
             if not interactive:
                 return FORMAT_DENIED
-            print(EXISTS_WARNING.format(directory), file=sys.stderr)
+            warning = EXISTS_WARNING if settings.lease is None else LEASE_EXISTS_WARNING
+            print(warning.format(directory), file=sys.stderr)
             if not confirm(f"Proceed formatting {directory}?"):
                 return FORMAT_DENIED
         await coordination.format()
         log.info("successfully created %s", directory)
         return 0
     except LinkError as error:
-        return _log_lock_service_error(error)
+        return _log_lock_service_error(settings, error)
     finally:
         await coordination.close()
 
@@ -175,7 +180,7 @@ async def check(settings: FailoverSettings, shared: SharedDirectory | None = Non
             log.error("%s does not exist: create it with hdfsd zkfc -formatZK", directory)
             return NO_PARENT
     except LinkError as error:
-        return _log_lock_service_error(error)
+        return _log_lock_service_error(settings, error)
     finally:
         await coordination.close()
     try:
@@ -190,8 +195,9 @@ async def check(settings: FailoverSettings, shared: SharedDirectory | None = Non
     return 0
 
 
-def _log_lock_service_error(error: LinkError) -> int:
-    log.error("%s: check ha.zookeeper.quorum and that ZooKeeper is running", error)
+def _log_lock_service_error(settings: FailoverSettings, error: LinkError) -> int:
+    kind = LockKind.ZOOKEEPER if settings.lease is None else settings.lease.kind
+    log.error("%s: check %s and that %s is running", error, SERVERS_KEYS[kind], kind)
     return NO_LOCK_SERVICE
 
 
@@ -207,8 +213,7 @@ async def serve(
     """Runs the failover controller of this machine until it is cancelled."""
     coordination, directory = coordination_of(settings)
     log.info("the lock is in %s", directory)
-    zookeeper = settings.zookeeper
-    place = directory if zookeeper is None else f"ZooKeeper at {zookeeper.quorum}, {directory}"
+    place = place_of(settings, directory)
 
     def make_handler(controller: FailoverController) -> Handler:
         common = CommonBeans("FailoverController", this_process(), (), ports.clock)

@@ -9,6 +9,8 @@ from dataclasses import dataclass, field
 from html import escape
 
 from hdfsd.base.errors import ConfigError
+from hdfsd.config.configuration import Configuration
+from hdfsd.config.lock_settings import LockKind, lock_kind
 from hdfsd.deploy.roles import DATANODE, JOURNALNODE, NAMENODE, WORKERS, ZKFC
 
 DAEMON_UNIT, ZOOKEEPER_UNIT = "hdfsd@.service", "hdfsd-zookeeper@.service"
@@ -89,7 +91,8 @@ class SitePlan:
     placement: Placement
     name: str = NAME
     zookeeper: str | None = None
-    """The servers of an existing ZooKeeper. Without it, the JournalNodes' hosts run one."""
+    """The servers of an existing ZooKeeper. Without it, the JournalNodes' hosts run one, unless
+    `settings` name another lock service."""
     user: str = USER
     conf_dir: str = CONF_DIR
     storage: str = STORAGE
@@ -116,17 +119,20 @@ class SitePlan:
 
     @property
     def zookeepers(self) -> tuple[str, ...]:
-        return () if self.zookeeper else self.placement.journalnodes
+        kind = lock_kind(Configuration.defaults().with_overrides(self.settings))
+        has_other = self.zookeeper or kind in (LockKind.ETCD, LockKind.KUBERNETES)
+        return () if has_other else self.placement.journalnodes
 
 
 def settings_of(plan: SitePlan) -> dict[str, str]:
     name, placement = plan.name, plan.placement
     nodes = {f"nn{number}": host for number, host in enumerate(placement.namenodes, 1)}
     journals = ";".join(f"{host}:8485" for host in placement.journalnodes)
+    quorum = plan.zookeeper or ",".join(f"{host}:2181" for host in plan.zookeepers)
     few = {"dfs.replication": str(len(placement.datanodes))}
     return {
         "fs.defaultFS": f"hdfs://{name}",
-        "ha.zookeeper.quorum": plan.zookeeper or ",".join(f"{h}:2181" for h in plan.zookeepers),
+        **({"ha.zookeeper.quorum": quorum} if quorum else {}),
         "dfs.nameservices": name,
         f"dfs.ha.namenodes.{name}": ",".join(nodes),
         **{f"dfs.namenode.rpc-address.{name}.{n}": f"{host}:8020" for n, host in nodes.items()},

@@ -49,6 +49,8 @@ ZOOKEEPER_TLS_KEYS = ("hadoop.zk.ssl.enabled", "dfs.ha.zkfc.client.ssl.enabled")
 JOURNAL_PAGE_KEYS = ("dfs.journalnode.http-address", "dfs.journalnode.https-address")
 Bookies = Callable[[BookKeeperAddress, str], Awaitable[Sequence[str]]]
 """A function that lists the bookies that are registered below a znode."""
+LeaseServers = Callable[[], Awaitable[Sequence[tuple[str, Reply[bool]]]]]
+"""A function that asks each server of etcd or Kubernetes for the election's record."""
 
 
 def members(conf: Configuration) -> tuple[Nameservice, ...]:
@@ -127,9 +129,11 @@ class Collector:
         questions: Questions,
         bookies: Bookies,
         as_user: Questions | None = None,
+        lease_servers: LeaseServers | None = None,
     ) -> None:
         """`as_user` has the user's own login, if `questions` has that of a daemon."""
         self._as_user = as_user
+        self._lease_servers = lease_servers
         self._conf = conf
         self._ask = questions
         self._bookies = bookies
@@ -139,15 +143,17 @@ class Collector:
         """Asks all daemons. `earlier` is the result of the first look, if this is the second."""
         servers = zookeeper_servers(self._conf)
         tls = next(filter(None, map(self._conf.get, ZOOKEEPER_TLS_KEYS)), "").lower() == "true"
-        services, zookeepers = await asyncio.gather(
+        services, zookeepers, lease_servers = await asyncio.gather(
             _all(self._nameservice(service) for service in members(self._conf)),
             _all(self._ask.zookeeper(address, tls=tls) for address in servers),
+            self._lease_servers() if self._lease_servers else _all(()),
         )
         return Cluster(
             conf=self._conf,
             wall_ms=self._ask.clock.wall_ms(),
             nameservices=services,
             zookeepers=tuple(zip(servers, zookeepers, strict=True)),
+            lease_servers=lease_servers,
             machine=machine,
             earlier=earlier,
         )

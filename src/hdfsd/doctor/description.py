@@ -302,6 +302,8 @@ class Cluster:
     nameservices: Sequence[Nameservice] = ()
     zookeepers: Sequence[tuple[Address, Reply[str]]] = ()
     """Each ZooKeeper server and the mode that it reports."""
+    lease_servers: Sequence[tuple[str, Reply[bool]]] = ()
+    """The URL of each server of etcd or Kubernetes, and whether it has the election's record."""
     machine: Machine = field(default_factory=Machine)
     earlier: Cluster | None = None
     """The result of the first look, if this is the second look at faults that may be transient."""

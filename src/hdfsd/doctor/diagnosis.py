@@ -81,6 +81,8 @@ _OF_ABSENCE = frozenset(
             journal_rules.journalnode_unreachable,
             failover_rules.controller_unreachable,
             failover_rules.zookeeper_unreachable,
+            failover_rules.lease_server_unusable,
+            failover_rules.lease_service_down,
             failover_rules.zookeeper_without_majority,
             checkpoint_rules.secondary_unreachable,
         ),
@@ -148,6 +150,11 @@ def not_checked(cluster: Cluster) -> Sequence[str]:
             lines.append(
                 f"JournalNode {journal.address} refuses to answer: {_why(journal.formatted)}"
             )
+    lines += [
+        f"{name}: {reply.detail}"
+        for name, reply in cluster.lease_servers
+        if reply.contact is Contact.NOT_ASKED
+    ]
     own = [node.own_login for node in cluster.namenodes() if node.own_login.detail]
     if own and (own[0].cause is None or security_rules.lacks_ticket(own[0])):
         lines.append(f"your own login, so only a daemon's keytab was used: {own[0].detail}")

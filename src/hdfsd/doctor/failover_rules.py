@@ -8,6 +8,14 @@ from typing import Any
 
 from hdfsd.base.errors import ConfigError
 from hdfsd.config.fields import fencing_methods
+from hdfsd.config.lock_settings import (
+    ETCD_KEY,
+    KUBERNETES_KEY,
+    SERVERS_KEYS,
+    LockKind,
+    lease_settings,
+    lock_kind,
+)
 from hdfsd.config.nameservices import SharedDirectory
 from hdfsd.config.settings.failover import HealthSettings
 from hdfsd.doctor.description import Cluster, Contact, NameNode, Nameservice
@@ -44,11 +52,18 @@ def _elected(cluster: Cluster) -> Iterator[Nameservice]:
 def election_without_lock(cluster: Cluster) -> Iterator[Finding]:
     for service in _elected(cluster):
         conf = cluster.conf_of(service.namenodes[0])
-        if conf.get(QUORUM) is None and conf.get(LOCK_DIRECTORY) is None:
+        try:
+            lease_settings(conf, service.namenodes[0].addresses.nameservice)
+        except ConfigError as error:
+            problem, remedy = str(error), "correct it: failover controllers do not start"
+            yield critical(service.title, problem, remedy)
+            continue
+        if lock_kind(conf) is None:
             yield critical(
                 service.title,
                 f"{AUTOMATIC} is true, but {QUORUM} is not set: failover controllers do not start",
-                f"set {QUORUM} to the ZooKeeper servers, HOST:PORT,HOST:PORT,HOST:PORT",
+                f"set {QUORUM} to the ZooKeeper servers, HOST:PORT,HOST:PORT,HOST:PORT, or set"
+                f" {ETCD_KEY} or {KUBERNETES_KEY}",
             )
 
 
@@ -56,7 +71,7 @@ def lock_directory_of_each_machine(cluster: Cluster) -> Iterator[Finding]:
     for service in _elected(cluster):
         conf = cluster.conf_of(service.namenodes[0])
         path = conf.get(LOCK_DIRECTORY)
-        if path is None or conf.get(QUORUM) is not None:
+        if path is None or lock_kind(conf) is not LockKind.FILE:
             continue
         hosts = {node.addresses.rpc.host for node in service.namenodes}
         kind = cluster.machine.mounts.get(path, ("", ""))[0]
@@ -214,7 +229,8 @@ def controller_without_session(cluster: Cluster) -> Iterator[Finding]:
                 f"failover controller of {node.name}",
                 f"it has no session with the lock service: {election.get('means')}"
                 f" ({election.get('reason')})",
-                f"check that it reaches the servers of {QUORUM}, and its credentials there",
+                f"check that it reaches the servers of {_servers_key(cluster)}, and its"
+                " credentials there",
             )
 
 
@@ -304,6 +320,32 @@ def zookeeper_without_majority(cluster: Cluster) -> Iterator[Finding]:
         )
 
 
+def _servers_key(cluster: Cluster) -> str:
+    conf = next((cluster.conf_of(node) for node in cluster.namenodes()), cluster.conf)
+    return SERVERS_KEYS.get(lock_kind(conf) or LockKind.ZOOKEEPER, QUORUM)
+
+
+def lease_server_unusable(cluster: Cluster) -> Iterator[Finding]:
+    for url, reply in cluster.lease_servers:
+        if reply.contact not in (Contact.ANSWERED, Contact.NOT_ASKED):
+            yield warning(
+                f"lock server {url}",
+                f"the election can't be read from it: {reply.detail}",
+                f"start it, or correct {_servers_key(cluster)} and the credentials",
+            )
+
+
+def lease_service_down(cluster: Cluster) -> Iterator[Finding]:
+    """Reports that no server can be read. A member of etcd answers only as part of a majority."""
+    contacts = {reply.contact for _, reply in cluster.lease_servers}
+    if contacts and not contacts & {Contact.ANSWERED, Contact.REFUSED, Contact.NOT_ASKED}:
+        yield critical(
+            _servers_key(cluster),
+            "no server of the lock service is serving: no NameNode can take over",
+            "start them; the active NameNode goes on meanwhile, so do not restart it",
+        )
+
+
 RULES = (
     election_without_lock,
     lock_directory_of_each_machine,
@@ -313,11 +355,13 @@ RULES = (
     lock_unreadable,
     controller_of_another_namenode,
     zookeeper_without_majority,
+    lease_service_down,
     no_successor,
     single_candidate,
     controller_unreachable,
     controller_without_session,
     zookeeper_unreachable,
+    lease_server_unusable,
     fencing_without_key,
     fencing_needs_the_machine,
     freeze_noticed_late,

@@ -12,6 +12,7 @@ from typing import Any
 
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.fields import fencing_methods, graceful_fence_connect_ms
+from hdfsd.config.lock_settings import LockKind, lock_kind, session_timeout_ms
 from hdfsd.config.nameservices import NameNodeAddresses
 from hdfsd.config.settings.failover import HealthSettings
 from hdfsd.config.web_addresses import url_of
@@ -73,12 +74,10 @@ class NodeReport:
 
 def timing_of(conf: Configuration) -> Timing:
     """Reads the settings that limit the duration of a failover."""
-    zookeeper = conf.get("ha.zookeeper.quorum") is not None
     return Timing(
         automatic=conf.get_bool("dfs.ha.automatic-failover.enabled"),
-        session_timeout_ms=(
-            conf.get_duration_ms("ha.zookeeper.session-timeout.ms") if zookeeper else None
-        ),
+        session_timeout_ms=session_timeout_ms(conf),
+        lock=lock_kind(conf) or LockKind.FILE,
         check_interval_ms=conf.get_duration_ms("ha.health-monitor.check-interval.ms"),
         check_timeout_ms=conf.get_duration_ms("ha.health-monitor.rpc-timeout.ms"),
         graceful_fence_ms=conf.get_duration_ms(

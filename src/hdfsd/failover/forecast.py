@@ -11,6 +11,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
+from hdfsd.config.lock_settings import LockKind
 from hdfsd.failover.policy import ServiceState
 
 
@@ -45,8 +46,8 @@ class Timing:
 
     automatic: bool
     session_timeout_ms: int | None
-    """ZooKeeper's session timeout, or None if the lock is a local file, which the kernel
-    releases."""
+    """ZooKeeper's session timeout or the duration of a lease; None if the lock is a local file,
+    which the kernel releases."""
     check_interval_ms: int
     check_timeout_ms: int
     graceful_fence_ms: int
@@ -56,6 +57,7 @@ class Timing:
     heartbeat_ms: int = 0
     """The time without a heartbeat that counts as a freeze, for hdfsd's NameNodes and controllers;
     0 if there are no heartbeats."""
+    lock: LockKind = LockKind.ZOOKEEPER
 
 
 @dataclass(frozen=True, slots=True)
@@ -219,10 +221,9 @@ def _lock_service_gone(active: NodeView, timing: Timing) -> FailureForecast:
     if timing.session_timeout_ms is None:
         then = "no state changes until it is back"
         return FailureForecast("the lock's directory is gone", then, None)
-    then = (
-        f"{active.node_id} continues to serve, and no failover can happen until ZooKeeper is back"
-    )
-    return FailureForecast("ZooKeeper is gone", then, None)
+    then = f"{active.node_id} continues to serve, and no failover can happen"
+    then += f" until {timing.lock} is back"
+    return FailureForecast(f"{timing.lock} is gone", then, None)
 
 
 def _other_fails(node: NodeView, others: Sequence[NodeView], active: NodeView) -> FailureForecast:

@@ -165,8 +165,10 @@ class GracefulFailover:
                         )
                     await self._history.next_change()
         except TimeoutError:
+            lease = self._settings.lease
             raise ServiceFailed(
                 "Unable to become active. Local node did not get an opportunity to do so from"
-                " ZooKeeper, or the local node took too long to transition to active."
+                f" {lease.kind if lease else 'ZooKeeper'}, or the local node took too long to"
+                " transition to active."
             ) from None
         return self._history.attempt

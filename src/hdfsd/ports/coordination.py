@@ -1,8 +1,8 @@
 """Data. The coordination service that an election needs, in ZooKeeper's terms.
 
-There are two adapters: ZooKeeper, and a file lock for the controllers of one machine. Both keep a
-*lock* (ephemeral: deleted when its holder's session ends) and a *breadcrumb* (persistent,
-versioned).
+It is implemented by ZooKeeper, by leases in etcd or Kubernetes, and by a file lock for the
+controllers of one machine. Each keeps a *lock* (ephemeral: deleted when its holder's session ends)
+and a *breadcrumb* (persistent, versioned).
 """
 
 from __future__ import annotations

@@ -134,7 +134,7 @@ OUTAGES: Mapping[str, str] = {
     ),
     "the active NameNode loses the majority of the JournalNodes": "journal-without-majority",
     "the active NameNode gets no answer from its shared directory": "directory-hangs",
-    "its controller ends, freezes, or loses its connection to ZooKeeper": (
+    "its controller ends, freezes, or loses its connection to the lock service": (
         "controller-unreachable controller-without-session"
     ),
     "an operator runs `haadmin -failover`": NO_FAULT,

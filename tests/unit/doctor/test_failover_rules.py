@@ -107,6 +107,16 @@ CASES: Mapping[str, Case] = {
         ),
         "waiting (no connection)",
     ),
+    "lease-server-unusable": (
+        replace(
+            HEALTHY, lease_servers=[("http://a:1", answered(True)), ("http://b:1", UNREACHABLE)]
+        ),
+        "http://b:1",
+    ),
+    "lease-service-down": (
+        replace(HEALTHY, lease_servers=[("http://a:1", UNREACHABLE)]),
+        "no NameNode can take over",
+    ),
     "zookeeper-unreachable": (zookeepers("leader", "follower", None), "node3:2181"),
     "fencing-without-key": (
         fencing("sshfence\nshell(/bin/true)"),
@@ -125,7 +135,7 @@ CASES: Mapping[str, Case] = {
         "4 times within an hour",
     ),
 }
-CONSEQUENCES = {"failover-failed": {"no-active"}}
+CONSEQUENCES = {"lease-service-down": {"lease-server-unusable"}, "failover-failed": {"no-active"}}
 
 
 @pytest.mark.parametrize("rule", CASES)

@@ -18,6 +18,7 @@ from hdfsd.base import native
 from hdfsd.base.errors import ConfigError, HdfsdError
 from hdfsd.cli.common.denials import denial_advice
 from hdfsd.cli.inspect.command_lines import DOCTOR
+from hdfsd.cli.inspect.doctor_leases import ask_lease_servers
 from hdfsd.cli.inspect.doctor_machine import this_machine
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.nameservices import BookKeeperAddress
@@ -160,7 +161,9 @@ async def examine(
     if daemon is not None and options.tries_own_login:
         own = client_login(conf)
         as_user = replace(questions, network=TcpNetwork(own), user=own.user)
-    collector = Collector(conf, questions, bookies, as_user)
+    collector = Collector(
+        conf, questions, bookies, as_user, lambda: ask_lease_servers(conf, questions.timeout_ms)
+    )
     try:
         cluster = await collector.collect(machine)
         findings = diagnose(cluster, options.ignored)

@@ -18,6 +18,7 @@ from hdfsd.config.fields import (
     keyed_values,
     setting,
 )
+from hdfsd.config.lock_settings import LeaseSettings, lease_settings
 from hdfsd.config.nameservices import (
     ZOOKEEPER_PORT,
     LocalHost,
@@ -102,8 +103,10 @@ class FailoverSettings:
     their port, because Hadoop has no such pages."""
     automatic_failover: bool = setting("dfs.ha.automatic-failover.enabled")
     zookeeper: ZooKeeperSettings | None
+    lease: LeaseSettings | None = None
+    """The settings of etcd or Kubernetes, if one of them has the lock."""
     lock_dir: str | None
-    """The directory of the embedded lock, which is used if no ZooKeeper is configured
+    """The directory of the embedded lock, which is used if no other lock service is configured
     (hdfsd.ha.lock.dir)."""
     fencing_methods: tuple[str, ...]
     """The fencing methods in their order, such as `sshfence(user:port)` or `shell(command)`."""
@@ -146,6 +149,7 @@ class FailoverSettings:
             ),
             bind=bind,
             zookeeper=_zookeeper(conf, own.rpc.host),
+            lease=lease_settings(conf, nameservice),
             lock_dir=_lock_dir(conf),
             fencing_methods=fencing_methods(conf),
             health=HealthSettings.from_configuration(conf),
@@ -158,6 +162,11 @@ class FailoverSettings:
             },
             **keyed_values(cls, conf),
         )
+
+    @property
+    def used_lock_dir(self) -> str | None:
+        """The directory of the embedded lock, if the election uses that."""
+        return self.lock_dir if self.zookeeper is None and self.lease is None else None
 
 
 def configured_hosts(conf: Configuration, port: int) -> Iterator[tuple[str, str]]:

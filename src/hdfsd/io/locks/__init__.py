@@ -1,1 +1,1 @@
-"""Adapter. The election lock, in ZooKeeper or in a file."""
+"""Adapter. The election lock, in ZooKeeper, etcd, Kubernetes or a file."""

@@ -7,9 +7,13 @@ import ssl
 from pathlib import Path
 
 from hdfsd.base.errors import ConfigError
+from hdfsd.config.lock_settings import ETCD_KEY, KUBERNETES_KEY
 from hdfsd.config.settings.failover import FailoverSettings, ZooKeeperTls
 from hdfsd.config.settings.tls import KeyFile
+from hdfsd.failover.leases.coordination import LeaseCoordination
+from hdfsd.io.clock import RealClock
 from hdfsd.io.locks.file import FileLockCoordination
+from hdfsd.io.randomness import RealDice
 from hdfsd.io.security.credentials import resolved, secret
 from hdfsd.ports.coordination import Coordination
 from hdfsd.ports.znode_acl import AUTH_KEY, needs_sasl, parse_acl, parse_auth
@@ -39,13 +43,36 @@ def coordination_of(settings: FailoverSettings) -> tuple[Coordination, str]:
             ),
         )
         return lock, directory
+    if settings.lease is not None:
+        from hdfsd.io.locks.lease_stores import store_of  # The other locks need no HTTP client.
+
+        store, duration_ms = (
+            store_of(settings.lease, settings.environment),
+            settings.lease.duration_ms,
+        )
+        leases = LeaseCoordination(
+            store, RealClock(), RealDice(), node=settings.node_id, duration_ms=duration_ms
+        )
+        return leases, str(store)
     if settings.lock_dir is not None:
         directory = str(Path(settings.lock_dir, settings.nameservice))
         return FileLockCoordination(directory), directory
     raise ConfigError(
         "neither ha.zookeeper.quorum nor hdfsd.ha.lock.dir is set: write the HOST:PORT list of"
-        " ZooKeeper, or a directory when all NameNodes are on this machine"
+        " ZooKeeper, or a directory when all NameNodes are on this machine, or set"
+        f" {ETCD_KEY} or {KUBERNETES_KEY}"
     )
+
+
+def place_of(settings: FailoverSettings, directory: str) -> str:
+    """Describes where the election is held, for the controller's pages."""
+    if settings.zookeeper is not None:
+        return f"ZooKeeper at {settings.zookeeper.quorum}, {directory}"
+    if settings.lease is not None:
+        from hdfsd.io.locks.lease_stores import servers_of
+
+        return f"{directory} at {','.join(servers_of(settings.lease))}"
+    return directory
 
 
 def _context(settings: FailoverSettings, tls: ZooKeeperTls) -> ssl.SSLContext:

@@ -5,7 +5,8 @@ processes sleep in the kernel, in a thread, and wake within a millisecond. The f
 holder's data, which is valid only while the lock is held. The breadcrumb is a file next to it.
 Nothing here has to survive the machine, because all NameNodes run on it.
 
-Unlike ZooKeeper, a file lock has no session timeout: a frozen holder keeps the lock.
+Unlike ZooKeeper, a file lock has no session timeout: a frozen holder keeps the lock. If the file
+is replaced, as by a restored backup, the holder moves its lock to the new one.
 """
 
 from __future__ import annotations
@@ -28,6 +29,8 @@ LOCK_NAME = "ActiveStandbyElectorLock"
 BREADCRUMB_NAME = "ActiveBreadCrumb"
 MUTEX_NAME = "mutex"
 CONTENT_BYTES_MAX = 1 << 16
+CHECK_S = 0.5
+"""The time between two checks whether the held file was replaced."""
 _VERSION_BYTES = 8
 
 
@@ -42,10 +45,12 @@ class FileLockCoordination:
         """The file descriptor of the lock while this process holds it."""
         self._on_change: Callable[[], None] | None = None
         self._waiter: threading.Thread | None = None
+        self._on_session: Callable[[SessionState], None] = lambda _: None
+        self._check: asyncio.TimerHandle | None = None
 
     async def open(self, on_session: Callable[[SessionState], None]) -> None:
         await self.close()
-        self._opened = True
+        self._opened, self._on_session = True, on_session
         on_session(SessionState.CONNECTED)
 
     async def close(self) -> None:
@@ -74,6 +79,7 @@ class FileLockCoordination:
                 os.close(descriptor)
                 return False
             self._held = descriptor
+            self._check_later(data)
         os.ftruncate(self._held, 0)
         os.pwrite(self._held, data, 0)
         return True
@@ -166,7 +172,36 @@ class FileLockCoordination:
         except OSError as error:
             raise StorageError(f"{path}: {error}") from error
 
+    def _check_later(self, data: bytes) -> None:
+        self._check = asyncio.get_running_loop().call_later(CHECK_S, self._follow_file, data)
+
+    def _follow_file(self, data: bytes) -> None:
+        """Locks the file that has replaced the held one, because others would find it free."""
+        assert self._held is not None, "the check outlasted the lock"
+        self._check_later(data)
+        try:
+            if os.path.samestat(os.fstat(self._held), self._lock_path.stat()):
+                return
+            descriptor = self._open_lock()
+        except (OSError, StorageError):
+            return  # The new file is not there yet.
+        try:
+            fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
+            os.ftruncate(descriptor, 0)
+            os.pwrite(descriptor, data, 0)
+        except OSError:
+            os.close(descriptor)
+            self._on_session(SessionState.EXPIRED)
+            return
+        os.close(self._held)
+        self._held = descriptor
+        # After a reconnection, the elector writes its breadcrumb again.
+        self._on_session(SessionState.SUSPENDED)
+        self._on_session(SessionState.CONNECTED)
+
     def _release(self) -> None:
+        if self._check is not None:
+            self._check.cancel()
         if self._held is not None:
             # Empty the file first: a process that reads it now must not take us for the holder.
             os.ftruncate(self._held, 0)

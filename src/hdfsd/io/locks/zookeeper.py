@@ -11,6 +11,7 @@ import ssl
 from collections.abc import Callable, Sequence
 
 from kazoo import exceptions as zk
+from kazoo.client import KazooClient
 from kazoo.protocol.states import EventType, WatchedEvent
 from kazoo.security import ACL, Id
 
@@ -18,7 +19,7 @@ from hdfsd.base.errors import OutcomeUnknown, StorageError
 from hdfsd.io.zookeeper.format import format_znode
 from hdfsd.io.zookeeper.sasl import ZooKeeperLogin
 from hdfsd.io.zookeeper.session import ZooKeeperSession, call_in_loop, committed, in_thread
-from hdfsd.ports.coordination import Breadcrumb, LockView
+from hdfsd.ports.coordination import Breadcrumb, LockView, SessionState
 from hdfsd.ports.znode_acl import Credential, ZnodeAclEntry
 
 LOCK_NAME = "ActiveStandbyElectorLock"
@@ -52,6 +53,22 @@ class ZooKeeperCoordination(ZooKeeperSession):
         self._lock_path = f"{directory}/{LOCK_NAME}"
         self._breadcrumb_path = f"{directory}/{BREADCRUMB_NAME}"
         self._acl = [ACL(entry.permissions, Id(entry.scheme, entry.identity)) for entry in acl]
+
+    async def open(self, on_session: Callable[[SessionState], None]) -> None:
+        loop = asyncio.get_running_loop()
+        timer: asyncio.TimerHandle | None = None
+
+        def report(state: SessionState) -> None:
+            nonlocal timer
+            if timer is not None:
+                timer.cancel()
+            if state is SessionState.SUSPENDED:
+                timer = loop.call_later(
+                    self._session_timeout_ms / 1000, _accept_older, self._client
+                )
+            on_session(state)
+
+        await super().open(report)
 
     async def parent_exists(self) -> bool:
         return await self._ask("exists_async", self._directory) is not None
@@ -120,6 +137,14 @@ class ZooKeeperCoordination(ZooKeeperSession):
         return OutcomeUnknown(
             f"{self._breadcrumb_path} was changed by another process: {type(error).__name__}"
         )
+
+
+def _accept_older(client: KazooClient | None) -> None:
+    """Lets a client connect to servers that lack transactions which it has seen. Servers that were
+    restored from a backup would otherwise refuse it for ever, without ending its session. The
+    elector reads the lock again after every reconnection."""
+    if client is not None:
+        client.last_zxid = 0
 
 
 def _watch(

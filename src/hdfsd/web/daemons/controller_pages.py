@@ -100,7 +100,7 @@ class ControllerPages(Collector):
             ("lock_held", "1 when this controller holds the lock", lock.get("mine", False)),
             (
                 "lock_service_reachable",
-                "1 when the lock service answers: ZooKeeper, or the lock directory",
+                "1 when the lock service answers: ZooKeeper, etcd, Kubernetes or the directory",
                 "error" not in lock,
             ),
             (

@@ -205,3 +205,21 @@ def test_a_file_where_the_directory_should_be(tmp_path: Path) -> None:
             await lock.format()
 
     asyncio.run(story())
+
+
+def test_the_holder_locks_a_file_that_replaces_its_own(tmp_path: Path) -> None:
+    async def story() -> None:
+        one, two = FileLockCoordination(str(tmp_path)), FileLockCoordination(str(tmp_path))
+        states: asyncio.Queue[SessionState] = asyncio.Queue()
+        await one.open(states.put_nowait)
+        await two.open(lambda _: None)
+        assert await one.try_lock(b"one")
+        (tmp_path / "backup").write_bytes(b"two")
+        (tmp_path / "backup").replace(tmp_path / "ActiveStandbyElectorLock")
+        assert [(await states.get()).name for _ in range(3)][1:] == ["SUSPENDED", "CONNECTED"]
+        assert not await two.try_lock(b"two")
+        await one.close()
+        assert await two.try_lock(b"two")
+        await two.close()
+
+    asyncio.run(story())

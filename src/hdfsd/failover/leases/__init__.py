@@ -1,0 +1,1 @@
+"""Driver. The election's lock as a lease in etcd or Kubernetes."""

@@ -1,0 +1,168 @@
+"""The promises of ports.coordination, which all four locks keep on their real servers."""
+
+from __future__ import annotations
+
+import asyncio
+import sys
+from collections.abc import Awaitable, Callable, Iterator
+
+import pytest
+
+from hdfsd.base.errors import ConnectFailed, OutcomeUnknown, StorageError
+from hdfsd.config.configuration import Configuration
+from hdfsd.config.settings.all import FailoverSettings
+from hdfsd.io.locks.choose import coordination_of
+from hdfsd.ports.coordination import Coordination, LockView, SessionState
+from tests.support.real.deployments import write_keys
+from tests.support.real.lease_servers import Etcd, Kubernetes
+from tests.support.real.processes import Processes
+
+pytestmark = [pytest.mark.system, pytest.mark.zookeeper]
+
+Keys = dict[str, str]
+HOLDER = """
+import asyncio
+from hdfsd.deploy.survey import lock_service
+from hdfsd.io.site import configuration_of
+async def main():
+    async with lock_service(configuration_of([])[0]) as (lock, _):
+        while not await lock.try_lock(b"the other process"):
+            pass
+        print("locked", flush=True)
+        await asyncio.sleep(600)
+asyncio.run(main())
+"""
+
+
+@pytest.fixture(scope="module")
+def etcd(etcd_programs: None, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Etcd]:
+    with Processes(tmp_path_factory.mktemp("servers")) as processes:
+        yield Etcd(processes)
+
+
+@pytest.fixture(scope="module", params=["file", "zookeeper", "etcd", "kubernetes"])
+def service(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Keys:
+    if request.param == "file":
+        return {"hdfsd.ha.lock.dir": str(tmp_path_factory.mktemp("lock"))}
+    if request.param == "zookeeper":
+        return {"ha.zookeeper.quorum": request.getfixturevalue("zookeeper").quorum}
+    etcd = request.getfixturevalue("etcd")
+    if request.param == "etcd":
+        return dict(etcd.keys)
+    request.getfixturevalue("kubernetes_programs")
+    return Kubernetes(etcd).keys
+
+
+def keys_of(service: Keys, name: str, timeout_s: int = 60) -> Keys:
+    return {
+        **service,
+        "dfs.nameservices": name,
+        f"dfs.ha.namenodes.{name}": "nn1,nn2",
+        "dfs.ha.namenode.id": "nn1",
+        f"dfs.namenode.rpc-address.{name}.nn1": "127.0.0.1:1",
+        f"dfs.namenode.rpc-address.{name}.nn2": "127.0.0.1:2",
+        "hdfsd.ha.lease.duration": f"{timeout_s}s",
+        "ha.zookeeper.session-timeout.ms": f"{timeout_s}000",
+    }
+
+
+def play(keys: Keys, story: Callable[[Coordination, Coordination], Awaitable[None]]) -> None:
+    """Opens two sessions, formats an election that did not exist, and runs the story."""
+    settings = FailoverSettings.from_configuration(Configuration.parse([], keys), lambda _: True)
+
+    async def tell() -> None:
+        one, two = coordination_of(settings)[0], coordination_of(settings)[0]
+        states: asyncio.Queue[SessionState] = asyncio.Queue()
+        try:
+            await one.open(states.put_nowait)
+            assert await states.get() is SessionState.CONNECTED
+            assert not await one.parent_exists()
+            with pytest.raises(StorageError, match="-formatZK"):
+                await one.try_lock(b"one")
+            await one.format()
+            await two.open(lambda _: None)
+            assert await two.parent_exists()
+            await story(one, two)
+        finally:
+            await one.close()
+            await two.close()
+
+    asyncio.run(tell())
+
+
+def test_one_session_holds_the_lock_until_it_unlocks_or_closes(service: Keys) -> None:
+    async def story(one: Coordination, two: Coordination) -> None:
+        assert await one.read_lock() is None
+        assert await one.try_lock(b"\xffone")
+        assert await one.try_lock(b"\xffone")
+        assert not await two.try_lock(b"two")
+        await two.unlock()
+        assert await one.read_lock() == LockView(b"\xffone", mine=True)
+        changed = asyncio.Event()
+        assert await two.read_lock(changed.set) == LockView(b"\xffone", mine=False)
+        await one.unlock()
+        await changed.wait()
+        assert await two.try_lock(b"two")
+        changed.clear()
+        await one.read_lock(changed.set)
+        await two.close()
+        await changed.wait()
+        assert await one.try_lock(b"one")
+        with pytest.raises(ConnectFailed):
+            await two.read_lock()
+
+    play(keys_of(service, "holders"), story)
+
+
+def test_exactly_one_of_two_simultaneous_attempts_wins(service: Keys) -> None:
+    async def story(one: Coordination, two: Coordination) -> None:
+        for _ in range(10):
+            assert sum(await asyncio.gather(one.try_lock(b"one"), two.try_lock(b"two"))) == 1
+            await asyncio.gather(one.unlock(), two.unlock())
+
+    play(keys_of(service, "races"), story)
+
+
+def test_the_breadcrumb_has_versions_and_outlasts_its_session(service: Keys) -> None:
+    async def story(one: Coordination, two: Coordination) -> None:
+        assert await one.try_lock(b"one")
+        assert await one.read_breadcrumb() is None
+        await one.write_breadcrumb(b"one", None)
+        await one.close()
+        assert await two.try_lock(b"two")
+        first = await two.read_breadcrumb()
+        assert first is not None
+        assert first.data == b"one"
+        with pytest.raises(OutcomeUnknown):
+            await two.write_breadcrumb(b"two", None)
+        await two.write_breadcrumb(b"two", first.version)
+        with pytest.raises(OutcomeUnknown):
+            await two.delete_breadcrumb(first.version)
+        await two.format(keep=True)
+        second = await two.read_breadcrumb()
+        assert second is not None
+        assert second.data == b"two"
+        await two.delete_breadcrumb(second.version)
+        assert await two.read_breadcrumb() is None
+        assert await two.try_lock(b"two")
+        await two.write_breadcrumb(b"two", None)
+        await two.format()
+        assert await two.read_breadcrumb() is None
+
+    play(keys_of(service, "breadcrumbs"), story)
+
+
+def test_a_killed_holder_loses_the_lock(service: Keys, processes: Processes) -> None:
+    conf = write_keys(processes.directory / "conf", keys_of(service, "killed", timeout_s=4))
+
+    async def story(one: Coordination, two: Coordination) -> None:
+        command, env = [sys.executable, "-c", HOLDER], {"HADOOP_CONF_DIR": str(conf)}
+        holder = processes.start("holder", command, env=env)
+        await asyncio.to_thread(holder.wait_for_output, "locked")
+        changed = asyncio.Event()
+        assert await one.read_lock(changed.set) == LockView(b"the other process", mine=False)
+        holder.kill()
+        await changed.wait()
+        assert await one.try_lock(b"one")
+
+    play(keys_of(service, "killed"), story)
