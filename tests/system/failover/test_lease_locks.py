@@ -13,8 +13,12 @@ import pytest
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes
 
+from hdfsd.config.lock_settings import lease_settings
+from hdfsd.io.locks.lease_stores import store_of
 from hdfsd.io.locks.zookeeper import ZooKeeperCoordination
+from hdfsd.io.site import configuration_of
 from hdfsd.ports.coordination import SessionState
+from hdfsd.ports.lease_store import Holder, Record
 from hdfsd.ports.znode_acl import parse_acl
 from tests.support import certificates
 from tests.support.real.commands import output_of, run_hdfsd
@@ -106,6 +110,25 @@ def test_etcd_with_tls_and_a_user(processes: Processes, tmp_path: Path) -> None:
     assert run({}, "zkfc", "-formatZK", "-nonInteractive")[0] == 2
     assert run({}, "zkfc", "-formatZK", "-force")[0] == 0
     assert "/hdfsd-ha/ns/" in etcd.control("--user=root:root", "get", "--prefix", "/")
+
+    async def use_after_a_restart() -> None:
+        """etcd forgets its tokens when it restarts."""
+        conf = configuration_of(["--config", f"{tmp_path}/conf"])[0]
+        settings = lease_settings(conf, "ns")
+        assert settings is not None
+        store = store_of(settings, {}, 30_000)
+        try:
+            before = await store.read()
+            processes.kill("etcd0")
+            await asyncio.to_thread(etcd.start)
+            held = await store.swap(before, Record("stamp", Holder("a", b"a", None)), 60_000)
+            assert held is not None
+            assert await store.renew(held) == held
+            await store.wait_for_change(before)
+        finally:
+            await store.close()
+
+    asyncio.run(use_after_a_restart())
 
 
 def test_init_writes_a_site_without_zookeeper(tmp_path: Path) -> None:

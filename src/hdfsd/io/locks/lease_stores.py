@@ -72,7 +72,8 @@ def _etcd(settings: EtcdSettings, configuration: Mapping[str, str], timeout_ms: 
 def _kubernetes(settings: KubernetesSettings, timeout_ms: int) -> KubernetesStore:
     urls, account = servers_of(settings), Path(settings.account_dir)
     try:
-        (account / "token").read_bytes()
+        for name in ("token", "ca.crt"):
+            (account / name).read_bytes()
         namespace = settings.namespace or (account / "namespace").read_text("ascii").strip()
     except (OSError, UnicodeError) as error:
         raise ConfigError(
