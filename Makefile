@@ -21,6 +21,7 @@ SEEDS ?= 10000
 CI_SEEDS ?= 1500
 PAIRS ?= all
 JOURNAL_SEEDS ?= 10000
+MEMBER_SEEDS ?= 2000
 BLOCK_SEEDS ?= 20000
 FUZZ ?= 30
 FUZZ_SEED ?= 0
@@ -41,7 +42,7 @@ export HDFSD_KUBERNETES_BIN ?= $(abspath $(KUBERNETES)/bin)
 export HDFSD_BOOKKEEPER_LIB ?= $(abspath $(HADOOP)/bookkeeper)
 
 .PHONY: help setup lint lint-rust check test test-packages test-sim test-python test-python-cluster \
-  test-soak soak sim sim-part sim-blocks sim-journal sim-pairs fuzz chaos interop interop-setup apps \
+  test-soak soak sim sim-part sim-blocks sim-journal sim-members sim-pairs fuzz chaos interop interop-setup apps \
   compiled test-compiled wheels deb bench bench-check bench-slopes bench-journal $(EXPERIMENTS) demo docs \
   lock clean
 
@@ -57,6 +58,7 @@ help:
 	@echo "make sim-part     CI_SEEDS=$(CI_SEEDS) of these seeds"
 	@echo "make sim-blocks   BLOCK_SEEDS=$(BLOCK_SEEDS) seeds with DataNodes, writers and readers"
 	@echo "make sim-journal  JOURNAL_SEEDS=$(JOURNAL_SEEDS) seeds of JournalNodes with competing writers"
+	@echo "make sim-members  MEMBER_SEEDS=$(MEMBER_SEEDS) seeds in which the set of JournalNodes changes"
 	@echo "make sim-pairs    a fault at every call of a journal scenario, then at every pair"
 	@echo "                  (PAIRS=kinds: a third of them, without repeats on other journals)"
 	@echo "make fuzz     FUZZ=$(FUZZ) seconds each of coverage-guided fuzzing: edits, journals, credentials"
@@ -147,7 +149,7 @@ test-soak: test-packages interop-setup
 # All campaigns run even if one fails. The seed is drawn once, and each command shows how it is used.
 soak:
 	@seed=$(SOAK_SEED); echo "To repeat this run: make soak SOAK_SEED=$$seed"; \
-	$(MAKE) -k -j1 test-soak test-python sim sim-journal sim-pairs sim-blocks fuzz chaos apps \
+	$(MAKE) -k -j1 test-soak test-python sim sim-journal sim-members sim-pairs sim-blocks fuzz chaos apps \
 	  FIRST_SEED=$$seed FUZZ_SEED=$$seed SEED=$$seed
 
 sim: $(READY)
@@ -161,6 +163,9 @@ sim-blocks: $(READY)
 
 sim-journal: $(READY)
 	$(BIN)/hdfsd sim --world journal --seed $(FIRST_SEED) --seeds $(JOURNAL_SEEDS)
+
+sim-members: $(READY)
+	$(BIN)/hdfsd sim --world members --seed $(FIRST_SEED) --seeds $(MEMBER_SEEDS)
 
 sim-pairs: $(READY)
 	$(BIN)/hdfsd sim --pairs $(PAIRS)

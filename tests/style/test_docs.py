@@ -80,7 +80,7 @@ def test_every_method_is_in_one_row() -> None:
     rows = [line for line in services.splitlines() if line.startswith("| ")]
     states = {row.split("|")[2].strip() for row in rows} - {"state"}
     assert states == {"built", "partly", "missing"}
-    assert len(rows) - services.count("| method |") == 202
+    assert len(rows) - services.count("| method |") == 206
 
 
 CITED = re.compile(r'ensure\(\s*"(\w+)"|InvariantBroken\(\s*f?"([A-Z]\d+):|\b([PQJFST]\d+)\b')

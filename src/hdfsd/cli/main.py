@@ -71,7 +71,7 @@ COMMANDS: dict[str, tuple[str, str]] = {
     ),
     "lsSnapshot": ("hdfsd.cli.admin.ls_snapshot", "list the snapshots of a directory"),
     "snapshotDiff": ("hdfsd.cli.admin.snapshot_diff", "show what changed between two snapshots"),
-    "journal": ("hdfsd.cli.inspect.journal", "check the journals of a quorum; preview a recovery"),
+    "journal": ("hdfsd.cli.inspect.journal", "check the journals of a quorum; change its members"),
     "doctor": ("hdfsd.cli.inspect.doctor", "say what is wrong with a cluster, and what to do"),
     "oiv": ("hdfsd.cli.inspect.oiv", "show an image as XML or text, or serve it through WebHDFS"),
     "oev": ("hdfsd.cli.inspect.oev", "convert an edit log to XML, statistics or binary"),

@@ -151,6 +151,7 @@ class Preparation:
             fetch_timeout_ms=settings.transfer_timeout_ms,
             fetch_bandwidth=settings.transfer_bandwidth,
         )
+        node.configured = {one.journal_id: one.nodes for one in settings.journals}
         make_peer = partial(
             Peer,
             network=ports.network,

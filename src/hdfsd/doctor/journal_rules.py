@@ -4,12 +4,15 @@ JournalNodes or bookies."""
 from __future__ import annotations
 
 from collections.abc import Iterator
+from contextlib import suppress
 
+from hdfsd.base.errors import IllegalArgument
 from hdfsd.config.nameservices import SHARED_EDITS, BookKeeperAddress, SharedDirectory
 from hdfsd.config.settings.all import BookKeeperSettings
 from hdfsd.doctor.description import Cluster, Contact, JournalNode, Nameservice, number
 from hdfsd.doctor.findings import Finding, advice, critical, warning
 from hdfsd.quorum.writer_state import MOVED_EPOCH
+from hdfsd.storage.journal_members import Membership, listed, newest
 
 LAG_MS_MAX = 60_000
 SYNC_MICROS_MAX = 100_000
@@ -125,6 +128,46 @@ def journal_abandoned(cluster: Cluster) -> Iterator[Finding]:
                 f"correct {SHARED_EDITS} here and on each NameNode that still has the old value,"
                 " then run `hdfsd namenode -bootstrapStandby` there",
             )
+
+
+def _membership(service: Nameservice) -> Membership | None:
+    records = []
+    for node in service.journalnodes:
+        with suppress(IllegalArgument):  # A journal that was never changed has no record.
+            records.append(Membership.from_json(node.own_bean().get("Membership")))
+    return newest(*records)
+
+
+def journal_change_unfinished(cluster: Cluster) -> Iterator[Finding]:
+    for service in cluster.nameservices:
+        record = _membership(service)
+        if record is not None and record.target:
+            yield warning(
+                service.title,
+                f"the change of its JournalNodes to {listed(record.target)} is unfinished",
+                "make a NameNode active, with a majority of the old and of the new JournalNodes up"
+                if record.is_joint
+                else "unless it is running, run `hdfsd journal resume` or `hdfsd journal undo`",
+            )
+
+
+def journal_members_outdated(cluster: Cluster) -> Iterator[Finding]:
+    for service in cluster.nameservices:
+        record, nodes = _membership(service), service.journalnodes
+        if record is None or record.target:
+            continue
+        remedy = f"set {SHARED_EDITS} to {record.uri(nodes[0].journal_id)} on all machines"
+        if set(record.members) != {node.address for node in nodes}:
+            problem = f"its JournalNodes have changed, and {SHARED_EDITS} is outdated"
+            yield warning(service.title, problem, remedy)
+            continue
+        for node in nodes:
+            if node.own_bean().get("SiteFileOutdated"):
+                yield advice(
+                    f"JournalNode {node.address}",
+                    f"it runs with an outdated {SHARED_EDITS}, and refuses Hadoop's NameNodes",
+                    f"{remedy}, and restart the JournalNodes one by one",
+                )
 
 
 def journalnode_learning(cluster: Cluster) -> Iterator[Finding]:
@@ -286,6 +329,8 @@ RULES = (
     journal_without_majority,
     committed_edits_missing,
     journal_abandoned,
+    journal_change_unfinished,
+    journal_members_outdated,
     journals_differ,
     journalnode_damaged,
     journalnode_unformatted,

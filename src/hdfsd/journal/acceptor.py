@@ -28,7 +28,7 @@ from hdfsd.base.errors import (
     NewerTxnId,
     RemoteFault,
 )
-from hdfsd.base.ids import INVALID_TXID, Epoch, StorageInfo, TxId
+from hdfsd.base.ids import INVALID_TXID, Address, Epoch, StorageInfo, TxId
 from hdfsd.editlog import files
 from hdfsd.editlog.codec import LAYOUT_WITH_LENGTH
 from hdfsd.editlog.frames import check_run
@@ -51,7 +51,8 @@ from hdfsd.journal.effects import (
 )
 from hdfsd.journal.state import NO_EPOCH, Accepted, JournalState, Segment
 from hdfsd.storage import upgrade_states as upgrade
-from hdfsd.wire.messages import hdfs_server, qjournal
+from hdfsd.storage.journal_members import OUTDATED, record_in
+from hdfsd.wire.messages import Message, hdfs_server, qjournal
 from hdfsd.wire.storage_info import from_storage_message
 
 ASSERTION_ERROR = "java.lang.AssertionError"
@@ -72,6 +73,8 @@ class Acceptor:
         self.source_is_us = False
         """Whether the URL of the current acceptRecovery is this JournalNode's, so that no download
         is needed."""
+        self.configured: frozenset[Address] = frozenset()
+        """The JournalNodes that this JournalNode's site file names."""
         self._open_layout = 0
         """The layout version of the open segment."""
         self.reset(state)
@@ -150,6 +153,7 @@ class Acceptor:
         storage = self.check_ready()
         self._check_caught_up()
         self._check_namespace(request.nsInfo.storageInfo, storage)
+        self.check_membership(request)
         if request.epoch <= self.state.promised:
             raise IOFault(
                 f"Proposed epoch {request.epoch} <= last promise {self.state.promised}"
@@ -406,6 +410,23 @@ class Acceptor:
                 f" or a restart ; journal id: {self.journal_id}"
             )
         return storage
+
+    def check_membership(self, request: Message) -> None:
+        """Refuses a writer that may be using another set of JournalNodes (M2, M8)."""
+        place = self.state.place
+        if place is None:
+            return
+        own, theirs = place.record, record_in(request)
+        if theirs is not None:
+            is_admitted = theirs.rank >= own.rank
+        else:
+            is_admitted = place.is_voter and not own.target and self.configured == {*own.members}
+        if not is_admitted:
+            raise IOFault(
+                f"{OUTDATED}, or can't show which it knows: they are {own.describe()}. Hadoop's"
+                " NameNode is accepted when the change has ended and the JournalNodes are running"
+                f" with the new dfs.namenode.shared.edits.dir ; journal id: {self.journal_id}"
+            )
 
     def _check_caught_up(self) -> None:
         if self.state.learn_until is not None:

@@ -14,12 +14,13 @@ moment (P1). Hadoop's own sync (HDFS-16690) formats from the first peer and vote
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 
 from hdfsd.base.ids import Address, Epoch, StorageInfo, TxId
 from hdfsd.journal.maintenance import AdoptStorage
-from hdfsd.journal.state import Segment
+from hdfsd.journal.state import Place, Segment
+from hdfsd.storage.journal_members import Membership, newest
 
 RETRY_MS = 10_000
 """The pause after a round that was incomplete."""
@@ -44,6 +45,7 @@ class PeerIdentity:
     storage: StorageInfo
     promised: Epoch
     highest_txid: TxId
+    membership: Membership | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -137,9 +139,13 @@ class Adoption:
     reason: str
 
 
-def adoption(peers: Mapping[Address, PeerIdentity | str], journal_count: int) -> Adoption:
+def adoption(
+    peers: Mapping[Address, PeerIdentity | str],
+    journal_count: int,
+    configured: Collection[Address] = (),
+) -> Adoption:
     """Decides whether an empty journal may be formatted. `peers` has the identity or the error of
-    each peer."""
+    each peer, and `configured` the JournalNodes of the site file, with this one."""
     known = {address: who for address, who in peers.items() if isinstance(who, PeerIdentity)}
     needed = answers_needed(journal_count)
     if len(known) < needed:
@@ -162,7 +168,17 @@ def adoption(peers: Mapping[Address, PeerIdentity | str], journal_count: int) ->
             )
     promised = max(who.promised for who in known.values())
     until = max(who.highest_txid for who in known.values())
-    adopt = AdoptStorage(first, promised, until if until > 0 else None)
+    record, place = newest(*(who.membership for who in known.values())), None
+    if record is not None:
+        own = [node for node in configured if node not in peers]
+        if record.target or set(configured) != set(record.members) or len(own) != 1:
+            return Adoption(
+                None,
+                f"the JournalNodes are {record.describe()}: a change must have ended, and"
+                " dfs.namenode.shared.edits.dir must name the members, with this one",
+            )
+        place, promised = Place(record, str(own[0])), max(promised, Epoch(record.epoch))
+    adopt = AdoptStorage(first, promised, until if until > 0 else None, place)
     return Adoption(adopt, f"{_names(list(known))} agree on {first.colon_form()}")
 
 

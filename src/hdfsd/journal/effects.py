@@ -9,13 +9,18 @@ from dataclasses import dataclass
 
 from hdfsd.base.errors import RemoteFault
 from hdfsd.base.ids import Epoch, StorageInfo, TxId
-from hdfsd.journal.state import NO_EPOCH, Accepted, Segment
+from hdfsd.journal.state import NO_EPOCH, Accepted, Place, Segment
 from hdfsd.wire.messages import Message
 
 
 @dataclass(frozen=True, slots=True)
 class PersistPromise:
     epoch: Epoch
+
+
+@dataclass(frozen=True, slots=True)
+class PersistPlace:
+    place: Place
 
 
 @dataclass(frozen=True, slots=True)
@@ -112,12 +117,13 @@ class PurgeBelow:
 
 @dataclass(frozen=True, slots=True)
 class Format:
-    """An effect that clears `current/`, stores `promised` and `learn_until`, and then writes a new
+    """An effect that clears `current/`, stores the optional fields, and then writes a new
     VERSION."""
 
     storage: StorageInfo
     promised: Epoch = NO_EPOCH
     learn_until: TxId | None = None
+    place: Place | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -172,6 +178,7 @@ class Refuse:
 Effect = (
     PersistPromise
     | PersistWriterEpoch
+    | PersistPlace
     | NoteCommitted
     | OpenSegment
     | Append

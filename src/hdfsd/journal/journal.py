@@ -16,7 +16,7 @@ from functools import partial
 from typing import Any, Protocol
 
 from hdfsd.base.errors import EditsCacheMiss, HdfsdError, IOFault, RemoteFault
-from hdfsd.base.ids import INVALID_TXID, TxId
+from hdfsd.base.ids import INVALID_TXID, Address, TxId
 from hdfsd.journal.acceptor import Acceptor, BatchHead
 from hdfsd.journal.cache import EditsCache
 from hdfsd.journal.effects import (
@@ -29,6 +29,7 @@ from hdfsd.journal.effects import (
     Rollback,
     SetAside,
 )
+from hdfsd.journal.maintenance import InstallSegment
 from hdfsd.journal.metrics import JournalMetrics
 from hdfsd.journal.requests import Request, step
 from hdfsd.journal.store import JournalStore
@@ -48,7 +49,7 @@ Waits = Generator[Callable[[], Awaitable[Any]], Any, None]
 """A generator that rarely has to wait: it yields a function to await, and receives the result."""
 
 ANSWERS = (Reply, Refuse)
-REPLACING = ("format", "discard_segments")
+REPLACING = ("format", "join_journal", "discard_segments")
 """The requests that replace the newest transactions."""
 
 
@@ -102,6 +103,10 @@ class HostedJournal:
         self.store = store
         self.is_own_url: Callable[[str], bool] = lambda url: False
         """Whether the URL that a writer gives for fetching belongs to this JournalNode."""
+        self.configured: frozenset[Address] = frozenset()
+        """The JournalNodes that the site file names for this journal."""
+        self.fetching = asyncio.Lock()
+        """The lock of the directory `edits.sync`, which the syncer and a writer's requests use."""
         self.sync_status = SyncStatus()
         self.metrics = JournalMetrics()
         self.failure = ""
@@ -140,6 +145,7 @@ class HostedJournal:
             self.failure = ""
         if self._acceptor is None:
             self._acceptor = Acceptor(self.journal_id, self.store.root, state)
+            self._acceptor.configured = self.configured
             if state.storage is not None:
                 log.info("journal %s: %s", self.journal_id, self._acceptor.describe())
 
@@ -198,6 +204,12 @@ class HostedJournal:
         waiting = _Waiting()
         self.submit(method, request, waiting)
         await waiting.done
+
+    async def copy_segment(self, url: str, first_txid: TxId, last_txid: TxId) -> None:
+        """Returns when a peer's finalized segment is durable here. Raises HdfsdError or OSError."""
+        async with self.fetching:
+            await self.store.fetch_finalized(url, first_txid, last_txid)
+            await self.perform("install_segment", InstallSegment(first_txid, last_txid))
 
     def journaled_edits(
         self, since_txid: TxId, max_txns: int, reader: bytes = b""

@@ -6,6 +6,7 @@ JNStorage (docs/reference/protocol.md#journal-directories).
 
 from __future__ import annotations
 
+import json
 import re
 from collections.abc import Mapping
 from urllib.parse import parse_qs, urlsplit
@@ -15,7 +16,9 @@ from google.protobuf.text_format import MessageToString
 from hdfsd.base.errors import CorruptData, IllegalArgument
 from hdfsd.base.ids import INVALID_TXID, StorageInfo, TxId
 from hdfsd.editlog import files
+from hdfsd.journal.state import Place
 from hdfsd.storage import version_file
+from hdfsd.storage.journal_members import Membership
 from hdfsd.wire.messages import DecodeError, qjournal
 
 CURRENT = "current"
@@ -28,6 +31,10 @@ EDITS_SYNC = "edits.sync"
 LEARNING_UNTIL = "learning-until"
 """The file with the txid up to which a journal that was formatted from its peers must catch up
 before it votes. Only hdfsd writes it; Hadoop's JournalNode ignores it."""
+MEMBERS = "hdfsd-members"
+"""The file with the membership. Hadoop's JournalNode ignores it."""
+FORMATTED_TMP = "formatted.tmp"
+"""The name of a former `current` while it is removed."""
 STORAGE_TYPE = "JOURNAL_NODE"
 SMALL_FILE_BYTES_MAX = 1 << 16
 
@@ -161,3 +168,16 @@ def render_version(storage: StorageInfo, comment: str) -> str:
         "layoutVersion": str(storage.layout_version),
     }
     return version_file.render(properties, comment)
+
+
+def parse_place(data: bytes, where: str) -> Place:
+    """Parses the file of the membership. Raises CorruptData."""
+    try:
+        stored = json.loads(data)
+        return Place(Membership.from_json(stored), str(stored["name"]))
+    except (IllegalArgument, KeyError, ValueError) as error:
+        raise CorruptData(where, 0, f"not a membership: {error}") from None
+
+
+def render_place(place: Place) -> bytes:
+    return json.dumps({**place.record.as_json(), "name": place.name}).encode() + b"\n"

@@ -19,7 +19,7 @@ from hdfsd.journal.effects import (
     SetAside,
     Upgrade,
 )
-from hdfsd.journal.state import JournalState, Segment
+from hdfsd.journal.state import NO_EPOCH, JournalState, Place, Segment
 from hdfsd.storage import upgrade_states as upgrade
 from hdfsd.wire.messages import Message, qjournal
 from hdfsd.wire.storage_info import from_storage_message
@@ -46,6 +46,7 @@ class AdoptStorage:
     storage: StorageInfo
     promised: Epoch
     learn_until: TxId | None
+    place: Place | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -67,8 +68,12 @@ def format_journal(
             f"Directory {acceptor.root} is in an inconsistent state: Can't format the storage"
             " directory because the current directory is not empty."
         )
+    acceptor.check_membership(request)
     acceptor.abort_segment(effects)
-    effects.append(Format(storage))
+    # Retired JournalNodes still have their records, which later ones must outrank (M1).
+    place = acceptor.state.place
+    promised = NO_EPOCH if place is None else Epoch(place.record.epoch)
+    effects.append(Format(storage, promised, place=place))
     # The upgrade directories beside `current` stay, as in Hadoop's JNStorage.format.
     acceptor.reset(
         JournalState(
@@ -77,6 +82,8 @@ def format_journal(
             has_current=True,
             siblings=acceptor.state.siblings,
             previous=acceptor.state.previous,
+            promised=promised,
+            place=place,
         )
     )
     return qjournal.FormatResponseProto()
@@ -118,7 +125,7 @@ def adopt_storage(acceptor: Acceptor, request: AdoptStorage, effects: list[Effec
             f"Directory {acceptor.root} is in an inconsistent state: only an empty journal is"
             " formatted from its peers."
         )
-    effects.append(Format(request.storage, request.promised, request.learn_until))
+    effects.append(Format(request.storage, request.promised, request.learn_until, request.place))
     acceptor.reset(
         JournalState(
             storage=request.storage,
@@ -126,6 +133,7 @@ def adopt_storage(acceptor: Acceptor, request: AdoptStorage, effects: list[Effec
             has_current=True,
             promised=request.promised,
             learn_until=request.learn_until,
+            place=request.place,
         )
     )
     return _DONE

@@ -54,6 +54,10 @@ class JournalNode:
         self.preallocation_bytes = PREALLOCATION_BYTES
         """Files of open segments grow in steps of this size."""
         self.is_own_host: Callable[[str], bool] = lambda host: host == self.http_address.host
+        self.configured: Mapping[str, tuple[Address, ...]] = {}
+        """The JournalNodes that the site file names, by journal id."""
+        self.process_name: Callable[[], str] = lambda: f"{self.rpc_address} {self.started_wall_ms}"
+        """A function that returns a name that no other JournalNode process has (M7)."""
         self._edits_dir_of = edits_dir_of
         self._disk = disk
         self._http = http
@@ -105,6 +109,7 @@ class JournalNode:
         )
         journal = HostedJournal(journal_id, store, cache=cache)
         journal.is_own_url = self._is_own_url
+        journal.configured = frozenset(self.configured.get(journal_id, ()))
         if self._disk.is_dir(root):
             self._journals[journal_id] = journal
         return journal

@@ -15,6 +15,7 @@ from hdfsd.ports.http import HttpClient
 from hdfsd.ports.network import Network
 from hdfsd.ports.randomness import Dice
 from hdfsd.rpc.client import RpcClient
+from hdfsd.storage.journal_members import record_in
 from hdfsd.wire.integers import int64
 from hdfsd.wire.messages import Message, qjournal
 from hdfsd.wire.services import INTER_QJOURNAL_PROTOCOL, QJOURNAL_PROTOCOL
@@ -82,7 +83,9 @@ class Peer:
         view = await self.read_segments()
         state = await self._ask("getJournalState", qjournal.GetJournalStateRequestProto)
         storage = await self._storage(view.http_url)
-        return PeerIdentity(storage, Epoch(state.lastPromisedEpoch), view.highest_txid)
+        return PeerIdentity(
+            storage, Epoch(state.lastPromisedEpoch), view.highest_txid, record_in(state)
+        )
 
     def segment_url(self, view: PeerView, segment: Segment, storage: StorageInfo) -> str:
         return self._get_journal(view.http_url, segment.first_txid, storage)

@@ -6,13 +6,13 @@ from collections.abc import Callable, Mapping
 from typing import Any
 
 from hdfsd.base.errors import RemoteFault
-from hdfsd.journal import maintenance
+from hdfsd.journal import maintenance, membership
 from hdfsd.journal.acceptor import Acceptor
 from hdfsd.journal.effects import Effect, Refuse, Reply
 from hdfsd.journal.maintenance import AdoptStorage, CaughtUp, InstallSegment
 from hdfsd.wire.messages import Message
 
-Request = Message | InstallSegment | AdoptStorage | CaughtUp
+Request = Message | InstallSegment | AdoptStorage | CaughtUp | membership.Survey
 
 REQUESTS: Mapping[str, Callable[[Acceptor, Any, list[Effect]], Message]] = {
     "journal": Acceptor.journal,
@@ -29,6 +29,9 @@ REQUESTS: Mapping[str, Callable[[Acceptor, Any, list[Effect]], Message]] = {
     "do_upgrade": maintenance.do_upgrade,
     "do_finalize": maintenance.do_finalize,
     "do_rollback": maintenance.do_rollback,
+    "survey": membership.survey,
+    "store_membership": membership.store_membership,
+    "join_journal": membership.join_journal,
     "install_segment": maintenance.install_segment,
     "adopt_storage": maintenance.adopt_storage,
     "caught_up": maintenance.caught_up,

@@ -6,6 +6,7 @@ import asyncio
 import logging
 from collections.abc import Callable
 from dataclasses import replace
+from functools import cache
 
 from hdfsd.base.ids import Address
 from hdfsd.config.nameservices import ArrivesAt
@@ -60,6 +61,8 @@ class JournalNodeServer:
             fetch_timeout_ms=settings.transfer_timeout_ms,
             fetch_bandwidth=settings.transfer_bandwidth,
         )
+        self.node.configured = {one.journal_id: one.nodes for one in settings.journals}
+        self.node.process_name = cache(lambda: ports.dice.token(16).hex())
         service = make_service(self.node)
         self.rpc = RpcServer(
             {QJOURNAL_PROTOCOL: service, INTER_QJOURNAL_PROTOCOL: service},

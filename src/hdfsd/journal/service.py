@@ -11,12 +11,15 @@ from typing import TypeVar
 from hdfsd.base.errors import HdfsdError, InvariantBroken, IOFault, RemoteFault
 from hdfsd.base.ids import TxId
 from hdfsd.journal.journal import HostedJournal
+from hdfsd.journal.membership import Survey
 from hdfsd.journal.node import JournalNode
 from hdfsd.rpc.server import DEFERRED, Call, Deferred
+from hdfsd.storage.journal_members import attach, details_in
 from hdfsd.wire.integers import uint64
 from hdfsd.wire.messages import Message, hdfs_server, qjournal
 from hdfsd.wire.storage_info import storage_message
 
+T = TypeVar("T")
 M = TypeVar("M", bound=Message)
 
 IN_ORDER_MARK = b"\xc0\x3e\x01"
@@ -85,6 +88,38 @@ class JournalService:
     def do_rollback(self, request: qjournal.DoRollbackRequestProto, call: Call) -> Deferred:
         return self._queue("do_rollback", request.jid, request, call)
 
+    # Changes of the set of JournalNodes, which only hdfsd has
+
+    def survey_journal(self, request: qjournal.IsFormattedRequestProto, call: Call) -> Deferred:
+        node = self._node
+        survey = Survey(node.process_name(), node.http_address.port, node.http_url)
+        node.journal(request.jid.identifier).submit("survey", survey, call)
+        return DEFERRED
+
+    def store_membership(self, request: qjournal.HeartbeatRequestProto, call: Call) -> Deferred:
+        return self._queue("store_membership", request.reqInfo.journalId, request, call)
+
+    def join_journal(self, request: qjournal.NewEpochRequestProto, call: Call) -> Deferred:
+        if details_in(request).get("process") != self._node.process_name():
+            raise IOFault("the JournalNode was restarted after the writer had asked for its state")
+        journal = self._node.keep(self._node.journal(request.jid.identifier))
+        journal.submit("join_journal", request, call)
+        return DEFERRED
+
+    async def fetch_segment(
+        self, request: qjournal.AcceptRecoveryRequestProto, call: Call
+    ) -> Message:
+        journal = self._node.journal(request.reqInfo.journalId.identifier)
+        state = await _open_and_ask(journal, lambda opened: opened.acceptor.state)
+        if state.storage is None or request.reqInfo.epoch < state.promised:
+            raise IOFault(f"the journal is not formatted, or has promised epoch {state.promised}")
+        first, last = TxId(request.stateToAccept.startTxId), TxId(request.stateToAccept.endTxId)
+        try:
+            await journal.copy_segment(request.fromURL, first, last)
+        except OSError as error:
+            raise IOFault(f"{error} ; journal id: {journal.journal_id}") from error
+        return qjournal.AcceptRecoveryResponseProto()
+
     # Reads
 
     def is_formatted(
@@ -92,7 +127,7 @@ class JournalService:
     ) -> Message | Awaitable[Message]:
         def answer(journal: HostedJournal) -> qjournal.IsFormattedResponseProto:
             formatted = journal.acceptor.state.storage is not None
-            return qjournal.IsFormattedResponseProto(isFormatted=formatted)
+            return _with_record(journal, qjournal.IsFormattedResponseProto(isFormatted=formatted))
 
         return self._ask(request.jid, answer)
 
@@ -107,7 +142,7 @@ class JournalService:
                 fromURL=self._node.http_url,
             )
             reply.MergeFromString(IN_ORDER_MARK)
-            return reply
+            return _with_record(journal, reply)
 
         return self._ask(request.jid, answer)
 
@@ -124,7 +159,7 @@ class JournalService:
         self, request: qjournal.GetEditLogManifestRequestProto, call: Call
     ) -> Message | Awaitable[Message]:
         def answer(journal: HostedJournal) -> qjournal.GetEditLogManifestResponseProto:
-            return self._manifest(journal, request)
+            return _with_record(journal, self._manifest(journal, request))
 
         return self._ask(request.jid, answer)
 
@@ -155,7 +190,7 @@ class JournalService:
             reply = qjournal.GetJournaledEditsResponseProto(txnCount=count)
             if count:
                 reply.editLog = data
-            return reply
+            return _with_record(journal, reply)
 
         return self._ask(request.jid, answer)
 
@@ -198,7 +233,11 @@ class JournalService:
         return answer(journal) if journal.is_open else _open_and_ask(journal, answer)
 
 
-async def _open_and_ask(journal: HostedJournal, answer: Callable[[HostedJournal], M]) -> M:
+def _with_record(journal: HostedJournal, reply: M) -> M:
+    return attach(reply, journal.acceptor.state.membership)
+
+
+async def _open_and_ask(journal: HostedJournal, answer: Callable[[HostedJournal], T]) -> T:
     try:
         await journal.open()
     except (RemoteFault, InvariantBroken):

@@ -6,6 +6,7 @@ from dataclasses import dataclass, field
 
 from hdfsd.base.ids import INVALID_TXID, Epoch, StorageInfo, TxId
 from hdfsd.storage import upgrade_states as upgrade
+from hdfsd.storage.journal_members import Membership
 
 NO_EPOCH = Epoch(0)
 
@@ -27,6 +28,18 @@ class Accepted:
     last_txid: TxId
     in_progress: bool
     epoch: Epoch
+
+
+@dataclass(frozen=True, slots=True)
+class Place:
+    """A stored membership, and the address that this JournalNode has in it."""
+
+    record: Membership
+    name: str
+
+    @property
+    def is_voter(self) -> bool:
+        return self.name in map(str, self.record.voters)
 
 
 @dataclass(slots=True)
@@ -52,6 +65,13 @@ class JournalState:
     learn_until: TxId | None = None
     """The txid that a journal formatted from its peers must reach before it votes
     (journal.catchup)."""
+
+    place: Place | None = None
+    """The stored membership, or None if the set of JournalNodes was never changed."""
+
+    @property
+    def membership(self) -> Membership | None:
+        return None if self.place is None else self.place.record
 
     @property
     def upgrading(self) -> bool:

@@ -33,6 +33,7 @@ from hdfsd.journal.effects import (
     NoteCommitted,
     OpenSegment,
     PersistAccepted,
+    PersistPlace,
     PersistPromise,
     PersistWriterEpoch,
     PreUpgrade,
@@ -41,7 +42,7 @@ from hdfsd.journal.effects import (
     SetAside,
     Upgrade,
 )
-from hdfsd.journal.state import NO_EPOCH, Accepted, JournalState, Segment
+from hdfsd.journal.state import NO_EPOCH, Accepted, JournalState, Place, Segment
 from hdfsd.ports.clock import Clock
 from hdfsd.ports.disk import AppendFile, Disk, DiskLock, ReadFile
 from hdfsd.ports.http import HttpClient
@@ -138,6 +139,9 @@ class JournalStore:
         state.committed = layout.parse_committed(
             self._read_small(layout.COMMITTED_TXID), f"{self.current}/{layout.COMMITTED_TXID}"
         )
+        if layout.MEMBERS in names:
+            where = f"{self.current}/{layout.MEMBERS}"
+            state.place = layout.parse_place(self._read_small(layout.MEMBERS), where)
         await self._roll_forward(names, state)
         state.segments = await self._read_segments()
         return state
@@ -258,6 +262,8 @@ class JournalStore:
                 self.note_committed(txid)
             case PersistPromise(epoch):
                 await self._write_long(layout.LAST_PROMISED_EPOCH, epoch)
+            case PersistPlace(place):
+                await self._write_place(place)
             case PersistWriterEpoch(epoch):
                 await self._write_long(layout.LAST_WRITER_EPOCH, epoch)
             case OpenSegment(first_txid, layout_version):
@@ -386,6 +392,11 @@ class JournalStore:
         self._disk.make_dirs(self.root, self._mode)
         if self._lock is None:
             self._lock = self._disk.lock(self.root)
+        if self._disk.is_dir(self.current) and effect.place is not None:
+            # A crash during the removal must not leave a VERSION without the membership (M1).
+            await self._disk.remove_tree(self._sibling(layout.FORMATTED_TMP))
+            await self._move(layout.CURRENT, layout.FORMATTED_TMP)
+            await self._disk.remove_tree(self._sibling(layout.FORMATTED_TMP))
         if self._disk.is_dir(self.current):
             await self._disk.remove_tree(self.current)
         for directory in (self.current, f"{self.current}/{layout.PAXOS}"):
@@ -394,8 +405,14 @@ class JournalStore:
             await self._write_long(layout.LAST_PROMISED_EPOCH, effect.promised)
         if effect.learn_until is not None:
             await self._write_long(layout.LEARNING_UNTIL, effect.learn_until)
+        if effect.place is not None:
+            await self._write_place(effect.place)
         await self._write_version(effect.storage)
         await self._disk.sync_dir(self.root)
+
+    async def _write_place(self, place: Place) -> None:
+        path = f"{self.current}/{layout.MEMBERS}"
+        await self._disk.write_atomic(path, layout.render_place(place))
 
     async def _write_version(self, storage: StorageInfo) -> None:
         text = layout.render_version(storage, date_comment(self.clock.wall_ms()))
@@ -479,6 +496,7 @@ class JournalStore:
             layout.LAST_WRITER_EPOCH,
             layout.COMMITTED_TXID,
             layout.LEARNING_UNTIL,
+            layout.MEMBERS,
         ]
         if self._disk.is_dir(f"{before}/{layout.PAXOS}"):
             accepted = self._disk.list(f"{before}/{layout.PAXOS}")

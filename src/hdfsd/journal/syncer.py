@@ -18,7 +18,7 @@ from hdfsd.base.ids import INVALID_TXID, Address, StorageInfo, TxId
 from hdfsd.journal import catchup
 from hdfsd.journal.catchup import PeerView, Wanted
 from hdfsd.journal.journal import HostedJournal
-from hdfsd.journal.maintenance import CaughtUp, InstallSegment
+from hdfsd.journal.maintenance import CaughtUp
 from hdfsd.journal.node import JournalNode
 from hdfsd.journal.peers import Peer, reason_of
 
@@ -78,7 +78,12 @@ class JournalSyncer:
             await journal.open()
         except (HdfsdError, OSError):
             return False  # `open` has already logged the error.
-        peers = {address: self._make_peer(address, self.journal_id) for address in self._addresses}
+        addresses, place = self._addresses, journal.acceptor.state.place
+        if place is not None:
+            if not place.is_voter:
+                return True  # A retired journal stays as it is, and the writer fills a joining one.
+            addresses = tuple(node for node in place.record.members if str(node) != place.name)
+        peers = {address: self._make_peer(address, self.journal_id) for address in addresses}
         try:
             if journal.acceptor.state.storage is None:
                 return await self._format(journal, peers)
@@ -97,6 +102,7 @@ class JournalSyncer:
         decision = catchup.adoption(
             {a: who if not isinstance(who, HdfsdError) else reason_of(who) for a, who in found},
             len(peers) + 1,
+            journal.configured,
         )
         if decision.adopt is None:
             self._log_change(
@@ -133,7 +139,8 @@ class JournalSyncer:
             assert state.storage is not None, "only a formatted journal fetches segments"
             complete &= await self._fetch(journal, wanted, peers, views, state.storage)
         if steps.wanted:
-            await journal.store.clear_fetched()
+            async with journal.fetching:
+                await journal.store.clear_fetched()
         complete &= await self._end_learning(journal, views, len(peers) + 1)
         status.rounds += 1
         journal.note_lag()
@@ -152,8 +159,7 @@ class JournalSyncer:
         for source in wanted.sources:
             url = peers[source].segment_url(views[source], wanted.segment, storage)
             try:
-                await journal.store.fetch_finalized(url, first, last)
-                await journal.perform("install_segment", InstallSegment(first, last))
+                await journal.copy_segment(url, first, last)
             except (HdfsdError, OSError) as error:
                 log.warning("journal %s: can't copy segment %s: %s", self.journal_id, first, error)
                 continue

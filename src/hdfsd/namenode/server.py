@@ -61,6 +61,7 @@ from hdfsd.ports.http import Handler, HttpRequest, HttpResponse
 from hdfsd.ports.journal import Journal
 from hdfsd.ports.network import Listener, login_on
 from hdfsd.ports.process import ProcessPorts
+from hdfsd.quorum.channels import KnownMembers
 from hdfsd.rpc.client import RpcClient
 from hdfsd.rpc.policy import CallPolicy, Stages
 from hdfsd.rpc.server import RpcServer
@@ -147,6 +148,7 @@ class NameNodeServer:
         )
         self.state: NameNodeState | None = None
         """The NameNode's state; None until `startup` has loaded it."""
+        self._known_members = KnownMembers()
         self._servers: list[RpcServer] = []
         self._peers: list[RpcClient] = []
         self._ha_peers: list[RpcClient] = []
@@ -213,7 +215,7 @@ class NameNodeServer:
             storage=storage,
             local=local,
             make_journal=self._journal_maker(info),
-            make_writer=lambda: open_writer(settings, info, ports, self._user),
+            make_writer=lambda: open_writer(settings, info, ports, self._user, self._known_members),
             peers=self._peers,
             clock=ports.clock,
             disk=ports.disk,
@@ -365,7 +367,9 @@ class NameNodeServer:
     def _journal_maker(self, info: NamespaceInfo) -> Callable[[], Journal] | None:
         if self._settings.journal is None:
             return None
-        return lambda: open_journal(self._settings, info, self._ports, self._user)
+        return lambda: open_journal(
+            self._settings, info, self._ports, self._user, self._known_members
+        )
 
     def _client(self, address: Address, protocol: str) -> RpcClient:
         ports = self._ports

@@ -27,6 +27,7 @@ from hdfsd.base.ids import INVALID_TXID, Address, Epoch, NodeId, StorageInfo, Tx
 from hdfsd.ports.network import Network
 from hdfsd.ports.randomness import Dice
 from hdfsd.rpc.client import RpcClient
+from hdfsd.storage.journal_members import Membership, record_in
 from hdfsd.wire.messages import Message, qjournal
 from hdfsd.wire.services import QJOURNAL_PROTOCOL
 
@@ -130,6 +131,8 @@ class JournalChannel:
         self.on_change: Callable[[], None] = _do_nothing
         """The function to call when the journal acknowledges an uncommitted batch or falls out of
         sync."""
+        self.on_record: Callable[[Membership], None] = lambda record: None
+        """The function to call with the membership that is attached to an answer."""
         self._client = RpcClient(network, address, QJOURNAL_PROTOCOL, user=user, dice=dice)
         self._queue_bytes_max = queue_bytes_max
         self._write_ms = write_ms
@@ -159,6 +162,8 @@ class JournalChannel:
     async def read(self, method: str, request: Message, deadline_ms: int) -> Any:
         """Sends a request that needs no epoch. Raises RemoteFault and LinkError."""
         answer = await self._client.call(method, request, deadline_ms=deadline_ms)
+        if (record := record_in(answer)) is not None:
+            self.on_record(record)
         if isinstance(answer, qjournal.GetJournaledEditsResponseProto):
             _check_cache(answer)
         if isinstance(

@@ -4,11 +4,19 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Callable, Container, Mapping, Sequence
-from typing import Any
+from collections.abc import Awaitable, Callable, Collection, Container, Mapping, Sequence
+from functools import partial
+from typing import Any, TypeVar
 
 from hdfsd.base.deadlines import TICK_MS, Deadline
-from hdfsd.base.errors import ConfigError, InvariantBroken, QuorumLost
+from hdfsd.base.errors import (
+    ConfigError,
+    CorruptData,
+    InvariantBroken,
+    LinkError,
+    QuorumLost,
+    RemoteFault,
+)
 from hdfsd.base.ids import Address, NamespaceInfo, NodeId
 from hdfsd.config.settings.all import QuorumSettings
 from hdfsd.ports.clock import Clock
@@ -16,6 +24,7 @@ from hdfsd.ports.network import Network
 from hdfsd.ports.randomness import Dice
 from hdfsd.quorum.channel import BuildRequest, JournalChannel
 from hdfsd.quorum.tally import Tally, VoteResult, majority
+from hdfsd.storage.journal_members import Membership, newest
 from hdfsd.wire.messages import qjournal
 
 log = logging.getLogger(__name__)
@@ -25,6 +34,23 @@ Replies = Mapping[NodeId, asyncio.Future[Any]]
 _NAMESERVICE_FIELDS = frozenset(("nameServiceId", "nameserviceId"))
 """The two spellings of the nameservice field in requests. Most requests have the first, doRollback
 has the second, and some have neither."""
+
+
+T = TypeVar("T")
+LAST_RECORDS_MS = 1_000
+"""How long a command waits for the remaining journals, one of which may know newer members."""
+
+
+class KnownMembers:
+    """The highest membership record that a process has seen."""
+
+    def __init__(self, patience_ms: int = 0) -> None:
+        """`patience_ms` is how long a request without a majority waits for further records."""
+        self.patience_ms = patience_ms
+        self.record: Membership | None = None
+
+    def note(self, record: Membership) -> None:
+        self.record = newest(self.record, record)
 
 
 class JournalChannels:
@@ -42,6 +68,7 @@ class JournalChannels:
         user: str,
         settings: QuorumSettings,
         nameservice_id: str | None = None,
+        known: KnownMembers | None = None,
     ) -> None:
         """Creates the channels, or raises ConfigError for a bad id. A recovery checks `namespace`
         on the journals."""
@@ -58,27 +85,84 @@ class JournalChannels:
         self.namespace = namespace
         self.settings = settings
         self.clock = clock
-        self.majority = majority(len(addresses))
+        self.known = known or KnownMembers()
+        self.configured = tuple(addresses)
+        self.is_pinned = False
+        """Whether a writer uses the channels, so that only this writer may change the set."""
+        self._following = 0
         self._journal_id = journal_id
         self._nameservice_id = nameservice_id
-        channels = [
-            JournalChannel(
-                address,
-                journal_id,
-                network=network,
-                dice=dice,
-                user=user,
-                nameservice_id=nameservice_id,
-                queue_bytes_max=settings.queue_bytes_max,
-                write_ms=settings.write_ms,
-            )
-            for address in addresses
-        ]
-        self.by_journal = {channel.journal: channel for channel in channels}
+        self._opened: dict[Address, JournalChannel] = {}
+        self._open = partial(
+            JournalChannel,
+            journal_id=journal_id,
+            network=network,
+            dice=dice,
+            user=user,
+            nameservice_id=nameservice_id,
+            queue_bytes_max=settings.queue_bytes_max,
+            write_ms=settings.write_ms,
+        )
+        self.use(self.known.record or Membership(self.configured))
 
     async def close(self) -> None:
-        for channel in self.by_journal.values():
+        for channel in tuple(self._opened.values()):
             await channel.close()
+
+    # The set of JournalNodes
+
+    def channel_to(self, address: Address) -> JournalChannel:
+        if address not in self._opened:
+            self._opened[address] = self._open(address)
+            self._opened[address].on_record = self.known.note
+        return self._opened[address]
+
+    def use(self, record: Membership) -> None:
+        """Sends further requests to the voters of this record."""
+        self.membership = record
+        self.by_journal = {c.journal: c for c in map(self.channel_to, record.voters)}
+        self.majority = majority(len(record.voters))
+        self.copies_needed = len(record.voters) + 1 if record.is_joint else self.majority
+        """The number of copies that prove unfinished edits; no number does in a joint state."""
+
+    @property
+    def is_outdated(self) -> bool:
+        return self.known.record is not None and self.known.record.rank > self.membership.rank
+
+    async def following(self, read: Callable[[], Awaitable[T]]) -> T:
+        """Repeats `read` until no answer has shown a higher record than the one in use (M6)."""
+        while True:
+            record = self.known.record
+            if record is not None and self.is_outdated:
+                if set(record.voters) != set(self.membership.voters):
+                    if self.is_pinned:
+                        raise QuorumLost("another writer has changed the JournalNodes", {})
+                    log.info("the JournalNodes are now %s", record.describe())
+                self.use(record)
+            used = self.membership
+            self._following += 1
+            try:
+                result = await read()
+            except (QuorumLost, CorruptData, RemoteFault, LinkError):
+                if not self.is_outdated and used is self.membership:
+                    raise
+            else:
+                if not self.is_outdated and used is self.membership:
+                    return result
+            finally:
+                self._following -= 1
+
+    async def locate(self, timeout_ms: int) -> None:
+        """Finds the current members. Raises QuorumLost."""
+
+        async def ask() -> None:
+            replies = self.read_all("isFormatted", qjournal.IsFormattedRequestProto(), timeout_ms)
+            votes = await self.collect_majority(replies, timeout_ms)
+            await self.collect_more(votes, replies, LAST_RECORDS_MS)
+            if votes.verdict is not VoteResult.WON:
+                raise QuorumLost("isFormatted", votes.reasons(f"no answer in {timeout_ms} ms"))
+
+        await self.following(ask)
 
     # Requests
 
@@ -129,10 +213,19 @@ class JournalChannels:
         self, what: str, replies: Replies, timeout_ms: int
     ) -> Mapping[NodeId, Any]:
         """Returns the replies of a majority. Raises QuorumLost with `what` and all reasons."""
-        votes = await self.collect(replies, timeout_ms, self.majority)
+        votes = await self.collect_majority(replies, timeout_ms)
         if votes.verdict is not VoteResult.WON:
             raise QuorumLost(what, votes.reasons(f"no answer in {timeout_ms} ms"))
         return votes.answers
+
+    async def collect_majority(self, replies: Replies, timeout_ms: int) -> Tally[Any]:
+        """Counts replies until a quorum of the membership has answered or no longer can."""
+        record = self.membership
+        groups = [{*map(str, nodes)} for nodes in record.quorums] if record.is_joint else []
+        votes = await self.collect(replies, timeout_ms, self.majority, groups=groups)
+        if votes.verdict is VoteResult.LOST and self._following and self.known.patience_ms:
+            await self.collect_more(votes, replies, self.known.patience_ms)
+        return votes
 
     async def collect(
         self,
@@ -140,10 +233,11 @@ class JournalChannels:
         timeout_ms: int,
         needed: int | None = None,
         until: Callable[[Tally[Any]], bool] | None = None,
+        groups: Sequence[Collection[str]] = (),
     ) -> Tally[Any]:
         """Counts replies until `needed` have arrived (None: all) or can no longer arrive, until
         `until` returns true, or until the time is up."""
-        votes: Tally[Any] = Tally(list(replies), len(replies) if needed is None else needed)
+        votes: Tally[Any] = Tally(list(replies), len(replies) if needed is None else needed, groups)
         for future in replies.values():
             # This must happen before the first await: the caller may be cancelled while waiting.
             future.add_done_callback(_ignore_failure)
@@ -164,6 +258,8 @@ class JournalChannels:
         while True:
             _count_done(votes, replies)
             if votes.complete or (until is not None and until(votes)):
+                return
+            if self._following and not self.is_pinned and self.is_outdated:
                 return
             wait_ms = deadline.check(self.clock.now_ms())
             if wait_ms == 0:

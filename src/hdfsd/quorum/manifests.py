@@ -35,13 +35,13 @@ async def read_manifests(
     )
     timeout_ms = channels.settings.select_streams_ms
     replies = channels.read_all("getEditLogManifest", request, timeout_ms)
-    votes = await channels.collect(replies, timeout_ms, channels.majority)
+    votes = await channels.collect_majority(replies, timeout_ms)
     if votes.verdict is not VoteResult.WON:
         silent = f"no answer in {timeout_ms} ms"
         raise QuorumLost(f"getEditLogManifest({since_txid})", votes.reasons(silent))
     if in_progress_ok:
         # One copy proves a finalized segment; the others are read if that copy is damaged.
-        sources = durable_edits.chain(since_txid, _segments(votes), channels.majority)
+        sources = durable_edits.chain(since_txid, _segments(votes), channels.copies_needed)
         proven = first_only and bool(sources) and sources[0].segment.finalized
         await channels.collect_more(votes, replies, SILENT_MS if proven else LAST_ANSWERS_MS)
     return _segments(votes)
@@ -51,7 +51,7 @@ async def newest_txid(channels: JournalChannels) -> TxId:
     """Returns the last durable transaction, or 0 if the journal is empty. Raises QuorumLost."""
     # The oldest transactions may have been purged, but the remaining segments show the end.
     manifests = await read_manifests(channels, TxId(1), in_progress_ok=True)
-    return durable_edits.newest_txid(manifests, channels.majority)
+    return durable_edits.newest_txid(manifests, channels.copies_needed)
 
 
 def _segments(votes: Tally[Any]) -> dict[NodeId, Sequence[RemoteSegment]]:

@@ -50,15 +50,18 @@ class QuorumReader:
     async def manifest(
         self, since_txid: TxId, in_progress_ok: bool = False
     ) -> Sequence[SegmentInfo]:
-        manifests = await read_manifests(self._channels, since_txid, in_progress_ok)
-        sources = durable_edits.chain(since_txid, manifests, self._channels.majority)
+        channels = self._channels
+        manifests = await channels.following(
+            lambda: read_manifests(channels, since_txid, in_progress_ok)
+        )
+        sources = durable_edits.chain(since_txid, manifests, channels.copies_needed)
         return [
             SegmentInfo(s.segment.first_txid, s.segment.last_txid, not s.segment.finalized)
             for s in sources
         ]
 
     async def newest_txid(self) -> TxId:
-        return await newest_txid(self._channels)
+        return await self._channels.following(lambda: newest_txid(self._channels))
 
     async def edits(self, since_txid: TxId, max_txns: int = 5000) -> EditsChunk:
         ahead, self._ahead = self._ahead, None
@@ -67,8 +70,13 @@ class QuorumReader:
         chunk = await self._from_open_stream(since_txid, max_txns)
         if chunk is not None:
             return chunk
+        return await self._channels.following(lambda: self._from_journals(since_txid, max_txns))
+
+    async def _from_journals(self, since_txid: TxId, max_txns: int) -> EditsChunk:
+        self._ahead = None
         await self._close_stream()
-        chunk = await self._from_memory(since_txid, max_txns)
+        is_joint = self._channels.membership.is_joint
+        chunk = None if is_joint else await self._from_memory(since_txid, max_txns)
         return await self._from_segments(since_txid, max_txns) if chunk is None else chunk
 
     async def close(self) -> None:
@@ -126,7 +134,7 @@ class QuorumReader:
 
     async def _from_segments(self, since_txid: TxId, max_txns: int) -> EditsChunk:
         """Reads segment files over HTTP."""
-        majority = self._channels.majority
+        majority = self._channels.copies_needed
         manifests = await read_manifests(self._channels, since_txid, True, first_only=True)
         sources = durable_edits.chain(since_txid, manifests, majority)
         if not sources:
@@ -186,7 +194,7 @@ class QuorumReader:
             if run is not None:
                 runs.append(run)
                 layout_version = stream.layout_version
-        tail = durable_edits.durable_tail(since_txid, runs, self._channels.majority)
+        tail = durable_edits.durable_tail(since_txid, runs, self._channels.copies_needed)
         if tail.run is None:
             log.debug(
                 "no majority agrees on the open segment from txid %s on: %s", since_txid, reasons

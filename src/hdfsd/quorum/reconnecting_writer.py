@@ -92,6 +92,11 @@ class ReconnectingWriter:
     def committed_txid(self) -> TxId:
         return self._writer.committed_txid
 
+    @property
+    def current(self) -> QuorumWriter:
+        """The writer of the present epoch."""
+        return self._writer
+
     async def recover(self) -> TxId:
         last = await self._writer.recover()
         self._first_own_txid = self._next_txid = TxId(last + 1)

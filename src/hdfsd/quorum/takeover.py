@@ -17,11 +17,14 @@ from hdfsd.quorum import recovery, writer_state
 from hdfsd.quorum.channel import BuildRequest
 from hdfsd.quorum.channels import JournalChannels
 from hdfsd.quorum.manifests import newest_txid
+from hdfsd.storage.journal_members import OUTDATED, attach
 from hdfsd.wire.messages import qjournal
 from hdfsd.wire.storage_info import namespace_message
 
 log = logging.getLogger(__name__)
 
+OUTDATED_RETRIES = 4
+"""How often a takeover is repeated because the membership has changed meanwhile."""
 RETRY_S = 0.1
 """The pause before an unreachable journal or majority is tried again."""
 
@@ -31,6 +34,20 @@ async def new_epoch(
 ) -> tuple[Epoch, TxId | None]:
     """Establishes a new epoch. Returns it and the first txid of the newest segment of a majority.
     The parameters are those of QuorumWriter.recover."""
+    for _ in range(OUTDATED_RETRIES if successor_of is None else 0):
+        try:
+            return await _new_epoch(channels, successor_of, timeout_ms)
+        except QuorumLost as lost:
+            # The former writer may have stored a record since the journals were asked (M2).
+            if not any(OUTDATED in reason for reason in lost.reasons.values()):
+                raise
+            channels.is_pinned = False
+    return await _new_epoch(channels, successor_of, timeout_ms)
+
+
+async def _new_epoch(
+    channels: JournalChannels, successor_of: Epoch | None, timeout_ms: int
+) -> tuple[Epoch, TxId | None]:
     settings = channels.settings
     if successor_of is None:
         promised = await _promises(channels, settings.journal_state_ms)
@@ -39,7 +56,7 @@ async def new_epoch(
     moved = {journal: p for journal, p in promised.items() if p >= writer_state.MOVED_EPOCH}
     if moved:
         raise QuorumLost("newEpoch", dict.fromkeys(moved, refusal_after_move("")))
-    epoch = writer_state.next_epoch(list(promised.values()))
+    epoch = writer_state.next_epoch([*promised.values(), Epoch(channels.membership.epoch)])
     return epoch, await _propose(channels, epoch)
 
 
@@ -60,6 +77,8 @@ async def _propose(channels: JournalChannels, epoch: Epoch) -> TxId | None:
     request = channels.for_journal(
         qjournal.NewEpochRequestProto(nsInfo=namespace_message(channels.namespace), epoch=epoch)
     )
+    attach(request, channels.membership)
+    channels.is_pinned = True
     for channel in channels.by_journal.values():
         channel.begin_epoch(epoch)
     answers = await _ask_majority(
@@ -74,8 +93,12 @@ async def _propose(channels: JournalChannels, epoch: Epoch) -> TxId | None:
 async def _promises(channels: JournalChannels, timeout_ms: int) -> Mapping[NodeId, Epoch]:
     """Returns the promised epochs of a majority."""
     request = qjournal.GetJournalStateRequestProto()
-    replies = channels.read_all("getJournalState", request, timeout_ms)
-    states = await channels.wait_for_majority("getJournalState", replies, timeout_ms)
+
+    async def ask() -> Mapping[NodeId, Any]:
+        replies = channels.read_all("getJournalState", request, timeout_ms)
+        return await channels.wait_for_majority("getJournalState", replies, timeout_ms)
+
+    states = await channels.following(ask)
     return {journal: Epoch(state.lastPromisedEpoch) for journal, state in states.items()}
 
 

@@ -3,7 +3,7 @@ or impossible."""
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from enum import Enum
 from typing import Generic, TypeVar
 
@@ -33,8 +33,15 @@ class VoteResult(Enum):
 class Tally(Generic[T]):
     """The answers of a set of journals to one request: each answers or fails once."""
 
-    def __init__(self, journals: Sequence[NodeId], needed: int | None = None) -> None:
-        """Creates a tally that is won with `needed` answers, by default those of a majority."""
+    def __init__(
+        self,
+        journals: Sequence[NodeId],
+        needed: int | None = None,
+        groups: Sequence[Collection[str]] = (),
+    ) -> None:
+        """Creates a tally that is won with `needed` answers, by default those of a majority. With
+        `groups`, it needs a majority of each of them instead."""
+        self._groups = groups
         assert len(set(journals)) == len(journals)
         self._journals = tuple(journals)
         self._needed = majority(len(journals)) if needed is None else needed
@@ -60,9 +67,20 @@ class Tally(Generic[T]):
 
     @property
     def verdict(self) -> VoteResult:
+        if self._groups:
+            return self._joint_verdict()
         if len(self._answers) >= self._needed:
             return VoteResult.WON
         if len(self._failures) > len(self._journals) - self._needed:
+            return VoteResult.LOST
+        return VoteResult.PENDING
+
+    def _joint_verdict(self) -> VoteResult:
+        if all(sum(j in g for j in self._answers) >= majority(len(g)) for g in self._groups):
+            return VoteResult.WON
+        if any(
+            len(g) - sum(j in g for j in self._failures) < majority(len(g)) for g in self._groups
+        ):
             return VoteResult.LOST
         return VoteResult.PENDING
 

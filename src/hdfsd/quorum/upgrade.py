@@ -6,9 +6,10 @@ All JournalNodes must take part: one that misses a step would later have a state
 from __future__ import annotations
 
 from collections.abc import Mapping
+from contextlib import suppress
 from typing import Any
 
-from hdfsd.base.errors import IOFault
+from hdfsd.base.errors import IOFault, QuorumLost
 from hdfsd.base.ids import NamespaceInfo, NodeId
 from hdfsd.quorum.channels import JournalChannels
 from hdfsd.wire.messages import Message, qjournal
@@ -39,6 +40,12 @@ class QuorumUpgrade:
         return next(iter(found.values()))
 
     async def pre_upgrade(self) -> None:
+        await self._locate()
+        if self._channels.membership.target:
+            raise IOFault(
+                "A change of the JournalNodes is unfinished: start the NameNodes without -upgrade,"
+                " and run `hdfsd journal resume` or `hdfsd journal undo`"
+            )
         await self._ask_all(
             "doPreUpgrade",
             qjournal.DoPreUpgradeRequestProto(),
@@ -88,8 +95,13 @@ class QuorumUpgrade:
     async def close(self) -> None:
         await self._channels.close()
 
+    async def _locate(self) -> None:
+        with suppress(QuorumLost):  # The request that follows reports each missing JournalNode.
+            await self._channels.locate(self._channels.settings.operations_ms)
+
     async def _ask_all(self, method: str, request: Message, failure: str) -> Mapping[NodeId, Any]:
         """Returns the reply of every JournalNode."""
+        await self._locate()
         channels, timeout_ms = self._channels, self._channels.settings.operations_ms
         votes = await channels.collect(channels.read_all(method, request, timeout_ms), timeout_ms)
         reasons = votes.reasons(f"no answer in {timeout_ms} ms")

@@ -22,7 +22,8 @@ async def finalized_segments(
     """Returns the journals that have each finalized segment, keyed and sorted by its first and last
     txid. Raises QuorumLost."""
     found: dict[tuple[TxId, TxId], list[NodeId]] = {}
-    for journal, segments in (await read_manifests(channels, since_txid, False)).items():
+    manifests = await channels.following(lambda: read_manifests(channels, since_txid, False))
+    for journal, segments in manifests.items():
         for segment in segments:
             if segment.finalized and segment.last_txid >= since_txid:
                 found.setdefault((segment.first_txid, segment.last_txid), []).append(journal)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from typing import Any
 
 from hdfsd.base.deadlines import Deadline
@@ -14,10 +14,12 @@ from hdfsd.ports.journal import JournalHealth
 from hdfsd.quorum import takeover, tally
 from hdfsd.quorum.channel import EncodedBatch, JournalChannel
 from hdfsd.quorum.channels import JournalChannels, Replies
+from hdfsd.quorum.member_record import MemberRecord
 from hdfsd.quorum.rejoin import RejoinBackoff
 from hdfsd.quorum.takeover import RETRY_S
 from hdfsd.quorum.writer_state import PendingBatch, WriterState
 from hdfsd.rpc.client import Waiter
+from hdfsd.storage.journal_members import Membership, attach
 from hdfsd.wire.messages import qjournal
 from hdfsd.wire.storage_info import namespace_message
 
@@ -35,6 +37,12 @@ class QuorumWriter:
     def __init__(self, channels: JournalChannels) -> None:
         self._channels = channels
         self._journals = tuple(channels.by_journal.values())
+        self.members = MemberRecord(channels)
+        self.may_switch: Callable[[tuple[TxId, TxId], Replies], Awaitable[bool]] | None = None
+        """A function that decides before the next segment whether the target set takes over. It
+        gets the last segment and the replies to its finalization."""
+        self._finalized: tuple[tuple[TxId, TxId], Replies] | None = None
+        self._switched: asyncio.Future[None] | None = None
         self._state: WriterState[Waiter] = WriterState()
         self._lost: QuorumLost | None = None
         self._write_timer: asyncio.TimerHandle | None = None
@@ -47,6 +55,10 @@ class QuorumWriter:
         """The epoch that a majority promised to this writer, even if the recovery failed later."""
         for channel in self._journals:
             channel.on_change = self._changed
+
+    @property
+    def channels(self) -> JournalChannels:
+        return self._channels
 
     @property
     def epoch(self) -> Epoch:
@@ -71,6 +83,7 @@ class QuorumWriter:
                 epoch,
                 newest or "(none)",
             )
+            await self.members.take_over(epoch)
             last = TxId(0)
             if newest is not None:
                 last = await takeover.recover_segment(self._channels, newest)
@@ -78,15 +91,47 @@ class QuorumWriter:
             self._lose(error, logging.ERROR if successor_of is None else logging.INFO)
             raise
         self._state.recovered(epoch, last)
+        self._use_members(last)
+        return last
+
+    def _use_members(self, last: TxId) -> None:
+        """Directs the next segment to the current members."""
+        self._journals = tuple(self._channels.by_journal.values())
         for channel in self._journals:
+            channel.on_change = self._changed
             channel.committed_txid = last if last else INVALID_TXID
             channel.acked_txid = last
-        return last
+        if self._switched is not None and not self._switched.done():
+            self._switched.set_result(None)
+
+    async def store_members(self, record: Membership) -> None:
+        """Stores a record with the same members. A failure ends this writer (M3)."""
+        self._check_not_lost()
+        if not self.members.is_settled or record.members != self.members.current.members:
+            raise IOFault("the JournalNodes have changed meanwhile")
+        await self._or_lose(self.members.store(record))
+
+    async def _switch_if_ready(self) -> None:
+        finalized, self._finalized = self._finalized, None
+        if self.may_switch and finalized and await self.may_switch(*finalized):
+            self._check_not_lost()
+            await self._or_lose(self.members.switch())
+            self._use_members(self._state.committed)
+        self._check_not_lost()
+
+    async def _or_lose(self, storing: Awaitable[None]) -> None:
+        try:
+            await storing
+        except BaseException as error:
+            self._lose(error if isinstance(error, QuorumLost) else QuorumLost(repr(error), {}))
+            raise
 
     async def start_segment(
         self, first_txid: TxId, layout_version: int = NAMENODE_LAYOUT_VERSION
     ) -> None:
         self._check_not_lost()
+        await self._switch_if_ready()
+        self.members.remind()
         self._state.start(first_txid)
         timeout_ms = self._channels.settings.start_segment_ms
         replies = {
@@ -134,6 +179,7 @@ class QuorumWriter:
         }
         what = f"finalizeLogSegment({first_txid}-{last_txid})"
         await self._require_majority(what, replies, timeout_ms)
+        self._finalized = (first_txid, last_txid), replies
 
     async def purge(self, min_txid: TxId) -> None:
         self._check_not_lost()
@@ -148,11 +194,15 @@ class QuorumWriter:
     async def format(self, namespace: NamespaceInfo, force: bool = False) -> None:
         self._channels.namespace = namespace
         request = qjournal.FormatRequestProto(nsInfo=namespace_message(namespace), force=force)
+        self._check_configured()
+        attach(request, self._channels.known.record)
         await self._require_all("format", request, "Could not format one or more JournalNodes")
 
     async def discard_segments(self, first_txid: TxId) -> None:
         """Discards the segments from `first_txid` on (ports.journal.DiscardingJournal). All
         JournalNodes must answer, because a node that kept the segments could bring them back."""
+        if self.members.current.target:
+            raise IOFault("a change of the JournalNodes is unfinished: resume or undo it first")
         request = qjournal.DiscardSegmentsRequestProto(startTxId=first_txid)
         await self._require_all(
             "discardSegments",
@@ -164,9 +214,19 @@ class QuorumWriter:
     async def has_data(self) -> bool:
         votes = await self._ask_all("isFormatted", qjournal.IsFormattedRequestProto())
         failures = votes.reasons("no answer")
+        self._check_configured()
         if failures:
             raise QuorumLost("Unable to check if JNs are ready for formatting", failures)
         return any(answer.isFormatted for answer in votes.answers.values())
+
+    def _check_configured(self) -> None:
+        """Refuses to format any other set of JournalNodes than the stable members."""
+        record, configured = self._channels.known.record, self._channels.configured
+        if record is not None and (record.target or set(record.members) != set(configured)):
+            raise IOFault(
+                f"the JournalNodes of this journal are {record.describe()}: end that change and"
+                " correct dfs.namenode.shared.edits.dir, or move their journal directories away"
+            )
 
     async def _require_all(self, method: str, request: Any, failure: str) -> None:
         """Sends a request to all JournalNodes. Raises IOFault with the reason of each node that
@@ -206,12 +266,18 @@ class QuorumWriter:
     # Journals that return
 
     async def journal_returned(self) -> None:
+        while not await self._returned_before_switch():
+            pass
+
+    async def _returned_before_switch(self) -> bool:
+        self._switched = switched = asyncio.get_running_loop().create_future()
         watches = {
             asyncio.ensure_future(self._until_returned(channel)): channel.journal
             for channel in self._journals
         }
         try:
-            done, _ = await asyncio.wait(watches, return_when=asyncio.FIRST_COMPLETED)
+            await asyncio.wait([*watches, switched], return_when=asyncio.FIRST_COMPLETED)
+            done = [watch for watch in watches if watch.done()]
         finally:
             for watch in watches:
                 watch.cancel()
@@ -220,6 +286,7 @@ class QuorumWriter:
             watch.result()
             log.info("%s is back and can take part in a new segment", watches[watch])
             self._rejoin_backoff.record_roll(watches[watch], self._channels.clock.now_ms())
+        return bool(done)
 
     async def _until_returned(self, channel: JournalChannel) -> None:
         """Waits until a journal that may lack part of the open segment could join a new segment."""

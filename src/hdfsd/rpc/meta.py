@@ -120,7 +120,9 @@ class ProtocolMetaInfo:
         protocol = _protocol_of(request.protocol)
         if protocol in self._protocols and request.rpcKind == RPC_KIND:
             table = PROTOCOLS[protocol]
-            methods = [fingerprint(method) for method in table.methods.values()]
+            methods = [
+                fingerprint(m) for m in table.methods.values() if m.name not in services.OWN_METHODS
+            ]
             response.protocolSignature.add(version=table.version, methods=methods)
         return response
 

@@ -395,6 +395,8 @@ def copies(platters: Mapping[str, Platter], current_dir: str) -> list[Copy]:
     """Returns the copies of all non-empty segments on all journals, sorted by first txid."""
     found = []
     for journal, platter in platters.items():
+        if platter.find(current_dir) is None:
+            continue
         for name in sorted(platter.directory(current_dir).entries):
             segment = files.parse_segment(name)
             if segment is None:

@@ -178,25 +178,28 @@ class _Trap:
 class JournalRun(Nemesis):
     """The world of one seed, and its faults."""
 
+    world_of: type[Journals] = Journals
+    trapped_methods: tuple[str, ...] = TRAPPED_METHODS
+
     def __init__(self, world: SimWorld, mix: JournalMix, dice: SimDice) -> None:
         super().__init__(world, mix.pace, dice)
         self.mix = mix
-        self.journals = Journals(world, mix.workload)
+        self.journals = self.world_of(world, mix.workload)
         self.journals.checker.on_answer = self._before_answer
         self._traps: list[_Trap] = []
         self._answered_requests: dict[str, deque[tuple[str, Message, str]]] = {
-            name: deque(maxlen=REPEATABLE_MAX) for name in JOURNALS
+            name: deque(maxlen=REPEATABLE_MAX) for name in self.journals.names
         }
         self._one_is_ahead = False
         self._reconnect_last: Callable[[], None] | None = None
         """The function that reconnects the journal that was cut off last."""
         self.injectors = {
             "kill writer": lambda: self.journals.kill(dice.pick(WRITERS)),
-            "kill journal": lambda: self.journals.kill(dice.pick(JOURNALS)),
+            "kill journal": lambda: self.journals.kill(dice.pick(self.journals.names)),
             "pause writer": lambda: self._stop(dice.pick(WRITERS)),
-            "pause journal": lambda: self._stop(dice.pick(JOURNALS)),
-            "power of a journal": lambda: self._power((dice.pick(JOURNALS),)),
-            "power of all journals": lambda: self._power(JOURNALS),
+            "pause journal": lambda: self._stop(dice.pick(self.journals.names)),
+            "power of a journal": lambda: self._power((dice.pick(self.journals.names),)),
+            "power of all journals": lambda: self._power(self.journals.names),
             "power at an effect": self._power_at_an_effect,
             "trap": self._set_trap,
             "rotate": self._rotate,
@@ -241,7 +244,7 @@ class JournalRun(Nemesis):
     def repair_all(self) -> None:
         self._traps.clear()
         self.journals.stopping = True
-        for name in JOURNALS:
+        for name in self.journals.names:
             self.journals.machines[name].platter.on_operation = None
         super().repair_all()
         self._kill_writers()
@@ -269,7 +272,7 @@ class JournalRun(Nemesis):
 
     def _power_at_an_effect(self) -> None:
         """Cuts the power before or after the n-th durable operation from now on."""
-        name = self._dice.pick(JOURNALS)
+        name = self._dice.pick(self.journals.names)
         platter = self.journals.machines[name].platter
         wanted, left = self._dice.pick(("before", "after")), self._dice.below(6)
 
@@ -297,7 +300,7 @@ class JournalRun(Nemesis):
             "cut off": lambda journal, _: self._cut_off(journal),
         }
         fault = dice.pick(list(actions))
-        self._trap(dice.pick(TRAPPED_METHODS), dice.below(4), fault, actions[fault])
+        self._trap(dice.pick(self.trapped_methods), dice.below(4), fault, actions[fault])
 
     def _trap(
         self, method: str, left: int, fault: str, action: TrapAction, *, at: str = ""
@@ -336,7 +339,7 @@ class JournalRun(Nemesis):
             self.journals.restart_soon(name)
 
     def _kill_others(self, journal: str) -> None:
-        for name in JOURNALS:
+        for name in self.journals.names:
             if name != journal:
                 self.journals.kill(name)
 
@@ -344,7 +347,7 @@ class JournalRun(Nemesis):
         """Cuts off another journal and reconnects the previous one; may also kill the writers."""
         if self._reconnect_last is not None:
             self.repair_now(self._reconnect_last)
-        self._cut_off(self._dice.pick(JOURNALS))
+        self._cut_off(self._dice.pick(self.journals.names))
         if self._dice.chance(0.5):
             self._kill_writers()
 
@@ -362,14 +365,16 @@ class JournalRun(Nemesis):
         if self._one_is_ahead:
             return
         self._one_is_ahead = True
-        names = [*JOURNALS]
+        names = [*self.journals.names]
         self._dice.shuffle(names)
         fresh = self._dice.chance(0.5)
         # The next writer recovers the segment if the other two hold a part of it; if they hold
         # nothing, it starts the segment again.
         method = "start_log_segment" if fresh else "journal"
         left = 1 + 3 * self._dice.below(2) if fresh else self._dice.below(4)
-        self._trap(method, left, "one journal ahead", lambda *_: self._write_to_one(fresh, *names))
+        self._trap(
+            method, left, "one journal ahead", lambda *_: self._write_to_one(fresh, *names[:3])
+        )
 
     def _write_to_one(self, fresh: bool, ahead: str, second: str, third: str) -> None:
         """Lets only `ahead` receive what writers send."""
@@ -433,7 +438,7 @@ class JournalRun(Nemesis):
             then(*arguments)
 
     def _cut_path(self, *, both: bool) -> None:
-        one, other = self._dice.pick(WRITERS), self._dice.pick(JOURNALS)
+        one, other = self._dice.pick(WRITERS), self._dice.pick(self.journals.names)
         if self._dice.chance(0.5):
             one, other = other, one
         paths = [(one, other), (other, one)] if both else [(one, other)]
@@ -444,7 +449,7 @@ class JournalRun(Nemesis):
 
         hdfsd's writer never sends a request twice, but the library of another writer may.
         """
-        name = self._dice.pick(JOURNALS)
+        name = self._dice.pick(self.journals.names)
         if not self._answered_requests[name]:
             return
         again = self._dice.pick(self._answered_requests[name])
@@ -455,16 +460,16 @@ class JournalRun(Nemesis):
         self._later(delay_ms, self.journals.repeat, name, *again)
 
     def _fill_disk(self) -> None:
-        self._fill(self.journals.machines[JOURNALS[0]].platter, self._dice.below(2_000))
+        self._fill(self.journals.machines[self.journals.names[0]].platter, self._dice.below(2_000))
 
     def _flip_a_bit(self) -> None:
         """Corrupts one copy of a segment that every journal has finalized, so good ones remain."""
         checker = self.journals.checker
         found = copies(checker.platters, CURRENT_DIR) if not checker.corrupted_journal else []
-        name = self._dice.pick(JOURNALS)
+        name = self._dice.pick(self.journals.names)
         for first in sorted({copy.first_txid for copy in found}):
             held = [copy for copy in found if copy.first_txid == first and copy.finalized]
-            if len(held) == len(JOURNALS):
+            if len(held) >= len(JOURNALS) and any(copy.journal == name for copy in held):
                 path = (
                     f"{CURRENT_DIR}/{files.finalized_name(held[0].first_txid, held[0].last_txid)}"
                 )
@@ -476,4 +481,4 @@ class JournalRun(Nemesis):
                 return
 
     def _shift_clock(self) -> None:
-        self._jump([self.journals.machines[name] for name in (*JOURNALS, *WRITERS)])
+        self._jump([self.journals.machines[name] for name in (*self.journals.names, *WRITERS)])

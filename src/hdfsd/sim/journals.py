@@ -43,8 +43,13 @@ INFO = NamespaceInfo(
 class Journals(JournalClients):
     """The machines, their processes, and the record of their transactions."""
 
-    def __init__(self, world: SimWorld, workload: JournalWorkload) -> None:
-        super().__init__(world, workload, MAJORITY)
+    names: tuple[str, ...] = JOURNALS
+    """All JournalNodes. The site file of writers and readers always names JOURNALS."""
+
+    def __init__(
+        self, world: SimWorld, workload: JournalWorkload, majority: int = MAJORITY
+    ) -> None:
+        super().__init__(world, workload, majority)
         self.checker.current_dir = CURRENT_DIR
         self.machines: dict[str, Machine] = {}
         self.running: dict[str, Process | None] = {}
@@ -52,15 +57,15 @@ class Journals(JournalClients):
         """The last service of each JournalNode."""
         self._may_run: dict[str, asyncio.Event] = {}
         self._restart_now: dict[str, asyncio.Event] = {}
-        for name in (*JOURNALS, *WRITERS, READER):
+        for name in (*self.names, *WRITERS, READER):
             self.machines[name] = world.add_machine(name)
             self.running[name] = None
             self._restart_now[name] = asyncio.Event()
             self._may_run[name] = asyncio.Event()
             self._may_run[name].set()
-        for name in JOURNALS:
+        for name in self.names:
             self.checker.platters[name] = self.machines[name].platter
-        self._settings = {name: _journalnode_settings(name, workload) for name in JOURNALS}
+        self._settings = {name: _journalnode_settings(name, workload) for name in self.names}
         self._quorum_settings = workload.quorum_settings()
         self._dice = world.dice.fork("supervisors")
 
@@ -112,7 +117,7 @@ class Journals(JournalClients):
     def supervise(self) -> list[asyncio.Task[None]]:
         """Starts the JournalNodes, and restarts them whenever they end."""
         loop = self.world.loop
-        return [loop.create_task(self._supervise(name)) for name in JOURNALS]
+        return [loop.create_task(self._supervise(name)) for name in self.names]
 
     def start_writers(self) -> list[asyncio.Task[None]]:
         """Starts writers and the reader."""
@@ -120,10 +125,10 @@ class Journals(JournalClients):
         return [self.world.loop.create_task(self._supervise(name)) for name in names]
 
     async def _supervise(self, name: str) -> None:
-        while not self.stopping or name in JOURNALS:
+        while not self.stopping or name in self.names:
             await self._may_run[name].wait()
             machine = self.machines[name]
-            if name in JOURNALS:
+            if name in self.names:
                 process = machine.start("journalnode", self.journalnode)
             else:
                 main = self.reader if name == READER else self.writer
@@ -134,7 +139,7 @@ class Journals(JournalClients):
             await self._pause_before_restart(name)
 
     async def _pause_before_restart(self, name: str) -> None:
-        if name in JOURNALS:
+        if name in self.names:
             await asyncio.sleep(self.workload.restart_ms / 1000)
             return
         rest_s = self.workload.takeover_ms * 2 * self._dice.fraction() / 1000

@@ -10,7 +10,13 @@ EXPLAIN = "hdfsd.failover.explain"
 """Asks a failover controller for its state and its recent failovers, as JSON."""
 CATCH_UP = "hdfsd.namenode.catch-up"
 """Asks a NameNode to read the journal to its end now. The reply is the last transaction applied."""
-COVERAGE = f"only hdfsd's own identifiers: {EXPLAIN} to a controller, {CATCH_UP} to a NameNode"
+JOURNAL_MEMBERS = "hdfsd.journal.members"
+"""Asks a NameNode for its HA state, or to change the JournalNodes. The arguments are `state`, or a
+command of `hdfsd journal` with its addresses. The reply to a command is the membership as JSON."""
+COVERAGE = (
+    f"only hdfsd's own identifiers: {EXPLAIN} to a controller, {CATCH_UP} and {JOURNAL_MEMBERS}"
+    " to a NameNode"
+)
 """The note about this protocol in docs/reference/coverage.md."""
 UNKNOWN_EXTENSION = 255
 """The exit status for an identifier that the daemon does not know."""

@@ -178,6 +178,9 @@ _FACTS: Mapping[str, _Facts] = {
     ),
 }
 
+OWN_METHODS = frozenset(("surveyJournal", "storeMembership", "joinJournal", "fetchSegment"))
+"""The methods of QJournalProtocol that no release of Hadoop has."""
+
 _WORD_START = re.compile(r"(?<=[a-z0-9])(?=[A-Z])|(?<=[A-Z])(?=[A-Z][a-z])")
 
 
@@ -239,6 +242,29 @@ _LATER: Mapping[str, Sequence[tuple[str, type[Message], type[Message]]]] = {
             "getStorageInfo",
             messages.qjournal.IsFormattedRequestProto,
             messages.hdfs_server.StorageInfoProto,
+        ),
+    ),
+    # Only hdfsd has these methods (docs/contributors/journal-membership.md#protocol).
+    QJOURNAL_PROTOCOL: (
+        (
+            "surveyJournal",
+            messages.qjournal.IsFormattedRequestProto,
+            messages.qjournal.GetEditLogManifestResponseProto,
+        ),
+        (
+            "storeMembership",
+            messages.qjournal.HeartbeatRequestProto,
+            messages.qjournal.HeartbeatResponseProto,
+        ),
+        (
+            "joinJournal",
+            messages.qjournal.NewEpochRequestProto,
+            messages.qjournal.NewEpochResponseProto,
+        ),
+        (
+            "fetchSegment",
+            messages.qjournal.AcceptRecoveryRequestProto,
+            messages.qjournal.AcceptRecoveryResponseProto,
         ),
     ),
 }

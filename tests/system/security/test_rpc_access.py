@@ -106,7 +106,7 @@ FOR_DAEMONS = {
         isFormatted getJournalCTime doPreUpgrade doUpgrade doFinalize canRollBack doRollback
         discardSegments getJournalState newEpoch format journal heartbeat startLogSegment
         finalizeLogSegment purgeLogs getEditLogManifest getJournaledEdits prepareRecovery
-        acceptRecovery""",
+        acceptRecovery surveyJournal storeMembership joinJournal fetchSegment""",
 }
 """The methods that need the principal of a daemon, which even the superuser does not have."""
 

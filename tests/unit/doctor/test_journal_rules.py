@@ -22,6 +22,7 @@ from tests.support.fakes.described_cluster import (
 )
 
 HEALTHY = healthy()
+MEMBERS = {"members": ["node1:8485"], "target": [], "joint": False, "version": 3, "epoch": 1}
 BOOKKEEPER = settings(
     dfs__namenode__shared__edits__dir="bookkeeper://node1:2181/edits",
     dfs__namenode__bookkeeperjournal__ensemble_size="3",
@@ -83,6 +84,11 @@ CASES: Mapping[str, Case] = {
     ),
     "journal-abandoned": (abandoned(), "accepts no writer"),
     "journals-differ": (journalnode_says(HEALTHY, Divergent=["edits_1-9"]), "edits_1-9"),
+    "journal-change-unfinished": (
+        journalnode_says(HEALTHY, Membership=MEMBERS | {"target": ["node4:8485"]}),
+        "to node4:8485 is unfinished",
+    ),
+    "journal-members-outdated": (journalnode_says(HEALTHY, Membership=MEMBERS), "is outdated"),
     "journalnode-learning": (journalnode_says(HEALTHY, Learning=1), "does not vote"),
     "journalnode-behind": (
         journalnode_says(HEALTHY, 2, CurrentLagTxns=40, CurrentLagMillis=90_000),

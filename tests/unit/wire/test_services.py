@@ -21,7 +21,7 @@ METHOD_COUNTS = {
     services.CLIENT_PROTOCOL: 111,
     services.RECONFIGURATION_PROTOCOL: 3,
     services.INTER_QJOURNAL_PROTOCOL: 2,
-    services.QJOURNAL_PROTOCOL: 20,
+    services.QJOURNAL_PROTOCOL: 24,
     services.ALIAS_MAP_PROTOCOL: 4,
     services.DATANODE_LIFELINE_PROTOCOL: 1,
     services.DATANODE_PROTOCOL: 9,
@@ -46,7 +46,7 @@ def test_retry_classes_and_read_only_flags_add_up() -> None:
         ("at-most-once", False): 32,
         ("idempotent", False): 79,
         ("idempotent", True): 46,
-        ("none", False): 45,
+        ("none", False): 49,
     }
     assert sum(m.coordinated for m in ALL_METHODS) == 35
     assert [m.name for m in ALL_METHODS if m.active_only] == ["getQuotaUsage", "msync"]

@@ -28,6 +28,8 @@ _JOURNALS = (
     Option("--journal", Argument("ID")),
     Argument("SOURCE", Source.LOCAL_FILES, optional=True, repeated=True),
 )
+_MEMBERS = (Option("--json"), Option("-ns", Argument("NAMESERVICE")))
+_NODES = Argument("HOST:PORT", repeated=True)
 JOURNAL = Syntax(
     commands={
         "verify": Syntax(
@@ -40,6 +42,18 @@ JOURNAL = Syntax(
             *_JOURNALS,
             description="explains step by step what a recovery would decide",
         ),
+        "members": Syntax(
+            *_MEMBERS, description="shows the JournalNodes, and an unfinished change"
+        ),
+        "add": Syntax(*_MEMBERS, _NODES, description="adds running, empty JournalNodes"),
+        "remove": Syntax(*_MEMBERS, _NODES, description="retires JournalNodes"),
+        "replace": Syntax(
+            *_MEMBERS,
+            Argument("OLD NEW", repeated=True),
+            description="retires each OLD JournalNode and adds the NEW one",
+        ),
+        "resume": Syntax(*_MEMBERS, description="finishes an interrupted change"),
+        "undo": Syntax(*_MEMBERS, description="stops an unfinished change and keeps the members"),
     }
 )
 

@@ -1,4 +1,4 @@
-"""Adapter. `hdfsd journal`: inspects the journals of a quorum without changing them."""
+"""Adapter. `hdfsd journal`: inspects the journals of a quorum, and changes its members."""
 
 from __future__ import annotations
 
@@ -14,6 +14,7 @@ from hdfsd.base.command_syntax import help_table
 from hdfsd.base.errors import DENIALS, ConfigError, HdfsdError
 from hdfsd.base.ids import Address
 from hdfsd.cli.common.denials import denial_advice
+from hdfsd.cli.inspect import journal_members
 from hdfsd.cli.inspect.command_lines import JOURNAL
 from hdfsd.cli.inspect.journal_sources import JournalDirectory, LiveJournal, Source, read_journals
 from hdfsd.config.configuration import Configuration
@@ -34,6 +35,9 @@ SHARED_EDITS = "dfs.namenode.shared.edits.dir"
 USAGE = f"""\
 Usage: hdfsd journal verify {JOURNAL.commands["verify"]}
        hdfsd journal recover {JOURNAL.commands["recover"]}
+       hdfsd journal add|remove {JOURNAL.commands["add"]}
+       hdfsd journal replace {JOURNAL.commands["replace"]}
+       hdfsd journal members|resume|undo {JOURNAL.commands["members"]}
 
   SOURCE  all journals of one quorum: directories (<edits dir>/<journal id>), live JournalNodes
           (HOST:PORT with --journal ID, or qjournal://HOST:PORT;.../ID), or both;
@@ -41,7 +45,8 @@ Usage: hdfsd journal verify {JOURNAL.commands["verify"]}
 
 {help_table({name: one.description for name, one in JOURNAL.commands.items()})}
 
-Nothing is changed. Exit codes: 0 no problems, 1 problems found, 2 invalid arguments."""
+verify, recover and members change nothing.
+Exit codes: 0 no problems, 1 problems found or change refused, 2 invalid arguments."""
 NOT_WITHOUT_DRY_RUN = (
     "hdfsd journal recover changes nothing: the NameNode recovers the journal when it becomes"
     " active. Use --dry-run to see what it would decide, or make a NameNode active with"
@@ -127,6 +132,8 @@ def main(arguments: Sequence[str]) -> int:
     if rest[:1] in (["-h"], ["-help"], ["--help"]):
         print(USAGE)
         return CLEAN
+    if rest and rest[0] in journal_members.COMMANDS:
+        return journal_members.main(conf, rest[0], rest[1:])
     try:
         parsed = parse(rest)
         if parsed.command == "recover" and not parsed.dry_run:

@@ -13,7 +13,7 @@ from hdfsd.config.nameservices import BookKeeperAddress, JournalAddress, SharedD
 from hdfsd.config.settings.all import NameNodeSettings
 from hdfsd.ports.journal import JournalWriter, LeftJournal
 from hdfsd.ports.process import ProcessPorts
-from hdfsd.quorum.channels import JournalChannels
+from hdfsd.quorum.channels import LAST_RECORDS_MS, JournalChannels, KnownMembers
 from hdfsd.quorum.journal import QuorumJournal
 from hdfsd.quorum.reconnecting_writer import ReconnectingWriter
 from hdfsd.quorum.writer import QuorumWriter
@@ -42,7 +42,11 @@ def check_shared_edits(settings: NameNodeSettings) -> None:
 
 
 def open_journal(
-    settings: NameNodeSettings, info: NamespaceInfo, ports: ProcessPorts, user: str
+    settings: NameNodeSettings,
+    info: NamespaceInfo,
+    ports: ProcessPorts,
+    user: str,
+    known: KnownMembers | None = None,
 ) -> LeftJournal:
     """Opens the shared journal that `settings.journal` names, which must not be None."""
     assert settings.journal is not None
@@ -56,20 +60,25 @@ def open_journal(
         )
     if isinstance(settings.journal, BookKeeperAddress):
         return open_ledgers(settings.journal, settings, info, ports)
-    channels = open_channels(settings.journal, settings, info, ports, user)
+    channels = open_channels(settings.journal, settings, info, ports, user, known)
     return QuorumJournal(channels, ports.http_client)
 
 
 def open_writer(
-    settings: NameNodeSettings, info: NamespaceInfo, ports: ProcessPorts, user: str
+    settings: NameNodeSettings,
+    info: NamespaceInfo,
+    ports: ProcessPorts,
+    user: str,
+    known: KnownMembers | None = None,
 ) -> JournalWriter:
     """Opens the shared journal for the active NameNode, whose writer survives a restart of the
     JournalNodes."""
     journal = settings.journal
     if not isinstance(journal, JournalAddress):
         return open_journal(settings, info, ports, user)
+    known = known or KnownMembers()
     return ReconnectingWriter(
-        lambda: QuorumWriter(open_channels(journal, settings, info, ports, user)),
+        lambda: QuorumWriter(open_channels(journal, settings, info, ports, user, known)),
         settings.quorum.write_ms,
     )
 
@@ -113,8 +122,9 @@ def open_channels(
     info: NamespaceInfo,
     ports: ProcessPorts,
     user: str,
+    known: KnownMembers | None = None,
 ) -> JournalChannels:
-    """Creates the channels to the JournalNodes."""
+    """Creates the channels to the JournalNodes. All channels of a daemon share `known`."""
     return JournalChannels(
         journal.nodes,
         journal.journal_id,
@@ -125,4 +135,5 @@ def open_channels(
         user=user,
         settings=settings.quorum,
         nameservice_id=settings.nameservice or None,
+        known=known or KnownMembers(LAST_RECORDS_MS),
     )

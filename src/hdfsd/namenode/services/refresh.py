@@ -3,19 +3,23 @@
 from __future__ import annotations
 
 import asyncio
+import json
 import logging
 from collections.abc import Callable, Sequence
 
 from hdfsd.base.errors import AuthorizationFailed, ConfigError, IOFault
+from hdfsd.base.ids import Address
 from hdfsd.config.configuration import Configuration
 from hdfsd.namenode.calls.handler_context import HandlerContext
 from hdfsd.namenode.calls.refresh_access import Require, everybody
 from hdfsd.namenode.ha.lifecycle import Lifecycle
+from hdfsd.quorum.member_change import COMMANDS, MemberChanges
+from hdfsd.quorum.reconnecting_writer import ReconnectingWriter
 from hdfsd.rpc.coverage import partial
 from hdfsd.rpc.impersonation import Impersonation
 from hdfsd.rpc.reconfiguration import answer_extension_call
 from hdfsd.rpc.server import Call, RpcServer
-from hdfsd.wire.extension_ids import CATCH_UP, COVERAGE
+from hdfsd.wire.extension_ids import CATCH_UP, COVERAGE, JOURNAL_MEMBERS
 from hdfsd.wire.messages import (
     generic_refresh,
     refresh_authorization_policy,
@@ -31,13 +35,34 @@ class RefreshService:
     def __init__(self, context: HandlerContext, lifecycle: Lifecycle) -> None:
         self._context = context
         self._lifecycle = lifecycle
+        self._changes = MemberChanges()
 
     @partial(COVERAGE)
     async def refresh(
         self, request: generic_refresh.GenericRefreshRequestProto, call: Call
     ) -> generic_refresh.GenericRefreshResponseCollectionProto:
         self._context.require_superuser(call.caller, "refresh")
+        if request.identifier == JOURNAL_MEMBERS:
+            return await answer_extension_call(
+                request, JOURNAL_MEMBERS, lambda: self._change_journal(list(request.args))
+            )
         return await answer_extension_call(request, CATCH_UP, self._catch_up)
+
+    async def _change_journal(self, words: Sequence[str]) -> str:
+        state, writer = self._context.state, self._lifecycle.writer
+        if words == ["state"]:
+            return str(state.ha_state.value)
+        if not words or words[0] not in COMMANDS:
+            raise IOFault(f"the first argument must be one of {', '.join(COMMANDS)}")
+        if not isinstance(writer, ReconnectingWriter) or state.log is None:
+            raise IOFault("this NameNode is not the active writer of JournalNodes")
+        try:
+            nodes = [Address.parse(word) for word in words[1:]]
+        except ValueError as error:
+            raise IOFault(str(error)) from None
+        roll = self._lifecycle.images.roll_edits
+        record = await self._changes.run(writer.current, roll, words[0], nodes)
+        return json.dumps(record.as_json())
 
     async def _catch_up(self) -> str:
         return str(await self._lifecycle.catch_up())

@@ -97,6 +97,7 @@ class JournalNodePages:
                     **_ours(journal),
                     **segment_attributes(journal),
                     "Failure": journal.failure,
+                    **_membership(journal),
                     "Divergent": list(journal.sync_status.divergent),
                 }
             )
@@ -138,6 +139,16 @@ class JournalNodePages:
                 for s in known
             ],
         }
+
+
+def _membership(journal: HostedJournal) -> dict[str, Any]:
+    record = journal.acceptor.state.membership if journal.is_open else None
+    if record is None:
+        return {}
+    return {
+        "Membership": record.as_json(),
+        "SiteFileOutdated": journal.configured != set(record.members),
+    }
 
 
 def _formatted_text(journal: HostedJournal) -> str:

@@ -1,0 +1,153 @@
+"""Adapter. The commands of `hdfsd journal` that show and change the set of JournalNodes."""
+
+from __future__ import annotations
+
+import asyncio
+import json
+import sys
+from collections.abc import Sequence
+from dataclasses import replace
+
+from hdfsd.base.errors import ConfigError, HdfsdError, IllegalArgument, LinkError, NoSuchProtocol
+from hdfsd.base.ids import Address, NamespaceInfo, StorageInfo
+from hdfsd.cli.common.daemon_calls import call_daemon
+from hdfsd.cli.inspect.command_lines import JOURNAL
+from hdfsd.config.configuration import Configuration
+from hdfsd.config.nameservices import (
+    JOURNALNODE_RPC_PORT,
+    SHARED_EDITS,
+    JournalAddress,
+    journal_of,
+    namenodes,
+    nameservice_ids,
+)
+from hdfsd.config.settings.all import QuorumSettings
+from hdfsd.config.settings.client import ClientSettings
+from hdfsd.daemons.real_ports import journal_reader_login, ports_of
+from hdfsd.quorum.channels import JournalChannels
+from hdfsd.storage.journal_members import Membership, listed
+from hdfsd.wire.extension_ids import JOURNAL_MEMBERS
+from hdfsd.wire.messages import generic_refresh
+from hdfsd.wire.services import GENERIC_REFRESH_PROTOCOL
+
+COMMANDS = ("add", "remove", "replace", "resume", "undo", "members")
+STATE_MS = 10_000
+CHANGE_MS = 24 * 3_600_000
+"""The time limit of a change, which copies the whole journal."""
+
+
+def main(conf: Configuration, command: str, words: Sequence[str]) -> int:
+    """Runs one of COMMANDS and returns its exit code."""
+    try:
+        nameservice, nodes, as_json = _parse(conf, command, words)
+        addresses = namenodes(conf, nameservice)
+        journal = journal_of(conf, nameservice, addresses[0].node_id) if addresses else None
+        if not isinstance(journal, JournalAddress):
+            raise ConfigError(f"{SHARED_EDITS} names no JournalNodes")
+    except (ConfigError, ValueError) as error:
+        print(f"hdfsd journal {command}: {error}", file=sys.stderr)
+        return 2
+    try:
+        if command == "members":
+            record = asyncio.run(_read_members(conf, journal))
+        else:
+            record = _change(conf, [one.for_servers for one in addresses], [command, *nodes])
+    except HdfsdError as error:
+        print(
+            f"hdfsd journal {command}: {' '.join(str(getattr(error, 'message', error)).split())}",
+            file=sys.stderr,
+        )
+        return 1
+    _print(record, journal, as_json=as_json)
+    return 0
+
+
+def _parse(conf: Configuration, command: str, words: Sequence[str]) -> tuple[str, list[str], bool]:
+    services, nodes, as_json = list(nameservice_ids(conf)), [], False
+    for option, values, word in JOURNAL.commands[command].scan(words):
+        if option == "--json":
+            as_json = True
+        elif option == "-ns" and values:
+            if values[0] not in services:
+                raise ConfigError(f"{values[0]!r} is not in dfs.nameservices")
+            services = [values[0]]
+        elif word.startswith("-"):
+            raise ConfigError(f"unknown option {word!r}, or its value is missing")
+        else:
+            nodes.append(str(Address.parse(word, JOURNALNODE_RPC_PORT)))
+    is_unpaired = command == "replace" and len(nodes) % 2
+    if bool(nodes) != (command in ("add", "remove", "replace")) or is_unpaired:
+        raise ConfigError(f"the arguments are {JOURNAL.commands[command]}")
+    if len(services) != 1:
+        raise ConfigError("name one nameservice with -ns")
+    return services[0], nodes, as_json
+
+
+async def _read_members(conf: Configuration, journal: JournalAddress) -> Membership:
+    ports = ports_of(conf, journal_reader_login(conf))
+    channels = JournalChannels(
+        journal.nodes,
+        journal.journal_id,
+        NamespaceInfo(StorageInfo(0, 0, 0, ""), ""),
+        network=ports.network,
+        clock=ports.clock,
+        dice=ports.dice,
+        user=ports.user,
+        settings=QuorumSettings.from_configuration(conf),
+    )
+    try:
+        await channels.locate(STATE_MS)
+        return channels.membership
+    finally:
+        await channels.close()
+        await ports.http_client.close()
+
+
+def _change(conf: Configuration, addresses: Sequence[Address], words: list[str]) -> Membership:
+    settings, active = ClientSettings.from_configuration(conf), []
+    for address in addresses:
+        try:
+            state = _ask(replace(settings, rpc_timeout_ms=STATE_MS), address, ["state"])
+        except LinkError:
+            continue  # A NameNode that is down finds the new set when it starts.
+        if state is None and words[0] != "undo":
+            raise HdfsdError(
+                f"{address} is a NameNode of Hadoop or of an older hdfsd, which can't follow a"
+                " change of the JournalNodes: stop it, or run this release there"
+            )
+        if state == "active":
+            active.append(address)
+    if len(active) != 1:
+        raise HdfsdError(f"one NameNode must be active, and {len(active)} are: try again")
+    try:
+        answer = _ask(replace(settings, rpc_timeout_ms=CHANGE_MS), active[0], words)
+    except LinkError as error:
+        raise HdfsdError(f"{error}: `hdfsd journal members` shows the outcome") from error
+    return Membership.from_json(json.loads(answer or "null"))
+
+
+def _ask(settings: ClientSettings, address: Address, words: list[str]) -> str | None:
+    """Returns a NameNode's answer, or None if it does not know the request."""
+    request = generic_refresh.GenericRefreshRequestProto(identifier=JOURNAL_MEMBERS, args=words)
+    try:
+        reply = call_daemon(settings, address, GENERIC_REFRESH_PROTOCOL, "refresh", request)
+    except (IllegalArgument, NoSuchProtocol):
+        return None
+    return next((str(one.userMessage) for one in reply.responses if not one.exitStatus), None)
+
+
+def _print(record: Membership, journal: JournalAddress, *, as_json: bool) -> None:
+    uri, is_outdated = record.uri(journal.journal_id), set(record.members) != set(journal.nodes)
+    if as_json:
+        print(json.dumps({**record.as_json(), "uri": uri, "siteFileOutdated": is_outdated}))
+        return
+    print(f"Members (version {record.version}): {listed(record.members)}")
+    if record.is_joint:
+        print(f"The next active NameNode finishes the change to {listed(record.target)}.")
+    elif record.target:
+        print(
+            f"The change to {listed(record.target)} is unfinished. Unless it is running, run"
+            " `hdfsd journal resume` or `hdfsd journal undo`."
+        )
+    elif is_outdated:
+        print(f"Set {SHARED_EDITS} to {uri} on all machines.")

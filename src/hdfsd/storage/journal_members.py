@@ -1,0 +1,169 @@
+"""Core. The membership of a quorum journal, and its form on the wire and on disk
+(docs/contributors/journal-membership.md)."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Mapping
+from dataclasses import dataclass, replace
+from typing import Any, TypeVar
+
+from google.protobuf.unknown_fields import UnknownFieldSet
+
+from hdfsd.base.errors import IllegalArgument
+from hdfsd.base.ids import Address, Epoch, StorageInfo
+from hdfsd.wire.framing import delimited
+from hdfsd.wire.messages import Message
+
+M = TypeVar("M", bound=Message)
+
+RECORD_FIELD, DETAILS_FIELD = 1001, 1002
+_TAGS = {RECORD_FIELD: b"\xca\x3e", DETAILS_FIELD: b"\xd2\x3e"}
+OUTDATED = "the writer knows an outdated set of JournalNodes"
+"""The words in a refusal after which a writer looks for a newer record."""
+
+
+@dataclass(frozen=True, slots=True)
+class Membership:
+    """The JournalNodes of a journal. Version 0 is the list of a site file, which is not stored."""
+
+    members: tuple[Address, ...]
+    target: tuple[Address, ...] = ()
+    """The members after an unfinished change; empty if the membership is stable."""
+    is_joint: bool = False
+    version: int = 0
+    epoch: int = 0
+
+    @property
+    def rank(self) -> tuple[int, int]:
+        return self.epoch, self.version
+
+    @property
+    def quorums(self) -> tuple[tuple[Address, ...], ...]:
+        """The sets of which a decision needs a majority each."""
+        return (self.members, self.target) if self.is_joint else (self.members,)
+
+    @property
+    def joining(self) -> tuple[Address, ...]:
+        return tuple(node for node in self.target if node not in self.members)
+
+    @property
+    def voters(self) -> tuple[Address, ...]:
+        return self.members + self.joining if self.is_joint else self.members
+
+    def begun(self, target: tuple[Address, ...]) -> Membership:
+        return replace(self, target=target, version=self.version + 1)
+
+    def joint(self) -> Membership:
+        return replace(self, is_joint=True, version=self.version + 1)
+
+    def ended(self) -> Membership:
+        """Returns the stable record that finishes a joint change, or undoes any other (M4)."""
+        members = self.target if self.is_joint else self.members
+        return Membership(members, version=self.version + 1, epoch=self.epoch)
+
+    def in_epoch(self, epoch: Epoch) -> Membership:
+        return replace(self, epoch=epoch)
+
+    def describe(self) -> str:
+        change = f", changing to {listed(self.target)}" if self.target else ""
+        return f"{listed(self.members)}{change}"
+
+    def uri(self, journal_id: str) -> str:
+        return f"qjournal://{listed(self.members)}/{journal_id}"
+
+    def as_json(self) -> dict[str, Any]:
+        return {
+            "members": [str(node) for node in self.members],
+            "target": [str(node) for node in self.target],
+            "joint": self.is_joint,
+            "version": self.version,
+            "epoch": self.epoch,
+        }
+
+    @classmethod
+    def from_json(cls, data: Any) -> Membership:
+        """Reads the result of `as_json`. Raises IllegalArgument."""
+        try:
+            members, target = (tuple(map(Address.parse, data[k])) for k in ("members", "target"))
+            found = cls(members, target, data["joint"], data["version"], data["epoch"])
+        except (KeyError, TypeError, ValueError, AttributeError) as error:
+            raise IllegalArgument(f"invalid membership of a journal: {error!r}") from None
+        are_sets = all(nodes and len(set(nodes)) == len(nodes) for nodes in found.quorums)
+        if not are_sets or not all(type(n) is int and 0 <= n < 2**63 for n in found.rank):
+            raise IllegalArgument(f"invalid membership of a journal: {found.describe()[:200]}")
+        return found
+
+
+@dataclass(frozen=True, slots=True)
+class NodeStatus:
+    """The facts about one JournalNode that decide whether it can take part in a change."""
+
+    process: str = ""
+    """A random name of the JournalNode's process."""
+    name: str = ""
+    """The address under which the last writer stored the record there."""
+    namespace: str = ""
+    """The journal's `namespace_of`; empty if it is not formatted."""
+    has_edits: bool = False
+    is_learning: bool = False
+    is_upgraded: bool = False
+    """Whether the journal has directories of an upgrade that is not finalized."""
+
+
+def namespace_of(storage: StorageInfo) -> str:
+    return f"{storage.namespace_id} of cluster {storage.cluster_id}"
+
+
+def join_refusal(status: NodeStatus, record: Membership, storage: StorageInfo) -> str:
+    """Returns why a JournalNode must not be formatted to join, or "" if it may be (M7)."""
+    if status.namespace not in ("", namespace_of(storage)):
+        return f"its journal belongs to namespace {status.namespace}"
+    if status.name in map(str, record.members):
+        return f"it is the member {status.name} under another address"
+    if status.is_upgraded or (not status.name and (status.namespace or status.has_edits)):
+        return "its journal is not empty: stop it, move its journal directory away, and start it"
+    return ""
+
+
+def listed(nodes: tuple[Address, ...]) -> str:
+    return ";".join(map(str, nodes))
+
+
+def newest(*records: Membership | None) -> Membership | None:
+    """Returns the record with the highest rank, or None if there is no record."""
+    return max(filter(None, records), key=lambda record: record.rank, default=None)
+
+
+def attach(message: M, record: Membership | None, details: Mapping[str, Any] | None = None) -> M:
+    """Adds a stored record and details to a message, and returns the message."""
+    if record is not None and record.version:
+        _add(message, RECORD_FIELD, record.as_json())
+    if details is not None:
+        _add(message, DETAILS_FIELD, details)
+    return message
+
+
+def record_in(message: Message) -> Membership | None:
+    """Returns the record that is attached to a message. Raises IllegalArgument."""
+    data = _read(message, RECORD_FIELD)
+    return None if data is None else Membership.from_json(data)
+
+
+def details_in(message: Message) -> dict[str, Any]:
+    return _read(message, DETAILS_FIELD) or {}
+
+
+def _add(message: Message, number: int, data: Mapping[str, Any]) -> None:
+    message.MergeFromString(_TAGS[number] + delimited(json.dumps(data).encode()))
+
+
+def _read(message: Message, number: int) -> dict[str, Any] | None:
+    fields = UnknownFieldSet(message)
+    for index in range(len(fields)):
+        if fields[index].field_number == number:
+            try:
+                return dict(json.loads(fields[index].data))
+            except (TypeError, ValueError, RecursionError):
+                raise IllegalArgument(f"field {number} is not a JSON object") from None
+    return None
