@@ -55,7 +55,7 @@ def webhdfs_of(conf: Configuration, settings: DataNodeSettings, ports: RealPorts
             sessions_max=settings.transfers_max,
             http=ports.http_client,
         )
-        namenodes = KnownNameNodes(settings.nameservices, look_up_hosts)
+        namenodes = KnownNameNodes(settings.nameservices, look_up_hosts, files.nameservices)
         origins = UploadOrigins(rules, list(_pages(conf, settings)), look_up_hosts)
         return DataNodeWebHdfs(sessions, namenodes, rules, origins).handle
 

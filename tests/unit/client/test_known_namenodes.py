@@ -47,6 +47,17 @@ def test_others_are_not_called(name: str) -> None:
         find(name)
 
 
+def test_a_router_is_followed_by_the_other_routers() -> None:
+    routers = {f"dfs.namenode.rpc-address.fed.{name}": f"host{name}:8888" for name in "ab"}
+    conf = Configuration.parse([], PAIR | routers | {"dfs.ha.namenodes.fed": "b,a"})
+    own = {"ns": namenodes(conf, "ns")}
+    known = KnownNameNodes(own, addresses_of, own | {"fed": namenodes(conf, "fed")})
+    assert asyncio.run(known.find("alias:8888")) == [Address("hosta", 8888), Address("hostb", 8888)]
+    assert asyncio.run(known.find("")) == [Address("hosta", 8020), Address("hostb", 8020)]
+    with pytest.raises(IllegalArgument, match=r"Routers belong in dfs\.nameservices"):
+        asyncio.run(known.find("elsewhere:8888"))
+
+
 def test_the_only_namenode_without_ha() -> None:
     conf = Configuration.parse([], {"fs.defaultFS": "hdfs://one:9000"})
     known = KnownNameNodes({"": namenodes(conf, "")}, addresses_of)
