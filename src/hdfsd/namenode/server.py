@@ -24,6 +24,7 @@ from hdfsd.namenode.calls.operator_files import OperatorFiles
 from hdfsd.namenode.calls.principals import Principals
 from hdfsd.namenode.calls.rack_lookups import RackLookups
 from hdfsd.namenode.calls.refresh_access import RefreshAccess
+from hdfsd.namenode.calls.routed_calls import RoutedCalls
 from hdfsd.namenode.edits.backup_nodes import Subordinates
 from hdfsd.namenode.edits.inotify_reader import EventReader
 from hdfsd.namenode.edits.local_edits import LocalEdits
@@ -257,6 +258,11 @@ class NameNodeServer:
             repeat=partial(repeat, state),
             hold=lifecycle.hold,
             audit=audit,
+            routers=(
+                RoutedCalls(settings.ip_proxy_users, settings.audit.separator)
+                if settings.ip_proxy_users
+                else None
+            ),
             verify_token=(
                 partial(verify_token, lifecycle, tokens.owner_of) if tokens.is_enabled else None
             ),

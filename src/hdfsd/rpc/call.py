@@ -77,6 +77,7 @@ class Call:
         "found",
         "is_repeated",
         "method",
+        "request",
         "retry_count",
         "state_id",
     )
@@ -93,7 +94,11 @@ class Call:
         self._connection = connection
         self.caller = caller
         self.method = method
+        self.request = request
+        """The call as it has arrived, with the ids for the reply."""
         self.call_id = request.call_id
+        """This and `client_id` identify the call in the retry cache. For a router's call, they are
+        those of its client."""
         self.client_id = request.client_id
         self.retry_count = request.retry_count
         self.state_id = request.state_id

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import dataclass, field
+from typing import NamedTuple
 
 from hdfsd.base.errors import AccessControl
 from hdfsd.security.sasl import AuthMethod, Identity
@@ -48,6 +49,14 @@ class Caller:
             return f"{name} (auth:{self.auth})"
         own = AuthMethod.TOKEN if self.auth is AuthMethod.TOKEN else "PROXY"
         return f"{name} (auth:{own}) via {escaped(real_name)} (auth:{self.auth})"
+
+
+class Origin(NamedTuple):
+    """The client for which a router makes a call, and the ids that this client gave the call."""
+
+    caller: Caller
+    client_id: bytes
+    call_id: int
 
 
 def proven_caller(

@@ -7,7 +7,8 @@ The stages, in order:
 2. `admit`, for the calls that have arrived together: the caller's principal and the current rules
    allow the protocol of the connection, and the caller's groups are known.
 3. `dispatch`, for each call:
-   a. Find the method, and refuse an attempt that its client has already retried (P4).
+   a. Find the method, and refuse an attempt that its client has already retried (P4). A
+      router's call takes the address and the ids of its client.
    b. Offer the call and its successors to the extension as a run (D19).
    c. Parse the parameter.
    d. Check that the HA state accepts the method (P2). A standby may hold a retry for a while.
@@ -45,7 +46,7 @@ from hdfsd.rpc.routes import Route, Routes, parse_parameter
 from hdfsd.rpc.runs import Run, RunHandler
 from hdfsd.security.kerberos.names import PrincipalName
 from hdfsd.wire.messages import Message, rpc_header
-from hdfsd.wire.services import PROTOCOL_META_INFO, Method
+from hdfsd.wire.services import PROTOCOL_META_INFO, Method, RetryClass
 
 TOO_LATE = "The client has already retried this call: this attempt is not executed"
 _IN_THE_FRAMES = rpc_header.RpcResponseHeaderProto()
@@ -151,8 +152,22 @@ class Dispatcher:
             peer.send_failure(request, fault)
             return 1
 
+        origin, may_run = None, self.offers_runs
+        if stages.routers is not None and stages.routers.includes(caller):
+            origin = stages.routers.origin_of(caller, request)
+            # The next call may be another client's, and the extension would put the router's ids
+            # into the retry cache.
+            caller, events, index = origin.caller, [request], 0
+            may_run = may_run and method.retry is not RetryClass.AT_MOST_ONCE
+            if stages.look_up is not None and (lookup := stages.look_up(caller)) is not None:
+                call = Call(peer, caller, method, request)
+                _, call.client_id, call.call_id = origin
+                self._spawn(self._handle_after_lookup(lookup, route, call), call)
+                peer.defer(call, 1)
+                return 1
+
         # b. Offer a run to the extension.
-        if route.run_handler is not None and self.offers_runs:
+        if route.run_handler is not None and may_run:
             state_id = None if self._state_id is None else self._state_id()
             run = Run(caller, events, index, request.header, repeats.retries, state_id, bytes_max)
             if served := self._dispatch_run(peer, route.run_handler, method, run):
@@ -160,6 +175,8 @@ class Dispatcher:
             self._native_counts.declined[method.name] += 1
 
         call = Call(peer, caller, method, request)
+        if origin is not None:
+            _, call.client_id, call.call_id = origin
         try:
             # c. Parse the parameter.
             message = parse_parameter(route, request.parameter)
@@ -207,6 +224,8 @@ class Dispatcher:
         if route is None or route.run_handler is None or run_key is None:
             return None
         if peer.authorized_protocol not in (None, route.method.protocol):
+            return None
+        if (routers := self._policy.stages.routers) is not None and routers.includes(caller):
             return None
         return header, caller.user, run_key(route.method, caller)
 
@@ -301,6 +320,18 @@ class Dispatcher:
     ) -> Message:
         await waiting
         return await _message(await self._handle(handler, message, call))
+
+    async def _handle_after_lookup(
+        self, lookup: Awaitable[None], route: Route, call: Call
+    ) -> Message:
+        """Runs stages c to f once the rack of a router's client is known. The calls of the router's
+        other clients do not wait for that."""
+        await lookup
+        stages, message = self._policy.stages, parse_parameter(route, call.request.parameter)
+        waits = call.method.coordinated and stages.wait_for_state
+        if waits and (waiting := waits(call.state_id)) is not None:
+            await waiting
+        return await _message(await self._handle(route.handler, message, call))
 
     def _wait_for_takeover(self, call: Call, error: Exception) -> Awaitable[bool] | None:
         wait = self._policy.stages.wait_for_takeover

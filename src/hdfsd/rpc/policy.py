@@ -10,7 +10,8 @@ from typing import TYPE_CHECKING, Any, Protocol, TypeAlias
 from hdfsd.base.ids import Address
 from hdfsd.config.configuration import Configuration
 from hdfsd.rpc.call_counts import CallCounts
-from hdfsd.rpc.connection import Caller
+from hdfsd.rpc.caller import Caller, Origin
+from hdfsd.rpc.connection import Request
 from hdfsd.rpc.impersonation import Impersonation
 from hdfsd.rpc.runs import RunHandler
 from hdfsd.rpc.scheduling.fair_queue import FairQueue
@@ -77,6 +78,14 @@ class Audit(Protocol):
         ...
 
 
+class Routers(Protocol):
+    """The callers that may name the client for which they make a call."""
+
+    def includes(self, caller: Caller) -> bool: ...
+
+    def origin_of(self, router: Caller, request: Request) -> Origin: ...
+
+
 @dataclass(frozen=True, slots=True)
 class Stages:
     """A daemon's part of the dispatcher's stages, in their order. A stage that is None is skipped.
@@ -112,6 +121,8 @@ class Stages:
     """Returns everything but the user's name that a method's run handler reads from a caller. Calls
     of several connections share a run only if it is equal. It must be known before the first
     call."""
+    routers: Routers | None = None
+    """The callers whose calls count as those of their clients, from the run handler on."""
 
 
 class CallPolicy:

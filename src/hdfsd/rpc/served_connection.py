@@ -578,11 +578,11 @@ class ServedConnection(asyncio.Protocol):
                 call, fault, detail=rpc_header.RpcResponseHeaderProto.ERROR_SERIALIZING_RESPONSE
             )
             return
-        state_id = self._server.state_id
+        state_id, request = self._server.state_id, call.request
         self.outbox.add(
             success_frame(
-                call.call_id,
-                self._core.reply_tail(call.client_id, call.retry_count),
+                request.call_id,
+                self._core.reply_tail(request.client_id, request.retry_count),
                 payload,
                 None if state_id is None else state_id(),
             )
@@ -603,11 +603,12 @@ class ServedConnection(asyncio.Protocol):
         detail: rpc_header.RpcResponseHeaderProto.RpcErrorCodeProto | None = None,
     ) -> None:
         state_id = self._server.state_id
+        request = call if isinstance(call, Request) else call.request
         self.outbox.add(
             failure_frame(
-                call.call_id,
-                call.client_id,
-                call.retry_count,
+                request.call_id,
+                request.client_id,
+                request.retry_count,
                 fault,
                 detail=detail,
                 state_id=None if state_id is None else state_id(),

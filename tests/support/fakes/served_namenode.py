@@ -10,6 +10,7 @@ from unittest.mock import patch
 from hdfsd.base import native
 from hdfsd.namenode.calls.audit import AuditLog
 from hdfsd.namenode.calls.native_calls import run_handlers, run_key
+from hdfsd.namenode.calls.routed_calls import RoutedCalls
 from hdfsd.namenode.state.background_work import repeat
 from hdfsd.namenode.state.write_replies import Created, packed
 from hdfsd.namespace.state import inode_records
@@ -52,6 +53,7 @@ class ServedNameNode(HandlerRig):
             runs={key: partial(self._counted, key[1], one) for key, one in handlers.items()},
             repeat=partial(repeat, self.state),
             audit=stage,
+            routers=RoutedCalls(users) if (users := self.settings.ip_proxy_users) else None,
             run_key=run_key if stage is None else stage.run_key,
         )
         self._network = OneAddress()

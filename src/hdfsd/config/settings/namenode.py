@@ -538,6 +538,7 @@ class NameNodeSettings:
     required_edits_dirs: tuple[str, ...] = ()
     directory_mode: int = 0o700
     auto_roll: AutoRollSettings | None = None
+    ip_proxy_users: tuple[str, ...] = setting("dfs.namenode.ip-proxy-users", unset=())
     datanode_version_min: str = setting("dfs.namenode.min.supported.datanode.version", unset="")
     datanodes_need_names: bool = setting(
         "dfs.namenode.datanode.registration.ip-hostname-check", unset=False
