@@ -142,7 +142,7 @@ test: test-packages $(READY)
 test-sim: $(READY)
 	$(PYTEST) -n auto --timeout 3000 -m "sim and not soak" $(call marked,sim)
 
-test-soak: test-packages interop-setup
+test-soak: test-packages interop-setup $(HADOOP)/router/.complete
 	@scripts/need /usr/sbin/debootstrap debootstrap "tests of the container image"
 	$(PYTEST) -n $(INTEROP_WORKERS) $(SPREAD) --timeout 3000 -m soak $(call marked,soak)
 
@@ -240,6 +240,13 @@ $(HADOOP)/bookkeeper/.complete: tests/interop/bookkeeper-pom.xml
 	scripts/need mvn maven "the download of Apache BookKeeper's jars"
 	mvn -q -B -f tests/interop/bookkeeper-pom.xml dependency:copy-dependencies \
 	  -DoutputDirectory=$(abspath $(HADOOP)/bookkeeper)
+	@touch $@
+
+# The tests find this directory beside that of Hadoop's jars.
+$(HADOOP)/router/.complete: tests/interop/router-pom.xml
+	scripts/need mvn maven "the download of Apache Hadoop's router"
+	rm -rf $(@D)
+	mvn -q -B -f $< dependency:copy-dependencies -DoutputDirectory=$(abspath $(@D))
 	@touch $@
 
 $(HADOOP)/clients/.ready: scripts/make-clients $(wildcard tests/interop/clients/*)

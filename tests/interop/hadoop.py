@@ -149,6 +149,8 @@ class Hadoop:
     def __init__(self, lib: Path, root: Path) -> None:
         self.lib, self.root = lib, root
         self.daemons = Processes(root / "logs")
+        self.class_path: list[Path] = []
+        """Further entries of the class path."""
 
     def __enter__(self) -> Self:
         return self
@@ -169,6 +171,7 @@ class Hadoop:
             logging = self.root / "log4j.properties"
             logging.write_text(LOG4J)
         programs = "" if "." in main_class else f":{compiled_programs(self.lib)}"
+        programs += "".join(f":{entry}" for entry in self.class_path)
         return [
             *("java", f"-Xmx{heap}", *JVM, *QUICK_START, *options),
             f"-Dlog4j.configuration=file:{logging}",

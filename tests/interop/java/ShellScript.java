@@ -134,6 +134,12 @@ public class ShellScript {
         return new org.apache.hadoop.hdfs.tools.DiskBalancerCLI(conf);
       case "dfsadmin":
         return new DFSAdmin(conf);
+      case "dfsrouteradmin":
+        // Only the tests of routers have this class on their class path.
+        return (Tool)
+            Class.forName("org.apache.hadoop.hdfs.tools.federation.RouterAdmin")
+                .getConstructor(Configuration.class)
+                .newInstance(conf);
       case "haadmin":
         return new DFSHAAdmin();
       case "oev":
