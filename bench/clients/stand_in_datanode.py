@@ -67,6 +67,9 @@ class ReplicaList:
     def replicas(self, storage_id: str) -> list[Replica]:
         return self._replicas
 
+    def replicas_by_storage(self) -> dict[str, list[Replica]]:
+        return {self._storage_id: self._replicas}
+
     def find(self, block_id: BlockId) -> Replica | None:
         raise NotImplementedError("a stand-in serves no data")
 

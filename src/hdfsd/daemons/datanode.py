@@ -69,7 +69,7 @@ async def serve(
         common = CommonBeans(
             "DataNode", this_process(), servers, ports.clock, is_secure=ports.is_secure
         )
-        files = webhdfs(store, nameservice, latencies, server.limits)
+        files = webhdfs(server)
         clock = ports.clock
         assert server.disk_balancer is not None
         return DataNodePages(
@@ -81,6 +81,7 @@ async def serve(
             common=common,
             webhdfs=files,
             disk_balancer_status=server.disk_balancer.bean_text,
+            pools=server.served,
         ).handle
 
     server = DataNodeServer(
@@ -97,8 +98,14 @@ async def serve(
     )
 
     async def readiness() -> Readiness:
-        assert server.nameservice is not None
-        return datanode_readiness({one.node: one.contact for one in server.nameservice.actors})
+        services = [pool.nameservice for pool in server.served]
+        return datanode_readiness(
+            {
+                f"{service.name}.{actor.node}" if services[1:] else actor.node: actor.contact
+                for service in services
+                for actor in service.actors
+            }
+        )
 
     try:
         with reclaimed(settings.data.port):

@@ -13,20 +13,16 @@ from hdfsd.config.settings.all import ClientSettings, DataNodeSettings
 from hdfsd.config.settings.web import WebHdfsSettings
 from hdfsd.config.web_addresses import web_addresses
 from hdfsd.daemons.real_ports import RealPorts
-from hdfsd.datanode.namenodes.nameservice import Nameservice
-from hdfsd.datanode.replicas.latency_watch import LatencyWatch
-from hdfsd.datanode.transfer.limits import Limits
+from hdfsd.datanode.server import DataNodeServer
 from hdfsd.datanode.transfer.local_blocks import LocalBlocks
-from hdfsd.datanode.transfer.peers import Peers, TransferSettings
-from hdfsd.datanode.volumes.store import Store
 from hdfsd.io.site import look_up_hosts
-from hdfsd.ports.http import Handler
+from hdfsd.ports.http import Handler, HttpRequest, HttpResponse
 from hdfsd.web.server.upload_origins import UploadOrigins
 from hdfsd.web.webhdfs.datanode import DataNodeWebHdfs
 
 PAGE_KEYS = ("dfs.namenode.http-address", "dfs.namenode.https-address")
 
-MakeWebHdfs = Callable[[Store, Nameservice, LatencyWatch, Limits], Handler | None]
+MakeWebHdfs = Callable[[DataNodeServer], Handler | None]
 """A function that makes the handler, or returns None if dfs.webhdfs.enabled is false."""
 
 
@@ -34,30 +30,35 @@ def webhdfs_of(conf: Configuration, settings: DataNodeSettings, ports: RealPorts
     """Reads the settings and returns the function that makes the handler. Raises ConfigError."""
     rules, files = WebHdfsSettings.from_configuration(conf), ClientSettings.from_configuration(conf)
 
-    def make(
-        store: Store, nameservice: Nameservice, watch: LatencyWatch, limits: Limits | None = None
-    ) -> Handler | None:
+    def make(server: DataNodeServer) -> Handler | None:
         if not rules.enabled:
             return None
-        peers = Peers(
-            TransferSettings.of(settings),
-            lambda: nameservice.datanode_id,
-            watch,
-            nameservice.activity,
-            keys=nameservice.keys,
-            limits=limits or Limits(),
-        )
+        pools = server.port_pools
+        store, peers = pools.all[0]
         sessions = UserSessions(
             files,
             network=ports.network,
             dice=ports.dice,
-            local=LocalBlocks(store, peers),
+            local=LocalBlocks(store, peers, pools),
             sessions_max=settings.transfers_max,
             http=ports.http_client,
         )
-        namenodes = KnownNameNodes(settings.nameservices, look_up_hosts, files.nameservices)
-        origins = UploadOrigins(rules, list(_pages(conf, settings)), look_up_hosts)
-        return DataNodeWebHdfs(sessions, namenodes, rules, origins).handle
+
+        def handler_for(read: Configuration) -> Handler:
+            current = settings if read is conf else DataNodeSettings.from_configuration(read)
+            namenodes = KnownNameNodes(current.nameservices, look_up_hosts, files.nameservices)
+            origins = UploadOrigins(rules, list(_pages(read, current)), look_up_hosts)
+            return DataNodeWebHdfs(sessions, namenodes, rules, origins).handle
+
+        followed, handler = server.conf, handler_for(conf)
+
+        async def handle(request: HttpRequest) -> HttpResponse:
+            nonlocal followed, handler
+            if server.conf is not followed:  # -refreshNamenodes has read the site files again.
+                followed, handler = server.conf, handler_for(server.conf or conf)
+            return await handler(request)
+
+        return handle
 
     return make
 

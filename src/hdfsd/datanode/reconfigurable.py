@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import fields
 
 from hdfsd.config.configuration import Configuration
@@ -11,7 +11,7 @@ from hdfsd.config.settings.data_port import LimitSettings
 from hdfsd.config.settings.outliers import OutlierSettings
 from hdfsd.config.settings.volumes import DiskBalancerSettings
 from hdfsd.datanode.disk_balancer.executor import DiskBalancer
-from hdfsd.datanode.namenodes.nameservice import Nameservice
+from hdfsd.datanode.namenodes.nameservice import Nameservice, Served
 from hdfsd.datanode.replicas.latency_watch import LatencyWatch
 from hdfsd.datanode.transfer.limits import Limits
 from hdfsd.rpc.reconfiguration import Apply
@@ -33,15 +33,17 @@ def reconfigurable(
     change_volumes: Apply,
     limits: Limits | None = None,
     disk_balancer: DiskBalancer | None = None,
+    pools: Sequence[Served] = (),
 ) -> Mapping[str, Apply]:
     """Returns the keys that `dfsadmin -reconfig datanode` changes; all are among Hadoop's
-    (DataNode.RECONFIGURABLE_PROPERTIES)."""
+    (DataNode.RECONFIGURABLE_PROPERTIES). The list `pools` replaces `nameservice` if it is given."""
 
     def change_intervals(conf: Configuration) -> None:
         settings = DataNodeSettings.from_configuration(conf)
         heartbeat_ms, report_ms = settings.heartbeat_interval_ms, settings.block_report_interval_ms
-        for actor in nameservice.actors:
-            actor.change_intervals(heartbeat_ms, report_ms)
+        for served in [pool.nameservice for pool in pools] or [nameservice]:
+            for actor in served.actors:
+                actor.change_intervals(heartbeat_ms, report_ms)
 
     def change_outliers(conf: Configuration) -> None:
         latencies.settings = OutlierSettings.from_configuration(conf)

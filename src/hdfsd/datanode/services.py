@@ -3,15 +3,16 @@
 from __future__ import annotations
 
 import asyncio
+from collections.abc import Sequence
 
-from hdfsd.base.errors import InvalidToken, RetriableError
+from hdfsd.base.errors import InvalidToken, IOFault, ReplicaNotFound, RetriableError
 from hdfsd.datanode.admin_commands import Orders
 from hdfsd.datanode.administrators import Administrators
 from hdfsd.datanode.disk_balancer.executor import DiskBalancer
 from hdfsd.datanode.disk_balancer.plan_files import DiskBalancerError
 from hdfsd.datanode.namenodes import messages
 from hdfsd.datanode.namenodes.find_actor import actors_at
-from hdfsd.datanode.namenodes.nameservice import Nameservice
+from hdfsd.datanode.namenodes.nameservice import Nameservice, Served
 from hdfsd.datanode.namenodes.recoverer import init_replica_recovery, update_replica_under_recovery
 from hdfsd.datanode.replicas.dataset import Dataset
 from hdfsd.datanode.replicas.replica import visible_length
@@ -21,7 +22,7 @@ from hdfsd.rpc.reconfiguration import Reconfiguration, ReconfigurationHandlers
 from hdfsd.rpc.server import Call
 from hdfsd.security.sasl import AuthMethod, TokenOwner
 from hdfsd.security.tokens.block_keys import DataNodeKeys, check_rights
-from hdfsd.security.tokens.block_tokens import AccessMode, BlockTokenIdentifier
+from hdfsd.security.tokens.block_tokens import AccessMode, BlockTokenIdentifier, excerpt
 from hdfsd.wire.messages import client_datanode, hdfs, inter_datanode
 
 RECENT_FAILURE_MS = 600_000
@@ -31,18 +32,27 @@ RECENT_FAILURE_MS = 600_000
 class InterDatanodeService:
     """Block recovery, requested by another DataNode."""
 
-    def __init__(self, dataset: Dataset) -> None:
-        self._dataset = dataset
+    def __init__(self, dataset: Dataset, all_pools: Sequence[Dataset] = ()) -> None:
+        """Serves `dataset`, or whatever the list `all_pools` contains at the time of a call."""
+        self._datasets = all_pools or [dataset]
+
+    def _dataset_of(self, block: hdfs.ExtendedBlockProto) -> Dataset:
+        """Returns the replicas of a block's pool. An unknown pool is an error, because the answer
+        that there is no replica could make the primary delete the block."""
+        for dataset in tuple(self._datasets):
+            if dataset.namespace is not None and dataset.namespace.block_pool_id == block.poolId:
+                return dataset
+        raise IOFault(f"this DataNode has not loaded its replicas of {excerpt(block.poolId)}")
 
     async def init_replica_recovery(
         self, request: inter_datanode.InitReplicaRecoveryRequestProto, call: Call
     ) -> inter_datanode.InitReplicaRecoveryResponseProto:
-        return await init_replica_recovery(self._dataset, request)
+        return await init_replica_recovery(self._dataset_of(request.block.block.b), request)
 
     async def update_replica_under_recovery(
         self, request: inter_datanode.UpdateReplicaUnderRecoveryRequestProto, call: Call
     ) -> inter_datanode.UpdateReplicaUnderRecoveryResponseProto:
-        return await update_replica_under_recovery(self._dataset, request)
+        return await update_replica_under_recovery(self._dataset_of(request.block), request)
 
 
 class ClientDatanodeService(ReconfigurationHandlers):
@@ -60,15 +70,15 @@ class ClientDatanodeService(ReconfigurationHandlers):
         reconfiguration: Reconfiguration,
         keys: DataNodeKeys | None = None,
         disk_balancer: DiskBalancer | None = None,
+        pools: Sequence[Served] = (),
     ) -> None:
-        self._keys = keys or DataNodeKeys.without_tokens()
+        """Serves one block pool, or whatever the list `pools` contains at the time of a call."""
+        self._pools = pools or [Served(dataset, nameservice, keys or DataNodeKeys.without_tokens())]
         self._disk_balancer = disk_balancer
         self._reconfiguration = reconfiguration
         self._authorize = lambda caller, _: administrators.require(caller)
         self._administrators = administrators
         self._orders = orders
-        self._dataset = dataset
-        self._nameservice = nameservice
         self._clock = clock
         self._started_ms = clock.now_ms()
         self._balance_bandwidth = balance_bandwidth
@@ -76,27 +86,38 @@ class ClientDatanodeService(ReconfigurationHandlers):
     def get_replica_visible_length(
         self, request: client_datanode.GetReplicaVisibleLengthRequestProto, call: Call
     ) -> client_datanode.GetReplicaVisibleLengthResponseProto:
-        self._require_registered()
-        if self._keys.required:
+        pool = self._registered(request.block.poolId)
+        if (pool or self._pools[0]).keys.required:
             self._require_reader(call.caller, request.block)
         block = messages.extended_block_of(request.block)
+        if pool is None:
+            raise ReplicaNotFound(f"Replica not found for {excerpt(request.block.poolId)}:{block}")
         recent_ms = self._clock.wall_ms() - RECENT_FAILURE_MS
         length = visible_length(
-            self._dataset.find(block.block_id),
+            pool.dataset.find(block.block_id),
             block,
-            may_be_lost=any(failure.wall_ms > recent_ms for failure in self._dataset.failures()),
+            may_be_lost=any(failure.wall_ms > recent_ms for failure in pool.dataset.failures()),
         )
         return client_datanode.GetReplicaVisibleLengthResponseProto(length=length)
 
     def verify_token(self, identifier: bytes) -> TokenOwner:
         """Checks the block token with which a connection logs in (rpc.policy.Stages)."""
-        self._require_registered()
-        content, password = self._keys.verify(identifier, now_ms=self._clock.wall_ms())
+        pool = self._registered(BlockTokenIdentifier.decode(identifier).pool_id) or self._pools[0]
+        content, password = pool.keys.verify(identifier, now_ms=self._clock.wall_ms())
         return TokenOwner(password, content.user or f"{content.pool_id}:{content.block_id}")
 
-    def _require_registered(self) -> None:
-        if self._dataset.namespace is None or not self._keys.is_ready:
+    def _registered(self, pool_id: str) -> Served | None:
+        """Returns the block pool, or None if it is certainly not served. Raises RetriableError
+        while it may be one whose NameNodes have not answered yet."""
+        waiting = False
+        for pool in self._pools:
+            if not (pool.pool_id and pool.keys.is_ready):
+                waiting = True
+            elif pool.pool_id == pool_id:
+                return pool
+        if waiting:
             raise RetriableError("Datanode not registered. Try again later.")
+        return None
 
     def _require_reader(self, caller: Caller, block: hdfs.ExtendedBlockProto) -> None:
         if caller.identity is None or caller.auth is not AuthMethod.TOKEN:
@@ -123,7 +144,7 @@ class ClientDatanodeService(ReconfigurationHandlers):
     ) -> client_datanode.GetVolumeReportResponseProto:
         await self._administrators.require(call.caller)
         response = client_datanode.GetVolumeReportResponseProto()
-        for one in self._dataset.usage():
+        for one in self._pools[0].dataset.usage():
             response.volumeInfo.add(
                 path=one.path,
                 storageType=hdfs.StorageTypeProto.Value(one.storage_type),
@@ -139,7 +160,8 @@ class ClientDatanodeService(ReconfigurationHandlers):
         self, request: client_datanode.TriggerBlockReportRequestProto, call: Call
     ) -> client_datanode.TriggerBlockReportResponseProto:
         await self._administrators.require(call.caller)
-        for actor in await actors_at(self._nameservice.actors, request.nnAddress):
+        actors = [actor for pool in self._pools for actor in pool.nameservice.actors]
+        for actor in await actors_at(actors, request.nnAddress):
             actor.report_now(incremental=request.incremental)
         return client_datanode.TriggerBlockReportResponseProto()
 
@@ -154,7 +176,8 @@ class ClientDatanodeService(ReconfigurationHandlers):
         self, request: client_datanode.EvictWritersRequestProto, call: Call
     ) -> client_datanode.EvictWritersResponseProto:
         await self._administrators.require(call.caller)
-        await self._dataset.evict_writers()
+        for pool in tuple(self._pools):
+            await pool.dataset.evict_writers()
         return client_datanode.EvictWritersResponseProto()
 
     async def refresh_namenodes(
@@ -168,12 +191,12 @@ class ClientDatanodeService(ReconfigurationHandlers):
         self, request: client_datanode.DeleteBlockPoolRequestProto, call: Call
     ) -> client_datanode.DeleteBlockPoolResponseProto:
         await self._administrators.require(call.caller)
-        await self._dataset.delete_pool(request.blockPool, force=request.force)
+        await self._pools[0].dataset.delete_pool(request.blockPool, force=request.force)
         return client_datanode.DeleteBlockPoolResponseProto()
 
     async def _disk_balancer_for(self, call: Call) -> DiskBalancer:
         await self._administrators.require(call.caller)
-        if self._disk_balancer is None or self._dataset.namespace is None:
+        if self._disk_balancer is None or not any(pool.pool_id for pool in self._pools):
             raise DiskBalancerError("DiskBalancer is not initialized")
         return self._disk_balancer
 
@@ -209,5 +232,5 @@ class ClientDatanodeService(ReconfigurationHandlers):
     def get_balancer_bandwidth(
         self, request: client_datanode.GetBalancerBandwidthRequestProto, call: Call
     ) -> client_datanode.GetBalancerBandwidthResponseProto:
-        bandwidth = self._nameservice.balance_bandwidth or self._balance_bandwidth
+        bandwidth = self._pools[0].nameservice.balance_bandwidth or self._balance_bandwidth
         return client_datanode.GetBalancerBandwidthResponseProto(bandwidth=bandwidth)

@@ -36,7 +36,7 @@ from hdfsd.wire.messages import data_transfer, hdfs, security
 from hdfsd.wire.packets import TRANSFER_VERSION, Status, delimited
 
 if TYPE_CHECKING:
-    from hdfsd.security.tokens.block_keys import DataNodeKeys
+    from hdfsd.security.tokens.block_keys import KeyChecks
 
 MAGIC = bytes.fromhex("deadbeef")
 AES_IV_BYTES = 16
@@ -167,7 +167,7 @@ class ServerHandshake:
     `refusal` of the RemoteFault that they raise."""
 
     def __init__(
-        self, settings: DataPortSecurity, keys: DataNodeKeys, random: Random, *, now_ms: int
+        self, settings: DataPortSecurity, keys: KeyChecks, random: Random, *, now_ms: int
     ) -> None:
         self._settings = settings
         self._keys = keys

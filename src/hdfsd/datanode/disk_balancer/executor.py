@@ -5,10 +5,12 @@ A restart ends the plan. Source: Hadoop's DiskBalancer.
 
 from __future__ import annotations
 
+import itertools
 import json
 import logging
 import os
 import threading
+from collections.abc import Iterator
 from dataclasses import replace
 
 from hdfsd.base.errors import DiskOutOfSpace, HdfsdError, RemoteFault
@@ -45,11 +47,16 @@ class DiskBalancer:
 
     def __init__(self, store: Store, settings: DiskBalancerSettings) -> None:
         self.settings = settings
-        self._store = store
+        self._any_store = store
         self._lock = threading.Lock()
         self._status = PlanStatus()
         self._thread: threading.Thread | None = None
         self._is_cancelled = False
+
+    @property
+    def _store(self) -> Store:
+        """A store that is served now. All have the same volumes."""
+        return self._any_store.all_pools[0]
 
     def submit(self, request: client_datanode.SubmitDiskBalancerPlanRequestProto) -> None:
         """Checks a whole plan, and starts it."""
@@ -151,31 +158,35 @@ class DiskBalancer:
         settings, options = self.settings, work.step.options
         tolerance = options.tolerance_percent or settings.tolerance_percent
         throttle = Throttle(lambda: (options.megabytes_per_s or settings.megabytes_per_s) << 20)
-        for replica in self._store.replicas(work.step.source_id):
+        for store, replica in self._candidates(work.step.source_id):
             self._check_cancelled()
             if work.is_done(tolerance):
                 break
-            if not (self._may_move(replica) and work.takes(replica.on_disk, tolerance)):
+            if not (_may_move(store, replica) and work.takes(replica.on_disk, tolerance)):
                 continue
             try:
-                self._move(replica, work, throttle)
+                self._move(store, replica, work, throttle)
             except DiskOutOfSpace as error:
                 return error.message
             except (HdfsdError, OSError) as error:
                 # A replica that was appended to or deleted meanwhile says nothing about the disks.
-                if not isinstance(error, RemoteFault) or self._may_move(replica):
+                if not isinstance(error, RemoteFault) or _may_move(store, replica):
                     work.errors += 1
                     log.warning("the disk balancer can't move %s: %s", replica.block, error)
                 if work.errors > (options.errors_max or settings.errors_max):
                     return "Error count exceeded."
         return "" if work.is_done(tolerance) else "No source blocks found to move."
 
-    def _may_move(self, replica: Replica) -> bool:
-        is_good = replica.state is ReplicaState.FINALIZED and not replica.corrupt
-        return is_good and self._store.find(replica.block_id) == replica
+    def _candidates(self, storage_id: str) -> Iterator[tuple[Store, Replica]]:
+        """Yields the replicas of a volume, from each block pool in turn."""
+        stores = tuple(self._any_store.all_pools)
+        for row in itertools.zip_longest(*(store.replicas(storage_id) for store in stores)):
+            for store, replica in zip(stores, row, strict=True):
+                if replica is not None:
+                    yield store, replica
 
-    def _move(self, replica: Replica, work: Work, throttle: Throttle) -> None:
-        self._store.moves.move(
+    def _move(self, store: Store, replica: Replica, work: Work, throttle: Throttle) -> None:
+        store.moves.move(
             replica.block,
             "",
             work.step.target_id,
@@ -188,3 +199,8 @@ class DiskBalancer:
     def _check_cancelled(self) -> None:
         if self._is_cancelled:
             raise _Cancelled
+
+
+def _may_move(store: Store, replica: Replica) -> bool:
+    is_good = replica.state is ReplicaState.FINALIZED and not replica.corrupt
+    return is_good and store.find(replica.block_id) == replica

@@ -142,7 +142,7 @@ def heartbeat(
             capacity=one.capacity,
             dfsUsed=one.used,
             remaining=one.remaining,
-            blockPoolUsed=one.used,
+            blockPoolUsed=one.used - one.other_pools_used,
             nonDfsUsed=one.non_dfs_used,
             storage=storage_message(one.storage_id, one.storage_type),
         )

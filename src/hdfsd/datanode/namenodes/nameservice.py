@@ -8,7 +8,8 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
+from typing import NamedTuple
 
 from hdfsd.base.errors import DisallowedDatanode
 from hdfsd.base.ids import Block, BlockId, NodeId, TxId
@@ -53,6 +54,10 @@ class Nameservice:
         self.balance_bandwidth = 0
         """The bandwidth in bytes per second that an administrator set last; 0 for the configured
         value."""
+        self.on_bandwidth: Callable[[int], None] = lambda bytes_per_s: None
+        """A function that gets each such bandwidth, which holds for all block pools."""
+        self.name = ""
+        """The id of the nameservice in the site files; "" if they have none."""
         self.socket_failure = ""
         """The reason why the configured domain socket is not served."""
         self.failures: asyncio.Queue[VolumeFailure] = asyncio.Queue()
@@ -181,6 +186,7 @@ class Nameservice:
                 self._reconstructor.submit(one)
         elif kind == Command.BalancerBandwidthCommand:
             self.balance_bandwidth = command.balancerCmd.bandwidth
+            self.on_bandwidth(self.balance_bandwidth)
         elif kind == Command.FinalizeCommand:
             await self._dataset.finalize_upgrade()
         else:
@@ -223,3 +229,20 @@ class Nameservice:
             self.active_namenode.node,
         )
         return False
+
+
+class Served(NamedTuple):
+    """One block pool, as the RPC services and the pages of a DataNode see it."""
+
+    dataset: Dataset
+    nameservice: Nameservice
+    keys: DataNodeKeys
+
+    @property
+    def pool_id(self) -> str:
+        """The id of the block pool, or "" until one of its NameNodes has been reached."""
+        namespace = self.dataset.namespace
+        return "" if namespace is None else namespace.block_pool_id
+
+    def used_bytes(self) -> int:
+        return sum(usage.used - usage.other_pools_used for usage in self.dataset.usage())

@@ -38,7 +38,9 @@ class StorageUsage:
     """The space that is reserved for replicas being written, beyond what is already in their
     files."""
     replicas: int = 0
-    """The number of replicas on the volume."""
+    """The number of replicas on the volume, in all block pools."""
+    other_pools_used: int = 0
+    """The part of `used` that belongs to the DataNode's other block pools."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -47,6 +49,9 @@ class ScanCounts:
 
     verified: int = 0
     failures: int = 0
+
+    def __add__(self, other: ScanCounts) -> ScanCounts:
+        return ScanCounts(self.verified + other.verified, self.failures + other.failures)
 
 
 class ReplicaListener(Protocol):
@@ -66,6 +71,8 @@ class ReplicaListener(Protocol):
 
 
 class Dataset(Protocol):
+    """The replicas of one block pool."""
+
     @property
     def datanode_uuid(self) -> str:
         """Returns the persistent identity of this DataNode."""
@@ -113,7 +120,7 @@ class Dataset(Protocol):
         ...
 
     async def delete_pool(self, pool_id: str, *, force: bool) -> None:
-        """Deletes a block pool other than that of `namespace`. A pool with blocks is deleted only
+        """Deletes a block pool that the DataNode does not serve. A pool with blocks is deleted only
         with `force`. Raises IOFault."""
         ...
 

@@ -9,7 +9,7 @@ from contextlib import suppress
 
 from hdfsd.config.settings.data_port import SOCKET_PATH_KEY, DomainSocketSettings
 from hdfsd.datanode.short_circuit.operations import DomainOperations, DomainStream
-from hdfsd.datanode.short_circuit.segments import Segments
+from hdfsd.datanode.short_circuit.segments import PoolSlots, Segments
 from hdfsd.datanode.short_circuit.socket_path import listen_at
 from hdfsd.datanode.transfer.connection_threads import ConnectionThreads
 from hdfsd.datanode.transfer.peers import Peers
@@ -27,21 +27,24 @@ class DomainServer:
     ) -> None:
         """Starts listening. Raises ConfigError."""
         self._path = path
-        self._store = store
         self._peers = peers
         self._xceivers = xceivers
         listener = listen_at(path)
         self._file = os.stat(path)
         self.segments = Segments(peers.settings.transfers_max) if short_circuit else None
-        if self.segments is not None:
-            store.watch_finalized(self.segments.invalidate)
+        self.add_pool(store)
         self._threads: ConnectionThreads | None = ConnectionThreads(listener, self._serve)
         self._threads.start()
         log.info("Listening on UNIX domain socket: %s", path)
 
+    def add_pool(self, store: Store) -> None:
+        """Makes clients drop their descriptors whenever a replica of this store changes."""
+        if self.segments is not None:
+            store.watch_finalized(PoolSlots(self.segments, store).invalidate)
+
     def _serve(self, sock: socket.socket, _: str) -> None:
         stream = DomainStream(sock, f"unix:{self._path}", self._peers.settings.timeout_ms)
-        local = DomainOperations(stream, self._store, self.segments, self._peers.activity)
+        local = DomainOperations(stream, self.segments, self._peers.activity)
         self._xceivers.serve(sock, stream, local)
 
     def stop(self) -> None:

@@ -57,25 +57,22 @@ class DomainOperations(LocalOperations):
 
     _stream: DomainStream
 
-    def __init__(
-        self, stream: DomainStream, store: Store, segments: Segments | None, activity: Activity
-    ) -> None:
+    def __init__(self, stream: DomainStream, segments: Segments | None, activity: Activity) -> None:
         """`segments` is None if the socket is only for ordinary data operations."""
         super().__init__(stream)
-        self._store = store
         self._segments = segments
         self._activity = activity
 
-    def check_pool(self, pool_id: str) -> None:
-        """Raises IOFault for another block pool. The DataNodes of two nameservices may be given the
-        same path, and their blocks have the same ids."""
-        if (namespace := self._store.namespace) is None or namespace.block_pool_id != pool_id:
-            raise IOFault(
-                f"a client asks for the block pool {pool_id!r}, which is not this DataNode's;"
-                f" write _PORT in {SOCKET_PATH_KEY} to give each DataNode its own socket"
-            )
+    def refuse_pool(self, pool_id: str) -> None:
+        """Raises IOFault. The DataNodes of two nameservices may be given the same path."""
+        raise IOFault(
+            f"a client asks for the block pool {pool_id!r}, which is not this DataNode's;"
+            f" write _PORT in {SOCKET_PATH_KEY} to give each DataNode its own socket"
+        )
 
-    def pass_descriptors(self, request: data_transfer.OpRequestShortCircuitAccessProto) -> None:
+    def pass_descriptors(
+        self, request: data_transfer.OpRequestShortCircuitAccessProto, store: Store
+    ) -> None:
         if self._segments is None:
             self._reply(op_reply(Status.ERROR_UNSUPPORTED, _DISABLED))
             return
@@ -92,9 +89,10 @@ class DomainOperations(LocalOperations):
             try:
                 if request.HasField("slotId"):
                     # The slot comes first, so that it misses no change of the opened replica.
-                    self._segments.register(slot := _slot_of(request.slotId), block.block_id)
+                    slot = _slot_of(request.slotId)
+                    self._segments.register(slot, (store, block.block_id))
                     unless_received.callback(_abandon, self._segments, slot)
-                snapshot = self._store.open_for_read(block)
+                snapshot = store.open_for_read(block)
             except OPERATION_ERRORS as error:
                 log.info(
                     "%s: can't pass the descriptors of %s: %s", self._stream.peer, block, error
@@ -146,12 +144,14 @@ class DomainOperations(LocalOperations):
         self._reply(reply(status=Status.SUCCESS))
         return True
 
-    def try_register(self, request: data_transfer.OpRequestShortCircuitAccessProto) -> bool:
+    def try_register(
+        self, request: data_transfer.OpRequestShortCircuitAccessProto, store: Store
+    ) -> bool:
         if self._segments is None or request.maxVersion < META_VERSION:
             return False
         if request.HasField("slotId"):
             block_id = BlockId(int64(request.header.block.blockId))
-            self._segments.register(_slot_of(request.slotId), block_id)
+            self._segments.register(_slot_of(request.slotId), (store, block_id))
         return True
 
     def abandon(self, request: data_transfer.OpRequestShortCircuitAccessProto) -> None:

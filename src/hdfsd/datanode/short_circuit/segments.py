@@ -12,10 +12,12 @@ import struct
 import threading
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
+from dataclasses import dataclass
 
 from hdfsd.base.errors import IOFault
 from hdfsd.base.ids import BlockId
-from hdfsd.datanode.short_circuit.slots import SEGMENT_BYTES, SegmentId, SlotId, Slots
+from hdfsd.datanode.short_circuit.slots import SEGMENT_BYTES, ReplicaKey, SegmentId, SlotId, Slots
+from hdfsd.datanode.volumes.store import Store
 from hdfsd.rpc.connection_budget import CONNECTIONS
 
 SEGMENT_DESCRIPTORS = 2
@@ -109,22 +111,39 @@ class Segments:
 
     # -- the methods of Slots, under the lock
 
-    def register(self, slot: SlotId, block_id: BlockId) -> None:
+    def register(self, slot: SlotId, replica: ReplicaKey) -> None:
         with self._lock:
-            self._slots.register(slot, block_id)
+            self._slots.register(slot, replica)
 
     def release(self, slot: SlotId) -> None:
         with self._lock:
             self._slots.release(slot)
 
-    def invalidate(self, block_id: BlockId) -> None:
+    def invalidate(self, replica: ReplicaKey) -> None:
         with self._lock:
-            self._slots.invalidate(block_id)
+            self._slots.invalidate(replica)
+
+    def set_cached(self, replica: ReplicaKey, is_cached: bool) -> None:
+        with self._lock:
+            self._slots.set_cached(replica, is_cached)
+
+    def is_anchored(self, replica: ReplicaKey) -> bool:
+        with self._lock:
+            return self._slots.is_anchored(replica)
+
+
+@dataclass(frozen=True, slots=True)
+class PoolSlots:
+    """The slots of one block pool, by block id. It implements `locked_replicas.Anchors`."""
+
+    segments: Segments
+    store: Store
+
+    def invalidate(self, block_id: BlockId) -> None:
+        self.segments.invalidate((self.store, block_id))
 
     def set_cached(self, block_id: BlockId, is_cached: bool) -> None:
-        with self._lock:
-            self._slots.set_cached(block_id, is_cached)
+        self.segments.set_cached((self.store, block_id), is_cached)
 
     def is_anchored(self, block_id: BlockId) -> bool:
-        with self._lock:
-            return self._slots.is_anchored(block_id)
+        return self.segments.is_anchored((self.store, block_id))

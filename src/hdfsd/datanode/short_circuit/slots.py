@@ -7,11 +7,11 @@ changes. Source: docs/reference/protocol.md#short-circuit-reads; Hadoop's ShortC
 from __future__ import annotations
 
 import sys
+from collections.abc import Hashable
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
 from hdfsd.base.errors import InvalidRequest
-from hdfsd.base.ids import BlockId
 
 SLOT_BYTES = 64
 SEGMENT_SLOTS = 128
@@ -21,6 +21,8 @@ VALID, ANCHORABLE = 0x80, 0x40
 anchors that a client counts in the same word at the same time are not lost."""
 _FLAGS_OFFSET = 7 if sys.byteorder == "little" else 0
 _ANCHORS_MASK = 0x7FFFFFFF
+ReplicaKey = Hashable
+"""A value that identifies a replica among those of all block pools."""
 
 
 class SegmentId(NamedTuple):
@@ -39,7 +41,7 @@ class SlotId(NamedTuple):
 @dataclass(slots=True)
 class _Segment:
     memory: memoryview
-    blocks: dict[int, BlockId] = field(default_factory=dict)
+    blocks: dict[int, ReplicaKey] = field(default_factory=dict)
     """The block of each registered slot."""
 
 
@@ -48,9 +50,9 @@ class Slots:
 
     def __init__(self) -> None:
         self._segments: dict[SegmentId, _Segment] = {}
-        self._of_block: dict[BlockId, set[SlotId]] = {}
+        self._of_block: dict[ReplicaKey, set[SlotId]] = {}
         """The registered slots that have not been invalidated."""
-        self._cached: set[BlockId] = set()
+        self._cached: set[ReplicaKey] = set()
 
     def add_segment(self, segment_id: SegmentId, memory: memoryview) -> None:
         self._segments[segment_id] = _Segment(memory)
@@ -61,7 +63,7 @@ class Slots:
             self.release(SlotId(segment_id, number))
         del self._segments[segment_id]
 
-    def register(self, slot: SlotId, block_id: BlockId) -> None:
+    def register(self, slot: SlotId, replica: ReplicaKey) -> None:
         """Assigns a slot to a replica. Raises InvalidRequest."""
         segment = self._segment_of(slot)
         if not 0 <= slot.number < SEGMENT_SLOTS:
@@ -73,37 +75,37 @@ class Slots:
         if slot.number in segment.blocks:
             # After a failed request, a client uses the slot again without releasing it.
             self._detach(slot, segment.blocks[slot.number])
-        segment.blocks[slot.number] = block_id
-        self._of_block.setdefault(block_id, set()).add(slot)
-        self._set(slot, ANCHORABLE, block_id in self._cached)
+        segment.blocks[slot.number] = replica
+        self._of_block.setdefault(replica, set()).add(slot)
+        self._set(slot, ANCHORABLE, replica in self._cached)
 
     def release(self, slot: SlotId) -> None:
         """Frees a slot. Raises InvalidRequest."""
-        block_id = self._segment_of(slot).blocks.pop(slot.number, None)
-        if block_id is None:
+        replica = self._segment_of(slot).blocks.pop(slot.number, None)
+        if replica is None:
             raise InvalidRequest(f"slot {slot.number} does not exist")
-        self._detach(slot, block_id)
+        self._detach(slot, replica)
         self._set(slot, VALID | ANCHORABLE, False)
 
-    def invalidate(self, block_id: BlockId) -> None:
+    def invalidate(self, replica: ReplicaKey) -> None:
         """Makes clients drop their descriptors of a replica. They still release the slots."""
-        self._cached.discard(block_id)
-        for slot in self._of_block.pop(block_id, ()):
+        self._cached.discard(replica)
+        for slot in self._of_block.pop(replica, ()):
             self._set(slot, VALID | ANCHORABLE, False)
 
-    def set_cached(self, block_id: BlockId, is_cached: bool) -> None:
+    def set_cached(self, replica: ReplicaKey, is_cached: bool) -> None:
         """Allows or forbids new anchors. A client that has anchored a replica, which is verified
         and locked in memory, reads it without checksums."""
-        (self._cached.add if is_cached else self._cached.discard)(block_id)
-        for slot in self._of_block.get(block_id, ()):
+        (self._cached.add if is_cached else self._cached.discard)(replica)
+        for slot in self._of_block.get(replica, ()):
             self._set(slot, ANCHORABLE, is_cached)
 
-    def is_anchored(self, block_id: BlockId) -> bool:
+    def is_anchored(self, replica: ReplicaKey) -> bool:
         """Returns whether a client relies on the replica staying in memory."""
         return any(
             self._flags(slot) & VALID
             and int.from_bytes(self._word(slot), sys.byteorder) & _ANCHORS_MASK
-            for slot in self._of_block.get(block_id, ())
+            for slot in self._of_block.get(replica, ())
         )
 
     def _segment_of(self, slot: SlotId) -> _Segment:
@@ -113,11 +115,11 @@ class Slots:
             )
         return segment
 
-    def _detach(self, slot: SlotId, block_id: BlockId) -> None:
-        slots = self._of_block.get(block_id, set())
+    def _detach(self, slot: SlotId, replica: ReplicaKey) -> None:
+        slots = self._of_block.get(replica, set())
         slots.discard(slot)
         if not slots:
-            self._of_block.pop(block_id, None)
+            self._of_block.pop(replica, None)
 
     def _word(self, slot: SlotId) -> memoryview:
         start = slot.number * SLOT_BYTES

@@ -8,6 +8,7 @@ from contextlib import suppress
 from hdfsd.base.errors import DeadlineExceeded, LinkError, PeerError, RemoteFault, SaslFailed
 from hdfsd.datanode.transfer.peers import Peers, wall_ms
 from hdfsd.datanode.transfer.stream import ReplicaStream
+from hdfsd.security.tokens.block_keys import KeyChecks
 from hdfsd.security.tokens.block_tokens import excerpt
 from hdfsd.transfer.handshake import (
     MAGIC,
@@ -19,16 +20,18 @@ from hdfsd.transfer.handshake import (
 )
 
 
-def authenticate(stream: ReplicaStream, peers: Peers) -> Wrapping:
-    """Returns the protection of the rest of the connection. Raises LinkError, and SaslFailed after
-    the peer has been sent the reason."""
+def authenticate(stream: ReplicaStream, peers: Peers, keys: KeyChecks | None = None) -> Wrapping:
+    """Returns the protection of the rest of the connection. `keys` replace those of `peers`. Raises
+    LinkError, and SaslFailed after the peer has been sent the reason."""
     settings = peers.settings.security
     reply = b""
     try:
         if (start := stream.take(len(MAGIC))) != MAGIC:
             failure, reply = missing_magic(start, settings)
             raise failure
-        handshake = ServerHandshake(settings, peers.keys, secrets.token_bytes, now_ms=wall_ms())
+        handshake = ServerHandshake(
+            settings, keys or peers.keys, secrets.token_bytes, now_ms=wall_ms()
+        )
         stream.send(handshake.challenge(stream.message(SaslMessage)))
         last, wrapping = handshake.finish(stream.message(SaslMessage))
     except (RemoteFault, PeerError, DeadlineExceeded) as error:

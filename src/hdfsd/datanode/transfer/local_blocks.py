@@ -9,6 +9,7 @@ from hdfsd.base.errors import CorruptData, HdfsdError, IOFault
 from hdfsd.datanode.namenodes.messages import extended_block_of
 from hdfsd.datanode.transfer.local_write import LocalWrite
 from hdfsd.datanode.transfer.peers import Peers, wall_ms
+from hdfsd.datanode.transfer.port_pools import PortPool, PortPools
 from hdfsd.datanode.volumes.store import ReplicaSnapshot, Store
 from hdfsd.security.tokens.block_tokens import AccessMode
 from hdfsd.wire.messages import data_transfer, hdfs
@@ -22,28 +23,27 @@ PIECE_BYTES = 1 << 20
 class LocalBlocks:
     """The implementation of client.datanodes.LocalDataNode."""
 
-    def __init__(self, store: Store, peers: Peers) -> None:
-        self._store = store
+    def __init__(self, store: Store, peers: Peers, pools: PortPools | None = None) -> None:
+        """Serves the block pool of `store`, or all `pools` if they are given."""
+        self.datanode_uuid = store.datanode_uuid
+        self._pools = pools or PortPools(PortPool(store, peers))
         self._peers = peers
 
-    @property
-    def datanode_uuid(self) -> str:
-        return self._store.datanode_uuid
-
     def write(self, request: data_transfer.OpWriteBlockProto) -> LocalWrite:
-        if not self._peers.keys.is_ready:
-            raise IOFault("this DataNode has not registered with a NameNode yet")
-        return LocalWrite(self._store.open_replicas, self._peers, request)
+        pool_id = request.header.baseHeader.block.poolId
+        if (pool := self._pools.find(pool_id)) is None:
+            raise IOFault(f"this DataNode has not registered with a NameNode of {pool_id} yet")
+        return LocalWrite(pool.store.open_replicas, pool.peers, request)
 
     def read(self, block: hdfs.LocatedBlockProto, offset: int) -> Iterator[bytes]:
         """Yields the verified data from `offset` on, or nothing if this DataNode has no finalized
         replica of the block or refuses its token."""
-        namespace, keys = self._store.namespace, self._peers.keys
-        if not keys.is_ready or namespace is None or namespace.block_pool_id != block.b.poolId:
+        if (pool := self._pools.find(block.b.poolId)) is None:
             return
+        store, keys = pool.store, pool.peers.keys
         try:
             keys.check_access(block.blockToken, block.b, AccessMode.READ, now_ms=wall_ms())
-            snapshot = self._store.open_for_read(extended_block_of(block.b))
+            snapshot = store.open_for_read(extended_block_of(block.b))
         except (HdfsdError, OSError) as error:
             log.debug("%s is read from a DataNode's port: %s", block.b.blockId, error)
             return
@@ -53,7 +53,7 @@ class LocalBlocks:
                 yield from self._counted(_verified(snapshot, offset, block.b.numBytes))
         except CorruptData as error:
             log.error("%s", error)
-            self._store.corrupt_replicas.mark(snapshot.replica, str(error))
+            store.corrupt_replicas.mark(snapshot.replica, str(error))
         except OSError as error:
             log.error("%s: %s", snapshot.files.path, error)
         finally:

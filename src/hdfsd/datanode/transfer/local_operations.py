@@ -2,10 +2,17 @@
 
 from __future__ import annotations
 
+import logging
+
+from hdfsd.datanode.transfer.authentication import refuse
 from hdfsd.datanode.transfer.peers import op_reply
 from hdfsd.datanode.transfer.stream import ReplicaStream
+from hdfsd.datanode.volumes.store import Store
+from hdfsd.security.tokens.block_tokens import excerpt
 from hdfsd.wire.messages import Message, data_transfer
 from hdfsd.wire.packets import Status, delimited
+
+log = logging.getLogger(__name__)
 
 
 class LocalOperations:
@@ -15,10 +22,16 @@ class LocalOperations:
     def __init__(self, stream: ReplicaStream) -> None:
         self._stream = stream
 
-    def check_pool(self, pool_id: str) -> None:
-        """Accepts any block pool, because a NameNode has told the peer this DataNode's address."""
+    def refuse_pool(self, pool_id: str) -> None:
+        """Answers a request for a block pool that this DataNode does not serve. The connection ends
+        afterwards."""
+        reason = f"Not ready to serve the block pool, {excerpt(pool_id)}."
+        log.warning("%s: %s", self._stream.peer, reason)
+        refuse(self._stream, delimited(op_reply(Status.ERROR, reason)))
 
-    def pass_descriptors(self, request: data_transfer.OpRequestShortCircuitAccessProto) -> None:
+    def pass_descriptors(
+        self, request: data_transfer.OpRequestShortCircuitAccessProto, store: Store
+    ) -> None:
         """Answers a request whose block token has been accepted."""
         reason = "You cannot pass file descriptors over anything but a UNIX domain socket."
         self._reply(op_reply(Status.ERROR, reason))
@@ -45,7 +58,9 @@ class LocalOperations:
 
     # -- the decisions alone, for the extension, which sends the replies
 
-    def try_register(self, request: data_transfer.OpRequestShortCircuitAccessProto) -> bool:
+    def try_register(
+        self, request: data_transfer.OpRequestShortCircuitAccessProto, store: Store
+    ) -> bool:
         """Returns whether descriptors may be passed, and if so registers the request's slot. Raises
         InvalidRequest."""
         return False

@@ -14,15 +14,15 @@ from typing import NamedTuple
 
 from hdfsd.base import native
 from hdfsd.base.errors import HdfsdError, LinkError
-from hdfsd.base.ids import Block
 from hdfsd.datanode.namenodes.messages import extended_block_of
 from hdfsd.datanode.transfer.local_operations import LocalOperations
 from hdfsd.datanode.transfer.peers import Peers, wall_ms
+from hdfsd.datanode.transfer.port_pools import PortPools
 from hdfsd.datanode.transfer.sender import SHORT_READ_BYTES
 from hdfsd.datanode.transfer.stream import ReplicaStream
 from hdfsd.datanode.volumes.store import Store
 from hdfsd.security.tokens.block_tokens import AccessMode
-from hdfsd.wire.messages import data_transfer
+from hdfsd.wire.messages import data_transfer, hdfs
 from hdfsd.wire.packets import Op, parse
 
 RUN_OPERATIONS = (Op.READ_BLOCK, Op.REQUEST_SHORT_CIRCUIT_FDS, Op.RELEASE_SHORT_CIRCUIT_FDS)
@@ -61,8 +61,12 @@ class Grants:
     def __init__(self, store: Store, peers: Peers) -> None:
         self.native = native.extension.ReadGrants()
         self._activity = peers.activity
-        store.watch_finalized(lambda block_id: self.native.revoke())
+        self.watch(store)
         peers.activity.collect = self._collect
+
+    def watch(self, store: Store) -> None:
+        """Ends all grants whenever a finalized replica of this store changes."""
+        store.watch_finalized(lambda block_id: self.native.revoke())
 
     def _collect(self) -> None:
         counts = self.native.take_counts()
@@ -84,14 +88,14 @@ class ReadRuns:
     def __init__(
         self,
         grants: Grants,
-        store: Store,
-        peers: Peers,
+        pools: PortPools,
         stream: ReplicaStream,
         local: LocalOperations,
     ) -> None:
         self._native = native.extension.ReadRuns(grants.native)
-        self._store = store
-        self._peers = peers
+        self._pools = pools
+        self._peers = pools.all[0].peers
+        """The source of the settings and limits, which all block pools share."""
         self._stream = stream
         self._local = local
 
@@ -99,7 +103,7 @@ class ReadRuns:
         """Returns how long a run has waited for a request, or None if it does not wait for one."""
         return self._native.idle_ms()
 
-    def run(self) -> tuple[Block, int] | None:
+    def run(self) -> tuple[hdfs.ExtendedBlockProto, int] | None:
         """Serves requests until one is left to the caller. If the caller must receive the status of
         a read first, this returns its block and its duration so far. Raises LinkError."""
         stream, settings = self._stream, self._peers.settings
@@ -124,7 +128,7 @@ class ReadRuns:
         if outcome.op != Op.READ_BLOCK:
             return None
         request = parse(data_transfer.OpReadBlockProto, outcome.request)
-        return extended_block_of(request.header.baseHeader.block), outcome.elapsed_ns
+        return request.header.baseHeader.block, outcome.elapsed_ns
 
     # -- called by the extension; after a refusal, `xceiver` meets the same error and reports it
 
@@ -132,22 +136,23 @@ class ReadRuns:
         if self._peers.limits.reads.is_limited():
             return None
         try:
-            block = self._permitted(parse(data_transfer.OpReadBlockProto, body).header.baseHeader)
+            header = parse(data_transfer.OpReadBlockProto, body).header.baseHeader
+            store = self._permitted(header)
         except HdfsdError:
             return None
-        return None if block is None else self._store.finalized_files(block)
+        return None if store is None else store.finalized_files(extended_block_of(header.block))
 
     def grant_descriptors(self, body: bytes) -> tuple[_Replica, bool] | None:
         """Registers the slot, and returns the replica and whether the client sends a receipt."""
         try:
             request = parse(data_transfer.OpRequestShortCircuitAccessProto, body)
-            block = self._permitted(request.header)
+            store = self._permitted(request.header)
             # The slot comes first, so that it misses no change of the replica.
-            if block is None or not self._local.try_register(request):
+            if store is None or not self._local.try_register(request, store):
                 return None
         except HdfsdError:
             return None
-        replica = self._store.finalized_files(block)
+        replica = store.finalized_files(extended_block_of(request.header.block))
         return None if replica is None else (replica, request.supportsReceiptVerification)
 
     def release(self, body: bytes) -> bool:
@@ -157,15 +162,14 @@ class ReadRuns:
         except HdfsdError:
             return False
 
-    def _permitted(self, header: data_transfer.BaseHeaderProto) -> Block | None:
-        """Returns the block if the extension may serve it to the bearer of this token on any
-        connection. Raises InvalidToken."""
-        peers, namespace = self._peers, self._store.namespace
-        if peers.watch is not None and peers.watch.settings.disk_percentage > 0:
+    def _permitted(self, header: data_transfer.BaseHeaderProto) -> Store | None:
+        """Returns the store of the block if the extension may serve the block to the bearer of this
+        token on any connection. Raises InvalidToken."""
+        if (pool := self._pools.find(header.block.poolId)) is None:
             return None
-        # The domain socket refuses another block pool, although the data port accepts it.
-        if namespace is None or namespace.block_pool_id != header.block.poolId:
+        store, peers = pool
+        if peers.watch is not None and peers.watch.settings.disk_percentage > 0:
             return None
         end_ms = wall_ms() + GRANT_MS
         peers.keys.check_access(header.token, header.block, AccessMode.READ, now_ms=end_ms)
-        return extended_block_of(header.block)
+        return store

@@ -20,6 +20,7 @@ from hdfsd.datanode.namenodes.messages import extended_block_of
 from hdfsd.datanode.replicas.dataset import Reconstructor
 from hdfsd.datanode.transfer.block_copy import BlockCopy
 from hdfsd.datanode.transfer.peers import OPERATION_ERRORS, Peers
+from hdfsd.datanode.transfer.port_pools import PortPool
 from hdfsd.datanode.transfer.sender import COPY_PACKET_BYTES
 from hdfsd.datanode.transfer.unit_reader import Source, UnitDecoder
 from hdfsd.datanode.volumes.store import Store
@@ -50,9 +51,11 @@ class Reconstructions(Reconstructor):
     def xmits(self) -> int:
         return self._xmits
 
-    def submit(self, command: Command) -> None:
+    def submit(self, command: Command, pool: PortPool | None = None) -> None:
+        """Queues a reconstruction in `pool`, by default in the queue's first pool."""
+        store, peers = pool or (self._store, self._peers)
         try:
-            task = _Task(self._store, self._peers, command)
+            task = _Task(store, peers, command)
         except HdfsdError as error:
             log.warning("can't reconstruct %s: %s", extended_block_of(command.block), error)
             self._peers.activity.add(EcReconstructionTasks=1, EcFailedReconstructionTasks=1)

@@ -50,6 +50,7 @@ from hdfsd.datanode.transfer.peers import (
     reason_of,
     wall_ms,
 )
+from hdfsd.datanode.transfer.port_pools import PortPool, PortPools
 from hdfsd.datanode.transfer.sender import READ_PACKET_BYTES, BlockSender, Range
 from hdfsd.datanode.transfer.stream import ReplicaStream
 from hdfsd.datanode.volumes.store import ReplicaSnapshot, Store
@@ -96,8 +97,8 @@ class XceiverServer(Copier):
     """Accepts data connections, and opens connections that copy replicas to other DataNodes."""
 
     def __init__(self, store: Store, peers: Peers) -> None:
-        self._store = store
-        self._peers = peers
+        """Prepares the port with its first block pool."""
+        self.pools = PortPools(PortPool(store, peers))
         self._settings = peers.settings
         self._threads: ConnectionThreads | None = None
         self._lock = threading.Lock()
@@ -105,6 +106,11 @@ class XceiverServer(Copier):
         self._has_handshake = False
         self._copies = 0
         self._grants = Grants(store, peers) if native.AVAILABLE else None
+
+    def add_pool(self, pool: PortPool) -> None:
+        if self._grants is not None:
+            self._grants.watch(pool.store)
+        self.pools.add(pool)
 
     def start(self, address: Address) -> Address:
         """Listens; returns the address with its real port. Raises ConfigError."""
@@ -155,12 +161,16 @@ class XceiverServer(Copier):
         targets: Sequence[hdfs.DatanodeInfoProto],
         storage_types: Sequence[int],
         storage_ids: Sequence[str],
+        pool: PortPool | None = None,
     ) -> None:
+        """Copies a replica of `pool`, which is the first pool by default."""
+        store, peers = pool or self.pools.all[0]
+
         def work() -> None:
             try:
                 copy = BlockCopy(block, targets, storage_types, storage_ids)
-                copy.run(self._store, self._peers, stage=Stage.PIPELINE_SETUP_CREATE, client="")
-                self._peers.activity.add(BlocksReplicated=1)
+                copy.run(store, peers, stage=Stage.PIPELINE_SETUP_CREATE, client="")
+                peers.activity.add(BlocksReplicated=1)
                 log.info("copied %s to %s", block, ", ".join(t.id.hostName for t in targets))
             except OPERATION_ERRORS as error:
                 log.warning("can't copy %s: %s", block, error)
@@ -191,13 +201,14 @@ class XceiverServer(Copier):
         has_handshake = self._has_handshake and local is None
         try:
             on_proven = None
-            if has_handshake or self._peers.keys.required:
+            if has_handshake or self.pools.require_tokens():
                 self._await_proof(stream)
                 on_proven = functools.partial(self._admit, stream)
             else:
                 self._admit(stream)
+            store, peers = self.pools.all[0]
             xceiver = Xceiver(
-                self._store, self._peers, stream, on_proven, local, grants=self._grants
+                store, peers, stream, on_proven, local, grants=self._grants, pools=self.pools
             )
             if CONNECTIONS.admit(sock, xceiver.idle_ms, stream.interrupt, TRANSFER_DESCRIPTORS):
                 xceiver.run(with_handshake=has_handshake)
@@ -237,10 +248,13 @@ class Xceiver:
         local: LocalOperations | None = None,
         *,
         grants: Grants | None = None,
+        pools: PortPools | None = None,
     ) -> None:
         """Creates the server of one connection. If `on_proven` is given, the peer is restricted
         until its handshake or its first token has been accepted. The function is called then, and
-        may refuse the connection with an error."""
+        may refuse the connection with an error. Each request replaces `store` and `peers` by those
+        of its block pool, which it finds in `pools`."""
+        self._pools = pools or PortPools(PortPool(store, peers))
         self._on_proven = on_proven
         self._local = local or LocalOperations(stream)
         self._store = store
@@ -248,7 +262,7 @@ class Xceiver:
         self._settings = peers.settings
         self._stream = stream
         self._idle_since_s: float | None = time.monotonic()
-        self._runs = ReadRuns(grants, store, peers, stream, self._local) if grants else None
+        self._runs = ReadRuns(grants, self._pools, stream, self._local) if grants else None
 
     def idle_ms(self) -> int | None:
         """Returns how long the connection has waited for an operation, or None during an
@@ -261,10 +275,11 @@ class Xceiver:
         """Handles operations until one of them or the peer ends the connection. Raises the
         error, if any, that ended it."""
         if self._on_proven is not None:
-            self._await_block_pool()
+            self._pools.wait_for_any(self._stream)
             self._stream.restrict(self._settings.security.handshake_ms)
         if with_handshake:
-            wrapping = authenticate(self._stream, self._peers)
+            keys = self._pools.handshake_keys(self._stream)
+            wrapping = authenticate(self._stream, self._peers, keys)
             self._mark_proven()
             self._stream.protect(wrapping)
         while True:
@@ -272,7 +287,6 @@ class Xceiver:
             if self._on_proven is None:
                 self._idle_since_s = None
             self._stream.set_timeouts(self._settings.timeout_ms, self._settings.write_timeout_ms)
-            self._await_block_pool()
             with self._peers.activity.timed(OPERATIONS.get(op, "UnsupportedOp")):
                 more = self._dispatch(op)
             if not more or not self._settings.keepalive_ms:
@@ -287,15 +301,17 @@ class Xceiver:
         self._idle_since_s = None
         if self._runs is None or (unconfirmed := self._runs.run()) is None:
             return
-        block, elapsed_ns = unconfirmed
+        read, elapsed_ns = unconfirmed
         began_ns = time.monotonic_ns() - elapsed_ns
         if (
             self._stream.message(data_transfer.ClientReadStatusProto).status
             == Status.ERROR_CHECKSUM
+            and (pool := self._pools.find(read.poolId)) is not None
         ):
+            self._store, self._peers = pool
             # The extension has closed the files, and the replica may be gone by now.
             with suppress(ReplicaNotFound, CorruptData):
-                snapshot = self._store.open_for_read(block)
+                snapshot = self._store.open_for_read(extended_block_of(read))
                 with closing(snapshot.files):
                     self._check_reported(snapshot)
         self._peers.activity.add_duration("ReadBlockOp", time.monotonic_ns() - began_ns)
@@ -314,20 +330,6 @@ class Xceiver:
             on_proven()
             self._stream.trust()
 
-    def _await_block_pool(self) -> None:
-        """Waits until a NameNode has been reached: after a restart, clients that know this node may
-        connect first. Source: Hadoop's DataXceiver.checkAndWaitForBP."""
-        end_s = time.monotonic() + self._settings.ready_ms / 1000
-        while self._store.namespace is None or not self._peers.keys.is_ready:
-            if self._stream.is_interrupted:
-                raise LinkError(f"{self._stream.peer}: closed before a NameNode was reached")
-            if time.monotonic() >= end_s:
-                raise IOFault(
-                    f"no NameNode has been reached in {self._settings.ready_ms} ms "
-                    "(dfs.datanode.bp-ready.timeout)"
-                )
-            time.sleep(READ_WAIT_MS / 1000)
-
     def _dispatch(self, op: int) -> bool:
         """Handles one operation; returns whether another one may follow."""
         if op == Op.REQUEST_SHORT_CIRCUIT_SHM:
@@ -337,6 +339,9 @@ class Xceiver:
         if (right := RIGHTS.get(op)) is None:
             return self._unsupported(op)
         request = self._stream.message(right.request)
+        pool_id = base_header(request).block.poolId
+        pool = self._pools.find(pool_id) or self._pools.wait_for(pool_id, self._stream)
+        self._store, self._peers = pool or self._pools.all[0]
         try:
             check_request(self._peers.keys, op, request, now_ms=wall_ms())
         except InvalidToken as error:
@@ -348,7 +353,9 @@ class Xceiver:
             )
             refuse(self._stream, delimited(token_refusal(op, error, self._peers.own_link)))
             return False
-        self._local.check_pool(base_header(request).block.poolId)
+        if pool is None:
+            self._local.refuse_pool(pool_id)
+            return False
         self._idle_since_s = None
         self._mark_proven()
         return _HANDLERS[op](self, request)
@@ -360,7 +367,7 @@ class Xceiver:
     # -- short-circuit reads
 
     def _pass_descriptors(self, request: data_transfer.OpRequestShortCircuitAccessProto) -> bool:
-        self._local.pass_descriptors(request)
+        self._local.pass_descriptors(request, self._store)
         return True
 
     def _share_memory(self) -> bool:

@@ -52,9 +52,14 @@ class ScanSettings:
 
 
 class BlockScanner:
-    """The scans of all volumes."""
+    """The scans of one block pool on all volumes."""
 
-    def __init__(self, store: Store, settings: ScanSettings) -> None:
+    def __init__(
+        self, store: Store, settings: ScanSettings, due_s: dict[str, float] | None = None
+    ) -> None:
+        """`due_s` has the time of the next read on each volume. The scanners of all block pools
+        share it, so that together they keep to the rate."""
+        self._due_s = {} if due_s is None else due_s
         self._store = store
         self._settings = settings
         self._stopping = threading.Event()
@@ -66,7 +71,7 @@ class BlockScanner:
 
     def scan(self, volume: Volume) -> None:
         """Starts the scans of one volume."""
-        scan = VolumeScan(self._store, volume, self._settings, self._stopping)
+        scan = VolumeScan(self._store, volume, self._settings, self._stopping, self._due_s)
         self._scans.append(scan)
         scan.start()
 
@@ -89,7 +94,12 @@ class VolumeScan:
     """Scans one volume repeatedly until it is stopped or the volume fails."""
 
     def __init__(
-        self, store: Store, volume: Volume, settings: ScanSettings, stopping: threading.Event
+        self,
+        store: Store,
+        volume: Volume,
+        settings: ScanSettings,
+        stopping: threading.Event,
+        due_s: dict[str, float] | None = None,
     ) -> None:
         thread = threading.Thread(target=self.run, name=f"scan {volume.path}", daemon=True)
         self.start, self.join, self.is_alive = thread.start, thread.join, thread.is_alive
@@ -101,7 +111,7 @@ class VolumeScan:
         self._listing: tuple[str, Sequence[str], float] = ("", (), 0)
         self._unlisted: Counter[str] = Counter()
         """How often each directory could not be listed in this period."""
-        self._due = 0.0
+        self._due_s = {} if due_s is None else due_s
         self.verified = 0
         self.failures = 0
 
@@ -258,8 +268,9 @@ class VolumeScan:
     def _rest(self, count: int) -> None:
         """Sleeps as long as the configured rate requires."""
         now = time.monotonic()
-        self._due = max(now, self._due) + count / self._settings.bytes_per_s
-        self._stopping.wait(self._due - now)
+        begin = max(now, self._due_s.get(self._volume.path, now))
+        self._due_s[self._volume.path] = due = begin + count / self._settings.bytes_per_s
+        self._stopping.wait(due - now)
 
 
 def _wall_ms() -> int:

@@ -169,5 +169,6 @@ class LazyWriter:
 
 
 def _taken(volumes: list[Volume]) -> int:
-    """Returns the bytes that replicas use or have reserved."""
-    return sum(v.used_bytes + sum(one.left for one in tuple(v.reservations)) for v in volumes)
+    """Returns the bytes that the replicas of all block pools use or have reserved."""
+    used = sum(one.used_bytes for volume in volumes for one in (volume, *volume.siblings))
+    return used + sum(one.left for volume in volumes for one in tuple(volume.reservations))

@@ -10,7 +10,7 @@ import threading
 import time
 from collections.abc import Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Protocol
 
 from hdfsd.base.errors import ConfigError, CorruptData, HdfsdError
@@ -41,21 +41,36 @@ class _Entry:
     """The locked data; None while the block is being cached."""
 
 
+@dataclass(slots=True)
+class CacheTotals:
+    """The counters that the caches of all block pools share, with their one lock."""
+
+    # The simulator replaces `threading` after this class is defined.
+    lock: threading.Lock = field(default_factory=lambda: threading.Lock())  # noqa: PLW0108
+    used_bytes: int = 0
+    blocks: int = 0
+    failed_to_cache: int = 0
+    failed_to_uncache: int = 0
+
+
 class LockedReplicas:
-    """Implements `replica_cache.ReplicaCache`."""
+    """Implements `replica_cache.ReplicaCache` for one block pool."""
 
     def __init__(
-        self, store: Store, settings: BlockCacheSettings, anchors: Anchors | None = None
+        self,
+        store: Store,
+        settings: BlockCacheSettings,
+        anchors: Anchors | None = None,
+        totals: CacheTotals | None = None,
     ) -> None:
+        self._totals = totals or CacheTotals()
         self._anchors = anchors
         self._revoked: list[tuple[_Entry, float]] = []
         """The uncached blocks that clients have anchored, with the time when they are unlocked."""
         self._store = store
         self._settings = settings
-        self._lock = threading.Lock()
+        self._lock = self._totals.lock
         self._entries: dict[BlockId, _Entry] = {}
-        self._used_bytes = 0
-        self._failed_to_cache = self._failed_to_uncache = 0
         self._readers: dict[str, ThreadPoolExecutor] = {}
         """One thread pool per storage id, so that a slow volume does not keep the others
         waiting."""
@@ -64,10 +79,10 @@ class LockedReplicas:
         with self._lock:
             return CacheUsage(
                 self._settings.capacity_bytes,
-                self._used_bytes,
-                sum(entry.memory is not None for entry in self._entries.values()),
-                self._failed_to_cache,
-                self._failed_to_uncache,
+                self._totals.used_bytes,
+                self._totals.blocks,
+                self._totals.failed_to_cache,
+                self._totals.failed_to_uncache,
             )
 
     def cached_blocks(self) -> Sequence[BlockId]:
@@ -83,7 +98,7 @@ class LockedReplicas:
                 if block_id in self._entries:
                     continue  # The NameNode repeats a command until a report confirms it.
                 if replica is None or refusal:
-                    self._failed_to_cache += 1
+                    self._totals.failed_to_cache += 1
                     log.warning("can't cache block %d: %s", block_id, refusal)
                     continue
                 entry = self._entries[block_id] = _Entry(replica)
@@ -111,12 +126,13 @@ class LockedReplicas:
         with self._lock:
             if memory is not None and self._entries.get(block_id) is entry:
                 entry.memory = memory
+                self._totals.blocks += 1
                 if self._anchors is not None:
                     self._anchors.set_cached(block_id, True)
                 return
-            self._used_bytes -= needed
+            self._totals.used_bytes -= needed
             if memory is None:
-                self._failed_to_cache += 1
+                self._totals.failed_to_cache += 1
                 self._forget(entry)
         if memory is not None:
             memory.close()
@@ -125,18 +141,18 @@ class LockedReplicas:
         with self._lock:
             if self._entries.get(entry.replica.block_id) is not entry:
                 return False
-            if self._used_bytes + needed > self._settings.capacity_bytes:
+            if self._totals.used_bytes + needed > self._settings.capacity_bytes:
                 log.warning(
                     "can't cache %s: %s=%d, of which %d bytes are in use",
                     entry.replica.block,
                     CAPACITY_KEY,
                     self._settings.capacity_bytes,
-                    self._used_bytes,
+                    self._totals.used_bytes,
                 )
-                self._failed_to_cache += 1
+                self._totals.failed_to_cache += 1
                 self._forget(entry)
                 return False
-            self._used_bytes += needed
+            self._totals.used_bytes += needed
             return True
 
     def _locked(self, replica: Replica) -> LockedFile:
@@ -159,7 +175,7 @@ class LockedReplicas:
             with self._lock:
                 entry = self._entries.get(block_id)
                 if entry is None:
-                    self._failed_to_uncache += 1
+                    self._totals.failed_to_uncache += 1
                     continue
                 self._release(entry)
 
@@ -206,12 +222,13 @@ class LockedReplicas:
 
     def _unlock(self, entry: _Entry) -> None:
         if entry.memory is not None:
-            self._used_bytes -= whole_pages(entry.memory.length)
+            self._totals.used_bytes -= whole_pages(entry.memory.length)
             entry.memory.close()
 
     def _forget(self, entry: _Entry) -> None:
         if self._entries.get(entry.replica.block_id) is entry:
             del self._entries[entry.replica.block_id]
+            self._totals.blocks -= entry.memory is not None
 
     def close(self) -> None:
         """Releases everything; blocks that are being read are released when the read has ended."""
@@ -234,9 +251,12 @@ def _refusal(replica: Replica | None, storage_types: Mapping[str, str]) -> str:
 
 
 def open_cache(
-    store: Store, settings: BlockCacheSettings, anchors: Anchors | None = None
+    store: Store,
+    settings: BlockCacheSettings,
+    anchors: Anchors | None = None,
+    totals: CacheTotals | None = None,
 ) -> LockedReplicas | NoCache:
-    """Returns the cache of a DataNode. Raises ConfigError if it may not lock that much memory."""
+    """Returns the cache of a block pool. Raises ConfigError if it may not lock that much memory."""
     if not settings.capacity_bytes:
         return NoCache()
     limit = memory_limit()
@@ -246,4 +266,4 @@ def open_cache(
             f" of {settings.capacity_bytes} bytes is more than the datanode's available"
             f" RLIMIT_MEMLOCK ulimit of {limit} bytes."
         )
-    return LockedReplicas(store, settings, anchors)
+    return LockedReplicas(store, settings, anchors, totals)

@@ -31,7 +31,7 @@ _USUAL_CHECKSUM = ChunkChecksum()
 class ReplicaMap:
     """The replicas by block id. Callers must hold `lock`, except for the first three methods."""
 
-    def __init__(self, listener: ReplicaListener) -> None:
+    def __init__(self, listener: ReplicaListener, activity: Activity | None = None) -> None:
         self.lock = threading.Lock()
         self.rereads = RereadSchedule()
         """The schedule for reading corrupt replicas again."""
@@ -41,7 +41,7 @@ class ReplicaMap:
         """The good finalized replicas of RAM_DISK volumes, the least recently used first."""
         self.memory_changed = threading.Event()
         """An event that is set at each change of `in_memory`."""
-        self.activity = Activity()
+        self.activity = activity or Activity()
         self.memory_counts = RamDiskCounts(self.activity)
         self.watchers: list[Callable[[BlockId], None]] = []
         """The functions that get each finalized replica that is changed or removed."""

@@ -1,11 +1,13 @@
-"""Adapter. All replicas of a DataNode: loads, serves, deletes and recovers them.
+"""Adapter. All replicas of one block pool: loads, serves, deletes and recovers them.
 
 `volume_list` has the volumes, `replica_map` the replicas, and `open_replicas` those being written.
+Each block pool of a DataNode has a store of its own, and all use the same directories.
 """
 
 from __future__ import annotations
 
 import asyncio
+import functools
 import logging
 import os
 import threading
@@ -20,10 +22,12 @@ from hdfsd.base.errors import CorruptData, HdfsdError, IOFault, ReplicaNotFound,
 from hdfsd.base.ids import Block, BlockId, GenStamp, NamespaceInfo
 from hdfsd.config.settings.space import PlacementSettings
 from hdfsd.config.settings.volumes import MemorySettings
+from hdfsd.datanode.replicas.activity import Activity
 from hdfsd.datanode.replicas.block_change import BlockChange, BlockStatus
 from hdfsd.datanode.replicas.dataset import CONCURRENT_RECOVERIES_MAX, ReplicaListener, StorageUsage
 from hdfsd.datanode.replicas.reconcile import ReconcileAction, Reconciliation, compare
 from hdfsd.datanode.replicas.replica import Replica
+from hdfsd.datanode.replicas.space import Reservation
 from hdfsd.datanode.replicas.volume_health import VolumeFailure
 from hdfsd.datanode.volumes.corrupt_replicas import CorruptReplicas
 from hdfsd.datanode.volumes.disk_hang import lock_or_exit
@@ -43,6 +47,8 @@ from hdfsd.wire.replica_state import ReplicaState
 log = logging.getLogger(__name__)
 NOTICE_S = 1.0
 """How long writers get to read the notice of a restart, which a reset connection might lose."""
+RETIRE_S = 60.0
+"""How long the interrupted writers of a block pool that is no longer served get to end."""
 
 
 @dataclass(slots=True)
@@ -68,21 +74,40 @@ class Store:
         sync_on_close: bool = False,
         restart_ms: int = 50_000,
         memory: MemorySettings | None = None,
+        sibling: Store | None = None,
     ) -> None:
         """Takes over open `volumes`, which the caller closes. With `rollback`, replicas that a
         rolling upgrade moved to the trash are restored. `failures` are the volumes that could not
         be opened. `restart_ms` is how long replicas stay writable when the DataNode restarts on
-        request. Raises StorageError if the volumes do not belong together."""
-        self._volumes = VolumeList(
-            volumes, failures, placement or PlacementSettings(spare_bytes=0, block_bytes=0)
+        request. `sibling` is the store of another block pool. Raises StorageError if the volumes do
+        not belong together."""
+        self._volumes: VolumeList = VolumeList(
+            volumes,
+            failures,
+            placement or PlacementSettings(spare_bytes=0, block_bytes=0),
+            sibling._volumes if sibling else None,
+        )
+        self._make_sibling = functools.partial(
+            Store,
+            rollback=rollback,
+            placement=placement,
+            sync_on_close=sync_on_close,
+            restart_ms=restart_ms,
+            memory=memory,
         )
         self._listener = listener
         self._rollback = rollback
         self._restart_ms = restart_ms
         self._namespace: NamespaceInfo | None = None
-        self._attaching = asyncio.Lock()
-        self._replicas = ReplicaMap(listener)
-        self.activity = self._replicas.activity
+        self._is_retired = False
+        self.all_pools: list[Store] = sibling.all_pools if sibling else [self]
+        """The stores of all block pools that the DataNode serves now. They share this list."""
+        self.changing: asyncio.Lock = sibling.changing if sibling else asyncio.Lock()
+        """A lock that is held while block pools or volumes are loaded, added or removed."""
+        self._membership: threading.Lock = sibling._membership if sibling else threading.Lock()
+        """A lock that keeps `all_pools` unchanged while a volume fails in each of them."""
+        self._replicas = ReplicaMap(listener, sibling.activity if sibling else None)
+        self.activity: Activity = self._replicas.activity
         """The counters of the DataNode, to which the data port adds its own."""
         self.moves = ReplicaMoves(self._replicas, self._volumes, listener)
         self.lazy_writer = LazyWriter(
@@ -93,7 +118,7 @@ class Store:
             self._volumes,
             listener,
             sync_on_close=sync_on_close,
-            reserve_memory=self.lazy_writer.reserve,
+            reserve_memory=self._reserve_memory,
         )
         self.corrupt_replicas = CorruptReplicas(self._replicas, listener)
         self._recovery = LocalRecovery(
@@ -102,6 +127,46 @@ class Store:
         self._recovering = ThreadPoolExecutor(CONCURRENT_RECOVERIES_MAX, "recovery")
         """The pool for recoveries. It is separate because each recovery may wait for the end of a
         writer."""
+
+    # -- block pools
+
+    def for_another_pool(self, listener: ReplicaListener) -> Store:
+        """Returns an empty store on the same volumes, and adds it to `all_pools`."""
+        with self._membership:
+            volumes = [volume.for_another_pool() for volume in self.volumes]
+            store = self._make_sibling(volumes, listener, failures=self.failures(), sibling=self)
+            self.all_pools.append(store)
+        return store
+
+    def retire(self) -> None:
+        """Ends the writes of this block pool and forgets its replicas, whose files stay. Another
+        pool must remain, because it keeps the volumes locked."""
+        self._is_retired = True
+        self.lazy_writer.stop()
+        self.open_replicas.refuse_new_writers()
+        writers = self.open_replicas.writers()
+        with self._membership, self._replicas.lock:
+            self.all_pools.remove(self)
+            for volume in self.volumes:
+                self._stop_using(volume, None)
+                volume.leave()
+        for writer in writers:
+            writer.interrupt()
+        end_s = time.monotonic() + RETIRE_S
+        for writer in writers:
+            writer.wait(max(0.0, end_s - time.monotonic()))
+
+    def _reserve_memory(self, reservation: Reservation) -> Volume | None:
+        """Reserves space in memory. If this pool has nothing to evict, the others make room."""
+        for store in (self, *(other for other in tuple(self.all_pools) if other is not self)):
+            if (found := store.lazy_writer.reserve(reservation)) is not None:
+                if (own := self._volume_at(found.path)) is None:
+                    found.reservations.discard(reservation)
+                return own
+        return None
+
+    def _volume_at(self, path: str) -> Volume | None:
+        return next((volume for volume in self.volumes if volume.path == path), None)
 
     # -- start
 
@@ -114,9 +179,10 @@ class Store:
         return self._namespace
 
     async def attach(self, namespace: NamespaceInfo) -> None:
-        async with self._attaching:
-            if self._namespace is None:
-                await asyncio.to_thread(self._attach, namespace)
+        if self._namespace is None:
+            async with self.changing:
+                if self._namespace is None:
+                    await asyncio.to_thread(self._attach, namespace)
         known = self._namespace
         assert known is not None
         if (known.block_pool_id, known.storage.cluster_id) != (
@@ -135,6 +201,8 @@ class Store:
             )
 
     def _attach(self, namespace: NamespaceInfo) -> None:
+        for other in filter(None, (store.namespace for store in tuple(self.all_pools))):
+            _check_beside(namespace, other)
         self._fail_foreign(namespace)
         for volume in self._volumes.in_use:
             try:
@@ -172,8 +240,10 @@ class Store:
                 ours |= volume.identity is not None
             except StorageError as error:
                 foreign.append((volume, error))
-            except (CorruptData, OSError):
-                continue  # `attach` raises the error again, and then the volume fails.
+            except (CorruptData, OSError) as error:
+                # Otherwise `attach` raises the error again, and then the volume fails.
+                if len(self.all_pools) > 1:  # One damaged pool must not end the others.
+                    foreign.append((volume, StorageError(str(error))))
         if foreign and not ours:
             raise foreign[0][1]
         for volume, reason in foreign:
@@ -193,8 +263,8 @@ class Store:
         return self._volumes.failures
 
     def fail_volume(self, volume: Volume, reason: str) -> None:
-        """Removes the volume and its replicas, interrupts their writers and notifies the listener.
-        This may end the process (see `lock_or_exit`)."""
+        """Removes the volume and its replicas from all block pools, interrupts their writers and
+        notifies the listeners. This may end the process (see `lock_or_exit`)."""
         storage_id = volume.identity.storage_id if volume.identity else ""
         usage = volume.last_usage
         failure = VolumeFailure(
@@ -206,14 +276,22 @@ class Store:
         )
         with lock_or_exit(self._volumes.choosing, failure):
             pass  # This checks that no thread hangs while it chooses a volume.
-        with lock_or_exit(self._replicas.lock, failure):
+        lost, writers, affected = 0, list[Writer](), []
+        with lock_or_exit(self._membership, failure):
             if volume.failed:
                 return
-            lost, writers = self._stop_using(volume, failure)
+            for store in self.all_pools:
+                with lock_or_exit(store._replicas.lock, failure):
+                    if (own := store._volume_at(volume.path)) is not None:
+                        count, interrupted = store._stop_using(own, failure)
+                        lost += count
+                        writers += interrupted
+                        affected.append(store)
         log.error("%s has failed, its %d replicas are lost: %s", volume.path, lost, reason)
         for writer in writers:
             writer.interrupt()
-        self._listener.volume_failed(failure)
+        for store in affected:
+            store._listener.volume_failed(failure)
 
     def _stop_using(
         self, volume: Volume, failure: VolumeFailure | None
@@ -226,27 +304,44 @@ class Store:
         return lost, self.open_replicas.writers_on(storage_id)
 
     def add_volume(self, volume: Volume) -> None:
-        """Starts using a volume, and blocks while its replicas are read. Raises StorageError,
-        CorruptData or OSError."""
+        """Starts using a volume in all block pools, and blocks while its replicas are read. Raises
+        StorageError, CorruptData or OSError."""
         if self._namespace is None:
             raise StorageError("no NameNode has been reached yet: try again later")
+        others = [store for store in self.all_pools if store is not self]
+        parts = [(self, volume), *((store, volume.for_another_pool()) for store in others)]
+        loaded = [store._load(part) for store, part in parts]
+        with self._membership:
+            for (store, part), replicas in zip(parts, loaded, strict=True):
+                with store._replicas.lock:
+                    store._volumes.add(part)
+                    store._replicas.add_volume(part, replicas)
+                if store._namespace is not None:
+                    store.lazy_writer.start()
+        log.info("%s is now in use, with %d replicas", volume.path, sum(map(len, loaded)))
+
+    def _load(self, volume: Volume) -> list[Replica]:
+        if self._namespace is None:
+            return []  # `attach` loads this volume with the others.
         volume.attach(self._namespace, self.datanode_uuid, f"DS-{uuid.uuid4()}")
         volume.check()
-        replicas = list(volume.load())
-        with self._replicas.lock:
-            self._volumes.add(volume)
-            self._replicas.add_volume(volume, replicas)
-        self.lazy_writer.start()
-        log.info("%s is now in use, with %d replicas", volume.path, len(replicas))
+        return list(volume.load())
 
     def remove_volume(self, path: str) -> None:
-        """Stops using a volume. Its replicas stay on the disk, but no longer count."""
-        self._volumes.forget_failure(path)
-        for volume in [volume for volume in self.volumes if volume.path == path]:
-            with self._replicas.lock:
-                count, writers = self._stop_using(volume, None)
-            for writer in writers:
-                writer.interrupt()
+        """Stops using a volume in all block pools. Its replicas stay on the disk, but no longer
+        count."""
+        count, writers, volume = 0, list[Writer](), self._volume_at(path)
+        with self._membership:
+            for store in self.all_pools:
+                store._volumes.forget_failure(path)
+                with store._replicas.lock:
+                    if (own := store._volume_at(path)) is not None:
+                        lost, interrupted = store._stop_using(own, None)
+                        count += lost
+                        writers += interrupted
+        for writer in writers:
+            writer.interrupt()
+        if volume is not None:
             volume.close()
             log.info("%s is no longer in use; it held %d replicas", path, count)
 
@@ -359,15 +454,20 @@ class Store:
                 log.warning("%s can't be continued after the restart: %s", found.describe(), error)
 
     async def delete_pool(self, pool_id: str, *, force: bool) -> None:
-        if self.namespace is None:
-            raise IOFault("no NameNode has been reached yet, so every block pool may be in use")
-        if pool_id == self.namespace.block_pool_id:
-            raise IOFault(
-                "The block pool is still running. First do a refreshNamenodes to shutdown the block"
-                " pool service"
-            )
-        volumes = [volume.path for volume in self._volumes.in_use]
-        await asyncio.to_thread(delete_pool, volumes, pool_id, force=force)
+        async with self.changing:
+            served = [store.namespace for store in self.all_pools]
+            if any(one is not None and one.block_pool_id == pool_id for one in served):
+                raise IOFault(
+                    "The block pool is still running. First do a refreshNamenodes to shutdown the"
+                    " block pool service"
+                )
+            if None in served:
+                which = " of one nameservice" if len(served) > 1 else ""
+                raise IOFault(
+                    f"no NameNode{which} has been reached yet, so every block pool may be in use"
+                )
+            volumes = [volume.path for volume in self.all_pools[0].volumes]
+            await asyncio.to_thread(delete_pool, volumes, pool_id, force=force)
 
     async def rolling_upgrade(self, *, in_progress: bool) -> None:
         trashes = [v.trash for v in self._volumes.in_use if v.trash is not None]
@@ -427,9 +527,12 @@ class Store:
             # The answer that there is no replica could make the primary delete the block.
             raise IOFault("this DataNode has not loaded its replicas yet")
         loop = asyncio.get_running_loop()
-        return await loop.run_in_executor(
+        found = await loop.run_in_executor(
             self._recovering, self._recovery.start, block, recovery_id
         )
+        if self._is_retired:
+            raise IOFault("this DataNode no longer serves the block pool")
+        return found
 
     async def update_recovered(
         self, block: Block, recovery_id: GenStamp, new_length: int, new_block_id: BlockId
@@ -508,6 +611,22 @@ class Store:
 
     def _notify_corrupt(self, replica: Replica) -> None:
         self._listener.replica_corrupt(replica.block, replica.storage_id, replica.corrupt)
+
+
+def _check_beside(namespace: NamespaceInfo, served: NamespaceInfo) -> None:
+    """Raises StorageError if a DataNode that serves one namespace can't serve the other too.
+    Source: Hadoop's DataNode.setClusterId."""
+    if namespace.storage.cluster_id != served.storage.cluster_id:
+        raise StorageError(
+            f"Cluster IDs not matched: dn cid={served.storage.cluster_id} but ns"
+            f" cid={namespace.storage.cluster_id}; bpid={namespace.block_pool_id}. Format all"
+            " nameservices of a federation with the same -clusterid"
+        )
+    if namespace.block_pool_id == served.block_pool_id:
+        raise StorageError(
+            f"the block pool {served.block_pool_id} is served for another nameservice already:"
+            " list each NameNode under one nameservice only"
+        )
 
 
 def _announce_restart(writers: Sequence[Writer]) -> None:

@@ -46,10 +46,17 @@ DiskErrorHandler = Callable[[BlockId | None, OSError], None]
 
 
 class Volume:
-    """One data directory, which is locked from `open` to `close`. The store maintains
-    `used_bytes`."""
+    """One data directory, as one block pool uses it. The directory is locked from `open` to
+    `close`. The store maintains `used_bytes`."""
 
-    def __init__(self, path: str, storage_type: str, reserve: Reserve, lock: DiskLock) -> None:
+    def __init__(
+        self,
+        path: str,
+        storage_type: str,
+        reserve: Reserve,
+        lock: DiskLock | None,
+        sibling: Volume | None = None,
+    ) -> None:
         self.path = path
         self.storage_type = storage_type
         self.is_transient = storage_type == RAM_DISK
@@ -58,9 +65,11 @@ class Volume:
         self.replica_count = 0
         """The number of replicas, without copies that are still being received (TEMPORARY). The
         store maintains it."""
-        self.reservations: set[Reservation] = set()
-        """Space reserved for replicas being written; maintained by the store."""
-        self.identity = Identity.read(path)
+        self.siblings: tuple[Volume, ...] = (sibling, *sibling.siblings) if sibling else ()
+        """The same directory in the other block pools."""
+        self.reservations: set[Reservation] = sibling.reservations if sibling else set()
+        """Space reserved for replicas being written in any pool; maintained by the stores."""
+        self.identity: Identity | None = sibling.identity if sibling else Identity.read(path)
         self.failed = False
         """Whether the store has stopped using the volume. It is never reset."""
         self.on_error: DiskErrorHandler = _ignore
@@ -106,9 +115,24 @@ class Volume:
             held.release()
             raise StorageError(f"{path}: {error}") from error
 
+    def for_another_pool(self) -> Volume:
+        """Returns this directory for a further block pool, with the same lock and identity."""
+        new = Volume(self.path, self.storage_type, self.reserve, self._lock, self)
+        for sibling in new.siblings:
+            sibling.siblings = (*sibling.siblings, new)
+        return new
+
+    def leave(self) -> None:
+        """Leaves the directory and its lock to the other block pools."""
+        for sibling in self.siblings:
+            sibling.siblings = tuple(one for one in sibling.siblings if one is not self)
+        self.siblings, self._lock = (), None
+
     def close(self) -> None:
-        """Unlocks the directory; closing twice does nothing more."""
+        """Unlocks the directory for all block pools; closing twice does nothing more."""
         lock, self._lock = self._lock, None
+        for sibling in self.siblings:
+            sibling._lock = None
         if lock is None:
             return
         try:
@@ -146,6 +170,8 @@ class Volume:
         self.check_namespace(namespace, rollback=rollback)
         if self.identity is None:
             self.identity = Identity(storage_id, datanode_uuid, namespace.storage.cluster_id)
+            for sibling in self.siblings:
+                sibling.identity = self.identity
             self.identity.write(self.path)
         self._pool = os.path.join(self.path, layout.CURRENT, namespace.block_pool_id)
         self.upgrade = PoolUpgrade(self._pool)
@@ -403,6 +429,11 @@ class Volume:
         """Returns the space figures of the volume. Raises OSError if the file system is gone."""
         stat = os.statvfs(self.path)
         used = self.used_bytes + (self.trash.used_bytes if self.trash else 0)
+        other_pools_used, replicas = 0, self.replica_count
+        for other in self.siblings:
+            other_pools_used += other.used_bytes + (other.trash.used_bytes if other.trash else 0)
+            replicas += other.replica_count
+        used += other_pools_used
         blocks = (stat.f_blocks, stat.f_bfree, stat.f_bavail)
         disk = DiskSpace(*(count * stat.f_frsize for count in blocks))
         reserved = self.reserve.of(disk.total)
@@ -418,7 +449,8 @@ class Volume:
             non_dfs_used=space.non_dfs_used,
             reserved=reserved,
             reserved_for_replicas=for_replicas,
-            replicas=self.replica_count,
+            replicas=replicas,
+            other_pools_used=other_pools_used,
         )
         return usage
 

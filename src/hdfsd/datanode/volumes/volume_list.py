@@ -59,27 +59,31 @@ def open_volumes(
 
 
 class VolumeList:
-    """The volumes in use and the failed volumes. All threads of a DataNode share this list."""
+    """The volumes in use and the failed volumes. All threads of a block pool share this list."""
 
     def __init__(
         self,
         volumes: Sequence[Volume],
         failures: Sequence[VolumeFailure],
         placement: PlacementSettings,
+        sibling: VolumeList | None = None,
     ) -> None:
-        """Starts with the open volumes and the `failures` of those that could not be opened. Raises
-        StorageError if the volumes belong to several DataNodes, or if one is a copy of another."""
+        """Starts with the open volumes and the `failures` of those that could not be opened.
+        `sibling` is the list of another block pool. Raises StorageError if the volumes belong to
+        several DataNodes, or if one is a copy of another."""
         uuids = {v.identity.datanode_uuid for v in volumes if v.identity is not None}
         if len(uuids) > 1:
             raise StorageError(
                 f"the data directories belong to different DataNodes: {sorted(uuids)}"
             )
         _refuse_copies(volumes)
-        self.datanode_uuid = uuids.pop() if uuids else str(uuid.uuid4())
+        if sibling is not None:
+            uuids = {sibling.datanode_uuid}
+        self.datanode_uuid: str = uuids.pop() if uuids else str(uuid.uuid4())
         self.in_use: Sequence[Volume] = tuple(volumes)
         self.failures: Sequence[VolumeFailure] = tuple(failures)
         self._placement = placement
-        self.choosing = threading.Lock()
+        self.choosing: threading.Lock = sibling.choosing if sibling else threading.Lock()
         """A lock that is held from the check of the volumes' free space until some of it is
         reserved."""
         self._next: dict[tuple[str, str, int], int] = {}

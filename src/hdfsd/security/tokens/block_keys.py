@@ -11,6 +11,7 @@ import hmac
 from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from typing import Protocol
 
 from hdfsd.base.errors import InvalidEncryptionKey, InvalidToken
 from hdfsd.base.tokens import Token
@@ -185,8 +186,30 @@ class NameNodeKeys:
         return BlockKey(key_id, expiry_ms, self._random(KEY_BYTES))
 
 
+class KeyChecks(Protocol):
+    """The methods of `DataNodeKeys` that a SASL handshake needs."""
+
+    def verify(self, identifier: bytes, *, now_ms: int) -> tuple[BlockTokenIdentifier, bytes]: ...
+    def encryption_key(self, pool_id: str, key_id: int, nonce: bytes, *, now_ms: int) -> bytes: ...
+
+
+@dataclass(frozen=True, slots=True)
+class KeysByPool:
+    """The `KeyChecks` of several block pools."""
+
+    keys_of: Callable[[str], DataNodeKeys]
+    """A function that returns the keys of a pool. For an unknown pool, any keys will refuse."""
+
+    def verify(self, identifier: bytes, *, now_ms: int) -> tuple[BlockTokenIdentifier, bytes]:
+        pool_id = BlockTokenIdentifier.decode(identifier).pool_id
+        return self.keys_of(pool_id).verify(identifier, now_ms=now_ms)
+
+    def encryption_key(self, pool_id: str, key_id: int, nonce: bytes, *, now_ms: int) -> bytes:
+        return self.keys_of(pool_id).encryption_key(pool_id, key_id, nonce, now_ms=now_ms)
+
+
 class DataNodeKeys:
-    """The keys that a DataNode has received from its NameNodes.
+    """The keys that a DataNode has received from the NameNodes of one nameservice.
 
     One thread may change the keys while others use them: a change replaces whole mappings.
     """

@@ -2,31 +2,45 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from typing import Any
 
-from hdfsd.datanode.namenodes.nameservice import Nameservice
+from hdfsd.datanode.namenodes.nameservice import Nameservice, Served
 from hdfsd.datanode.replicas.dataset import Dataset
 
 BEAN = "hdfsd:service=DataNode,name=Health"
 
 
-def health_bean(dataset: Dataset, nameservice: Nameservice) -> dict[str, Any]:
-    """Returns the bean Health. Times are in milliseconds since 1970, and 0 means never."""
-    namespace, active = dataset.namespace, nameservice.active_namenode.node
+def health_bean(
+    dataset: Dataset, nameservice: Nameservice, pools: Sequence[Served] = ()
+) -> dict[str, Any]:
+    """Returns the bean Health. `pools` are all block pools, if there may be several. Times are in
+    milliseconds since 1970, and 0 means never."""
+    pools = pools or [Served(dataset, nameservice, nameservice.keys)]
     return {
         "name": BEAN,
-        "BlockPoolId": "" if namespace is None else namespace.block_pool_id,
+        "BlockPoolId": pools[0].pool_id,
+        "BlockPools": [
+            {
+                "Nameservice": pool.nameservice.name,
+                "BlockPoolId": pool.pool_id,
+                "Used": pool.used_bytes(),
+            }
+            for pool in pools
+        ],
         "NameNodes": [
             {
+                "Nameservice": pool.nameservice.name,
                 "NameNode": actor.node,
                 "Address": str(actor.address),
-                "Active": actor.node == active,
+                "Active": actor.node == pool.nameservice.active_namenode.node,
                 "LastAnswer": actor.contact.answered_ms,
                 "LastBlockReport": actor.contact.reported_ms,
                 "ReplicasReported": actor.contact.replicas_reported,
                 "Failure": actor.contact.failure,
             }
-            for actor in nameservice.actors
+            for pool in pools
+            for actor in pool.nameservice.actors
         ],
         "DomainSocketFailure": nameservice.socket_failure,
         "FailedVolumes": [

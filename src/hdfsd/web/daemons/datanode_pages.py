@@ -12,7 +12,7 @@ from typing import Any
 from prometheus_client.core import CounterMetricFamily, GaugeMetricFamily, Metric
 from prometheus_client.registry import Collector
 
-from hdfsd.datanode.namenodes.nameservice import Nameservice
+from hdfsd.datanode.namenodes.nameservice import Nameservice, Served
 from hdfsd.datanode.replicas.dataset import Dataset, ScanCounts, StorageUsage
 from hdfsd.datanode.replicas.latency_watch import LatencyWatch
 from hdfsd.datanode.replicas.volume_health import FailureSummary
@@ -45,15 +45,16 @@ class DataNodePages(Collector):
         common: CommonBeans | None = None,
         webhdfs: Handler | None = None,
         disk_balancer_status: Callable[[], str] = str,
+        pools: Sequence[Served] = (),
     ) -> None:
         """Builds the routes. `counts` returns the block scanner's counts for each request. WebHDFS
-        is served only if `webhdfs` is given."""
+        is served only if `webhdfs` is given. The pages show one block pool, or whatever the list
+        `pools` contains at the time of a request."""
         self._counts = counts
         self._disk_balancer_status = disk_balancer_status
         self._is_secure = common is not None and common.is_secure
         self._latencies = latencies
-        self._dataset = dataset
-        self._nameservice = nameservice
+        self._pools = pools or [Served(dataset, nameservice, nameservice.keys)]
         self._activity = DataNodeActivity(nameservice, clock)
         routes = {
             **page_routes("datanode.html"),
@@ -62,6 +63,15 @@ class DataNodePages(Collector):
         if webhdfs is not None:
             routes[ROOT] = Route(webhdfs, read_only=False, with_subpaths=True)
         self.handle = Router(routes).handle
+
+    @property
+    def _dataset(self) -> Dataset:
+        """The source of the figures about volumes, which are the same in all block pools."""
+        return self._pools[0].dataset
+
+    @property
+    def _nameservice(self) -> Nameservice:
+        return self._pools[0].nameservice
 
     def beans(self) -> list[Bean | Attributes]:
         usages = self._dataset.usage()
@@ -90,11 +100,12 @@ class DataNodePages(Collector):
                 "FailedStorageLocations": FailureSummary.of(self._dataset.failures()).locations,
                 **state,
             },
-            health_bean(self._dataset, self._nameservice),
+            health_bean(self._dataset, self._nameservice, self._pools),
         ]
 
     def _info(self, usages: Sequence[StorageUsage]) -> dict[str, Any]:
-        addresses, namespace = self._nameservice.addresses, self._dataset.namespace
+        addresses = self._nameservice.addresses
+        namespace = next(filter(None, (pool.dataset.namespace for pool in self._pools)), None)
         return {
             "name": "Hadoop:service=DataNode,name=DataNodeInfo",
             "modelerType": "org.apache.hadoop.hdfs.server.datanode.DataNode",
@@ -108,7 +119,7 @@ class DataNodePages(Collector):
             "VolumeInfo": json.dumps(_volumes(usages)),
             "DiskBalancerStatus": self._disk_balancer_status(),
             **self._slowness(),
-            **self._activity.info(namespace.block_pool_id if namespace is not None else ""),
+            **self._activity.info(self._pools),
         }
 
     def _slowness(self) -> dict[str, str | None]:
@@ -157,6 +168,15 @@ class DataNodePages(Collector):
             ("NumBlocksCached", "cached_blocks", "Blocks in memory"),
         ):
             yield GaugeMetricFamily(f"hdfsd_datanode_{name}", text, value=state[key])
+        used = GaugeMetricFamily(
+            "hdfsd_datanode_block_pool_used_bytes",
+            "Used by the blocks of one nameservice",
+            labels=["nameservice", "block_pool"],
+        )
+        for pool in self._pools:
+            if pool.pool_id:
+                used.add_metric([pool.nameservice.name, pool.pool_id], pool.used_bytes())
+        yield used
         counts = self._counts()
         for name, text, count in (
             ("blocks_verified", "Blocks that the block scanner found good", counts.verified),

@@ -8,6 +8,7 @@ async function load() {
   const { DataNodeInfo: info, FSDatasetState: dataset, Health: health } = found;
   const activity = Object.entries(found).find(([name]) => name.startsWith("DataNodeActivity"))?.[1] ?? {};
   const failed = health.FailedVolumes;
+  const federated = health.BlockPools.length > 1;
   const lost = health.NameNodes.filter((node) => node.Failure);
   head("DataNode", `${info.DatanodeHostname}:${info.DataPort}`,
     failed.length > 0 && state("bad", failed.length === 1 ? "1 failed volume" : `${failed.length} failed volumes`), " ",
@@ -22,14 +23,15 @@ async function load() {
       panel("DataNode", facts(
         ["Version", info.Version],
         ["Cluster", info.ClusterId],
-        ["Block pool", health.BlockPoolId],
+        ["Block pool", !federated && health.BlockPoolId],
         ["Ports", `data ${info.DataPort}, RPC ${info.RpcPort}, HTTP ${info.HttpPort}`],
       )),
       panel("Space", space(dataset.Capacity, dataset.DfsUsed, dataset.Remaining)),
       panel("Blocks", blocks(info, dataset, activity)),
     ),
     panel("Volumes", volumes(inner(info.VolumeInfo), failed)),
-    panel("NameNodes", namenodes(health.NameNodes)),
+    ...(federated ? [panel("Block pools", pools(health.BlockPools))] : []),
+    panel("NameNodes", namenodes(health.NameNodes, federated)),
   );
   await showErrors();
 }
@@ -68,8 +70,17 @@ function volumes(used, failed) {
   ], rows, { caption: false });
 }
 
-function namenodes(rows) {
+function pools(rows) {
+  return table("Block pools", [
+    { title: "Nameservice", value: (row) => row.Nameservice },
+    { title: "Block pool", value: (row) => row.BlockPoolId || "no NameNode reached yet", long: true },
+    { title: "Used", value: (row) => row.Used, cell: (row) => bytes(row.Used), number: true },
+  ], rows, { caption: false });
+}
+
+function namenodes(rows, federated) {
   return table("NameNodes", [
+    ...(federated ? [{ title: "Nameservice", value: (row) => row.Nameservice }] : []),
     { title: "NameNode", value: (row) => row.NameNode },
     { title: "Address", value: (row) => row.Address },
     { title: "State", value: (row) => (row.Active ? "active" : "standby"), cell: contact, long: true },

@@ -274,18 +274,9 @@ def test_a_grant_does_not_cover_another_token(cluster: DomainCluster, fault: str
     assert parse(pb.BlockOpResponseProto, received[bounds[0] :]).status == Status.ERROR_ACCESS_TOKEN
 
 
-def test_a_read_over_tcp_does_not_open_another_pool_to_the_domain_socket(
-    cluster: DomainCluster,
-) -> None:
+def test_a_run_does_not_serve_another_pool(cluster: DomainCluster) -> None:
     cluster.node.keys.required = False
     (foreign := header(cluster)).block.poolId = "BP-other"
-    near, far = socket.socketpair()
-    with near, far:
-        near.sendall((read(foreign) + OK) * 2)
-        near.shutdown(socket.SHUT_WR)
-        node, stream = cluster.node, DomainStream(far, "a peer of the data port", 60_000)
-        with contextlib.closing(stream), pytest.raises(LinkError, match="closed the connection"):
-            Xceiver(node.store, node.peers, stream, grants=node.server._grants).run()
     with in_a_run(cluster, read(header(cluster))) as sock:
         sock.sendall(read(foreign) + OK)
         assert rest_of(sock)[0] == b""
