@@ -59,6 +59,12 @@ def _parsers() -> tuple[argparse.ArgumentParser, ...]:
     up = commands.add_parser("up", help="start the cluster of a directory, or create one")
     up.add_argument("--namenodes", type=int, metavar="N", help="number of NameNodes; default: 2")
     up.add_argument(
+        "--nameservices",
+        type=int,
+        metavar="N",
+        help="a federation of N nameservices with a mount table, each with --namenodes; default: 1",
+    )
+    up.add_argument(
         "--journalnodes", type=int, metavar="N", help="number of JournalNodes, odd; default: 3"
     )
     up.add_argument("--datanodes", type=int, metavar="N", help="number of DataNodes; default: 3")
@@ -153,7 +159,7 @@ def _parsers() -> tuple[argparse.ArgumentParser, ...]:
 def _up(options: argparse.Namespace) -> int:
     names: tuple[str, ...] = ("namenodes", "journalnodes", "datanodes", "volumes", "zookeeper")
     names += ("bind", "advertise", "standard_ports", "secure", "protection", "kms", "racks")
-    names += ("erasure_coding",)
+    names += ("erasure_coding", "nameservices")
     requested = {
         name: getattr(options, name) for name in names if getattr(options, name) is not None
     }
@@ -228,6 +234,9 @@ def _print_endpoints(plan: ClusterPlan, seconds: float) -> None:
     for daemon in plan.daemons:
         ports = "  ".join(f"{name} {daemon.address(name)}" for name in daemon.ports)
         print(f"  {daemon.id:<6} {ports}")
+    for service in plan.options.nameservice_ids if plan.options.nameservices > 1 else ():
+        namenodes = ", ".join(daemon.id for daemon in plan.of_role("namenode", service))
+        print(f"  {plan.url}/{service} is hdfs://{service}/ with {namenodes}")
     if (name := plan.options.advertise) is not None:
         first = plan.at(name).of_role("namenode")[0]
         print(f"Remote clients: hdfs://{first.address('rpc')} while {first.id} is active,")

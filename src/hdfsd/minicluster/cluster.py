@@ -61,6 +61,8 @@ class DaemonStatus:
     restarts: int
     data: str | None
     """The address of a DataNode for block transfers."""
+    nameservice: str | None = None
+    """The nameservice of a NameNode or a controller."""
 
     def to_json(self) -> dict[str, object]:
         """Returns the row as --json prints it."""
@@ -234,7 +236,8 @@ def status(directory: str) -> list[DaemonStatus]:
         for role in ("namenode", "journalnode")
     )
     login = namenode_login(record.plan) if namenodes or journalnodes else None
-    states = asyncio.run(states_of(_rpc_of(namenodes), _rpc_of(journalnodes), login))
+    journals = record.plan.options.nameservice_ids
+    states = asyncio.run(states_of(_rpc_of(namenodes), _rpc_of(journalnodes), login, journals))
     reported_states = {
         d.id: state for d, state in zip([*namenodes, *journalnodes], states, strict=True)
     }
@@ -282,4 +285,5 @@ def _row(
         pss_kib=pss_kib(process.pid) if process else None,
         restarts=entry.restarts if entry else 0,
         data=str(data) if data else None,
+        nameservice=daemon.nameservice,
     )

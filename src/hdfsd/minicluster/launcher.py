@@ -155,6 +155,8 @@ class Launcher:
                     self._await_ports([*map(self._child_of, daemons)])
                 case RunOnce(daemon, what, arguments):
                     self._run_once(daemon, what, arguments)
+                    if daemon.nameservice != namenodes[-1].nameservice:
+                        continue  # The record changes when all nameservices have had this step.
                     if what == FORMAT_ELECTION:
                         self._record = replace(self._record, readdressed=False)
                     elif what == FORMAT:

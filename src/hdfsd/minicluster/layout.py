@@ -14,6 +14,9 @@ from hdfsd.minicluster.exposure import HOST, check_advertised, check_bind, stand
 from hdfsd.minicluster.hardware import layout_named, racks_of, volume_types_of
 
 NAMESERVICE = "hdfsd"
+"""The name of a cluster's only nameservice, or of the mount table of a federation."""
+NAMESERVICES_MAX = 16
+JOURNAL_KEY = "dfs.namenode.shared.edits.dir"
 PORT_MAX = 65535
 FORMAT_VERSION = 1
 """The version of the plan in cluster.json."""
@@ -64,9 +67,26 @@ class ClusterOptions:
     """The types of the volumes, with commas: one text for all DataNodes, or one for each."""
     erasure_coding: str | None = None
     """The policy that this start sets on the root. The namespace keeps it, not cluster.json."""
+    nameservices: int = 1
+    """The number of nameservices. Each has `namenodes` NameNodes, and all share the rest."""
+
+    @property
+    def nameservice_ids(self) -> tuple[str, ...]:
+        if self.nameservices == 1:
+            return (NAMESERVICE,)
+        return tuple(f"ns{number}" for number in range(1, self.nameservices + 1))
 
     def check(self) -> None:
         """Raises ConfigError for a cluster that could not work."""
+        if not 1 <= self.nameservices <= NAMESERVICES_MAX:
+            raise ConfigError(
+                f"--nameservices {self.nameservices}: write a number from 1 to {NAMESERVICES_MAX}"
+            )
+        if self.nameservices > 1 and JOURNAL_KEY in self.overrides:
+            raise ConfigError(
+                f"-D {JOURNAL_KEY}: each nameservice needs a journal of its own: write"
+                f" {JOURNAL_KEY}.ns1 and so on"
+            )
         if self.namenodes < 2:
             raise ConfigError(f"--namenodes {self.namenodes}: an HA cluster has 2 or more")
         if self.journalnodes < 1 or self.journalnodes % 2 == 0:
@@ -117,6 +137,8 @@ class ClusterDaemon:
     """The rack of a DataNode in a cluster with racks."""
     storage_types: tuple[str, ...] = ()
     """The type of each of a DataNode's directories."""
+    nameservice: str | None = None
+    """The nameservice of a NameNode or a controller."""
 
     @property
     def last_port(self) -> int:
@@ -140,6 +162,18 @@ class ClusterPlan:
     def replication(self) -> int:
         """The default replication of the cluster's files."""
         return int(self.options.overrides.get("dfs.replication", min(3, self.options.datanodes)))
+
+    @property
+    def url(self) -> str:
+        """The default file system: the nameservice, or the mount table of a federation."""
+        return f"{'hdfs' if self.options.nameservices == 1 else 'viewfs'}://{NAMESERVICE}"
+
+    def resolve(self, path: str) -> tuple[str, str]:
+        """Returns the nameservice of a path in the default file system, and the path there. In a
+        federation, `/ns2/a` is `/a` of ns2, and all other paths belong to the first nameservice."""
+        names = self.options.nameservice_ids
+        first, _, rest = path.lstrip("/").partition("/")
+        return (first, f"/{rest}") if names[1:] and first in names else (names[0], path)
 
     @property
     def conf_dir(self) -> str:
@@ -174,9 +208,13 @@ class ClusterPlan:
         """Returns the HADOOP_CONF_DIR of one daemon, with its own addresses and directories."""
         return f"{self.directory}/conf/{daemon.id}"
 
-    def of_role(self, role: str) -> tuple[ClusterDaemon, ...]:
-        """Returns the daemons of one role, in order."""
-        return tuple(daemon for daemon in self.daemons if daemon.role == role)
+    def of_role(self, role: str, nameservice: str | None = None) -> tuple[ClusterDaemon, ...]:
+        """Returns the daemons of one role, in order; with `nameservice`, only its own."""
+        return tuple(
+            daemon
+            for daemon in self.daemons
+            if daemon.role == role and nameservice in (None, daemon.nameservice)
+        )
 
     def find(self, daemon_id: str) -> ClusterDaemon:
         """Returns the daemon with this id. Raises ConfigError, which lists the ids."""
@@ -192,6 +230,7 @@ class ClusterPlan:
         return {
             "format": FORMAT_VERSION,
             "directory": self.directory,
+            "nameservices": options.nameservices,
             "namenodes": options.namenodes,
             "journalnodes": options.journalnodes,
             "datanodes": options.datanodes,
@@ -220,6 +259,7 @@ class ClusterPlan:
                 " bring it down with the version that made it, or use another directory"
             )
         options = ClusterOptions(
+            nameservices=found.get("nameservices", 1),
             namenodes=found["namenodes"],
             journalnodes=found["journalnodes"],
             datanodes=found["datanodes"],
@@ -242,7 +282,7 @@ def ids(options: ClusterOptions) -> Iterator[tuple[str, str]]:
     """Yields the role and id of every daemon."""
     for number in range(1, options.journalnodes + 1):
         yield "journalnode", f"jn{number}"
-    for number in range(1, options.namenodes + 1):
+    for number in range(1, options.nameservices * options.namenodes + 1):
         yield "namenode", f"nn{number}"
         yield "zkfc", f"zkfc{number}"
     for number in range(1, options.datanodes + 1):
@@ -294,12 +334,14 @@ def _with_ports(
     """Builds a plan from `ports`, which are keyed by daemon and port name."""
     racks = iter(racks_of(options.racks, options.datanodes))
     volumes = iter(volume_types_of(options.storage_types, options.datanodes, options.volumes))
+    services = iter([name for name in options.nameservice_ids for _ in range(2 * options.namenodes)])
     daemons = []
     for role, daemon_id in ids(options):
         rack, types = (next(racks, None), next(volumes)) if role == "datanode" else (None, ())
         dirs = _dirs(f"{directory}/data/{daemon_id}", role, len(types))
+        nameservice = next(services) if role in ("namenode", "zkfc") else None
         daemons.append(
-            ClusterDaemon(role, daemon_id, ports[daemon_id], dirs, rack=rack, storage_types=types)
+            ClusterDaemon(role, daemon_id, ports[daemon_id], dirs, rack=rack, storage_types=types, nameservice=nameservice)
         )
     return ClusterPlan(directory, options, tuple(daemons))
 

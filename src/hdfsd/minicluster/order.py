@@ -41,19 +41,22 @@ def start_steps(
         yield from (Start(kdc), Await(kdc))
     journals = plan.of_role("journalnode")
     yield Start(journals)
-    first, *others = plan.of_role("namenode")
-    controllers = plan.of_role("zkfc")
-    if cluster_id is not None or readdressed:
+    names = plan.options.nameservice_ids
+    for name in names if cluster_id is not None or readdressed else ():
         # Otherwise controllers would fence the last active NameNode at its old, unused address.
-        yield RunOnce(controllers[0], FORMAT_ELECTION, ("-formatZK", *UNATTENDED))
+        yield RunOnce(plan.of_role("zkfc", name)[0], FORMAT_ELECTION, ("-formatZK", *UNATTENDED))
     yield Await(journals)
+    firsts = tuple(plan.of_role("namenode", name)[0] for name in names)
     if cluster_id is not None:
         # Nothing was ever written to this cluster: any data is left from an interrupted start.
-        yield RunOnce(first, FORMAT, ("-format", "-clusterid", cluster_id, *UNATTENDED))
-    yield Start((first, *plan.of_role("kms")))
-    yield Await((first,))
-    yield Start((controllers[0],))
-    for namenode, controller in zip(others, controllers[1:], strict=True):
+        for first in firsts:
+            yield RunOnce(first, FORMAT, ("-format", "-clusterid", cluster_id, *UNATTENDED))
+    yield Start((*firsts, *plan.of_role("kms")))
+    yield Await(firsts)
+    yield Start(tuple(plan.of_role("zkfc", name)[0] for name in names))
+    for namenode, controller in zip(plan.of_role("namenode"), plan.of_role("zkfc"), strict=True):
+        if namenode in firsts:
+            continue
         if cluster_id is not None or namenode.id not in with_image:
             yield RunOnce(namenode, BOOTSTRAP, ("-bootstrapStandby", *UNATTENDED))
         yield Start((namenode, controller))

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import asyncio
+import itertools
 import time
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from contextlib import suppress
 
 from hdfsd.base.errors import HdfsdError, LinkError, RemoteFault, RetriableError, StandbyError
@@ -41,14 +42,16 @@ async def namenode_state(address: Address, login: Login | None = None) -> str:
         await client.close()
 
 
-async def journalnode_state(address: Address, login: Login | None = None) -> str:
-    """Returns `running`; or `failed` if the JournalNode can't open its journal, or `unreachable` if
-    it does not answer."""
+async def journalnode_state(
+    address: Address, login: Login | None = None, journals: Sequence[str] = (NAMESERVICE,)
+) -> str:
+    """Returns `running`; or `failed` if the JournalNode can't open one of the journals, or
+    `unreachable` if it does not answer."""
     client = client_of(address, QJOURNAL_PROTOCOL, login)
-    journal = qjournal.JournalIdProto(identifier=NAMESERVICE)
     try:
-        request = qjournal.IsFormattedRequestProto(jid=journal)
-        await client.call("isFormatted", request, deadline_ms=CALL_MS)
+        for name in journals:
+            request = qjournal.IsFormattedRequestProto(jid=qjournal.JournalIdProto(identifier=name))
+            await client.call("isFormatted", request, deadline_ms=CALL_MS)
     except RemoteFault:
         return "failed"
     except HdfsdError:
@@ -59,12 +62,12 @@ async def journalnode_state(address: Address, login: Login | None = None) -> str
 
 
 async def states_of(
-    namenodes: Sequence[Address], journalnodes: Sequence[Address], login: Login | None = None
+    namenodes: Sequence[Address], journalnodes: Sequence[Address], login: Login | None = None, journals: Sequence[str] = (NAMESERVICE,)
 ) -> list[str]:
     """Returns the states of several daemons, which are asked at the same time; NameNodes come
     first."""
     requested = [namenode_state(address, login) for address in namenodes]
-    requested += [journalnode_state(address, login) for address in journalnodes]
+    requested += [journalnode_state(address, login, journals) for address in journalnodes]
     return list(await asyncio.gather(*requested))
 
 
@@ -76,18 +79,25 @@ async def wait_for_first_write(
 ) -> str | None:
     """Waits until a write would succeed. Returns None, or what is missing after `seconds` or when
     the cluster is no longer running. The default of `replicas` is the cluster's replication."""
-    clients = _namenode_clients(plan)
+    clients = {name: _namenode_clients(plan, name) for name in plan.options.nameservice_ids}
     wanted = replicas or min(plan.replication, plan.options.datanodes)
     end = time.monotonic() + seconds
     try:
         while True:
-            missing = await _missing(clients, wanted)
+            missing = await _missing_in_any(clients, wanted)
             if missing is None or time.monotonic() > end or not is_running():
                 return missing
             await asyncio.sleep(POLL_S)
     finally:
-        for client in clients:
+        for client in itertools.chain(*clients.values()):
             await client.close()
+
+
+async def _missing_in_any(clients: Mapping[str, Sequence[RpcClient]], datanodes: int) -> str | None:
+    for name, own in clients.items():
+        if (missing := await _missing(own, datanodes)) is not None:
+            return f"{name}: {missing}" if len(clients) > 1 else missing
+    return None
 
 
 async def _missing(clients: Sequence[RpcClient], datanodes: int) -> str | None:
@@ -122,14 +132,15 @@ async def create_homes(plan: ClusterPlan, users: Sequence[str]) -> None:
         for user in users:
             await _create_home(client, user)
 
-    await _at_active(plan, create)
+    for nameservice in plan.options.nameservice_ids:
+        await _at_active(plan, nameservice, create)
 
 
-async def _at_active(plan: ClusterPlan, change: Callable[[RpcClient], Awaitable[None]]) -> None:
+async def _at_active(plan: ClusterPlan, nameservice: str, change: Callable[[RpcClient], Awaitable[None]]) -> None:
     """Makes a repeatable change, and makes it again after a failover. Raises HdfsdError."""
     end = time.monotonic() + CHANGE_MS / 1000
     while time.monotonic() < end:
-        for client in _namenode_clients(plan):
+        for client in _namenode_clients(plan, nameservice):
             try:
                 with suppress(StandbyError, RetriableError, LinkError):
                     return await change(client)
@@ -151,14 +162,17 @@ async def _create_home(client: RpcClient, user: str) -> None:
 
 async def set_erasure_coding(plan: ClusterPlan, path: str, layout: Layout | None) -> None:
     """Defines and enables a policy if necessary, and sets it on a directory. Without a layout, the
-    directory's new files are replicated. Raises HdfsdError."""
+    directory's new files are replicated. The root of a federation stands for the roots of all its
+    nameservices. Raises HdfsdError."""
+    owner, inner = plan.resolve(path)
 
     async def change(client: RpcClient) -> None:
         name = "replication" if layout is None else await _enable(client, layout)
-        request = erasure_coding.SetErasureCodingPolicyRequestProto(src=path, ecPolicyName=name)
+        request = erasure_coding.SetErasureCodingPolicyRequestProto(src=inner, ecPolicyName=name)
         await client.call("setErasureCodingPolicy", request, deadline_ms=CHANGE_MS)
 
-    await _at_active(plan, change)
+    for nameservice in plan.options.nameservice_ids if path == "/" else (owner,):
+        await _at_active(plan, nameservice, change)
 
 
 async def _enable(client: RpcClient, layout: Layout) -> str:
@@ -178,9 +192,9 @@ async def _enable(client: RpcClient, layout: Layout) -> str:
     return layout.name
 
 
-def _namenode_clients(plan: ClusterPlan) -> list[RpcClient]:
+def _namenode_clients(plan: ClusterPlan, nameservice: str) -> list[RpcClient]:
     login = namenode_login(plan)
-    addresses = [Address(daemon.host, daemon.last_port) for daemon in plan.of_role("namenode")]
+    addresses = [Address(daemon.host, daemon.last_port) for daemon in plan.of_role("namenode", nameservice)]
     return [client_of(address, CLIENT_PROTOCOL, login) for address in addresses]
 
 

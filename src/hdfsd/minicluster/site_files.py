@@ -16,6 +16,7 @@ from hdfsd.config.keys import DEPRECATED
 from hdfsd.config.settings.web import CROSS_ORIGIN_FILTER
 from hdfsd.minicluster import secure_site
 from hdfsd.minicluster.layout import (
+    JOURNAL_KEY,
     NAMESERVICE,
     ClusterDaemon,
     ClusterOptions,
@@ -70,7 +71,7 @@ def needs_working_directory(plan: ClusterPlan, daemon: ClusterDaemon) -> bool:
 def core_site(plan: ClusterPlan) -> dict[str, str]:
     """Returns the settings of core-site.xml, for clients and daemons alike."""
     values = {
-        "fs.defaultFS": f"hdfs://{NAMESERVICE}",
+        **_default_file_system(plan),
         "hadoop.tmp.dir": f"{plan.directory}/tmp",
         "ha.health-monitor.check-interval.ms": "500",
         "ha.health-monitor.connect-retry-interval.ms": "100",
@@ -94,6 +95,17 @@ def core_site(plan: ClusterPlan) -> dict[str, str]:
         values["ha.zookeeper.parent-znode"] = f"/hdfsd-{min(_all_ports(plan))}{name}"
         values["ha.zookeeper.session-timeout.ms"] = "4000"
     return values | _overridden(plan, _security_keys(plan) | secure_site.core_paths(plan))
+
+
+def _default_file_system(plan: ClusterPlan) -> dict[str, str]:
+    """Returns fs.defaultFS, and the mount table of a federation with the user's further links."""
+    values, names = {"fs.defaultFS": plan.url}, plan.options.nameservice_ids
+    if len(names) > 1:
+        table = f"fs.viewfs.mounttable.{NAMESERVICE}"
+        values |= {f"{table}.link./{name}": f"hdfs://{name}/" for name in names}
+        values[f"{table}.linkFallback"] = f"hdfs://{names[0]}/"
+        values |= {k: v for k, v in plan.options.overrides.items() if k.startswith(f"{table}.")}
+    return values
 
 
 def _security_keys(plan: ClusterPlan) -> dict[str, str]:
@@ -135,13 +147,15 @@ def _all_ports(plan: ClusterPlan) -> Iterator[int]:
 def hdfs_site(plan: ClusterPlan) -> dict[str, str]:
     """Returns the cluster's hdfs-site.xml: settings that suit tests, overridden by the user's
     own."""
-    namenodes = plan.of_role("namenode")
     journals = ";".join(str(daemon.address("rpc")) for daemon in plan.of_role("journalnode"))
-    values = {
-        "dfs.nameservices": NAMESERVICE,
-        f"dfs.ha.namenodes.{NAMESERVICE}": ",".join(daemon.id for daemon in namenodes),
-        f"dfs.client.failover.proxy.provider.{NAMESERVICE}": PROXY_PROVIDER,
-        "dfs.namenode.shared.edits.dir": f"qjournal://{journals}/{NAMESERVICE}",
+    names = plan.options.nameservice_ids
+    values = {"dfs.nameservices": ",".join(names)}
+    for name in names:
+        values[f"dfs.ha.namenodes.{name}"] = ",".join(d.id for d in plan.of_role("namenode", name))
+        values[f"dfs.client.failover.proxy.provider.{name}"] = PROXY_PROVIDER
+        journal_key = f"{JOURNAL_KEY}.{name}" if names[1:] else JOURNAL_KEY
+        values[journal_key] = f"qjournal://{journals}/{name}"
+    values |= {
         "dfs.ha.automatic-failover.enabled": "true",
         "dfs.ha.fencing.methods": _fencing(plan),
         "dfs.ha.tail-edits.in-progress": "true",
@@ -165,8 +179,8 @@ def hdfs_site(plan: ClusterPlan) -> dict[str, str]:
         "dfs.client.failover.sleep.max.millis": "500",
         "dfs.client.failover.max.attempts": "100",
     }
-    for daemon, controller in zip(namenodes, plan.of_role("zkfc"), strict=True):
-        suffix = f"{NAMESERVICE}.{daemon.id}"
+    for daemon, controller in zip(plan.of_role("namenode"), plan.of_role("zkfc"), strict=True):
+        suffix = f"{daemon.nameservice}.{daemon.id}"
         values[f"dfs.namenode.rpc-address.{suffix}"] = str(daemon.address("rpc"))
         values |= _web(plan, daemon, "dfs.namenode.http{}-address." + suffix)
         values[f"dfs.namenode.name.dir.{suffix}"] = _file_uri(daemon.dirs[0])
@@ -189,8 +203,8 @@ def _fencing(plan: ClusterPlan) -> str:
     """Returns the cluster's fencing method. JournalNodes keep a replaced NameNode from writing
     without further fencing (P2). With a shared directory, the method kills the process whose pid is
     in the lock of the NameNode's name directory."""
-    journal = dict(plan.options.overrides).get("dfs.namenode.shared.edits.dir", "")
-    if not journal.startswith(("file:", "/")):
+    journals = [v for key, v in plan.options.overrides.items() if key.startswith(JOURNAL_KEY)]
+    if not any(journal.startswith(("file:", "/")) for journal in journals):
         return "shell(/bin/true)"
     return (
         r'shell(path=${dfs_namenode_name_dir:7}; printf -v path %b "${path//%/\\x}";'
@@ -223,6 +237,7 @@ def own_site(plan: ClusterPlan, daemon: ClusterDaemon) -> dict[str, str]:
         case "namenode":
             return {
                 "dfs.ha.namenode.id": daemon.id,
+                **_own_nameservice(plan, daemon),
                 **_bind_hosts(plan, "namenode"),
                 **_topology(plan, daemon),
             }
@@ -231,11 +246,16 @@ def own_site(plan: ClusterPlan, daemon: ClusterDaemon) -> dict[str, str]:
         case _:
             return {
                 "dfs.ha.namenode.id": daemon.id.replace("zkfc", "nn"),
+                **_own_nameservice(plan, daemon),
                 **_bind_hosts(plan, "namenode"),
                 # Clusters of earlier versions have no HTTP port for a controller; any free port
                 # will do.
                 "hdfsd.ha.zkfc.http-address": str(listening.address("http") or Address(bind, 0)),
             }
+
+
+def _own_nameservice(plan: ClusterPlan, daemon: ClusterDaemon) -> dict[str, str]:
+    return {"dfs.nameservice.id": daemon.nameservice or ""} if plan.options.nameservices > 1 else {}
 
 
 def _bind_hosts(plan: ClusterPlan, role: str) -> dict[str, str]:
@@ -295,7 +315,7 @@ def _remote_site_files(plan: ClusterPlan, name: str) -> Iterator[tuple[str, str]
         "dfs.client.use.datanode.hostname": "true",
         **{k: v for k, v in hdfs_site(plan.at(name)).items() if not _LOCAL_PATH.search(k)},
     }
-    core = {"fs.defaultFS": f"hdfs://{NAMESERVICE}"}
+    core = _default_file_system(plan)
     core |= _overridden(plan, _security_keys(plan.at(name)))
     if plan.options.kms:  # The NameNodes would name the KMS by its address on this machine.
         values["dfs.client.ignore.namenode.default.kms.uri"] = "true"

@@ -48,6 +48,7 @@ class Cluster:
     def __init__(
         self,
         *,
+        nameservices: int = 1,
         namenodes: int = 2,
         datanodes: int | None = None,
         journalnodes: int = 3,
@@ -67,6 +68,8 @@ class Cluster:
     ) -> None:
         """Describes a cluster without starting it.
 
+        With several `nameservices`, each has `namenodes` NameNodes, and a mount table joins them.
+
         `racks` is a number of racks, or the rack of each DataNode. `storage_types` lists the types
         of the volumes of all DataNodes, or has such a list for each DataNode. `erasure_coding` is
         the policy for all files, such as `RS-3-2-1024k`. By default there are three `datanodes`, or
@@ -80,6 +83,7 @@ class Cluster:
         """
         keys = {**CLIENT_SETTINGS, **(settings or {})}
         self._options = [
+            *([] if nameservices == 1 else [f"--nameservices={nameservices}"]),
             f"--namenodes={namenodes}",
             *([] if datanodes is None else [f"--datanodes={datanodes}"]),
             *([] if erasure_coding is None else [f"--erasure-coding={erasure_coding}"]),
@@ -223,8 +227,14 @@ class Cluster:
 
     @property
     def url(self) -> str:
-        """The URL of the nameservice. Clients resolve it with the files in `conf_dir`."""
-        return f"hdfs://{NAMESERVICE}"
+        """The URL of the nameservice, or of a federation's mount table. Clients resolve it with the
+        files in `conf_dir`."""
+        return self._control.plan.url
+
+    @property
+    def nameservices(self) -> list[str]:
+        """The ids of the nameservices. `active`, `standby` and `webhdfs_url` mean the first."""
+        return list(self._control.plan.options.nameservice_ids)
 
     @property
     def webhdfs_url(self) -> str:
@@ -296,7 +306,7 @@ class Cluster:
         """A standby NameNode beside an active one. This waits until there is one."""
 
         def first_standby() -> str | None:
-            states = self._control.ha_states()
+            states = self._control.ha_states(self.nameservices[0])
             standbys = (name for name, state in states.items() if state == "standby")
             return next(standbys, None) if "active" in states.values() else None
 
@@ -315,9 +325,10 @@ class Cluster:
         if necessary. With None, they are replicated."""
         namespace.set_policy(self._control, os.fspath(path), policy)
 
-    def wait_for_active(self, timeout: float | None = None) -> Daemon:
-        """Returns the active NameNode as soon as there is exactly one. Raises ClusterTimeout."""
-        return self[self._control.wait_for_active(timeout)]
+    def wait_for_active(self, timeout: float | None = None, *, nameservice: str | None = None) -> Daemon:
+        """Returns the active NameNode of a nameservice, by default of the first, as soon as there is
+        exactly one. Raises ClusterTimeout."""
+        return self[self._control.wait_for_active(timeout, nameservice)]
 
     def wait_until_healthy(self, timeout: float | None = None) -> None:
         """Waits until all daemons run, one NameNode is active, the others could take over, and all

@@ -87,15 +87,23 @@ class Control:
             pause_s = min(1.2 * pause_s, POLL_MAX_S)
         return found
 
-    def ha_states(self) -> dict[str, str]:
-        """Returns the state of each NameNode that runs and is not frozen."""
-        names = [node.id for node in self.plan.of_role("namenode") if self.is_awake(node.id)]
+    def ha_states(self, nameservice: str | None = None) -> dict[str, str]:
+        """Returns the state of each NameNode that runs and is not frozen, in all nameservices or in
+        one."""
+        planned = self.plan.of_role("namenode", nameservice)
+        names = [node.id for node in planned if self.is_awake(node.id)]
         states = run(states_of([self.address(name) for name in names], (), self.login))
         return dict(zip(names, states, strict=True))
 
-    def wait_for_active(self, timeout: float | None = None) -> str:
+    def wait_for_active(self, timeout: float | None = None, nameservice: str | None = None) -> str:
+        """Returns the active NameNode of a nameservice, by default of the first."""
+        known = self.plan.options.nameservice_ids
+        if nameservice not in (None, *known):
+            raise ClusterError(f"no nameservice {nameservice!r}: there are {', '.join(known)}")
+
         def only_active() -> str | None:
-            names = [name for name, state in self.ha_states().items() if state == "active"]
+            states = self.ha_states(nameservice or known[0])
+            names = [name for name, state in states.items() if state == "active"]
             return names[0] if len(names) == 1 else None
 
         return self.wait_for("an active NameNode", only_active, timeout)
@@ -112,12 +120,13 @@ class Control:
 
         return run(call())
 
-    def call_active(self, method: str, request: Message) -> Any:
+    def call_active(self, method: str, request: Message, nameservice: str | None = None) -> Any:
         """Calls the active NameNode, and again after a failover. Raises ClusterError."""
 
         def attempt() -> tuple[Any] | None:
             try:
-                return (self.call(self.wait_for_active(), CLIENT_PROTOCOL, method, request),)
+                active = self.wait_for_active(nameservice=nameservice)
+                return (self.call(active, CLIENT_PROTOCOL, method, request),)
             except (StandbyError, RetriableError, LinkError):
                 return None
             except RemoteFault as fault:

@@ -42,6 +42,8 @@ class Daemon:
         """The daemon's name, such as `nn1`, `dn2`, `jn3` or `zkfc1`."""
         self.role: str = planned.role
         """One of `namenode`, `datanode`, `journalnode`, `zkfc`, `kdc` and `kms`."""
+        self.nameservice: str | None = control.plan.find(self.id).nameservice
+        """The nameservice of a NameNode or a controller."""
         self.dirs: tuple[Path, ...] = tuple(map(Path, planned.dirs))
         """The directories in which the daemon stores its data."""
         self.log_path: Path = control.directory / "logs" / f"{daemon_id}.log"

@@ -16,6 +16,7 @@ LEASE_HOLDER = "hdfsd-testing"
 def fail_over(control: Control, namenode_id: str) -> None:
     """Makes a NameNode active. Its controller refuses that until it takes part in the election."""
     controller, refusal = namenode_id.replace("nn", "zkfc"), ""
+    nameservice = control.plan.find(namenode_id).nameservice
     control.was_disturbed = True
 
     def is_active() -> bool:
@@ -26,7 +27,7 @@ def fail_over(control: Control, namenode_id: str) -> None:
         except HdfsdError as error:
             refusal = str(error)
             return False
-        return control.wait_for_active() == namenode_id
+        return control.wait_for_active(nameservice=nameservice) == namenode_id
 
     try:
         control.wait_for(f"a failover to {namenode_id}", is_active)
@@ -49,7 +50,8 @@ def set_policy(control: Control, path: str, policy: str | None) -> None:
 def enter_safe_mode(control: Control) -> None:
     """Puts every NameNode that answers into safe mode, as `dfsadmin -safemode enter` does."""
     request = client_namenode.SetSafeModeRequestProto(action="SAFEMODE_ENTER", checked=False)
-    control.call_active("setSafeMode", request)
+    for nameservice in control.plan.options.nameservice_ids:
+        control.call_active("setSafeMode", request, nameservice)
     for name in control.ha_states():
         control.answers(name, CLIENT_PROTOCOL, "setSafeMode", request)
 
@@ -62,20 +64,22 @@ def leave_safe_mode(control: Control) -> None:
 
 def expire_lease(control: Control, path: str) -> None:
     """Starts the recovery that the NameNode starts by itself after a lease's hard limit."""
-    request = client_namenode.IsFileClosedRequestProto(src=path)
-    if control.call_active("isFileClosed", request).result:
+    nameservice, inner = control.plan.resolve(path)
+    request = client_namenode.IsFileClosedRequestProto(src=inner)
+    if control.call_active("isFileClosed", request, nameservice).result:
         raise ClusterError(f"{path} is not open for writing, so it has no lease")
-    recovery = client_namenode.RecoverLeaseRequestProto(src=path, clientName=LEASE_HOLDER)
-    control.call_active("recoverLease", recovery)
+    recovery = client_namenode.RecoverLeaseRequestProto(src=inner, clientName=LEASE_HOLDER)
+    control.call_active("recoverLease", recovery, nameservice)
 
 
 def wait_until_closed(control: Control, path: str) -> None:
     """Waits for the end of a recovery. Another writer may have opened the file since then."""
-    request = client_namenode.ListOpenFilesRequestProto(id=0, path=path, types=["ALL_OPEN_FILES"])
+    nameservice, inner = control.plan.resolve(path)
+    request = client_namenode.ListOpenFilesRequestProto(id=0, path=inner, types=["ALL_OPEN_FILES"])
 
     def is_recovered() -> bool:
-        entries = control.call_active("listOpenFiles", request).entries
-        return not any(e.path == path and _is_recovering(e.clientName) for e in entries)
+        entries = control.call_active("listOpenFiles", request, nameservice).entries
+        return not any(e.path == inner and _is_recovering(e.clientName) for e in entries)
 
     control.wait_for(f"the recovery of {path}", is_recovered)
 
@@ -92,7 +96,8 @@ def obstacle_to_health(control: Control) -> str:
     status = ha_service.GetServiceStatusRequestProto()
     safe_mode = client_namenode.SetSafeModeRequestProto(action="SAFEMODE_GET", checked=False)
     states = control.ha_states()
-    if list(states.values()).count("active") != 1:
+    led = [control.plan.find(name).nameservice or "" for name in states if states[name] == "active"]
+    if tuple(led) != control.plan.options.nameservice_ids:
         return f"the states of the NameNodes are {states}"
     for name in states:
         reply = control.answers(name, CLIENT_PROTOCOL, "setSafeMode", safe_mode)

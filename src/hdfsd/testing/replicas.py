@@ -24,8 +24,9 @@ WHOLE_FILE = (1 << 63) - 1
 
 
 def _located(control: Control, path: str, index: int) -> tuple[Any, Layout | None]:
-    request = client_namenode.GetBlockLocationsRequestProto(src=path, offset=0, length=WHOLE_FILE)
-    located = control.call_active("getBlockLocations", request).locations
+    nameservice, inner = control.plan.resolve(path)
+    request = client_namenode.GetBlockLocationsRequestProto(src=inner, offset=0, length=WHOLE_FILE)
+    located = control.call_active("getBlockLocations", request, nameservice).locations
     blocks = located.blocks
     if not -len(blocks) <= index < len(blocks):
         raise ClusterError(f"{path} has {len(blocks)} blocks, so there is no block {index}")
@@ -114,7 +115,10 @@ def restore(control: Control, record: FaultRecord) -> None:
 
 
 def _hiding_place(control: Control, record: FaultRecord, file: str) -> Path:
-    return control.ledger.directory / f"{record.daemon}-{os.path.basename(file)}"
+    # The blocks of two nameservices may have the same name.
+    nameservice = control.plan.resolve(record.path)[0]
+    pool = f"{nameservice}-" if control.plan.options.nameservices > 1 else ""
+    return control.ledger.directory / f"{record.daemon}-{pool}{os.path.basename(file)}"
 
 
 def _write_first_byte(file: str, value: int) -> None:

@@ -1,0 +1,95 @@
+"""A local federation: our shell, the test API and the tools on two nameservices."""
+
+from __future__ import annotations
+
+import json
+import subprocess
+import sys
+import urllib.request
+from collections.abc import Iterator
+
+import pytest
+
+from hdfsd.testing import Cluster, ClusterError
+from tests.support.waiting import PATIENCE_S, wait_for
+
+pytestmark = [pytest.mark.system, pytest.mark.timeout(300)]
+
+DATA = {"ns1": b"1" * 50_000, "ns2": b"2" * 20_000}
+
+
+@pytest.fixture(scope="module")
+def federation() -> Iterator[Cluster]:
+    with Cluster(nameservices=2, journalnodes=1, settings={"dfs.replication": 2}) as cluster:
+        for name, data in DATA.items():
+            cluster.fs.pipe_file(f"/{name}/f", data)
+        yield cluster
+
+
+def hdfsd(cluster: Cluster, *words: str) -> bytes:
+    command = [sys.executable, "-m", "hdfsd", *words]
+    done = subprocess.run(command, env=cluster.env, capture_output=True, check=False)
+    assert done.returncode == 0, done.stdout + done.stderr
+    return done.stdout
+
+
+def test_our_shell_follows_the_mount_table(federation: Cluster) -> None:
+    assert (federation.url, federation.nameservices) == ("viewfs://hdfsd", ["ns1", "ns2"])
+    hdfsd(federation, "dfs", "-cp", "/ns2/f", "/copy")
+    read = hdfsd(federation, "dfs", "-cat", "/f", "hdfs://ns2/f", "hdfs://ns1/copy")
+    assert read == DATA["ns1"] + DATA["ns2"] + DATA["ns2"]
+
+
+def test_each_nameservice_fails_over_alone(federation: Cluster) -> None:
+    first, second = federation.active, federation.wait_for_active(nameservice="ns2")
+    (other,) = (n for n in federation.namenodes if n.nameservice == "ns2" and n is not second)
+    assert federation.failover(other) is federation.wait_for_active(nameservice="ns2")
+    assert federation.active is first
+    federation.wait_until_healthy()
+    with pytest.raises(ClusterError, match="no nameservice 'ns3'"):
+        federation.wait_for_active(nameservice="ns3")
+    url = f"{other.http_url}/webhdfs/v1/f?op=OPEN&user.name=reader"
+    with urllib.request.urlopen(url, timeout=PATIENCE_S) as answer:
+        assert answer.read() == DATA["ns2"]
+
+
+def test_copies_stay_in_their_pool(federation: Cluster) -> None:
+    hdfsd(federation, "dfs", "-setrep", "3", "/ns2/f")
+    wait_for("a third replica", lambda: len(federation.holders("/ns2/f")) == 3)
+    assert len(federation.holders("/ns1/f")) == 2
+    for node in federation.datanodes:
+        url = f"{node.http_url}/jmx?qry=hdfsd:service=DataNode,name=Health"
+        with urllib.request.urlopen(url, timeout=PATIENCE_S) as answer:
+            pools = json.load(answer)["beans"][0]["BlockPools"]
+        assert [pool["Nameservice"] for pool in pools] == ["ns1", "ns2"]
+        assert len(DATA["ns2"]) < pools[1]["Used"] < len(DATA["ns1"])
+
+
+def test_the_doctor_and_the_balancer_see_both(federation: Cluster) -> None:
+    federation.wait_until_healthy()
+    hdfsd(federation, "doctor")
+    balanced = hdfsd(federation, "balancer", "-policy", "blockpool").decode()
+    assert all(f"hdfs://{name}" in balanced for name in DATA), balanced
+
+
+@pytest.mark.soak
+def test_units_are_rebuilt_in_their_pool() -> None:
+    with Cluster(nameservices=2, datanodes=4, erasure_coding="XOR-2-1-4k") as cluster:
+        for name, data in DATA.items():
+            cluster.fs.pipe_file(f"/{name}/f", data)
+        (lost,) = cluster.holders("/ns2/f", unit=0)
+        lost.kill()
+        for name, data in DATA.items():
+            path = f"/{name}/f"
+            wait_for("three units", lambda: len(set(cluster.holders(path)) - {lost}) == 3)  # noqa: B023
+            assert cluster.fs.cat_file(path) == data
+
+
+@pytest.mark.soak
+def test_a_secure_federation_starts_again() -> None:
+    with Cluster(nameservices=2, journalnodes=1, datanodes=1, secure=True) as cluster:
+        for name, data in DATA.items():
+            cluster.user("alice").fs.pipe_file(f"/{name}/user/alice/f", data)
+        cluster.stop()
+        cluster.start()
+        assert {name: cluster.fs.cat_file(f"/{name}/user/alice/f") for name in DATA} == DATA
