@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 from dataclasses import replace
-from functools import partial
 from typing import Any
 
 import pytest
@@ -17,7 +16,6 @@ from hdfsd.client.proxy import NameNodeProxy
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.nameservices import namenodes
 from hdfsd.config.settings.namenode import NameNodeSettings
-from hdfsd.datanode.transfer.port_pools import PortPools
 from hdfsd.datanode.volumes.store import Store
 from hdfsd.namenode.storage.name_directories import NameStorage
 from hdfsd.sim.blocks.client import PATIENT, BlockClient

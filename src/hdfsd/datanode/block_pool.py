@@ -189,13 +189,13 @@ class BlockPool:
 
     def start_scans(self) -> None:
         """Starts the checks of the volumes and both scanners."""
-        settings, limits = self._shared.settings, self._shared.settings.volumes
-        if settings.scan_period_ms and limits.block_scan_bytes_per_s:
+        settings, volumes = self._shared.settings, self._shared.settings.volumes
+        if settings.scan_period_ms and volumes.block_scan_bytes_per_s:
             scans = ScanSettings(
                 period_ms=settings.scan_period_ms,
-                bytes_per_s=limits.block_scan_bytes_per_s,
-                skips_recent=limits.block_scan_skips_recent,
-                join_ms=limits.block_scan_join_ms,
+                bytes_per_s=volumes.block_scan_bytes_per_s,
+                skips_recent=volumes.block_scan_skips_recent,
+                join_ms=volumes.block_scan_join_ms,
             )
             self._block_scanner = BlockScanner(self.store, scans, self._shared.scans_due_s)
         for volume in self.store.volumes:
@@ -204,8 +204,8 @@ class BlockPool:
             self._directory_scanner = DirectoryScanner(
                 self.store,
                 interval_ms=interval_ms,
-                threads=limits.directory_scan_threads,
-                ms_per_s=limits.directory_scan_ms_per_s,
+                threads=volumes.directory_scan_threads,
+                ms_per_s=volumes.directory_scan_ms_per_s,
             )
             # A random delay keeps the DataNodes of a cluster from scanning at the same time.
             self._directory_scanner.start(first_ms=self._shared.ports.dice.below(interval_ms))

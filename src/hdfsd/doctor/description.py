@@ -275,6 +275,8 @@ class Directory:
     free: int = 0
     wrong_owner: str = ""
     """The owner of the directory or of its `current`, if that is not the service user."""
+    nameservice: str = ""
+    """The nameservice whose images or edits the directory holds."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -321,8 +323,11 @@ class Cluster:
             yield from service.journalnodes
 
     def datanodes(self) -> Iterator[DataNode]:
+        """Yields each DataNode once, even if it serves several nameservices."""
+        seen: set[str] = set()
         for service in self.nameservices:
-            yield from service.datanodes
+            yield from (node for node in service.datanodes if node.row.name not in seen)
+            seen.update(node.row.name for node in service.datanodes)
 
     def replies(self) -> Iterator[tuple[str, Reply[object]]]:
         """Yields the replies of all daemons that authenticate their callers, each with a name."""

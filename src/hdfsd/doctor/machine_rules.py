@@ -84,13 +84,15 @@ def directory_hangs(cluster: Cluster) -> Iterator[Finding]:
 
 def directories_of_two_clusters(cluster: Cluster) -> Iterator[Finding]:
     """Reports directories that belong to another cluster than the running NameNodes or the other
-    directories."""
-    owners: dict[str, dict[str, str]] = {"clusterID": {}, "namespaceID": {}}
+    directories. The nameservices of a federation share only the cluster id."""
+    cluster_ids: dict[str, str] = {}
+    namespace_ids: dict[str, dict[str, str]] = {}
     for node in cluster.namenodes():
         if cluster_id := node.bean("NameNodeInfo").get("ClusterId"):
-            owners["clusterID"].setdefault(str(cluster_id), node.name)
+            cluster_ids.setdefault(str(cluster_id), node.name)
     for directory in _readable(cluster):
-        for key, known in owners.items():
+        own = namespace_ids.setdefault(directory.nameservice, {})
+        for key, known in (("clusterID", cluster_ids), ("namespaceID", own)):
             found = (directory.version or {}).get(key)
             if found is None:
                 continue

@@ -334,14 +334,24 @@ def _with_ports(
     """Builds a plan from `ports`, which are keyed by daemon and port name."""
     racks = iter(racks_of(options.racks, options.datanodes))
     volumes = iter(volume_types_of(options.storage_types, options.datanodes, options.volumes))
-    services = iter([name for name in options.nameservice_ids for _ in range(2 * options.namenodes)])
+    services = iter(
+        [name for name in options.nameservice_ids for _ in range(2 * options.namenodes)]
+    )
     daemons = []
     for role, daemon_id in ids(options):
         rack, types = (next(racks, None), next(volumes)) if role == "datanode" else (None, ())
         dirs = _dirs(f"{directory}/data/{daemon_id}", role, len(types))
         nameservice = next(services) if role in ("namenode", "zkfc") else None
         daemons.append(
-            ClusterDaemon(role, daemon_id, ports[daemon_id], dirs, rack=rack, storage_types=types, nameservice=nameservice)
+            ClusterDaemon(
+                role,
+                daemon_id,
+                ports[daemon_id],
+                dirs,
+                rack=rack,
+                storage_types=types,
+                nameservice=nameservice,
+            )
         )
     return ClusterPlan(directory, options, tuple(daemons))
 

@@ -62,7 +62,10 @@ async def journalnode_state(
 
 
 async def states_of(
-    namenodes: Sequence[Address], journalnodes: Sequence[Address], login: Login | None = None, journals: Sequence[str] = (NAMESERVICE,)
+    namenodes: Sequence[Address],
+    journalnodes: Sequence[Address],
+    login: Login | None = None,
+    journals: Sequence[str] = (NAMESERVICE,),
 ) -> list[str]:
     """Returns the states of several daemons, which are asked at the same time; NameNodes come
     first."""
@@ -136,7 +139,9 @@ async def create_homes(plan: ClusterPlan, users: Sequence[str]) -> None:
         await _at_active(plan, nameservice, create)
 
 
-async def _at_active(plan: ClusterPlan, nameservice: str, change: Callable[[RpcClient], Awaitable[None]]) -> None:
+async def _at_active(
+    plan: ClusterPlan, nameservice: str, change: Callable[[RpcClient], Awaitable[None]]
+) -> None:
     """Makes a repeatable change, and makes it again after a failover. Raises HdfsdError."""
     end = time.monotonic() + CHANGE_MS / 1000
     while time.monotonic() < end:
@@ -194,7 +199,9 @@ async def _enable(client: RpcClient, layout: Layout) -> str:
 
 def _namenode_clients(plan: ClusterPlan, nameservice: str) -> list[RpcClient]:
     login = namenode_login(plan)
-    addresses = [Address(daemon.host, daemon.last_port) for daemon in plan.of_role("namenode", nameservice)]
+    addresses = [
+        Address(daemon.host, daemon.last_port) for daemon in plan.of_role("namenode", nameservice)
+    ]
     return [client_of(address, CLIENT_PROTOCOL, login) for address in addresses]
 
 

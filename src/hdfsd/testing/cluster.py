@@ -21,7 +21,6 @@ from hdfsd.injection.records import CLIENT_SETTINGS, FaultRecord, Kind
 from hdfsd.io.site import current_user
 from hdfsd.minicluster import cluster as local_cluster
 from hdfsd.minicluster.credentials import namenode_login
-from hdfsd.minicluster.layout import NAMESERVICE
 from hdfsd.minicluster.secure_site import CA_FILE, SUPERUSER
 from hdfsd.testing import namespace, replicas
 from hdfsd.testing.chaos import Chaos
@@ -325,9 +324,11 @@ class Cluster:
         if necessary. With None, they are replicated."""
         namespace.set_policy(self._control, os.fspath(path), policy)
 
-    def wait_for_active(self, timeout: float | None = None, *, nameservice: str | None = None) -> Daemon:
-        """Returns the active NameNode of a nameservice, by default of the first, as soon as there is
-        exactly one. Raises ClusterTimeout."""
+    def wait_for_active(
+        self, timeout: float | None = None, *, nameservice: str | None = None
+    ) -> Daemon:
+        """Returns the active NameNode of a nameservice, by default of the first, as soon as there
+        is exactly one. Raises ClusterTimeout."""
         return self[self._control.wait_for_active(timeout, nameservice)]
 
     def wait_until_healthy(self, timeout: float | None = None) -> None:

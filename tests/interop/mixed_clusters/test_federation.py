@@ -86,9 +86,7 @@ class Federation(Daemons):
         self.wait_for_pools(*services)
 
     def admin(self, command: str, *words: str) -> Any:
-        return self.shell.run(
-            "dfsadmin", "-fs", self.url("a", ""), command, self.at("dn1"), *words
-        )
+        return self.shell.run("dfsadmin", "-fs", self.url("a", ""), command, self.at("dn1"), *words)
 
 
 @pytest.fixture(scope="module")

@@ -67,7 +67,12 @@ def test_copies_stay_in_their_pool(federation: Cluster) -> None:
 
 def test_the_doctor_and_the_balancer_see_both(federation: Cluster) -> None:
     federation.wait_until_healthy()
-    hdfsd(federation, "doctor")
+    command = [sys.executable, "-m", "hdfsd", "doctor", "--json"]
+    report = json.loads(
+        subprocess.run(command, env=federation.env, capture_output=True, check=False).stdout
+    )
+    assert report["asked"] == {"NameNodes": 4, "JournalNodes": 1, "DataNodes": 3}
+    assert "critical" not in json.dumps(report["findings"]).lower(), report["findings"]
     balanced = hdfsd(federation, "balancer", "-policy", "blockpool").decode()
     assert all(f"hdfs://{name}" in balanced for name in DATA), balanced
 

@@ -197,7 +197,7 @@ def _asked(cluster: Cluster) -> dict[str, int]:
         return {}
     return {
         "NameNodes": len(list(cluster.namenodes())),
-        "JournalNodes": len(list(cluster.journalnodes())),
+        "JournalNodes": len({node.address for node in cluster.journalnodes()}),
         "DataNodes": len(list(cluster.datanodes())),
     }
 

@@ -15,6 +15,7 @@ import threading
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
+from dataclasses import replace
 from functools import partial
 from typing import TypeVar
 
@@ -50,7 +51,8 @@ def this_machine(conf: Configuration, limit_s: float) -> Machine:
     local = _in_time(
         {host: partial(is_local_host, host) for host, found in addresses.items() if found}, limit_s
     )
-    places = _places(conf, frozenset(host for host, is_local in local.items() if is_local))
+    here = frozenset(host for host, is_local in local.items() if is_local)
+    places = {(daemon, path): service for daemon, path, service in _places(conf, here)}
     uid = _service_uid(conf)
     looks = {(daemon, path): partial(_directory, daemon, path, uid) for daemon, path in places}
     found = _in_time(looks, limit_s)
@@ -64,7 +66,10 @@ def this_machine(conf: Configuration, limit_s: float) -> Machine:
     return Machine(
         addresses={host: addresses.get(host, ()) for host in sorted(named)},
         mounts=dict(_mounts(conf)),
-        directories=[found.get(key) or Directory(*key, hangs=True) for key in looks],
+        directories=[
+            replace(found.get(key) or Directory(*key, hangs=True), nameservice=service)
+            for key, service in places.items()
+        ],
         lockable_bytes=None if lockable == resource.RLIM_INFINITY else lockable,
         keytabs={daemon: error for daemon, error in _in_time(logins, limit_s).items() if error},
     )
@@ -95,27 +100,30 @@ def _addresses_of(host: str) -> Sequence[str]:
     return tuple(dict.fromkeys(str(info[4][0]) for info in found))
 
 
-def _places(conf: Configuration, local: frozenset[str]) -> Iterator[tuple[str, str]]:
-    """Yields each daemon of this machine with each of its directories."""
-    for service in members(conf):
+def _places(conf: Configuration, local: frozenset[str]) -> Iterator[tuple[str, str, str]]:
+    """Yields each daemon of this machine with each of its directories, and their nameservice."""
+    services = members(conf)
+    for service in services:
         for node in service.namenodes:
             scoped = conf.scoped(service.name, node.addresses.node_id)
             if node.addresses.rpc.host in local and _is_set(scoped, "dfs.namenode.name.dir"):
                 for path in directories(scoped, "dfs.namenode.name.dir"):
-                    yield f"{NAMENODE} {node.name}", path
+                    yield f"{NAMENODE} {node.name}", path, service.name
         if isinstance(service.journal, SharedDirectory):
-            yield SHARED, service.journal.path
+            yield SHARED, service.journal.path, service.name
         for journal in service.journalnodes:
             if journal.address.host in local and _is_set(conf, "dfs.journalnode.edits.dir"):
                 for path in directories(conf, "dfs.journalnode.edits.dir"):
-                    yield f"{JOURNALNODE} {journal.address}", f"{path}/{journal.journal_id}"
+                    own = f"{path}/{journal.journal_id}"
+                    yield f"{JOURNALNODE} {journal.address}", own, service.name
     if _is_set(conf, "dfs.namenode.checkpoint.dir"):
         for path in directories(conf, "dfs.namenode.checkpoint.dir"):
-            yield "SecondaryNameNode of this machine", path
+            name = services[0].name if len(services) == 1 else conf.get("dfs.nameservice.id") or ""
+            yield "SecondaryNameNode of this machine", path, name
     if _is_set(conf, "dfs.datanode.data.dir"):
         for text in conf.get_paths("dfs.datanode.data.dir"):
             path = text.rpartition("]")[2].removeprefix("file://")
-            yield f"{DATANODE} of this machine", path
+            yield f"{DATANODE} of this machine", path, ""
 
 
 def _logins(conf: Configuration) -> Iterator[tuple[str, Configuration, Role, str]]:

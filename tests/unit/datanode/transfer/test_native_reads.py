@@ -17,9 +17,7 @@ from unittest.mock import Mock
 import pytest
 
 from hdfsd.base import native
-from hdfsd.base.errors import LinkError
 from hdfsd.datanode.namenodes.messages import extended_block_of
-from hdfsd.datanode.short_circuit.operations import DomainStream
 from hdfsd.datanode.transfer import native_reads, xceiver
 from hdfsd.datanode.transfer.stream import ReplicaStream
 from hdfsd.datanode.transfer.xceiver import Xceiver
