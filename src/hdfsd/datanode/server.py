@@ -207,8 +207,8 @@ class DataNodeServer:
         settings.data_security.check_ports(data, None if self._http is None else settings.http)
         await self._rpc.start(ports.network, settings.ipc)
         nameservice.addresses = replace(nameservice.addresses, ipc=self._rpc.address.port)
-        first.start_scans()
         await self._serve_nameservices(settings)
+        first.start_scans()
         log.info("DataNode up: data at %s, RPC at %s", data, self._rpc.address)
 
     def _serve_domain_socket(

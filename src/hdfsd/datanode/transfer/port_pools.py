@@ -6,7 +6,6 @@ Source: Hadoop's DataXceiver.checkAndWaitForBP and BlockPoolTokenSecretManager.
 
 from __future__ import annotations
 
-import threading
 import time
 from collections.abc import Callable
 from typing import NamedTuple
@@ -32,30 +31,31 @@ class PortPool(NamedTuple):
 
 
 class PortPools:
-    """The block pools of a data port, of which there is always at least one."""
+    """The block pools of a data port, of which there is always at least one. Only the event loop
+    adds and removes pools."""
 
     def __init__(self, first: PortPool) -> None:
         self.all: tuple[PortPool, ...] = (first,)
         self._ready: dict[str, PortPool] = {}
         """The pools that have been looked up since they became ready, by their ids."""
-        self._lock = threading.Lock()
 
     def add(self, pool: PortPool) -> None:
         self.all = (*self.all, pool)
 
     def remove(self, pool: PortPool) -> None:
-        with self._lock:
-            self.all, self._ready = tuple(one for one in self.all if one is not pool), {}
+        # `find` reads in the opposite order, so it can add the pool only to the discarded mapping.
+        self.all = tuple(one for one in self.all if one is not pool)
+        self._ready = {}
 
     def find(self, pool_id: str) -> PortPool | None:
         """Returns the pool with this id, if one of its NameNodes has been reached."""
-        if (found := self._ready.get(pool_id)) is not None:
+        ready = self._ready
+        if (found := ready.get(pool_id)) is not None:
             return found
-        with self._lock:
-            for pool in self.all:
-                if (namespace := pool.store.namespace) is not None and pool.peers.keys.is_ready:
-                    self._ready[namespace.block_pool_id] = pool
-            return self._ready.get(pool_id)
+        for pool in self.all:
+            if (namespace := pool.store.namespace) is not None and pool.peers.keys.is_ready:
+                ready[namespace.block_pool_id] = pool
+        return ready.get(pool_id)
 
     def wait_for(self, pool_id: str, stream: ReplicaStream) -> PortPool | None:
         """Returns the pool with this id, or None if all pools are known and it is not among them.
