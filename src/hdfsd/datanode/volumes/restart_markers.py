@@ -1,7 +1,9 @@
 """Adapter. The markers that keep replicas writable while their DataNode restarts.
 
-A marker is a file beside the replica with a deadline, in milliseconds since 1970. Hadoop's DataNode
-writes and reads the same files (BlockReceiver, BlockPoolSlice).
+A marker is a file with a deadline, in milliseconds since 1970. Hadoop's DataNode writes and reads
+the same files (BlockReceiver, BlockPoolSlice). It joins the replica's directory and the marker's
+name with a colon instead of a slash, so a marker lies beside that directory: `rbw:.blk_1.restart`.
+Earlier releases of hdfsd wrote markers into the directory, and those are still read.
 """
 
 from __future__ import annotations
@@ -18,17 +20,20 @@ MARKER_BYTES_MAX = 64
 def write_marker(directory: str, block_id: BlockId, within_ms: int) -> None:
     """Writes a marker, or raises OSError. The marker need not be durable: without it, the replica
     awaits recovery."""
-    with open(os.path.join(directory, layout.restart_name(block_id)), "wb") as file:
+    with open(f"{directory}:{layout.restart_name(block_id)}", "wb") as file:
         file.write(b"%d" % (time.time_ns() // 1_000_000 + within_ms))
 
 
 def take_markers(directory: str) -> set[BlockId]:
     """Deletes all markers, and returns the blocks whose deadline has not passed. Raises OSError."""
     in_time = set()
-    for name in os.listdir(directory):
+    parent, _, own = directory.rpartition("/")
+    beside = [name.partition(":") for name in os.listdir(parent)]
+    names = [(":", name) for first, _, name in beside if first == own]
+    for separator, name in (*names, *(("/", name) for name in os.listdir(directory))):
         if (block_id := layout.parse_restart_name(name)) is None:
             continue
-        path = os.path.join(directory, name)
+        path = directory + separator + name
         with open(path, "rb") as file:
             deadline = file.read(MARKER_BYTES_MAX).strip()
         os.unlink(path)

@@ -42,7 +42,7 @@ def test_a_writer_continues_on_all_nodes_after_the_restart_of_one(lab: Any, posi
     notice = announce_restart(nodes[position], begin_to_write(lab, nodes))
     assert notice == (-2, [*[Status.SUCCESS] * position, Status.OOB_RESTART])
     nodes[position] = lab.restart(nodes[position])
-    assert nodes[position].files("current/rbw/.*.restart") == []
+    assert nodes[position].files("current/rbw:.*.restart") == []
     stage = Stage.PIPELINE_SETUP_STREAMING_RECOVERY
     writing = lab.Writing(
         nodes, lab.block(), stage=stage, new_stamp=1002, bytes_min=700, bytes_max=700
@@ -68,10 +68,19 @@ def test_a_new_writer_learns_of_the_restart(lab: Any) -> None:
 def test_a_marker_counts_until_its_deadline(lab: Any, marker: bytes, state: ReplicaState) -> None:
     node = lab.start()
     announce_restart(node, begin_to_write(lab, [node]))
-    (path,) = node.files(f"current/rbw/.blk_{ID}.restart")
+    (path,) = node.files(f"current/rbw:.blk_{ID}.restart")
     path.write_bytes(marker)
     assert lab.restart(node).store.find(ID).state is state
     assert not path.exists()
+
+
+def test_a_marker_of_an_earlier_release_counts(lab: Any) -> None:
+    node = lab.start()
+    announce_restart(node, begin_to_write(lab, [node]))
+    (path,) = node.files(f"current/rbw:.blk_{ID}.restart")
+    earlier = path.rename(str(path).replace("rbw:", "rbw/"))
+    assert lab.restart(node).store.find(ID).state is ReplicaState.RBW
+    assert not earlier.exists()
 
 
 def test_a_marker_does_not_vouch_for_a_damaged_replica(lab: Any) -> None:
