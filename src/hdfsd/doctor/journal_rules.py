@@ -100,9 +100,12 @@ def committed_edits_missing(cluster: Cluster) -> Iterator[Finding]:
         # The committed txid comes from the first look, so that it is older than the written txids.
         earlier = cluster.earlier.journalnodes() if cluster.earlier else service.journalnodes
         committed = max((number(n.own_bean(), "CommittedTxId") for n in earlier), default=0)
-        ends = sorted(
-            (number(n.bean(), "LastWrittenTxId") for n in service.journalnodes), reverse=True
+        # Hadoop's JournalNode caches its metrics for ten seconds, so they prove no loss.
+        written = (
+            number(node.bean(), "LastWrittenTxId") if node.own_bean() else committed
+            for node in service.journalnodes
         )
+        ends = sorted(written, reverse=True)
         if all(map(_is_usable, service.journalnodes)) and ends[service.majority - 1 :]:
             durable = ends[service.majority - 1]
             if durable < committed:

@@ -16,6 +16,7 @@ from tests.support.fakes.described_cluster import (
     journalnode_says,
     journalnode_with,
     namenode_says,
+    page,
     rules_of,
     service_with,
     settings,
@@ -144,6 +145,14 @@ def test_transactions_that_were_committed_between_two_answers() -> None:
     for index in range(3):
         second = journalnode_says(second, index, LastWrittenTxId=1020, CommittedTxId=1030)
     assert rules_of(replace(second, earlier=first)) == set()
+
+
+def test_the_cached_metrics_of_hadoops_journalnodes_prove_no_loss() -> None:
+    cluster = journalnode_says(HEALTHY, LastWrittenTxId=1010, CommittedTxId=1010)
+    cached = page({"Hadoop:service=JournalNode,name=Journal-ns": {"LastWrittenTxId": 1000}})
+    for index in (1, 2):
+        cluster = journalnode_with(cluster, index, page=cached)
+    assert "committed-edits-missing" not in rules_of(cluster)
 
 
 def test_a_lag_that_has_just_begun_is_no_fault() -> None:
