@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import replace
 
-from hdfsd.base.errors import ConfigError
+from hdfsd.base.errors import ConfigError, NotBuilt
 from hdfsd.doctor import (
     address_rules,
     checkpoint_rules,
@@ -109,7 +109,7 @@ def diagnose(cluster: Cluster, ignored: Collection[str] = ()) -> Sequence[Findin
 def _apply(rule: Rule, cluster: Cluster) -> Sequence[Finding]:
     try:
         return list(rule(cluster))
-    except ConfigError:
+    except (ConfigError, NotBuilt):
         return ()  # `invalid_value` reports values that can't be read.
 
 

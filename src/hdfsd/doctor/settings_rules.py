@@ -9,6 +9,7 @@ from typing import Any
 from hdfsd.base.errors import ConfigError, HdfsdError, NotBuilt
 from hdfsd.config.checks.review import Daemon, Review, review
 from hdfsd.config.checks.single_writer import check_single_writer
+from hdfsd.config.checks.unusable_values import REPLACED, is_once_ignored
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.keys import DEFAULTS, KEYS, Effect
 from hdfsd.config.nameservices import (
@@ -20,12 +21,9 @@ from hdfsd.config.nameservices import (
     nameservice_ids,
 )
 from hdfsd.config.proxy_providers import Search, provider_of
-from hdfsd.config.settings.all import DataNodeSettings, NameNodeSettings
-from hdfsd.config.settings.journalnode import JournalNodeSettings
-from hdfsd.config.settings.security import SecuritySettings
 from hdfsd.doctor.description import Cluster, NameNode
 from hdfsd.doctor.findings import Finding, advice, critical, warning
-from hdfsd.security.kerberos.names import NameRules
+from hdfsd.doctor.start_checks import objections
 
 PERMISSIONS = "dfs.permissions.enabled"
 STATE_CONTEXT = "dfs.namenode.state.context.enabled"
@@ -50,55 +48,35 @@ def namenode_missing(cluster: Cluster) -> Iterator[Finding]:
 
 
 def invalid_value(cluster: Cluster) -> Iterator[Finding]:
-    """Reports values with which a daemon does not start."""
-    for text in dict.fromkeys(_errors_of_values(cluster.conf)):
+    """Reports values with which a daemon does not start, or which it replaces by their defaults."""
+    conf = cluster.conf
+    found = objections(conf)
+    replaced = [text.removeprefix(REPLACED) for text in found.warnings]
+    refusing = []
+    for error in (*_errors_of_types(conf), *found.errors):
+        if is_once_ignored(conf, error):
+            replaced.append(str(error))
+        elif not (isinstance(error, NotBuilt) and cluster.is_hadoops):
+            refusing.append(str(error))
+    for text in dict.fromkeys(refusing):
         yield critical("configuration", text, "correct the value; daemons do not start with it")
+    for text in dict.fromkeys(replaced):
+        yield warning("configuration", text, "correct the value; daemons use the default instead")
 
 
-def _errors_of_values(conf: Configuration) -> Iterator[str]:
+def _errors_of_types(conf: Configuration) -> Iterator[ConfigError]:
     scopes = [conf]
     for service in nameservice_ids(conf):
         scopes += [conf.scoped(service, node) for node in namenode_ids(conf, service) if service]
     obeyed = [key for key, known in KEYS.items() if known.effect is Effect.OBEYED]
     for scoped in scopes:
         for key in obeyed:
-            # Addresses without a default are checked below, with their daemon's settings.
+            # Addresses without a default are checked with their daemon's settings.
             if scoped.source(key) != "default" and (KEYS[key].type != "address" or key in DEFAULTS):
                 try:
                     scoped.value(key)
                 except ConfigError as error:
-                    yield str(error)
-    yield from filter(None, map(_error_of, _starts(conf)))
-    try:
-        security = SecuritySettings.from_configuration(conf)
-        NameRules(security.name_rules, keeps_realms=security.keeps_realms)
-    except ConfigError as error:
-        yield str(error)
-
-
-def _starts(conf: Configuration) -> Iterator[tuple[type, Configuration, tuple[str, ...]]]:
-    """Yields the daemons whose settings the configuration contains."""
-    for service in nameservice_ids(conf):
-        for node in namenode_ids(conf, service):
-            yield NameNodeSettings, conf, (service, node)
-    if conf.source("dfs.datanode.data.dir") != "default":
-        yield DataNodeSettings, conf, ()
-    if conf.source("dfs.journalnode.edits.dir") != "default":
-        yield JournalNodeSettings, conf, ()
-
-
-def _error_of(start: tuple[type, Configuration, tuple[str, ...]]) -> str:
-    settings, conf, names = start
-    try:
-        if settings is NameNodeSettings:
-            NameNodeSettings.of_namenode(conf, *names)
-        else:
-            settings.from_configuration(conf)  # type: ignore[attr-defined]
-    except NotBuilt:
-        return ""  # Missing protections have a rule of their own.
-    except ConfigError as error:
-        return str(error)
-    return ""
+                    yield error
 
 
 def two_writers(cluster: Cluster) -> Iterator[Finding]:

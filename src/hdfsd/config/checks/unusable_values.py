@@ -88,6 +88,13 @@ ONCE_IGNORED = (
     *(f"ipc.{digit}" for digit in range(10)),
 )
 """The prefixes of these keys."""
+REPLACED = "ignored, so the default applies: "
+
+
+def is_once_ignored(conf: Configuration, error: Exception) -> bool:
+    """Returns whether a daemon starts in spite of this error, with the key's default."""
+    key = error.key if isinstance(error, BadValue) else ""
+    return key.startswith(ONCE_IGNORED) and conf.source(key) != "default"
 
 
 def without_unusable_values(
@@ -100,9 +107,9 @@ def without_unusable_values(
         try:
             read(conf)
         except BadValue as error:
-            if not error.key.startswith(ONCE_IGNORED) or conf.source(error.key) == "default":
+            if not is_once_ignored(conf, error):
                 raise
-            warnings.append(f"ignored, so the default applies: {error}")
+            warnings.append(f"{REPLACED}{error}")
             conf = conf.without(error.key)
         else:
             return conf, warnings

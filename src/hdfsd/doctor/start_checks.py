@@ -1,0 +1,84 @@
+"""Core. Reads a configuration as each daemon does at its start, and collects every objection."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass
+from functools import partial
+
+from hdfsd.base.errors import ConfigError, NotBuilt
+from hdfsd.config.checks.unusable_values import without_unusable_values
+from hdfsd.config.configuration import Configuration
+from hdfsd.config.nameservices import namenode_ids, nameservice_ids
+from hdfsd.config.settings.all import (
+    ClientSettings,
+    DataNodeSettings,
+    FailoverSettings,
+    JournalNodeSettings,
+    NameNodeSettings,
+)
+from hdfsd.config.settings.http_limits import HttpLimits
+from hdfsd.config.settings.security import SecuritySettings
+from hdfsd.rpc.scheduling.settings import check_server_keys
+from hdfsd.security.kerberos.names import NameRules
+
+Reader = Callable[[Configuration], object]
+
+
+@dataclass(frozen=True, slots=True)
+class Objections:
+    errors: tuple[ConfigError | NotBuilt, ...]
+    """The errors with which a daemon does not start."""
+    warnings: tuple[str, ...]
+    """The warnings about values that a daemon replaces by their defaults."""
+
+
+def objections(conf: Configuration, *, is_complete: bool = False) -> Objections:
+    """Returns the objections of the daemons, each once. Unless the configuration `is_complete`, it
+    may be a client's, and only those daemons read it whose settings it evidently contains."""
+    errors: dict[str, ConfigError | NotBuilt] = {}
+    warnings: list[str] = []
+    for read in _readers(conf, is_complete):
+        rest, removed = conf, set[str]()
+        while True:
+            try:
+                warnings += without_unusable_values(rest, read)[1]
+                break
+            except (ConfigError, NotBuilt) as error:
+                # A reader stops at its first error, so it runs again without that key. An error
+                # that names a removed key is only a consequence of the removal.
+                words = [word.rstrip(".") for word in re.findall(r"[\w.-]+", str(error))]
+                if not removed.isdisjoint(words):
+                    break
+                errors.setdefault(str(error), error)
+                keys = dict(rest.set_keys())
+                if (key := next((word for word in words if word in keys), None)) is None:
+                    break
+                removed.add(key)
+                rest = rest.without(key)
+    return Objections(tuple(errors.values()), tuple(dict.fromkeys(warnings)))
+
+
+def _readers(conf: Configuration, is_complete: bool) -> Iterator[Reader]:
+    for service in conf.get_list("dfs.internal.nameservices") or nameservice_ids(conf):
+        for node in namenode_ids(conf, service):
+            yield partial(NameNodeSettings.of_namenode, nameservice=service, node_id=node)
+            if node and is_complete:
+                yield partial(_read_controller, service, node)
+    if is_complete or conf.source("dfs.datanode.data.dir") != "default":
+        yield from (DataNodeSettings.from_configuration, ClientSettings.from_configuration)
+    if is_complete or conf.source("dfs.journalnode.edits.dir") != "default":
+        yield JournalNodeSettings.from_configuration
+    yield from (check_server_keys, HttpLimits.from_configuration, _read_security)
+
+
+def _read_controller(service: str, node: str, conf: Configuration) -> None:
+    if conf.scoped(service, node).get_bool("dfs.ha.automatic-failover.enabled"):
+        own = conf.with_overrides({"dfs.nameservice.id": service, "dfs.ha.namenode.id": node})
+        FailoverSettings.from_configuration(own, lambda _: True)
+
+
+def _read_security(conf: Configuration) -> None:
+    security = SecuritySettings.from_configuration(conf)
+    NameRules(security.name_rules, keeps_realms=security.keeps_realms)
