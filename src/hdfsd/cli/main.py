@@ -73,6 +73,7 @@ COMMANDS: dict[str, tuple[str, str]] = {
     "snapshotDiff": ("hdfsd.cli.admin.snapshot_diff", "show what changed between two snapshots"),
     "journal": ("hdfsd.cli.inspect.journal", "check the journals of a quorum; change its members"),
     "doctor": ("hdfsd.cli.inspect.doctor", "say what is wrong with a cluster, and what to do"),
+    "migrate": ("hdfsd.cli.inspect.migrate", "plan the move of a Hadoop cluster to hdfsd and back"),
     "oiv": ("hdfsd.cli.inspect.oiv", "show an image as XML or text, or serve it through WebHDFS"),
     "oev": ("hdfsd.cli.inspect.oev", "convert an edit log to XML, statistics or binary"),
     "classpath": ("hdfsd.cli.classpath", "print the class path for Java programs"),

@@ -65,15 +65,28 @@ class SecureCluster(MixedCluster):
         super().__init__(hadoop, kinds, self._hdfs_keys() | dict(overrides), self._tls_files())
         self.core_site |= self._core_keys()
         self.conf = self.conf_of("client")
-        jaas = self._keys / "jaas.conf"
-        jaas.write_text(
+        self._jaas = self._keys / "jaas.conf"
+        self._jaas.write_text(
             jaas_section("Server", realm.keytab("zookeeper"), "zookeeper/localhost")
             + jaas_section("Client", realm.keytab("nn"), "nn/localhost")
         )
         for name in ("zk", *kinds):
             self.environments[name] |= self.no_ticket
-            if name == "zk" or (self.role_of(name) == "zkfc" and kinds[name] == HADOOP):
-                self.environments[name] |= java_options(realm, f"-D{JAAS_PROPERTY}={jaas}")
+        self.environments["zk"] |= self._with_jaas
+        self._choose_logins()
+
+    @property
+    def _with_jaas(self) -> dict[str, str]:
+        return java_options(self.realm, f"-D{JAAS_PROPERTY}={self._jaas}")
+
+    def _choose_logins(self) -> None:
+        for name in self.named("zkfc"):
+            is_hadoops = self.kind_of[name] == HADOOP
+            self.environments[name] |= self._with_jaas if is_hadoops else java_options(self.realm)
+
+    def launch(self, name: str, *options: str) -> None:
+        self._choose_logins()  # A controller's kind may have changed.
+        super().launch(name, *options)
 
     @property
     def no_ticket(self) -> dict[str, str]:

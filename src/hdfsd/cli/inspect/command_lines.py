@@ -57,6 +57,19 @@ JOURNAL = Syntax(
     }
 )
 
+MIGRATE = Syntax(
+    commands={
+        "check": Syntax(
+            Option("--json", description="print JSON"),
+            Option(
+                "--image",
+                Argument("FILE", Source.LOCAL_FILES),
+                description="the image to read (default: the newest in dfs.namenode.name.dir)",
+            ),
+        )
+    }
+)
+
 _FILE, _VALUE = Argument("<arg>", Source.LOCAL_FILES), Argument("<arg>")
 HELP = Option("-h", alias="--help", description="this text")
 
@@ -162,6 +175,7 @@ SYNTAXES: Mapping[str, Syntax] = {
     "doctor": DOCTOR,
     "fsck": fsck_options.SYNTAX,
     "journal": JOURNAL,
+    "migrate": MIGRATE,
     "oev": OEV,
     "oiv": OIV,
 }

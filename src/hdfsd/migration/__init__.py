@@ -1,0 +1,1 @@
+"""Core. Plans the move of a running Hadoop cluster to hdfsd and back (`hdfsd migrate check`)."""

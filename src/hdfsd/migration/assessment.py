@@ -1,0 +1,83 @@
+"""Core. Finds what hdfsd would refuse or treat differently in a Hadoop cluster.
+
+The refusals of settings come from the checks that the daemons run at their start.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
+
+from hdfsd.base.errors import ConfigError
+from hdfsd.config.checks.review import Daemon, review
+from hdfsd.config.configuration import Configuration
+from hdfsd.config.keys import KEYS
+from hdfsd.doctor import failover_rules, settings_rules
+from hdfsd.doctor.collector import members
+from hdfsd.doctor.description import Cluster
+from hdfsd.doctor.diagnosis import RULES, diagnose, name_of
+from hdfsd.doctor.findings import Severity
+from hdfsd.doctor.start_checks import objections
+from hdfsd.migration.image_survey import Survey
+from hdfsd.migration.steps import Nameservice
+
+_OF_THE_START = (*settings_rules.OF_VALUES, failover_rules.fencing_unusable)
+_DAEMONS = (Daemon.NAMENODE, Daemon.DATANODE, Daemon.JOURNALNODE, Daemon.FAILOVER)
+_TAILING = "dfs.ha.tail-edits.in-progress"
+HADOOP_3_3_LAYOUT = -66
+
+
+def refused_settings(conf: Configuration) -> list[str]:
+    """Returns the errors with which daemons would not start."""
+    cluster = Cluster(conf, asked=False, nameservices=members(conf))
+    findings = diagnose(cluster, ignored=RULES.keys() - set(map(name_of, _OF_THE_START)))
+    texts = [found.problem for found in findings if found.severity is Severity.CRITICAL]
+    texts += map(str, objections(conf, is_complete=True).errors)
+    with suppress(ConfigError):  # The findings have the value that can't be read.
+        texts += (text for daemon in _DAEMONS for text in review(conf, daemon).refusals)
+    return list(dict.fromkeys(texts))
+
+
+def different_settings(conf: Configuration, services: Sequence[Nameservice]) -> list[str]:
+    """Returns the warnings that daemons would log, and the defaults that differ from Hadoop's."""
+    texts = list(objections(conf, is_complete=True).warnings)
+    with suppress(ConfigError):  # `refused_settings` has the value that can't be read.
+        for found in (review(conf, daemon) for daemon in _DAEMONS):
+            texts += (f"hdfsd ignores {text}{_why_ignored(text)}" for text in found.ignored)
+            texts += (f"hdfsd runs without the protection of {text}" for text in found.accepted)
+            texts += (
+                f"hdfsd obeys {text}, which Hadoop ignores in that file" for text in found.misplaced
+            )
+    if conf.source(_TAILING) == "default" and any(one.journalnodes for one in services):
+        texts.append(f"{_TAILING} is not set: hdfsd's standbys read the open segment")
+    return list(dict.fromkeys(texts))
+
+
+def _why_ignored(text: str) -> str:
+    known = KEYS.get(text.partition(" ")[0])
+    return f": {known.note}" if known and known.note else ""
+
+
+def refused_contents(image: Survey) -> Iterator[str]:
+    for policy in image.unknown_codecs:
+        yield (
+            f"files use the erasure coding policy {policy}, whose codec hdfsd lacks: copy them to a"
+            " directory with another policy"
+        )
+    if image.is_upgrading:
+        yield "the image belongs to a rolling upgrade: finalize it, and check a newer image"
+
+
+def different_contents(image: Survey) -> Iterator[str]:
+    if image.provided:
+        yield (
+            f"files with the storage policy PROVIDED: {image.provided}. hdfsd can't read blocks"
+            " that are only in provided storage"
+        )
+    if image.is_older:
+        way = "a downgrade" if image.layout_version == HADOOP_3_3_LAYOUT else "a rollback"
+        yield (
+            f"the layout version {image.layout_version} is older than Hadoop 3.4's, so the move is"
+            f" a rolling upgrade. Until that is finalized, {way} leads back to this Hadoop"
+            " (docs/operators/upgrades.md). The steps out lead to Hadoop 3.4"
+        )

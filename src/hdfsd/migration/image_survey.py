@@ -1,0 +1,81 @@
+"""Core. Counts what an image holds, and computes the memory that a NameNode needs for it."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import dataclass
+
+from hdfsd.base.ids import NAMENODE_LAYOUT_VERSION
+from hdfsd.erasure.layout import BUILT_IN, Layout
+from hdfsd.erasure.policies import CODERS
+from hdfsd.image import sections
+from hdfsd.image.sections import ImageReader
+from hdfsd.namespace.state.retained import layout_of_schema, schema_in
+from hdfsd.namespace.state.storage_policy import PROVIDED_ID
+from hdfsd.wire.messages import fsimage as pb
+
+MIB_PER_MILLION_FILES = 171.5
+MIB_PER_MILLION_REPLICAS = 21.3 / 3
+"""The slopes of docs/reference/scale.md, whose files have one block with three replicas."""
+
+
+@dataclass(slots=True)
+class Survey:
+    layout_version: int
+    inodes: int = 0
+    blocks: int = 0
+    """The rows of the block map: one for a block, and for a group one more than it has units."""
+    replicas: int = 0
+    striped_files: int = 0
+    provided: int = 0
+    """The files that have the storage policy PROVIDED themselves."""
+    unknown_codecs: tuple[str, ...] = ()
+    """The erasure coding policies that files use and that hdfsd has no codec for."""
+    is_upgrading: bool = False
+
+    @property
+    def is_older(self) -> bool:
+        """Whether a Hadoop before 3.4 wrote the image. Layout versions count downwards."""
+        return self.layout_version > NAMENODE_LAYOUT_VERSION
+
+    @property
+    def memory_bytes(self) -> int:
+        """The memory beyond that of an empty NameNode. The measured slope does not separate a file
+        from its block, so the larger of both numbers counts."""
+        files = max(self.inodes, self.blocks) * MIB_PER_MILLION_FILES
+        return round((files + self.replicas * MIB_PER_MILLION_REPLICAS) / 1e6 * 2**20)
+
+
+def survey(reader: ImageReader) -> Survey:
+    """Reads every record of an image without keeping it. Raises CorruptData."""
+    found, layouts = Survey(reader.layout_version), dict(BUILT_IN) | dict(_own_layouts(reader))
+    unknown: set[str] = set()
+    for name in reader.sections:
+        for message in reader.messages(name):
+            if isinstance(message, pb.NameSystemSection):
+                found.is_upgrading = message.HasField("rollingUpgradeStartTime")
+            elif isinstance(message, pb.INodeSection.INode):
+                found.inodes += 1
+                file, blocks = message.file, len(message.file.blocks)
+                found.provided += file.storagePolicyID == PROVIDED_ID
+                if not (policy := file.erasureCodingPolicyID):
+                    found.blocks += blocks
+                    found.replicas += blocks * file.replication
+                    continue
+                found.striped_files += 1
+                layout = layouts.get(policy)
+                if layout is None or layout.codec not in CODERS:
+                    unknown.add(layout.name if layout else f"id {policy}")
+                units = layout.data_units + layout.parity_units if layout else 0
+                found.blocks += blocks * (1 + units)
+                found.replicas += blocks * units
+    found.unknown_codecs = tuple(sorted(unknown))
+    return found
+
+
+def _own_layouts(reader: ImageReader) -> Iterator[tuple[int, Layout]]:
+    for message in reader.messages(sections.ERASURE_CODING):
+        assert isinstance(message, pb.ErasureCodingSection)
+        for policy in message.policies:
+            if policy.id not in BUILT_IN:
+                yield policy.id, layout_of_schema(schema_in(policy))

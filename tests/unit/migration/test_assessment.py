@@ -1,0 +1,41 @@
+"""The lists of refusals and differences."""
+
+from __future__ import annotations
+
+from hdfsd.migration import assessment
+from hdfsd.migration.image_survey import Survey
+from hdfsd.migration.steps import own_nameservices
+from tests.support.fakes.described_cluster import settings
+
+
+def test_all_refusals_are_listed_at_once() -> None:
+    keys = {
+        "dfs.namenode.inode.attributes.provider.class": "org.example.Ranger",
+        "dfs.block.replicator.classname": "org.example.Placement",
+        "dfs.ha.fencing.methods": "org.example.Fencer",
+        "dfs.replication": "three",
+    }
+    refused = assessment.refused_settings(settings(**keys))
+    assert [sum(value in text for text in refused) for value in keys.values()] == [1, 1, 1, 1]
+
+
+def test_warnings_are_differences() -> None:
+    keys = {"dfs.namenode.snapshot.deletion.ordered": "true", "dfs.namenode.max.objects": "many"}
+    conf = settings(**keys)
+    assert assessment.refused_settings(conf) == []
+    default, ignored, tailing = assessment.different_settings(conf, own_nameservices(conf))
+    assert "the default applies: dfs.namenode.max.objects" in default
+    assert "A snapshot is deleted at once" in ignored
+    assert tailing.startswith("dfs.ha.tail-edits.in-progress")
+
+
+def test_contents() -> None:
+    assert [*assessment.refused_contents(Survey(-67))] == []
+    assert [*assessment.different_contents(Survey(-67))] == []
+    image = Survey(-66, provided=2, unknown_codecs=("HHXOR-6-3-64k",), is_upgrading=True)
+    codec, upgrade = assessment.refused_contents(image)
+    provided, layout = assessment.different_contents(image)
+    assert "HHXOR-6-3-64k" in codec
+    assert "finalize" in upgrade
+    assert "PROVIDED: 2" in provided
+    assert "a downgrade" in layout

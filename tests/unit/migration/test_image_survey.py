@@ -1,0 +1,36 @@
+"""The counts in images that Hadoop wrote, and the memory that follows from them."""
+
+from __future__ import annotations
+
+import gzip
+from pathlib import Path
+
+import pytest
+
+from hdfsd.image.sections import ImageReader
+from hdfsd.migration.image_survey import MIB_PER_MILLION_FILES, Survey, survey
+
+ROOT = Path(__file__).parents[3]
+GOLDEN = ROOT / "tests/golden/data"
+
+
+@pytest.mark.parametrize("name", ["fsimage_plain", "fsimage_compressed", "fsimage_striped"])
+def test_the_counts_are_those_of_hadoops_viewer(name: str) -> None:
+    found = survey(ImageReader((GOLDEN / name).read_bytes(), name))
+    xml = gzip.decompress((GOLDEN / f"{name}.xml.gz").read_bytes()).decode()
+    inodes = xml.partition("<INodeSection>")[2].partition("</INodeSection>")[0]
+    assert found.inodes == inodes.count("<inode>")
+    assert found.striped_files == inodes.count("<blockType>STRIPED")
+    if found.striped_files:
+        assert found.blocks > inodes.count("<block>")
+    else:
+        assert found.blocks == inodes.count("<block>")
+    assert found.unknown_codecs == ()
+
+
+def test_the_memory_is_that_of_the_page_on_scale() -> None:
+    page = (ROOT / "docs/reference/scale.md").read_text()
+    row = next(line for line in page.splitlines() if line.startswith("| 10,000,000 |"))
+    assert row.split("|")[2].endswith(f"/ {10 * MIB_PER_MILLION_FILES:,.0f} ")
+    large = Survey(-67, inodes=10**8, blocks=10**8, replicas=3 * 10**8)
+    assert f"{large.memory_bytes / 2**30:.1f} GiB" in page

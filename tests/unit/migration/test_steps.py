@@ -1,0 +1,72 @@
+"""The order of the steps for each kind of cluster."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+
+from hdfsd.doctor.diagnosis import RULES
+from hdfsd.migration.steps import Step, own_nameservices, steps_in, steps_out
+from tests.support.fakes.described_cluster import settings
+
+SINGLE = {"fs.defaultFS": "hdfs://one:8020", "dfs.namenode.secondary.http-address": "two:9868"}
+SECOND = {
+    "dfs.nameservices": "ns,other",
+    "dfs.ha.namenodes.other": "a,b,c",
+    **{f"dfs.namenode.rpc-address.other.{node}": f"{node}:8020" for node in "abc"},
+    "dfs.namenode.shared.edits.dir.other": "qjournal://node1:8485;node2:8485;node3:8485/other",
+}
+
+
+def starts(steps: Sequence[Step]) -> list[str]:
+    """Returns each start of a daemon as `PROGRAM DAEMON HOST`."""
+    commands = ((command.split(), step.host) for step in steps for command in step.commands)
+    return [f"{words[0]} {words[3]} {host}" for words, host in commands if "start" in words]
+
+
+def test_every_daemon_is_replaced_once_in_each_direction() -> None:
+    services = own_nameservices(settings())
+    journals = [f"journalnode node{number}" for number in (1, 2, 3)]
+    pairs = ["namenode node1", "zkfc node1", "namenode node2", "zkfc node2"]
+    data = ["datanode each DataNode"]
+    assert starts(steps_in(services)) == [f"hdfsd {one}" for one in journals + data + pairs]
+    assert starts(steps_out(services)) == [f"hdfs {one}" for one in pairs + data + journals]
+
+
+def test_only_standbys_stop_and_shared_journalnodes_stop_once() -> None:
+    steps, active = steps_in(own_nameservices(settings(**SECOND))), ""
+    for step in steps:
+        assert step.checks
+        if "-failover" in step.while_failing:
+            active = step.member
+        elif "hdfs --daemon stop namenode" in step.commands:
+            assert active not in ("", step.member)
+    assert sum("journalnode" in start for start in starts(steps)) == 3
+    assert sum("namenode" in start for start in starts(steps)) == 5
+    assert sum("-rollEdits" in step.while_failing for step in steps) == 6
+
+
+def test_nameservices_of_other_clusters_are_left_out() -> None:
+    conf = settings(dfs__internal__nameservices="ns", **SECOND)
+    assert [service.name for service in own_nameservices(conf)] == ["ns"]
+
+
+def test_a_cluster_without_ha() -> None:
+    assert starts(steps_in(own_nameservices(settings(SINGLE)))) == [
+        "hdfsd datanode each DataNode",
+        "hdfsd namenode one",
+        "hdfsd secondarynamenode two",
+    ]
+
+
+def test_an_older_hadoop_gets_a_rolling_upgrade() -> None:
+    steps = steps_in(own_nameservices(settings()), upgrades=True)
+    commands = " ".join(command for step in steps for command in step.commands)
+    found = re.findall(r"-rollingUpgrade (\w+)", commands)
+    assert found == ["prepare", "started", "started", "finalize"]
+
+
+def test_checks_name_rules_that_doctor_has() -> None:
+    steps = [*steps_in(own_nameservices(settings())), *steps_in(own_nameservices(settings(SINGLE)))]
+    for check in (check for step in steps for check in step.checks if "[" in check.lacks):
+        assert any(f"[{rule}]".startswith(check.lacks) for rule in RULES), check
