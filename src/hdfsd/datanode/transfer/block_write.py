@@ -160,11 +160,18 @@ class BlockWrite:
             if self._has_replied:
                 self._stream.send(ack_message(NOTICE_SEQNO, [Status.OOB_RESTART]))
 
+    def _restart_status(self) -> int:
+        """Returns the answer to a request that meets a restart. The writer of a new block must go
+        elsewhere: Hadoop's client would abandon the block and then wait to recover it
+        (DataStreamer.handleRestartingDatanode)."""
+        is_new = self._stage is Stage.PIPELINE_SETUP_CREATE
+        return Status.ERROR if is_new else Status.OOB_RESTART
+
     def _refuse(self, error: Exception) -> None:
         log.warning("opWriteBlock %s received exception %s", self.block, reason_of(error))
         if not self._answers:
             return
-        status = Status.OOB_RESTART if isinstance(error, Restarting) else Status.ERROR
+        status = self._restart_status() if isinstance(error, Restarting) else Status.ERROR
         reply = op_reply(status, f"opWriteBlock {self.block}: {reason_of(error)}")
         # This node names itself as the bad link; otherwise the client would blame the
         # first node of the pipeline.
@@ -180,7 +187,7 @@ class BlockWrite:
             return True
         with self._replying:
             if self._restarts:
-                status, bad_link = Status.OOB_RESTART, self._peers.own_link
+                status, bad_link = self._restart_status(), self._peers.own_link
             reply = op_reply(status, self.mirror_refusal)
             reply.firstBadLink = bad_link
             self._stream.send(delimited(reply))

@@ -54,11 +54,11 @@ def test_a_writer_continues_on_all_nodes_after_the_restart_of_one(lab: Any, posi
         assert lab.read(node, lab.block(stamp=1002), 0, len(DATA)).data == DATA
 
 
-def test_a_new_writer_learns_of_the_restart(lab: Any) -> None:
+def test_the_writer_of_a_new_block_is_sent_elsewhere(lab: Any) -> None:
     first, second = lab.start(), lab.start()
     asyncio.run(second.store.evict_writers(for_restart=True))
     reply = lab.Writing([first, second], lab.block()).reply
-    assert (reply.status, reply.firstBadLink) == (Status.OOB_RESTART, str(second.address))
+    assert (reply.status, reply.firstBadLink) == (Status.ERROR, str(second.address))
 
 
 @pytest.mark.parametrize(
