@@ -69,7 +69,7 @@ async def serve(
         common = CommonBeans(
             "DataNode", this_process(), servers, ports.clock, is_secure=ports.is_secure
         )
-        files = webhdfs(server)
+        files = webhdfs(store, nameservice, latencies, server.limits, server)
         clock = ports.clock
         assert server.disk_balancer is not None
         return DataNodePages(

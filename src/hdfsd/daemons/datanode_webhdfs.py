@@ -13,8 +13,13 @@ from hdfsd.config.settings.all import ClientSettings, DataNodeSettings
 from hdfsd.config.settings.web import WebHdfsSettings
 from hdfsd.config.web_addresses import web_addresses
 from hdfsd.daemons.real_ports import RealPorts
+from hdfsd.datanode.namenodes.nameservice import Nameservice
+from hdfsd.datanode.replicas.latency_watch import LatencyWatch
 from hdfsd.datanode.server import DataNodeServer
+from hdfsd.datanode.transfer.limits import Limits
 from hdfsd.datanode.transfer.local_blocks import LocalBlocks
+from hdfsd.datanode.transfer.peers import Peers, TransferSettings
+from hdfsd.datanode.volumes.store import Store
 from hdfsd.io.site import look_up_hosts
 from hdfsd.ports.http import Handler, HttpRequest, HttpResponse
 from hdfsd.web.server.upload_origins import UploadOrigins
@@ -22,7 +27,7 @@ from hdfsd.web.webhdfs.datanode import DataNodeWebHdfs
 
 PAGE_KEYS = ("dfs.namenode.http-address", "dfs.namenode.https-address")
 
-MakeWebHdfs = Callable[[DataNodeServer], Handler | None]
+MakeWebHdfs = Callable[[Store, Nameservice, LatencyWatch, Limits, DataNodeServer], Handler | None]
 """A function that makes the handler, or returns None if dfs.webhdfs.enabled is false."""
 
 
@@ -30,16 +35,29 @@ def webhdfs_of(conf: Configuration, settings: DataNodeSettings, ports: RealPorts
     """Reads the settings and returns the function that makes the handler. Raises ConfigError."""
     rules, files = WebHdfsSettings.from_configuration(conf), ClientSettings.from_configuration(conf)
 
-    def make(server: DataNodeServer) -> Handler | None:
+    def make(
+        store: Store,
+        nameservice: Nameservice,
+        watch: LatencyWatch,
+        limits: Limits | None = None,
+        server: DataNodeServer | None = None,
+    ) -> Handler | None:
+        """Serves the block pool of `store`, or all pools of `server` as they come and go."""
         if not rules.enabled:
             return None
-        pools = server.port_pools
-        store, peers = pools.all[0]
+        peers = Peers(
+            TransferSettings.of(settings),
+            lambda: nameservice.datanode_id,
+            watch,
+            nameservice.activity,
+            keys=nameservice.keys,
+            limits=limits or Limits(),
+        )
         sessions = UserSessions(
             files,
             network=ports.network,
             dice=ports.dice,
-            local=LocalBlocks(store, peers, pools),
+            local=LocalBlocks(store, peers, None if server is None else server.port_pools),
             sessions_max=settings.transfers_max,
             http=ports.http_client,
         )
@@ -50,6 +68,8 @@ def webhdfs_of(conf: Configuration, settings: DataNodeSettings, ports: RealPorts
             origins = UploadOrigins(rules, list(_pages(read, current)), look_up_hosts)
             return DataNodeWebHdfs(sessions, namenodes, rules, origins).handle
 
+        if server is None:
+            return handler_for(conf)
         followed, handler = server.conf, handler_for(conf)
 
         async def handle(request: HttpRequest) -> HttpResponse:

@@ -11,7 +11,7 @@ from prometheus_client.core import CounterMetricFamily, Metric
 
 from hdfsd.datanode.namenodes.actor import CALLS, Actor
 from hdfsd.datanode.namenodes.lifeline import METRIC as LIFELINES
-from hdfsd.datanode.namenodes.nameservice import Nameservice, Served
+from hdfsd.datanode.namenodes.nameservice import Nameservice
 from hdfsd.datanode.replicas.activity import Activity
 from hdfsd.datanode.replicas.dataset import ScanCounts
 from hdfsd.datanode.transfer.xceiver import OPERATIONS
@@ -119,26 +119,31 @@ class DataNodeActivity:
             found[f"{name}AvgTime"] = self._means.mean(name, count, total_ms, now_ms)
         return found
 
-    def info(self, pools: Sequence[Served]) -> dict[str, Any]:
-        """Returns the attributes of DataNodeInfo that describe the DataNode's activity."""
-        actors = [(actor, pool) for pool in pools for actor in pool.nameservice.actors]
+    def info(self, block_pool_id: str) -> dict[str, Any]:
+        """Returns `info_of` for a DataNode with one block pool."""
+        return self.info_of([(block_pool_id, self._nameservice)])
+
+    def info_of(self, pools: Sequence[tuple[str, Nameservice]]) -> dict[str, Any]:
+        """Returns the attributes of DataNodeInfo that describe the DataNode's activity. Each block
+        pool is given as its id and its nameservice."""
+        rows = [(a, pool_id, service) for pool_id, service in pools for a in service.actors]
         return {
             "DNStartedTimeInMillis": self._started_wall_ms,
             "XceiverCount": self._nameservice.transfers_running,
             "XmitsInProgress": self._nameservice.copies_running,
             "ActiveTransferThreadCount": self._nameservice.copies_running,
-            "NamenodeAddresses": json.dumps({a.address.host: pool.pool_id for a, pool in actors}),
-            "BPServiceActorInfo": json.dumps([self._row(a, pool) for a, pool in actors]),
+            "NamenodeAddresses": json.dumps({a.address.host: pool_id for a, pool_id, _ in rows}),
+            "BPServiceActorInfo": json.dumps([self._row(*row) for row in rows]),
         }
 
-    def _row(self, actor: Actor, pool: Served) -> dict[str, str]:
+    def _row(self, actor: Actor, block_pool_id: str, nameservice: Nameservice) -> dict[str, str]:
         """Describes the connection to one NameNode, like BPServiceActor.getActorInfoMap. Times are
         seconds, as text."""
-        contact, active = actor.contact, pool.nameservice.active_namenode.node
+        contact, active = actor.contact, nameservice.active_namenode.node
         return {
             "NamenodeAddress": str(actor.address),
             "NamenodeHaState": "active" if actor.node == active else "standby",
-            "BlockPoolID": pool.pool_id,
+            "BlockPoolID": block_pool_id,
             "ActorState": "CONNECTING" if contact.failure or not contact.answered_ms else "RUNNING",
             "LastHeartbeat": self._seconds_since(contact.answered_ms),
             "LastHeartbeatResponseTime": self._seconds_since(contact.answered_ms),

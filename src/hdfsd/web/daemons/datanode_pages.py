@@ -119,7 +119,7 @@ class DataNodePages(Collector):
             "VolumeInfo": json.dumps(_volumes(usages)),
             "DiskBalancerStatus": self._disk_balancer_status(),
             **self._slowness(),
-            **self._activity.info(self._pools),
+            **self._activity.info_of([(pool.pool_id, pool.nameservice) for pool in self._pools]),
         }
 
     def _slowness(self) -> dict[str, str | None]:
