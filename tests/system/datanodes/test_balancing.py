@@ -250,3 +250,36 @@ def test_two_nameservices(tmp_path: Path) -> None:
         assert f"Moved {2 * BLOCKS} replicas" in said(one, "mover", *both, "-p", "hdfs://b/data")
         for cluster in (one, two):
             must_be_intact(cluster)
+
+
+@pytest.mark.soak
+def test_only_the_named_block_pools_are_balanced(tmp_path: Path) -> None:
+    data = {"ns1": DATA, "ns2": DATA[::-1]}
+    settings = PATIENT | SETTINGS | small_volumes(tmp_path, 4 * len(DATA)) | {"dfs.replication": 1}
+    with Cluster(
+        directory=tmp_path / "cluster",
+        nameservices=2,
+        journalnodes=1,
+        datanodes=2,
+        settings=settings,
+        timeout=PATIENCE_S,
+    ) as cluster:
+        cluster["dn2"].stop()
+        for name, content in data.items():
+            cluster.fs.pipe_file(f"/{name}/data", content)
+        cluster.heal()
+        wait_for("the usage", lambda: said(cluster, *BALANCE, "--plan").count("Would move") == 2)
+
+        def pool_of(name: str) -> str:
+            namenode = cluster.wait_for_active(nameservice=name)
+            version = (namenode.dirs[0] / "current/VERSION").read_text()
+            return version.partition("blockpoolID=")[2].split()[0]
+
+        def moved(name: str) -> int:
+            return len(list(cluster["dn2"].dirs[0].glob(f"current/{pool_of(name)}/**/blk_*.meta")))
+
+        assert "hdfs://ns1" not in said(cluster, *BALANCE, "-blockpools", pool_of("ns2"))
+        assert (moved("ns1"), moved("ns2") >= BLOCKS // 4) == (0, True)
+        assert BALANCED in said(cluster, *BALANCE, "-blockpools", ",".join(map(pool_of, data)))
+        assert moved("ns1") >= BLOCKS // 4
+        assert {name: cluster.fs.cat_file(f"/{name}/data") for name in data} == data

@@ -11,6 +11,8 @@ from collections.abc import Iterator
 import pytest
 
 from hdfsd.testing import Cluster, ClusterError
+from tests.support.real.commands import output_of, run_hdfsd
+from tests.support.real.mini_cluster import PATIENT
 from tests.support.waiting import PATIENCE_S, wait_for
 
 pytestmark = [pytest.mark.system, pytest.mark.timeout(300)]
@@ -98,3 +100,38 @@ def test_a_secure_federation_starts_again() -> None:
         cluster.stop()
         cluster.start()
         assert {name: cluster.fs.cat_file(f"/{name}/user/alice/f") for name in DATA} == DATA
+
+
+@pytest.mark.soak
+@pytest.mark.usefixtures("kerberos")
+def test_our_shell_follows_the_mount_table_with_kerberos_through_failovers() -> None:
+    with Cluster(
+        nameservices=2, journalnodes=1, datanodes=1, secure=True, settings=PATIENT
+    ) as cluster:
+
+        def shell(user: str, *words: str, stdin: bytes = b"") -> subprocess.CompletedProcess[bytes]:
+            return run_hdfsd("dfs", *words, env=cluster.user(user).env, stdin=stdin)
+
+        first, second = (f"/{name}/user/alice" for name in DATA)
+        output_of(shell("alice", "-put", "-", "f", stdin=DATA["ns1"]))
+        output_of(shell("alice", "-put", "-", f"{second}/f", stdin=DATA["ns2"]))
+        refused = shell("bob", "-touchz", f"{second}/bob")
+        assert (refused.returncode, b"Permission denied" in refused.stderr) == (1, True)
+
+        # One command writes to ns2 before and after the crash of its active NameNode.
+        command = [sys.executable, "-m", "hdfsd", "dfs", "-put", "-", f"{second}/through"]
+        with subprocess.Popen(command, env=cluster.user("alice").env, stdin=subprocess.PIPE) as put:
+            assert put.stdin is not None
+            put.stdin.write(DATA["ns2"])
+            put.stdin.flush()
+            wait_for("the open file", lambda: len(cluster.fs.ls(second, refresh=True)) == 2)
+            cluster.wait_for_active(nameservice="ns2").kill()
+            put.communicate(DATA["ns1"], timeout=PATIENCE_S)
+        assert put.returncode == 0
+
+        cluster.failover()
+        output_of(shell("alice", "-cp", f"{second}/through", "copy"))
+        read = output_of(shell("alice", "-cat", f"{first}/f", f"{second}/f", f"{first}/copy"))
+        assert read.encode() == (DATA["ns1"] + DATA["ns2"]) + (DATA["ns2"] + DATA["ns1"])
+        owners = output_of(shell("alice", "-stat", "%u", "copy", f"{second}/through"))
+        assert owners.split() == ["alice", "alice"]

@@ -10,11 +10,17 @@ async function load() {
   const failed = health.FailedVolumes;
   const federated = health.BlockPools.length > 1;
   const lost = health.NameNodes.filter((node) => node.Failure);
+  // The DataNode drops a NameNode that refuses it, so such a nameservice has no rows.
+  const refusing = health.BlockPools.map((pool) => pool.Nameservice)
+    .filter((name) => federated && !health.NameNodes.some((node) => node.Nameservice === name));
   head("DataNode", `${info.DatanodeHostname}:${info.DataPort}`,
     failed.length > 0 && state("bad", failed.length === 1 ? "1 failed volume" : `${failed.length} failed volumes`), " ",
-    lost.length > 0 && state("warn", "NameNode does not answer"),
-    !failed.length && !lost.length && state("good", "running"));
+    lost.length > 0 && state("warn", "NameNode does not answer"), " ",
+    refusing.length > 0 && state("bad", "refused by a nameservice"),
+    !failed.length && !lost.length && !refusing.length && state("good", "running"));
   message("bad", failed.map((volume) => `The volume ${volume.Path} has failed: ${volume.Reason}`).join("\n"), "volumes");
+  message("bad", refusing.map((name) =>
+    `All NameNodes of ${name} refuse this DataNode. The log says why; dfsadmin -refreshNamenodes tries again.`).join("\n"), "refusals");
   show(
     "overview",
     element(
