@@ -22,6 +22,7 @@ CI_SEEDS ?= 1500
 PAIRS ?= all
 JOURNAL_SEEDS ?= 10000
 MEMBER_SEEDS ?= 2000
+CLUSTER_MEMBER_SEEDS ?= 500
 BLOCK_SEEDS ?= 20000
 FUZZ ?= 30
 FUZZ_SEED ?= 0
@@ -59,6 +60,7 @@ help:
 	@echo "make sim-blocks   BLOCK_SEEDS=$(BLOCK_SEEDS) seeds with DataNodes, writers and readers"
 	@echo "make sim-journal  JOURNAL_SEEDS=$(JOURNAL_SEEDS) seeds of JournalNodes with competing writers"
 	@echo "make sim-members  MEMBER_SEEDS=$(MEMBER_SEEDS) seeds in which the set of JournalNodes changes"
+	@echo "                  (then CLUSTER_MEMBER_SEEDS=$(CLUSTER_MEMBER_SEEDS) such seeds of a whole cluster)"
 	@echo "make sim-pairs    a fault at every call of a journal scenario, then at every pair"
 	@echo "                  (PAIRS=kinds: a third of them, without repeats on other journals)"
 	@echo "make fuzz     FUZZ=$(FUZZ) seconds each of coverage-guided fuzzing: edits, journals, credentials"
@@ -166,6 +168,7 @@ sim-journal: $(READY)
 
 sim-members: $(READY)
 	$(BIN)/hdfsd sim --world members --seed $(FIRST_SEED) --seeds $(MEMBER_SEEDS)
+	$(BIN)/hdfsd sim --world cluster-members --seed $(FIRST_SEED) --seeds $(CLUSTER_MEMBER_SEEDS)
 
 sim-pairs: $(READY)
 	$(BIN)/hdfsd sim --pairs $(PAIRS)

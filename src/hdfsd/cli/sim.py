@@ -3,8 +3,9 @@
 Worlds: `cluster` is NameNodes, controllers, JournalNodes and clients; `blocks` adds DataNodes,
 writers and readers; `journal` is JournalNodes and competing writers only, whose seeds take a tenth
 of the time; `directory` is the same with a file server instead of JournalNodes; `members` is the
-same with changes of the set of JournalNodes. `--pairs` runs one
-scenario of the journal world with a fault at every call, and at every pair of calls.
+same with changes of the set of JournalNodes, and `cluster-members` is `cluster` with such changes.
+`--pairs` runs one scenario of the journal world with a fault at every call, and at every pair of
+calls.
 """
 
 from __future__ import annotations
@@ -23,7 +24,14 @@ from multiprocessing.pool import Pool
 
 from hdfsd.base.command_syntax import Syntax
 from hdfsd.cli.common.argparse_syntax import syntax_of_parser
-from hdfsd.sim import cluster_seeds, directory_seeds, every_call, journal_seeds, member_seeds
+from hdfsd.sim import (
+    cluster_member_seeds,
+    cluster_seeds,
+    directory_seeds,
+    every_call,
+    journal_seeds,
+    member_seeds,
+)
 from hdfsd.sim.blocks import seeds as block_seeds
 from hdfsd.sim.ports.loop import current_lane
 from hdfsd.sim.ports.world import SimWorld
@@ -33,6 +41,7 @@ BRIEF_SEEDS_MIN = 1_000
 WORLDS: dict[str, Callable[..., SeedResult]] = {
     "blocks": block_seeds.run_seed,
     "cluster": cluster_seeds.run_seed,
+    "cluster-members": cluster_member_seeds.run_seed,
     "directory": directory_seeds.run_seed,
     "journal": journal_seeds.run_seed,
     "members": member_seeds.run_seed,

@@ -52,7 +52,8 @@ class InvariantChecker:
 
     def __init__(self, loop: SimLoop, majority: int) -> None:
         self._loop = loop
-        self._majority = majority
+        self.is_quorum: Callable[[list[str], Message], bool] = lambda by, _: len(by) >= majority
+        """The function that says whether these journals suffice to grant a request for an epoch."""
         self.violations: list[str] = []
         self.platters: dict[str, Platter] = {}
         """The platters of the JournalNodes, by name."""
@@ -74,9 +75,10 @@ class InvariantChecker:
         segment."""
         self._accepted: dict[tuple[str, int], int] = {}
         """The epoch of the last recovery that a journal accepted, by journal and segment."""
-        self._grants: dict[int, dict[str, int]] = {}
-        """The number of journals that granted an epoch to a NameNode, by epoch and the NameNode's
-        IP address."""
+        self._grants: dict[tuple[int, str], list[str]] = {}
+        """The journals that granted an epoch to a NameNode, by epoch and the NameNode's IP
+        address."""
+        self._winners: dict[int, str] = {}
         self._newest_epoch = 0
         self.writer: str | None = None
         """The IP address of the NameNode with the newest epoch that a majority granted."""
@@ -111,7 +113,7 @@ class InvariantChecker:
         if self.on_answer is not None:
             self.on_answer(journal, method, request, caller)
         if isinstance(request, qjournal.NewEpochRequestProto):
-            self._promise(journal, request.epoch, caller)
+            self._promise(journal, request, caller)
             return
         epoch: int = request.reqInfo.epoch  # type: ignore[attr-defined]
         promised = self._promised.get(journal, 0)
@@ -160,18 +162,19 @@ class InvariantChecker:
             if strange or isinstance(error, InvariantBroken | CorruptData):
                 self.report_violation("no bug", f"{process} ended: {error!r} {_location(error)}")
 
-    def _promise(self, journal: str, epoch: int, caller: str) -> None:
-        promised = self._promised.get(journal, 0)
+    def _promise(self, journal: str, request: qjournal.NewEpochRequestProto, caller: str) -> None:
+        epoch, promised = request.epoch, self._promised.get(journal, 0)
         if epoch <= promised:
             self.report_violation("P2", f"{journal} promised epoch {epoch} after {promised}")
         self._promised[journal] = max(promised, epoch)
         # Two writers may propose one epoch to different journals, but only one may get a majority.
-        grants = self._grants.setdefault(epoch, {})
-        grants[caller] = grants.get(caller, 0) + 1
-        winners = [who for who, count in grants.items() if count >= self._majority]
-        if len(winners) > 1:
-            self.report_violation("P2", f"epoch {epoch} belongs to {winners}")
-        if grants[caller] == self._majority and epoch > self._newest_epoch:
+        grants = self._grants.setdefault((epoch, caller), [])
+        grants.append(journal)
+        if not self.is_quorum(grants, request):
+            return
+        if (winner := self._winners.setdefault(epoch, caller)) != caller:
+            self.report_violation("P2", f"epoch {epoch} belongs to {[winner, caller]}")
+        if epoch > self._newest_epoch:
             self._newest_epoch, self.writer = epoch, caller
             self.granted_s[caller] = self._loop.time()
             if self.on_new_writer is not None:

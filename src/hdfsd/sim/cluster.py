@@ -68,6 +68,12 @@ class Layout:
     """The NameNodes that have a controller."""
     observers: tuple[str, ...] = ()
     journalnodes: tuple[str, ...] = JOURNALNODES
+    spares: tuple[str, ...] = ()
+    """Further JournalNodes, which run but are not in the site file."""
+
+    @property
+    def all_journalnodes(self) -> tuple[str, ...]:
+        return (*self.journalnodes, *self.spares)
 
     @property
     def namenodes(self) -> tuple[str, ...]:
@@ -148,9 +154,11 @@ class Cluster:
         self.operator_files = OperatorFiles()
         self.kms: SimKeyProvider | None = None
         self._restart_ms = restart_ms
-        self.machines = {n: world.add_machine(n) for n in (*layout.journalnodes, *layout.namenodes)}
+        self.machines = {
+            n: world.add_machine(n) for n in (*layout.all_journalnodes, *layout.namenodes)
+        }
         self.nodes: dict[str, Node] = {}
-        for name in layout.journalnodes:
+        for name in layout.all_journalnodes:
             self._add(name, "journalnode", self._journalnode)
             self.checker.platters[name] = self.machines[name].platter
         for name in layout.namenodes:
@@ -294,7 +302,7 @@ class Cluster:
     async def restart_journalnodes(self, gap_ms: int) -> None:
         """Restarts the JournalNodes in turn: each is killed `gap_ms` after the previous one is up
         again."""
-        for name in self.layout.journalnodes:
+        for name in self.layout.all_journalnodes:
             node = self.nodes[f"{name}/journalnode"]
             if node.process is not None:
                 node.process.kill()

@@ -22,7 +22,7 @@ of them occur:
 from __future__ import annotations
 
 from hdfsd.failover.policy import ServiceState
-from hdfsd.sim.cluster import JOURNALNODES, Cluster, Main, Node
+from hdfsd.sim.cluster import Cluster, Main, Node
 from hdfsd.sim.nemesis import Nemesis, Pace
 from hdfsd.sim.operators import Operators
 from hdfsd.sim.ports.randomness import SimDice
@@ -74,6 +74,7 @@ class ClusterFaults(Nemesis):
         self._cluster = cluster
         self._outside = outside
         self._operators = operators
+        self._journalnodes = cluster.layout.all_journalnodes
         self.injectors = {
             "kill namenode": lambda: self._kill(self._some("namenode")),
             "kill journalnode": lambda: self._kill(self._some("journalnode")),
@@ -87,8 +88,8 @@ class ClusterFaults(Nemesis):
             "cut one way": lambda: self._cut_two(both=False),
             "cut": lambda: self._cut_two(both=True),
             "cut off": self._cut_off,
-            "power of a journalnode": lambda: self._power((dice.pick(JOURNALNODES),)),
-            "power of all journalnodes": lambda: self._power(JOURNALNODES),
+            "power of a journalnode": lambda: self._power((dice.pick(self._journalnodes),)),
+            "power of all journalnodes": lambda: self._power(self._journalnodes),
             "power of a namenode": lambda: self._power((self._namenode(),)),
             "full disk of a journalnode": self._fill_journal,
             "low disk of a namenode": self._fill_namenode,
@@ -101,6 +102,19 @@ class ClusterFaults(Nemesis):
             "clock jump": lambda: self._jump([*cluster.machines.values()]),
             "restart journalnodes in turn": self._restart_journalnodes,
         }
+
+    def interrupt(self, name: str) -> None:
+        """Kills, pauses or deposes this NameNode. The caller may run in any process."""
+        node = self._cluster.nodes[f"{name}/namenode"]
+        faults = {
+            "kill": lambda: self._kill(node),
+            "pause": lambda: self._stop(node),
+            "delete the lock of": self._cluster.locks.delete_lock,
+        }
+        fault = self._dice.pick(list(faults))
+        self.world.loop.note(f"fault: {fault} {name}")
+        self.fault_count += 1
+        self.world.loop.call_soon(faults[fault], context=self.world.loop.world.context)
 
     # --- random targets ---
 
@@ -138,8 +152,11 @@ class ClusterFaults(Nemesis):
         self._repairs[stop] = None
 
     def _stop_two_journalnodes(self) -> None:
-        spared = self._dice.pick(JOURNALNODES)
-        self._stop(*(self._cluster.nodes[f"{n}/journalnode"] for n in JOURNALNODES if n != spared))
+        """Pauses all JournalNodes but one, which are more than two if there are spares."""
+        spared = self._dice.pick(self._journalnodes)
+        self._stop(
+            *(self._cluster.nodes[f"{n}/journalnode"] for n in self._journalnodes if n != spared)
+        )
 
     def _power(self, names: tuple[str, ...]) -> None:
         cluster = self._cluster
@@ -167,7 +184,7 @@ class ClusterFaults(Nemesis):
         """Cuts a NameNode's machine off from one or more of the groups that it needs."""
         name = self._namenode()
         peers = tuple(n for n in self._cluster.layout.namenodes if n != name)
-        groups = [("zk",), JOURNALNODES, peers, ("outside",)]
+        groups = [("zk",), self._journalnodes, peers, ("outside",)]
         away = [group for group in groups if self._dice.chance(0.5)] or [self._dice.pick(groups)]
         others = [other for group in away for other in group]
         leaving = [(name, other) for other in others]
@@ -179,7 +196,7 @@ class ClusterFaults(Nemesis):
 
     def _fill_journal(self) -> None:
         """Fills a JournalNode's disk. It is always the same disk, so that a majority has space."""
-        platter = self._cluster.machines[JOURNALNODES[0]].platter
+        platter = self._cluster.machines[self._journalnodes[0]].platter
         self._fill(platter, self._dice.below(2_000))
 
     def _fill_namenode(self) -> None:

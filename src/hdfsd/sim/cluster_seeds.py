@@ -27,7 +27,7 @@ from hdfsd.failover.elector import ElectionState
 from hdfsd.namenode.state.allowed_calls import HAState
 from hdfsd.sim import zone_client
 from hdfsd.sim.checkers import Violation, copies, differences, history, replayed
-from hdfsd.sim.cluster import INFO, JOURNAL_DIR, JOURNALNODES, PAIR, Cluster, Layout
+from hdfsd.sim.cluster import INFO, JOURNAL_DIR, PAIR, Cluster, Layout
 from hdfsd.sim.cluster_faults import FAULTS, FORCED, LATER_FAULTS, ClusterFaults
 from hdfsd.sim.election_checks import ElectionChecker
 from hdfsd.sim.nemesis import Pace
@@ -265,10 +265,7 @@ class ClusterRun:
             self._outside.start("operators", self._operators.keep_roles)
             await self._must_serve("before any fault", "/before")
             processes = [self._outside.start(f"client{n}", c.run) for n, c in self._numbered()]
-            await self.faults.inject_faults(
-                self.mix.network, lambda: bool(cluster.checker.violations)
-            )
-            self.faults.repair_all()
+            await self._inject_and_repair()
             await self._must_serve("after healing", "/after")
             for client in self._clients:
                 client.stop()
@@ -285,6 +282,15 @@ class ClusterRun:
         finally:
             for task in tasks:
                 task.cancel()
+
+    async def _inject_and_repair(self) -> None:
+        checker = self.cluster.checker
+        await self.faults.inject_faults(self.mix.network, lambda: bool(checker.violations))
+        self.faults.repair_all()
+
+    def _members(self) -> Sequence[str]:
+        """Returns the JournalNodes that must have the edits."""
+        return self.mix.layout.journalnodes
 
     def _numbered(self) -> list[tuple[int, Client | TokenClient]]:
         return list(enumerate(self._clients))
@@ -369,9 +375,10 @@ class ClusterRun:
         checker, cluster = self.cluster.checker, self.cluster
         if checker.violations:
             raise Violation("see above")
+        platters = {name: checker.platters[name] for name in self._members()}
         found = history(
-            copies(checker.platters, JOURNAL_DIR),
-            len(JOURNALNODES) // 2 + 1,
+            copies(platters, JOURNAL_DIR),
+            len(platters) // 2 + 1,
             purged="0" in (self.mix.options[EXTRA_SEGMENTS], self.mix.options[EXTRA_EDITS]),
         )
         namespaces = {}

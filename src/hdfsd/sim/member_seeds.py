@@ -20,7 +20,7 @@ from hdfsd.quorum.member_change import MemberChanges, Roll
 from hdfsd.quorum.tally import majority
 from hdfsd.quorum.writer import QuorumWriter
 from hdfsd.sim import journal_seeds
-from hdfsd.sim.checkers import Violation, copies
+from hdfsd.sim.checkers import InvariantChecker, Violation, copies
 from hdfsd.sim.journal_clients import JournalWorkload, frames_of
 from hdfsd.sim.journal_seeds import JournalRun
 from hdfsd.sim.journals import CURRENT_DIR, JOURNALS, RPC_PORT, Journals
@@ -32,6 +32,50 @@ from hdfsd.wire.messages import Message, qjournal
 
 NAMES = (*JOURNALS, "jn4", "jn5", "jn6")
 FIRST = Membership(tuple(Address(name, RPC_PORT) for name in JOURNALS))
+OUTCOMES = {"resume": "resumed", "undo": "undone"}
+
+
+class RecordChecker:
+    """The observer of the membership records that JournalNodes store. It checks M3 and M4."""
+
+    def __init__(self, checker: InvariantChecker, outcomes: Counter[str]) -> None:
+        self._checker = checker
+        self._outcomes = outcomes
+        self.used = FIRST
+        """The newest record that any JournalNode has accepted."""
+
+    def newest(self) -> Membership:
+        """Returns the highest record that is durable on any JournalNode."""
+        return newest(*map(self._stored, NAMES)) or FIRST
+
+    def request_answered(self, journal: str, method: str, request: Message) -> None:
+        used = self.used
+        if isinstance(request, qjournal.StartLogSegmentRequestProto):
+            if used.version > 1 and request.reqInfo.epoch > used.epoch:
+                self._checker.report_violation("M3", f"{journal}: a segment without a record")
+        elif method == "store_membership" and (record := record_in(request)) is not None:
+            if record.rank <= used.rank:
+                return
+            self.used = record
+            if record.epoch == used.epoch:
+                self._check_quorum(f"version {record.version} is stored", used)
+                if record.members != used.members and not used.is_joint:
+                    self._checker.report_violation("M4", "the members change at once")
+            elif record.is_joint:
+                self._outcomes["found joint"] += 1
+
+    def _stored(self, name: str) -> Membership | None:
+        checker = self._checker
+        data = checker.platters[name].durable(f"{checker.current_dir}/{layout.MEMBERS}")
+        return Membership.from_json(json.loads(data)) if data else None
+
+    def _check_quorum(self, what: str, record: Membership) -> None:
+        """Checks that a quorum of `record` has stored it or a higher one."""
+        for nodes in record.quorums:
+            ranks = [(self._stored(node.host) or FIRST).rank for node in nodes]
+            if sum(one >= record.rank for one in ranks) < majority(len(nodes)):
+                problem = f"{what}, but {record.rank} is on no quorum: {ranks}"
+                self._checker.report_violation("M3", problem)
 
 
 class ChangingJournals(Journals):
@@ -42,6 +86,7 @@ class ChangingJournals(Journals):
     def __init__(self, world: SimWorld, workload: JournalWorkload) -> None:
         super().__init__(world, workload, majority=len(NAMES) + 1)
         self.outcomes: Counter[str] = Counter()
+        self.records = RecordChecker(self.checker, self.outcomes)
 
     async def writer(self, process: Process) -> None:
         journal, dice = self.connect(process), process.dice.fork("writer")
@@ -78,28 +123,16 @@ class ChangingJournals(Journals):
     async def _operate(self, writer: QuorumWriter, roll: Roll, dice: SimDice) -> None:
         changes = MemberChanges()
         for _ in range(1 + dice.below(2)):
-            command, nodes = _draw_command(writer.members.current, dice)
+            command, nodes = draw_command(writer.members.current, dice)
             self.world.loop.note(f"journal {command} {' '.join(map(str, nodes))}")
             with suppress(IOFault):
                 await changes.run(writer, roll, command, nodes)
-                self.outcomes[{"resume": "resumed", "undo": "undone"}.get(command, "changed")] += 1
+                self.outcomes[OUTCOMES.get(command, "changed")] += 1
             await asyncio.sleep(0.02 * dice.fraction())
-
-    def stored(self, name: str) -> Membership | None:
-        """Returns the record that is durable on a JournalNode."""
-        data = self.machines[name].platter.durable(f"{CURRENT_DIR}/{layout.MEMBERS}")
-        return Membership.from_json(json.loads(data)) if data else None
-
-    def check_quorum(self, what: str, record: Membership, rank: tuple[int, int]) -> None:
-        """Checks that a quorum of `record` has stored `rank` or a higher one."""
-        for nodes in record.quorums:
-            ranks = [(self.stored(node.host) or FIRST).rank for node in nodes]
-            if sum(one >= rank for one in ranks) < majority(len(nodes)):
-                self.checker.report_violation("M3", f"{what}, but {rank} is on no quorum: {ranks}")
 
     def check(self, *, without: str = "") -> None:
         """Checks that a majority of the final members has each transaction."""
-        members = (newest(*map(self.stored, NAMES)) or FIRST).members
+        members = self.records.newest().members
         platters = {n.host: self.machines[n.host].platter for n in members if n.host != without}
         holders = Counter(
             frame
@@ -115,7 +148,8 @@ class ChangingJournals(Journals):
             raise Violation(wrong)
 
 
-def _draw_command(record: Membership, dice: SimDice) -> tuple[str, list[Address]]:
+def draw_command(record: Membership, dice: SimDice) -> tuple[str, list[Address]]:
+    """Draws an operator's command that fits this record."""
     if record.target:
         return dice.pick(("resume", "resume", "undo")), []
     members = list(record.members)
@@ -134,8 +168,6 @@ class MemberRun(JournalRun):
     journals: ChangingJournals
     world_of = ChangingJournals
     trapped_methods = (*journal_seeds.TRAPPED_METHODS, *["store_membership"] * 8)
-    _used: Membership = FIRST
-    """The newest record that any JournalNode has accepted."""
 
     def _begin(self) -> None:
         super()._begin()
@@ -150,20 +182,7 @@ class MemberRun(JournalRun):
 
     def _before_answer(self, journal: str, method: str, request: Message, caller: str) -> None:
         super()._before_answer(journal, method, request, caller)
-        journals, used = self.journals, self._used
-        if isinstance(request, qjournal.StartLogSegmentRequestProto):
-            if used.version > 1 and request.reqInfo.epoch > used.epoch:
-                journals.checker.report_violation("M3", f"{journal}: a segment without a record")
-        elif method == "store_membership" and (record := record_in(request)) is not None:
-            if record.rank <= used.rank:
-                return
-            self._used = record
-            if record.epoch == used.epoch:
-                journals.check_quorum(f"version {record.version} is stored", used, used.rank)
-                if record.members != used.members and not used.is_joint:
-                    journals.checker.report_violation("M4", "the members change at once")
-            elif record.is_joint:
-                journals.outcomes["found joint"] += 1
+        self.journals.records.request_answered(journal, method, request)
 
     def counts(self) -> dict[str, int]:
         kinds = ("changed", "resumed", "undone", "found joint")

@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 
 from hdfsd.base.errors import IllegalArgument, IOFault, JournalNotFormatted, RemoteFault
-from hdfsd.base.ids import Address, StorageInfo, TxId
+from hdfsd.base.ids import Address, NamespaceInfo, StorageInfo, TxId
 from hdfsd.io.clock import RealClock
 from hdfsd.io.files.disk import RealDisk
 from hdfsd.journal.effects import Format
@@ -18,8 +18,10 @@ from hdfsd.journal.node import JournalNode
 from hdfsd.journal.service import JournalService
 from hdfsd.journal.state import Segment
 from hdfsd.rpc.server import DEFERRED, handlers_of
+from hdfsd.storage.journal_members import Membership, attach, details_in
 from hdfsd.wire.messages import Message, qjournal
 from hdfsd.wire.services import INTER_QJOURNAL_PROTOCOL, PROTOCOLS, QJOURNAL_PROTOCOL
+from hdfsd.wire.storage_info import namespace_message
 
 JID = qjournal.JournalIdProto(identifier="ns")
 
@@ -70,6 +72,38 @@ def test_every_method_has_a_handler(tmp_path: Path) -> None:
     assert built == set(PROTOCOLS[QJOURNAL_PROTOCOL].methods)
     built = set(handlers_of(INTER_QJOURNAL_PROTOCOL, service))
     assert built == set(PROTOCOLS[INTER_QJOURNAL_PROTOCOL].methods)
+
+
+def test_a_request_to_join_is_valid_only_for_the_surveyed_process(tmp_path: Path) -> None:
+    a, b, c, d = (Address(name, 1) for name in "abcd")
+    record = Membership((a, b, c), epoch=2).begun((a, b, d))
+    namespace = namespace_message(NamespaceInfo(StorageInfo(-67, 7, 1234, "CID-a"), "BP"))
+
+    async def process_of(rig: Rig) -> str:
+        return str(details_in(await rig.ask("survey_journal", jid=JID))["process"])
+
+    async def join(rig: Rig, process: str) -> None:
+        request = qjournal.NewEpochRequestProto(jid=JID, nsInfo=namespace, epoch=2)
+        waiting: Any = Waiting()
+        rig.service.join_journal(
+            attach(request, record, {"name": "d:1", "process": process}), waiting
+        )
+        await waiting.done
+
+    async def story() -> None:
+        first = Rig(tmp_path)
+        surveyed = await process_of(first)
+        await first.node.close()
+        restarted = Rig(tmp_path)
+        restarted.node.process_name = lambda: "another process"
+        with pytest.raises(IOFault, match="was restarted"):
+            await join(restarted, surveyed)
+        assert not (await restarted.ask("is_formatted", jid=JID)).isFormatted
+        await join(restarted, await process_of(restarted))
+        assert (await restarted.ask("is_formatted", jid=JID)).isFormatted
+        await restarted.node.close()
+
+    asyncio.run(story())
 
 
 def test_a_damaged_epoch_is_logged_once_until_repaired(
