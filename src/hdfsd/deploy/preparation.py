@@ -18,7 +18,7 @@ from hdfsd.daemons.namenode.name_directories import FormatOptions
 from hdfsd.daemons.real_ports import RealPorts
 from hdfsd.deploy import survey
 from hdfsd.deploy.roles import DATANODE, JOURNALNODE, NAMENODE, ZKFC
-from hdfsd.deploy.steps import Action, Step, Unknown, journalnode_step, namenode_step
+from hdfsd.deploy.steps import Action, Content, Step, Unknown, journalnode_step, namenode_step
 from hdfsd.io.site import arrives_at, is_local_host
 from hdfsd.journal.node import JournalNode
 from hdfsd.journal.peers import Peer
@@ -122,13 +122,21 @@ class Preparation:
         peers = settings.peers_of(journal_id, lambda host: arrives_at(host, settings.rpc_bind.host))
         nodes = next(one.nodes for one in settings.journals if one.journal_id == journal_id)
         own = [node for node in nodes if node not in peers]
+        content = survey.directory_content(f"{base}/{journal_id}")
+        if content is Content.EMPTY:
+            record = await survey.journal_record(nodes, journal_id, self._ports)
+            if record is not None and (why := record.mismatch(nodes, journal_id)):
+                hosts = [node.host for node in record.members if node.port == settings.rpc.port]
+                if any(arrives_at(host, settings.rpc_bind.host) for host in hosts):
+                    return Step(Action.REFUSE, why)
+                return Step(Action.NOTHING, f"this JournalNode is not a member, and {why}")
         if not own:
             return Step(Action.NOTHING, f"journal {journal_id} is on other JournalNodes")
         answers = await asyncio.gather(
             *(survey.journal_content(node, journal_id, self._ports) for node in (own[0], *peers))
         )
         step = journalnode_step(
-            survey.directory_content(f"{base}/{journal_id}"),
+            content,
             dict(zip(map(str, peers), answers[1:])),
             runs=not isinstance(answers[0], Unknown),
         )

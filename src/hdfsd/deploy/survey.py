@@ -36,6 +36,7 @@ from hdfsd.io.site import is_local_host
 from hdfsd.namenode.edits.shared_journal import open_journal
 from hdfsd.ports.coordination import Coordination
 from hdfsd.rpc.client import RpcClient
+from hdfsd.storage.journal_members import Membership, newest, record_in
 from hdfsd.storage.upgrade_states import CURRENT, PREVIOUS, TEMPORARY
 from hdfsd.web.metrics.jmx_client import read_bean
 from hdfsd.wire.messages import hdfs_server, qjournal
@@ -118,6 +119,24 @@ async def journal_content(address: Address, journal_id: str, ports: RealPorts) -
         )
     finally:
         await rpc.close()
+
+
+async def journal_record(
+    nodes: Sequence[Address], journal_id: str, ports: RealPorts
+) -> Membership | None:
+    """Returns the highest membership record on those of the JournalNodes that answer."""
+    request = qjournal.IsFormattedRequestProto(jid=qjournal.JournalIdProto(identifier=journal_id))
+
+    async def ask(address: Address) -> Membership | None:
+        rpc = _client(address, QJOURNAL_PROTOCOL, ports)
+        try:
+            return record_in(await rpc.call("isFormatted", request, deadline_ms=ANSWER_MS))
+        except (LinkError, RemoteFault):
+            return None
+        finally:
+            await rpc.close()
+
+    return newest(*await asyncio.gather(*map(ask, nodes)))
 
 
 def _client(address: Address, protocol: str, ports: RealPorts) -> RpcClient:

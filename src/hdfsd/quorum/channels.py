@@ -90,7 +90,7 @@ class JournalChannels:
         self.is_pinned = False
         """Whether a writer uses the channels, so that only this writer may change the set."""
         self._following = 0
-        self._journal_id = journal_id
+        self.journal_id = journal_id
         self._nameservice_id = nameservice_id
         self._opened: dict[Address, JournalChannel] = {}
         self._open = partial(
@@ -168,7 +168,7 @@ class JournalChannels:
 
     def for_journal(self, request: Any) -> Any:
         """Fills in the fields that name the journal, and returns the request."""
-        request.jid.identifier = self._journal_id
+        request.jid.identifier = self.journal_id
         if self._nameservice_id is not None:
             for field in _NAMESERVICE_FIELDS.intersection(request.DESCRIPTOR.fields_by_name):
                 setattr(request, field, self._nameservice_id)

@@ -6,7 +6,7 @@ import asyncio
 import logging
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from functools import partial
-from typing import Any
+from typing import Any, TypeVar
 
 from hdfsd.base.errors import IOFault, LinkError, NoSuchMethod, QuorumLost, RemoteFault
 from hdfsd.base.ids import Address, TxId
@@ -27,6 +27,7 @@ PAUSES_MS = (0, 0, 100, 100, 100, 100, 200, 400, 800, 1600, 3200)
 shorten the open segment."""
 LEAVING_MS = 1_000
 """How long a change waits for a JournalNode that leaves and may be down."""
+T = TypeVar("T")
 Roll = Callable[[], Awaitable[object]]
 
 
@@ -43,8 +44,12 @@ class MemberChanges:
         """Runs one of COMMANDS and returns the stable membership. Raises IOFault. The work
         continues if the caller is cancelled."""
         if command == "undo" and self._running is not None and self._change is not None:
-            self._change.is_stopped = True
-            await asyncio.wait([self._running])
+            change, running = self._change, self._running
+            was_running = not running.done()
+            change.stop()
+            await asyncio.wait([running])
+            if was_running and change.has_left_nothing:
+                return writer.members.current
         if self._running is not None and not self._running.done():
             raise IOFault("another change is running: wait for it, or run `hdfsd journal undo`")
         self._change = _Change(writer, roll)
@@ -61,6 +66,30 @@ class _Change:
         self._channels = writer.channels
         self._storage = writer.channels.namespace.storage
         self._record = writer.members.current
+        self._wait: asyncio.Future[Any] | None = None
+        self.has_left_nothing = False
+        """Whether the change was stopped before it stored a record."""
+
+    def stop(self) -> None:
+        """Ends the change at its next step, and interrupts its wait for any JournalNode."""
+        self.is_stopped = True
+        if self._wait is not None:
+            self._wait.cancel()
+
+    async def _unless_stopped(self, work: Awaitable[T]) -> T:
+        """Awaits requests that may be given up like after a timeout. Raises IOFault."""
+        self._wait = wait = asyncio.ensure_future(work)
+        if self.is_stopped:
+            wait.cancel()
+        try:
+            return await wait
+        except asyncio.CancelledError:
+            task = asyncio.current_task()
+            if not self.is_stopped or (task is not None and task.cancelling()):
+                raise
+            members = self._writer.members
+            self.has_left_nothing = members.is_settled and not members.current.target
+            raise IOFault(_STOPPED) from None
 
     async def run(self, command: str, nodes: Sequence[Address]) -> Membership:
         members, before = self._writer.members, self._record
@@ -84,7 +113,7 @@ class _Change:
     async def _begin(self, command: str, nodes: Sequence[Address]) -> None:
         if command != "resume":
             self._record = self._record.begun(member_plan.target_of(self._record, command, nodes))
-        found = await self._survey(LEAVING_MS)
+        found = await self._unless_stopped(self._survey(LEAVING_MS))
         # A quorum confirms this writer after the survey, and before any node is formatted (M7).
         if command == "resume":
             await self._writer.confirm()
@@ -96,8 +125,10 @@ class _Change:
             details = {"name": str(node), "process": found[node].status.process}
             attach(self._channels.for_journal(request), self._record, details)
             try:
-                await self._channels.channel_to(node).read(
-                    "joinJournal", request, self._channels.settings.operations_ms
+                await self._unless_stopped(
+                    self._channels.channel_to(node).read(
+                        "joinJournal", request, self._channels.settings.operations_ms
+                    )
                 )
             except (RemoteFault, LinkError) as error:
                 raise IOFault(f"{node} can't join: {error}") from error
@@ -144,13 +175,13 @@ class _Change:
     async def _copy_and_switch(self) -> None:
         writer, problem = self._writer, "the last segment was not copied in time"
         for pause_ms in PAUSES_MS:
-            found = await self._survey()
+            found = await self._unless_stopped(self._survey())
             try:
-                copied_txid = await self._copy_history(found)
+                copied_txid = await self._unless_stopped(self._copy_history(found))
             except IOFault as error:  # A purge may have removed a segment since the survey.
                 problem, pause_ms = str(error), 0
             if self.is_stopped:
-                raise IOFault("`hdfsd journal undo` has stopped the change")
+                raise IOFault(_STOPPED)
             if pause_ms:
                 writer.may_switch = partial(self._copy_last, copied_txid, pause_ms)
             try:
@@ -167,7 +198,7 @@ class _Change:
         history = member_plan.history(self._record, found, self._storage) or {}
         for span, sources in history.items():
             for node in self._record.target:
-                if span not in found[node].segments and not self.is_stopped:
+                if span not in found[node].segments:
                     await self._fetch(node, span, sources)
         return max((last for _, last in history), default=TxId(0))
 
@@ -224,6 +255,7 @@ class _Change:
         raise IOFault(f"{node} can't copy txids {span[0]} to {span[1]}: {reason}")
 
 
+_STOPPED = "`hdfsd journal undo` has stopped the change"
 _UNFINISHED = "; the change is unfinished: run `hdfsd journal resume` or `hdfsd journal undo`"
 
 

@@ -222,10 +222,9 @@ class QuorumWriter:
     def _check_configured(self) -> None:
         """Refuses to format any other set of JournalNodes than the stable members."""
         record, configured = self._channels.known.record, self._channels.configured
-        if record is not None and (record.target or set(record.members) != set(configured)):
+        if record is not None and (why := record.mismatch(configured, self._channels.journal_id)):
             raise IOFault(
-                f"the JournalNodes of this journal are {record.describe()}: end that change and"
-                " correct dfs.namenode.shared.edits.dir, or move their journal directories away"
+                f"{why}. To format these JournalNodes anyway, move their journal directories away"
             )
 
     async def _require_all(self, method: str, request: Any, failure: str) -> None:

@@ -4,7 +4,7 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from dataclasses import dataclass, replace
 from typing import Any, TypeVar
 
@@ -71,6 +71,14 @@ class Membership:
 
     def uri(self, journal_id: str) -> str:
         return f"qjournal://{listed(self.members)}/{journal_id}"
+
+    def mismatch(self, configured: Collection[Address], journal_id: str) -> str:
+        """Returns why a site file's JournalNodes are not the stable members, or "" if they are."""
+        if self.target:
+            return f"a change of the JournalNodes is unfinished ({self.describe()})"
+        if set(self.members) != set(configured):
+            return f"dfs.namenode.shared.edits.dir is outdated: set it to {self.uri(journal_id)}"
+        return ""
 
     def as_json(self) -> dict[str, Any]:
         return {

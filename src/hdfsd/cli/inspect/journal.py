@@ -21,10 +21,11 @@ from hdfsd.config.configuration import Configuration
 from hdfsd.config.nameservices import (
     JOURNALNODE_RPC_PORT,
     BookKeeperAddress,
+    JournalAddress,
     SharedDirectory,
     parse_shared_edits,
 )
-from hdfsd.daemons.real_ports import journal_reader_login, ports_of
+from hdfsd.daemons.real_ports import RealPorts, journal_reader_login, ports_of
 from hdfsd.editlog.segment_check import SegmentReport
 from hdfsd.io.site import configuration_of
 from hdfsd.quorum.inspect import JournalContent, QuorumReport, verify
@@ -41,7 +42,7 @@ Usage: hdfsd journal verify {JOURNAL.commands["verify"]}
 
   SOURCE  all journals of one quorum: directories (<edits dir>/<journal id>), live JournalNodes
           (HOST:PORT with --journal ID, or qjournal://HOST:PORT;.../ID), or both;
-          without any, those of dfs.namenode.shared.edits.dir
+          without any, the present members of dfs.namenode.shared.edits.dir
 
 {help_table({name: one.description for name, one in JOURNAL.commands.items()})}
 
@@ -142,7 +143,7 @@ def main(arguments: Sequence[str]) -> int:
         sources = sources_of(parsed, conf)
         is_live = any(isinstance(source, LiveJournal) for source in sources)
         ports = ports_of(conf, journal_reader_login(conf) if is_live else None)
-        contents = uvloop.run(read_journals(sources, ports.user, ports))
+        contents = uvloop.run(_read(conf, sources, ports, follows=not parsed.sources))
     except (_UsageError, ConfigError) as error:
         print(f"hdfsd journal: {error}\n{USAGE}", file=sys.stderr)
         return BAD_ARGUMENTS
@@ -150,6 +151,22 @@ def main(arguments: Sequence[str]) -> int:
         advice = denial_advice(conf, ports.user)
         raise HdfsdError(f"{error.message}. {advice} Or name the journals' directories.") from None
     return COMMANDS[parsed.command](contents, parsed.as_json)
+
+
+async def _read(
+    conf: Configuration, sources: Sequence[Source], ports: RealPorts, *, follows: bool
+) -> list[JournalContent]:
+    """Reads the journals. With `follows`, the stored members replace the listed JournalNodes."""
+    live = [source for source in sources if isinstance(source, LiveJournal)]
+    if follows and live:
+        journal = JournalAddress(
+            nodes=tuple(one.address for one in live), journal_id=live[0].journal_id
+        )
+        record = await journal_members.known_members(conf, journal, ports)
+        if why := record.mismatch(journal.nodes, journal.journal_id):
+            print(f"hdfsd journal: reading the present members, because {why}", file=sys.stderr)
+        sources = [LiveJournal(node, journal.journal_id) for node in record.members]
+    return await read_journals(sources, ports.user, ports)
 
 
 # -- verify ----------------------------------------------------------------------------------

@@ -6,9 +6,17 @@ import asyncio
 import json
 import sys
 from collections.abc import Sequence
+from contextlib import suppress
 from dataclasses import replace
 
-from hdfsd.base.errors import ConfigError, HdfsdError, IllegalArgument, LinkError, NoSuchProtocol
+from hdfsd.base.errors import (
+    ConfigError,
+    HdfsdError,
+    IllegalArgument,
+    LinkError,
+    NoSuchProtocol,
+    QuorumLost,
+)
 from hdfsd.base.ids import Address, NamespaceInfo, StorageInfo
 from hdfsd.cli.common.daemon_calls import call_daemon
 from hdfsd.cli.inspect.command_lines import JOURNAL
@@ -23,7 +31,7 @@ from hdfsd.config.nameservices import (
 )
 from hdfsd.config.settings.all import QuorumSettings
 from hdfsd.config.settings.client import ClientSettings
-from hdfsd.daemons.real_ports import journal_reader_login, ports_of
+from hdfsd.daemons.real_ports import RealPorts, journal_reader_login, ports_of
 from hdfsd.quorum.channels import JournalChannels
 from hdfsd.storage.journal_members import Membership, listed
 from hdfsd.wire.extension_ids import JOURNAL_MEMBERS
@@ -49,7 +57,8 @@ def main(conf: Configuration, command: str, words: Sequence[str]) -> int:
         return 2
     try:
         if command == "members":
-            record = asyncio.run(_read_members(conf, journal))
+            ports = ports_of(conf, journal_reader_login(conf))
+            record = asyncio.run(_read_members(conf, journal, ports))
         else:
             record = _change(conf, [one.for_servers for one in addresses], [command, *nodes])
     except HdfsdError as error:
@@ -83,9 +92,33 @@ def _parse(conf: Configuration, command: str, words: Sequence[str]) -> tuple[str
     return services[0], nodes, as_json
 
 
-async def _read_members(conf: Configuration, journal: JournalAddress) -> Membership:
-    ports = ports_of(conf, journal_reader_login(conf))
-    channels = JournalChannels(
+async def known_members(
+    conf: Configuration, journal: JournalAddress, ports: RealPorts
+) -> Membership:
+    """Returns the highest record that any JournalNode shows, also without a quorum."""
+    channels = _channels(conf, journal, ports)
+    try:
+        with suppress(QuorumLost):
+            await channels.locate(STATE_MS)
+        return channels.membership
+    finally:
+        await channels.close()
+
+
+async def _read_members(
+    conf: Configuration, journal: JournalAddress, ports: RealPorts
+) -> Membership:
+    channels = _channels(conf, journal, ports)
+    try:
+        await channels.locate(STATE_MS)
+        return channels.membership
+    finally:
+        await channels.close()
+        await ports.http_client.close()
+
+
+def _channels(conf: Configuration, journal: JournalAddress, ports: RealPorts) -> JournalChannels:
+    return JournalChannels(
         journal.nodes,
         journal.journal_id,
         NamespaceInfo(StorageInfo(0, 0, 0, ""), ""),
@@ -95,12 +128,6 @@ async def _read_members(conf: Configuration, journal: JournalAddress) -> Members
         user=ports.user,
         settings=QuorumSettings.from_configuration(conf),
     )
-    try:
-        await channels.locate(STATE_MS)
-        return channels.membership
-    finally:
-        await channels.close()
-        await ports.http_client.close()
 
 
 def _change(conf: Configuration, addresses: Sequence[Address], words: list[str]) -> Membership:

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from hdfsd.cli.inspect import journal, oev, oiv
+from hdfsd.cli.inspect import journal, journal_members, oev, oiv
 from hdfsd.cli.inspect.command_lines import JOURNAL, OEV, OIV, OIV_PROCESSORS
 
 
 def test_every_declared_choice_is_built() -> None:
-    assert set(JOURNAL.commands) == set(journal.COMMANDS)
+    assert set(JOURNAL.commands) == {*journal.COMMANDS, *journal_members.COMMANDS}
     assert set(OEV.options["-p"].values[0].choices) == set(oev.PROCESSORS)
     assert set(map(str.upper, OIV_PROCESSORS)) == {*oiv.PROCESSORS, "REVERSEXML", "WEB"}
 
