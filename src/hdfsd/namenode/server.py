@@ -62,7 +62,7 @@ from hdfsd.ports.http import Handler, HttpRequest, HttpResponse
 from hdfsd.ports.journal import Journal
 from hdfsd.ports.network import Listener, login_on
 from hdfsd.ports.process import ProcessPorts
-from hdfsd.quorum.channels import KnownMembers
+from hdfsd.quorum.channels import LAST_RECORDS_MS, KnownMembers
 from hdfsd.rpc.client import RpcClient
 from hdfsd.rpc.policy import CallPolicy, Stages
 from hdfsd.rpc.server import RpcServer
@@ -149,7 +149,7 @@ class NameNodeServer:
         )
         self.state: NameNodeState | None = None
         """The NameNode's state; None until `startup` has loaded it."""
-        self._known_members = KnownMembers()
+        self._known_members = KnownMembers(LAST_RECORDS_MS)
         self._servers: list[RpcServer] = []
         self._peers: list[RpcClient] = []
         self._ha_peers: list[RpcClient] = []

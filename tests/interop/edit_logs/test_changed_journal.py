@@ -81,6 +81,20 @@ def test_new_standby_observes_and_takes_over(changed: ChangingCluster) -> None:
     changed.hdfsd("dfs", "-mkdir", "/before/x", "/after/x", "/observed-again/x")
 
 
+def test_takeover_waits_for_the_one_answer_with_the_new_set(hadoop: Hadoop) -> None:
+    cluster = ChangingCluster(hadoop)
+    cluster.own_settings["nn2"] |= {
+        "dfs.ha.tail-edits.in-progress": "false",
+        "dfs.ha.tail-edits.period": "3600s",
+    }
+    cluster.create()
+    cluster.hdfsd("journal", "replace", "jn0", "jn3", "jn1", "jn4")
+    cluster.hdfsd("dfs", "-mkdir", "/after")
+    cluster.kill("nn1", "jn0", "jn1")  # Their refusals arrive before the answer of jn2.
+    cluster.activate("nn2")
+    cluster.hdfsd("dfs", "-mkdir", "/after/x")
+
+
 def test_inspection_and_a_lost_disk(changed: ChangingCluster, is_outdated: bool) -> None:
     for words in (("verify",), ("recover", "--dry-run")):
         done = run_hdfsd("--config", str(changed.conf), "journal", *words, "--json")
@@ -134,7 +148,7 @@ def test_upgrade_rollback_and_finalization(changed: ChangingCluster) -> None:
     changed.hdfsd("dfsadmin", "-finalizeUpgrade")
     wait_for("no old state", lambda: upgraded(changed) == [])
     changed.hdfsd("journal", "add", "jn0", "jn1")  # They have missed the upgrade.
-    changed.kill("nn1", "jn3")
+    changed.kill("nn1", "jn3", "jn4")
     changed.activate("nn2")
     changed.hdfsd("dfs", "-mkdir", "/undone/x")
 

@@ -76,7 +76,7 @@ def open_writer(
     journal = settings.journal
     if not isinstance(journal, JournalAddress):
         return open_journal(settings, info, ports, user)
-    known = known or KnownMembers()
+    known = known or KnownMembers(LAST_RECORDS_MS)
     return ReconnectingWriter(
         lambda: QuorumWriter(open_channels(journal, settings, info, ports, user, known)),
         settings.quorum.write_ms,
