@@ -114,6 +114,9 @@ class DirectoryJournal(DirectoryReader):
         self._waiting: list[_Batch] = []
         self._flushing: asyncio.Task[None] | None = None
         self._oldest_ms = 0
+        self._renaming = asyncio.Lock()
+        """Held while the open segment gets its final name. A confirmation that overlapped would
+        miss the segment, and take that for the work of another writer."""
 
     @property
     def epoch(self) -> Epoch:
@@ -252,12 +255,13 @@ class DirectoryJournal(DirectoryReader):
         return QuorumLost("check of the writer", {self._directory: reason})
 
     async def confirm(self) -> None:
-        self._check_not_failed("confirmation")
-        behind = self._flushing is None and self._published_txid < self._committed
-        try:
-            await self._as_writer(after=self._recorded_end(self._committed) if behind else None)
-        except (OSError, QuorumLost) as error:
-            raise self._fail("confirmation", error) from error
+        async with self._renaming:
+            self._check_not_failed("confirmation")
+            behind = self._flushing is None and self._published_txid < self._committed
+            try:
+                await self._as_writer(after=self._recorded_end(self._committed) if behind else None)
+            except (OSError, QuorumLost) as error:
+                raise self._fail("confirmation", error) from error
 
     async def journal_returned(self) -> None:
         """Waits for ever: a directory that fails ends its writer, so there is no return to
@@ -271,12 +275,13 @@ class DirectoryJournal(DirectoryReader):
         assert self._segment is not None
         path = self._segment
         target = f"{self._current}/{files.finalized_name(first_txid, last_txid)}"
-        try:
-            await self._as_writer()
-            await self._as_writer(Cut(path, self._offset), after=Rename(path, target))
-        except (OSError, QuorumLost) as error:
-            raise self._fail(f"end of the segment at {first_txid}", error) from error
-        self._segment = None
+        async with self._renaming:
+            try:
+                await self._as_writer()
+                await self._as_writer(Cut(path, self._offset), after=Rename(path, target))
+            except (OSError, QuorumLost) as error:
+                raise self._fail(f"end of the segment at {first_txid}", error) from error
+            self._segment = None
 
     async def purge(self, min_txid: TxId) -> None:
         self._check_not_failed("purge")

@@ -496,3 +496,23 @@ def test_after_a_move_nobody_becomes_the_writer_until_it_is_formatted(tmp_path: 
         assert await late.recover() == 0
 
     play(tmp_path, story)
+
+
+@pytest.mark.parametrize("turns", range(4))
+def test_a_confirmation_during_a_roll_does_not_end_the_writer(tmp_path: Path, turns: int) -> None:
+    async def story(rig: Rig) -> None:
+        journal = await rig.writer()
+        await journal.write(TxId(1), 5, deletions(1, 5))
+
+        async def roll() -> None:
+            await journal.finalize_segment(TxId(1), TxId(5))
+            await journal.start_segment(TxId(6))
+
+        rolling = asyncio.create_task(roll())
+        for _ in range(turns):
+            await asyncio.sleep(0)
+        await asyncio.gather(rolling, journal.confirm())
+        await journal.write(TxId(6), 1, deletions(6, 6))
+        assert rig.names() == [CLOSED_1, OPEN_6]
+
+    play(tmp_path, story)
