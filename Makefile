@@ -145,7 +145,11 @@ test-sim: $(READY)
 	$(PYTEST) -n auto --timeout 3000 -m "sim and not soak" $(call marked,sim)
 
 test-soak: test-packages interop-setup $(HADOOP)/router/.complete
-	@scripts/need /usr/sbin/debootstrap debootstrap "tests of the container image"
+	@scripts/need /usr/sbin/debootstrap debootstrap "tests of the container image" \
+	  ganesha.nfsd nfs-ganesha "tests of NFS" mount.nfs nfs-common "tests of NFS" \
+	  /usr/lib/$$(uname -m)-linux-gnu/ganesha/libfsalvfs.so nfs-ganesha-vfs "tests of NFS" \
+	  $(if $(filter x86_64,$(shell uname -m)),linux.uml user-mode-linux "tests of NFS") \
+	  modprobe kmod "tests of NFS"
 	$(PYTEST) -n $(INTEROP_WORKERS) $(SPREAD) --timeout 3000 -m soak $(call marked,soak)
 
 # All campaigns run even if one fails. The seed is drawn once, and each command shows how it is used.

@@ -147,7 +147,7 @@ class HaSite:
 
     def start(self) -> None:
         """Starts a new cluster; returns when one NameNode is active and another could take over."""
-        self.machines.make()
+        self.prepare_machines()
         self.start_lock_service()
         for name in self.journals:
             self.spawn_journal(name)
@@ -156,7 +156,8 @@ class HaSite:
         first, *rest = self.namenodes
         self.must(first, "namenode", "-format", "-force", "-nonInteractive")
         self.must(first, "zkfc", "-formatZK", "-force", "-nonInteractive")
-        self.spawn(first, "namenode").wait_for_port(NAMENODE_PORT)
+        self.spawn(first, "namenode")
+        self.wait_for_namenode(first)
         for name in rest:
             self.must(name, "namenode", "-bootstrapStandby", "-force", "-nonInteractive")
             self.spawn(name, "namenode")
@@ -165,6 +166,12 @@ class HaSite:
         for name in self.datanodes:
             self.spawn_datanode(name)
         self.until_whole()
+
+    def prepare_machines(self) -> None:
+        self.machines.make()
+
+    def wait_for_namenode(self, name: str) -> None:
+        self.machines.processes[f"namenode-{name}"].wait_for_port(NAMENODE_PORT)
 
     def spawn_daemon(self, name: str, machine: str, role: str, conf: Mapping[str, str]) -> Process:
         return self.machines.spawn(name, machine, [role], env=conf, fork=True)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import sys
+import time
 from itertools import pairwise
 
 from tests.support.real.processes import Process
@@ -30,14 +31,14 @@ async def write(addresses):
             createParent=True)
         try:
             await client.call("mkdirs", request, deadline_ms=1000)
-            print(f"{client.address.host} {monotonic()}", flush=True)
+            print(f"{client.address.host} {monotonic()} {request.src}", flush=True)
         except HdfsdError:
             client = next(clients)
         await asyncio.sleep(0.01)
 
 asyncio.run(write(sys.argv[1:]))
 """
-"""Prints which NameNode acknowledged each write, and when; switches NameNodes after every error."""
+"""Prints which NameNode acknowledged which path, and when; switches NameNodes after every error."""
 
 
 def writer_of(site: HaSite, machine: str | None = None) -> Writer:
@@ -55,12 +56,20 @@ class Writer:
         self._process = process
         self._names = names
         self.acknowledged: list[tuple[str, float]] = []
+        self.paths: set[str] = set()
 
     def next(self) -> tuple[str, float]:
         """The next acknowledgement: the NameNode and the time."""
-        host, when = self._process.read_line().split()
+        host, when, path = self._process.read_line().split()
+        self.paths.add(path)
         self.acknowledged.append((self._names[host], float(when)))
         return self.acknowledged[-1]
+
+    def catch_up(self) -> None:
+        """Reads the acknowledgements up to the first one after this call."""
+        now_s = time.monotonic()
+        while self.next()[1] < now_s:
+            pass
 
     def until_acknowledged_by(self, name: str, count: int = 20) -> None:
         while count:
