@@ -90,14 +90,14 @@ def freeze_the_machine(site: NfsSite, writer: Writer, active: str) -> None:
 
 
 def cut_from_the_server(site: NfsSite, writer: Writer, active: str) -> None:
-    """Ends the NameNode while its kernel still has a request, which arrives after the takeover."""
+    """Ends the NameNode while its kernel still has a request, which it repeats after the takeover."""
     cut = site.machines.cut(active, "nas")
     namenode = site.machines.processes[f"namenode-{active}"]
     namenode.wait_for_output(HAS_ENDED)
     writer.until_acknowledged_by(OTHER[active])
     site.machines.mend(cut)
     assert namenode.wait() != 0
-    site.guests[active].run(["sync", "-f", MOUNT_POINT])
+    site.guests[active].run(["sync"])
     site.spawn(active, "namenode")
 
 
