@@ -66,7 +66,7 @@ class Volume:
         """The number of replicas, without copies that are still being received (TEMPORARY). The
         store maintains it."""
         self.siblings: tuple[Volume, ...] = (sibling, *sibling.siblings) if sibling else ()
-        """The same directory in the other block pools."""
+        """The volumes that have this directory in the other block pools."""
         self.reservations: set[Reservation] = sibling.reservations if sibling else set()
         """Space reserved for replicas being written in any pool; maintained by the stores."""
         self.identity: Identity | None = sibling.identity if sibling else Identity.read(path)
