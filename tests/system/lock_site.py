@@ -145,7 +145,9 @@ class LockSite(HaSite):
     def _writes(self) -> list[tuple[str, float]]:
         names = {host: name for name, host in self.machines.hosts.items()}
         lines = (line.split() for line in self.processes["writer"].output().split("\n")[:-1])
-        return [(names[host], float(when)) for host, when in lines if float(when) >= self._since_s]
+        return [
+            (names[host], float(when)) for host, when, _ in lines if float(when) >= self._since_s
+        ]
 
     def until_served_by(self, name: str | None, after_s: float = 0) -> list[str]:
         """Waits for writes that this NameNode, or any, acknowledges later than `after_s` from now.
