@@ -90,7 +90,7 @@ def freeze_the_machine(site: NfsSite, writer: Writer, active: str) -> None:
 
 
 def cut_from_the_server(site: NfsSite, writer: Writer, active: str) -> None:
-    """Ends the NameNode while its kernel still has a request, which it repeats after the takeover."""
+    """Ends the NameNode while its kernel has a request, which it repeats after the takeover."""
     cut = site.machines.cut(active, "nas")
     namenode = site.machines.processes[f"namenode-{active}"]
     namenode.wait_for_output(HAS_ENDED)
