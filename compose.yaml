@@ -21,6 +21,21 @@ x-settings: &settings
   HDFS-SITE.XML_dfs.namenode.name.dir: /data/name
   HDFS-SITE.XML_dfs.journalnode.edits.dir: /data/journal
   HDFS-SITE.XML_dfs.datanode.data.dir: /data/blocks
+  # With these, a lost machine stops Hadoop's client for seconds: see docs/users/clients.md.
+  CORE-SITE.XML_ipc.client.rpc-timeout.ms: "2000"
+  CORE-SITE.XML_ipc.client.connect.timeout: "800"
+  CORE-SITE.XML_ipc.client.connect.max.retries.on.timeouts: "2"
+  HDFS-SITE.XML_dfs.client.failover.sleep.base.millis: "50"
+  HDFS-SITE.XML_dfs.client.failover.sleep.max.millis: "500"
+  HDFS-SITE.XML_dfs.client.failover.max.attempts: "1500"
+  HDFS-SITE.XML_dfs.client.retry.max.attempts: "1500"
+  HDFS-SITE.XML_dfs.client.socket-timeout: "2000"
+  HDFS-SITE.XML_dfs.client.block.write.replace-datanode-on-failure.best-effort: "true"
+  HDFS-SITE.XML_dfs.webhdfs.socket.connect-timeout: "800ms"
+  HDFS-SITE.XML_dfs.http.client.failover.sleep.base.millis: "50"
+  HDFS-SITE.XML_dfs.http.client.failover.sleep.max.millis: "500"
+  HDFS-SITE.XML_dfs.http.client.failover.max.attempts: "1500"
+  HDFS-SITE.XML_hdfsd.short-timeouts.ignored: "true"
 
 x-hdfsd: &hdfsd
   build: .

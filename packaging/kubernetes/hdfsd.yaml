@@ -34,6 +34,9 @@ data:
   core-site.xml: |
     <configuration>
       <property><name>fs.defaultFS</name><value>hdfs://hdfsd</value></property>
+      <property><name>ipc.client.rpc-timeout.ms</name><value>2000</value></property>
+      <property><name>ipc.client.connect.timeout</name><value>800</value></property>
+      <property><name>ipc.client.connect.max.retries.on.timeouts</name><value>2</value></property>
     </configuration>
   hdfs-site.xml: |
     <configuration>
@@ -55,6 +58,17 @@ data:
       <property><name>dfs.namenode.name.dir</name><value>/data/name</value></property>
       <property><name>dfs.journalnode.edits.dir</name><value>/data/journal</value></property>
       <property><name>dfs.datanode.data.dir</name><value>/data/blocks</value></property>
+      <property><name>dfs.client.failover.sleep.base.millis</name><value>50</value></property>
+      <property><name>dfs.client.failover.sleep.max.millis</name><value>500</value></property>
+      <property><name>dfs.client.failover.max.attempts</name><value>1500</value></property>
+      <property><name>dfs.client.retry.max.attempts</name><value>1500</value></property>
+      <property><name>dfs.client.socket-timeout</name><value>2000</value></property>
+      <property><name>dfs.client.block.write.replace-datanode-on-failure.best-effort</name><value>true</value></property>
+      <property><name>dfs.webhdfs.socket.connect-timeout</name><value>800ms</value></property>
+      <property><name>dfs.http.client.failover.sleep.base.millis</name><value>50</value></property>
+      <property><name>dfs.http.client.failover.sleep.max.millis</name><value>500</value></property>
+      <property><name>dfs.http.client.failover.max.attempts</name><value>1500</value></property>
+      <property><name>hdfsd.short-timeouts.ignored</name><value>true</value></property>
     </configuration>
 ---
 apiVersion: v1

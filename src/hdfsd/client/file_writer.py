@@ -249,7 +249,7 @@ class FileWriter:
 
     def _keep_connected(self) -> None:
         """Sends heartbeats to the DataNodes, however slowly the data arrives."""
-        while not self._stopped.wait(self._datanodes.settings.socket_timeout_ms / 4000):
+        while not self._stopped.wait(self._datanodes.settings.heartbeat_ms / 1000):
             self.keep_alive()
 
     def keep_alive(self) -> None:

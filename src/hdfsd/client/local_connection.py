@@ -26,7 +26,7 @@ class LocalConnection:
         self, local: LocalDataNode, datanodes: DataNodes, targets: Targets, setup: WriteSetup
     ) -> None:
         self._nodes = targets.nodes
-        self._silence_ms = datanodes.timeout_ms(len(targets.nodes))
+        self._heartbeat_ms = datanodes.settings.heartbeat_ms
         self._sending = threading.Lock()
         self._sent_s = time.monotonic()
         self._ended = False
@@ -58,7 +58,7 @@ class LocalConnection:
         """Sends a heartbeat to the next node if nothing was sent for a while. Another thread calls
         this, and a failure is raised at the next packet."""
         idle_ms = (time.monotonic() - self._sent_s) * 1000
-        if idle_ms < self._silence_ms / 4 or not self._sending.acquire(blocking=False):
+        if idle_ms < self._heartbeat_ms or not self._sending.acquire(blocking=False):
             return
         try:
             if not self._ended:

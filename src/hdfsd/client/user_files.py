@@ -202,7 +202,7 @@ class UserFiles:
         return AsyncWriter(
             await self._in_thread(make) if makes_calls else make(),
             self._threads,
-            heartbeat_ms=self._settings.data.socket_timeout_ms // 4,
+            heartbeat_ms=self._settings.data.heartbeat_ms,
             undo=undo,
         )
 

@@ -102,8 +102,17 @@ def protected_directories(conf: Configuration) -> tuple[str, ...]:
     return tuple(sorted(found))
 
 
+def own_timeout_ms(conf: Configuration, key: str) -> int:
+    """Reads a time-out of clients for hdfsd's own daemons and commands. A site can shorten it for
+    Hadoop's client alone, which has no other way to notice a lost machine."""
+    timeout_ms = conf.get_duration_ms(key)
+    if timeout_ms and conf.get_bool("hdfsd.short-timeouts.ignored"):
+        return max(timeout_ms, Configuration.defaults().get_duration_ms(key))
+    return timeout_ms
+
+
 def rpc_timeout_ms(conf: Configuration) -> int:
-    return conf.get_duration_ms("ipc.client.rpc-timeout.ms") or DAY_MS
+    return own_timeout_ms(conf, "ipc.client.rpc-timeout.ms") or DAY_MS
 
 
 def checksum_type(conf: Configuration) -> str:

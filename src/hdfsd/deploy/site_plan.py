@@ -9,6 +9,7 @@ from dataclasses import dataclass, field
 from html import escape
 
 from hdfsd.base.errors import ConfigError
+from hdfsd.config.client_timeouts import RECOMMENDED
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.lock_settings import LockKind, lock_kind
 from hdfsd.deploy.roles import DATANODE, JOURNALNODE, NAMENODE, WORKERS, ZKFC
@@ -146,6 +147,7 @@ def settings_of(plan: SitePlan) -> dict[str, str]:
         "dfs.datanode.data.dir": f"{plan.storage}/data",
         "hdfsd.service.user": plan.user,
         **(few if len(placement.datanodes) < HOSTS_MIN else {}),
+        **RECOMMENDED,
         **plan.settings,
     }
 

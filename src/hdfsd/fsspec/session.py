@@ -36,7 +36,7 @@ class Session:
         self.hdfs = HdfsFileSystem(conf, settings, authority, user=user, runner=self._runner)
         self.pid = os.getpid()
         self.uploads: set[Upload] = set()
-        self._heartbeat_s = settings.data.socket_timeout_ms / 4000
+        self._heartbeat_s = settings.data.heartbeat_ms / 1000
         self._renewers: list[threading.Thread] = []
         self._starting = threading.RLock()
         self._closed = threading.Event()

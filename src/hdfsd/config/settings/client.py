@@ -12,6 +12,7 @@ from hdfsd.config.fields import (
     checksum_type,
     fencing_methods,
     keyed_values,
+    own_timeout_ms,
     rpc_timeout_ms,
     setting,
     umask_of,
@@ -33,6 +34,8 @@ class DataTransferSettings:
     checksum_combine_mode: str
     """How the checksum of a file follows from those of its blocks."""
     socket_timeout_ms: int
+    peer_timeout_ms: int = DAY_MS
+    """The site's dfs.client.socket-timeout, which Hadoop's DataNodes always obey."""
     use_hostname: bool = setting("dfs.client.use.datanode.hostname")
     recoveries_max: int = setting("dfs.client.pipeline.recovery.max-retries")
     """How often in a row a pipeline is rebuilt without progress while all its DataNodes answer."""
@@ -55,12 +58,18 @@ class DataTransferSettings:
     security: DataPortSecurity = field(default_factory=DataPortSecurity)
     domain_socket: DomainSocketSettings = field(default_factory=DomainSocketSettings)
 
+    @property
+    def heartbeat_ms(self) -> int:
+        """Returns how long a pipeline may be idle before its writer sends a heartbeat."""
+        return min(self.socket_timeout_ms, self.peer_timeout_ms) // 4
+
     @classmethod
     def from_configuration(cls, conf: Configuration) -> DataTransferSettings:
         return cls(
             checksum_type=checksum_type(conf),
             checksum_combine_mode=_combine_mode(conf),
-            socket_timeout_ms=conf.get_duration_ms("dfs.client.socket-timeout") or DAY_MS,
+            socket_timeout_ms=own_timeout_ms(conf, "dfs.client.socket-timeout") or DAY_MS,
+            peer_timeout_ms=conf.get_duration_ms("dfs.client.socket-timeout") or DAY_MS,
             replace_datanode=_replacement_policy(conf),
             security=DataPortSecurity.of_client(conf),
             domain_socket=_domain_socket(conf),
@@ -113,7 +122,7 @@ class ClientSettings:
     failover_delay_ms: int = setting("dfs.client.failover.sleep.base.millis")
     failover_delay_max_ms: int = setting("dfs.client.failover.sleep.max.millis")
     rpc_timeout_ms: int
-    rpc_connect_ms: int = setting("ipc.client.connect.timeout")
+    rpc_connect_ms: int
     connect_retries_max: int = setting("ipc.client.connect.max.retries")
     """How often a client tries again to connect to a NameNode without HA."""
     connect_retry_ms: int = setting("ipc.client.connect.retry.interval")
@@ -133,6 +142,7 @@ class ClientSettings:
             nameservices=MappingProxyType({ns: namenodes(conf, ns) for ns in services}),
             umask=umask_of(conf),
             rpc_timeout_ms=rpc_timeout_ms(conf),
+            rpc_connect_ms=own_timeout_ms(conf, "ipc.client.connect.timeout"),
             fencing_methods=fencing_methods(conf),
             data=DataTransferSettings.from_configuration(conf),
             security=SecuritySettings.from_configuration(conf),

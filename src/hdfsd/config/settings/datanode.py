@@ -15,6 +15,7 @@ from hdfsd.config.fields import (
     directory_mode,
     directory_of,
     keyed_values,
+    own_timeout_ms,
     rpc_timeout_ms,
     setting,
 )
@@ -80,7 +81,7 @@ class DataNodeSettings:
     block_report_split_threshold: int = setting("dfs.blockreport.split.threshold")
     incremental_report_interval_ms: int = setting("dfs.blockreport.incremental.intervalMsec")
     transfers_max: int = setting("dfs.datanode.max.transfer.threads")
-    socket_timeout_ms: int = setting("dfs.client.socket-timeout")
+    socket_timeout_ms: int
     write_timeout_ms: int = setting("dfs.datanode.socket.write.timeout")
     keepalive_ms: int = setting("dfs.datanode.socket.reuse.keepalive")
     ready_ms: int = setting("dfs.datanode.bp-ready.timeout")
@@ -90,7 +91,7 @@ class DataNodeSettings:
     """Where a DataNode of Hadoop keeps its list of replicas, if not in the volume."""
     rpc_timeout_ms: int
     """The timeout of calls to NameNodes."""
-    rpc_connect_ms: int = setting("ipc.client.connect.timeout")
+    rpc_connect_ms: int
     sync_on_close: bool = setting("dfs.datanode.synconclose")
     """Whether every finished block is written to disk before its writer gets the last answer."""
     syncs_behind: bool = setting("dfs.datanode.sync.behind.writes")
@@ -134,7 +135,9 @@ class DataNodeSettings:
             placement=PlacementSettings.from_configuration(conf),
             failed_volumes_tolerated=failures_tolerated(conf, len(data_directories)),
             nameservices=MappingProxyType({ns: namenodes(conf, ns) for ns in services}),
+            socket_timeout_ms=own_timeout_ms(conf, "dfs.client.socket-timeout"),
             rpc_timeout_ms=rpc_timeout_ms(conf),
+            rpc_connect_ms=own_timeout_ms(conf, "ipc.client.connect.timeout"),
             lifeline_interval_ms=_lifeline_interval_ms(conf),
             congestion_load=_congestion_load(conf),
             # VolumeScanner: negative turns it off, 0 means the default of three weeks.

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from hdfsd.base.errors import ConfigError, NotBuilt
 from hdfsd.base.ids import Address
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.fields import keyed_values, setting
+from hdfsd.config.fields import keyed_values, own_timeout_ms, setting
 from hdfsd.config.nameservices import WILDCARDS, namenode, namenode_ids
 from hdfsd.config.settings.web import CsrfSettings
 from hdfsd.config.web_addresses import web_address
@@ -20,7 +20,7 @@ _DEFAULT_PORTS = {"webhdfs": 9870, "swebhdfs": 9871}
 class WebHdfsClientSettings:
     servers: tuple[Address, ...]
     """The NameNodes of a nameservice, or the one server that the URI names."""
-    connect_ms: int = setting("dfs.webhdfs.socket.connect-timeout")
+    connect_ms: int
     read_ms: int = setting("dfs.webhdfs.socket.read-timeout")
     failovers_max: int = setting("dfs.http.client.failover.max.attempts")
     retries_max: int = setting("dfs.http.client.retry.max.attempts")
@@ -41,6 +41,7 @@ class WebHdfsClientSettings:
                 web_address(address.host, address.port, tls=scheme == "swebhdfs")
                 for address in _addresses(conf, scheme, authority)
             ),
+            connect_ms=own_timeout_ms(conf, "dfs.webhdfs.socket.connect-timeout"),
             outage_waits=_outage_waits(conf),
             csrf=CsrfSettings.from_configuration(conf),
             **keyed_values(cls, conf),
