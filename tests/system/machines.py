@@ -39,7 +39,7 @@ class Machines:
 
     def make(self) -> None:
         """Raises CalledProcessError if the process may not create network namespaces."""
-        _sweep()
+        sweep()
         self._add(self._router)
         self._ip(self._router, "link", "set", "lo", "up")
         self.run_in(self._router, ["sh", "-c", "echo 1 > /proc/sys/net/ipv4/ip_forward"])
@@ -133,7 +133,7 @@ class Machines:
                 _ip("netns", "del", self._made.pop())
 
 
-def _sweep() -> None:
+def sweep() -> None:
     """Removes the namespaces of killed tests, whose processes ended with them."""
     listed = subprocess.run(["ip", "netns", "list"], check=True, capture_output=True, text=True)
     for line in listed.stdout.splitlines():
