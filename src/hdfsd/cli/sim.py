@@ -3,7 +3,8 @@
 Worlds: `cluster` is NameNodes, controllers, JournalNodes and clients; `blocks` adds DataNodes,
 writers and readers; `journal` is JournalNodes and competing writers only, whose seeds take a tenth
 of the time; `directory` is the same with a file server instead of JournalNodes; `members` is the
-same with changes of the set of JournalNodes, and `cluster-members` is `cluster` with such changes.
+same with changes of the set of JournalNodes, and `cluster-members` is `cluster` with such changes;
+`machines` is `cluster` with lost machines, whose lock is taken before their session ends.
 `--pairs` runs one scenario of the journal world with a fault at every call, and at every pair of
 calls.
 """
@@ -30,6 +31,7 @@ from hdfsd.sim import (
     directory_seeds,
     every_call,
     journal_seeds,
+    machine_seeds,
     member_seeds,
 )
 from hdfsd.sim.blocks import seeds as block_seeds
@@ -44,6 +46,7 @@ WORLDS: dict[str, Callable[..., SeedResult]] = {
     "cluster-members": cluster_member_seeds.run_seed,
     "directory": directory_seeds.run_seed,
     "journal": journal_seeds.run_seed,
+    "machines": machine_seeds.run_seed,
     "members": member_seeds.run_seed,
 }
 PAIRS = {"all": every_call.pairs, "kinds": every_call.kinds_of_pairs}

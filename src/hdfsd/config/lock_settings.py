@@ -9,6 +9,7 @@ from enum import StrEnum
 
 from hdfsd.base.errors import ConfigError
 from hdfsd.config.configuration import Configuration
+from hdfsd.config.nameservices import SHARED_EDITS
 
 QUORUM_KEY, DIRECTORY_KEY = "ha.zookeeper.quorum", "hdfsd.ha.lock.dir"
 ETCD_KEY, KUBERNETES_KEY = "hdfsd.ha.etcd.endpoints", "hdfsd.ha.kubernetes.enabled"
@@ -18,6 +19,8 @@ ACCOUNT_KEY = "hdfsd.ha.kubernetes.service-account.dir"
 NAMESPACE_KEY = "hdfsd.ha.kubernetes.namespace"
 LEASE_S_MIN, LEASE_S_MAX = 2, 3600
 """The limits of a lease's duration. etcd with its default timing grants no less than 2 s."""
+SILENCE_KEY = "hdfsd.ha.takeover.silence"
+SILENCE_MS_MIN, SILENCE_MS_MAX = 200, 60_000
 PORT_MAX = 65535
 _URL = re.compile(r"(https?)://([\w.-]+|\[[0-9a-fA-F:.]+\])(?::(\d{1,5}))?/?", re.ASCII)
 _LABEL = re.compile(r"[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?")
@@ -63,6 +66,21 @@ def session_timeout_ms(conf: Configuration) -> int | None:
     if kind is LockKind.ZOOKEEPER:
         return conf.get_duration_ms("ha.zookeeper.session-timeout.ms")
     return _lease_ms(conf) if kind in (LockKind.ETCD, LockKind.KUBERNETES) else None
+
+
+def takeover_silence_ms(conf: Configuration) -> int:
+    """Returns the silence after which a standby takes the lock from a lost machine, or 0 if it
+    waits for the session. Only JournalNodes can confirm the silence, and only their epochs make it
+    safe to act on it. `conf` is scoped to a NameNode. Raises ConfigError."""
+    silence_ms = conf.get_duration_ms(SILENCE_KEY)
+    if silence_ms and not SILENCE_MS_MIN <= silence_ms <= SILENCE_MS_MAX:
+        raise conf.bad_value(SILENCE_KEY, f"0, or {SILENCE_MS_MIN}ms to {SILENCE_MS_MAX // 1000}s")
+    journal = (conf.get_path(SHARED_EDITS) or "").strip(", \n")
+    if not conf.get_bool("dfs.ha.automatic-failover.enabled") or not journal.startswith(
+        "qjournal:"
+    ):
+        return 0
+    return 0 if lock_kind(conf) is LockKind.FILE else silence_ms
 
 
 @dataclass(frozen=True, slots=True)

@@ -79,7 +79,11 @@ class ZkfcClient(Protocol):
     async def close(self) -> None: ...
 
 
-async def reach(service: HaClient | ZkfcClient, limit_ms: int, deadline_ms: int) -> None:
+class Connectable(Protocol):
+    async def connect(self, *, deadline_ms: int) -> None: ...
+
+
+async def reach(service: Connectable, limit_ms: int, deadline_ms: int) -> None:
     """Connects. Raises ConnectFailed if that takes longer than `limit_ms`, not counting time in
     which this process gets no processor time."""
     connecting = asyncio.ensure_future(service.connect(deadline_ms=max(limit_ms, deadline_ms)))

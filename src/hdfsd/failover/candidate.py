@@ -24,7 +24,7 @@ from hdfsd.failover.elector import (
     EventKind,
     EventResult,
 )
-from hdfsd.ports.coordination import Coordination, LockView, SessionState
+from hdfsd.ports.coordination import Coordination, LockView, SeizableLock, SessionState
 
 log = logging.getLogger(__name__)
 
@@ -68,6 +68,7 @@ _SESSION_EVENTS: Mapping[SessionState, EventKind] = {
 _FAILURES: Mapping[ElectionAction, tuple[EventKind, EventKind]] = {
     ElectionAction.OPEN: (EventKind.NOT_OPENED, EventKind.REFUSED),
     ElectionAction.TRY_LOCK: (EventKind.NO_ANSWER, EventKind.REFUSED),
+    ElectionAction.SEIZE_LOCK: (EventKind.NO_ANSWER, EventKind.REFUSED),
     ElectionAction.WATCH_LOCK: (EventKind.NO_ANSWER, EventKind.REFUSED),
     ElectionAction.READ_BREADCRUMB: (EventKind.NO_ANSWER, EventKind.REFUSED),
     ElectionAction.FENCE: (EventKind.NOT_FENCED, EventKind.NOT_FENCED),
@@ -92,6 +93,8 @@ class Candidate:
         """Creates a candidate that leaves a free lock to other candidates for `yield_ms`."""
         self._yield_ms = yield_ms
         self.elector = Elector(yields=yield_ms > 0)
+        self.rival = b""
+        """The content of the lock when another NameNode was last seen to hold it."""
         self._on_step = on_step
         self._coordination = coordination
         self._operations = operations
@@ -105,6 +108,7 @@ class Candidate:
         ] = {
             ElectionAction.OPEN: self._open,
             ElectionAction.TRY_LOCK: self._try_lock,
+            ElectionAction.SEIZE_LOCK: self._seize_lock,
             ElectionAction.WATCH_LOCK: self._watch_lock,
             ElectionAction.READ_BREADCRUMB: self._read_breadcrumb,
             ElectionAction.FENCE: self._fence,
@@ -150,6 +154,12 @@ class Candidate:
         """Leaves the election; the breadcrumb stays if the NameNode may still be active."""
         kind = EventKind.QUIT_FENCED if need_fence else EventKind.QUIT
         self._handle(ElectionEvent(kind))
+
+    def report_holder(self, evidence: str) -> None:
+        """Takes the lock from `rival` if there is evidence that its machine is lost and this
+        candidate is a standby. Without evidence, an attempt to do so is abandoned."""
+        if (event := self.elector.about_holder(evidence)) is not None:
+            self._handle(event)
 
     async def left(self) -> None:
         """Waits until this candidate has left the election and released the lock."""
@@ -239,6 +249,11 @@ class Candidate:
         won = await self._coordination.try_lock(self.elector.data)
         return ElectionEvent(EventKind.LOCK_WON if won else EventKind.LOCK_TAKEN, effect.ticket)
 
+    async def _seize_lock(self, effect: ElectionEffect) -> ElectionEvent:
+        assert isinstance(self._coordination, SeizableLock), "only such locks are watched"
+        won = await self._coordination.seize_lock(self.rival, self.elector.data)
+        return ElectionEvent(EventKind.LOCK_WON if won else EventKind.LOCK_TAKEN, effect.ticket)
+
     async def _watch_lock(self, effect: ElectionEffect) -> ElectionEvent:
         def on_change() -> None:
             self._handle(ElectionEvent(EventKind.LOCK_CHANGED, effect.ticket))
@@ -250,14 +265,15 @@ class Candidate:
             return ElectionEvent(EventKind.LOCK_OURS, effect.ticket)
         if self._operations.names_local_namenode(view.data):
             return ElectionEvent(EventKind.LOCK_SAME_NAMENODE, effect.ticket, SAME_NAMENODE)
+        self.rival = view.data
         return ElectionEvent(EventKind.LOCK_OTHERS, effect.ticket)
 
     async def _read_breadcrumb(self, effect: ElectionEffect) -> ElectionEvent:
-        # The lock may have been deleted by hand since we got it: two candidates that fence and
-        # write at the same time could leave the wrong breadcrumb.
-        lock, found = await asyncio.gather(
-            self._coordination.read_lock(), self._coordination.read_breadcrumb()
-        )
+        # The lock may have been deleted or seized since we got it: two candidates that fence and
+        # write at the same time could leave the wrong breadcrumb. The lock is read last, so that
+        # the breadcrumb's version is outdated if the lock is seized later.
+        found = await self._coordination.read_breadcrumb()
+        lock = await self._coordination.read_lock()
         if lock is None or not lock.mine:
             return ElectionEvent(EventKind.LOCK_CHANGED, effect.ticket)
         if found is None or self.elector.is_own(found.data):

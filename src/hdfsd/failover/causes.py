@@ -15,7 +15,8 @@ OWN_BREADCRUMB = "this NameNode was active before"
 """The detail of the election's step that finds the local NameNode in the breadcrumb."""
 _NO_PROCESS = ("connection refused", "connection reset", "closed the connection")
 """The errors that a running machine causes at the port of a process that has ended or is ending."""
-_NO_MACHINE = ("no connection in", "no route to host", "network is unreachable")
+NO_MACHINE = "its machine does not answer"
+_NO_MACHINE = (NO_MACHINE, "no connection in", "no route to host", "network is unreachable")
 
 
 @dataclass(slots=True)
@@ -49,6 +50,11 @@ def cause_of(namenode: str, refusal: str | None, controller: FormerController) -
     if _mentions(controller.error, _NO_PROCESS):
         return f"the process of the failover controller of {namenode} {DEAD}"
     return ""
+
+
+def is_from_running_machine(error: str) -> bool:
+    """Returns whether the error of a connection is an answer of the other machine's kernel."""
+    return _mentions(error, _NO_PROCESS)
 
 
 def _saw_the_process_end(controller: FormerController) -> bool:

@@ -12,11 +12,12 @@ from collections.abc import Awaitable, Callable, Sequence
 from typing import Any
 
 from hdfsd.base.errors import HdfsdError
+from hdfsd.config.nameservices import NameNodeAddresses
 from hdfsd.config.settings.failover import FailoverSettings
 from hdfsd.failover.calls import Clients, ServiceStatus
 from hdfsd.failover.candidate import Candidate, ElectionFailed
 from hdfsd.failover.delayed_candidate import DelayedCandidate
-from hdfsd.failover.elector import ElectionState, ElectionStep
+from hdfsd.failover.elector import ElectionState, ElectionStep, EventKind
 from hdfsd.failover.fencing import AddressText, FencingPorts, unresolved
 from hdfsd.failover.graceful_failover import GracefulFailover
 from hdfsd.failover.health import HealthState
@@ -25,6 +26,7 @@ from hdfsd.failover.history import History
 from hdfsd.failover.monitor import HealthMonitor
 from hdfsd.failover.namenode_control import NameNodeControl
 from hdfsd.failover.policy import INELIGIBLE, Policy, PolicyAction, PolicyDecision, ServiceState
+from hdfsd.failover.takeover.watch import HolderWatch
 from hdfsd.failover.target import describe, encode, resolve
 from hdfsd.ports.clock import Clock
 from hdfsd.ports.coordination import Coordination
@@ -36,6 +38,8 @@ log = logging.getLogger(__name__)
 
 LOCK_SERVICE_S = 2.0
 """How long a request of an operator waits for the lock service."""
+NOT_WATCHING = frozenset({ElectionState.OUT, ElectionState.PROMOTING, ElectionState.FAILED})
+"""The states of the election that end the watch of the holder's machine."""
 
 
 class FailoverController:
@@ -55,13 +59,19 @@ class FailoverController:
         address_text: AddressText = unresolved,
         transitions: Callable[[], Awaitable[Sequence[str]]] | None = None,
         heartbeats: Heartbeats | None = None,
+        holder_watch: HolderWatch | None = None,
     ) -> None:
         """Creates a controller, or raises ConfigError.
 
         `hostname` is the local NameNode's host name in the lock (see target.encode). `transitions`
         returns the NameNode's record of its last transitions, for the timeline. `heartbeats` is
-        None if the NameNode sends none.
+        None if the NameNode sends none. Without a `holder_watch`, a lost machine keeps the lock
+        until its session ends.
         """
+        self._holder_watch = holder_watch
+        self._may_seize = False
+        """Whether the watch has made an attempt since the lock was last to be seized. This limits
+        the rate of requests if they fail."""
         self._transitions = transitions
         self._tasks: asyncio.TaskGroup | None = None
         self._settings = settings
@@ -79,6 +89,7 @@ class FailoverController:
             self._policy,
             self._history,
             lambda: self.election,
+            self._is_lost,
         )
         self._candidate = Candidate(
             coordination, self._control, self._election_changed, yield_ms=settings.election_yield_ms
@@ -104,6 +115,8 @@ class FailoverController:
                 self._tasks = tasks
                 tasks.create_task(self._candidate.run())
                 tasks.create_task(self._monitor.run())
+                if self._holder_watch is not None:
+                    tasks.create_task(self._holder_watch.run(self._holder_probed))
         except ExceptionGroup as failures:
             # Before Python 3.11.4, `except*` wraps exceptions that are raised in it in a group.
             refused, others = failures.split(ElectionFailed)
@@ -150,6 +163,7 @@ class FailoverController:
         ended = self._history.election_changed(turn)
         if ended is not None and ended.succeeded and self._transitions and self._tasks:
             self._tasks.create_task(self._history.add_namenode_record(ended, self._transitions))
+        self._follow_holder(turn)
 
     def _apply(self, decision: PolicyDecision) -> None:
         action = decision.action
@@ -171,6 +185,36 @@ class FailoverController:
     def _recheck(self) -> None:
         self._recheck_timer = None
         self._apply(self._policy.recheck(self._clock.now_ms()))
+
+    # The machine of the lock's holder
+
+    def _follow_holder(self, turn: ElectionStep) -> None:
+        """Tells the watch who holds the lock. The watch goes on while the lock service is away,
+        because a server of that service may have been lost with the same machine."""
+        if self._holder_watch is None:
+            return
+        if turn.kind is EventKind.LOCK_OTHERS:
+            try:
+                holder = resolve(self._candidate.rival, self._settings.peers, "the lock")
+            except HdfsdError:
+                holder = None
+            self._holder_watch.follow(holder)
+            asyncio.get_running_loop().call_soon(self._report_holder)
+        elif turn.kind is EventKind.LOCK_SAME_NAMENODE or turn.after in NOT_WATCHING:
+            self._holder_watch.follow(None)
+
+    def _holder_probed(self) -> None:
+        self._may_seize = True
+        self._report_holder()
+
+    def _report_holder(self) -> None:
+        if self._holder_watch is not None and self._may_seize:
+            self._candidate.report_holder(self._holder_watch.evidence)
+            self._may_seize = self.election is not ElectionState.SEIZING
+
+    def _is_lost(self, namenode: NameNodeAddresses) -> bool:
+        watch = self._holder_watch
+        return watch is not None and watch.holder == namenode and bool(watch.evidence)
 
     # Joining the election
 
@@ -248,7 +292,7 @@ class FailoverController:
 
     async def explain(self) -> dict[str, Any]:
         """Returns the state of this controller and its recent failovers, as JSON."""
-        lock = await self._explain_lock()
+        lock, takeover = await asyncio.gather(self._explain_lock(), self._explain_takeover())
         history = self._history
         return {
             "namenode": {
@@ -273,9 +317,13 @@ class FailoverController:
             "waits": self._delay_reason,
             "eligible": self._policy.eligible,
             "lock": lock,
+            "takeover": takeover,
             "fencing_methods": self._control.fencing_methods,
             **history.timeline.as_json(),
         }
+
+    async def _explain_takeover(self) -> dict[str, Any] | None:
+        return None if self._holder_watch is None else await self._holder_watch.explain()
 
     async def _explain_lock(self) -> dict[str, Any]:
         try:

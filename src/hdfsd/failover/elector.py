@@ -8,6 +8,9 @@ A candidate with a lower priority (hdfsd.ha.election.yield; not in Hadoop) waits
 before it takes a free lock. The priority has no other effect: it prolongs an outage by at most that
 time, and never takes the lock from its holder.
 
+A standby seizes the lock without waiting for the holder's session if the holder's machine is lost
+(failover.takeover; not in Hadoop). It then goes through the same steps as any other winner.
+
 Source: docs/reference/protocol.md#election; Hadoop's ActiveStandbyElector. Hadoop ends the process
 after several failed connections to ZooKeeper. This elector keeps trying: the active NameNode
 continues to serve without ZooKeeper, and rejoins the election when ZooKeeper is back.
@@ -31,6 +34,7 @@ class ElectionState(Enum):
     OPENING = "opening a session"
     YIELDING = "leaving the free lock to others for a while"
     CONTENDING = "trying to take the lock"
+    SEIZING = "taking the lock from a holder whose machine is lost"
     LOOKING = "checking who holds the lock"
     READING = "holding the lock, reading the breadcrumb"
     FENCING = "holding the lock, fencing the old active"
@@ -66,6 +70,8 @@ class EventKind(Enum):
     makes it standby."""
     LOCK_FREE = "the lock is free"
     LOCK_CHANGED = "the lock changed"
+    HOLDER_LOST = "the holder's machine is lost"
+    HOLDER_BACK = "the holder's machine no longer counts as lost"
     NO_OLD_ACTIVE = "no other node to fence"
     OLD_ACTIVE = "another node was active before"
     FENCED = "old active fenced"
@@ -93,6 +99,7 @@ class ElectionAction(Enum):
     FORGET = "ignore the pending answer"
     YIELD = "give other candidates time to take the lock"
     TRY_LOCK = "create the lock"
+    SEIZE_LOCK = "replace the lock of the lost holder"
     WATCH_LOCK = "read the lock and watch it"
     READ_BREADCRUMB = "read the breadcrumb"
     FENCE = "fence the old active"
@@ -154,6 +161,18 @@ TRANSITIONS: Mapping[tuple[ElectionState, EventKind], _Cell] = {
     (_S.CONTENDING, _E.LOCK_TAKEN): _LOOK,
     (_S.CONTENDING, _E.NO_ANSWER): _RETRY,
     (_S.CONTENDING, _E.REFUSED): _FAIL,
+    # A controller that may not replace the lock still gets it when the holder's session ends.
+    (_S.SEIZING, _E.JOIN): (_S.SEIZING, ()),
+    (_S.SEIZING, _E.QUIT): _LEAVE,
+    (_S.SEIZING, _E.QUIT_FENCED): _LEAVE,
+    (_S.SEIZING, _E.CONNECTED): (_S.SEIZING, ()),
+    (_S.SEIZING, _E.SUSPENDED): _FORGET,
+    (_S.SEIZING, _E.EXPIRED): _REJOIN,
+    (_S.SEIZING, _E.LOCK_WON): (_S.READING, (_A.READ_BREADCRUMB,)),
+    (_S.SEIZING, _E.LOCK_TAKEN): _LOOK,
+    (_S.SEIZING, _E.HOLDER_BACK): _LOOK,
+    (_S.SEIZING, _E.NO_ANSWER): _LOOK,
+    (_S.SEIZING, _E.REFUSED): _LOOK,
     #
     (_S.LOOKING, _E.JOIN): (_S.LOOKING, ()),
     (_S.LOOKING, _E.QUIT): _LEAVE,
@@ -178,7 +197,7 @@ TRANSITIONS: Mapping[tuple[ElectionState, EventKind], _Cell] = {
     (_S.READING, _E.NO_OLD_ACTIVE): (_S.CLAIMING, (_A.WRITE_BREADCRUMB,)),
     (_S.READING, _E.OLD_ACTIVE): (_S.FENCING, (_A.FENCE,)),
     (_S.READING, _E.LOCK_CHANGED): _LOOK,
-    (_S.READING, _E.NO_ANSWER): _GIVE_UP,
+    (_S.READING, _E.NO_ANSWER): _RETRY,
     (_S.READING, _E.REFUSED): _FAIL,
     #
     (_S.FENCING, _E.JOIN): (_S.FENCING, ()),
@@ -197,7 +216,8 @@ TRANSITIONS: Mapping[tuple[ElectionState, EventKind], _Cell] = {
     (_S.CLAIMING, _E.SUSPENDED): _FORGET,
     (_S.CLAIMING, _E.EXPIRED): _REJOIN,
     (_S.CLAIMING, _E.CLAIMED): (_S.PROMOTING, (_A.PROMOTE,)),
-    (_S.CLAIMING, _E.NO_ANSWER): _GIVE_UP,
+    # A lost answer is no reason to give up the lock: the NameNode may be active and serving.
+    (_S.CLAIMING, _E.NO_ANSWER): _RETRY,
     (_S.CLAIMING, _E.REFUSED): _FAIL,
     # The breadcrumb stays even if the promotion fails: the NameNode may already be active.
     (_S.PROMOTING, _E.JOIN): (_S.PROMOTING, ()),
@@ -242,6 +262,7 @@ TRANSITIONS: Mapping[tuple[ElectionState, EventKind], _Cell] = {
     # the same time, and this read gives it the time to take the lock back. If its session has
     # ended, the read costs one round trip.
     (_S.STANDBY, _E.LOCK_CHANGED): _LOOK,
+    (_S.STANDBY, _E.HOLDER_LOST): (_S.SEIZING, (_A.SEIZE_LOCK,)),
     #
     (_S.NEUTRAL, _E.JOIN): (_S.NEUTRAL, ()),
     (_S.NEUTRAL, _E.QUIT): _LEAVE,
@@ -286,6 +307,7 @@ _AFTER_DEMOTION = frozenset(
         _S.STANDBY,
         _S.YIELDING,
         _S.CONTENDING,
+        _S.SEIZING,
         _S.LOOKING,
         _S.READING,
         _S.FENCING,
@@ -322,6 +344,7 @@ _STATE_TEXTS: Mapping[ElectionState, str] = {
     _S.OPENING: "opens a session",
     _S.YIELDING: "leaves the free lock to others for a while",
     _S.CONTENDING: "tries to take the lock",
+    _S.SEIZING: "takes the lock without waiting for the holder's session to end",
     _S.LOOKING: "checks who holds the lock",
     _S.READING: "reads the breadcrumb",
     _S.FENCING: "fences the previous active node",
@@ -402,6 +425,13 @@ class Elector:
         if self.state is ElectionState.OUT:
             self.data = data
         return self.step(ElectionEvent(EventKind.JOIN))
+
+    def about_holder(self, evidence: str) -> ElectionEvent | None:
+        """Returns the event for the evidence that the holder's machine is lost, or for its absence.
+        Returns None if that does not matter in this state."""
+        kind = EventKind.HOLDER_LOST if evidence else EventKind.HOLDER_BACK
+        matters = (self.state, kind) in TRANSITIONS
+        return ElectionEvent(kind, self._ticket, evidence) if matters else None
 
     def step(self, event: ElectionEvent) -> EventResult:
         """Handles an event. Raises KeyError if the event is impossible in this state, which is a

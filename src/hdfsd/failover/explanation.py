@@ -48,12 +48,15 @@ class NodeReport:
 
     def view(self) -> NodeView:
         election = self.controller.get("election", {})
+        takeover = self.controller.get("takeover") or {}
+        can_seize = takeover.get("has_answered") and takeover.get("has_witnesses")
         return NodeView(
             self.addresses.node_id,
             self.state,
             self.trouble,
             election.get("state", UNKNOWN if self.controller_lives else ""),
             obstacle_in_controller(self.controller),
+            takeover["limit_ms"] if can_seize else None,
         )
 
     def as_json(self) -> dict[str, Any]:

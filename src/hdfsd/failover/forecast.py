@@ -13,6 +13,7 @@ from typing import Any
 
 from hdfsd.config.lock_settings import LockKind
 from hdfsd.failover.policy import ServiceState
+from hdfsd.failover.takeover.rule import ATTEMPTS
 
 
 @dataclass(frozen=True, slots=True)
@@ -29,6 +30,9 @@ class NodeView:
     down."""
     obstacle: str = ""
     """Why the controller keeps the NameNode out of the election; "" if it does not."""
+    seizes_after_ms: int | None = None
+    """The silence after which the controller would take the lock from a lost machine; None if it
+    would wait for the session."""
 
 
 UNKNOWN = "UNKNOWN"
@@ -36,7 +40,7 @@ UNKNOWN = "UNKNOWN"
 HEARTBEAT_LATE_MS = 500
 """The extra delay until a freeze is noticed: the time between two heartbeats plus the time between
 two checks."""
-WAITING = frozenset({"STANDBY", "YIELDING", UNKNOWN})
+WAITING = frozenset({"STANDBY", "SEIZING", "YIELDING", UNKNOWN})
 """The states in which a controller takes a free lock, at once or after yielding."""
 
 
@@ -196,6 +200,12 @@ def _machine_gone(active: NodeView, others: Sequence[NodeView], timing: Timing) 
             " can't fence a machine that does not answer; add shell(...) as a last method"
         )
         return FailureForecast(event, then, None)
+    early = [node for node in others if node.seizes_after_ms and not obstacle_of(node)]
+    if early:
+        silence_ms = min(node.seizes_after_ms or 0 for node in early)
+        noticed = f"it is silent toward the standby and the JournalNodes for {silence_ms} ms"
+        within_ms = silence_ms + silence_ms // ATTEMPTS
+        return _takeover(event, noticed, early, _by_force(timing), within_ms)
     noticed = f"its session ends after {timing.session_timeout_ms} ms"
     connecting_ms = timing.connect_ms
     if any(other.controller == UNKNOWN for other in others):

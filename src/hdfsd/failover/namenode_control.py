@@ -14,7 +14,7 @@ from hdfsd.base.errors import CorruptData, HdfsdError, ServiceFailed, StorageErr
 from hdfsd.config.nameservices import NameNodeAddresses
 from hdfsd.config.settings.failover import FailoverSettings
 from hdfsd.failover.calls import RequestSource
-from hdfsd.failover.causes import FormerController, cause_of
+from hdfsd.failover.causes import NO_MACHINE, FormerController, cause_of
 from hdfsd.failover.elector import ElectionState
 from hdfsd.failover.fencing import Fencer, FencingPlan, FencingPorts
 from hdfsd.failover.history import History
@@ -39,9 +39,11 @@ class NameNodeControl:
         policy: Policy,
         history: History,
         election: Callable[[], ElectionState],
+        is_lost: Callable[[NameNodeAddresses], bool] = lambda _: False,
     ) -> None:
         """Prepares the steps, or raises ConfigError. `election` returns the current state of the
-        election."""
+        election, and `is_lost` whether a NameNode's machine is known to be lost."""
+        self._is_lost = is_lost
         self._settings = settings
         self._local = settings.namenode
         self._name = describe(self._local)
@@ -107,8 +109,10 @@ class NameNodeControl:
     async def _known_not_to_answer(
         self, target: NameNodeAddresses, controller: FormerController
     ) -> str | None:
-        """Returns why the NameNode will not answer, if its own controller reports a reason, and
-        stores the answer in `controller`. Hadoop's controllers can't report that."""
+        """Returns why the NameNode will not answer, if its machine is lost or its controller
+        reports a reason. That report is stored in `controller`; Hadoop's controllers give none."""
+        if self._is_lost(target):
+            return NO_MACHINE
         extensions = self._clients.extensions(target.zkfc)
         try:
             health = json.loads(await extensions.call(EXPLAIN, deadline_ms=PEER_MS))["health"]

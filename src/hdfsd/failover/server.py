@@ -6,6 +6,7 @@ import logging
 from collections.abc import Awaitable, Callable, Sequence
 
 from hdfsd.base.errors import ConfigError
+from hdfsd.base.ids import NamespaceInfo, StorageInfo
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.settings.failover import FailoverSettings
 from hdfsd.failover.calls import RpcClients
@@ -16,14 +17,16 @@ from hdfsd.failover.service import (
     ZkfcProtocolService,
     parse_administrators,
 )
+from hdfsd.failover.takeover.watch import HolderWatch
 from hdfsd.failover.target import describe
-from hdfsd.ports.coordination import Coordination
+from hdfsd.ports.coordination import Coordination, SeizableLock
 from hdfsd.ports.heartbeat import Heartbeats
 from hdfsd.ports.http import Handler
 from hdfsd.ports.network import Listener
 from hdfsd.ports.process import ProcessPorts
 from hdfsd.ports.shell import Shell
 from hdfsd.ports.ssh import Ssh
+from hdfsd.quorum.channels import JournalChannels
 from hdfsd.rpc.impersonation import Impersonation
 from hdfsd.rpc.policy import CallPolicy
 from hdfsd.rpc.server import RpcServer
@@ -77,6 +80,7 @@ async def serve(
         address_text=address_text,
         transitions=transitions,
         heartbeats=heartbeats,
+        holder_watch=_holder_watch(settings, ports, coordination, user),
     )
     allowed = parse_administrators(administrators) | {user}
     rpc = RpcServer(
@@ -104,6 +108,33 @@ async def serve(
         if pages is not None:
             await pages.close()
         await ports.http_client.close()
+
+
+def _holder_watch(
+    settings: FailoverSettings, ports: ProcessPorts, coordination: Coordination, user: str
+) -> HolderWatch | None:
+    witnesses = settings.witnesses
+    if witnesses is None or not isinstance(coordination, SeizableLock):
+        return None
+    journals = JournalChannels(
+        witnesses.journal.nodes,
+        witnesses.journal.journal_id,
+        NamespaceInfo(StorageInfo(0, 0, 0, ""), ""),
+        network=ports.network,
+        clock=ports.clock,
+        dice=ports.dice,
+        user=user,
+        settings=witnesses.quorum,
+        nameservice_id=settings.nameservice,
+    )
+    return HolderWatch(
+        journals,
+        coordination,
+        ports.network,
+        ports.clock,
+        limit_ms=settings.takeover_silence_ms,
+        yield_ms=settings.election_yield_ms,
+    )
 
 
 async def _serve_pages(

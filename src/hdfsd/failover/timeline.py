@@ -31,12 +31,13 @@ TAKING_OVER = frozenset(
 LOCK_FREED = "the lock was freed: its holder gave it up, or its session ended"
 LOCK_FOUND_FREE = "the lock was free when this controller checked it"
 LOCK_FOUND_OURS = "this controller held the lock already"
+LOCK_SEIZED = "the lock was taken from its holder"
 
 
 def with_reason(cause: str, reason: str) -> str:
     """Replaces the state of the lock in a failover's cause with the reason for that state. The
     cause of a requested failover stays as it is."""
-    for lock in (LOCK_FREED, LOCK_FOUND_FREE, LOCK_FOUND_OURS):
+    for lock in (LOCK_FREED, LOCK_FOUND_FREE, LOCK_FOUND_OURS, LOCK_SEIZED):
         if cause.startswith(lock):
             return reason + cause.removeprefix(lock)
     return cause
@@ -164,6 +165,8 @@ class Timeline:
         self.note(f"election: {turn.reason}", now)
         if turn.kind is EventKind.LOCK_CHANGED:
             self._lock_free_since = (now, LOCK_FREED)
+        elif turn.kind is EventKind.HOLDER_LOST:
+            self._lock_free_since = (now, f"{LOCK_SEIZED}; {turn.detail}")
         elif turn.after is ElectionState.CONTENDING and self._lock_free_since is None:
             self._lock_free_since = (now, LOCK_FOUND_FREE)
         elif turn.after is ElectionState.STANDBY:

@@ -112,6 +112,8 @@ class HostedJournal:
         self.failure = ""
         """Why the journal can't be opened; empty if it is open or no attempt was made."""
         self._lagging_since_ms: int | None = None
+        self._heard_ms = store.clock.now_ms()
+        """When a request was last finished."""
         self._cache = cache
         self._acceptor: Acceptor | None = None
         self._queue: deque[tuple[str, Request, JournalCaller]] = deque()
@@ -164,6 +166,12 @@ class HostedJournal:
         """How long this journal has been behind; 0 if it is not."""
         since = self._lagging_since_ms
         return 0 if since is None else max(self.store.clock.now_ms() - since, 0)
+
+    @property
+    def writer_silent_ms(self) -> int:
+        """How long this journal has had no request of a writer. A writer that waits for an answer
+        is not silent."""
+        return 0 if self._working or self._queue else self.store.clock.now_ms() - self._heard_ms
 
     def note_lag(self) -> None:
         """Records since when the journal lags. Call it whenever `lag_txns` may have changed."""
@@ -260,6 +268,7 @@ class HostedJournal:
                     yield partial(self._execute, *self._queue.popleft())
                 self.note_lag()
         finally:
+            self._heard_ms = self.store.clock.now_ms()
             self._working = False
             self._worker = None
 
@@ -346,7 +355,8 @@ class HostedJournal:
     def _synced(self, written: list[Append], begun_ns: int) -> None:
         clock = self.store.clock
         now_ns = clock.now_ns()
-        self.metrics.synced((now_ns - begun_ns) // 1000, now_ns // 1_000_000)
+        self._heard_ms = now_ms = now_ns // 1_000_000
+        self.metrics.synced((now_ns - begun_ns) // 1000, now_ms)
         self.metrics.last_journal_wall_ms = clock.wall_ms()
         self.acceptor.synced(written[-1].last_txid)
         if self._cache is not None:

@@ -7,10 +7,12 @@ and a *breadcrumb* (persistent, versioned).
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Collection, Sequence
 from dataclasses import dataclass
 from enum import Enum
-from typing import Protocol
+from typing import Protocol, runtime_checkable
+
+from hdfsd.base.ids import Address
 
 
 class SessionState(Enum):
@@ -78,4 +80,24 @@ class Coordination(Protocol):
 
     async def close(self) -> None:
         """Ends the session, which deletes the lock."""
+        ...
+
+
+@runtime_checkable
+class SeizableLock(Protocol):
+    """The methods with which a Coordination on several machines replaces a lost holder."""
+
+    @property
+    def servers(self) -> Sequence[Address]:
+        """The servers of the lock service."""
+        ...
+
+    def avoid(self, servers: Collection[Address]) -> None:
+        """Stops waiting for these servers and uses only the others, until the next call."""
+        ...
+
+    async def seize_lock(self, holder: bytes, data: bytes) -> bool:
+        """Replaces the lock with ours in one conditional write, if it and the breadcrumb still have
+        the content `holder`. The breadcrumb gets a new version, so that no write succeeds which was
+        prepared under the former lock (F1). Returns whether we hold the lock."""
         ...

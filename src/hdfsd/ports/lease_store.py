@@ -6,8 +6,11 @@ them.
 
 from __future__ import annotations
 
+from collections.abc import Collection, Sequence
 from dataclasses import dataclass, field
 from typing import Protocol
+
+from hdfsd.base.ids import Address
 
 
 @dataclass(frozen=True, slots=True)
@@ -42,6 +45,13 @@ class Stored:
 
 class LeaseStore(Protocol):
     """Methods raise a LinkError if the store does not answer, and StorageError if it refuses."""
+
+    @property
+    def servers(self) -> Sequence[Address]: ...
+
+    def avoid(self, servers: Collection[Address]) -> None:
+        """Stops waiting for these servers and uses only the others, until the next call."""
+        ...
 
     async def read(self) -> Stored:
         """Returns the content, with every write that had ended before this call began."""

@@ -97,6 +97,7 @@ def base_options(layout: Layout) -> dict[str, str]:
         "dfs.namenode.safemode.extension": "0",
         "hdfsd.namenode.edits.gather.delay": "0",
         "hdfsd.ha.standby.hold.timeout": "0",
+        "hdfsd.ha.takeover.silence": "0",
         "dfs.namenode.state.context.enabled": "true" if layout.observers else "false",
     }
     for name in layout.namenodes:
@@ -154,9 +155,8 @@ class Cluster:
         self.operator_files = OperatorFiles()
         self.kms: SimKeyProvider | None = None
         self._restart_ms = restart_ms
-        self.machines = {
-            n: world.add_machine(n) for n in (*layout.all_journalnodes, *layout.namenodes)
-        }
+        names = dict.fromkeys((*layout.all_journalnodes, *layout.namenodes))
+        self.machines = {name: world.add_machine(name) for name in names}
         self.nodes: dict[str, Node] = {}
         for name in layout.all_journalnodes:
             self._add(name, "journalnode", self._journalnode)

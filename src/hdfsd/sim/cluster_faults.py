@@ -178,7 +178,7 @@ class ClusterFaults(Nemesis):
         self._dice.shuffle(names)
         one, other = names[:2]
         paths = [(one, other), (other, one)] if both else [(one, other)]
-        self._repair_later(self._cut_paths(paths))
+        self._repair_later(self.cut_paths(paths))
 
     def _cut_off(self) -> None:
         """Cuts a NameNode's machine off from one or more of the groups that it needs."""
@@ -190,7 +190,7 @@ class ClusterFaults(Nemesis):
         leaving = [(name, other) for other in others]
         entering = [(other, name) for other in others]
         paths = self._dice.pick((leaving + entering, leaving + entering, leaving, entering))
-        self._repair_later(self._cut_paths(paths))
+        self._repair_later(self.cut_paths(paths))
 
     # --- disks ---
 

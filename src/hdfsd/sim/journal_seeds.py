@@ -357,7 +357,7 @@ class JournalRun(Nemesis):
 
     def _isolate(self, name: str) -> Callable[[], None]:
         others = [other for other in self.journals.machines if other != name]
-        return self._cut_paths([p for o in others for p in ((name, o), (o, name))])
+        return self.cut_paths([p for o in others for p in ((name, o), (o, name))])
 
     def _let_one_get_ahead(self) -> None:
         """Sets up the fault `one journal ahead`, which begins when all journals have started a
@@ -378,7 +378,7 @@ class JournalRun(Nemesis):
 
     def _write_to_one(self, fresh: bool, ahead: str, second: str, third: str) -> None:
         """Lets only `ahead` receive what writers send."""
-        repair = self._cut_paths([(w, jn) for w in WRITERS for jn in (second, third)])
+        repair = self.cut_paths([(w, jn) for w in WRITERS for jn in (second, third)])
         gone = False
 
         def go(*_: str) -> None:
@@ -403,7 +403,7 @@ class JournalRun(Nemesis):
                 self._reconnect(repair, second)
 
         def half(*_: str) -> None:
-            repair.append(self._cut_paths([(writer, third) for writer in WRITERS]))
+            repair.append(self.cut_paths([(writer, third) for writer in WRITERS]))
 
         def orphan(*_: str) -> None:
             self.journals.kill(third)
@@ -442,7 +442,7 @@ class JournalRun(Nemesis):
         if self._dice.chance(0.5):
             one, other = other, one
         paths = [(one, other), (other, one)] if both else [(one, other)]
-        self._repair_later(self._cut_paths(paths))
+        self._repair_later(self.cut_paths(paths))
 
     def _repeat(self) -> None:
         """Repeats an answered request, as if from a lost connection, sometimes after a restart.

@@ -86,7 +86,7 @@ class Nemesis:
             process.pause()
             self._repair_later(process.resume)
 
-    def _cut_paths(self, paths: Iterable[tuple[str, str]]) -> Callable[[], None]:
+    def cut_paths(self, paths: Iterable[tuple[str, str]]) -> Callable[[], None]:
         """Cuts the path from the first to the second machine of each pair; returns the repair."""
         fabric = self.world.fabric
         pairs = []

@@ -78,7 +78,7 @@ def test_cuts_pauses_full_disks_and_clocks() -> None:
 
     async def scenario() -> None:
         process = one.start("p", idle)
-        repair = nemesis._cut_paths([("one", "other")])
+        repair = nemesis.cut_paths([("one", "other")])
         assert world.fabric.blocked(one.host, other.host)
         assert not world.fabric.blocked(other.host, one.host)
         repair()

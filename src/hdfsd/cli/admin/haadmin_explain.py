@@ -46,10 +46,31 @@ def _node_lines(node: dict[str, Any]) -> list[str]:
     held_by = f"held by {lock['holder']}" if lock.get("holder") else "free"
     holder = lock.get("error") or f"the lock is {held_by}"
     lines.append(f"    sees {holder}")
+    lines += [f"    {line}" for line in _evidence_lines(controller.get("takeover"))]
     if controller["hold_ms"]:
         lines.append(f"    stays out of the election for {controller['hold_ms']} ms more")
     lines += [f"  NameNode: {transition}" for transition in node["transitions"][-3:]]
     return lines
+
+
+def _evidence_lines(takeover: dict[str, Any] | None) -> list[str]:
+    """Describes what a standby's controller knows about the machine of the lock's holder."""
+    if not takeover or not takeover["watches"]:
+        return []
+    machine, failures = f"the machine of {takeover['watches']}", takeover["failed_attempts"]
+    if not takeover["has_answered"]:
+        lines = [f"has never reached the controller's port on {machine}"]
+    elif failures:
+        lines = [f"got no answer from {machine} in {failures} attempts"]
+    else:
+        lines = [f"sees that {machine} answers"]
+    heard = takeover["writer_silent_ms"].items()
+    lines += [f"JournalNode {name} heard its writer {millis} ms ago" for name, millis in heard]
+    if not takeover["has_witnesses"]:
+        lines.append("no majority of the JournalNodes reports that: they are away, or Hadoop's")
+    if takeover["has_answered"] and takeover["has_witnesses"]:
+        return [*lines, f"takes the lock if both are silent for {takeover['limit_ms']} ms"]
+    return [*lines, "waits for the holder's session to end if that machine is lost"]
 
 
 def _failover_lines(failover: dict[str, Any]) -> list[str]:

@@ -18,15 +18,18 @@ from hdfsd.config.fields import (
     keyed_values,
     setting,
 )
-from hdfsd.config.lock_settings import LeaseSettings, lease_settings
+from hdfsd.config.lock_settings import LeaseSettings, lease_settings, takeover_silence_ms
 from hdfsd.config.nameservices import (
     ZOOKEEPER_PORT,
+    JournalAddress,
     LocalHost,
     NameNodeAddresses,
+    journal_of,
     local_namenode,
     namenode,
     namenode_ids,
 )
+from hdfsd.config.settings.namenode import QuorumSettings
 from hdfsd.config.settings.security import Role, SecuritySettings
 from hdfsd.config.web_addresses import HttpPolicy, http_policy, web_address
 
@@ -88,6 +91,14 @@ class ZooKeeperSettings:
     """The NameNode's login, which is used unless a JAAS file has another."""
 
 
+@dataclass(frozen=True, slots=True)
+class Witnesses:
+    """The JournalNodes that a controller asks whether the active NameNode is silent."""
+
+    journal: JournalAddress
+    quorum: QuorumSettings
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class FailoverSettings:
     nameservice: str
@@ -116,6 +127,10 @@ class FailoverSettings:
     health: HealthSettings
     election_yield_ms: int
     """How long this NameNode leaves a free lock to the others (hdfsd.ha.election.yield)."""
+    takeover_silence_ms: int = 0
+    """The silence after which the lock is taken from a lost machine (hdfsd.ha.takeover.silence).
+    It is 0, and `witnesses` is None, if this site has to wait for the session."""
+    witnesses: Witnesses | None = None
     election_eligible: bool = setting("hdfsd.ha.election.eligible")
     new_active_timeout_ms: int = setting("ha.failover-controller.new-active.rpc-timeout.ms")
     graceful_fence_timeout_ms: int = setting("ha.failover-controller.graceful-fence.rpc-timeout.ms")
@@ -136,7 +151,13 @@ class FailoverSettings:
         bind = bind_address(conf, "dfs.namenode.rpc-bind-host", own.zkfc)
         pages = conf.get_address(PAGES_KEY, PAGES_PORT) or Address(bind.host, PAGES_PORT)
         tls = http_policy(conf) is HttpPolicy.HTTPS_ONLY
+        silence_ms = takeover_silence_ms(conf)
+        journal = journal_of(conf, nameservice, node_id) if silence_ms else None
         return cls(
+            takeover_silence_ms=silence_ms,
+            witnesses=Witnesses(journal, QuorumSettings.from_configuration(conf))
+            if isinstance(journal, JournalAddress)
+            else None,
             http=web_address(pages.host, pages.port, tls=tls),
             http_is_configured=conf.get(PAGES_KEY) is not None,
             nameservice=nameservice,

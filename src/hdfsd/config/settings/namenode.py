@@ -24,6 +24,7 @@ from hdfsd.config.fields import (
     tails_in_progress,
     umask_of,
 )
+from hdfsd.config.lock_settings import takeover_silence_ms
 from hdfsd.config.nameservices import (
     SHARED_EDITS,
     LocalHost,
@@ -475,6 +476,8 @@ class NameNodeSettings:
     edits_dirs_min: int = setting("dfs.namenode.edits.dir.minimum")
     gather_ms: int = setting("hdfsd.namenode.edits.gather.delay", unset=2)
     retry_hold_ms: int = setting("hdfsd.ha.standby.hold.timeout", unset=2000)
+    takeover_silence_ms: int = 0
+    """The silence after which a standby may take over (hdfsd.ha.takeover.silence), or 0."""
     local_sync_delay_ms: int = setting("hdfsd.namenode.edits.local-sync.delay")
     journal: SharedEdits | None
     shared_edits: str
@@ -584,6 +587,7 @@ class NameNodeSettings:
             journal=journal_of(conf, nameservice, node_id),
             shared_edits=(conf.get_path(SHARED_EDITS) or "").strip(", \n"),
             quorum=QuorumSettings.from_configuration(conf),
+            takeover_silence_ms=takeover_silence_ms(conf),
             bookkeeper=BookKeeperSettings.from_configuration(conf),
             active_in_safemode=not conf.get_bool("dfs.ha.nn.not-become-active-in-safemode"),
             checkpoint=CheckpointSettings.from_configuration(conf),

@@ -9,11 +9,12 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import AsyncIterator, Callable
+from collections.abc import AsyncIterator, Callable, Collection, Sequence
 from contextlib import asynccontextmanager
 from dataclasses import dataclass, replace
 
 from hdfsd.base.errors import ConnectFailed, HdfsdError, LinkError, OutcomeUnknown, StorageError
+from hdfsd.base.ids import Address
 from hdfsd.failover.leases.observer import READS_PER_LEASE, LeaseObserver
 from hdfsd.ports.clock import Clock
 from hdfsd.ports.coordination import Breadcrumb, LockView, SessionState
@@ -107,6 +108,18 @@ class LeaseCoordination:
         await self._change(session, lambda: self._observer.locked(session.name, data))
         if self._observer.record is None:
             raise StorageError(f"{self._store} does not exist: create it with hdfsd zkfc -formatZK")
+        return self._observer.is_held_by(session.name)
+
+    @property
+    def servers(self) -> Sequence[Address]:
+        return self._store.servers
+
+    def avoid(self, servers: Collection[Address]) -> None:
+        self._store.avoid(servers)
+
+    async def seize_lock(self, holder: bytes, data: bytes) -> bool:
+        session = self._current()
+        await self._change(session, lambda: self._observer.seized(session.name, holder, data))
         return self._observer.is_held_by(session.name)
 
     async def read_lock(self, on_change: Callable[[], None] | None = None) -> LockView | None:

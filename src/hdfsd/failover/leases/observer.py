@@ -110,6 +110,13 @@ class LeaseObserver:
             return None
         return replace(self.record, holder=Holder(session, data, self._duration_ms))
 
+    def seized(self, session: str, holder: bytes, data: bytes) -> Record | None:
+        record, named = self.record, self._named_holder
+        if record is None or named is None or not named.data == record.breadcrumb == holder:
+            return None
+        own = Holder(session, data, self._duration_ms)
+        return replace(record, holder=own, breadcrumb_version=record.breadcrumb_version + 1)
+
     def unlocked(self, session: str) -> Record | None:
         if self.record is None or not self.is_held_by(session):
             return None

@@ -9,12 +9,13 @@ from __future__ import annotations
 
 import json
 from base64 import b64decode, b64encode
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
 from http import HTTPStatus
 from typing import Any
 
 from hdfsd.base.errors import LinkError, OutcomeUnknown, StorageError
+from hdfsd.base.ids import Address
 from hdfsd.config.lock_settings import ETCD_KEY, PASSWORD_KEY, USER_KEY
 from hdfsd.io.locks.file import BREADCRUMB_NAME, LOCK_NAME
 from hdfsd.io.locks.json_servers import Answer, JsonServers, expected_format
@@ -46,6 +47,13 @@ class EtcdStore:
 
     def __str__(self) -> str:
         return f"{self._directory} in etcd"
+
+    @property
+    def servers(self) -> Sequence[Address]:
+        return self._servers.addresses
+
+    def avoid(self, servers: Collection[Address]) -> None:
+        self._servers.avoid(servers)
 
     async def read(self) -> Stored:
         reads = [{"request_range": {"key": key}} for key in (self._record_key, self._lock_key)]

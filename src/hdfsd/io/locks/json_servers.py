@@ -5,15 +5,17 @@ from __future__ import annotations
 import asyncio
 import json
 import ssl
-from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from collections.abc import AsyncIterator, Callable, Collection, Iterator, Mapping, Sequence
+from contextlib import asynccontextmanager, contextmanager
 from dataclasses import dataclass
 from http import HTTPStatus
 from typing import Any
+from urllib.parse import urlsplit
 
 import aiohttp
 
 from hdfsd.base.errors import ConnectFailed, DeadlineExceeded, LinkError, OutcomeUnknown
+from hdfsd.base.ids import Address
 
 ANSWER_BYTES_MAX = 1 << 22
 """The size limit of an answer, which is above that of an object in etcd and Kubernetes."""
@@ -48,6 +50,28 @@ class JsonServers:
         self._timeout_ms = timeout_ms
         self._current = 0
         self._session: aiohttp.ClientSession | None = None
+        self.addresses = tuple(map(_address_of, self.urls))
+        self._avoided: frozenset[str] = frozenset()
+        self._limits: dict[asyncio.Timeout, str] = {}
+        """The time limit of each running request, with its server."""
+
+    def avoid(self, servers: Collection[Address]) -> None:
+        """Ends the requests to these servers, and sends them no others until the next call."""
+        self._avoided = frozenset(url for url in self.urls if _address_of(url) in servers)
+        for limit, server in self._limits.items():
+            if server in self._avoided and not limit.expired():
+                limit.reschedule(0)
+
+    @asynccontextmanager
+    async def _limited(self, server: str, timeout_s: float | None) -> AsyncIterator[None]:
+        if server in self._avoided:
+            raise ConnectFailed(f"{server}: its machine does not answer")
+        async with asyncio.timeout(timeout_s) as limit:
+            self._limits[limit] = server
+            try:
+                yield
+            finally:
+                del self._limits[limit]
 
     async def request(
         self, method: str, path: str, body: object, headers: Mapping[str, str]
@@ -83,7 +107,7 @@ class JsonServers:
         if session.closed:
             raise ConnectFailed(f"{server}: the client was closed")
         content = bytearray()
-        async with asyncio.timeout(self._timeout_ms / 1000):
+        async with self._limited(server, self._timeout_ms / 1000):
             async with session.request(
                 method, server + path, json=body, headers=headers, allow_redirects=False
             ) as response:
@@ -105,9 +129,12 @@ class JsonServers:
         LinkError if the stream ends before that."""
         server = self.urls[self._current]
         with self._translated(server):
-            async with self._opened().request(
-                method, server + path, json=body, headers=headers, allow_redirects=False
-            ) as response:
+            async with (
+                self._limited(server, None),
+                self._opened().request(
+                    method, server + path, json=body, headers=headers, allow_redirects=False
+                ) as response,
+            ):
                 async for line in response.content:
                     if is_change(_object_in(line)):
                         return
@@ -156,6 +183,11 @@ def expected_format(answer: Answer) -> Iterator[Mapping[str, Any]]:
         yield answer.body
     except (LookupError, TypeError, ValueError, AttributeError) as error:
         raise OutcomeUnknown(f"{answer.server}: unexpected answer: {error!r}") from error
+
+
+def _address_of(url: str) -> Address:
+    parts = urlsplit(url)
+    return Address(parts.hostname or "", parts.port or (443 if parts.scheme == "https" else 80))
 
 
 def _object_in(content: bytes) -> Mapping[str, Any]:

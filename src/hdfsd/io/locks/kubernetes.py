@@ -9,13 +9,14 @@ from __future__ import annotations
 
 import secrets
 from base64 import b64decode, b64encode
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping, Sequence
 from datetime import UTC, datetime
 from http import HTTPStatus
 from pathlib import Path
 from typing import Any
 
 from hdfsd.base.errors import OutcomeUnknown, StorageError
+from hdfsd.base.ids import Address
 from hdfsd.io.locks.json_servers import Answer, JsonServers, expected_format
 from hdfsd.ports.lease_store import Holder, Record, Stored
 
@@ -39,6 +40,13 @@ class KubernetesStore:
 
     def __str__(self) -> str:
         return f"Lease {self._namespace}/{self._name}"
+
+    @property
+    def servers(self) -> Sequence[Address]:
+        return self._servers.addresses
+
+    def avoid(self, servers: Collection[Address]) -> None:
+        self._servers.avoid(servers)
 
     async def read(self) -> Stored:
         path = f"{self._leases}/{self._name}"

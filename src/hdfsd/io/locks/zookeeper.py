@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import asyncio
 import ssl
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Collection, Sequence
 
 from kazoo import exceptions as zk
 from kazoo.client import KazooClient
@@ -16,6 +16,8 @@ from kazoo.protocol.states import EventType, WatchedEvent
 from kazoo.security import ACL, Id
 
 from hdfsd.base.errors import OutcomeUnknown, StorageError
+from hdfsd.base.ids import Address
+from hdfsd.config.nameservices import ZOOKEEPER_PORT
 from hdfsd.io.zookeeper.format import format_znode
 from hdfsd.io.zookeeper.sasl import ZooKeeperLogin
 from hdfsd.io.zookeeper.session import ZooKeeperSession, call_in_loop, committed, in_thread
@@ -90,6 +92,33 @@ class ZooKeeperCoordination(ZooKeeperSession):
                 f"Parent znode {self._directory} does not exist."
                 " Run with -formatZK flag to initialize ZooKeeper."
             ) from error
+        return True
+
+    @property
+    def servers(self) -> Sequence[Address]:
+        listed = self._quorum.partition("/")[0]
+        return [Address.parse(server.strip(), ZOOKEEPER_PORT) for server in listed.split(",")]
+
+    def avoid(self, servers: Collection[Address]) -> None:
+        if self._client is not None:
+            self._client.handler.avoid(servers)
+
+    async def seize_lock(self, holder: bytes, data: bytes) -> bool:
+        # Every lock has version 0, so the condition is the version of the breadcrumb, which each
+        # new holder writes before it makes its NameNode active.
+        crumb, view = await self.read_breadcrumb(), await self.read_lock()
+        if crumb is None or view is None or not crumb.data == view.data == holder:
+            return view is not None and view.mine
+        transaction = self._connected().transaction()
+        transaction.set_data(self._breadcrumb_path, holder, crumb.version)
+        transaction.delete(self._lock_path)
+        transaction.create(self._lock_path, data, acl=self._acl, ephemeral=True)
+        try:
+            await self._translated(
+                asyncio.ensure_future(committed(transaction)), self._lock_path, "d"
+            )
+        except (zk.BadVersionError, zk.NoNodeError):
+            return False
         return True
 
     async def read_lock(self, on_change: Callable[[], None] | None = None) -> LockView | None:

@@ -14,12 +14,18 @@ import random
 import socket
 import ssl
 import time
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
+from contextlib import suppress
 from typing import Any
 
 from kazoo.handlers.threading import SequentialThreadingHandler
 
+from hdfsd.base.ids import Address
+
 log = logging.getLogger(__name__)
+
+HURRIED_PAUSE = 0.05
+"""The share of the usual pause between attempts that is kept while a server is avoided."""
 
 Ready = tuple[Sequence[Any], Sequence[Any], Sequence[Any]]
 
@@ -57,6 +63,24 @@ class ConnectionHandler(SequentialThreadingHandler):  # type: ignore[misc]
         """When the first request after the last received data was sent."""
         self.complaint = ""
         """Why the last attempt to connect failed."""
+        self._avoided: Collection[Address] = ()
+        self._connecting: tuple[Address, socket.socket] | None = None
+        """The server and the socket of the last attempt to connect."""
+
+    def avoid(self, servers: Collection[Address]) -> None:
+        """Ends a connection to one of these servers, and opens none until the next call. Any thread
+        may call this method."""
+        self._avoided = servers
+        connecting = self._connecting
+        if connecting is not None and connecting[0] in servers:
+            with suppress(OSError):
+                # The method of SSLSocket would also discard the state that kazoo's thread uses.
+                socket.socket.shutdown(connecting[1], socket.SHUT_RDWR)
+
+    def sleep_func(self, seconds: float) -> None:
+        """Pauses between two rounds of attempts to connect. While a server is lost, the others may
+        be electing a leader and a takeover waits for them, so the pauses are short."""
+        time.sleep(seconds * HURRIED_PAUSE if self._avoided else seconds)
 
     def create_connection(self, address: tuple[str, int], hostname: str, **_: Any) -> socket.socket:
         """Connects to one address of a server. Raises OSError."""
@@ -68,6 +92,8 @@ class ConnectionHandler(SequentialThreadingHandler):  # type: ignore[misc]
                 errno.ECONNABORTED, f"{hostname}:{port} was lost at {self._ip}"
             )
         self._server, self._ip = ("", 0), ""
+        if Address(hostname, port) in self._avoided:
+            raise ConnectionAbortedError(errno.ECONNABORTED, f"{hostname}:{port} does not answer")
         try:
             self._connection = self._connect(address, hostname)
         except OSError as error:
@@ -80,13 +106,19 @@ class ConnectionHandler(SequentialThreadingHandler):  # type: ignore[misc]
 
     def _connect(self, address: tuple[str, int], hostname: str) -> socket.socket:
         end_s = time.monotonic() + self._connect_s
-        plain = socket.create_connection(address, self._connect_s)
+        server = Address(hostname, address[1])
+        plain = socket.socket(socket.AF_INET6 if ":" in address[0] else socket.AF_INET)
+        self._connecting = server, plain
         try:
+            plain.settimeout(self._connect_s)
+            plain.connect(address)
             plain.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             if self._tls is None:
                 return plain
             plain.settimeout(max(end_s - time.monotonic(), 0.001))
-            return self._tls.wrap_socket(plain, server_hostname=hostname)
+            secure = self._tls.wrap_socket(plain, server_hostname=hostname)
+            self._connecting = server, secure
+            return secure
         except OSError:
             plain.close()
             raise

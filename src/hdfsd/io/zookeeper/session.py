@@ -122,16 +122,19 @@ class ZooKeeperSession:
 
     def _new_client(self) -> KazooClient:
         servers, count = shuffled(self._quorum)
+        handler = ConnectionHandler(
+            session_timeout_ms=self._session_timeout_ms, servers=count, tls=self._tls
+        )
         return KazooClient(
             hosts=servers,
             randomize_hosts=False,
             timeout=self._session_timeout_ms / 1000,
             auth_data=self._auth,
-            handler=ConnectionHandler(
-                session_timeout_ms=self._session_timeout_ms, servers=count, tls=self._tls
-            ),
+            handler=handler,
             use_ssl=self._tls is not None,
-            connection_retry=KazooRetry(max_tries=-1, delay=0.05, backoff=2, max_delay=1.0),
+            connection_retry=KazooRetry(
+                max_tries=-1, delay=0.05, backoff=2, max_delay=1.0, sleep_func=handler.sleep_func
+            ),
             logger=self._kazoo_log,
         )
 

@@ -36,7 +36,8 @@ from hdfsd.wire.services import DATANODE_PROTOCOL, HA_SERVICE_PROTOCOL, PROTOCOL
 CONFIRMED_MS = 2_000
 """How long a majority's confirmation that this NameNode is the writer is valid."""
 CONFIRM_MS = 500
-"""How often an idle writer asks for that confirmation."""
+"""How often an idle writer asks for that confirmation. Both times are shorter if a standby takes
+over after a shorter silence."""
 FLUSHES_MAX = 2
 """The number of flushes in progress at once: one that is being synced and one behind it."""
 ANSWERED_AT_ONCE = frozenset(
@@ -100,10 +101,13 @@ class Committer:
         local_sync_delay_ms: int = 0,
         gather_ms: int = 0,
         layout_version: Callable[[], int] = lambda: NAMENODE_LAYOUT_VERSION,
+        takeover_silence_ms: int = 0,
     ) -> None:
         """If `local_sync_delay_ms` is above 0, replies wait for the shared journal alone, and the
         local copy is synced that much later. `gather_ms` is the longest time that an idle journal
-        waits for further writers. `layout_version` returns the layout of the next segment."""
+        waits for further writers. `layout_version` returns the layout of the next segment. A
+        confirmation ends before a standby may take over, which is after `takeover_silence_ms`."""
+        self._valid_ms = min(takeover_silence_ms or CONFIRMED_MS, CONFIRMED_MS)
         self._gather_ms = gather_ms
         self._gathering = Gathering()
         self._is_gathering = False
@@ -175,7 +179,7 @@ class Committer:
 
     def is_confirmed(self) -> bool:
         """Returns whether the journals have recently confirmed this NameNode as their writer."""
-        return self._shared is None or self._clock.now_ms() - self._confirmed_ms < CONFIRMED_MS
+        return self._shared is None or self._clock.now_ms() - self._confirmed_ms < self._valid_ms
 
     async def durable(self) -> None:
         """Returns when every transaction logged so far is durable."""
@@ -253,9 +257,10 @@ class Committer:
 
     async def watch(self) -> None:
         """Renews the confirmation by the journals before it expires, until cancelled."""
+        period_ms = self._valid_ms * CONFIRM_MS // CONFIRMED_MS
         while True:
-            await asyncio.sleep(CONFIRM_MS / 1000)
-            if self._clock.now_ms() - self._confirmed_ms >= CONFIRM_MS:
+            await asyncio.sleep(period_ms / 1000)
+            if self._clock.now_ms() - self._confirmed_ms >= period_ms:
                 await self._confirm()
                 self._release()
 
@@ -333,7 +338,7 @@ class Committer:
         flushes = self._flushes
         try:
             while self._is_steady and flushes and flushes[0].done.done():
-                if self._clock.now_ms() - flushes[0].began_ms >= CONFIRMED_MS:
+                if self._clock.now_ms() - flushes[0].began_ms >= self._valid_ms:
                     self._wake_run()
                 else:
                     self._end_oldest_flush()

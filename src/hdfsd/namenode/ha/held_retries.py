@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Callable, Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from functools import partial
 
 from hdfsd.base.errors import ConnectFailed, DeadlineExceeded, HdfsdError, OutcomeUnknown
@@ -37,7 +37,10 @@ class HeldRetries:
         peers: Sequence[RpcClient],
         clock: Clock,
         is_becoming_active: Callable[[], bool],
+        is_writer_silent: Callable[[], Awaitable[bool]] | None = None,
     ) -> None:
+        """`is_writer_silent` asks the JournalNodes about a NameNode that does not answer."""
+        self._is_writer_silent = is_writer_silent
         self._wait = wait
         self._state = state
         self._peers = peers
@@ -92,7 +95,7 @@ class HeldRetries:
 
     async def _decide(self) -> Verdict:
         is_chosen = self._is_becoming_active() or self._state.is_active
-        peers = [] if is_chosen else await self._ask_peers()
+        peers = [] if is_chosen else await self._until_chosen(self._ask_about_peers())
         return self._wait.decide(
             self._state.ha_state,
             peers,
@@ -100,6 +103,23 @@ class HeldRetries:
             txid=self._state.applied_txid,
             now_ms=self._clock.now_ms(),
         )
+
+    async def _until_chosen(self, question: Awaitable[list[PeerState]]) -> list[PeerState]:
+        """Returns the answer, or no state as soon as this NameNode is active."""
+        asking = asyncio.ensure_future(question)
+        try:
+            while not asking.done() and not self._state.is_active:
+                await asyncio.wait({asking}, timeout=POLL_MS / 1000)
+            return asking.result() if asking.done() else []
+        finally:
+            asking.cancel()
+
+    async def _ask_about_peers(self) -> list[PeerState]:
+        peers = await self._ask_peers()
+        ask = self._is_writer_silent
+        if PeerState.UNKNOWN in peers and ask is not None and await ask():
+            return [PeerState.GONE if peer is PeerState.UNKNOWN else peer for peer in peers]
+        return peers
 
     async def _ask_peers(self) -> list[PeerState]:
         """Asks all other NameNodes at once, and returns early if one of them is active."""

@@ -29,7 +29,7 @@ from hdfsd.namenode.background.retry_cache_loader import load_recent_calls
 from hdfsd.namenode.edits.backup_nodes import Subordinates
 from hdfsd.namenode.edits.committer import Committer
 from hdfsd.namenode.edits.local_edits import LocalEdits, may_sync_late
-from hdfsd.namenode.ha.held_retries import HeldRetries
+from hdfsd.namenode.ha.held_retries import ANSWER_MS, HeldRetries
 from hdfsd.namenode.ha.observer_reads import ObserverReads
 from hdfsd.namenode.ha.takeover_wait import TakeoverWait
 from hdfsd.namenode.ha.transition import Step, StepRecord, TransitionRecord, steps
@@ -48,6 +48,8 @@ from hdfsd.ports.disk import Disk
 from hdfsd.ports.forked_writer import SnapshotWriter
 from hdfsd.ports.http import HttpClient
 from hdfsd.ports.journal import Journal, JournalWriter
+from hdfsd.quorum.journal import QuorumJournal
+from hdfsd.quorum.writer_silence import ask_silence
 from hdfsd.rpc.call import Call
 from hdfsd.rpc.client import RpcClient
 from hdfsd.rpc.policy import CallPolicy, HeldCall
@@ -174,6 +176,7 @@ class Lifecycle:
                 peers=ha_peers,
                 clock=clock,
                 is_becoming_active=lambda: self.is_becoming_active,
+                is_writer_silent=self._is_writer_silent,
             )
         self.timeline: deque[TransitionRecord] = deque(maxlen=TIMELINE_ENTRIES)
         self.last_transition_wall_ms = 0
@@ -386,6 +389,15 @@ class Lifecycle:
         is_standby = self._state.ha_state is HAState.STANDBY and not self._is_stepping_down
         return self._retries.hold(call) if is_standby and self._state.unfit is None else None
 
+    async def _is_writer_silent(self) -> bool:
+        """Returns whether a quorum of the JournalNodes has missed the writer for half of the time
+        after which a standby takes over. A living writer is never silent for that long."""
+        half_ms = self._settings.takeover_silence_ms // 2
+        if not half_ms or not isinstance(self._reader, QuorumJournal):
+            return False
+        _, silent_ms = await ask_silence(self._reader.channels, half_ms, ANSWER_MS)
+        return silent_ms is not None and silent_ms >= half_ms
+
     def wait_for_state(self, state_id: int | None) -> Awaitable[None] | None:
         """Returns what a read must wait for if this NameNode is an observer that is behind."""
         if self._state.ha_state is not _OBSERVER:
@@ -438,6 +450,7 @@ class Lifecycle:
             local_sync_delay_ms=self._settings.local_sync_delay_ms if is_late else 0,
             gather_ms=0 if self._writer is None else self._settings.gather_ms,
             layout_version=lambda: written_layout(self._state.info),
+            takeover_silence_ms=self._settings.takeover_silence_ms,
         )
         await committer.open(self._state.applied_txid)
         self._state.applied_txid = committer.last_txid

@@ -27,7 +27,8 @@ class PeerState(Enum):
     ACTIVE = "active"
     NOT_ACTIVE = "not active"
     GONE = "gone"
-    """The NameNode has refused or closed the connection."""
+    """The NameNode has refused or closed the connection. Or it has not answered, and the
+    JournalNodes miss their writer too."""
     UNKNOWN = "unknown"
     """The NameNode has not answered in time, and may be serving other callers."""
 

@@ -199,12 +199,12 @@ class BlockFaults(Nemesis):
         one = self._some()
         other = self._dice.pick(self._others(one))
         paths = [(one, other), (other, one)]
-        self._repair_later(self._cut_paths(self._dice.pick((paths, paths[:1], paths[1:]))))
+        self._repair_later(self.cut_paths(self._dice.pick((paths, paths[:1], paths[1:]))))
 
     def _cut_off(self) -> None:
         one = self._some()
         paths = [path for other in self._others(one) for path in ((one, other), (other, one))]
-        self._repair_later(self._cut_paths(paths))
+        self._repair_later(self.cut_paths(paths))
 
     def _others(self, name: str) -> list[str]:
         names = (*self._names, *self._cluster.layout.namenodes, self._outside.name)

@@ -11,11 +11,12 @@ down for all clients and comes back with all its sessions.
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable
+from collections.abc import Callable, Collection, Sequence
 from dataclasses import dataclass, field
 from typing import TypeVar
 
 from hdfsd.base.errors import ConnectFailed, OutcomeUnknown
+from hdfsd.base.ids import Address
 from hdfsd.ports.coordination import Breadcrumb, LockView, SessionState
 from hdfsd.sim.ports.loop import Lane
 from hdfsd.sim.ports.network import SimHost
@@ -69,6 +70,7 @@ class LockService:
         self.held_since_s = 0.0
         """When the holder took the lock."""
         self.on_claim: Callable[[Claim], None] = _ignore
+        self.on_seizure: Callable[[], None] = lambda: None
         self._is_down = False
         self._sessions: dict[_Session, None] = {}
         self._watches: list[tuple[_Session, Callable[[], None]]] = []
@@ -139,6 +141,16 @@ class LockService:
             self.loop.note(f"{session.lane.name} has the lock")
             self._fire()
         return self.holder is session
+
+    def seize(self, session: _Session, data: bytes, version: int) -> bool:
+        """Replaces the lock if the breadcrumb has this version, as ZooKeeper's transaction does."""
+        crumb, holder = self.breadcrumb, self.holder
+        if crumb is None or holder is None or crumb.version != version:
+            return False
+        self.loop.note(f"{session.lane.name} seizes the lock from {holder.lane.name}")
+        self.on_seizure()
+        self.breadcrumb, self.holder = Breadcrumb(crumb.data, version + 1), None
+        return self.take(session, data)
 
     def release(self) -> None:
         self.holder = None
@@ -226,6 +238,20 @@ class SimCoordination:
 
     async def try_lock(self, data: bytes) -> bool:
         return await self._ask("create", lambda session: self._service.take(session, data))
+
+    @property
+    def servers(self) -> Sequence[Address]:
+        return ()
+
+    def avoid(self, servers: Collection[Address]) -> None:
+        """Does nothing, because the simulated service has no servers to choose from."""
+
+    async def seize_lock(self, holder: bytes, data: bytes) -> bool:
+        crumb, view = await self.read_breadcrumb(), await self.read_lock()
+        if crumb is None or view is None or not crumb.data == view.data == holder:
+            return view is not None and view.mine
+        service = self._service
+        return await self._ask("seize", lambda session: service.seize(session, data, crumb.version))
 
     async def read_lock(self, on_change: Callable[[], None] | None = None) -> LockView | None:
         service = self._service

@@ -1,0 +1,66 @@
+"""Core. Decides when the machine of the lock's holder counts as lost (F7).
+
+Two independent facts must agree. The machine's kernel has answered none of several attempts to
+connect, which a busy process or a slow disk can't cause. And a majority of the JournalNodes has not
+heard the writer for the whole limit, which a cut between the two controllers can't cause.
+
+An attempt counts only if this controller reaches a majority of the JournalNodes right after it.
+Otherwise the fault may be in its own network, and the holder would look lost when that returns.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+
+ATTEMPTS = 5
+"""The number of attempts that must fail in a row. With 1 % packet loss in each direction, that
+happens by chance about once in two years, and the JournalNodes then still hear the writer."""
+SUSPICIOUS = 2
+"""The number of failed attempts after which a takeover is likely enough to prepare for it."""
+
+
+@dataclass(frozen=True, slots=True)
+class Testimony:
+    """The answers of the JournalNodes to the question when they last heard their writer."""
+
+    silent_ms: Mapping[str, int]
+    """The time since then, for each JournalNode that has answered."""
+    quorum_silent_ms: int | None
+    """The time for which a whole quorum has not heard the writer; None if no quorum has said so."""
+
+    def describe(self) -> str:
+        return ", ".join(f"{journal} {millis} ms ago" for journal, millis in self.silent_ms.items())
+
+
+class Suspicion:
+    """The evidence against the machine of one holder."""
+
+    def __init__(self, limit_ms: int, yield_ms: int = 0) -> None:
+        """A controller that leaves a free lock to others for `yield_ms` also waits that much
+        longer for a lost machine."""
+        self.attempt_ms = limit_ms // ATTEMPTS
+        """The time limit of one attempt to connect, and the time between two attempts."""
+        self.limit_ms = limit_ms + yield_ms
+        self.has_answered = False
+        """Whether the machine has ever answered. If not, a firewall may drop the attempts."""
+        self.failures = 0
+        """The number of counted attempts since the last answer."""
+        self.is_lost = False
+        self._needed = self.limit_ms // self.attempt_ms
+
+    @property
+    def needed_silence_ms(self) -> int:
+        """The silence of the writer that lets the next failed attempt count."""
+        return self.limit_ms if self.failures + 1 >= self._needed else 0
+
+    def answered(self) -> None:
+        """Records that the machine has accepted or refused a connection."""
+        self.has_answered, self.failures, self.is_lost = True, 0, False
+
+    def failed(self, testimony: Testimony) -> None:
+        """Records an attempt without an answer. The JournalNodes were asked after it."""
+        silent_ms = testimony.quorum_silent_ms
+        counts = self.has_answered and silent_ms is not None and silent_ms >= self.needed_silence_ms
+        self.failures += counts
+        self.is_lost = counts and self.failures >= self._needed

@@ -1,0 +1,63 @@
+"""Driver. Asks the JournalNodes how long they have not heard their writer.
+
+hdfsd's JournalNodes add that time to their answer to isFormatted. Hadoop's do not, so they never
+count toward a quorum of witnesses.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping
+from typing import Any
+
+from hdfsd.base.errors import HdfsdError
+from hdfsd.quorum.channels import JournalChannels
+from hdfsd.quorum.tally import Tally, majority
+from hdfsd.storage.journal_members import WRITER_SILENCE, details_in
+from hdfsd.wire.messages import qjournal
+
+CALL_MS = 5_000
+"""The time limit of the calls. They outlast their question, so that a slow login can finish."""
+
+
+async def ask_silence(
+    channels: JournalChannels, needed_ms: int | None, timeout_ms: int
+) -> tuple[Mapping[str, int], int | None]:
+    """Returns the silence that each JournalNode reports, and the silence that a quorum confirms, if
+    any. The question ends when a quorum has answered; if it confirms less than `needed_ms`, the
+    remaining JournalNodes get a tenth of `timeout_ms`. With None, all JournalNodes are awaited."""
+
+    def quorum_ms(votes: Tally[Any]) -> int | None:
+        groups = [[*map(str, nodes)] for nodes in channels.membership.quorums]
+        return _confirmed_ms(_reported(votes), groups)
+
+    def suffices(votes: Tally[Any]) -> bool:
+        found_ms = quorum_ms(votes)
+        return needed_ms is not None and found_ms is not None and found_ms >= needed_ms
+
+    async def ask() -> tuple[Mapping[str, int], int | None]:
+        replies = channels.read_all("isFormatted", qjournal.IsFormattedRequestProto(), CALL_MS)
+        votes = await channels.collect_majority(replies, timeout_ms)
+        more_ms = timeout_ms if needed_ms is None else timeout_ms // 10
+        await channels.collect_more(votes, replies, more_ms, suffices)
+        return _reported(votes), quorum_ms(votes)
+
+    try:
+        return await channels.following(ask)
+    except HdfsdError:
+        return {}, None
+
+
+def _reported(votes: Tally[Any]) -> dict[str, int]:
+    found = {j: details_in(answer).get(WRITER_SILENCE) for j, answer in votes.answers.items()}
+    return {journal: millis for journal, millis in found.items() if isinstance(millis, int)}
+
+
+def _confirmed_ms(silent_ms: Mapping[str, int], groups: Collection[Collection[str]]) -> int | None:
+    """Returns the longest time for which a majority of every group has been silent."""
+    confirmed = []
+    for group in groups:
+        times = sorted((silent_ms[j] for j in group if j in silent_ms), reverse=True)
+        if len(times) < majority(len(group)):
+            return None
+        confirmed.append(times[majority(len(group)) - 1])
+    return min(confirmed)
