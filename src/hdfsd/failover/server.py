@@ -9,6 +9,7 @@ from hdfsd.base.errors import ConfigError
 from hdfsd.base.ids import NamespaceInfo, StorageInfo
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.settings.failover import FailoverSettings
+from hdfsd.config.settings.namenode import QuorumSettings
 from hdfsd.failover.calls import RpcClients
 from hdfsd.failover.controller import FailoverController
 from hdfsd.failover.fencing import AddressText, unresolved
@@ -117,14 +118,14 @@ def _holder_watch(
     if witnesses is None or not isinstance(coordination, SeizableLock):
         return None
     journals = JournalChannels(
-        witnesses.journal.nodes,
-        witnesses.journal.journal_id,
+        witnesses.nodes,
+        witnesses.journal_id,
         NamespaceInfo(StorageInfo(0, 0, 0, ""), ""),
         network=ports.network,
         clock=ports.clock,
         dice=ports.dice,
         user=user,
-        settings=witnesses.quorum,
+        settings=QuorumSettings.from_configuration(Configuration.defaults()),
         nameservice_id=settings.nameservice,
     )
     return HolderWatch(

@@ -28,6 +28,12 @@ TAKING_OVER = frozenset(
     }
 )
 """The states after the election is won and before the NameNode is active."""
+KEEPING_LOCK = TAKING_OVER - {ElectionState.FENCING} | {
+    ElectionState.ACTIVE,
+    ElectionState.NEUTRAL,
+    ElectionState.LOOKING,
+}
+"""The states that the holder passes when its connection to the lock service is lost and returns."""
 LOCK_FREED = "the lock was freed: its holder gave it up, or its session ended"
 LOCK_FOUND_FREE = "the lock was free when this controller checked it"
 LOCK_FOUND_OURS = "this controller held the lock already"
@@ -116,6 +122,8 @@ class Timeline:
         self._current: Failover | None = None
         self._lock_free_since: tuple[Moment, str] | None = None
         """When and why the lock became free; None while it is held."""
+        self._has_kept_lock = False
+        """Whether the local NameNode was made active, and its session has held the lock since."""
         self.request = ""
         """Who requested the next failover; "" if it was not requested."""
 
@@ -163,13 +171,16 @@ class Timeline:
     def add_election_step(self, turn: ElectionStep, now: Moment) -> Failover | None:
         """Records a step of the election; returns the failover that ended with it, if any."""
         self.note(f"election: {turn.reason}", now)
+        if self._has_kept_lock and turn.after in KEEPING_LOCK:
+            return None  # A claim that is repeated after a lost connection is no failover.
+        self._has_kept_lock = turn.kind is EventKind.PROMOTED
         if turn.kind is EventKind.LOCK_CHANGED:
             self._lock_free_since = (now, LOCK_FREED)
         elif turn.kind is EventKind.HOLDER_LOST:
             self._lock_free_since = (now, f"{LOCK_SEIZED}; {turn.detail}")
         elif turn.after is ElectionState.CONTENDING and self._lock_free_since is None:
             self._lock_free_since = (now, LOCK_FOUND_FREE)
-        elif turn.after is ElectionState.STANDBY:
+        elif turn.after in (ElectionState.STANDBY, ElectionState.ACTIVE):
             self._lock_free_since = None
         if turn.after is ElectionState.READING:
             began, cause = self._lock_free_since or (now, LOCK_FOUND_OURS)

@@ -95,7 +95,7 @@ class OneFaultAtATime(SeizingRun):
         cluster, end_s = self.cluster, self.world.loop.time() + TAKEOVER_S
         while self._writer_and_active() in ("", old):
             if self.world.loop.time() > end_s:
-                raise Violation(f"P14: no NameNode has replaced {old} in {TAKEOVER_S} s")
+                raise Violation(f"P16: no NameNode has replaced {old} in {TAKEOVER_S} s")
             await asyncio.sleep(0.01)
         committer = cluster.namenodes[old].lifecycle.committer
         if old in cluster.actives() and committer is not None and committer.is_confirmed():

@@ -8,11 +8,11 @@ from collections.abc import Awaitable, Callable, Iterator
 
 import pytest
 
-from hdfsd.base.errors import ConnectFailed, OutcomeUnknown, StorageError
+from hdfsd.base.errors import ConnectFailed, LinkError, OutcomeUnknown, StorageError
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.settings.all import FailoverSettings
 from hdfsd.io.locks.choose import coordination_of
-from hdfsd.ports.coordination import Coordination, LockView, SessionState
+from hdfsd.ports.coordination import Coordination, LockView, SeizableLock, SessionState
 from tests.support.real.deployments import write_keys
 from tests.support.real.lease_servers import Etcd, Kubernetes
 from tests.support.real.processes import Processes
@@ -166,3 +166,32 @@ def test_a_killed_holder_loses_the_lock(service: Keys, processes: Processes) -> 
         assert await one.try_lock(b"one")
 
     play(keys_of(service, "killed"), story)
+
+
+def test_a_lock_is_seized_only_from_the_expected_holder_and_only_once(service: Keys) -> None:
+    async def story(one: Coordination, two: Coordination) -> None:
+        if "hdfsd.ha.lock.dir" in service:
+            assert not isinstance(two, SeizableLock)
+            return
+        assert isinstance(one, SeizableLock)
+        assert isinstance(two, SeizableLock)
+        assert await one.try_lock(b"one")
+        assert not await two.seize_lock(b"one", b"two"), "the holder has no breadcrumb yet"
+        await one.write_breadcrumb(b"one", None)
+        before, changed = await one.read_breadcrumb(), asyncio.Event()
+        assert before is not None
+        await one.read_lock(changed.set)
+        assert not await two.seize_lock(b"three", b"two")
+        assert await two.seize_lock(b"one", b"two")
+        await changed.wait()
+        with pytest.raises(LinkError):
+            await one.write_breadcrumb(b"one", before.version)
+        await one.close()
+        await one.open(lambda _: None)
+        assert not await one.seize_lock(b"one", b"three")
+        assert await two.read_lock() == LockView(b"two", mine=True)
+        after = await two.read_breadcrumb()
+        assert after is not None
+        assert after.data == b"one", "the breadcrumb still names the NameNode to fence"
+
+    play(keys_of(service, "seized"), story)

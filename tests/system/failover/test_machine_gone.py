@@ -4,8 +4,8 @@ it time out instead of being refused.
     OUTAGES=5 pytest --log-cli-level=INFO tests/system/failover/test_machine_gone.py
 
 logs the length of each outage and the steps of each failover. The keys that limit waiting have
-their defaults, except the session's: 3 s. ZooKeeper's tick is 500 ms; the end of a session is
-rounded up to a tick.
+their defaults, except the session's: 3 s. One site takes the lock early, and the other waits for the
+session, whose end is rounded up to ZooKeeper's tick of 500 ms.
 """
 
 from __future__ import annotations
@@ -41,8 +41,14 @@ DEFAULTS = {
 }
 
 
-@pytest.fixture(scope="module")
+@pytest.fixture(params=["1s", "0"], ids=["early", "after the session"])
+def silence(request: pytest.FixtureRequest) -> str:
+    return request.param
+
+
+@pytest.fixture
 def site(
+    silence: str,
     tmp_path_factory: pytest.TempPathFactory,
     zookeeper_command: list[str],
     network_namespaces: None,
@@ -52,7 +58,7 @@ def site(
         zookeeper_command,
         namenodes=("nn1", "nn2"),
         journals=JOURNALS,
-        settings=DEFAULTS,
+        settings={**DEFAULTS, "hdfsd.ha.takeover.silence": silence},
     ) as found:
         yield found
 
@@ -71,11 +77,22 @@ def last_failover(site: HaSite) -> dict[str, Any]:
     return failovers[-1]
 
 
-def test_the_machine_of_the_active_is_gone_with_its_journal(site: HaSite) -> None:
+def explained(site: HaSite, machine: str) -> str:
+    return site.must(machine, "haadmin", "-explain")
+
+
+def foresees_a_takeover(site: HaSite) -> bool:
+    return any("silent toward the standby" in entry["text"] for entry in site.explain()["forecast"])
+
+
+def test_the_machine_of_the_active_is_gone_with_its_journal(site: HaSite, silence: str) -> None:
     outages = []
     for _ in range(OUTAGES):
         old = site.until_whole()
         new = {"nn1": "nn2", "nn2": "nn1"}[old]
+        if silence != "0":
+            site.machines.processes.wait_for("a forecast", lambda: foresees_a_takeover(site))
+            assert f"sees that the machine of {old} answers" in explained(site, new)
         writer = writer_of(site)
         try:
             writer.until_acknowledged_by(old)
@@ -87,7 +104,11 @@ def test_the_machine_of_the_active_is_gone_with_its_journal(site: HaSite) -> Non
         outages.append((writer.outage_s(), told["millis"]))
         log.info("outage %.3f s: %s", writer.outage_s(), told)
         asking = next(step for step in told["steps"] if "asked to become standby" in step["step"])
-        assert "no connection in 200 ms" in asking["detail"]
+        if silence == "0":
+            assert "no connection in 200 ms" in asking["detail"]
+        else:
+            assert "its machine does not answer" in asking["detail"]
+            assert "the JournalNodes last heard their writer" in explained(site, new)
         assert writer.changes() == [old, new]
         start_again(site, old)
     for what, found in zip(("outage (s)", "of it after the lock was free (ms)"), zip(*outages)):

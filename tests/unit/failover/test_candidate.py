@@ -136,6 +136,31 @@ def test_an_operation_that_fails_once_is_no_end(world: World, at_ms: int) -> Non
     world.run(scenario())
 
 
+@pytest.mark.parametrize("state", [ElectionState.READING, ElectionState.CLAIMING])
+def test_a_lost_answer_after_an_outage_does_not_cost_the_lock(
+    world: World, state: ElectionState
+) -> None:
+    async def scenario() -> None:
+        (one, acts1), (two, acts2) = candidate(world, "nn1"), candidate(world, "nn2")
+        await asyncio.sleep(0)
+        one.join(b"nn1")
+        await world.until(lambda: one.state is ElectionState.ACTIVE)
+        two.join(b"nn2")
+        await world.until(lambda: two.state is ElectionState.STANDBY)
+        session = world.sessions["nn1"]
+        session.suspend()
+        session.resume()
+        while one.state is not state:  # noqa: ASYNC110 - the state lasts for 1 ms
+            await asyncio.sleep(0.0001)
+        session.error = ConnectFailed("lost")
+        await asyncio.sleep(5)
+        assert session.error is None
+        assert (one.state, session.opened) == (ElectionState.ACTIVE, 1)
+        assert (acts1.done, acts2.done) == (["promote", "promote"], ["demote"])
+
+    world.run(scenario())
+
+
 @pytest.mark.parametrize("act", ["fence", "promote"])
 def test_an_operation_that_fails_releases_the_lock(world: World, act: str) -> None:
     async def scenario() -> None:

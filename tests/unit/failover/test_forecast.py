@@ -143,3 +143,12 @@ def test_the_text_of_a_forecast() -> None:
     dies, freezes, *_ = forecast((NN1, NN2), timing())
     assert dies.describe().endswith("[at once, plus the time of any fencing]")
     assert "[within 46000 ms, plus the" in freezes.describe()
+
+
+def test_a_standby_with_witnesses_does_not_wait_for_the_session() -> None:
+    seizing = NodeView("nn2", S, "", "STANDBY", seizes_after_ms=1000)
+    assert told(NN1, seizing, NN3, methods=("shell(/bin/true)",))["the machine of nn1 is gone"] == (
+        "it is silent toward the standby and the JournalNodes for 1000 ms; nn2 becomes active,"
+        " after it fences the old active by shell(/bin/true)",
+        1200,
+    )

@@ -150,3 +150,21 @@ def test_a_wall_clock_that_jumps_changes_no_duration() -> None:
     )
     assert ended is not None
     assert (ended.millis, [step.millis for step in ended.steps]) == (10, [3, 7])
+
+
+def test_a_claim_that_is_repeated_after_a_lost_connection_is_no_failover() -> None:
+    line = Timeline()
+    claim = [
+        turn(_S.READING, _E.NO_OLD_ACTIVE, _S.CLAIMING),
+        turn(_S.CLAIMING, _E.CLAIMED, _S.PROMOTING),
+        turn(_S.PROMOTING, _E.PROMOTED, _S.ACTIVE),
+    ]
+    again = [
+        turn(_S.ACTIVE, _E.SUSPENDED, _S.NEUTRAL),
+        turn(_S.NEUTRAL, _E.CONNECTED, _S.LOOKING),
+        turn(_S.LOOKING, _E.LOCK_OURS, _S.READING),
+    ]
+    won(line)
+    for step in (*claim, *again, *claim):
+        line.add_election_step(step, at(200))
+    assert [failover.succeeded for failover in line.failovers] == [True]

@@ -29,7 +29,6 @@ from hdfsd.config.nameservices import (
     namenode,
     namenode_ids,
 )
-from hdfsd.config.settings.namenode import QuorumSettings
 from hdfsd.config.settings.security import Role, SecuritySettings
 from hdfsd.config.web_addresses import HttpPolicy, http_policy, web_address
 
@@ -91,14 +90,6 @@ class ZooKeeperSettings:
     """The NameNode's login, which is used unless a JAAS file has another."""
 
 
-@dataclass(frozen=True, slots=True)
-class Witnesses:
-    """The JournalNodes that a controller asks whether the active NameNode is silent."""
-
-    journal: JournalAddress
-    quorum: QuorumSettings
-
-
 @dataclass(frozen=True, slots=True, kw_only=True)
 class FailoverSettings:
     nameservice: str
@@ -129,8 +120,9 @@ class FailoverSettings:
     """How long this NameNode leaves a free lock to the others (hdfsd.ha.election.yield)."""
     takeover_silence_ms: int = 0
     """The silence after which the lock is taken from a lost machine (hdfsd.ha.takeover.silence).
-    It is 0, and `witnesses` is None, if this site has to wait for the session."""
-    witnesses: Witnesses | None = None
+    It is 0 if this site has to wait for the session."""
+    witnesses: JournalAddress | None = None
+    """The JournalNodes that are asked about that silence, unless it is 0."""
     election_eligible: bool = setting("hdfsd.ha.election.eligible")
     new_active_timeout_ms: int = setting("ha.failover-controller.new-active.rpc-timeout.ms")
     graceful_fence_timeout_ms: int = setting("ha.failover-controller.graceful-fence.rpc-timeout.ms")
@@ -155,9 +147,7 @@ class FailoverSettings:
         journal = journal_of(conf, nameservice, node_id) if silence_ms else None
         return cls(
             takeover_silence_ms=silence_ms,
-            witnesses=Witnesses(journal, QuorumSettings.from_configuration(conf))
-            if isinstance(journal, JournalAddress)
-            else None,
+            witnesses=journal if isinstance(journal, JournalAddress) else None,
             http=web_address(pages.host, pages.port, tls=tls),
             http_is_configured=conf.get(PAGES_KEY) is not None,
             nameservice=nameservice,

@@ -1,0 +1,109 @@
+"""Seeds with lost machines, and planted bugs of early takeovers that they must find."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping
+from typing import Any
+
+import pytest
+
+from hdfsd.failover.takeover import rule, watch
+from hdfsd.namenode.edits.committer import Committer
+from hdfsd.quorum import writer_silence
+from hdfsd.sim.machine_seeds import run_seed
+from hdfsd.sim.ports.coordination import LockService
+from tests.sim import planted
+
+pytestmark = pytest.mark.sim
+
+
+@pytest.mark.parametrize("first", [0, 1], ids=["one fault at a time", "all faults"])
+def test_seeds_hold_and_locks_are_seized(first: int) -> None:
+    seized = 0
+    for seed in range(first, 200, 2):
+        result = run_seed(seed)
+        assert not result.failure, seed
+        seized += result.counts["seized"]
+        if seized >= 3:
+            return
+    pytest.fail("too few locks were seized")
+
+
+def believe_the_probes_alone(patch: pytest.MonkeyPatch) -> None:
+    """The JournalNodes only have to answer; that they hear the writer is ignored."""
+    patch.setattr(rule.Suspicion, "needed_silence_ms", 0)
+
+
+def believe_the_journalnodes_alone(patch: pytest.MonkeyPatch) -> None:
+    """The machine is probed once, and from then on only the JournalNodes are asked."""
+    honest, probed = watch.probe, set()
+
+    async def probe(network: Any, address: Any, limit_ms: int) -> Any:
+        if network in probed:
+            return None
+        probed.add(network)
+        return await honest(network, address, limit_ms)
+
+    patch.setattr(watch, "probe", probe)
+
+
+def believe_one_journalnode(patch: pytest.MonkeyPatch) -> None:
+    def longest(silent_ms: Mapping[str, int], groups: Collection[Collection[str]]) -> int | None:
+        return max(silent_ms.values(), default=None)
+
+    patch.setattr(writer_silence, "_confirmed_ms", longest)
+
+
+def count_attempts_while_cut_off(patch: pytest.MonkeyPatch) -> None:
+    """Attempts count although this controller reaches no JournalNode either."""
+    honest = rule.Suspicion.failed
+
+    def failed(self: rule.Suspicion, testimony: rule.Testimony) -> None:
+        self.failures += rule.ATTEMPTS * (testimony.quorum_silent_ms is None)
+        honest(self, testimony)
+
+    patch.setattr(rule.Suspicion, "failed", failed)
+
+
+def trust_the_confirmation_for_too_long(patch: pytest.MonkeyPatch) -> None:
+    """The writer's confirmation is valid for longer than the silence that allows a takeover."""
+    honest = Committer.__init__
+
+    def create(self: Committer, **options: Any) -> None:
+        honest(self, **{**options, "takeover_silence_ms": 0})
+
+    patch.setattr(Committer, "__init__", create)
+
+
+def seize_without_a_condition(patch: pytest.MonkeyPatch) -> None:
+    """The lock is replaced even if another standby has just seized it."""
+    honest = LockService.seize
+
+    def seize(self: LockService, session: Any, data: bytes, version: int) -> bool:
+        return honest(self, session, data, self.breadcrumb.version if self.breadcrumb else version)
+
+    patch.setattr(LockService, "seize", seize)
+
+
+def wait_for_the_session(patch: pytest.MonkeyPatch) -> None:
+    patch.setattr(watch.HolderWatch, "evidence", "")
+
+
+@pytest.mark.parametrize(
+    ("plant", "first", "found"),
+    [
+        (believe_the_probes_alone, 0, r"F7: cut namenodes apart"),
+        (believe_the_journalnodes_alone, 0, r"F7: (stall|lose all links|lose link briefly)"),
+        (believe_one_journalnode, 0, r"F7: "),
+        (count_attempts_while_cut_off, 0, r"F7: "),
+        (trust_the_confirmation_for_too_long, 0, r"P2: nn\d still answers reads"),
+        (seize_without_a_condition, 0, r"F7: .* seized 2 times|F[13] at"),
+        (wait_for_the_session, 0, r"P16: no NameNode has replaced"),
+    ],
+    ids=lambda value: getattr(value, "__name__", ""),
+)
+def test_a_planted_bug_is_found(
+    monkeypatch: pytest.MonkeyPatch, plant: planted.Plant, first: int, found: str
+) -> None:
+    plant(monkeypatch)
+    planted.must_be_found(run_seed, range(first, first + 120, 2), found)

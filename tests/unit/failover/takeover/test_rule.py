@@ -1,0 +1,68 @@
+from __future__ import annotations
+
+import pytest
+
+from hdfsd.failover.takeover import rule
+from hdfsd.failover.takeover.rule import ATTEMPTS, Suspicion
+
+UNREACHABLE = rule.Testimony({}, None)
+
+
+def silent_for(millis: int) -> rule.Testimony:
+    return rule.Testimony({"jn1": millis, "jn2": millis}, millis)
+
+
+def watched(yield_ms: int = 0) -> Suspicion:
+    suspicion = Suspicion(1000, yield_ms)
+    suspicion.answered()
+    return suspicion
+
+
+def verdicts(suspicion: Suspicion, testimonies: list[rule.Testimony]) -> list[bool]:
+    found = []
+    for testimony in testimonies:
+        suspicion.failed(testimony)
+        found.append(suspicion.is_lost)
+    return found
+
+
+def test_a_machine_is_lost_after_all_attempts_and_the_whole_silence() -> None:
+    found = verdicts(watched(), [silent_for(200 * n) for n in range(1, 7)])
+    assert found == [False, False, False, False, True, True]
+
+
+def test_a_long_silence_of_the_writer_does_not_replace_the_attempts() -> None:
+    assert verdicts(watched(), [silent_for(60_000)] * ATTEMPTS) == [False] * 4 + [True]
+
+
+def test_a_machine_is_not_lost_while_the_journalnodes_hear_its_writer() -> None:
+    assert not any(verdicts(watched(), [silent_for(999)] * 50))
+
+
+def test_attempts_do_not_count_while_the_journalnodes_are_unreachable() -> None:
+    found = verdicts(watched(), [UNREACHABLE] * 50 + [silent_for(60_000)] * ATTEMPTS)
+    assert found.index(True) == 50 + ATTEMPTS - 1
+
+
+@pytest.mark.parametrize("testimony", [UNREACHABLE, silent_for(0)])
+def test_a_verdict_ends_when_the_journalnodes_no_longer_support_it(
+    testimony: rule.Testimony,
+) -> None:
+    assert verdicts(watched(), [silent_for(5000)] * ATTEMPTS + [testimony])[-2:] == [True, False]
+
+
+def test_one_answer_starts_the_count_again() -> None:
+    suspicion = watched()
+    verdicts(suspicion, [silent_for(5000)] * ATTEMPTS)
+    suspicion.answered()
+    assert not suspicion.is_lost
+    assert not any(verdicts(suspicion, [silent_for(5000)] * (ATTEMPTS - 1)))
+
+
+def test_a_machine_that_has_never_answered_may_be_behind_a_firewall() -> None:
+    assert not any(verdicts(Suspicion(1000), [silent_for(60_000)] * 50))
+
+
+def test_a_controller_that_yields_waits_that_much_longer() -> None:
+    found = verdicts(watched(yield_ms=2000), [silent_for(200 * n) for n in range(1, 20)])
+    assert found.index(True) + 1 == 3000 // 200
