@@ -23,6 +23,7 @@ PAIRS ?= all
 JOURNAL_SEEDS ?= 10000
 MEMBER_SEEDS ?= 2000
 CLUSTER_MEMBER_SEEDS ?= 500
+MACHINE_SEEDS ?= 1000
 BLOCK_SEEDS ?= 20000
 FUZZ ?= 30
 FUZZ_SEED ?= 0
@@ -43,7 +44,7 @@ export HDFSD_KUBERNETES_BIN ?= $(abspath $(KUBERNETES)/bin)
 export HDFSD_BOOKKEEPER_LIB ?= $(abspath $(HADOOP)/bookkeeper)
 
 .PHONY: help setup lint lint-rust check test test-packages test-sim test-python test-python-cluster \
-  test-soak soak sim sim-part sim-blocks sim-journal sim-members sim-pairs fuzz chaos interop interop-setup apps \
+  test-soak soak sim sim-part sim-blocks sim-journal sim-members sim-machines sim-pairs fuzz chaos interop interop-setup apps \
   compiled test-compiled wheels deb bench bench-check bench-slopes bench-journal $(EXPERIMENTS) demo docs \
   lock clean
 
@@ -61,6 +62,7 @@ help:
 	@echo "make sim-journal  JOURNAL_SEEDS=$(JOURNAL_SEEDS) seeds of JournalNodes with competing writers"
 	@echo "make sim-members  MEMBER_SEEDS=$(MEMBER_SEEDS) seeds in which the set of JournalNodes changes"
 	@echo "                  (then CLUSTER_MEMBER_SEEDS=$(CLUSTER_MEMBER_SEEDS) such seeds of a whole cluster)"
+	@echo "make sim-machines MACHINE_SEEDS=$(MACHINE_SEEDS) seeds in which machines are lost"
 	@echo "make sim-pairs    a fault at every call of a journal scenario, then at every pair"
 	@echo "                  (PAIRS=kinds: a third of them, without repeats on other journals)"
 	@echo "make fuzz     FUZZ=$(FUZZ) seconds each of coverage-guided fuzzing: edits, journals, credentials"
@@ -155,7 +157,7 @@ test-soak: test-packages interop-setup $(HADOOP)/router/.complete
 # All campaigns run even if one fails. The seed is drawn once, and each command shows how it is used.
 soak:
 	@seed=$(SOAK_SEED); echo "To repeat this run: make soak SOAK_SEED=$$seed"; \
-	$(MAKE) -k -j1 test-soak test-python sim sim-journal sim-members sim-pairs sim-blocks fuzz chaos apps \
+	$(MAKE) -k -j1 test-soak test-python sim sim-journal sim-members sim-machines sim-pairs sim-blocks fuzz chaos apps \
 	  FIRST_SEED=$$seed FUZZ_SEED=$$seed SEED=$$seed
 
 sim: $(READY)
@@ -173,6 +175,9 @@ sim-journal: $(READY)
 sim-members: $(READY)
 	$(BIN)/hdfsd sim --world members --seed $(FIRST_SEED) --seeds $(MEMBER_SEEDS)
 	$(BIN)/hdfsd sim --world cluster-members --seed $(FIRST_SEED) --seeds $(CLUSTER_MEMBER_SEEDS)
+
+sim-machines: $(READY)
+	$(BIN)/hdfsd sim --world machines --seed $(FIRST_SEED) --seeds $(MACHINE_SEEDS)
 
 sim-pairs: $(READY)
 	$(BIN)/hdfsd sim --pairs $(PAIRS)

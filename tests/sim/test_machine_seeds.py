@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from hdfsd.failover.takeover import rule, watch
-from hdfsd.namenode.edits.committer import Committer
+from hdfsd.namenode.edits.committer import CONFIRMED_MS, Committer
 from hdfsd.quorum import writer_silence
 from hdfsd.sim.machine_seeds import run_seed
 from hdfsd.sim.ports.coordination import LockService
@@ -67,12 +67,11 @@ def count_attempts_while_cut_off(patch: pytest.MonkeyPatch) -> None:
 
 def trust_the_confirmation_for_too_long(patch: pytest.MonkeyPatch) -> None:
     """The writer's confirmation is valid for longer than the silence that allows a takeover."""
-    honest = Committer.__init__
 
-    def create(self: Committer, **options: Any) -> None:
-        honest(self, **{**options, "takeover_silence_ms": 0})
+    def is_confirmed(self: Committer) -> bool:
+        return self._clock.now_ms() - self._confirmed_ms < CONFIRMED_MS
 
-    patch.setattr(Committer, "__init__", create)
+    patch.setattr(Committer, "is_confirmed", is_confirmed)
 
 
 def seize_without_a_condition(patch: pytest.MonkeyPatch) -> None:
@@ -90,20 +89,20 @@ def wait_for_the_session(patch: pytest.MonkeyPatch) -> None:
 
 
 @pytest.mark.parametrize(
-    ("plant", "first", "found"),
+    ("plant", "found"),
     [
-        (believe_the_probes_alone, 0, r"F7: cut namenodes apart"),
-        (believe_the_journalnodes_alone, 0, r"F7: (stall|lose all links|lose link briefly)"),
-        (believe_one_journalnode, 0, r"F7: "),
-        (count_attempts_while_cut_off, 0, r"F7: "),
-        (trust_the_confirmation_for_too_long, 0, r"P2: nn\d still answers reads"),
-        (seize_without_a_condition, 0, r"F7: .* seized 2 times|F[13] at"),
-        (wait_for_the_session, 0, r"P16: no NameNode has replaced"),
+        (believe_the_probes_alone, r"F7: cut namenodes apart"),
+        (believe_the_journalnodes_alone, r"F7: (stall|lose all links|lose link briefly)"),
+        (believe_one_journalnode, r"F7: "),
+        (count_attempts_while_cut_off, r"F7: "),
+        (trust_the_confirmation_for_too_long, r"P2: nn\d still answers reads"),
+        (seize_without_a_condition, r"F7: .* seized 2 times|F[13] at"),
+        (wait_for_the_session, r"P16: no NameNode has replaced"),
     ],
     ids=lambda value: getattr(value, "__name__", ""),
 )
 def test_a_planted_bug_is_found(
-    monkeypatch: pytest.MonkeyPatch, plant: planted.Plant, first: int, found: str
+    monkeypatch: pytest.MonkeyPatch, plant: planted.Plant, found: str
 ) -> None:
     plant(monkeypatch)
-    planted.must_be_found(run_seed, range(first, first + 120, 2), found)
+    planted.must_be_found(run_seed, range(0, 120, 2), found)

@@ -17,6 +17,8 @@ from hdfsd.wire.messages import qjournal
 
 CALL_MS = 5_000
 """The time limit of the calls. They outlast their question, so that a slow login can finish."""
+LAST_ANSWERS_MS = 20
+"""The wait for further answers. It is short because one JournalNode may be on the lost machine."""
 
 
 async def ask_silence(
@@ -24,7 +26,7 @@ async def ask_silence(
 ) -> tuple[Mapping[str, int], int | None]:
     """Returns the silence that each JournalNode reports, and the silence that a quorum confirms, if
     any. The question ends when a quorum has answered; if it confirms less than `needed_ms`, the
-    remaining JournalNodes get a tenth of `timeout_ms`. With None, all JournalNodes are awaited."""
+    remaining JournalNodes get LAST_ANSWERS_MS. With None, all JournalNodes are awaited."""
 
     def quorum_ms(votes: Tally[Any]) -> int | None:
         groups = [[*map(str, nodes)] for nodes in channels.membership.quorums]
@@ -37,7 +39,7 @@ async def ask_silence(
     async def ask() -> tuple[Mapping[str, int], int | None]:
         replies = channels.read_all("isFormatted", qjournal.IsFormattedRequestProto(), CALL_MS)
         votes = await channels.collect_majority(replies, timeout_ms)
-        more_ms = timeout_ms if needed_ms is None else timeout_ms // 10
+        more_ms = timeout_ms if needed_ms is None else LAST_ANSWERS_MS
         await channels.collect_more(votes, replies, more_ms, suffices)
         return _reported(votes), quorum_ms(votes)
 

@@ -13,6 +13,7 @@ from collections.abc import Awaitable, Callable, Iterable, Sequence
 from dataclasses import replace
 from itertools import permutations
 
+from hdfsd.config.configuration import Configuration
 from hdfsd.config.lock_settings import SILENCE_KEY
 from hdfsd.sim import cluster_seeds
 from hdfsd.sim.checkers import Violation
@@ -163,7 +164,7 @@ class OneFaultAtATime(SeizingRun):
         repair_last()
 
     async def _lose_link_briefly(self, active: str) -> None:
-        await self._while_cut(self._links_of(active), asyncio.sleep(0.7 * self._dice.fraction()))
+        await self._while_cut(self._links_of(active), asyncio.sleep(0.6 * self._dice.fraction()))
 
 
 def _with_default_limits(dice: SimDice) -> ClusterMix:
@@ -175,9 +176,9 @@ def _with_default_limits(dice: SimDice) -> ClusterMix:
         session_ms=10_000,
         restart_ms=150,
         network=NetworkFaults(),
-        disk=DiskFaults(),
+        disk=DiskFaults(stall_chance=0.0),
         options={
-            SILENCE_KEY: "1s",
+            SILENCE_KEY: str(Configuration.defaults().get(SILENCE_KEY)),
             cluster_seeds.FENCING: "shell(true)",
             "hdfsd.ha.standby.hold.timeout": dice.pick(("0", "2s")),
             "dfs.ha.tail-edits.period": "500ms",

@@ -4,8 +4,8 @@ it time out instead of being refused.
     OUTAGES=5 pytest --log-cli-level=INFO tests/system/failover/test_machine_gone.py
 
 logs the length of each outage and the steps of each failover. The keys that limit waiting have
-their defaults, except the session's: 3 s. One site takes the lock early, and the other waits for the
-session, whose end is rounded up to ZooKeeper's tick of 500 ms.
+their defaults, except the session's: 3 s. One site takes the lock early, and the other waits for
+the session, whose end is rounded up to ZooKeeper's tick of 500 ms.
 """
 
 from __future__ import annotations

@@ -15,7 +15,7 @@ from dataclasses import dataclass
 
 ATTEMPTS = 5
 """The number of attempts that must fail in a row. With 1 % packet loss in each direction, that
-happens by chance about once in two years, and the JournalNodes then still hear the writer."""
+happens by chance less than once a year, and the JournalNodes then still hear the writer."""
 SUSPICIOUS = 2
 """The number of failed attempts after which a takeover is likely enough to prepare for it."""
 
