@@ -19,6 +19,10 @@ rules:
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
     verbs: [get, watch, create, patch]
+  - apiGroups: [""]
+    resources: [services]
+    resourceNames: [active]
+    verbs: [get, patch]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
@@ -52,6 +56,7 @@ data:
       <property><name>dfs.namenode.shared.edits.dir</name><value>qjournal://journalnode-0.journalnode.hdfsd.svc:8485;journalnode-1.journalnode.hdfsd.svc:8485;journalnode-2.journalnode.hdfsd.svc:8485/hdfsd</value></property>
       <property><name>dfs.ha.automatic-failover.enabled</name><value>true</value></property>
       <property><name>hdfsd.ha.kubernetes.enabled</name><value>true</value></property>
+      <property><name>hdfsd.ha.kubernetes.service</name><value>active</value></property>
       <property><name>dfs.ha.fencing.methods</name><value>shell(/bin/true)</value></property>
       <property><name>dfs.client.failover.proxy.provider.hdfsd</name><value>org.apache.hadoop.hdfs.server.namenode.ha.ConfiguredFailoverProxyProvider</value></property>
       <property><name>dfs.namenode.datanode.registration.ip-hostname-check</name><value>false</value></property>
@@ -169,6 +174,16 @@ kind: Service
 metadata: {name: namenode, namespace: hdfsd}
 spec:
   clusterIP: None
+  publishNotReadyAddresses: true
+  selector: {app: namenode}
+  ports: [{name: rpc, port: 8020}, {name: http, port: 9870}]
+---
+# One address for clients that know no HA. The controller of the active NameNode adds the name of its
+# pod to the selector.
+apiVersion: v1
+kind: Service
+metadata: {name: active, namespace: hdfsd}
+spec:
   publishNotReadyAddresses: true
   selector: {app: namenode}
   ports: [{name: rpc, port: 8020}, {name: http, port: 9870}]

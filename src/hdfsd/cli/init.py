@@ -14,8 +14,9 @@ from hdfsd.base.command_syntax import Source, Syntax
 from hdfsd.base.errors import ConfigError
 from hdfsd.cli.common.argparse_syntax import syntax_of_parser
 from hdfsd.config.configuration import Configuration
+from hdfsd.config.floating_address import ADDRESS_KEY
 from hdfsd.config.lock_settings import ETCD_KEY
-from hdfsd.deploy import site_plan
+from hdfsd.deploy import keepalived, site_plan
 from hdfsd.deploy.shipped_files import MONITORING, shipped_text
 from hdfsd.deploy.site_plan import SitePlan
 
@@ -28,7 +29,9 @@ def main(arguments: Sequence[str]) -> int:
     """Returns 0, or raises ConfigError before anything is written."""
     options = _parser().parse_intermixed_args(arguments)
     plan = _plan(options)
-    _check_settings(plan)
+    conf = Configuration.defaults().with_overrides(site_plan.settings_of(plan), "the command line")
+    _check_settings(plan, conf)
+    has_address = ADDRESS_KEY in plan.settings
     units = {
         name: site_plan.adapted_unit(plan, shipped_text(name))
         for name in site_plan.unit_names(plan)
@@ -37,6 +40,7 @@ def main(arguments: Sequence[str]) -> int:
         **site_plan.site_files(plan),
         **{f"systemd/{name}": text for name, text in units.items()},
         **{f"monitoring/{name}": shipped_text(name) for name in MONITORING},
+        **(keepalived.files_of(plan, conf) if has_address else {}),
     }
     out = Path(options.out or plan.conf_dir)
     _write(out, files, force=options.force)
@@ -46,7 +50,10 @@ def main(arguments: Sequence[str]) -> int:
     )
     print("Then run these commands as root, in this order or on all hosts at once:\n")
     has_units = all(_holds(PACKAGE_UNITS / name, text) for name, text in units.items())
-    print("\n".join(map(str, site_plan.commands_of(plan, has_units=has_units))), end="")
+    commands = list(site_plan.commands_of(plan, has_units=has_units))
+    if has_address:
+        commands.append(keepalived.commands_of(plan))
+    print("\n".join(map(str, commands)), end="")
     if not native.AVAILABLE:
         print(f"hdfsd init: warning: {native.describe()}", file=sys.stderr)
     return 0
@@ -83,6 +90,11 @@ def _parser() -> argparse.ArgumentParser:
         help="an existing ZooKeeper; default: a server beside each JournalNode",
     )
     lock.add_argument("--etcd", metavar="URL,...", help="an existing etcd, instead of ZooKeeper")
+    add(
+        "--address",
+        metavar="IP",
+        help="a free address in the NameNodes' subnet, which keepalived gives to the active one",
+    )
     for option, metavar, default, meaning in (
         ("--name", "NAME", site_plan.NAME, "the nameservice"),
         ("--user", "USER", site_plan.USER, "the user of the daemons"),
@@ -110,6 +122,8 @@ def _plan(options: argparse.Namespace) -> SitePlan:
     if options.etcd is not None and not options.etcd.strip():
         raise ConfigError("--etcd is empty: write the URLs of etcd's members")
     settings = {ETCD_KEY: options.etcd} if options.etcd else {}
+    if options.address is not None:
+        settings[ADDRESS_KEY] = options.address
     for pair in options.D:
         key, equals, value = pair.partition("=")
         if not equals:
@@ -128,16 +142,15 @@ def _plan(options: argparse.Namespace) -> SitePlan:
         conf_dir=os.path.normpath(options.conf_dir),
         storage=os.path.normpath(options.storage),
         program=options.program,
-        settings=settings,
+        settings=keepalived.with_address(settings),
     )
 
 
-def _check_settings(plan: SitePlan) -> None:
+def _check_settings(plan: SitePlan, conf: Configuration) -> None:
     """Reads the settings as each daemon will, so that a wrong value fails here and not on five
     hosts. Raises ConfigError or NotBuilt."""
     from hdfsd.config.settings import all as settings  # Completion must not wait for this import.
 
-    conf = Configuration.defaults().with_overrides(site_plan.settings_of(plan), "the command line")
     first = conf.with_overrides({"dfs.ha.namenode.id": "nn1"})
     settings.NameNodeSettings.of_namenode(first, plan.name, "nn1")
     settings.FailoverSettings.from_configuration(first, lambda _: True)

@@ -39,6 +39,7 @@ COMMANDS: dict[str, tuple[str, str]] = {
         "serve files over HTTP to clients that can't reach the DataNodes",
     ),
     "kms": ("hdfsd.daemons.kms", "run a key management server for encryption zones"),
+    "tickler": ("hdfsd.daemons.tickler", "reset connections when the NameNodes' address moves"),
     "init": ("hdfsd.cli.init", "write the files of a new cluster; say what to run where"),
     "prepare": ("hdfsd.cli.prepare", "format or copy what the daemons of this host lack"),
     "haadmin": ("hdfsd.cli.admin.haadmin", "show and change which NameNode is active"),
@@ -88,7 +89,7 @@ GARBAGE_MIN = 100_000
 """The number of new objects after which a short command first collects garbage."""
 FULL = (ENOSPC, EDQUOT)
 DAEMONS = frozenset(
-    ("namenode", "journalnode", "datanode", "zkfc", "secondarynamenode", "httpfs", "kms")
+    ("namenode", "journalnode", "datanode", "zkfc", "secondarynamenode", "httpfs", "kms", "tickler")
 )
 """The commands that are daemons. They log at level INFO; tools log only warnings and errors."""
 LONG_OUTPUT = frozenset(("cluster", "sim", "journal", "oev", "oiv"))

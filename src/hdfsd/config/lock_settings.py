@@ -17,6 +17,7 @@ USER_KEY, PASSWORD_KEY = "hdfsd.ha.etcd.user", "hdfsd.ha.etcd.password"
 API_SERVERS_KEY = "hdfsd.ha.kubernetes.api-servers"
 ACCOUNT_KEY = "hdfsd.ha.kubernetes.service-account.dir"
 NAMESPACE_KEY = "hdfsd.ha.kubernetes.namespace"
+SERVICE_KEY = "hdfsd.ha.kubernetes.service"
 LEASE_S_MIN, LEASE_S_MAX = 2, 3600
 """The limits of a lease's duration. etcd with its default timing grants no less than 2 s."""
 SILENCE_KEY = "hdfsd.ha.takeover.silence"
@@ -120,6 +121,8 @@ class KubernetesSettings:
     """The namespace of the Lease; empty for that of the service account."""
     duration_ms: int
     account_dir: str
+    service: str = ""
+    """The Service that selects the active NameNode's pod, if there is one."""
 
 
 LeaseSettings = EtcdSettings | KubernetesSettings
@@ -129,6 +132,8 @@ def lease_settings(conf: Configuration, nameservice: str) -> LeaseSettings | Non
     """Reads the settings of etcd or Kubernetes, if one of them is the lock service. Raises
     ConfigError."""
     kind = lock_kind(conf)
+    if conf.get(SERVICE_KEY) and kind is not LockKind.KUBERNETES:
+        raise ConfigError(f"{SERVICE_KEY} works only with {KUBERNETES_KEY}=true")
     if kind is LockKind.ETCD:
         return _etcd(conf, nameservice)
     return _kubernetes(conf, nameservice) if kind is LockKind.KUBERNETES else None
@@ -183,7 +188,11 @@ def _kubernetes(conf: Configuration, nameservice: str) -> KubernetesSettings:
     namespace = conf.get(NAMESPACE_KEY) or ""
     if namespace and not _LABEL.fullmatch(namespace):
         raise conf.bad_value(NAMESPACE_KEY, "the name of a namespace")
+    service = conf.get(SERVICE_KEY) or ""
+    if service and not _LABEL.fullmatch(service):
+        raise conf.bad_value(SERVICE_KEY, "the name of a Service")
     return KubernetesSettings(
+        service=service,
         servers=servers,
         lease=lease,
         namespace=namespace,

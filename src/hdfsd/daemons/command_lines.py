@@ -106,4 +106,5 @@ SYNTAXES: Mapping[str, Syntax] = {
     "secondarynamenode": SECONDARY,
     "httpfs": SITE,
     "kms": SITE,
+    "tickler": SITE,
 }

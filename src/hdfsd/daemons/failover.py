@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import logging
 import sys
 from collections.abc import Sequence
@@ -14,7 +15,7 @@ from hdfsd.base.errors import ConfigError, LinkError
 from hdfsd.base.ids import Address
 from hdfsd.config.checks.review import Daemon, review
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.lock_settings import SERVERS_KEYS, LockKind
+from hdfsd.config.lock_settings import SERVERS_KEYS, KubernetesSettings, LockKind
 from hdfsd.config.nameservices import WILDCARDS, SharedDirectory, shared_directory_of
 from hdfsd.config.settings.all import FailoverSettings
 from hdfsd.config.settings.failover import PAGES_KEY, configured_hosts
@@ -29,7 +30,9 @@ from hdfsd.daemons.service_manager import service_manager
 from hdfsd.daemons.service_user import require_service_user
 from hdfsd.daemons.settings_check import check_settings, usable
 from hdfsd.failover import server
+from hdfsd.failover.address.selector import keep_selected
 from hdfsd.failover.controller import FailoverController
+from hdfsd.failover.elector import ElectionState
 from hdfsd.failover.fence_methods import METHODS_KEY, check_for_directory, parse_methods
 from hdfsd.failover.service import ADMINISTRATORS_KEY
 from hdfsd.failover.target import describe
@@ -214,6 +217,7 @@ async def serve(
     coordination, directory = coordination_of(settings)
     log.info("the lock is in %s", directory)
     place = place_of(settings, directory)
+    selecting: list[asyncio.Task[None]] = []
 
     def make_handler(controller: FailoverController) -> Handler:
         common = CommonBeans("FailoverController", this_process(), (), ports.clock)
@@ -226,24 +230,42 @@ async def serve(
             )
 
         service_manager().probe = readiness
+        if isinstance(lease := settings.lease, KubernetesSettings) and lease.service:
+            selecting.append(asyncio.create_task(_select(lease, settings.node_id, controller)))
 
     namenode_url = url_of(settings.namenode.http)
-    await server.serve(
-        settings,
-        ports,
-        coordination=coordination,
-        shell=RealShell(),
-        ssh=RealSsh(),
-        address_text=resolved_address,
-        user=ports.user,
-        hostname=host_name(settings.namenode.for_servers.host),
-        administrators=administrators,
-        impersonation=impersonation,
-        transitions=lambda: read_transitions(
-            ports.http_client, namenode_url, timeout_ms=JMX_TIMEOUT_MS
-        ),
-        heartbeats=LocalHeartbeats(),
-        conf=conf,
-        make_handler=make_handler if with_pages else None,
-        on_started=on_started,
-    )
+    try:
+        await server.serve(
+            settings,
+            ports,
+            coordination=coordination,
+            shell=RealShell(),
+            ssh=RealSsh(),
+            address_text=resolved_address,
+            user=ports.user,
+            hostname=host_name(settings.namenode.for_servers.host),
+            administrators=administrators,
+            impersonation=impersonation,
+            transitions=lambda: read_transitions(
+                ports.http_client, namenode_url, timeout_ms=JMX_TIMEOUT_MS
+            ),
+            heartbeats=LocalHeartbeats(),
+            conf=conf,
+            make_handler=make_handler if with_pages else None,
+            on_started=on_started,
+        )
+    finally:
+        for task in selecting:
+            task.cancel()
+            await asyncio.wait([task])
+
+
+async def _select(lease: KubernetesSettings, pod: str, controller: FailoverController) -> None:
+    """Points the Service at this pod whenever its NameNode is active."""
+    from hdfsd.io.locks.lease_stores import service_of  # The other locks need no HTTP client.
+
+    service = service_of(lease)
+    try:
+        await keep_selected(service, pod, lambda: controller.election is ElectionState.ACTIVE)
+    finally:
+        await service.close()

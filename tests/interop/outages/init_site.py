@@ -112,7 +112,6 @@ class InitSite:
             watch = partial(self.machines.call_on, machine, partial(self._watch, machine))
             self._watchers.append(threading.Thread(target=watch))
             self._watchers[-1].start()
-        self.until_whole()
 
     def _prepare(self, words: list[str], *roles: str) -> None:
         """Runs `hdfsd prepare` on all machines at once, and starts the roles after it."""
@@ -140,7 +139,7 @@ class InitSite:
         for role in roles or self.roles_of(machine):
             name = f"{role}-{machine}"
             if name not in self.processes or self.processes[name].poll() is not None:
-                self._spawn(name, machine, self._command(machine, role))
+                self._spawn(name, machine, self.command_of(machine, role))
             self._enabled[name] = None
 
     def signal(self, number: signal.Signals, machine: str, *roles: str) -> None:
@@ -164,7 +163,7 @@ class InitSite:
                 role, machine = name.split("-")
                 self.start(machine, role)
 
-    def _command(self, machine: str, role: str) -> Sequence[str | Path]:
+    def command_of(self, machine: str, role: str) -> Sequence[str | Path]:
         if role == ZOOKEEPER:
             return [*ZOOKEEPER_SERVER, self.conf / "zoo.cfg"]
         if role == ETCD:

@@ -209,6 +209,39 @@ def test_the_manifests_give_pods_whose_evictions_are_limited(api: Kubernetes) ->
 
 
 @pytest.mark.soak
+def test_the_service_follows_the_active_namenode(
+    api: Kubernetes, start_own_cluster: StartCluster
+) -> None:
+    """The pods nn1 and nn2 only stand for the NameNodes. Kubernetes' controller lists the
+    endpoints of the Service."""
+    command = [KUBERNETES_BIN / "kube-controller-manager", f"--kubeconfig={api.kubeconfig}"]
+    options = ("--controllers=endpointslice", "--secure-port=0", "--leader-elect=false")
+    manager = api.processes.start("endpoints", [*command, *options])
+    template = json.loads(api.control("get", "statefulset", "namenode", "-ojson"))
+    for number in "12":
+        labels = {"app": "namenode", "statefulset.kubernetes.io/pod-name": f"nn{number}"}
+        spec = template["spec"]["template"]["spec"]
+        volumes = [*spec["volumes"], {"name": "data", "emptyDir": {}}]
+        pod = {
+            "apiVersion": "v1",
+            "kind": "Pod",
+            "metadata": {"name": f"nn{number}", "labels": labels},
+            "spec": spec | {"volumes": volumes},
+        }
+        output_of(api.kubectl("create", "-f", "-", stdin=json.dumps(pod).encode()))
+        status = json.dumps({"status": {"podIP": f"10.215.0.{number}"}})
+        api.control("patch", "pod", f"nn{number}", "--subresource=status", "-p", status)
+    keys = api.keys | {"hdfsd.ha.kubernetes.service": "active"}
+    cluster = start_own_cluster("--datanodes=1", *(f"-D{k}={v}" for k, v in keys.items()))
+    slices = ("get", "endpointslices", "-lkubernetes.io/service-name=active")
+    ready = "-ojsonpath={.items[*].endpoints[?(@.conditions.ready==true)].targetRef.name}"
+    for old, new in (("nn1", "nn2"), ("nn2", "nn1")):
+        cluster.must("haadmin", "-failover", old, new)
+        manager.wait_for(f"only {new}", lambda new=new: api.control(*slices, ready) == new)
+    api.control("delete", "pods", "nn1", "nn2", "--force")
+
+
+@pytest.mark.soak
 @pytest.mark.zookeeper
 def test_a_session_ends_when_zookeeper_is_restored_from_a_backup(
     zookeeper_command: list[str], tmp_path: Path

@@ -30,6 +30,19 @@ def test_the_doctor_and_systemd_accept_the_files(
     assert (verified.returncode, "hdfsd" in verified.stderr) == (0, False), verified.stderr
 
 
+def test_systemd_accepts_the_units_of_an_address(
+    tmp_path: Path, need_program: Callable[[str, str], str], capsys: pytest.CaptureFixture[str]
+) -> None:
+    need_program("keepalived", "keepalived")
+    assert init.main(["a,b,c", "--address", "10.0.0.9", "--out", str(tmp_path)]) == 0
+    assert "enable --now hdfsd@tickler hdfsd-keepalived" in capsys.readouterr().out
+    assert doctor.main(["--config", str(tmp_path), "--offline"]) == 0
+    units = [f"{tmp_path}/systemd/hdfsd{name}.service" for name in ("-keepalived", "@tickler")]
+    command = [need_program("systemd-analyze", "systemd"), "verify", *units]
+    verified = subprocess.run(command, capture_output=True, text=True, check=False)
+    assert (verified.returncode, "hdfsd" in verified.stderr) == (0, False), verified.stderr
+
+
 def test_other_content_is_replaced_only_on_request(tmp_path: Path) -> None:
     words = ["--out", str(tmp_path), "a", "b"]
     assert init.main([*words, "c"]) == init.main([*words, "c"]) == 0

@@ -106,12 +106,7 @@ class KubernetesStore:
         return None if is_outdated else self._stored(answer)
 
     def _headers(self) -> dict[str, str]:
-        """Reads the token for every request, because the kubelet replaces it before it expires."""
-        try:
-            token = self._token_file.read_text(encoding="ascii").strip()
-        except (OSError, UnicodeError) as error:
-            raise StorageError(f"the service account's token can't be read: {error}") from error
-        return {"Authorization": f"Bearer {token}"}
+        return authorization(self._token_file)
 
     def _stored(self, answer: Answer) -> Stored:
         if not answer.is_ok:
@@ -130,6 +125,15 @@ class KubernetesStore:
             version = int(notes[VERSION]) if notes.get(VERSION, "").isdecimal() else 0
             record = Record(notes.get(STAMP, ""), holder, breadcrumb, version)
             return Stored(record, (revision,), revision)
+
+
+def authorization(token_file: Path) -> dict[str, str]:
+    """Reads the token for every request, because the kubelet replaces it before it expires."""
+    try:
+        token = token_file.read_text(encoding="ascii").strip()
+    except (OSError, UnicodeError) as error:
+        raise StorageError(f"the service account's token can't be read: {error}") from error
+    return {"Authorization": f"Bearer {token}"}
 
 
 def _is_missing(answer: Answer) -> bool:

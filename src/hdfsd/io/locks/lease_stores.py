@@ -20,6 +20,7 @@ from hdfsd.config.settings.tls import KeyFile
 from hdfsd.io.locks.etcd import EtcdStore
 from hdfsd.io.locks.json_servers import JsonServers
 from hdfsd.io.locks.kubernetes import KubernetesStore
+from hdfsd.io.locks.kubernetes_service import KubernetesService
 from hdfsd.io.security.credentials import resolved, secret
 from hdfsd.io.security.tls_stores import trusting_context
 from hdfsd.ports.lease_store import LeaseStore
@@ -49,7 +50,15 @@ def store_of(
     timeout_ms = timeout_ms or settings.duration_ms // ATTEMPTS_PER_LEASE
     if isinstance(settings, EtcdSettings):
         return _etcd(settings, configuration, timeout_ms)
-    return _kubernetes(settings, timeout_ms)
+    servers, namespace, token_file = _kubernetes(settings, timeout_ms)
+    return KubernetesStore(servers, namespace, settings.lease, token_file)
+
+
+def service_of(settings: KubernetesSettings) -> KubernetesService:
+    """Creates the client of the Service that follows the active NameNode. Raises ConfigError."""
+    timeout_ms = settings.duration_ms // ATTEMPTS_PER_LEASE
+    servers, namespace, token_file = _kubernetes(settings, timeout_ms)
+    return KubernetesService(servers, namespace, settings.service, token_file)
 
 
 def _etcd(settings: EtcdSettings, configuration: Mapping[str, str], timeout_ms: int) -> EtcdStore:
@@ -69,7 +78,8 @@ def _etcd(settings: EtcdSettings, configuration: Mapping[str, str], timeout_ms: 
     return EtcdStore(servers, settings.directory, user=settings.user, password=password)
 
 
-def _kubernetes(settings: KubernetesSettings, timeout_ms: int) -> KubernetesStore:
+def _kubernetes(settings: KubernetesSettings, timeout_ms: int) -> tuple[JsonServers, str, Path]:
+    """Returns the API servers, the namespace and the file of the token."""
     urls, account = servers_of(settings), Path(settings.account_dir)
     try:
         for name in ("token", "ca.crt"):
@@ -81,5 +91,4 @@ def _kubernetes(settings: KubernetesSettings, timeout_ms: int) -> KubernetesStor
             f" {ACCOUNT_KEY} to a directory with token, ca.crt and namespace"
         ) from error
     tls = trusting_context(KeyFile(ACCOUNT_KEY, str(account / "ca.crt"), ""), None)
-    servers = JsonServers(urls, tls, timeout_ms)
-    return KubernetesStore(servers, namespace, settings.lease, account / "token")
+    return JsonServers(urls, tls, timeout_ms), namespace, account / "token"

@@ -1,0 +1,1 @@
+"""Core. One address that follows the active NameNode."""
