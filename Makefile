@@ -46,7 +46,7 @@ export HDFSD_BOOKKEEPER_LIB ?= $(abspath $(HADOOP)/bookkeeper)
 .PHONY: help setup lint lint-rust check test test-packages test-sim test-python test-python-cluster \
   test-soak soak sim sim-part sim-blocks sim-journal sim-members sim-machines sim-pairs fuzz chaos interop interop-setup apps \
   compiled test-compiled wheels deb bench bench-check bench-slopes bench-journal $(EXPERIMENTS) demo docs \
-  lock clean
+  bench-outages bench-failover bench-lock-outages lock clean
 
 help:
 	@echo "make demo     start a local cluster, write a file, kill the active NameNode, read the file"
@@ -74,6 +74,7 @@ help:
 	@echo "make deb      a Debian package with the extension for this system, in DIST=$(DIST)"
 	@echo "make bench    compare hdfsd with Apache Hadoop on this machine (BENCH=--quick: one round)"
 	@echo "make bench-check    the same, and fail if a ratio is worse than in the last full run"
+	@echo "make bench-outages  how long applications stand still when a machine fails (needs root)"
 	@echo "make bench-slopes   costs from 10,000 to 10 M files, and up to 2,000 connections"
 	@echo "make bench-journal  compare only the JournalNodes, with the same writers"
 	@echo "make bench-NAME     one program of bench/experiments, such as bench-heavy-calls"
@@ -126,6 +127,7 @@ test-packages: $(KUBERNETES)/bin/kube-apiserver
 	  ip iproute2 "tests of cut networks" \
 	  /usr/sbin/nft nftables "tests of published ports" \
 	  curl curl "tests of published ports" \
+	  /usr/sbin/keepalived keepalived "the test of the address that follows the active NameNode" \
 	  /usr/sbin/logrotate logrotate "a test of the example for it" \
 	  fusermount3 fuse3 "tests of mounts that fail" \
 	  /usr/lib/$$(uname -m)-linux-gnu/libisal.so.2 libisal2 "tests of erasure coding" \
@@ -193,6 +195,8 @@ interop-setup: $(READY) $(HADOOP)/lib/classes.jsa $(HADOOP)/bookkeeper/.complete
   $(LIBHADOOP)
 	@scripts/need java default-jre-headless "Apache Hadoop" ss iproute2 "tests of calls in flight" \
 	  /usr/sbin/nft nftables "tests of published ports" socat socat "tests of published ports" \
+	  /usr/share/zookeeper/bin/zkServer.sh zookeeper "the test of a lost machine" \
+	  etcd etcd-server "the test of the address" /usr/sbin/keepalived keepalived "the test of the address" \
 	  /usr/lib/python3/dist-packages/requests_kerberos/__init__.py python3-requests-kerberos "a test of SPNEGO"
 
 interop: interop-setup
@@ -287,11 +291,20 @@ $(BENCH_VENV)/.ready: pyproject.toml hatch_build.py $(wildcard native/Cargo.*) \
 	$(BENCH_VENV)/bin/pip install -q --disable-pip-version-check .
 	@touch $@
 
-bench bench-slopes bench-journal $(EXPERIMENTS): $(BENCH_VENV)/.ready $(HADOOP)/lib/.complete
+bench bench-outages bench-slopes bench-journal $(EXPERIMENTS): $(BENCH_VENV)/.ready $(HADOOP)/lib/.complete
 
 bench: $(LIBHADOOP)
 	@scripts/need /usr/lib/$$(uname -m)-linux-gnu/libisal.so.2 libisal2 "Hadoop's native coder"
 	$(BENCH_PYTHON) -m bench.run $(BENCH)
+	$(if $(BENCH),,$(MAKE) bench-outages)
+
+bench-outages:
+	@scripts/need /usr/share/zookeeper/bin/zkServer.sh zookeeper outages etcd etcd-server outages \
+	  etcdctl etcd-client outages ip iproute2 outages /usr/sbin/nft nftables outages cc gcc outages
+	$(BENCH_PYTHON) -m bench.outages $(BENCH)
+
+# The tables of these two targets are now part of that one.
+bench-failover bench-lock-outages: bench-outages
 
 bench-check:
 	$(MAKE) bench BENCH="--check $(BENCH)"

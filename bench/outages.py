@@ -24,6 +24,8 @@ from tests.interop.outages.applications import CLIENTS, JAVA, NATIVE, OURS, OURS
 from tests.interop.outages.causes import CAUSES, LIMIT_S, Cause, Trial, steadiness, trial
 from tests.interop.outages.init_site import ETCD, ZOOKEEPER, InitSite
 
+PART = "outages"
+"""The name of the table in the page."""
 SIDES = {"hdfsd": HDFSD, "Hadoop": HADOOP}
 USUAL_CLIENTS = (JAVA, OURS, OURS_OLD)
 STEADY_PACE = 5.0
@@ -44,7 +46,7 @@ class Run:
 def whole_table() -> list[Run]:
     """Hadoop's controller has no etcd, and its other causes would add nothing but time."""
     theirs = (*WITH_RETURN, "standby-power", "datanode-power", "slow-disk", "packet-loss")
-    theirs += ("cannot-send", "namenode-killed", "namenode-frozen", "graceful", "active-leader")
+    theirs += ("cannot-send", "namenode-killed", "namenode-frozen", "both-killed", "active-leader")
     return [
         *(Run(name, cause, "hdfsd", USUAL_CLIENTS) for name, cause in CAUSES.items()),
         Run("active-power", CAUSES["active-power"], "hdfsd", (NATIVE, WEBHDFS)),
@@ -149,7 +151,7 @@ def main(arguments: Sequence[str]) -> int:
         has_failed |= run.side == "hdfsd" and bool(result.problems or is_unsteady)
     if not arguments:
         table = "\n".join([outage_table.HEAD, *(line for own in lines.values() for line in own)])
-        pages.update(pages.BENCHMARKS, {"outages": pages.paragraphs([table, facts()])})
+        pages.update(pages.BENCHMARKS, {PART: pages.paragraphs([table, facts()])})
     return int(has_failed)
 
 

@@ -21,8 +21,8 @@ from pathlib import Path
 from statistics import median
 
 from bench.clients.programs import run_client
-from bench.experiments.failover import Measured, options_of
 from bench.servers.cpu_time import cpu_s
+from bench.servers.launched_cluster import Measured, options_of
 from bench.servers.zookeeper import zookeeper
 from hdfsd.io.site import configuration_of
 from hdfsd.minicluster.processes import pss_kib

@@ -27,7 +27,6 @@ from bench.servers.single_namenode import java
 from hdfsd.base.ids import Address
 from hdfsd.minicluster.processes import pss_kib
 from hdfsd.minicluster.record import ClusterRecord
-from hdfsd.testing.faults import ProcessFaults
 from hdfsd.wire.messages import acl, client_namenode
 from tests.interop import hadoop
 
@@ -137,25 +136,9 @@ class Cluster(ABC):
     def other(self, address: Address) -> Address:
         return next(found for found in self.namenodes if found != address)
 
-    @abstractmethod
-    def kill_machine(self, address: Address) -> None:
-        """Kills a NameNode and its controller at the same time, and keeps both down."""
-
-    @abstractmethod
-    def revive_machine(self, address: Address) -> None:
-        """Restarts the NameNode and its controller."""
-
-    def signal(self, address: Address, number: signal.Signals) -> None:
-        """Sends a signal to a NameNode: SIGSTOP freezes it, SIGCONT continues it."""
-        os.kill(self.namenode_pid(address), number)
-
-    def thaw(self, address: Address) -> None:
-        """Continues a frozen NameNode; if another took over, it becomes standby or is restarted."""
-        self.signal(address, signal.SIGCONT)
-
     def kill(self, address: Address) -> None:
         """Kills a NameNode with SIGKILL."""
-        self.signal(address, signal.SIGKILL)
+        os.kill(self.namenode_pid(address), signal.SIGKILL)
 
     def pss_mib(self) -> float:
         """Returns the memory of all daemons; a shared page is divided among its processes."""
@@ -235,22 +218,6 @@ class HdfsdCluster(Cluster):
     def revive(self, address: Address) -> None:
         """Does nothing, because the launcher restarts the NameNode."""
 
-    def kill_machine(self, address: Address) -> None:
-        faults = ProcessFaults(str(self.directory / "cluster"))
-        names = self._on_machine(address)
-        for name in names:
-            faults.hold(name)
-        for name in names:
-            faults.kill(name)
-
-    def revive_machine(self, address: Address) -> None:
-        faults = ProcessFaults(str(self.directory / "cluster"))
-        for name in self._on_machine(address):
-            faults.release(name)
-
-    def _on_machine(self, address: Address) -> tuple[str, str]:
-        return self._ids[address].replace("nn", "zkfc"), self._ids[address]
-
     def fail_over(self, old: Address, new: Address) -> None:
         words = ("haadmin", "--config", str(self.conf))
         self._hdfsd(*words, "-failover", self._ids[old], self._ids[new])
@@ -322,30 +289,8 @@ class HadoopCluster(Cluster):
         super().kill(address)
         self._hadoop.daemons[self._ids[address]].wait(10)
 
-    def thaw(self, address: Address) -> None:
-        super().thaw(address)
-        process = self._hadoop.daemons[self._ids[address]]
-        end = monotonic() + WRITABLE_S
-        while asyncio.run(ha_state(address)) != "standby":
-            if process.poll() is not None:
-                self.revive(address)
-                return
-            if monotonic() > end:
-                raise TimeoutError(f"{address} has neither become a standby nor ended")
-            sleep(POLL_S)
-
     def revive(self, address: Address) -> None:
         self._cluster.launch(self._ids[address])
-
-    def kill_machine(self, address: Address) -> None:
-        name = self._ids[address]
-        for daemon in (f"zkfc-{name}", name):
-            self._hadoop.daemons[daemon].kill()
-
-    def revive_machine(self, address: Address) -> None:
-        name = self._ids[address]
-        self._cluster.launch(name)
-        self._cluster.launch(f"zkfc-{name}")
 
     def fail_over(self, old: Address, new: Address) -> None:
         arguments = ("-failover", self._ids[old], self._ids[new])

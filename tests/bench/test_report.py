@@ -12,7 +12,7 @@ from types import ModuleType
 
 import pytest
 
-from bench import journal, run, slopes
+from bench import journal, outages, run, slopes
 from bench.report import baseline, pages
 from bench.report.figures import Figures, comparison
 from bench.report.machine_facts import ROOT
@@ -184,6 +184,7 @@ def test_each_generated_part_of_the_pages_has_exactly_one_writer(tmp_path: Path)
             *run.java_parts(FULL, *both, ""),
             *run.page_parts(*both, ""),
             *journal.page_parts(*both, ""),
+            outages.PART,
         ],
         pages.SCALE: [name for names in slopes.PAGE_TABLES.values() for name in names],
     }

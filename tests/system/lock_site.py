@@ -1,7 +1,6 @@
 """Adapter. A cluster with any of the four locks, and the causes of failovers that concern the lock.
 
-The test of these causes and `make bench-lock-outages` share this module. All servers of the lock
-service are on the machine that HaSite calls `zookeeper`.
+All servers of the lock service are on the machine that HaSite calls `zookeeper`.
 """
 
 from __future__ import annotations
@@ -10,7 +9,7 @@ import shutil
 import subprocess
 import sys
 from collections.abc import Callable, Mapping, Sequence
-from itertools import groupby, pairwise
+from itertools import groupby
 from pathlib import Path
 from time import monotonic
 
@@ -118,8 +117,8 @@ class LockSite(HaSite):
         del self._keys["ha.zookeeper.quorum"]
         self._keys |= self.store.keys
 
-    def suffer(self, cause: Cause) -> float:
-        """Runs a cause, repairs the cluster, and returns the longest pause between two writes."""
+    def suffer(self, cause: Cause) -> None:
+        """Runs a cause while a client writes, and repairs the cluster."""
         old = self.until_whole()
         addresses = [f"{self.machines.hosts[name]}:{NAMENODE_PORT}" for name in self.namenodes]
         writer = self.machines.spawn("writer", None, [sys.executable, "-c", WRITER, *addresses])
@@ -128,7 +127,6 @@ class LockSite(HaSite):
             self.until_served_by(old)
             self.begin()
             cause(self, old, "nn2" if old == "nn1" else "nn1")
-            return max(after - before for (_, before), (_, after) in pairwise(self._writes()))
         finally:
             writer.kill()
             self.machines.heal()

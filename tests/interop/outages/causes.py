@@ -97,11 +97,13 @@ class Cause:
     victim: str = "m1"
     """Clients try the NameNode on m1 first, so its loss is the worse case."""
     active: str = "m1"
-    leader: str = "m2"
-    """The machine of the lock service's leader."""
+    leader: str | None = "m2"
+    """The machine of the lock service's leader, if it matters."""
     lock: str = ZOOKEEPER
     minimum_s: float = 5.0
     """The least time for which the fault lasts and is observed."""
+    is_repaired: bool = True
+    """If not, the data is verified without the victim, and the site is of no further use."""
 
 
 _standby = partial(Cause, active="m2")
@@ -124,6 +126,9 @@ CAUSES = {
     "flapping": Cause("the active's machine is cut off 5 times for 2.5 s", flap),
     "namenode-killed": Cause("the active NameNode is killed", killing("namenode")),
     "namenode-frozen": Cause("the active NameNode is frozen", freezing("namenode")),
+    "both-killed": Cause(
+        "NameNode and controller are killed together", killing("zkfc", "namenode")
+    ),
     "controller-killed": Cause("the active's controller is killed", killing("zkfc"), minimum_s=13),
     "graceful": Cause("`haadmin -failover`", fail_over),
     "active-leader": Cause(
@@ -168,7 +173,7 @@ class Observation:
 @dataclass(frozen=True, slots=True)
 class Trial:
     fault: Observation
-    repair: Observation
+    repair: Observation | None
     """What has happened from the repair until all daemons were back."""
     problems: list[str] = field(default_factory=list)
     """Data that could not be verified, and streams that could not be closed."""
@@ -183,7 +188,8 @@ def trial(
     pace: float = 1.0,
 ) -> Trial:
     """Gives the machines their parts, starts applications, harms the victim and repairs it."""
-    site.make_lock_leader(cause.leader)
+    if cause.leader is not None:
+        site.make_lock_leader(cause.leader)
     site.until_whole()
     site.make_active(cause.active)
     with ExitStack() as stack:
@@ -199,7 +205,9 @@ def trial(
         except BaseException:
             _repair(site, cause.victim)
             raise
-        repair = observe(partial(_repair, site, cause.victim), CALM_S, site.is_whole)
+        repair = None
+        if cause.is_repaired:
+            repair = observe(partial(_repair, site, cause.victim), CALM_S, site.is_whole)
         problems = [application.finish() for application in applications]
     return Trial(fault, repair, list(filter(None, problems)))
 

@@ -16,7 +16,7 @@ from tests.system.ha_site import HaSite
 from tests.system.site_writer import Writer, writer_of
 
 log = logging.getLogger(__name__)
-"""Logs the measurements for docs/reference/benchmarks.md: --log-cli-level=INFO shows them."""
+"""Logs the outages: --log-cli-level=INFO shows them."""
 pytestmark = [pytest.mark.system, pytest.mark.zookeeper, pytest.mark.timeout(1200)]
 
 JOURNAL_PORTS = (8485, 8486, 8487)

@@ -1,0 +1,66 @@
+"""Applications work on while a machine of a cluster from `hdfsd init` fails."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import replace
+from pathlib import Path
+
+import pytest
+
+from tests.interop.outages.applications import JAVA, OURS, OURS_OLD
+from tests.interop.outages.causes import CAUSES, Cause, trial
+from tests.interop.outages.init_site import ETCD, ZOOKEEPER, InitSite
+
+pytestmark = [pytest.mark.interop, pytest.mark.timeout(1200)]
+
+
+@pytest.fixture(scope="module", autouse=True)
+def _programs(
+    network_namespaces: None,
+    hadoop_lib: Path,
+    zookeeper_command: list[str],
+    need_program: Callable[[str, str], str],
+) -> None:
+    need_program("nft", "nftables")
+
+
+def assert_no_call_fails(site: InitSite, cause: Cause, clients: Sequence[str]) -> int:
+    """Returns the number of failovers during the fault."""
+    result = trial(site, cause, clients, pace=2)
+    logs = "".join(site.processes[client].end_of_log() for client in clients)
+    assert result.problems == []
+    for seen in filter(None, (result.fault, result.repair)):
+        assert [seen.failed_calls(client) for client in clients] == [0] * len(clients), logs
+    return len(result.fault.takeovers_s)
+
+
+def test_no_call_fails_when_the_machine_of_the_active_namenode_is_lost(tmp_path: Path) -> None:
+    cause = replace(CAUSES["active-power"], leader=None, is_repaired=False)
+    with InitSite(tmp_path) as site:
+        assert assert_no_call_fails(site, cause, (JAVA, OURS)) >= 1
+        assert site.active() == "m2"
+
+
+@pytest.mark.soak
+class TestOtherCauses:
+    @pytest.fixture(scope="class")
+    def site(
+        self,
+        request: pytest.FixtureRequest,
+        etcd_programs: None,
+        need_program: Callable[[str, str], str],
+        tmp_path_factory: pytest.TempPathFactory,
+    ) -> Iterator[InitSite]:
+        need_program("cc", "gcc")
+        with InitSite(tmp_path_factory.mktemp("site"), lock=request.param, slow_disks=True) as site:
+            yield site
+
+    @pytest.mark.parametrize(
+        ("site", "name"),
+        [(lock, n) for lock in (ZOOKEEPER, ETCD) for n in CAUSES if CAUSES[n].lock == lock],
+        indirect=["site"],
+        scope="class",
+    )
+    def test_no_call_fails(self, site: InitSite, name: str) -> None:
+        assert_no_call_fails(site, CAUSES[name], (JAVA, OURS, OURS_OLD))
