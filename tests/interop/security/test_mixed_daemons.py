@@ -13,6 +13,7 @@ import shutil
 import subprocess
 from collections.abc import Callable, Iterator
 from pathlib import Path
+from typing import Any
 
 import pytest
 
@@ -162,6 +163,21 @@ def test_our_diagnosis_reaches_every_daemon(cluster: SecureCluster) -> None:
     said = cluster.run_as(HDFSD, ticket, "journal", "verify")[1]
     assert "On a majority (2 of 2)" in said
     assert "can't be read" not in said
+
+
+def test_only_our_journalnode_tells_our_controller_when_it_heard_the_writer(
+    cluster: SecureCluster,
+) -> None:
+    def takeover() -> dict[str, Any]:
+        report = json.loads(cluster.shell_of(HDFSD).must("haadmin", "-explain", "--json"))
+        return dict(report["namenodes"][0]["controller"]["takeover"])
+
+    def with_answer() -> dict[str, Any] | None:
+        return found if (found := takeover())["writer_silent_ms"] else None
+
+    evidence = cluster.processes.wait_for("the answer of a JournalNode", with_answer)
+    assert list(evidence["writer_silent_ms"]) == [cluster.at("jn1")]
+    assert not evidence["has_witnesses"]
 
 
 def test_the_standby_accepts_the_cookie_of_the_active(
