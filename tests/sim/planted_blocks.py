@@ -12,6 +12,9 @@ from pytest import MonkeyPatch  # noqa: PT013
 from hdfsd.base.errors import CorruptData, ReplicaNotFound
 from hdfsd.blocks import decommission, reconcile, redundancy
 from hdfsd.blocks.blockmap import CorruptReason
+from hdfsd.blocks.datanodes import DataNodeRegistry
+from hdfsd.blocks.manager import BlockManager
+from hdfsd.blocks.manager_parts import suspicion
 from hdfsd.blocks.manager_parts.reports import ReplicaReports
 from hdfsd.blocks.manager_parts.status import BlockStatus
 from hdfsd.blocks.manager_parts.targets import WriteTargets
@@ -198,3 +201,31 @@ def follow_every_delete_hint(patch: MonkeyPatch) -> None:
 
 def leave_misplaced_blocks_where_they_are(patch: MonkeyPatch) -> None:
     patch.setattr(Redundancy, "is_misplaced", lambda self, row: False)
+
+
+def suspect_only_while_active(patch: MonkeyPatch) -> None:
+    def start(original: Any, manager: Any, *arguments: Any) -> None:
+        original(manager, *arguments)
+        check = manager.suspicion.check
+        manager.suspicion.check = lambda now_ms: check(now_ms) if manager.lifecycle.active else []
+
+    wrap(patch, BlockManager, "__init__", start)
+
+
+def suspect_most_datanodes(patch: MonkeyPatch) -> None:
+    patch.setattr(suspicion, "MAJORITY", 1)
+
+
+def send_writers_to_suspects(patch: MonkeyPatch) -> None:
+    patch.setattr(DataNodeRegistry, "is_avoided_by_writers", lambda self, node: False)
+
+
+def take_a_suspect_for_dead(patch: MonkeyPatch) -> None:
+    def is_dead(original: Any, datanodes: Any, node: Any, now_ms: int) -> Any:
+        return node.suspect or original(datanodes, node, now_ms)
+
+    wrap(patch, DataNodeRegistry, "is_dead", is_dead)
+
+
+def suspect_after_one_late_pulse(patch: MonkeyPatch) -> None:
+    patch.setattr(suspicion.Suspicion, "_limit_ms", lambda self, watch: watch.link.pulse_ms)

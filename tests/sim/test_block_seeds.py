@@ -121,6 +121,24 @@ def test_a_planted_bug_of_racks_is_found(
     must_be_found(run, range(first_seed, first_seed + 100), found)
 
 
+@pytest.mark.parametrize(
+    ("plant", "fault", "first_seed", "found"),
+    [
+        (bugs.suspect_only_while_active, "freeze datanode", 2, "does not suspect the silent"),
+        (bugs.suspect_most_datanodes, "freeze datanode", 0, "(suspects most|sends writers)"),
+        (bugs.send_writers_to_suspects, "cut off a datanode", 0, "sends writers to the suspect"),
+        (bugs.take_a_suspect_for_dead, "freeze datanode", 2, "has given up the replicas"),
+        (bugs.suspect_after_one_late_pulse, "full report", 2, "which no fault has touched"),
+    ],
+)
+def test_a_planted_bug_of_suspicion_is_found(
+    monkeypatch: pytest.MonkeyPatch, plant: Plant, fault: str, first_seed: int, found: str
+) -> None:
+    plant(monkeypatch)
+    run = partial(run_seed, only=(fault,), suspicion=True)
+    must_be_found(run, range(first_seed, first_seed + 300), f"P17.* {found}")
+
+
 def test_moves_keep_replicas_and_racks_while_daemons_are_killed() -> None:
     faults = (KILL_RACK, "kill datanode at a step", "kill the active", "full report")
     result = run_seed(109, only=faults, racks=True)

@@ -65,6 +65,7 @@ class DataNodeTotals:
     """The number of dead DataNodes, including listed ones that have never registered."""
     stale: int = 0
     """The number of live DataNodes without a recent heartbeat."""
+    suspected: int = 0
     in_service: int = 0
     load: int = 0
     cache_capacity: int = 0
@@ -93,6 +94,7 @@ class DataNodeTotals:
             return
         self.live += 1
         self.stale += stale
+        self.suspected += node.suspect
         self.load += node.xceivers
         self.cache_capacity += node.cache_capacity
         self.cache_used += node.cache_used

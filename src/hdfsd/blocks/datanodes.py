@@ -166,6 +166,8 @@ class DataNode:
         "location",
         "must_register",
         "placed",
+        "quiet",
+        "quiet_ms",
         "reconstructions",
         "recoveries",
         "registrations",
@@ -178,6 +180,7 @@ class DataNode:
         "stopped_ms",
         "stopping",
         "storages",
+        "suspect",
         "transfers",
         "upgrade_domain",
         "uuid",
@@ -203,6 +206,13 @@ class DataNode:
         """Whether it has announced its stop and has not registered since."""
         self.stopped_ms: int | None = None
         """The time at which it last announced a stop."""
+        self.suspect = False
+        """Whether it seems lost or frozen (blocks.manager_parts.suspicion)."""
+        self.quiet = False
+        """Whether its pulses or the answers to probes are missing, even if that does not make it
+        suspect. A pipeline may then have lost it."""
+        self.quiet_ms: int | None = None
+        """The last time at which it was quiet."""
         self.admin_state: hdfs.DatanodeInfoProto.AdminState = hdfs.DatanodeInfoProto.NORMAL
         """Whether it is leaving the cluster (blocks.decommission)."""
         self.in_service = True
@@ -345,6 +355,7 @@ class DataNodeRegistry:
         not been checked since."""
         self.stale_ratio = 0.0
         """The share of the live nodes that were stale at the last tick."""
+        self.suspect_ratio = 0.0
         self.slow_nodes: frozenset[DataNode] = frozenset()
         self.storages: list[Storage] = []
         """All storages, by index. An index is never reused."""
@@ -556,11 +567,28 @@ class DataNodeRegistry:
         it."""
         return not node.stopping and self._has_stopped_within(node, EXCLUSION_MS)
 
+    def may_return(self, node: DataNode) -> bool:
+        """Returns whether the node has been quiet so briefly that a writer may wait for it."""
+        is_brief = self.now_ms - node.last_update_ms < 2 * self._settings.restart_ms
+        return node.quiet and is_brief and not self._settings.writers_continue
+
+    def has_returned(self, node: DataNode) -> bool:
+        """Returns whether the node is back from a silence, for which clients may still avoid it."""
+        if node.quiet or node.quiet_ms is None or self._settings.writers_continue:
+            return False
+        return node.connected and self.now_ms - node.quiet_ms < EXCLUSION_MS
+
     def _has_stopped_within(self, node: DataNode, time_ms: int) -> bool:
         return node.stopped_ms is not None and self.now_ms - node.stopped_ms < time_ms
 
     def is_stale(self, node: DataNode, now_ms: int) -> bool:
         return now_ms - node.last_update_ms >= self._settings.stale_interval_ms
+
+    def is_avoided_by_writers(self, node: DataNode) -> bool:
+        """Returns whether the node is suspected, and the settings let that count for writers."""
+        settings = self._settings
+        is_rare = self.suspect_ratio <= settings.placement.stale_ratio_max
+        return node.suspect and settings.avoid_suspects_for_write and is_rare
 
     def is_silent(self, node: DataNode) -> bool:
         """Returns whether there is no proof that the node still runs. Its replicas are then no

@@ -35,6 +35,14 @@ def _of_nodes(text: str, plural: str, *, is_warning: bool = False) -> Kind:
 
 NODE_STALE = _of_nodes("is stale: no heartbeat for {1} s", "stale DataNodes", is_warning=True)
 NODE_HEARD = _of_nodes("sends heartbeats again", "DataNodes that send heartbeats again")
+NODE_SUSPECT = _of_nodes("is suspected: {1}", "suspected DataNodes", is_warning=True)
+NODE_CLEARED = _of_nodes("is no longer suspected", "DataNodes that are no longer suspected")
+MOST_SILENT = Kind(
+    "{} of {} DataNodes seem silent, so none is suspected: check the network of this NameNode",
+    "silences of most DataNodes",
+    BLOCKS_MAX,
+    True,
+)
 NODE_DEAD = _of_nodes("is dead: {1}; it had {2} replica(s)", "dead DataNodes", is_warning=True)
 NODE_RETURNED = _of_nodes("is back, {1} s after its last heartbeat", "DataNodes that are back")
 STORAGE_FAILED = _of_nodes(

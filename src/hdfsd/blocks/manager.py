@@ -5,6 +5,7 @@ Callers use the part that does their job (blocks.manager_parts):
 - The namespace's effects go to `edits`, and questions about a block to `status`.
 - Clients that write use `targets`, `writes` and `recoveries`; clients that read use `locations`.
 - The messages of DataNodes go to `heartbeats` and `reports`; `losses` removes dead nodes.
+- `suspicion` finds the DataNodes that have fallen silent, which clients then avoid.
 - HA transitions and safe mode go to `lifecycle`, and `statistics` serves administrators.
 - What an operator should find in the log collects in `events`.
 
@@ -34,6 +35,7 @@ from hdfsd.blocks.manager_parts.reports import ReplicaReports
 from hdfsd.blocks.manager_parts.statistics import ClusterStatistics
 from hdfsd.blocks.manager_parts.status import BlockStatus
 from hdfsd.blocks.manager_parts.survey import Survey
+from hdfsd.blocks.manager_parts.suspicion import Suspicion
 from hdfsd.blocks.manager_parts.targets import WriteTargets
 from hdfsd.blocks.manager_parts.writes import BlockWrites
 from hdfsd.blocks.placement.choice import Placement
@@ -74,6 +76,7 @@ class BlockManager:
         leases = ReportLeases(settings, dice)
         self.decommission = decommission = Decommission(settings, blocks, datanodes, redundancy)
         self.slow = slow = SlowDataNodes(settings, datanodes)
+        self.suspicion = Suspicion(settings, datanodes)
 
         # Each part uses only parts that are created before it.
         self.lifecycle = BlockLifecycle(

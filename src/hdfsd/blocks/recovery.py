@@ -15,8 +15,10 @@ from hdfsd.blocks.datanodes import DataNode, DataNodeRegistry, Storage
 
 def choose_primary(construction: UnderConstruction) -> DataNode | None:
     """Chooses the live node with the newest heartbeat among the nodes that have not been primary
-    yet. Once all have been primary, all are candidates again."""
+    yet. Once all have been primary, all are candidates again. Suspected nodes are the last
+    resort."""
     alive = [replica for replica in construction.replicas if replica.storage.node.registered]
+    alive = [replica for replica in alive if not replica.storage.node.suspect] or alive
     if all(replica.chosen_primary for replica in alive):
         for replica in construction.replicas:
             replica.chosen_primary = False

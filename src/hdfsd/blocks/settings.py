@@ -88,6 +88,14 @@ class BlockSettings:
     """dfs.namenode.excess.redundancy.timeout-sec, or None if it is not set."""
     excess_checks_max: int | None = None
     """dfs.namenode.excess.redundancy.timeout.check.limit, or None if it is not set."""
+    suspect_after_ms: int = 1_500
+    """hdfsd.datanode.suspect.timeout: with 0, no DataNode is suspected."""
+    suspects_early: bool = True
+    """Whether a DataNode may be suspected before it is stale."""
+    writers_continue: bool = False
+    """Whether the site's Java clients continue when they get no replacement for a DataNode."""
+    avoid_suspects_for_read: bool = True
+    avoid_suspects_for_write: bool = True
 
     @property
     def safe_replication(self) -> int:

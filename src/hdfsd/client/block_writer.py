@@ -452,7 +452,8 @@ class BlockWriter(PipelineWriter):
             src=self._file.path,
             blk=self._located.b,
             existings=nodes,
-            excludes=self._datanodes.excluded,
+            # With the pipeline among these, hdfsd's NameNode does not wait for a silent DataNode.
+            excludes=[*self._datanodes.excluded, *nodes],
             numAdditionalNodes=1,
             clientName=self._datanodes.client_name,
             existingStorageUuids=self._targets.storage_ids,

@@ -104,6 +104,7 @@ class BlockPool:
             user=shared.user,
             timeout_ms=settings.socket_timeout_ms or DAY_MS,
             use_hostname=settings.use_hostname,
+            connect_ms=2 * settings.pipeline_silence_ms,
         )
         transfers = _Transfers(shared, port)
         self.nameservice = Nameservice(
@@ -180,7 +181,8 @@ class BlockPool:
 
     def _client(self, address: Address, protocol: str) -> RpcClient:
         shared, ports = self._shared, self._shared.ports
-        limits = ClientLimits(connect_ms=shared.settings.rpc_connect_ms)
+        pulse_ms = shared.settings.pulse_ms if protocol == DATANODE_PROTOCOL else 0
+        limits = ClientLimits(connect_ms=shared.settings.rpc_connect_ms, pulse_ms=pulse_ms)
         return RpcClient(
             ports.network, address, protocol, user=shared.user, dice=ports.dice, limits=limits
         )

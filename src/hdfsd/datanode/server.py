@@ -37,6 +37,7 @@ from hdfsd.datanode.transfer.limits import Limits
 from hdfsd.datanode.transfer.peers import Peers, TransferSettings
 from hdfsd.datanode.transfer.port_pools import PortPool, PortPools
 from hdfsd.datanode.transfer.reconstruction import Reconstructions
+from hdfsd.datanode.transfer.successors import Successors
 from hdfsd.datanode.transfer.xceiver import XceiverServer
 from hdfsd.datanode.volumes.store import Store
 from hdfsd.datanode.volumes.volume import Volume
@@ -113,6 +114,7 @@ class DataNodeServer:
         self._rpc: RpcServer | None = None
         self._http: Listener | None = None
         self.latencies = LatencyWatch(settings.outliers)
+        self._successors = Successors()
         self.disk_balancer: DiskBalancer | None = None
         self.limits = Limits(settings.limits, self._balance_rate)
 
@@ -303,6 +305,7 @@ class DataNodeServer:
             limits=self.limits,
             is_slow=is_slow,
             report_corrupt=listener.remote_replica_corrupt,
+            successors=self._successors,
         )
 
     def _new_pool(
@@ -399,6 +402,9 @@ class DataNodeServer:
                 serving = group.create_task(self._rpc.run())
                 self._run_actors()
                 watching = group.create_task(self._watch_volumes())
+                probing = group.create_task(
+                    self._successors.watch(self._ports.network, self._settings.pipeline_silence_ms)
+                )
                 ending = group.create_task(self._ending.wait())
                 try:
                     await asyncio.wait((watching, ending), return_when=asyncio.FIRST_COMPLETED)
@@ -407,7 +413,7 @@ class DataNodeServer:
                     raise
                 reason = "" if self._ending.is_set() else watching.result()
                 self._ending.set()
-                for task in (serving, watching, ending):
+                for task in (serving, watching, probing, ending):
                     task.cancel()
                 for pool in self._pools:
                     pool.cancel_actors()

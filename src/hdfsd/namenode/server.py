@@ -197,6 +197,7 @@ class NameNodeServer:
             settings=settings,
             key_provider=self._key_provider,
             user=self._user,
+            network=ports.network,
         )
         self._peers = [self._client(peer.for_servers, NAMENODE_PROTOCOL) for peer in settings.peers]
         if settings.retry_hold_ms:

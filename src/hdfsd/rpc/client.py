@@ -55,6 +55,8 @@ class ClientLimits:
     """ipc.client.connect.timeout, for connections opened by `send` and `call`."""
     ping_ms: int = 60_000
     """ipc.ping.interval: how often to send a ping while replies are outstanding."""
+    pulse_ms: int = 0
+    """If not 0, pings are sent at this interval at all times, and the server can rely on them."""
 
 
 class Waiter(Protocol):
@@ -213,11 +215,21 @@ class RpcClient:
             self._link.ended.remove_done_callback(callback)
             self._link.ended.add_done_callback(callback)
 
+    @property
+    def socket(self) -> Any:
+        """The socket of the open connection, or None."""
+        transport = self._link and self._link._transport
+        return transport.get_extra_info("socket") if transport else None
+
+    async def disconnect(self, reason: str) -> None:
+        """Ends the connection. Calls without an answer fail, and the next call connects again."""
+        if self._link is not None:
+            await self._link.abandon(reason)
+
     async def close(self) -> None:
         """Ends the connection; calls without an answer fail."""
         self._closed = True
-        if self._link is not None:
-            await self._link.abandon("the client was closed")
+        await self.disconnect("the client was closed")
 
     def _current_link(self, connect_ms: int) -> _Link:
         if self._link is None or self._link.ended.done():
@@ -468,13 +480,17 @@ class _Link(asyncio.Protocol):
     # -- pings
 
     def _schedule_ping(self) -> None:
-        self._ping_timer = self._loop.call_later(self._client.limits.ping_ms / 1000, self._ping)
+        limits = self._client.limits
+        self._ping_timer = self._loop.call_later(
+            (limits.pulse_ms or limits.ping_ms) / 1000, self._ping
+        )
 
     def _ping(self) -> None:
         if self._transport is None:
             return
-        if self._pending and self._handshake is None:
-            self._write(self._core.ping())
+        pulse_ms = self._client.limits.pulse_ms
+        if (self._pending or pulse_ms) and self._handshake is None:
+            self._write(self._core.ping(pulse_ms))
         self._schedule_ping()
 
     # -- the end

@@ -258,6 +258,7 @@ class ServerConnection:
         "caller",
         "port",
         "protocol",
+        "pulse_ms",
         "state",
     )
 
@@ -276,6 +277,8 @@ class ServerConnection:
         """The caller; None until the connection context has been received."""
         self.protocol = ""
         """The protocol that the connection context names."""
+        self.pulse_ms = 0
+        """The interval at which the client has promised to send pings, or 0."""
         self._head = b""
         self._frames = FrameReader(frame_bytes_max)
         self._frame_bytes_max = frame_bytes_max
@@ -383,6 +386,8 @@ class ServerConnection:
             _check_header(header)
             if call_id < 0:
                 self._out_of_band(call_id, body, end, events)
+                if call_id == CALL_ID_PING:
+                    self.pulse_ms = max(0, retry_count)
             else:
                 events.append(self._request(header, call_id, retry_count, body, end))
         except _Fatal as fatal:
@@ -686,8 +691,10 @@ class ClientConnection:
         body = delimited(Context(protocol=protocol, userInfo=names).SerializeToString())
         return self._frame(CALL_ID_CONTEXT, RETRY_COUNT_NONE, None, body)
 
-    def ping(self) -> bytes:
-        return self._frame(CALL_ID_PING, RETRY_COUNT_NONE, None, b"")
+    def ping(self, pulse_ms: int = 0) -> bytes:
+        """Returns a ping. One of a regular series, a pulse, has the interval as its retry count,
+        which Hadoop's servers ignore."""
+        return self._frame(CALL_ID_PING, pulse_ms or RETRY_COUNT_NONE, None, b"")
 
     def request(
         self,

@@ -233,6 +233,16 @@ class ServedConnection(asyncio.Protocol):
             self._disconnect_listeners = {}
         self._disconnect_listeners[key] = listener
 
+    @property
+    def heard_ms(self) -> int:
+        """The last time at which data arrived. While nothing is read, the peer counts as heard."""
+        is_paused = not self._reading and self._transport is not None
+        return (self._now_ns() if is_paused else self._received_ns) // 1_000_000
+
+    @property
+    def pulse_ms(self) -> int:
+        return self._core.pulse_ms
+
     def data_received(self, data: bytes) -> None:
         if self._shares_runs:
             self._server.shared_runs.add(self, data)

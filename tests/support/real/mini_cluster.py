@@ -42,6 +42,7 @@ PATIENT = {
     "dfs.qjournal.write-txns.timeout.ms": 60_000,
     "dfs.namenode.heartbeat.recheck-interval": 300_000,
     "dfs.namenode.stale.datanode.interval": 60_000,
+    "hdfsd.datanode.pipeline.silence.timeout": "60s",
 }
 """Limits that a busy machine does not reach. With those of `hdfsd cluster up`, a pause of one
 second causes a failover, and three seconds make a DataNode stale. A test shortens the limit that it

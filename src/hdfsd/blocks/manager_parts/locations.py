@@ -64,9 +64,9 @@ class BlockLocations:
         into: hdfs.LocatedBlockProto | None = None,
     ) -> hdfs.LocatedBlockProto:
         """Locates a block for `reader` (an IP address or host). Local replicas come first, then the
-        others at random. Replicas on nodes whose connection has ended come last, and so do stale
-        ones if so configured. `into` is the message to fill, for example one inside a reply. Raises
-        KeyError."""
+        others at random. Replicas on nodes that are suspected or whose connection has ended come
+        last, and so do stale ones if so configured. `into` is the message to fill, for example one
+        inside a reply. Raises KeyError."""
         row = self._blocks.require_row(block_id)
         answer = hdfs.LocatedBlockProto() if into is None else into
         if row in self._blocks.layouts:
@@ -113,6 +113,7 @@ class BlockLocations:
         is_avoided = (
             (not node.in_service and node.admin_state == hdfs.DatanodeInfoProto.DECOMMISSIONED)
             or not node.connected
+            or (node.suspect and self._settings.avoid_suspects_for_read)
             or (
                 self._settings.avoid_stale_for_read
                 and self._datanodes.is_stale(node, self._datanodes.now_ms)

@@ -88,7 +88,7 @@ class BlockRecoveries:
         node. Hadoop waits for the time-out, and then for another request for the recovery."""
         until_ms = now_ms + self._settings.recovery_timeout_ms
         for node in self._datanodes.nodes():
-            if node.recoveries and self._datanodes.is_silent(node):
+            if node.recoveries and (node.suspect or self._datanodes.is_silent(node)):
                 waiting, node.recoveries = node.recoveries, {}
                 for block_id in waiting:
                     row = self._blocks.row(block_id)

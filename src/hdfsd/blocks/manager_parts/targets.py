@@ -145,8 +145,8 @@ class WriteTargets:
         is_group: bool = False,
     ) -> list[Storage]:
         """Chooses storages. If too few are left, a DataNode that the client has excluded is chosen
-        after all, if it is back from an orderly stop. Otherwise a rolling restart would use up a
-        small cluster."""
+        after all, if it is back from an orderly stop or from a silence. Otherwise a rolling restart
+        would use up a small cluster."""
         node = self._placement.writer_node(writer)
         targets = self._placement.choose(
             count,
@@ -162,7 +162,12 @@ class WriteTargets:
             policy=policy,
         )
         if excluded and len(targets) < (count if is_group else least):
-            back = {n.uuid for n in self._datanodes.nodes() if self._datanodes.has_restarted(n)}
+            datanodes = self._datanodes
+            back = {
+                one.uuid
+                for one in datanodes.nodes()
+                if datanodes.has_restarted(one) or datanodes.has_returned(one)
+            }
             if not back.isdisjoint(excluded):
                 return self._choose(
                     count,
@@ -176,6 +181,11 @@ class WriteTargets:
                     is_group=is_group,
                 )
         return targets
+
+    def awaits_return(self, failed: Collection[str]) -> bool:
+        """Returns whether a DataNode that a pipeline has lost may only have paused."""
+        nodes = filter(None, map(self._datanodes.get, failed))
+        return any(node.in_service and self._datanodes.may_return(node) for node in nodes)
 
     def awaits_restart(self, pipeline: Sequence[Storage] = ()) -> bool:
         """Returns whether a DataNode outside the pipeline may soon be back and take new

@@ -51,9 +51,10 @@ class Placement:
 
         `writer_rack` is the rack of a writer that is no DataNode. The storages in `chosen` already
         have the block, and `excluded` holds node uuids. Nodes whose connection has ended are left
-        out, unless fewer than `at_least` storages are found without them. With a `condition` that
-        the nodes must meet, the search gives up early. The units of a group have rules of their
-        own, and go to busy nodes if the others are too few.
+        out, unless fewer than `at_least` storages are found without them; so are suspected nodes,
+        which never join `chosen` ones. With a `condition` that the nodes must meet, the search
+        gives up early. The units of a group have rules of their own, and go to busy nodes if the
+        others are too few.
         """
         settings = self._settings
         rules = settings.ec_placement if is_group else settings.placement
@@ -67,6 +68,7 @@ class Placement:
         choice.fill()
         if len(choice.found) < at_least:
             choice.needs_connection = False
+            choice.avoids_suspects = bool(chosen)
             choice.fall_back_from(())
             choice.fill()
         return _pipeline(choice.found, writer)
@@ -88,6 +90,7 @@ class _Choice:
     """The writer's rack."""
     condition: Callable[[DataNode], bool] | None = None
     needs_connection = True
+    avoids_suspects = True
     may_take_busy = False
 
     def __init__(
@@ -296,6 +299,11 @@ class _Choice:
             or not (node.alive and node.in_service)
             or node.must_register
             or node.stopping
+            or (
+                node.suspect
+                and self.avoids_suspects
+                and self._datanodes.is_avoided_by_writers(node)
+            )
             or (self.needs_connection and not node.connected)
             or (self._avoids_stale and self._datanodes.is_stale(node, self._now_ms))
             or (node.xceivers and self._avoids_busy and self._is_busy(node))

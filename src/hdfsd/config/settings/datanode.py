@@ -36,6 +36,7 @@ from hdfsd.config.settings.volumes import (
     VolumeSettings,
     failures_tolerated,
 )
+from hdfsd.config.silence import PULSES_PER_TIMEOUT, pipeline_silence_ms, suspect_after_ms
 from hdfsd.config.web_addresses import web_addresses
 
 STORAGE_TYPES = ("DISK", "SSD", "ARCHIVE", "RAM_DISK", "PROVIDED", "NVDIMM")
@@ -72,6 +73,9 @@ class DataNodeSettings:
     heartbeat_interval_ms: int = setting("dfs.heartbeat.interval")
     lifeline_interval_ms: int = 9_000
     """How long a heartbeat may be overdue before a lifeline is sent."""
+    pulse_ms: int = 0
+    """The interval of the signs of life for NameNodes; 0 for none."""
+    pipeline_silence_ms: int = 0
     signals_slowness: bool = setting("dfs.pipeline.slownode")
     congestion_load: float | None = None
     """The load average for each core above which writers are told to slow down, if they are."""
@@ -139,6 +143,8 @@ class DataNodeSettings:
             rpc_timeout_ms=rpc_timeout_ms(conf),
             rpc_connect_ms=own_timeout_ms(conf, "ipc.client.connect.timeout"),
             lifeline_interval_ms=_lifeline_interval_ms(conf),
+            pulse_ms=suspect_after_ms(conf) // PULSES_PER_TIMEOUT,
+            pipeline_silence_ms=pipeline_silence_ms(conf),
             congestion_load=_congestion_load(conf),
             # VolumeScanner: negative turns it off, 0 means the default of three weeks.
             scan_period_ms=max(0, scan_hours or 504) * 3_600_000,

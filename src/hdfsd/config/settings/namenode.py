@@ -44,6 +44,7 @@ from hdfsd.config.settings.delegation_tokens import DelegationTokenSettings
 from hdfsd.config.settings.key_provider import KeyProviderSettings
 from hdfsd.config.settings.outliers import OutlierSettings
 from hdfsd.config.settings.web import WebHdfsSettings
+from hdfsd.config.silence import suspect_after_ms, suspects_early
 from hdfsd.config.storage_policies import PolicySettings
 from hdfsd.config.web_addresses import bound_to, web_addresses
 
@@ -247,6 +248,13 @@ class ReplicationSettings:
     read_considers_load: bool = setting("dfs.namenode.read.considerLoad")
     read_considers_storage_type: bool = setting("dfs.namenode.read.considerStorageType")
     avoid_stale_for_write: bool = setting("dfs.namenode.avoid.write.stale.datanode")
+    suspect_after_ms: int = 1_500
+    suspects_early: bool = True
+    writers_continue: bool = setting(
+        "dfs.client.block.write.replace-datanode-on-failure.best-effort", unset=False
+    )
+    avoid_suspects_for_read: bool = setting("dfs.namenode.avoid.read.stale.datanode", unset=True)
+    avoid_suspects_for_write: bool = setting("dfs.namenode.avoid.write.stale.datanode", unset=True)
     redundancy_interval_ms: int = setting("dfs.namenode.redundancy.interval.seconds")
     decommission_interval_ms: int = setting("dfs.namenode.decommission.interval")
     streams_max: int = setting("dfs.namenode.replication.max-streams")
@@ -287,6 +295,8 @@ class ReplicationSettings:
     def from_configuration(cls, conf: Configuration) -> ReplicationSettings:
         return cls(
             **keyed_values(cls, conf),
+            suspects_early=suspects_early(conf),
+            suspect_after_ms=suspect_after_ms(conf),
             placement=PlacementPolicy.from_configuration(conf),
             ec_placement=PlacementPolicy.from_configuration(conf, striped=True),
         )

@@ -45,12 +45,14 @@ from hdfsd.ports.clock import Clock
 from hdfsd.ports.randomness import Dice
 from hdfsd.rpc.client import RpcClient
 from hdfsd.security.tokens.block_keys import DataNodeKeys, no_keys
+from hdfsd.transfer.tcp_state import is_unacknowledged
 from hdfsd.wire.messages import Message, datanode, hdfs, hdfs_server
 
 M = TypeVar("M", bound=Message)
 log = logging.getLogger(__name__)
 RETRY_MS_MIN = 100
 RETRY_MS_MAX = 500
+LOST_MACHINE_MS = 3_000
 CHANGES_MAX = 1_000_000
 """The number of changes that are kept for a NameNode that does not answer. Beyond that, a full
 report is cheaper."""
@@ -205,6 +207,7 @@ class Actor:
                     group.create_task(self._stay_registered())
                     group.create_task(self._execute_commands())
                     group.create_task(self._report_cache())
+                    group.create_task(self._watch_connection())
                     if self._lifeline is not None:
                         group.create_task(self._lifeline.run(self._lifeline_request))
                     for _ in range(CONCURRENT_RECOVERIES_MAX):
@@ -278,6 +281,14 @@ class Actor:
             # reconnecting to a NameNode in step.
             await asyncio.sleep((delay_ms + self._dice.below(delay_ms)) / 2000)
             delay_ms = min(2 * delay_ms, RETRY_MS_MAX)
+
+    async def _watch_connection(self) -> None:
+        """Ends the connection to a lost machine. TCP would try it at intervals of up to two
+        minutes, and so find a machine that is back much later than a new connection does."""
+        while True:
+            await asyncio.sleep(1)
+            if (sock := self._client.socket) and is_unacknowledged(sock, LOST_MACHINE_MS):
+                await self._client.disconnect("its machine acknowledges no data")
 
     async def _register(self) -> None:
         reply = await self._call("versionRequest", hdfs_server.VersionRequestProto())

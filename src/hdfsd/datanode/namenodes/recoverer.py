@@ -26,7 +26,7 @@ from hdfsd.datanode.replicas.replica import OLDER_STAMP
 from hdfsd.erasure.layout import layout_of
 from hdfsd.ports.network import Network
 from hdfsd.ports.randomness import Dice
-from hdfsd.rpc.client import RpcClient
+from hdfsd.rpc.client import ClientLimits, RpcClient
 from hdfsd.wire.integers import int64, uint64
 from hdfsd.wire.messages import datanode, hdfs, hdfs_server, inter_datanode
 from hdfsd.wire.replica_state import ReplicaState
@@ -53,7 +53,10 @@ class Recoverer:
         user: str,
         timeout_ms: int,
         use_hostname: bool,
+        connect_ms: int = 0,
     ) -> None:
+        """A DataNode whose machine accepts no connection in `connect_ms` is left out."""
+        self._limits = ClientLimits(connect_ms=connect_ms) if connect_ms else None
         self._dataset = dataset
         self._network = network
         self._dice = dice
@@ -109,6 +112,7 @@ class Recoverer:
             INTER_DATANODE_PROTOCOL,
             user=self._user,
             dice=self._dice,
+            limits=self._limits,
         )
         try:
             return await client.call(method, request, deadline_ms=self._timeout_ms)

@@ -35,6 +35,8 @@ class BlockCopy:
 
     def run(self, store: Store, peers: Peers, *, stage: Stage, client: str) -> None:
         """Sends the replica. Raises RemoteFault, LinkError, CorruptData or OSError."""
+        if not self.targets:
+            raise IOFault(f"Can't copy {self.block}: no target was given")
         snapshot = store.open_for_read(self.block)
         try:
             replica = self._check(store, snapshot, stage)

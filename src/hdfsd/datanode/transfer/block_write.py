@@ -11,6 +11,8 @@ import functools
 import logging
 import socket
 import threading
+import time
+from collections.abc import Callable
 
 from hdfsd.base.errors import IOFault, LinkError, PeerError, RemoteFault
 from hdfsd.base.ids import GenStamp
@@ -25,6 +27,7 @@ from hdfsd.datanode.transfer.peers import (
 )
 from hdfsd.datanode.transfer.receiver import BlockReceiver
 from hdfsd.datanode.transfer.stream import ReplicaStream
+from hdfsd.datanode.transfer.successors import Successor
 from hdfsd.datanode.volumes.open_replicas import OpenReplica, OpenReplicas, Restarting, Writer
 from hdfsd.transfer.handshake import STALE_CREDENTIALS
 from hdfsd.wire.messages import data_transfer, hdfs
@@ -60,6 +63,7 @@ class BlockWrite:
         self.mirror_refusal = ""
         """The reason with which a later node of the pipeline has refused the write, if any."""
         self._to_mirror: socket.socket | None = None
+        self._successor: Successor | None = None
         self._interrupted = False
         self._replying = threading.Lock()
         """A lock that keeps the notice of a restart from overtaking the reply to the request."""
@@ -98,6 +102,20 @@ class BlockWrite:
         self._to_mirror = sock
         if self._interrupted:
             raise ConnectionAbortedError("the writer was interrupted")
+        if self._answers:
+            self._unwatch_mirror()
+            address, began_s = self._peers.address_of(self._request.targets[0]), time.monotonic()
+            self._successor = Successor(address, sock, lambda: began_s)
+            self._peers.successors.add(self._successor)
+
+    def watch_mirror(self, waiting_since_s: Callable[[], float | None]) -> None:
+        """Sets the function that tells since when the next node has owed an answer."""
+        if self._successor is not None:
+            self._successor.waiting_since_s = waiting_since_s
+
+    def _unwatch_mirror(self) -> None:
+        if self._successor is not None:
+            self._peers.successors.discard(self._successor)
 
     def open_replica(self) -> OpenReplica:
         """Creates or reopens the replica of this node. Raises one of OPERATION_ERRORS."""
@@ -211,6 +229,7 @@ class BlockWrite:
             if not self._answers:
                 return Status.SUCCESS, ""
             reply = self.mirror.message(data_transfer.BlockOpResponseProto)
+            self.watch_mirror(lambda: None)
             self.mirror_refusal = reply.message
             return reply.status, reply.firstBadLink or _blamed(reply.status, targets[0])
         except (LinkError, PeerError, RemoteFault) as error:
@@ -255,6 +274,7 @@ class BlockWrite:
             signals=self._peers.signals,
             packet_bytes_max=settings.packet_bytes_max,
         )
+        self.watch_mirror(receiver.waiting_since_s)
         before = opened.replica.on_disk
         receiver.run()
         written = max(0, opened.replica.on_disk - before)
@@ -276,6 +296,7 @@ class BlockWrite:
             self.close_mirror()
 
     def close_mirror(self) -> None:
+        self._unwatch_mirror()
         if self.mirror is not None:
             self.mirror.close()
             self.mirror = None

@@ -76,6 +76,7 @@ class LocalWrite:
             answers=True,
             on_forwarded=peers.timer_to_last(request.targets),
         )
+        self._write.watch_mirror(self._responder.waiting_since_s)
 
     def send(self, head: bytes, data: memoryview) -> None:
         """Writes a packet; `head` has its header and checksums."""

@@ -18,8 +18,9 @@ from hdfsd.datanode.volumes.replica_files import WRITEBACK_BYTES
 
 SMALL_PACKET_BYTES = 48 << 10
 """The size limit of a packet in a run. Full packets are cheaper to write many at a time."""
-RUN_MS_MAX = 500
-"""The longest run. New settings apply after it, and its bytes count as used space by then."""
+RUN_MS_MAX = 250
+"""The longest run. New settings apply after it, its bytes count as used space by then, and the wait
+for a silent next node is counted from its end."""
 RUNS_PER_TIMEOUT = 10
 """The least number of runs within a timeout, which a run extends by at most its own length."""
 

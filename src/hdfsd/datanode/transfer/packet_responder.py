@@ -51,6 +51,14 @@ class PacketResponder:
         self._hop = Hop(is_tail=mirror is None)
         self._owed_since_s = 0.0
         """Start of the current wait for an acknowledgement from the next node, if any is due."""
+        self._sending_since_s: float | None = None
+
+    def waiting_since_s(self) -> float | None:
+        """Returns since when the next node has kept this one waiting, or None if it does not. Any
+        thread may call this."""
+        if self.mirror is None:
+            return None
+        return self._owed_since_s if self._hop.waiting else self._sending_since_s
 
     @property
     def mirror_deadline_s(self) -> float:
@@ -97,11 +105,12 @@ class PacketResponder:
         """Sends packets, or parts of them, to the next node."""
         if self.mirror is None:
             return
-        began_s = time.monotonic()
+        began_s = self._sending_since_s = time.monotonic()
         try:
             self.mirror.send(data)
         except LinkError as error:
             self.lose_mirror(error)
+        self._sending_since_s = None
         if self._on_forwarded is not None:
             self._on_forwarded(time.monotonic() - began_s)
 

@@ -17,6 +17,7 @@ from hdfsd.datanode.replicas.activity import Activity
 from hdfsd.datanode.replicas.latency_watch import LatencyWatch
 from hdfsd.datanode.transfer.limits import Limits
 from hdfsd.datanode.transfer.stream import ReplicaStream
+from hdfsd.datanode.transfer.successors import Successors
 from hdfsd.security.tokens.block_keys import DataNodeKeys
 from hdfsd.security.tokens.block_tokens import AccessMode
 from hdfsd.security.tokens.encoding import to_proto
@@ -106,6 +107,7 @@ class Peers:
     """Whether a NameNode counts this DataNode among the slow ones."""
     report_corrupt: Callable[[Block, hdfs.DatanodeInfoProto], None] = lambda block, node: None
     """Tells the NameNodes that another DataNode has sent a corrupt replica."""
+    successors: Successors = field(default_factory=Successors)
 
     def signals(self) -> int:
         """Returns the signals for acknowledgements. Hadoop's clients pause for a congested node,
@@ -153,6 +155,10 @@ class Peers:
         )
         return to_proto(signed)
 
+    def address_of(self, target: hdfs.DatanodeInfoProto) -> Address:
+        host = target.id.hostName if self.settings.use_hostname else target.id.ipAddr
+        return Address(host, target.id.xferPort)
+
     def connect(
         self,
         target: hdfs.DatanodeInfoProto,
@@ -165,11 +171,10 @@ class Peers:
         """Connects to the data port of another DataNode, the first of a pipeline of `nodes` nodes.
         `token` is that of the request which follows. `on_socket` and the errors are those of
         ReplicaStream.connect. `timeout_ms` replaces the usual limit for the peer's silence."""
-        host = target.id.hostName if self.settings.use_hostname else target.id.ipAddr
         settings = self.settings
         if timeout_ms is None:
             timeout_ms = settings.extended(settings.timeout_ms, nodes)
-        address = Address(host, target.id.xferPort)
+        address = self.address_of(target)
         key = None
         if settings.security.encrypts:
             key = self.keys.signer().encryption_key(secrets.token_bytes, now_ms=wall_ms())

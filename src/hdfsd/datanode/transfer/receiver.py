@@ -71,6 +71,7 @@ class BlockReceiver:
             on_forwarded=on_forwarded,
             signals=signals,
         )
+        self.waiting_since_s = self._responder.waiting_since_s
         self._last_received = False
         self._received_s = time.monotonic()
         """When the upstream node last sent something."""

@@ -11,6 +11,7 @@ from hdfsd.base.ids import InodeId
 from hdfsd.blocks.events import LEASE_EXPIRED, LEASE_KEPT
 from hdfsd.config.settings.all import NameNodeSettings
 from hdfsd.namenode.background.cache_monitor import CacheMonitor
+from hdfsd.namenode.background.datanode_watch import watch_datanodes
 from hdfsd.namenode.background.file_keys import FileKeys, MakeProvider
 from hdfsd.namenode.background.lazy_persist_scrubber import scrub_regularly
 from hdfsd.namenode.background.reencrypter import Reencrypter
@@ -23,6 +24,7 @@ from hdfsd.namespace import mutate
 from hdfsd.namespace.state.tree import Namespace
 from hdfsd.ports.clock import Clock
 from hdfsd.ports.disk import Disk
+from hdfsd.ports.network import Network
 
 log = logging.getLogger(__name__)
 
@@ -45,7 +47,10 @@ class Monitors:
         settings: NameNodeSettings,
         key_provider: MakeProvider | None = None,
         user: str = "hdfs",
+        network: Network | None = None,
     ) -> None:
+        """Without a `network` for its probes, no DataNode is ever suspected."""
+        self._network = network
         self._state = state
         self._storage = storage
         self._clock = clock
@@ -70,6 +75,10 @@ class Monitors:
             log_events(self._state, self._clock.now_ms())
             await run_in_steps(self._state.forget_expired_calls(self._clock.now_ms()), self._state)
             self._log_future_replicas()
+
+    async def watch_datanodes(self) -> None:
+        if self._network is not None:
+            await watch_datanodes(self._state, self._clock, self._network)
 
     async def watch_safe_mode(self) -> None:
         """Ends startup safe mode when its time is over (BlockManagerSafeMode.SafeModeMonitor)."""

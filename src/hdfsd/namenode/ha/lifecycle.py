@@ -219,6 +219,7 @@ class Lifecycle:
         """
         self._tasks.start("resources", self._monitors.watch_resources())
         self._tasks.start("blocks", self._monitors.watch_blocks())
+        self._tasks.start("DataNodes", self._monitors.watch_datanodes())
         self._tasks.start("safe mode", self._monitors.watch_safe_mode())
         self._tasks.start("removals", self._monitors.watch_removals())
         if self._make_journal is None:

@@ -286,9 +286,9 @@ class ClientFiles:
     def get_additional_datanode(
         self, request: client_namenode.GetAdditionalDatanodeRequestProto, call: Call
     ) -> _Pipeline | Awaitable[_Pipeline]:
-        """Adds DataNodes to a pipeline. If the only other DataNode is restarting, the reply waits
-        for it. Hadoop's client gives up when it gets no replacement, which would end its writes in
-        a cluster of three."""
+        """Adds DataNodes to a pipeline. If the only other DataNode is restarting or has just fallen
+        silent, the reply waits for it. Hadoop's client gives up when it gets no replacement, which
+        would end its writes in a cluster of three."""
         try:
             return self._try_additional_datanode(request, call)
         except NotReplicatedYet:
@@ -318,16 +318,22 @@ class ClientFiles:
             [node.id.datanodeUuid for node in request.existings],
             list(request.existingStorageUuids),
         )
+        excluded = [node.id.datanodeUuid for node in request.excludes]
         more = state.blocks.targets.choose_additional(
             request.numAdditionalNodes,
             file.block_size,
             writer=file.client_machine,
             existing=existing,
-            excluded=[node.id.datanodeUuid for node in request.excludes],
+            excluded=excluded,
             policy=policy_or_default(state.namespace, file.storage_policy_id),
         )
         if not more and state.blocks.targets.awaits_restart(existing):
             raise NotReplicatedYet(f"{request.src}: a DataNode is restarting")
+        # A client that repeats the call has short time-outs, and so prefers to continue. hdfsd's
+        # client says so by excluding its own pipeline.
+        continues = call.retry_count > 0 or any(s.node.uuid in excluded for s in existing)
+        if not more and not continues and state.blocks.targets.awaits_return(excluded):
+            raise NotReplicatedYet(f"{request.src}: a DataNode is silent")
         located = state.blocks.locations.new_located_block(block, [*existing, *more], NO_OFFSET)
         return _Pipeline(block=self._signed(located, call, AccessMode.COPY))
 

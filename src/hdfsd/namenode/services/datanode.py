@@ -18,6 +18,7 @@ from hdfsd.namenode.calls.handler_context import HandlerContext, block_of
 from hdfsd.namenode.services.namenode import HEARTBEAT_STATES, namespace_info
 from hdfsd.namenode.state.background_work import run_in_steps
 from hdfsd.namespace import mutate
+from hdfsd.rpc.served_connection import ServedConnection
 from hdfsd.rpc.server import Call
 from hdfsd.security.tokens.block_keys import no_keys
 from hdfsd.wire.messages import datanode, datanode_lifeline, hdfs, hdfs_server
@@ -120,9 +121,12 @@ class DatanodeService:
         )
 
     def _listen(self, registration: datanode.DatanodeRegistrationProto, call: Call) -> None:
-        """Watches the connection, whose end shows that the DataNode has stopped."""
+        """Watches the connection, whose end shows that the DataNode has stopped, and whose silence
+        that it may be lost."""
         uuid, link = registration.datanodeID.datanodeUuid, call.connection
         self._state.blocks.heartbeats.connected(uuid, link)
+        if isinstance(link, ServedConnection):
+            self._state.blocks.suspicion.listen(uuid, link)
         call.on_disconnect(uuid, lambda: self._on_disconnect(uuid, link))
 
     def _on_disconnect(self, uuid: str, link: object) -> None:

@@ -15,6 +15,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, replace
 
 from hdfsd.erasure.layout import Layout
+from hdfsd.sim.blocks import suspicion_checks
 from hdfsd.sim.blocks.checks import BlockChecker
 from hdfsd.sim.blocks.client import BlockClient
 from hdfsd.sim.blocks.cluster import BlockCluster
@@ -49,6 +50,7 @@ CALM_CHANCE = 0.08
 CALM = ((ROLLING_RESTART,), (ROLLING_STOP,))
 """If one of these is the only fault, writers must not fail either."""
 STRIPED_CHANCE = 0.2
+SUSPICION_CHANCE = 0.4
 LAYOUTS = (
     Layout("xor", 2, 1, CELL_BYTES),
     Layout("rs", 2, 2, CELL_BYTES),
@@ -77,6 +79,7 @@ OPTIONS = {
     "dfs.datanode.directoryscan.interval": "5",
     "dfs.datanode.ec.reconstruction.stripedread.buffer.size": "512",
     "dfs.datanode.ec.reconstruction.stripedread.timeout.millis": "500",
+    **dict.fromkeys(suspicion_checks.OPTIONS, "0"),
     "ipc.client.connect.timeout": "2000",
     "ipc.client.rpc-timeout.ms": "3000",
     "ha.health-monitor.connect-retry-interval.ms": "100",
@@ -205,10 +208,11 @@ def run_seed(
     tokens: bool = False,
     racks: bool = False,
     striped: bool = False,
+    suspicion: bool = False,
 ) -> SeedResult:
     """Runs one seed from start to verdict, with the faults in `only` if there are any. It has block
-    tokens with `tokens`, racks with `racks` and erasure-coded files with `striped`, and each by
-    chance if the faults are drawn."""
+    tokens with `tokens`, racks with `racks`, erasure-coded files with `striped` and the suspicion
+    of silent DataNodes with `suspicion`, and each by chance if the faults are drawn."""
     dice = SimDice(f"blocks {seed}")
     mix, token_dice = draw(dice.fork("mix"), only), dice.fork("block tokens")
     if tokens := tokens or (not only and not racks and token_dice.chance(TOKENS_CHANCE)):
@@ -221,6 +225,8 @@ def run_seed(
         mix = with_groups(mix, group_dice, adds_faults=not only, has_mover=has_mover)
     elif racks or (may_have_racks and rack_dice.chance(RACKS_CHANCE)):
         mix = with_racks(mix, rack_dice, may_kill_racks=not only)
+    if suspicion or (not only and dice.fork("suspicion").chance(SUSPICION_CHANCE)):
+        mix = replace(mix, options=mix.options | suspicion_checks.OPTIONS)
     world = SimWorld(f"world of blocks {seed}")
     if watch is not None:
         watch(world)
@@ -245,6 +251,7 @@ class BlockRun:
         )
         self._groups = GroupChecker(self.cluster, mix.layout) if mix.layout else None
         self._checker = self._groups or BlockChecker(self.cluster, min(mix.replications))
+        self._suspicion: suspicion_checks.SuspicionChecker | None = None
         self._outside = world.add_machine("outside")
         self._faults = BlockFaults(
             self.cluster,
@@ -266,7 +273,8 @@ class BlockRun:
 
     def counted(self) -> dict[str, int]:
         units = self._groups.counts if self._groups else {}
-        return {"faults": self._faults.fault_count, **self._work.counts, **units}
+        suspects = self._suspicion.counts if self._suspicion else {}
+        return {"faults": self._faults.fault_count, **self._work.counts, **units, **suspects}
 
     async def scenario(self) -> None:
         """Raises Violation if an invariant did not hold."""
@@ -301,8 +309,12 @@ class BlockRun:
         return sum(node.has_reported for node in nodes) == self._mix.datanodes
 
     async def _keep_checking(self) -> None:
+        if self._mix.options.keys() >= suspicion_checks.OPTIONS.keys():
+            self._suspicion = suspicion_checks.SuspicionChecker(self.cluster)
         while True:
             self._checker.check()
+            if self._suspicion is not None:
+                self._suspicion.check()
             await asyncio.sleep(CHECK_S)
 
     async def _in_time(self, holds: Callable[[], bool]) -> None:

@@ -102,6 +102,9 @@ class Socket(asyncio.Protocol):
             seconds, micros = struct.unpack("ll", value)
             self._timeout_s = seconds + micros / 1e6 or None
 
+    def getsockopt(self, level: int, option: int, size: int) -> bytes:
+        raise OSError(errno.ENOPROTOOPT, "Protocol not available")
+
     def connect(self, place: tuple[str, int]) -> None:
         limit_ms = int((self._timeout_s or 0) * 1000) or CONNECT_MS_MAX
         attempt = self._sockets.network.connect(Address(*place), lambda: self, deadline_ms=limit_ms)

@@ -37,12 +37,13 @@ class ClusterMetrics(SteppedCollector):
         )
         yield _by_label(
             "datanodes",
-            "DataNodes; stale ones are live too, and have sent no heartbeat for a short time",
+            "DataNodes; stale and suspected ones are live too, but have been silent for a while",
             "state",
             {
                 "live": totals.live,
                 "dead": totals.dead,
                 "stale": totals.stale,
+                "suspected": totals.suspected,
             },
         )
         yield _by_label(

@@ -26,11 +26,16 @@ class DataNodeChoice:
         such node."""
         live, rack = self._datanodes.live(), self._datanodes.racks.of_host(client)
         in_rack = (node for node in live if node.location == rack)
-        for nodes in (self._datanodes.at_host(client), in_rack, live):
+        groups = self._datanodes.at_host(client), in_rack, live
+        heard = (filter(self._is_heard, nodes) for nodes in groups)
+        for nodes in (*heard, live):
             fit = [node for node in nodes if self._is_fit(node, excluded)]
             if fit:
                 return node_info(self._dice.pick(fit)).id
         return None
+
+    def _is_heard(self, node: DataNode) -> bool:
+        return node.connected and not self._datanodes.is_avoided_by_writers(node)
 
     def _is_fit(self, node: DataNode, excluded: Collection[str]) -> bool:
         stale = self._datanodes.is_stale(node, self._clock.now_ms())

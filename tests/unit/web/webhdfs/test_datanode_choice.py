@@ -18,6 +18,7 @@ class Registry:
         self.nodes = [DataNode(f"uuid{number}") for number in range(3)]
         self.stale: set[str] = set()
         for number, node in enumerate(self.nodes):
+            node.connected = True
             node.info = hdfs.DatanodeInfoProto()
             node.info.id.datanodeUuid = node.uuid
             node.info.id.ipAddr, node.info.id.hostName = f"10.0.0.{number}", f"host{number}"
@@ -30,6 +31,9 @@ class Registry:
 
     def live(self) -> list[DataNode]:
         return list(self.nodes)
+
+    def is_avoided_by_writers(self, node: DataNode) -> bool:
+        return node.suspect
 
     def is_stale(self, node: DataNode, now_ms: int) -> bool:
         return node.uuid in self.stale
@@ -61,6 +65,13 @@ def test_excluded_and_stale_nodes_are_left_out() -> None:
     registry.stale.add("uuid1")
     assert chosen(registry, "10.0.0.1", "host0") == {"host2"}
     assert chosen(registry, "10.0.0.1", "host0", "host2") == {None}
+
+
+def test_suspected_and_disconnected_nodes_are_the_last_resort() -> None:
+    registry = Registry()
+    registry.nodes[0].suspect, registry.nodes[1].connected = True, False
+    assert chosen(registry, "10.0.0.0") == chosen(registry, "10.0.0.1") == {"host2"}
+    assert chosen(registry, "10.0.0.0", "host2") == {"host0", "host1"}
 
 
 def test_the_client_s_rack_comes_next() -> None:

@@ -1,0 +1,205 @@
+"""Core. Suspects DataNodes that have fallen silent, long before they are stale or dead.
+
+hdfsd's DataNodes send pulses, so their silence is evidence. Other DataNodes may be quiet for long,
+and are suspected when their machines stop accepting connections, or else when they are stale.
+
+Suspicion changes only where clients and new replicas are sent. No count of replicas depends on it,
+so it never causes a deletion or a copy (invariant P17).
+"""
+
+from __future__ import annotations
+
+import heapq
+from dataclasses import dataclass
+from typing import Protocol
+
+from hdfsd.blocks import events
+from hdfsd.blocks.datanodes import DataNode, DataNodeRegistry
+from hdfsd.blocks.settings import BlockSettings
+from hdfsd.config.silence import PULSES_PER_TIMEOUT
+
+CHECKS_PER_TIMEOUT = 15
+CHECK_MS_MAX = 1_000
+PROBES_MAX = 10
+"""The most probes that one check starts. The DataNodes that were heard longest ago come first."""
+UNREACHABLE_RETRY_MS = 60_000
+"""The pause between the probes of a DataNode that has never accepted one."""
+RELAPSE_MS = 60_000
+PROBATION_MS = 10_000
+"""A DataNode that falls silent twice within RELAPSE_MS has a bad link or machine. It stays suspect
+until it has been heard steadily for this long."""
+MAJORITY = 0.5
+
+
+class Link(Protocol):
+    """The connection of a DataNode."""
+
+    @property
+    def heard_ms(self) -> int:
+        """The last time at which anything arrived."""
+        ...
+
+    @property
+    def pulse_ms(self) -> int:
+        """The interval at which the DataNode has promised to send something, or 0."""
+        ...
+
+
+@dataclass(slots=True)
+class _Watch:
+    """The evidence about one DataNode."""
+
+    link: Link
+    heard_ms: int = 0
+    silent_ms: int = 0
+    """The time since `heard_ms` in which this NameNode was running."""
+    probe_due_ms: int = 0
+    probed_since_ms: int | None = None
+    """The start of the probe that is under way."""
+    has_accepted: bool = False
+    """Whether a probe has ever succeeded. Otherwise a firewall may be what stops the probes."""
+    is_unreachable: bool = False
+    suspect_until_ms: int = 0
+    cleared_ms: int | None = None
+
+
+class Suspicion:
+    """The judge of `DataNode.suspect`."""
+
+    def __init__(self, settings: BlockSettings, datanodes: DataNodeRegistry) -> None:
+        self._settings = settings
+        self._datanodes = datanodes
+        self._watches: dict[DataNode, _Watch] = {}
+        self._checked_ms = 0
+        self._is_dropped = False
+
+    @property
+    def check_ms(self) -> int:
+        """The pause between two checks."""
+        timeout_ms = self._settings.suspect_after_ms
+        if not self._watches:
+            return CHECK_MS_MAX
+        return min(CHECK_MS_MAX, max(1, timeout_ms // CHECKS_PER_TIMEOUT))
+
+    @property
+    def probe_ms(self) -> int:
+        """The time in which a machine must accept a connection."""
+        return self._settings.suspect_after_ms - self._probe_pause_ms
+
+    @property
+    def _probe_pause_ms(self) -> int:
+        return self._settings.suspect_after_ms // PULSES_PER_TIMEOUT
+
+    def listen(self, uuid: str, link: Link) -> None:
+        """Records the connection over which a DataNode has registered or sent a heartbeat."""
+        node = self._datanodes.get(uuid)
+        if node is not None and self._settings.suspect_after_ms:
+            self._watches.setdefault(node, _Watch(link)).link = link
+
+    def check(self, now_ms: int) -> list[DataNode]:
+        """Updates the suspicion of all DataNodes. Returns those whose machines the caller must
+        probe; it passes each outcome to `probed`."""
+        # After a pause of this NameNode, what the DataNodes have sent is still unread.
+        step_ms = min(now_ms - self._checked_ms, 2 * self.check_ms)
+        self._checked_ms = now_ms
+        silent, doubtful, to_probe, pause_ms = [], [], [], self._probe_pause_ms
+        for node, watch in list(self._watches.items()):
+            if not node.alive or not node.connected or node.stopping:
+                # Such a DataNode is known to be away, and is avoided for that reason.
+                del self._watches[node]
+                node.suspect = node.quiet = False
+                continue
+            heard_ms = max(watch.link.heard_ms, node.last_update_ms)
+            if heard_ms != watch.heard_ms:
+                watch.heard_ms, watch.silent_ms, watch.is_unreachable = heard_ms, 0, False
+            watch.silent_ms = min(now_ms - heard_ms, watch.silent_ms + step_ms)
+            if watch.silent_ms < pause_ms:
+                node.quiet = False
+                continue
+            node.quiet = watch.is_unreachable or 0 < self._pulse_limit_ms(watch) <= watch.silent_ms
+            if node.quiet:
+                node.quiet_ms = now_ms
+            limit_ms = self._limit_ms(watch)
+            if watch.is_unreachable or watch.silent_ms >= limit_ms:
+                silent.append(node)
+            elif self._is_doubtful(watch, limit_ms, now_ms):
+                doubtful.append(node)
+            elif self._needs_probe(watch, now_ms):
+                to_probe.append(node)
+        self._judge(silent, doubtful, now_ms)
+        chosen = heapq.nsmallest(PROBES_MAX, to_probe, key=lambda one: self._watches[one].heard_ms)
+        for node in chosen:
+            self._watches[node].probed_since_ms = now_ms
+        return chosen
+
+    def probed(self, node: DataNode, now_ms: int, *, accepted: bool) -> None:
+        """Records whether the DataNode's machine has accepted a connection within `probe_ms`."""
+        watch = self._watches.get(node)
+        if watch is None or watch.probed_since_ms is None:
+            return
+        began_ms, watch.probed_since_ms = watch.probed_since_ms, None
+        watch.has_accepted |= accepted
+        pause_ms = self._probe_pause_ms if watch.has_accepted else UNREACHABLE_RETRY_MS
+        watch.probe_due_ms = now_ms + pause_ms
+        watch.is_unreachable = watch.has_accepted and not accepted and watch.heard_ms <= began_ms
+
+    def _pulse_limit_ms(self, watch: _Watch) -> int:
+        """Returns the longest harmless silence of a DataNode that sends pulses, or else 0."""
+        pulse_ms = watch.link.pulse_ms
+        return pulse_ms and max(self._settings.suspect_after_ms, PULSES_PER_TIMEOUT * pulse_ms)
+
+    def _limit_ms(self, watch: _Watch) -> int:
+        settings = self._settings
+        return (
+            settings.suspects_early and self._pulse_limit_ms(watch)
+        ) or settings.stale_interval_ms
+
+    def _is_doubtful(self, watch: _Watch, limit_ms: int, now_ms: int) -> bool:
+        """Returns whether the DataNode is in the last third of the time until it is suspected."""
+        if watch.has_accepted and watch.probed_since_ms is not None:
+            return 2 * (now_ms - max(watch.probed_since_ms, watch.heard_ms)) >= self.probe_ms
+        return 3 * watch.silent_ms >= 2 * limit_ms
+
+    def _needs_probe(self, watch: _Watch, now_ms: int) -> bool:
+        is_due = watch.probed_since_ms is None and now_ms >= watch.probe_due_ms
+        return is_due and not watch.link.pulse_ms and self._settings.suspects_early
+
+    def _judge(self, silent: list[DataNode], doubtful: list[DataNode], now_ms: int) -> None:
+        """Sets the flags. If most DataNodes seem silent, the fault is probably this NameNode's."""
+        datanodes, watches = self._datanodes, self._watches
+        for node in (*silent, *doubtful):
+            if node.suspect and watches[node].suspect_until_ms:
+                watches[node].suspect_until_ms = now_ms + PROBATION_MS
+        on_probation = [node for node, watch in watches.items() if now_ms < watch.suspect_until_ms]
+        live = datanodes.live_count() if silent or on_probation else 1
+        seeming = len(silent) + len(doubtful)
+        # Doubts about others delay a new suspicion, but do not end one.
+        is_dropped = len(silent) > live * MAJORITY
+        if seeming > live * MAJORITY:
+            silent = [node for node in silent if node.suspect]
+        if is_dropped and not self._is_dropped:
+            datanodes.events.add(events.MOST_SILENT, seeming, live)
+        self._is_dropped = is_dropped
+        suspects = {*silent, *on_probation}
+        if is_dropped or len(suspects) > live * MAJORITY:
+            suspects = set(() if is_dropped else silent)
+        datanodes.suspect_ratio = len(suspects) / live
+        for node, watch in watches.items():
+            if node.suspect and node not in suspects:
+                self._clear(node, watch, now_ms)
+            elif not node.suspect and node in suspects:
+                self._suspect(node, watch, now_ms)
+
+    def _suspect(self, node: DataNode, watch: _Watch, now_ms: int) -> None:
+        node.suspect = True
+        if watch.cleared_ms is not None and now_ms - watch.cleared_ms < RELAPSE_MS:
+            watch.suspect_until_ms = now_ms + PROBATION_MS
+        reason = f"it has been silent for {watch.silent_ms} ms"
+        if watch.is_unreachable:
+            reason = f"its port {node.ipc_port} accepts no connection"
+        self._datanodes.events.add(events.NODE_SUSPECT, node, reason)
+
+    def _clear(self, node: DataNode, watch: _Watch, now_ms: int) -> None:
+        node.suspect, watch.suspect_until_ms = False, 0
+        watch.cleared_ms = None if self._is_dropped else now_ms
+        self._datanodes.events.add(events.NODE_CLEARED, node)

@@ -1,0 +1,105 @@
+"""Adapter. Ends the connections to the next node of a pipeline when that node is lost or frozen.
+
+The threads of the pipelines only note since when they have been waiting. The event loop probes a
+node that keeps one waiting, and shuts the socket down if there is no answer; the thread then
+reports the node as after any broken connection. A node that is slow, or that waits for its own
+successor, answers the probe, so only the neighbour of a lost node ever reports it.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import socket
+import time
+from collections.abc import Callable
+from contextlib import suppress
+from dataclasses import dataclass
+
+from hdfsd.base.errors import one_error
+from hdfsd.base.ids import Address
+from hdfsd.config.silence import PIPELINE_KEY
+from hdfsd.ports.network import Network
+from hdfsd.transfer.probes import answers
+from hdfsd.transfer.tcp_state import is_unacknowledged
+
+log = logging.getLogger(__name__)
+CHECKS_PER_TIMEOUT = 20
+PATIENCE = 0.2
+"""The share of the time-out that passes before a probe begins."""
+
+
+@dataclass(slots=True, eq=False)
+class Successor:
+    """One connection to the next node of a pipeline."""
+
+    address: Address
+    sock: socket.socket
+    waiting_since_s: Callable[[], float | None]
+    """Returns since when the node has owed an answer without giving any, or None if none is due."""
+
+    def has_waited_since(self, time_s: float) -> bool:
+        since_s = self.waiting_since_s()
+        return since_s is not None and since_s <= time_s
+
+    def resolved(self) -> Address:
+        """Returns the address as numbers if possible, so that a probe needs no name server."""
+        try:
+            return Address(self.sock.getpeername()[0], self.address.port)
+        except OSError:
+            return self.address
+
+
+class Successors:
+    """The connections of all pipelines of a DataNode. Any thread may add and discard one."""
+
+    def __init__(self) -> None:
+        self._open: dict[Successor, None] = {}
+        self._probed: set[Address] = set()
+
+    def add(self, successor: Successor) -> None:
+        self._open[successor] = None
+
+    def discard(self, successor: Successor) -> None:
+        self._open.pop(successor, None)
+
+    async def watch(self, network: Network, timeout_ms: int) -> None:
+        """Runs until cancelled, or returns at once if the time-out is 0."""
+        with one_error():
+            async with asyncio.TaskGroup() as probes:
+                while timeout_ms:
+                    await asyncio.sleep(timeout_ms / CHECKS_PER_TIMEOUT / 1000)
+                    late_s = time.monotonic() - PATIENCE * timeout_ms / 1000
+                    for one in list(self._open):
+                        if not one.has_waited_since(late_s):
+                            continue
+                        if is_unacknowledged(one.sock, timeout_ms):
+                            self._end(one, "its machine acknowledges no data")
+                        elif one.address not in self._probed:
+                            self._probed.add(one.address)
+                            probes.create_task(self._probe(network, one, timeout_ms))
+
+    async def _probe(self, network: Network, successor: Successor, timeout_ms: int) -> None:
+        """Probes a node once for all connections to it."""
+        address, patience_s = successor.address, PATIENCE * timeout_ms / 1000
+        within_ms = round((1 - PATIENCE) * timeout_ms)
+        if await answers(network, successor.resolved(), within_ms, in_process=True):
+            await asyncio.sleep(patience_s)
+        else:
+            # The node is known to be silent, so connections that began to wait later end too.
+            late_s = time.monotonic() - patience_s
+            for one in list(self._open):
+                if one.address == address and one.has_waited_since(late_s):
+                    self._end(one, "it does not answer a new connection either")
+        self._probed.remove(address)
+
+    def _end(self, successor: Successor, reason: str) -> None:
+        log.warning(
+            "the next node of a pipeline, %s, is silent, and %s (%s)",
+            successor.address,
+            reason,
+            PIPELINE_KEY,
+        )
+        self.discard(successor)
+        with suppress(OSError):
+            successor.sock.shutdown(socket.SHUT_RDWR)

@@ -1,0 +1,76 @@
+"""Driver. Tells a lost machine or a frozen process from a slow one, with fresh connections.
+
+A running machine accepts a connection however busy its processes are. A running DataNode also
+closes a connection that ends without a request, however slow its disks are; Hadoop's does too.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from contextlib import suppress
+from typing import cast
+
+from hdfsd.base.errors import ConnectFailed
+from hdfsd.base.ids import Address
+from hdfsd.ports.network import Network
+
+ATTEMPTS = 4
+"""The connections of one probe. TCP repeats a lost opening only after a second."""
+ATTEMPT_MS_MAX = 60_000
+
+
+async def answers(network: Network, address: Address, within_ms: int, *, in_process: bool) -> bool:
+    """Returns whether the machine accepts a connection in time. With `in_process`, the process
+    that listens there must also react to the connection's end.
+
+    The time is counted in several waits, so a pause of this process uses up only one of them."""
+    answered = asyncio.get_running_loop().create_future()
+    attempts = []
+    try:
+        for _ in range(ATTEMPTS):
+            attempts.append(asyncio.create_task(_attempt(network, address, answered, in_process)))
+            await asyncio.wait((answered,), timeout=within_ms / ATTEMPTS / 1000)
+            if answered.done():
+                return True
+        return False
+    finally:
+        for attempt in attempts:
+            attempt.cancel()
+        await asyncio.wait(attempts)
+
+
+async def _attempt(
+    network: Network, address: Address, answered: asyncio.Future[None], in_process: bool
+) -> None:
+    probe = _Probe(answered, in_process)
+    try:
+        with suppress(ConnectFailed):
+            await network.connect(address, lambda: probe, deadline_ms=ATTEMPT_MS_MAX)
+            await asyncio.shield(answered)
+    finally:
+        if probe.transport is not None:
+            probe.transport.close()
+
+
+class _Probe(asyncio.Protocol):
+    """A connection that sends nothing."""
+
+    def __init__(self, answered: asyncio.Future[None], in_process: bool) -> None:
+        self._answered = answered
+        self._in_process = in_process
+        self.transport: asyncio.Transport | None = None
+
+    def connection_made(self, transport: asyncio.BaseTransport) -> None:
+        self.transport = cast(asyncio.Transport, transport)
+        if not self._in_process:
+            self._answer()
+            return
+        with suppress(OSError):  # The peer has reset the connection, which is an answer too.
+            self.transport.write_eof()
+
+    def connection_lost(self, exc: Exception | None) -> None:
+        self._answer()
+
+    def _answer(self) -> None:
+        if not self._answered.done():
+            self._answered.set_result(None)

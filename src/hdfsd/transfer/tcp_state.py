@@ -1,0 +1,30 @@
+"""Adapter. What the kernel knows about the other end of a TCP connection."""
+
+from __future__ import annotations
+
+import struct
+from socket import IPPROTO_TCP
+from typing import Protocol
+
+TCP_INFO = 11
+_FIELDS = struct.Struct("2xB53xI")
+"""`tcpi_retransmits` and `tcpi_last_ack_recv` of Linux's `struct tcp_info`."""
+RETRANSMITS_MIN = 3
+"""So many losses of one segment in a row take at least 1.4 s, and are no longer bad luck."""
+
+
+class Socket(Protocol):
+    def getsockopt(self, level: int, option: int, size: int, /) -> bytes: ...
+
+
+def is_unacknowledged(sock: Socket, limit_ms: int) -> bool:
+    """Returns whether data is being sent again and again, and the peer's machine has acknowledged
+    nothing for `limit_ms`. Unlike TCP_USER_TIMEOUT, this ignores a peer that merely does not read.
+    It is False on systems other than Linux, and for a closed socket."""
+    try:
+        retransmits, silent_ms = _FIELDS.unpack(
+            sock.getsockopt(IPPROTO_TCP, TCP_INFO, _FIELDS.size)
+        )
+    except (OSError, struct.error):
+        return False
+    return bool(retransmits >= RETRANSMITS_MIN and silent_ms >= limit_ms)

@@ -1,0 +1,108 @@
+"""A DataNode's machine is cut off or has a slow disk, while Java's client writes and reads."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
+from pathlib import Path
+from time import monotonic
+
+import pytest
+
+from tests.interop import hadoop
+from tests.interop.outages.applications import JAVA, Application
+from tests.interop.outages.init_site import NAMENODES, PATIENCE_S, InitSite
+from tests.interop.outages.pauses import OK
+
+pytestmark = [
+    pytest.mark.interop,
+    pytest.mark.soak,
+    pytest.mark.timeout(900),
+    pytest.mark.skipif(os.geteuid() != 0, reason="network namespaces need root"),
+    pytest.mark.usefixtures("new_hadoop"),
+]
+
+VICTIM = "m3"
+SUSPECTED, REPORTED = "is suspected", "the next node of a pipeline"
+OLD_FILES = (
+    "-Ddfs.client.block.write.replace-datanode-on-failure.best-effort=false",
+    "-Ddfs.client.socket-timeout=60000",
+    "-Dipc.client.rpc-timeout.ms=120000",
+)
+
+
+class SiteWithHadoopsDataNode(InitSite):
+    def _command(self, machine: str, role: str) -> Sequence[str | Path]:
+        if (machine, role) == (VICTIM, "datanode"):
+            return self.java(hadoop.DATANODE)
+        return super()._command(machine, role)
+
+
+@contextmanager
+def working(site: InitSite) -> Iterator[Application]:
+    """Runs the applications, none of whose calls may fail."""
+    application = Application(site, JAVA, VICTIM)
+    with application.process:
+        application.until_working()
+        yield application
+        assert application.finish() is None
+        assert {call.outcome for calls in application.workers() for call in calls} == {OK}
+
+
+def until_all_go_on(site: InitSite, application: Application) -> None:
+    since_s = monotonic()
+    site.processes.wait_for(
+        "a new call of each worker",
+        lambda: all(calls[-1].began_s > since_s for calls in application.workers()),
+        PATIENCE_S,
+    )
+
+
+def until_logged(site: InitSite, role: str, text: str) -> None:
+    logs = [site.process(machine, role) for machine in NAMENODES]
+    need = all if role == "namenode" else any
+    site.processes.wait_for(text, lambda: need(text in log.output() for log in logs), PATIENCE_S)
+
+
+def lacks_replicas(site: InitSite) -> bool:
+    return b"Under replicated blocks: 0\n" not in site.run("dfsadmin", "-report").stdout
+
+
+@pytest.mark.parametrize("kind", [InitSite, SiteWithHadoopsDataNode])
+def test_streams_continue_with_two_replicas_and_get_the_third_later(
+    tmp_path: Path, kind: type[InitSite]
+) -> None:
+    with kind(tmp_path) as site:
+        with working(site) as application:
+            site.machines.drop(VICTIM)
+            until_logged(site, "namenode", SUSPECTED)
+            until_logged(site, "datanode", REPORTED)
+            until_all_go_on(site, application)
+        assert lacks_replicas(site)
+        site.machines.heal()
+        site.processes.wait_for("all replicas", lambda: not lacks_replicas(site), PATIENCE_S)
+        assert b"Average block replication:\t3.0" in site.run("fsck", "/").stdout
+
+
+def test_streams_that_need_a_replacement_survive_a_short_silence(tmp_path: Path) -> None:
+    with InitSite(tmp_path, options=OLD_FILES) as site, working(site) as application:
+        site.machines.drop(VICTIM)
+        until_logged(site, "datanode", REPORTED)
+        until_logged(site, "namenode", SUSPECTED)
+        site.machines.heal()
+        until_all_go_on(site, application)
+
+
+@pytest.mark.parametrize("kind", [InitSite, SiteWithHadoopsDataNode])
+def test_a_slow_disk_is_not_silence(tmp_path: Path, kind: type[InitSite]) -> None:
+    options = ["-Ddfs.datanode.synconclose=true"]
+    with kind(tmp_path, options=options, slow_disks=True) as site:
+        with working(site) as application:
+            site.delay_syncs(VICTIM, 10)
+            for _ in range(2):
+                until_all_go_on(site, application)
+            site.delay_syncs(VICTIM, 0)
+        for machine in NAMENODES:
+            assert SUSPECTED not in site.process(machine, "namenode").output()
+            assert REPORTED not in site.process(machine, "datanode").output()
