@@ -9,6 +9,7 @@ import pytest
 
 from hdfsd.failover.takeover import rule, watch
 from hdfsd.namenode.edits.committer import CONFIRMED_MS, Committer
+from hdfsd.namenode.edits.lagging_edits import LaggingEdits, Step
 from hdfsd.quorum import writer_silence
 from hdfsd.sim.machine_seeds import run_seed
 from hdfsd.sim.ports.coordination import LockService
@@ -88,6 +89,13 @@ def wait_for_the_session(patch: pytest.MonkeyPatch) -> None:
     patch.setattr(watch.HolderWatch, "evidence", "")
 
 
+def wait_for_the_own_disk(patch: pytest.MonkeyPatch) -> None:
+    async def in_order(self: LaggingEdits, step: Step) -> None:
+        await step()
+
+    patch.setattr(LaggingEdits, "in_order", in_order)
+
+
 @pytest.mark.parametrize(
     ("plant", "found"),
     [
@@ -98,6 +106,7 @@ def wait_for_the_session(patch: pytest.MonkeyPatch) -> None:
         (trust_the_confirmation_for_too_long, r"P2: nn\d still answers reads"),
         (seize_without_a_condition, r"F7: .* seized 2 times|F[13] at"),
         (wait_for_the_session, r"P16: no NameNode has replaced"),
+        (wait_for_the_own_disk, r"P16: a write took|liveness: a write succeeds with a slow disk"),
     ],
     ids=lambda value: getattr(value, "__name__", ""),
 )

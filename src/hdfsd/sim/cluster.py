@@ -98,6 +98,7 @@ def base_options(layout: Layout) -> dict[str, str]:
         "hdfsd.namenode.edits.gather.delay": "0",
         "hdfsd.ha.standby.hold.timeout": "0",
         "hdfsd.ha.takeover.silence": "0",
+        "hdfsd.namenode.edits.local-roll.timeout": "0",
         "dfs.namenode.state.context.enabled": "true" if layout.observers else "false",
     }
     for name in layout.namenodes:

@@ -29,6 +29,7 @@ from hdfsd.sim.seed_result import Scenario, SeedResult, Watch, run_scenario
 TAKEOVER_S = 1.5
 """The promised time from the loss of a machine until another NameNode is active."""
 FAULTS_PER_SEED = 3
+ROLL_KEY = "hdfsd.namenode.edits.local-roll.timeout"
 LAYOUTS = (
     Layout(journalnodes=("nn1", "nn2", "jn3")),
     Layout(voters=("nn1", "nn2", "nn3"), journalnodes=("nn1", "nn2", "nn3")),
@@ -70,6 +71,7 @@ class OneFaultAtATime(SeizingRun):
             self._flap: (0, 1),
             self._lose_another_machine: (0,),
             self._stall: (0,),
+            self._slow_down_disk: (0,),
             self._cut_namenodes_apart: (0,),
             self._lose_all_links: (0,),
             self._lose_link_briefly: (0,),
@@ -151,6 +153,19 @@ class OneFaultAtATime(SeizingRun):
         for process in processes:
             process.resume()
 
+    async def _slow_down_disk(self, active: str) -> None:
+        """Makes each sync take 10 s. Writes must go on, also while the edit log is rolled."""
+        loop, platter = self.world.loop, self.cluster.machines[active].platter
+        healthy, platter.faults = platter.faults, DiskFaults(sync_ms=(10_000, 10_000))
+        for number in range(10):
+            await asyncio.sleep(0.5)
+            began_s = loop.time()
+            await self._must_serve("with a slow disk", f"/slow{self.faults.fault_count}-{number}")
+            if loop.time() - began_s > TAKEOVER_S:
+                raise Violation(f"P16: a write took {loop.time() - began_s:.1f} s on a slow disk")
+        platter.faults = healthy
+        await asyncio.sleep(10)
+
     async def _cut_namenodes_apart(self, active: str) -> None:
         other = self._dice.pick(self._others(self.mix.layout.voters, active))
         await self._while_cut([(active, other), (other, active)], asyncio.sleep(2.5))
@@ -178,7 +193,8 @@ def _with_default_limits(dice: SimDice) -> ClusterMix:
         network=NetworkFaults(),
         disk=DiskFaults(stall_chance=0.0),
         options={
-            SILENCE_KEY: str(Configuration.defaults().get(SILENCE_KEY)),
+            **{key: str(Configuration.defaults().get(key)) for key in (SILENCE_KEY, ROLL_KEY)},
+            "dfs.ha.log-roll.period": "3s",
             cluster_seeds.FENCING: "shell(true)",
             "hdfsd.ha.standby.hold.timeout": dice.pick(("0", "2s")),
             "dfs.ha.tail-edits.period": "500ms",
@@ -194,7 +210,8 @@ def _with_all_faults(dice: SimDice) -> ClusterMix:
         mix = cluster_seeds.with_waits(mix, dice.fork("waits"))
     faults = tuple(dict.fromkeys((*mix.pace.faults, *ANY_LOSS)))
     pace = replace(mix.pace, faults=faults, duration_ms=3_000, gap_ms=300.0, fault_ms=600.0)
-    return replace(mix, pace=pace, session_ms=2_000, options=mix.options | {SILENCE_KEY: "200ms"})
+    options = mix.options | {SILENCE_KEY: "200ms", ROLL_KEY: dice.pick(("1ms", "50ms"))}
+    return replace(mix, pace=pace, session_ms=2_000, options=options)
 
 
 def run_seed(seed: int, *, watch: Watch | None = None) -> SeedResult:

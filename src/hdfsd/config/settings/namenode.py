@@ -489,6 +489,7 @@ class NameNodeSettings:
     takeover_silence_ms: int = 0
     """The silence after which a standby may take over (hdfsd.ha.takeover.silence), or 0."""
     local_sync_delay_ms: int = setting("hdfsd.namenode.edits.local-sync.delay")
+    local_roll_ms: int = setting("hdfsd.namenode.edits.local-roll.timeout", unset=1000)
     journal: SharedEdits | None
     shared_edits: str
     """The text of dfs.namenode.shared.edits.dir, from which `journal` was made. It is empty if the

@@ -12,6 +12,7 @@ from collections import deque
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
 from dataclasses import replace
+from functools import partial
 
 from hdfsd.base.errors import (
     HdfsdError,
@@ -28,6 +29,7 @@ from hdfsd.namenode.background.monitors import Monitors
 from hdfsd.namenode.background.retry_cache_loader import load_recent_calls
 from hdfsd.namenode.edits.backup_nodes import Subordinates
 from hdfsd.namenode.edits.committer import Committer
+from hdfsd.namenode.edits.lagging_edits import LaggingEdits
 from hdfsd.namenode.edits.local_edits import LocalEdits, may_sync_late
 from hdfsd.namenode.ha.held_retries import ANSWER_MS, HeldRetries
 from hdfsd.namenode.ha.observer_reads import ObserverReads
@@ -121,6 +123,7 @@ class Lifecycle:
         self._state = state
         self._storage = storage
         self._local = local
+        self._lagging: LaggingEdits | None = None
         self._make_journal = make_journal
         self._make_writer = make_writer or make_journal
         self._clock = clock
@@ -240,6 +243,8 @@ class Lifecycle:
         """Stops, and leaves everything as a crash would: the next start performs a recovery in any
         case."""
         await self._tasks.end_all()
+        if self._lagging is not None:
+            await self._lagging.abandon()
         self._local.close()
         for journal in (self._reader, self._writer):
             if journal is not None:
@@ -441,14 +446,17 @@ class Lifecycle:
 
     async def _open_segment(self) -> None:
         is_late = may_sync_late(self._settings.journal)
+        delay_ms = self._settings.local_sync_delay_ms if is_late else 0
+        if delay_ms and self._settings.local_roll_ms:
+            self._lagging = LaggingEdits(self._local, self._settings.local_roll_ms)
         committer = Committer(
-            local=self._local,
+            local=self._lagging or self._local,
             shared=self._writer,
             clock=self._clock,
-            on_segment=self._storage.write_seen_txid,
+            on_segment=self._write_seen_txid,
             followers=self.subordinates,
             counts=self._state.edit_counts,
-            local_sync_delay_ms=self._settings.local_sync_delay_ms if is_late else 0,
+            local_sync_delay_ms=delay_ms,
             gather_ms=0 if self._writer is None else self._settings.gather_ms,
             layout_version=lambda: written_layout(self._state.info),
             takeover_silence_ms=self._settings.takeover_silence_ms,
@@ -463,6 +471,10 @@ class Lifecycle:
         if self._settings.auto_roll is not None:
             rolls = self._roll_long_segments(committer, self._settings.auto_roll)
             self._tasks.start("auto roll", rolls)
+
+    async def _write_seen_txid(self, txid: TxId) -> None:
+        write = partial(self._storage.write_seen_txid, txid)
+        await (write() if self._lagging is None else self._lagging.in_order(write))
 
     async def _roll_long_segments(self, committer: Committer, auto_roll: AutoRollSettings) -> None:
         """Rolls the edit log when neither a standby nor a checkpoint has done so for many
@@ -526,6 +538,8 @@ class Lifecycle:
         if writer is not None:
             await writer.close()
             self._writer = None
+        if self._lagging is not None:
+            await self._lagging.caught_up()
 
     async def _drop_block_commands(self) -> None:
         self._state.blocks.lifecycle.become_standby()
