@@ -24,11 +24,12 @@ async def answers(network: Network, address: Address, within_ms: int, *, in_proc
     that listens there must also react to the connection's end.
 
     The time is counted in several waits, so a pause of this process uses up only one of them."""
-    answered = asyncio.get_running_loop().create_future()
-    attempts = []
+    loop = asyncio.get_running_loop()
+    answered = loop.create_future()
+    attempts = []  # This function owns the tasks, and ends them before it returns.
     try:
         for _ in range(ATTEMPTS):
-            attempts.append(asyncio.create_task(_attempt(network, address, answered, in_process)))
+            attempts.append(loop.create_task(_attempt(network, address, answered, in_process)))
             await asyncio.wait((answered,), timeout=within_ms / ATTEMPTS / 1000)
             if answered.done():
                 return True

@@ -33,7 +33,9 @@ METRICS: Mapping[str, str] = {
     "`hdfsd_namenode_unresolved_hosts`": "topology-script-fails",
     '`hdfsd_namenode_blocks{state="under_replicated"}`': "blocks-under-replicated",
     '`hdfsd_namenode_blocks{state="corrupt"}`': "blocks-corrupt",
-    '`hdfsd_namenode_datanodes{state="dead"}`, `{state="stale"}`': "datanode-dead datanode-stale",
+    '`hdfsd_namenode_datanodes{state="dead"}`, `{state="stale"}`, `{state="suspected"}`': (
+        "datanode-dead datanode-stale"
+    ),
     '`hdfsd_namenode_block_groups{state="at_risk"}`': "blocks-under-replicated",
     "`hdfsd_namenode_ec_policy_supported`": "too-few-datanodes-for-policy too-few-racks-for-policy",
     "`hdfsd_namenode_remaining_bytes`": "cluster-nearly-full",
@@ -117,6 +119,7 @@ ELECTIONS: Mapping[str, str] = {
     "two controllers have the same `dfs.ha.namenode.id`": "controller-of-another-namenode",
     "the breadcrumb is unreadable": "failover-failed",
     "the lock is unreadable": "lock-unreadable",
+    "an answer of the lock service is lost": NO_FAULT,
     "the breadcrumb names a NameNode that the configuration lacks, or has on another port": (
         "failover-failed"
     ),
@@ -125,20 +128,21 @@ ELECTIONS: Mapping[str, str] = {
     "wrong ACL or credentials": "controller-unreachable",
 }
 OUTAGES: Mapping[str, str] = {
-    "the active NameNode's process ends": "namenode-unreachable",
-    "the active NameNode freezes": "namenode-frozen",
-    "NameNode and controller end together": "namenode-unreachable controller-unreachable",
-    "the active machine is gone or unreachable": "namenode-unreachable",
-    "a disk of the active NameNode is full, or no name directory can be written": (
+    "its process ends": "namenode-unreachable",
+    "its machine is lost": "namenode-unreachable",
+    "it ends together with its controller, or its lost machine leaves no such evidence": (
+        "namenode-unreachable controller-unreachable"
+    ),
+    "it freezes": "namenode-frozen",
+    "it hangs while it uses the processor, or sends no heartbeats": "namenode-frozen",
+    "its disk is full, or no name directory can be written": (
         "namenode-unhealthy name-directory-failed"
     ),
-    "the active NameNode loses the majority of the JournalNodes": "journal-without-majority",
-    "the active NameNode gets no answer from its shared directory": "directory-hangs",
-    "its controller ends, freezes, or loses its connection to the lock service": (
+    "it loses the majority of the JournalNodes": "journal-without-majority",
+    "its shared directory does not answer": "directory-hangs",
+    "its controller ends, freezes or loses the lock service": (
         "controller-unreachable controller-without-session"
     ),
-    "an operator runs `haadmin -failover`": NO_FAULT,
-    "the lock is deleted by hand": NO_FAULT,
 }
 BACKUPS: Mapping[str, str] = {
     "is dead, frozen or more than 64 MB behind": "backup-behind",
@@ -157,7 +161,7 @@ BACKUPS: Mapping[str, str] = {
         ("journalnodes", "problem", 0, JOURNALS),
         ("single-namenode", "the BackupNode …", 0, BACKUPS),
         ("election", "situation", 0, ELECTIONS),
-        ("failover", "cause", 0, OUTAGES),
+        ("failover", "fault of the active NameNode", 0, OUTAGES),
     ],
 )
 def test_every_row_has_a_rule(
