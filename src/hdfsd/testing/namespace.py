@@ -99,7 +99,9 @@ def obstacle_to_health(control: Control) -> str:
     led = [control.plan.find(name).nameservice or "" for name in states if states[name] == "active"]
     if tuple(led) != control.plan.options.nameservice_ids:
         return f"the states of the NameNodes are {states}"
-    for name in states:
+    for name in (namenode.id for namenode in control.plan.of_role("namenode")):
+        if name not in states:
+            return f"{name} has just ended"
         reply = control.answers(name, CLIENT_PROTOCOL, "setSafeMode", safe_mode)
         if reply is None or reply.result:
             return f"{name} is in safe mode or does not answer"
