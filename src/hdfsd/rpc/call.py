@@ -75,6 +75,7 @@ class Call:
         "context",
         "counts",
         "found",
+        "is_long",
         "is_repeated",
         "method",
         "request",
@@ -103,6 +104,8 @@ class Call:
         self.retry_count = request.retry_count
         self.state_id = request.state_id
         self.context = request.context
+        self.is_long = False
+        """Whether the call may outlast its client's time-out (rpc.long_calls)."""
         self.is_repeated = False
         """Whether the call was executed before, so that its reply comes from the retry cache."""
         self.found: object = None

@@ -8,12 +8,14 @@ The stages, in order:
    allow the protocol of the connection, and the caller's groups are known.
 3. `dispatch`, for each call:
    a. Find the method, and refuse an attempt that its client has already retried (P4). A
-      router's call takes the address and the ids of its client.
+      router's call takes the address and the ids of its client. A retry whose client has left
+      again is dropped: an overloaded server would otherwise work only for clients that gave up.
    b. Offer the call and its successors to the extension as a run (D19).
    c. Parse the parameter.
    d. Check that the HA state accepts the method (P2). A standby may hold a retry for a while.
    e. On an observer, wait for the transactions that the caller has seen.
    f. Run the handler, which the audit log may wrap. Repeat it if it needs long work first (P7).
+      A retry joins the work of an earlier attempt instead (rpc.long_calls).
    g. Hold the reply until everything that it shows is durable (P6), then send it.
 
 A daemon supplies its part of these stages as one `rpc.policy.Stages`. Calls from within the process
@@ -39,6 +41,8 @@ from hdfsd.ports.login import Login
 from hdfsd.rpc.call import DEFERRED, Call, DirectCall, Handler, HeldRun, Replier, Result, RunPeer
 from hdfsd.rpc.call_counts import NativeCounts
 from hdfsd.rpc.connection import Caller, Request, ServerEvent
+from hdfsd.rpc.long_calls.early_frame import UNRETRIED_METHODS
+from hdfsd.rpc.long_calls.joins import Job, Joins
 from hdfsd.rpc.policy import CallPolicy
 from hdfsd.rpc.protocol_principals import refusal, require_allowed
 from hdfsd.rpc.repeats import Repeats
@@ -65,6 +69,8 @@ class Peer(Replier, RunPeer, Protocol):
     def send_success(self, call: Call, message: Message) -> None: ...
     def send_failure(self, call: Call | Request, error: Exception) -> None: ...
     def defer(self, call: Call | HeldRun, count: int) -> None: ...
+    def has_left(self) -> bool: ...
+    def keep_waiting(self, call: Call) -> None: ...
 
 
 class Dispatcher:
@@ -86,6 +92,7 @@ class Dispatcher:
         self._on_broken = on_broken
         self._repeats = Repeats()
         self._tasks: dict[asyncio.Task[None], None] = {}
+        self.joins = Joins()
         self.kerberos: Login | None = None
         """The login of a server in secure mode."""
         self.offers_runs = True
@@ -144,6 +151,8 @@ class Dispatcher:
             route = self._routes.cached.get(request.header) or self._routes.find(request.header)
             if (request.retry_count > 0 or repeats.retries) and repeats.is_late(request):
                 raise IOFault(TOO_LATE)
+            if request.retry_count > 0 and peer.has_left():
+                return 1
             method, authorized = route.method, peer.authorized_protocol
             # Hadoop's clients open one connection for each protocol.
             if authorized is not None and method.protocol not in (authorized, PROTOCOL_META_INFO):
@@ -188,13 +197,19 @@ class Dispatcher:
             if method.coordinated and stages.wait_for_state is not None:
                 waiting = stages.wait_for_state(call.state_id)
             # f. Run the handler.
-            if waiting is None:
-                result = route.handler(message, call)
-            else:
+            result: Result
+            if waiting is not None:
                 result = self._handle_after(waiting, route.handler, message, call)
+            elif (call.retry_count > 0 or origin) and (job := self.joins.join(call)) is not None:
+                result = _join(job, call)
+            else:
+                result = route.handler(message, call)
+                if type(result) is not method.response and result is not DEFERRED:
+                    self._begin_long(peer, call)
         except Exception as error:  # noqa: BLE001 - outermost: every error of a handler is answered
             if isinstance(error, RemoteFault) and error.awaits_removal:
                 result = self._repeat(route.handler, message, call)
+                self._begin_long(peer, call)
             elif (takeover := self._wait_for_takeover(call, error)) is not None:
                 result = self._handle_after_takeover(takeover, error, route, request, call)
             elif self._is_held(call, error):
@@ -297,6 +312,13 @@ class Dispatcher:
 
     # --- handlers that can't finish at once ---
 
+    def _begin_long(self, peer: Peer, call: Call) -> None:
+        """Prepares for work that may outlast the client's time-out."""
+        call.is_long = True
+        self.joins.begin(call)
+        if (call.method.protocol, call.method.name) in UNRETRIED_METHODS:
+            peer.keep_waiting(call)
+
     def _attempt(self, handler: Handler, message: Message, call: Call, found: object) -> Result:
         """Runs stages d and f. The HA state may have changed since the call began to wait."""
         call.found = found
@@ -383,6 +405,18 @@ class Dispatcher:
         for task in tasks:
             task.cancel()
         await asyncio.gather(*tasks, return_exceptions=True)
+
+
+def _join(job: Job, retry: Call) -> Result:
+    """Returns or raises the outcome of a job, or lets the retry wait for it."""
+    if isinstance(job.outcome, Exception):
+        raise job.outcome
+    if job.outcome is not None:
+        return job.outcome
+    former, job.retry, retry.is_long = job.retry, retry, True
+    if former is not None:
+        former.fail(IOFault(TOO_LATE))
+    return DEFERRED
 
 
 async def _require_own_host(login: Login, caller: Caller, protocol: str) -> None:

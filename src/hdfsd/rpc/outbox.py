@@ -7,11 +7,16 @@ the event loop serves the other connections.
 from __future__ import annotations
 
 import asyncio
+import logging
 from collections.abc import Callable
 
 from hdfsd.base import native
+from hdfsd.base.errors import PeerError
 from hdfsd.rpc.call_counts import CallCounts
+from hdfsd.rpc.long_calls.early_frame import EarlyFrame
 from hdfsd.rpc.runs import Frames, Replies
+
+log = logging.getLogger(__name__)
 
 
 class Outbox:
@@ -23,6 +28,7 @@ class Outbox:
         "_sending",
         "_transport",
         "collected_bytes",
+        "early",
         "lent_socket",
         "wrap",
     )
@@ -33,6 +39,8 @@ class Outbox:
         """The function that signs or encrypts all output, if the connection has agreed on that."""
         self.lent_socket: int | None = None
         """The descriptor of the socket while the extension may use it (rpc.shared_runs)."""
+        self.early: EarlyFrame | None = None
+        """The frame whose first bytes have been sent. No other frame may be sent before its end."""
         self._counts = counts
         self._transport: asyncio.Transport | None = None
         self._collected: list[bytes] = []
@@ -55,7 +63,7 @@ class Outbox:
         transport = self._transport
         if (
             self.lent_socket is not None
-            and not (self._collected or self._sending or self.wrap)
+            and not (self._collected or self._sending or self.wrap or self.early)
             and not (
                 transport is None or transport.is_closing() or transport.get_write_buffer_size()
             )
@@ -79,7 +87,7 @@ class Outbox:
             return
         self._sending = frames
         socket = transport.get_extra_info("socket")
-        if socket is None or self.wrap is not None or transport.get_write_buffer_size():
+        if socket is None or self.wrap or self.early or transport.get_write_buffer_size():
             self.finish_sending()
         else:
             frames.start_sending(socket.fileno())
@@ -102,7 +110,26 @@ class Outbox:
             self._collected.clear()
         self.collected_bytes = 0
 
+    def send_early_byte(self) -> None:
+        """Sends one byte of the next reply, which keeps the client waiting for the rest."""
+        self.finish_sending()
+        self.flush()
+        early, self.early = self.early or EarlyFrame(), None
+        if byte := early.next_byte():
+            self._write(byte)
+        self.early = early
+
     def _write(self, data: bytes) -> None:
+        if self.early is not None and self._transport is not None:
+            try:
+                data = self.early.complete(data)
+            except PeerError as error:
+                log.warning("closing a connection: %s", error)
+                self._transport.abort()
+                return
+            if not data:
+                return
+            self.early = None
         if self._transport is not None and not self._transport.is_closing():
             if self.wrap is not None:
                 data = self.wrap(data)

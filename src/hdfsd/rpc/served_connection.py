@@ -39,6 +39,7 @@ from hdfsd.rpc.connection import (
 )
 from hdfsd.rpc.connection_budget import CONNECTIONS
 from hdfsd.rpc.dispatcher import Dispatcher
+from hdfsd.rpc.long_calls.departure import has_left
 from hdfsd.rpc.outbox import Outbox
 from hdfsd.rpc.policy import CallPolicy
 from hdfsd.rpc.runs import Frames
@@ -58,6 +59,7 @@ log = logging.getLogger(__name__)
 DAEMON_GRACE_MS = 60_000
 """When descriptors run out, a connection of another daemon counts as idle for this much less than
 one of a client: the loss of a health check or of a journal write can cause a failover."""
+EARLY_BYTES_PER_TIMEOUT = 4
 
 
 @dataclass(frozen=True, slots=True)
@@ -76,6 +78,8 @@ class ServerLimits:
     """ipc.client.idlethreshold: with fewer connections, idle ones stay open."""
     handlers_key: str = "dfs.namenode.handler.count"
     """The key with the number of Hadoop's handler threads, which sizes the call queue."""
+    client_timeout_ms: int = 0
+    """ipc.client.rpc-timeout.ms: the silence after which Java's client gives up, if positive."""
 
 
 class Server(Protocol):
@@ -120,6 +124,7 @@ class ServedConnection(asyncio.Protocol):
         "_flush_scheduled",
         "_handshake_timer",
         "_line",
+        "_long_calls",
         "_loop",
         "_mark_ns",
         "_now_ns",
@@ -161,6 +166,8 @@ class ServedConnection(asyncio.Protocol):
         """The pending admission of the caller, or a pause in a long batch."""
         self._line: Line | None = None
         """The events that wait in the server's call queue. They come after `_backlog`."""
+        self._long_calls: dict[Call, asyncio.TimerHandle] = {}
+        """The calls whose client is kept waiting, each with the timer of its next early byte."""
         self.unanswered = 0
         self._peer_slow = False
         self._reading = True
@@ -220,6 +227,8 @@ class ServedConnection(asyncio.Protocol):
             self._handshake_timer.cancel()
         if self._waiting_for is not None:
             self._waiting_for.cancel()
+        while self._long_calls:
+            self._long_calls.popitem()[1].cancel()
         self._discard_events()
         self.outbox.detach()
         self._server.remove_connection(self)
@@ -537,6 +546,46 @@ class ServedConnection(asyncio.Protocol):
         call.began_ns = self._mark_ns
         call.counts = self.end_dispatch(call.method, 0)
 
+    # -- long calls
+
+    def has_left(self) -> bool:
+        return self._transport is None or has_left(self._transport)
+
+    def keep_waiting(self, call: Call) -> None:
+        """Keeps the client from timing out until the call is answered. A client that sends pulses
+        is one of hdfsd's daemons, which needs no such help."""
+        interval_s = self._server.limits.client_timeout_ms / 1000 / EARLY_BYTES_PER_TIMEOUT
+        if interval_s > 0 and not self.pulse_ms and self._transport is not None:
+            self._long_calls[call] = self._loop.call_later(
+                interval_s, self._send_early_byte, call, self._received_ns
+            )
+
+    def _send_early_byte(self, call: Call, received_ns: int) -> None:
+        """Begins no frame while the connection carries other calls, whose replies might not fit."""
+        is_alone = received_ns == self._received_ns and self.unanswered == len(self._long_calls)
+        if is_alone or self.outbox.early is not None:
+            self.outbox.send_early_byte()
+        self.keep_waiting(call)
+
+    def _end_long_call(self, call: Call, outcome: Message | Exception) -> None:
+        """Ends the wait of a call whose reply has just been added, and answers its retry too."""
+        server = self._server
+        if (timer := self._long_calls.pop(call, None)) is not None:
+            timer.cancel()
+            if self.outbox.early is not None:
+                if isinstance(outcome, Exception):
+                    log.warning(
+                        "%s has failed, but Java's client can't show why: %s", call, outcome
+                    )
+                self.outbox.early.is_due = True
+        # A client that has timed out before may be doing so again at this moment.
+        may_be_missed = call.retry_count > 0 and not isinstance(outcome, Exception)
+        is_delivered = self._transport is not None and not may_be_missed
+        now_ms = server.clock.now_ms()
+        retry = server.dispatcher.joins.end(call, outcome, now_ms, is_delivered=is_delivered)
+        if retry is not None:
+            retry.fail(outcome) if isinstance(outcome, Exception) else retry.reply(outcome)
+
     # -- answers
 
     def after_batch(self, work: Callable[[], None]) -> None:
@@ -549,12 +598,16 @@ class ServedConnection(asyncio.Protocol):
         """Replies to a deferred call."""
         self._count_reply(call)
         self.send_success(call, message)
+        if call.is_long:
+            self._end_long_call(call, message)
         self._flush_soon()
 
     def fail(self, call: Call, error: Exception) -> None:
         self._count_reply(call)
         call.counts.failures += 1
         self.send_failure(call, error)
+        if call.is_long:
+            self._end_long_call(call, error)
         self._flush_soon()
 
     def release(self, run: HeldRun) -> None:

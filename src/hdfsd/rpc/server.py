@@ -147,6 +147,7 @@ class RpcServer:
                 self.limits,
                 idle_ms=max(IDLE_MS_MIN, 2 * settings.client_idle_ms),
                 idle_connections_min=settings.idle_connections_min,
+                client_timeout_ms=settings.client_timeout_ms,
             )
             self.connections_max = settings.connections_max
             if settings.logs_slow_calls:
@@ -248,6 +249,7 @@ class RpcServer:
 
     def _close_idle(self) -> None:
         self.counts.tick(self.clock.now_ms())
+        self.dispatcher.joins.expire(self.clock.now_ms())
         oldest_ms = self.clock.now_ms() - self.limits.idle_ms
         for connection in list(self._connections):
             if len(self._connections) < self.limits.idle_connections_min:

@@ -1001,3 +1001,61 @@ def test_hangup_is_not_an_answer() -> None:
     assert ClientConnection(CLIENT_ID).receive(b"\xff\xff\xff\xff") == [
         Disconnect("frame length -1 is not within 0..134217728")
     ]
+
+
+# -- calls that outlast their client's time-out
+
+
+@pytest.mark.parametrize("ends_between_attempts", [False, True])
+def test_a_retry_gets_the_outcome_of_the_first_attempt(ends_between_attempts: bool) -> None:
+    request = Mkdirs(src="/d", masked={"perm": 0}, createParent=True)
+
+    async def story(world: World) -> None:
+        for retry_count in range(2):
+            gone = world.connect()
+            gone.call("mkdirs", request, 1, retry_count=retry_count)
+            await turns()
+            gone.protocol.connection_lost(None)
+        assert len(world.server.dispatcher._tasks) == 1
+        if ends_between_attempts:
+            world.namespace.may_go.set()
+            await turns()
+            world.namespace.may_go.clear()
+        talk = world.connect()
+        talk.call("mkdirs", request, 1, retry_count=2)
+        if not ends_between_attempts:
+            world.namespace.may_go.set()
+        await turns()
+        assert [(answer.call_id, answer.fault) for answer in talk.answers()] == [(1, None)]
+        assert not world.server.dispatcher._tasks
+
+    run(story)
+
+
+def test_other_calls_are_answered_while_early_bytes_keep_a_client_waiting() -> None:
+    class Saving(Namespace):
+        async def save_namespace(self, request: Any, call: Call) -> Message:
+            await self.may_go.wait()
+            return client_namenode.SaveNamespaceResponseProto(saved=True)
+
+    async def until_early_bytes(talk: Conversation) -> None:
+        for _ in range(3):
+            while not talk.transport.writes:  # noqa: ASYNC110 - the transport has no event
+                await asyncio.sleep(0.001)
+            assert talk.answers() == []
+
+    async def story(world: World) -> None:
+        talk = world.connect()
+        talk.call("saveNamespace", client_namenode.SaveNamespaceRequestProto(), 1)
+        await until_early_bytes(talk)
+        talk.call("getFileInfo", FileInfo(src="/"), 2)
+        assert [answer.call_id for answer in talk.answers()] == [2]
+        await until_early_bytes(talk)
+        saving.may_go.set()
+        await turns()
+        assert [(answer.call_id, answer.fault) for answer in talk.answers()] == [(1, None)]
+        await asyncio.sleep(0.01)
+        assert not talk.transport.writes
+
+    saving = Saving()
+    run(story, services={CLIENT_PROTOCOL: saving}, limits=ServerLimits(client_timeout_ms=4))

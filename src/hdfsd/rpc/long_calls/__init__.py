@@ -1,0 +1,1 @@
+"""Driver. Calls that take longer than their client waits (docs/users/clients.md#long-work)."""
