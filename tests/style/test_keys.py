@@ -11,7 +11,8 @@ import pytest
 from hdfsd.config.keys import KEYS, Effect
 
 SOURCE = Path(__file__).resolve().parents[2] / "src/hdfsd"
-TABLES = {"keys.py", "review.py", "client_timeouts.py"}
+TABLES = {"keys.py", "review.py", "client_timeouts.py", "outage_estimate.py"}
+"""The modules that name keys without obeying them, such as those of Java's client."""
 MODULES = {
     path: ast.parse(path.read_text()) for path in SOURCE.rglob("*.py") if "pb" not in path.parts
 }

@@ -34,6 +34,7 @@ from hdfsd.doctor.diagnosis import (
     was_refused,
 )
 from hdfsd.doctor.findings import Finding, Severity
+from hdfsd.doctor.outage_estimate import advice_lines
 from hdfsd.doctor.questions import Questions
 from hdfsd.io.network import TcpNetwork
 from hdfsd.io.security.login import client_login
@@ -47,6 +48,7 @@ PAUSE_S = 2.0
 USAGE = f"""\
 Usage: hdfsd doctor {DOCTOR}
 Says what is wrong with a configuration and its cluster, and what to do, most urgent first.
+It also says how long a lost machine would stop clients, which is no finding.
 {DOCTOR.help_table()}
 It changes nothing. Exit codes: 0 nothing found, 1 warnings or advice only, 2 something critical,
 3 nothing found, but daemons refused to answer; the configuration can't be read; or wrong use."""
@@ -120,6 +122,8 @@ def main(arguments: Sequence[str]) -> int:
         if options.as_json
         else "\n".join(as_text(cluster, findings))
     )
+    for line in () if options.as_json else advice_lines(conf, is_hadoops=cluster.is_hadoops):
+        print(line)
     if not (options.as_json or options.offline):
         print(f"\n{native.describe()}", flush=True)
     if was_refused(cluster):

@@ -31,7 +31,10 @@ def write(tmp_path: Path) -> object:
 
 def test_a_good_configuration(write, capsys: pytest.CaptureFixture[str]) -> None:  # type: ignore[no-untyped-def]
     assert doctor.main(write(HA)) == 0
-    assert capsys.readouterr().out == "Checked the configuration: nothing is wrong\n"
+    summary, estimate = capsys.readouterr().out.split("\n\n")
+    assert summary == "Checked the configuration: nothing is wrong"
+    assert "calls of a running client: 120 s (2.0 s with the settings below)" in estimate
+    assert "  ipc.client.rpc-timeout.ms=2000\n" in estimate
 
 
 def test_findings_and_exit_codes(write, capsys: pytest.CaptureFixture[str]) -> None:  # type: ignore[no-untyped-def]
