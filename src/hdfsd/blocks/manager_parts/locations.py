@@ -10,7 +10,7 @@ from hdfsd.blocks.blockmap import BlockMap
 from hdfsd.blocks.datanodes import DataNode, DataNodeRegistry, Storage
 from hdfsd.blocks.settings import BlockSettings
 from hdfsd.blocks.striped.locating import expected_units, readable_units
-from hdfsd.blocks.striped.messages import add_unknown_units, located_group
+from hdfsd.blocks.striped.messages import Placed, add_unknown_units, located_group
 from hdfsd.blocks.topology.racks import levels_apart
 from hdfsd.ports.randomness import Dice
 from hdfsd.wire.messages import hdfs
@@ -92,8 +92,20 @@ class BlockLocations:
         good, damaged = readable_units(self._blocks, row)
         good.sort(key=lambda unit: self._rank(unit[1], reader))
         units = [(index, storage) for index, storage in good + damaged if _is_offered(storage)]
+        if not damaged:
+            units = self._without_suspects(row, units)
         group = self._blocks.block(row)
         return located_group(group, self._pool, offset, units, corrupt=bool(damaged))
+
+    def _without_suspects(self, row: int, units: list[Placed]) -> list[Placed]:
+        """Leaves out the units on suspects if a reader can decode them and has a unit to spare.
+        A reader tries every data unit that is listed, wherever in the list it stands."""
+        heard = [unit for unit in units if not unit[1].node.suspect]
+        if len(heard) == len(units) or not self._settings.avoid_suspects_for_read:
+            return units
+        needed = self._blocks.layouts[row].used_data_units(self._blocks.length(row))
+        usable = {index for index, storage in heard if storage.node.connected}
+        return heard if len(usable) > needed and self._blocks.is_complete(row) else units
 
     def _sort_for_reader(self, storages: list[Storage], reader: str | None) -> None:
         """Sorts like NetworkTopology.sortByDistance: the reader's node, its rack, then the rest,

@@ -24,6 +24,22 @@ def test_readers_get_the_good_units_and_a_decommissioned_copy_last():
     assert world.located() == [(0, target), (1, "b"), (4, "e"), (0, "a")]
 
 
+@pytest.mark.parametrize(
+    ("suspects", "options", "offered"),
+    [
+        ("a", {}, "bcde"),
+        ("ab", {}, "cdeab"),
+        ("a", {"length": CELL}, "de"),
+        ("a", {"avoid_suspects_for_read": False}, "abcde"),
+    ],
+)
+def test_readers_get_no_suspect_while_they_have_a_unit_to_spare(suspects, options, offered):
+    world = Groups(**options)
+    for name in suspects:
+        world.node(name).suspect = True
+    assert "".join(name for _, name in world.located()) == offered
+
+
 def test_a_group_is_corrupt_when_its_good_units_are_too_few():
     world = Groups()
     for name, is_corrupt in zip("abc", (False, False, True)):
