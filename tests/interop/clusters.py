@@ -19,6 +19,9 @@ COMMON = {
     "dfs.heartbeat.interval": "1",
     # A DataNode that waits for a processor must not count as dead.
     "dfs.namenode.heartbeat.recheck-interval": "60000",
+    # Nor must it be suspected, or taken out of a pipeline. It still sends its pulses.
+    "dfs.namenode.stale.datanode.interval": "30000",
+    "hdfsd.datanode.pipeline.silence.timeout": "60s",
 }
 """Settings for small blocks and a quick start."""
 TAILING = {

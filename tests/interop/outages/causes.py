@@ -121,6 +121,9 @@ CAUSES = {
     "packet-loss": _half_alive(
         "the active's machine loses 30 % of its packets", dropping(percent=30)
     ),
+    "datanode-packet-loss": _half_alive(
+        "the third machine loses 30 % of its packets", dropping(percent=30), victim="m3"
+    ),
     "cannot-send": Cause("the active's machine receives, but can't send", dropping(received=False)),
     "cannot-receive": Cause("the active's machine sends, but can't receive", dropping(sent=False)),
     "flapping": Cause("the active's machine is cut off 5 times for 2.5 s", flap),

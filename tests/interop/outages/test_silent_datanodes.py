@@ -33,10 +33,10 @@ OLD_FILES = (
 
 
 class SiteWithHadoopsDataNode(InitSite):
-    def _command(self, machine: str, role: str) -> Sequence[str | Path]:
+    def command_of(self, machine: str, role: str) -> Sequence[str | Path]:
         if (machine, role) == (VICTIM, "datanode"):
             return self.java(hadoop.DATANODE)
-        return super()._command(machine, role)
+        return super().command_of(machine, role)
 
 
 @contextmanager
