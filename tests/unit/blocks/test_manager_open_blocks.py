@@ -155,6 +155,27 @@ def test_the_source_of_a_truncation_outlives_its_snapshot(worlds: Any) -> None:
     assert world.commanded_deletions("a") == [source.block_id]
 
 
+@pytest.mark.parametrize("best_effort", [True, False])
+@pytest.mark.parametrize("is_retry", [True, False])
+def test_a_writer_that_can_continue_waits_for_a_restart_only_with_its_last_replica(
+    worlds: Any, best_effort: bool, is_retry: bool
+) -> None:
+    world = worlds(writers_continue=best_effort)
+    for name in "abc":
+        world.add_node(name)
+    world.manager.heartbeats.stop_announced(world.registrations["a"], world.now_ms)
+
+    def waits(pipeline: str, excluded: str) -> bool:
+        storages, uuids = list(map(world.storage, pipeline)), [f"uuid-{n}" for n in excluded]
+        return bool(world.manager.targets.holds_writer(storages, uuids, is_retry=is_retry))
+
+    assert waits("bc", "a") != best_effort
+    assert waits("bc", "bca") != best_effort
+    assert not waits("bc", "abc")
+    assert waits("b", "ac")
+    assert waits("b", "acb")
+
+
 def test_writers_wait_for_a_datanode_that_restarts_and_then_get_it_again(worlds: Any) -> None:
     world = started(worlds, "a")
     manager = world.manager

@@ -182,6 +182,22 @@ class WriteTargets:
                 )
         return targets
 
+    def holds_writer(
+        self, pipeline: Sequence[Storage], excluded: Sequence[str], *, is_retry: bool
+    ) -> bool:
+        """Returns whether a writer for which there is no replacement should wait for a DataNode.
+
+        A writer that can do without one waits only if it would be left with a single replica: the
+        stop of a machine looks like the beginning of a restart. hdfsd's client shows that it can
+        by ending `excluded` with its own pipeline. Hadoop's ends it with the DataNode that has just
+        failed, after others that may have rejoined the pipeline. A client that repeats the call has
+        short time-outs, and does not wait for a silent DataNode."""
+        own = [storage.node.uuid for storage in pipeline]
+        continues = self._settings.writers_continue or list(excluded[-len(own) :]) == own
+        if self.awaits_restart(pipeline):
+            return not continues or len(pipeline) == 1
+        return not continues and not is_retry and self.awaits_return(excluded)
+
     def awaits_return(self, failed: Collection[str]) -> bool:
         """Returns whether a DataNode that a pipeline has lost may only have paused."""
         nodes = filter(None, map(self._datanodes.get, failed))

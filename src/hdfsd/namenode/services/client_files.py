@@ -287,8 +287,8 @@ class ClientFiles:
         self, request: client_namenode.GetAdditionalDatanodeRequestProto, call: Call
     ) -> _Pipeline | Awaitable[_Pipeline]:
         """Adds DataNodes to a pipeline. If the only other DataNode is restarting or has just fallen
-        silent, the reply waits for it. Hadoop's client gives up when it gets no replacement, which
-        would end its writes in a cluster of three."""
+        silent, the reply may wait for it. By default, Hadoop's client gives up when it gets no
+        replacement, which would end its writes in a cluster of three."""
         try:
             return self._try_additional_datanode(request, call)
         except NotReplicatedYet:
@@ -327,13 +327,9 @@ class ClientFiles:
             excluded=excluded,
             policy=policy_or_default(state.namespace, file.storage_policy_id),
         )
-        if not more and state.blocks.targets.awaits_restart(existing):
-            raise NotReplicatedYet(f"{request.src}: a DataNode is restarting")
-        # A client that repeats the call has short time-outs, and so prefers to continue. hdfsd's
-        # client says so by excluding its own pipeline.
-        continues = call.retry_count > 0 or any(s.node.uuid in excluded for s in existing)
-        if not more and not continues and state.blocks.targets.awaits_return(excluded):
-            raise NotReplicatedYet(f"{request.src}: a DataNode is silent")
+        targets, is_retry = state.blocks.targets, call.retry_count > 0
+        if not more and targets.holds_writer(existing, excluded, is_retry=is_retry):
+            raise NotReplicatedYet(f"{request.src}: a DataNode is restarting or silent")
         located = state.blocks.locations.new_located_block(block, [*existing, *more], NO_OFFSET)
         return _Pipeline(block=self._signed(located, call, AccessMode.COPY))
 

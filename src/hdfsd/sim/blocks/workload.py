@@ -202,6 +202,10 @@ class Writer:
 
     def _namenode(self, method: str, request: Message) -> Any:
         """Passes the calls of a FileWriter on, and follows the size of its pipeline."""
+        is_like_hadoops = self._work.is_calm or self._work.always_replaces
+        if is_like_hadoops and isinstance(request, pb.GetAdditionalDatanodeRequestProto):
+            # Only hdfsd's client adds its own pipeline to these, so that it need not wait.
+            del request.excludes[-len(request.existings) :]
         answer = self._client.namenode(method, request)
         if isinstance(request, pb.UpdatePipelineRequestProto):
             if self._work.is_calm and len(request.newNodes) < self._pipeline_size:
