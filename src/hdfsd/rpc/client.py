@@ -130,6 +130,8 @@ class RpcClient:
         self._link: _Link | None = None
         """The current connection, open or being opened."""
         self._closed = False
+        self.is_lossy = False
+        """Whether pulses tell the server that the link loses many packets."""
 
     @property
     def connected(self) -> bool:
@@ -490,7 +492,7 @@ class _Link(asyncio.Protocol):
             return
         pulse_ms = self._client.limits.pulse_ms
         if (self._pending or pulse_ms) and self._handshake is None:
-            self._write(self._core.ping(pulse_ms))
+            self._write(self._core.ping(pulse_ms, is_lossy=self._client.is_lossy))
         self._schedule_ping()
 
     # -- the end

@@ -256,6 +256,7 @@ class ServerConnection:
         "_sasl_frames",
         "address",
         "caller",
+        "is_lossy",
         "port",
         "protocol",
         "pulse_ms",
@@ -279,6 +280,8 @@ class ServerConnection:
         """The protocol that the connection context names."""
         self.pulse_ms = 0
         """The interval at which the client has promised to send pings, or 0."""
+        self.is_lossy = False
+        """Whether the client's last ping has said that the link loses many packets."""
         self._head = b""
         self._frames = FrameReader(frame_bytes_max)
         self._frame_bytes_max = frame_bytes_max
@@ -387,7 +390,8 @@ class ServerConnection:
             if call_id < 0:
                 self._out_of_band(call_id, body, end, events)
                 if call_id == CALL_ID_PING:
-                    self.pulse_ms = max(0, retry_count)
+                    self.is_lossy = retry_count < RETRY_COUNT_NONE
+                    self.pulse_ms = -retry_count if self.is_lossy else max(0, retry_count)
             else:
                 events.append(self._request(header, call_id, retry_count, body, end))
         except _Fatal as fatal:
@@ -691,10 +695,11 @@ class ClientConnection:
         body = delimited(Context(protocol=protocol, userInfo=names).SerializeToString())
         return self._frame(CALL_ID_CONTEXT, RETRY_COUNT_NONE, None, body)
 
-    def ping(self, pulse_ms: int = 0) -> bytes:
+    def ping(self, pulse_ms: int = 0, *, is_lossy: bool = False) -> bytes:
         """Returns a ping. One of a regular series, a pulse, has the interval as its retry count,
-        which Hadoop's servers ignore."""
-        return self._frame(CALL_ID_PING, pulse_ms or RETRY_COUNT_NONE, None, b"")
+        which Hadoop's servers ignore. On a link that loses many packets, the count is negated."""
+        count = -pulse_ms if is_lossy else pulse_ms
+        return self._frame(CALL_ID_PING, count or RETRY_COUNT_NONE, None, b"")
 
     def request(
         self,

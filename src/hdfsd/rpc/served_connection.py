@@ -252,6 +252,10 @@ class ServedConnection(asyncio.Protocol):
     def pulse_ms(self) -> int:
         return self._core.pulse_ms
 
+    @property
+    def is_lossy(self) -> bool:
+        return self._core.is_lossy
+
     def data_received(self, data: bytes) -> None:
         if self._shares_runs:
             self._server.shared_runs.add(self, data)

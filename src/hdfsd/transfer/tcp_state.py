@@ -9,6 +9,8 @@ from typing import Protocol
 TCP_INFO = 11
 _FIELDS = struct.Struct("2xB53xI")
 """`tcpi_retransmits` and `tcpi_last_ack_recv` of Linux's `struct tcp_info`."""
+_COUNTERS = struct.Struct("100xI52xI")
+"""`tcpi_total_retrans` and `tcpi_data_segs_out`."""
 RETRANSMITS_MIN = 3
 """So many losses of one segment in a row take at least 1.4 s, and are no longer bad luck."""
 
@@ -28,3 +30,15 @@ def is_unacknowledged(sock: Socket, limit_ms: int) -> bool:
     except (OSError, struct.error):
         return False
     return bool(retransmits >= RETRANSMITS_MIN and silent_ms >= limit_ms)
+
+
+def sent_segments(sock: Socket | None) -> tuple[int, int]:
+    """Returns the number of data segments that were sent, and how many of these were repetitions.
+    Both are 0 on systems other than Linux, and without an open socket."""
+    if sock is None:
+        return 0, 0
+    try:
+        repeated, sent = _COUNTERS.unpack(sock.getsockopt(IPPROTO_TCP, TCP_INFO, _COUNTERS.size))
+    except (OSError, struct.error):
+        return 0, 0
+    return sent, repeated

@@ -85,6 +85,14 @@ def test_streams_continue_with_two_replicas_and_get_the_third_later(
         assert b"Average block replication:\t3.0" in site.run("fsck", "/").stdout
 
 
+def test_a_datanode_whose_link_loses_many_packets_is_suspected(tmp_path: Path) -> None:
+    with InitSite(tmp_path) as site, working(site) as application:
+        site.machines.drop(VICTIM, percent=15)
+        until_logged(site, "namenode", "its link loses many packets")
+        until_all_go_on(site, application)
+        site.machines.heal()
+
+
 def test_streams_that_need_a_replacement_survive_a_short_silence(tmp_path: Path) -> None:
     with InitSite(tmp_path, options=OLD_FILES) as site, working(site) as application:
         site.machines.drop(VICTIM)

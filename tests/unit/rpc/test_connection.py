@@ -571,3 +571,11 @@ def test_answers_that_can_t_be_read_end_the_connection(data: bytes) -> None:
     (event,) = end.receive(data)
     assert isinstance(event, Disconnect)
     assert end.receive(SAMPLE) == []
+
+
+def test_the_last_ping_gives_the_interval_of_pulses_and_the_state_of_the_link() -> None:
+    server = ServerConnection("10.0.0.1")
+    server.receive(HEADER + CONTEXT)
+    for pulse_ms, is_lossy in ((500, False), (500, True), (0, False)):
+        assert server.receive(client.ping(pulse_ms, is_lossy=is_lossy)) == []
+        assert (server.pulse_ms, server.is_lossy) == (pulse_ms, is_lossy)

@@ -1,7 +1,8 @@
 """Core. Suspects DataNodes that have fallen silent, long before they are stale or dead.
 
 hdfsd's DataNodes send pulses, so their silence is evidence. Other DataNodes may be quiet for long,
-and are suspected when their machines stop accepting connections, or else when they are stale.
+and are suspected when their machines stop accepting connections, or else when they are stale. A
+DataNode whose pulses say that its link loses many packets counts as silent too.
 
 Suspicion changes only where clients and new replicas are sent. No count of replicas depends on it,
 so it never causes a deletion or a copy (invariant P17).
@@ -26,8 +27,8 @@ UNREACHABLE_RETRY_MS = 60_000
 """The pause between the probes of a DataNode that has never accepted one."""
 RELAPSE_MS = 60_000
 PROBATION_MS = 10_000
-"""A DataNode that falls silent twice within RELAPSE_MS has a bad link or machine. It stays suspect
-until it has been heard steadily for this long."""
+"""A DataNode that falls silent twice within RELAPSE_MS, or loses many packets, has a bad link or
+machine. It stays suspect until it has been heard steadily for this long."""
 MAJORITY = 0.5
 
 
@@ -42,6 +43,11 @@ class Link(Protocol):
     @property
     def pulse_ms(self) -> int:
         """The interval at which the DataNode has promised to send something, or 0."""
+        ...
+
+    @property
+    def is_lossy(self) -> bool:
+        """Whether the DataNode has had to repeat many of its recent packets."""
         ...
 
 
@@ -106,21 +112,25 @@ class Suspicion:
         for node, watch in list(self._watches.items()):
             if not node.alive or not node.connected or node.stopping:
                 # Such a DataNode is known to be away, and is avoided for that reason.
-                del self._watches[node]
-                node.suspect = node.quiet = False
+                node.quiet = False
+                # A bad link breaks connections too, and that must not end the probation.
+                if not node.alive or node.stopping or now_ms >= watch.suspect_until_ms:
+                    del self._watches[node]
+                    node.suspect = False
                 continue
             heard_ms = max(watch.link.heard_ms, node.last_update_ms)
             if heard_ms != watch.heard_ms:
                 watch.heard_ms, watch.silent_ms, watch.is_unreachable = heard_ms, 0, False
             watch.silent_ms = min(now_ms - heard_ms, watch.silent_ms + step_ms)
-            if watch.silent_ms < pause_ms:
+            is_lossy = watch.link.is_lossy and self._settings.suspects_early
+            if watch.silent_ms < pause_ms and not is_lossy:
                 node.quiet = False
                 continue
             node.quiet = watch.is_unreachable or 0 < self._pulse_limit_ms(watch) <= watch.silent_ms
             if node.quiet:
                 node.quiet_ms = now_ms
             limit_ms = self._limit_ms(watch)
-            if watch.is_unreachable or watch.silent_ms >= limit_ms:
+            if is_lossy or watch.is_unreachable or watch.silent_ms >= limit_ms:
                 silent.append(node)
             elif self._is_doubtful(watch, limit_ms, now_ms):
                 doubtful.append(node)
@@ -168,8 +178,9 @@ class Suspicion:
         """Sets the flags. If most DataNodes seem silent, the fault is probably this NameNode's."""
         datanodes, watches = self._datanodes, self._watches
         for node in (*silent, *doubtful):
-            if node.suspect and watches[node].suspect_until_ms:
-                watches[node].suspect_until_ms = now_ms + PROBATION_MS
+            watch = watches[node]
+            if node.suspect and (watch.suspect_until_ms or watch.link.is_lossy):
+                watch.suspect_until_ms = now_ms + PROBATION_MS
         on_probation = [node for node, watch in watches.items() if now_ms < watch.suspect_until_ms]
         live = datanodes.live_count() if silent or on_probation else 1
         seeming = len(silent) + len(doubtful)
@@ -197,6 +208,8 @@ class Suspicion:
         reason = f"it has been silent for {watch.silent_ms} ms"
         if watch.is_unreachable:
             reason = f"its port {node.ipc_port} accepts no connection"
+        elif watch.link.is_lossy:
+            reason = "its link loses many packets"
         self._datanodes.events.add(events.NODE_SUSPECT, node, reason)
 
     def _clear(self, node: DataNode, watch: _Watch, now_ms: int) -> None:

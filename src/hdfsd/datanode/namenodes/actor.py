@@ -45,7 +45,8 @@ from hdfsd.ports.clock import Clock
 from hdfsd.ports.randomness import Dice
 from hdfsd.rpc.client import RpcClient
 from hdfsd.security.tokens.block_keys import DataNodeKeys, no_keys
-from hdfsd.transfer.tcp_state import is_unacknowledged
+from hdfsd.transfer.packet_loss import SAMPLE_S, PacketLoss
+from hdfsd.transfer.tcp_state import is_unacknowledged, sent_segments
 from hdfsd.wire.messages import Message, datanode, hdfs, hdfs_server
 
 M = TypeVar("M", bound=Message)
@@ -53,6 +54,8 @@ log = logging.getLogger(__name__)
 RETRY_MS_MIN = 100
 RETRY_MS_MAX = 500
 LOST_MACHINE_MS = 3_000
+LOSSY_REPEATS_MIN = 6
+"""The repeated segments that show a bad link. A single interruption causes fewer."""
 CHANGES_MAX = 1_000_000
 """The number of changes that are kept for a NameNode that does not answer. Beyond that, a full
 report is cheaper."""
@@ -284,9 +287,13 @@ class Actor:
 
     async def _watch_connection(self) -> None:
         """Ends the connection to a lost machine. TCP would try it at intervals of up to two
-        minutes, and so find a machine that is back much later than a new connection does."""
+        minutes, and so find a machine that is back much later than a new connection does. Also
+        lets the pulses tell the NameNode when the link loses many packets."""
+        loss = PacketLoss(LOSSY_REPEATS_MIN)
         while True:
-            await asyncio.sleep(1)
+            await asyncio.sleep(SAMPLE_S)
+            loss.record(sent_segments(self._client.socket))
+            self._client.is_lossy = loss.is_heavy
             if (sock := self._client.socket) and is_unacknowledged(sock, LOST_MACHINE_MS):
                 await self._client.disconnect("its machine acknowledges no data")
 

@@ -105,7 +105,9 @@ class BlockWrite:
         if self._answers:
             self._unwatch_mirror()
             address, began_s = self._peers.address_of(self._request.targets[0]), time.monotonic()
-            self._successor = Successor(address, sock, lambda: began_s)
+            self._successor = Successor(
+                address, sock, lambda: began_s, upstream=self._stream.sock, leave=self._interrupt
+            )
             self._peers.successors.add(self._successor)
 
     def watch_mirror(self, waiting_since_s: Callable[[], float | None]) -> None:

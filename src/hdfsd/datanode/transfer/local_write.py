@@ -30,6 +30,7 @@ class _Upstream:
 
     peer = "this process"
     is_local = True
+    sock = None
 
     def __init__(self) -> None:
         self.acks = bytearray()

@@ -24,6 +24,10 @@ class ReplicaStream(stream.Stream):
         self._is_local: bool | None = None
         self.is_interrupted = False
 
+    @property
+    def sock(self) -> socket.socket:
+        return self._sock
+
     def interrupt(self) -> None:
         self.is_interrupted = True
         super().interrupt()

@@ -4,6 +4,9 @@ The threads of the pipelines only note since when they have been waiting. The ev
 node that keeps one waiting, and shuts the socket down if there is no answer; the thread then
 reports the node as after any broken connection. A node that is slow, or that waits for its own
 successor, answers the probe, so only the neighbour of a lost node ever reports it.
+
+If the connection to the previous node loses many packets too, this machine's link is probably the
+bad one. This node then leaves the pipeline, which would otherwise lose its sound nodes one by one.
 """
 
 from __future__ import annotations
@@ -14,19 +17,21 @@ import socket
 import time
 from collections.abc import Callable
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 from hdfsd.base.errors import one_error
 from hdfsd.base.ids import Address
 from hdfsd.config.silence import PIPELINE_KEY
 from hdfsd.ports.network import Network
+from hdfsd.transfer.packet_loss import SAMPLE_S, PacketLoss
 from hdfsd.transfer.probes import answers
-from hdfsd.transfer.tcp_state import is_unacknowledged
+from hdfsd.transfer.tcp_state import is_unacknowledged, sent_segments
 
 log = logging.getLogger(__name__)
 CHECKS_PER_TIMEOUT = 20
 PATIENCE = 0.2
 """The share of the time-out that passes before a probe begins."""
+UPSTREAM_REPEATS_MIN = 3
 
 
 @dataclass(slots=True, eq=False)
@@ -37,6 +42,14 @@ class Successor:
     sock: socket.socket
     waiting_since_s: Callable[[], float | None]
     """Returns since when the node has owed an answer without giving any, or None if none is due."""
+    upstream: socket.socket | None
+    """The connection of the previous node or the client, unless that is in this process."""
+    leave: Callable[[], None]
+    """Ends both connections, so that this node is the one that counts as failed."""
+    upstream_loss: PacketLoss = field(default_factory=lambda: PacketLoss(UPSTREAM_REPEATS_MIN))
+
+    def sample_loss(self) -> None:
+        self.upstream_loss.record(sent_segments(self.upstream))
 
     def has_waited_since(self, time_s: float) -> bool:
         since_s = self.waiting_since_s()
@@ -65,11 +78,16 @@ class Successors:
 
     async def watch(self, network: Network, timeout_ms: int) -> None:
         """Runs until cancelled, or returns at once if the time-out is 0."""
+        sample_due_s = 0.0
         with one_error():
             async with asyncio.TaskGroup() as probes:
                 while timeout_ms:
                     await asyncio.sleep(timeout_ms / CHECKS_PER_TIMEOUT / 1000)
                     late_s = time.monotonic() - PATIENCE * timeout_ms / 1000
+                    if time.monotonic() >= sample_due_s:
+                        sample_due_s = time.monotonic() + SAMPLE_S
+                        for one in list(self._open):
+                            one.sample_loss()
                     for one in list(self._open):
                         if not one.has_waited_since(late_s):
                             continue
@@ -101,5 +119,9 @@ class Successors:
             PIPELINE_KEY,
         )
         self.discard(successor)
+        successor.sample_loss()
+        if successor.upstream_loss.is_heavy:
+            log.warning("this DataNode leaves that pipeline: its own link loses many packets")
+            successor.leave()
         with suppress(OSError):
             successor.sock.shutdown(socket.SHUT_RDWR)

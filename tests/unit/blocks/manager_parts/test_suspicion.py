@@ -14,6 +14,7 @@ from tests.unit.blocks.manager_parts.arrange import MB, open_block
 class Link:
     pulse_ms: int
     heard_ms: int = 0
+    is_lossy: bool = False
 
 
 class Watched:
@@ -126,6 +127,35 @@ def test_a_writer_that_needs_a_replacement_gets_the_datanode_back(worlds, early,
     world.heartbeat("a")
     cluster.run(500)
     assert additional() == ([] if continues else [world.storage("a")])
+
+
+@pytest.mark.parametrize(
+    ("lossy", "early", "suspects"), [("a", True, "a"), ("ab", True, ""), ("a", False, "")]
+)
+def test_a_link_that_loses_many_packets_counts_as_silence(worlds, lossy, early, suspects):
+    cluster = Watched(worlds(suspects_early=early))
+    for name in lossy:
+        cluster.links[name].is_lossy = True
+    assert cluster.run(100) == cluster.run(5_000) == suspects
+    assert sum("its link loses many packets" in text for text in cluster.log()) == len(suspects)
+    for name in lossy:
+        cluster.links[name].is_lossy = False
+    assert cluster.run(PROBATION_MS - 100) == suspects
+    assert cluster.run(100) == ""
+
+
+def test_a_probation_outlasts_a_new_connection(world):
+    cluster = Watched(world)
+    cluster.links["a"].is_lossy = True
+    cluster.run(200)
+    node = world.storage("a").node
+    node.connected = False
+    cluster.run(1_000)
+    node.connected, cluster.links["a"] = True, Link(500, world.now_ms)
+    world.manager.suspicion.listen("uuid-a", cluster.links["a"])
+    assert cluster.run(1_000) == "a"
+    node.connected = False
+    assert cluster.run(PROBATION_MS) == ""
 
 
 def test_a_relapse_needs_a_steady_time_to_be_forgiven(world):

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import itertools
 import socket
 import threading
 from collections.abc import Callable, Iterator
@@ -115,6 +116,26 @@ def test_the_second_node_reports_the_third(lab: Any, start: Any, frozen: Frozen,
         assert writing.ack() == (seqno, [Status.SUCCESS] * 3)
     writing.send(3 * 512, bytes(size))
     assert writing.ack() == (3, [Status.SUCCESS, Status.SUCCESS, Status.ERROR])
+
+
+def test_a_node_whose_own_link_is_bad_leaves_instead_of_naming_the_next(
+    lab: Any, start: Any, frozen: Frozen, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    first, second, repeats = start(), start(), itertools.count(10, 10)
+
+    def sent_segments(sock: socket.socket) -> tuple[int, int]:
+        with suppress(OSError):
+            if sock.getsockname()[1] == second.address.port:
+                return 2 * (repeated := next(repeats)), repeated
+        return 0, 0
+
+    monkeypatch.setattr(successors, "sent_segments", sent_segments)
+    frozen.accept_write(packets=1)
+    writing = lab.Writing([first], lab.block(), targets=[second.target, frozen.target])
+    writing.send(0, bytes(512))
+    assert writing.ack() == (0, [Status.SUCCESS] * 3)
+    writing.send(512, bytes(512))
+    assert writing.ack() == (1, [Status.SUCCESS, Status.ERROR])
 
 
 def test_a_node_with_a_slow_disk_stays(
