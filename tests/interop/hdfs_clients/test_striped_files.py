@@ -19,7 +19,7 @@ from tests.interop.hadoop import HADOOP, HDFSD, NAMESERVICE, Hadoop
 from tests.support.real.files import files_in
 from tests.support.real.mini_cluster import PATIENT
 from tests.support.real.units import check_units, located_blocks, stored_units
-from tests.support.waiting import PATIENCE_S
+from tests.support.waiting import PATIENCE_S, wait_for
 
 pytestmark = [pytest.mark.interop, pytest.mark.timeout(900)]
 
@@ -162,6 +162,26 @@ def test_every_length_with_every_number_of_missing_units(
                     assert whole.startswith("error"), case
                     assert name != "java" or "missing blocks" in whole, case
                     assert part != "wrong", case
+
+
+@pytest.mark.soak
+def test_no_client_waits_for_a_suspected_datanode(hadoop: Hadoop) -> None:
+    data = random.Random(3).randbytes(STRIPES * SMALL.stripe_bytes)
+    # A client that turned to the frozen DataNode would outlast the test.
+    keys = SETTINGS | {"hdfsd.datanode.suspect.timeout": "4s", "dfs.client.socket-timeout": 3600000}
+    options = {"journalnodes": 1, "settings": keys, "timeout": PATIENCE_S}
+    with Cluster(erasure_coding=SMALL.name, **options) as cluster:
+        java = JavaClient(hadoop, cluster.conf_dir, data)
+        native = NativeClient(cluster.url, cluster.conf_dir, data)
+        assert java.write("/before", len(data), STRIPES * SMALL.cell_bytes) == "ok"
+        cluster.holders("/before", unit=0)[0].freeze()
+        wait_for(
+            "the suspicion",
+            lambda: 0 not in located_blocks(cluster, "/before").blocks[0].blockIndices,
+        )
+        assert java.write("/after", len(data), STRIPES * SMALL.cell_bytes) == "ok"
+        for client, path in product((java, native), ("/before", "/after")):
+            assert client.read(path, len(data)) == "ok"
 
 
 def test_dead_datanodes_and_too_few_of_them(hadoop: Hadoop) -> None:
