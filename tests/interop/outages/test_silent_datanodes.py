@@ -6,7 +6,7 @@ import os
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
-from time import monotonic
+from time import monotonic, sleep
 
 import pytest
 
@@ -14,6 +14,7 @@ from tests.interop import hadoop
 from tests.interop.outages.applications import JAVA, Application
 from tests.interop.outages.init_site import NAMENODES, PATIENCE_S, InitSite
 from tests.interop.outages.pauses import OK
+from tests.support.real.commands import output_of
 
 pytestmark = [
     pytest.mark.interop,
@@ -24,6 +25,8 @@ pytestmark = [
 ]
 
 VICTIM = "m3"
+FIRST_PROBE_S = 5
+"""The time in which the NameNodes learn that Hadoop's DataNode accepts their probes."""
 SUSPECTED, REPORTED = "is suspected", "the next node of a pipeline"
 OLD_FILES = (
     "-Ddfs.client.block.write.replace-datanode-on-failure.best-effort=false",
@@ -75,14 +78,20 @@ def test_streams_continue_with_two_replicas_and_get_the_third_later(
 ) -> None:
     with kind(tmp_path) as site:
         with working(site) as application:
+            sleep(FIRST_PROBE_S)
             site.machines.drop(VICTIM)
-            until_logged(site, "namenode", SUSPECTED)
+            evidence = SUSPECTED if kind is InitSite else "accepts no connection"
+            until_logged(site, "namenode", evidence)
             until_logged(site, "datanode", REPORTED)
             until_all_go_on(site, application)
+            # The applications delete their files at the end.
+            output_of(site.run("dfsadmin", "-allowSnapshot", "/outages"))
+            output_of(site.run("dfs", "-createSnapshot", "/outages", "kept"))
         assert lacks_replicas(site)
         site.machines.heal()
         site.processes.wait_for("all replicas", lambda: not lacks_replicas(site), PATIENCE_S)
-        assert b"Average block replication:\t3.0" in site.run("fsck", "/").stdout
+        report = site.run("fsck", "/", "-includeSnapshots").stdout
+        assert b"Average block replication:\t3.0" in report
 
 
 def test_a_datanode_whose_link_loses_many_packets_is_suspected(tmp_path: Path) -> None:

@@ -56,6 +56,8 @@ class _Watch:
     """The evidence about one DataNode."""
 
     link: Link
+    linked_ms: int
+    """About the time at which `link` was first used."""
     heard_ms: int = 0
     silent_ms: int = 0
     """The time since `heard_ms` in which this NameNode was running."""
@@ -100,7 +102,9 @@ class Suspicion:
         """Records the connection over which a DataNode has registered or sent a heartbeat."""
         node = self._datanodes.get(uuid)
         if node is not None and self._settings.suspect_after_ms:
-            self._watches.setdefault(node, _Watch(link)).link = link
+            watch = self._watches.setdefault(node, _Watch(link, self._checked_ms))
+            if watch.link is not link:
+                watch.link, watch.linked_ms = link, self._checked_ms
 
     def check(self, now_ms: int) -> list[DataNode]:
         """Updates the suspicion of all DataNodes. Returns those whose machines the caller must
@@ -125,6 +129,8 @@ class Suspicion:
             is_lossy = watch.link.is_lossy and self._settings.suspects_early
             if watch.silent_ms < pause_ms and not is_lossy:
                 node.quiet = False
+                if self._needs_first_probe(watch, now_ms):
+                    to_probe.append(node)
                 continue
             node.quiet = watch.is_unreachable or 0 < self._pulse_limit_ms(watch) <= watch.silent_ms
             if node.quiet:
@@ -173,6 +179,13 @@ class Suspicion:
     def _needs_probe(self, watch: _Watch, now_ms: int) -> bool:
         is_due = watch.probed_since_ms is None and now_ms >= watch.probe_due_ms
         return is_due and not watch.link.pulse_ms and self._settings.suspects_early
+
+    def _needs_first_probe(self, watch: _Watch, now_ms: int) -> bool:
+        """A busy DataNode is never silent before its loss, so it is probed once pulses are overdue.
+        Otherwise the failure of a later probe would prove nothing."""
+        if watch.has_accepted or now_ms - watch.linked_ms < self._settings.suspect_after_ms:
+            return False
+        return self._needs_probe(watch, now_ms)
 
     def _judge(self, silent: list[DataNode], doubtful: list[DataNode], now_ms: int) -> None:
         """Sets the flags. If most DataNodes seem silent, the fault is probably this NameNode's."""

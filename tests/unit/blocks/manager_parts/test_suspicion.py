@@ -187,6 +187,18 @@ def test_without_pulses_only_a_lost_machine_or_staleness_is_evidence(world):
     assert cluster.run(5_000, silent="b") == "b"
 
 
+def test_a_datanode_without_pulses_is_suspected_although_it_was_always_busy(world):
+    cluster, link = Watched(world, "bc"), Link(0)
+    world.add_node("a")
+    cluster.links["a"] = link
+    world.manager.suspicion.listen("uuid-a", link)
+    for _ in range(30):
+        link.heard_ms = world.now_ms
+        cluster.run(100)
+    assert cluster.probes == ["a"]
+    assert cluster.run(2_000, lost="a") == "a"
+
+
 def test_probes_that_have_never_succeeded_prove_nothing_and_are_rare(world):
     cluster = Watched(world, pulse_ms=0, accepts=False)
     assert cluster.run(20_000) == ""
@@ -200,7 +212,7 @@ def test_a_large_cluster_gets_few_probes_and_the_silent_datanode_first(world):
         world.manager.suspicion.listen(f"uuid-{name}", Link(0, 1_000 if name == "n70" else 1_400))
     for now_ms in range(1_100, 2_000, 100):
         assert len(chosen := world.manager.suspicion.check(now_ms)) <= PROBES_MAX
-        assert (now_ms == 1_500) == ([node.host for node in chosen] == ["n70"])
+        assert (now_ms == 1_500) == ([node.host for node in chosen[:1]] == ["n70"])
 
 
 def test_a_sites_own_stale_interval_replaces_pulses_and_probes(worlds):
