@@ -63,6 +63,7 @@ def handler_context(
         principal_of=principals.of,
         hostname=settings.addresses.rpc.host,
         ha=settings.ha,
+        has_short_client_timeout=settings.has_short_client_timeout,
     )
 
 

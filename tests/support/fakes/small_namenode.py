@@ -140,6 +140,7 @@ def call(
     user: str = "hdfs",
     *,
     call_id: int = 7,
+    retry_count: int = 0,
     client_id: bytes = CLIENT,
     address: str = "10.0.0.1",
     protocol: str = CLIENT_PROTOCOL,
@@ -149,7 +150,7 @@ def call(
         caller=Caller(user, None, address),
         client_id=client_id,
         call_id=call_id,
-        retry_count=0,
+        retry_count=retry_count,
         found=None,
         method=PROTOCOLS[protocol].methods[method],
         connection=None,
@@ -315,6 +316,7 @@ def new_context(chosen: NameNodeSettings, state: NameNodeState, clock: Any) -> H
         principal_of=lambda user: rights.principal(user, Groups().at_once(user)),
         hostname=chosen.addresses.rpc.host,
         ha=chosen.ha,
+        has_short_client_timeout=chosen.has_short_client_timeout,
     )
 
 

@@ -18,6 +18,7 @@ from hdfsd.config.fields import (
     is_accepted,
     is_set,
     keyed_values,
+    own_timeout_ms,
     protected_directories,
     required_directories,
     setting,
@@ -486,6 +487,8 @@ class NameNodeSettings:
     edits_dirs_min: int = setting("dfs.namenode.edits.dir.minimum")
     gather_ms: int = setting("hdfsd.namenode.edits.gather.delay", unset=2)
     retry_hold_ms: int = setting("hdfsd.ha.standby.hold.timeout", unset=2000)
+    has_short_client_timeout: bool = False
+    """Whether the site has shortened ipc.client.rpc-timeout.ms for Hadoop's client alone."""
     takeover_silence_ms: int = 0
     """The silence after which a standby may take over (hdfsd.ha.takeover.silence), or 0."""
     local_sync_delay_ms: int = setting("hdfsd.namenode.edits.local-sync.delay")
@@ -598,6 +601,7 @@ class NameNodeSettings:
             journal=journal_of(conf, nameservice, node_id),
             shared_edits=(conf.get_path(SHARED_EDITS) or "").strip(", \n"),
             quorum=QuorumSettings.from_configuration(conf),
+            has_short_client_timeout=_is_shortened(conf, "ipc.client.rpc-timeout.ms"),
             takeover_silence_ms=takeover_silence_ms(conf),
             bookkeeper=BookKeeperSettings.from_configuration(conf),
             active_in_safemode=not conf.get_bool("dfs.ha.nn.not-become-active-in-safemode"),
@@ -624,3 +628,7 @@ class NameNodeSettings:
             webhdfs=WebHdfsSettings.from_configuration(conf),
             **keyed_values(cls, conf),
         )
+
+
+def _is_shortened(conf: Configuration, key: str) -> bool:
+    return conf.get_duration_ms(key) < own_timeout_ms(conf, key)

@@ -37,6 +37,7 @@ class HandlerContext:
         principal_of: Callable[[str], Principal],
         hostname: str,
         ha: bool,
+        has_short_client_timeout: bool = False,
     ) -> None:
         """`principal_of` finds users in a cache, which namenode.calls.principals has filled before
         the call."""
@@ -45,6 +46,7 @@ class HandlerContext:
         self._principal_of = principal_of
         self._hostname = hostname
         self._ha = ha
+        self.has_short_client_timeout = has_short_client_timeout
         self.racks = RackLookups(state, clock)
         self.block_access: BlockAccess | None = None
         """The signer of block tokens, which a NameNode sets at its start if they are turned on."""

@@ -11,7 +11,7 @@ import asyncio
 from collections.abc import Awaitable, Callable
 from typing import TypeVar, cast
 
-from hdfsd.base.errors import IOFault, NotReplicatedYet, UnregisteredNode
+from hdfsd.base.errors import IOFault, NotReplicatedYet, RetriableError, UnregisteredNode
 from hdfsd.base.ids import Block, InodeId
 from hdfsd.editlog import ops
 from hdfsd.namenode.background.file_keys import FileKeys
@@ -350,7 +350,12 @@ class ClientFiles:
             return await self._once_reported(
                 lambda: self._try_complete(request, call), COMPLETE_WAIT_MS
             )
-        except NotReplicatedYet:
+        except NotReplicatedYet as error:
+            # Java's close() fails if it gets false later than ipc.client.rpc-timeout.ms after its
+            # first attempt, as it would after any failover. A client that has repeated the call
+            # has a retry policy, and that obeys a RetriableException.
+            if call.retry_count > 0 and self._context.has_short_client_timeout:
+                raise RetriableError(str(error)) from error
             return client_namenode.CompleteResponseProto(result=False)
 
     def _try_complete(

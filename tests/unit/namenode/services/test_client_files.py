@@ -25,6 +25,7 @@ from hdfsd.base.errors import (
 from hdfsd.base.ids import Block, BlockId, GenStamp
 from hdfsd.blocks.blockmap import BlockState
 from hdfsd.blocks.manager_parts.lifecycle import FIRST_DATANODE_MS
+from hdfsd.config.client_timeouts import RECOMMENDED
 from hdfsd.editlog.ops import AppendOp, CloseOp, ReassignLeaseOp, UpdateBlocksOp
 from hdfsd.namenode.services import client_files
 from hdfsd.wire.messages import acl, client_namenode, datanode, hdfs
@@ -530,6 +531,18 @@ def test_complete_is_false_when_no_report_comes_and_the_file_stays_open() -> Non
     result, rig = asyncio.run(story())
     assert not result
     assert not rig.ask("is_file_closed", c.IsFileClosedRequestProto(src="/f")).result
+
+
+def test_a_repeated_complete_is_never_false_if_clients_have_a_short_timeout() -> None:
+    async def ask(retry_count: int, options: dict[str, str]) -> bool:
+        rig = opened(**options)  # type: ignore[arg-type]
+        request = complete_request("/f", Block(*_fields(add(rig), 77)))
+        return bool((await rig.ask("complete", request, retry_count=retry_count)).result)
+
+    with pytest.raises(RetriableError, match="Not replicated yet: /f"):
+        asyncio.run(ask(1, dict(RECOMMENDED)))
+    assert not asyncio.run(ask(0, dict(RECOMMENDED)))
+    assert not asyncio.run(ask(1, {}))
 
 
 def test_a_complete_that_waits_ends_when_the_namenode_steps_back() -> None:
