@@ -35,6 +35,7 @@ x-settings: &settings
   HDFS-SITE.XML_dfs.http.client.failover.sleep.base.millis: "50"
   HDFS-SITE.XML_dfs.http.client.failover.sleep.max.millis: "500"
   HDFS-SITE.XML_dfs.http.client.failover.max.attempts: "1500"
+  HDFS-SITE.XML_hdfsd.ha.standby.hold.timeout: "1500"
   HDFS-SITE.XML_hdfsd.short-timeouts.ignored: "true"
 
 x-hdfsd: &hdfsd

@@ -73,6 +73,7 @@ data:
       <property><name>dfs.http.client.failover.sleep.base.millis</name><value>50</value></property>
       <property><name>dfs.http.client.failover.sleep.max.millis</name><value>500</value></property>
       <property><name>dfs.http.client.failover.max.attempts</name><value>1500</value></property>
+      <property><name>hdfsd.ha.standby.hold.timeout</name><value>1500</value></property>
       <property><name>hdfsd.short-timeouts.ignored</name><value>true</value></property>
     </configuration>
 ---

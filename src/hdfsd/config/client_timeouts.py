@@ -24,6 +24,7 @@ RECOMMENDED: Mapping[str, str] = MappingProxyType(
         "dfs.http.client.failover.sleep.base.millis": "50",
         "dfs.http.client.failover.sleep.max.millis": "500",
         "dfs.http.client.failover.max.attempts": "1500",
+        "hdfsd.ha.standby.hold.timeout": "1500",
         "hdfsd.short-timeouts.ignored": "true",
     }
 )
