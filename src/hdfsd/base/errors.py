@@ -371,6 +371,14 @@ class DeadlineExceeded(OutcomeUnknown):
     """No reply arrived in time."""
 
 
+class DataNodeLost(DeadlineExceeded):
+    """The DataNode at `index` of a transfer's path has stopped answering."""
+
+    def __init__(self, message: str, index: int = 0) -> None:
+        super().__init__(message)
+        self.index = index
+
+
 class QuorumLost(HdfsdError):
     """A majority of JournalNodes failed an operation; `reasons` says why, per journal."""
 

@@ -5,15 +5,15 @@ Source: Hadoop's DataStreamer and its ResponseProcessor.
 
 from __future__ import annotations
 
-import select
 import threading
 import time
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from hdfsd.base.errors import DeadlineExceeded, HdfsdError, LinkError
+from hdfsd.base.errors import DataNodeLost, DeadlineExceeded, HdfsdError, LinkError
 from hdfsd.client.datanodes import DataNodes
 from hdfsd.client.pipeline import PipelineFailed, Targets, address_of, failed_node, refusing_node
+from hdfsd.client.silence.lost_datanodes import Spares
 from hdfsd.wire.checksum import BytesLike
 from hdfsd.wire.messages import data_transfer, hdfs
 from hdfsd.wire.packets import Ack, Op, Stage, Status, operation, packet_header
@@ -54,7 +54,16 @@ class BlockConnection:
     """A connection to the first DataNode of a pipeline. Methods raise PipelineFailed if a DataNode
     fails; the other DataNodes then need a new connection."""
 
-    def __init__(self, datanodes: DataNodes, targets: Targets, setup: WriteSetup) -> None:
+    def __init__(
+        self,
+        datanodes: DataNodes,
+        targets: Targets,
+        setup: WriteSetup,
+        spares: Spares | None = None,
+    ) -> None:
+        """`spares` are the DataNodes with which the write could go on after a loss; by default
+        they are those of the pipeline."""
+        watch = datanodes.watch(targets.nodes, spares or (lambda: targets.nodes))
         self._nodes = targets.nodes
         self._silence_ms = datanodes.timeout_ms(len(targets.nodes))
         self._heartbeat_ms = datanodes.settings.heartbeat_ms
@@ -63,7 +72,7 @@ class BlockConnection:
         self._ended = False
         try:
             self._stream = datanodes.connect(
-                targets.nodes[0], len(targets.nodes), token=setup.block.blockToken
+                targets.nodes[0], len(targets.nodes), token=setup.block.blockToken, watch=watch
             )
         except HdfsdError as error:
             raise PipelineFailed.at_first(targets.nodes[0], error) from error
@@ -72,15 +81,13 @@ class BlockConnection:
         except BaseException:
             self._stream.close()
             raise
-        self._answers = select.poll()
-        self._answers.register(self._stream.fileno(), select.POLLIN)
 
     def _set_up(self, request: bytes) -> None:
         try:
             self._stream.send(request)
             reply = self._stream.message(data_transfer.BlockOpResponseProto)
         except DeadlineExceeded as error:
-            raise PipelineFailed(None, str(error)) from error
+            raise PipelineFailed.of_silence(error) from error
         except HdfsdError as error:
             raise PipelineFailed(0, str(error)) from error
         if reply.status != Status.SUCCESS:
@@ -99,7 +106,7 @@ class BlockConnection:
                     self._stream.send(packet.head)
                 self._sent_s = time.monotonic()
         except DeadlineExceeded as error:
-            raise PipelineFailed(None, str(error)) from error
+            raise PipelineFailed.of_silence(error) from error
         except LinkError:
             # The replies that the DataNode sent before it closed the
             # connection show which node failed.
@@ -124,12 +131,13 @@ class BlockConnection:
     def acknowledged(self) -> int | None:
         """Waits for acknowledgements. Returns the newest packet that all DataNodes have, or
         None if there is no new one."""
-        stream = self._stream
-        if not self._answers.poll(self._silence_ms):
-            reason = f"{stream.peer}: no acknowledgement in {self._silence_ms} ms"
-            raise PipelineFailed(None, reason)
         try:
-            acks = stream.acks()
+            acks = self._stream.acks()
+        except DataNodeLost as error:
+            raise PipelineFailed.of_silence(error) from error
+        except DeadlineExceeded as error:
+            reason = f"{self._stream.peer}: no acknowledgement in {self._silence_ms} ms"
+            raise PipelineFailed(None, reason) from error
         except HdfsdError as error:
             raise PipelineFailed(0, str(error)) from error
         return newest(acks, self._nodes)

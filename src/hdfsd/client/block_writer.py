@@ -25,6 +25,7 @@ from hdfsd.client.pipeline import (
     address_of,
     needs_replacement,
 )
+from hdfsd.client.silence.lost_datanodes import Spares
 from hdfsd.erasure.layout import Layout, layout_of
 from hdfsd.wire.checksum import BytesLike
 from hdfsd.wire.messages import client_namenode, data_transfer, hdfs, security
@@ -170,6 +171,7 @@ class PipelineWriter(ABC):
         self._located = hdfs.LocatedBlockProto()
         self._targets = Targets((), (), ())
         self._connection: BlockConnection | LocalConnection | None = None
+        self._spares: Spares | None = None
         self._unacknowledged: deque[OutgoingPacket] = deque()
         self._seqno = 0
         self._restarts = 0
@@ -196,7 +198,7 @@ class PipelineWriter(ABC):
         ):
             self._connection = LocalConnection(local, self._datanodes, self._targets, setup)
         else:
-            self._connection = BlockConnection(self._datanodes, self._targets, setup)
+            self._connection = BlockConnection(self._datanodes, self._targets, setup, self._spares)
         self._refusals = 0
 
     # -- packets
@@ -462,7 +464,9 @@ class BlockWriter(PipelineWriter):
         try:
             located = self._namenode("getAdditionalDatanode", request).block
             more = Targets.of(located)
-            self._copy_to(more.excluding(nodes), located.blockToken)
+            if not (new := more.excluding(nodes)).nodes:
+                raise IOFault("the NameNode has no other")
+            self._copy_to(new, located.blockToken)
             self._targets = more
         except HdfsdError as error:
             log.info(
@@ -482,7 +486,8 @@ class BlockWriter(PipelineWriter):
         request.header.CopyFrom(self._datanodes.header(self._located))
         request.header.baseHeader.token.CopyFrom(token)
         source = self._targets.nodes[0]
-        stream = self._datanodes.connect(source, 2, token=token)
+        watch = self._datanodes.watch((source, *new.nodes), lambda: self._targets.nodes)
+        stream = self._datanodes.connect(source, 2, token=token, watch=watch)
         try:
             stream.send(operation(Op.TRANSFER_BLOCK, request))
             reply = stream.message(data_transfer.BlockOpResponseProto)

@@ -10,12 +10,14 @@ from typing import Protocol
 from hdfsd.base.errors import HdfsdError, InvalidEncryptionKey, LinkError
 from hdfsd.base.ids import Address
 from hdfsd.client.encryption_keys import EncryptionKeys, NameNode
+from hdfsd.client.silence.lost_datanodes import LostDataNodes, Spares
 from hdfsd.config.settings.client import DataTransferSettings
 from hdfsd.config.settings.data_port import DataPortSecurity
 from hdfsd.transfer.handshake import credentials_for
 from hdfsd.transfer.replica_reads import require_success as require_success
 from hdfsd.transfer.short_circuit import ShortCircuit
 from hdfsd.transfer.stream import PER_NODE_MS, Stream
+from hdfsd.transfer.watched_socket import Watch
 from hdfsd.wire.checksum import ChecksumType, ChunkChecksum
 from hdfsd.wire.integers import int64
 from hdfsd.wire.messages import client_namenode, data_transfer, hdfs, security
@@ -68,9 +70,12 @@ class DataNodes:
         *,
         namenode: NameNode | None = None,
         has_fallen_back: Callable[[], bool] = bool,
+        lost: LostDataNodes | None = None,
     ) -> None:
         """`namenode` supplies data encryption keys and new tokens for checksums.
-        `has_fallen_back` returns whether a client with Kerberos uses a cluster without it."""
+        `has_fallen_back` returns whether a client with Kerberos uses a cluster without it. Without
+        `lost`, only the time-outs end a wait for a lost machine."""
+        self._lost = lost
         self._has_fallen_back = has_fallen_back
         self.settings = settings
         self.namenode = namenode
@@ -93,18 +98,28 @@ class DataNodes:
         *,
         token: security.TokenProto | None = None,
         timeout_ms: int | None = None,
+        watch: Watch | None = None,
     ) -> Stream:
         """Connects to the first DataNode of a pipeline of `count`, for a request with this token.
         Raises LinkError, PeerError, and RemoteFault if the handshake fails."""
         timeout_ms = timeout_ms or self.timeout_ms(count)
-        return self._connect(node, timeout_ms, token or security.TokenProto())
+        return self._connect(node, timeout_ms, token or security.TokenProto(), watch)
+
+    def watch(self, path: Sequence[hdfs.DatanodeInfoProto], spares: Spares) -> Watch | None:
+        """Returns the `watch` for `connect`, which raises DataNodeLost if a DataNode of `path` is
+        lost while one of `spares` answers."""
+        return None if self._lost is None else self._lost.watch(path, spares)
 
     def timeout_ms(self, count: int) -> int:
         """Returns how long a pipeline of `count` DataNodes may be silent."""
         return self.settings.socket_timeout_ms + PER_NODE_MS * count
 
     def _connect(
-        self, node: hdfs.DatanodeInfoProto, timeout_ms: int, token: security.TokenProto
+        self,
+        node: hdfs.DatanodeInfoProto,
+        timeout_ms: int,
+        token: security.TokenProto,
+        watch: Watch | None = None,
     ) -> Stream:
         address = Address(self.host_of(node), node.id.xferPort)
         # A cluster without block tokens has no encryption keys either, so nobody is asked for one.
@@ -114,7 +129,9 @@ class DataNodes:
             protection = DataPortSecurity()
         credentials = credentials_for(protection, address.port, token, key)
         try:
-            return Stream.connect(address, timeout_ms=timeout_ms, credentials=credentials)
+            return Stream.connect(
+                address, timeout_ms=timeout_ms, credentials=credentials, watch=watch
+            )
         except InvalidEncryptionKey:
             self._forget_key()
             raise
@@ -136,14 +153,19 @@ class DataNodes:
     def exclude(self, node: hdfs.DatanodeInfoProto) -> None:
         """Records a failure: the DataNode gets no blocks for a while, and is
         the last choice for reads."""
-        self._failed[node.id.datanodeUuid] = (node, time.monotonic())
+        if not self._is_lost(node):  # A lost DataNode is avoided only until it answers again.
+            self._failed[node.id.datanodeUuid] = (node, time.monotonic())
         self._forget_key()
 
     @property
     def excluded(self) -> list[hdfs.DatanodeInfoProto]:
         since = time.monotonic() - self.settings.exclusion_ms / 1000
         # Another thread may record a failure meanwhile, hence the copy.
-        return [node for node, failed_s in self._failed.copy().values() if failed_s > since]
+        failed = [node for node, failed_s in self._failed.copy().values() if failed_s > since]
+        return failed if self._lost is None else failed + self._lost.nodes()
+
+    def _is_lost(self, node: hdfs.DatanodeInfoProto) -> bool:
+        return self._lost is not None and bool(self._lost.nodes()) and node in self._lost
 
     def doubt(self, node: hdfs.DatanodeInfoProto) -> None:
         """Records a slow or failed read of a unit. The DataNode still gets new blocks, because
@@ -153,10 +175,13 @@ class DataNodes:
 
     def is_doubtful(self, node: hdfs.DatanodeInfoProto) -> bool:
         doubted_s = self._doubted_s.get(node.id.datanodeUuid)
-        return doubted_s is not None and time.monotonic() < doubted_s + DOUBT_S
+        is_recent = doubted_s is not None and time.monotonic() < doubted_s + DOUBT_S
+        return is_recent or self._is_lost(node)
 
     def forget_failures(self) -> None:
         self._failed.clear()
+        if self._lost is not None:
+            self._lost.forget()
 
     @property
     def retry_delays_s(self) -> list[float]:
@@ -169,6 +194,13 @@ class DataNodes:
         """Returns the nodes, with those that have failed moved to the end."""
         bad = {node.id.datanodeUuid for node in self.excluded}
         return sorted(nodes, key=lambda node: node.id.datanodeUuid in bad)
+
+    def answering_first(
+        self, nodes: Iterable[hdfs.DatanodeInfoProto]
+    ) -> list[hdfs.DatanodeInfoProto]:
+        """Works like `failed_last`, and makes sure that the first node is not lost."""
+        ordered = self.failed_last(nodes)
+        return ordered if self._lost is None else self._lost.answering_first(ordered)
 
     def is_reachable(self, node: hdfs.DatanodeInfoProto, block: hdfs.LocatedBlockProto) -> bool:
         """Returns whether a DataNode answers at all, by sending it a read of zero bytes."""

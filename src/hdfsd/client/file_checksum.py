@@ -92,9 +92,13 @@ def _ask(
     renewals_s = iter(datanodes.renewal_delays_s)
     while True:
         request, reasons, is_refused = _request(datanodes, located, block, composite), [], False
-        for node in datanodes.failed_last(block.locs):
+        nodes = datanodes.failed_last(block.locs)
+        for index, node in enumerate(nodes):
+            watch = datanodes.watch((node,), nodes[index + 1 :].copy)
             try:
-                stream = datanodes.connect(node, len(block.locs), token=block.blockToken)
+                stream = datanodes.connect(
+                    node, len(block.locs), token=block.blockToken, watch=watch
+                )
                 try:
                     return _answer(stream, request)
                 finally:

@@ -125,7 +125,7 @@ def _visible_length(
     request = client_datanode.GetReplicaVisibleLengthRequestProto(block=block.b)
     login = () if (token := token_of(block.blockToken)) is None else (token,)
     reasons = []
-    for node in datanodes.failed_last(block.locs):
+    for node in datanodes.answering_first(block.locs):
         address = Address(datanodes.host_of(node), node.id.ipcPort)
         try:
             return int(call_datanode(address, "getReplicaVisibleLength", request, *login).length)
@@ -226,11 +226,14 @@ class BlockReader:
         renewals_s = iter(self._datanodes.renewal_delays_s)
         while True:
             self._is_refused, self._mismatches = False, 0
-            for node in self._datanodes.failed_last(self._block.locs):
+            nodes = self._datanodes.failed_last(self._block.locs)
+            # Once all replicas have failed, each one gets the whole time-out.
+            spares = [] if self._reasons else nodes
+            for index, node in enumerate(nodes):
                 if self._offset < size:
                     yield from self._read_files_of(node)
                 if self._offset < size:
-                    yield from self._read_from(node)
+                    yield from self._read_from(node, spares[index + 1 :])
             if self._offset >= size:
                 return
             if 0 < self._mismatches == len(self._block.locs):
@@ -253,10 +256,13 @@ class BlockReader:
                 self._offset += len(piece)
                 yield piece
 
-    def _read_from(self, node: hdfs.DatanodeInfoProto) -> Iterator[bytes]:
+    def _read_from(
+        self, node: hdfs.DatanodeInfoProto, spares: list[hdfs.DatanodeInfoProto]
+    ) -> Iterator[bytes]:
         """Yields the bytes from this DataNode, until it fails."""
+        watch = self._datanodes.watch((node,), lambda: spares)
         try:
-            stream = self._datanodes.connect(node, token=self._block.blockToken)
+            stream = self._datanodes.connect(node, token=self._block.blockToken, watch=watch)
             try:
                 yield from self._packets(stream)
             finally:

@@ -9,7 +9,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Self
 
-from hdfsd.base.errors import HdfsdError, LinkError, RemoteFault
+from hdfsd.base.errors import DataNodeLost, HdfsdError, LinkError, RemoteFault
 from hdfsd.transfer.handshake import STALE_CREDENTIALS
 from hdfsd.wire.messages import hdfs
 from hdfsd.wire.packets import Stage, Status
@@ -34,10 +34,21 @@ class PipelineFailed(HdfsdError):
         """Whether the DataNode has announced that it will be back soon."""
         self.is_refusal = status == Status.ERROR_ACCESS_TOKEN
         """Whether the DataNode has refused the block token or the data encryption key."""
+        self.is_lost = False
+        """Whether the DataNode answers nothing at all, so that another attempt is useless."""
+
+    @classmethod
+    def of_silence(cls, error: LinkError) -> PipelineFailed:
+        """Returns the failure for a wait that has ended. A time-out shows no culprit."""
+        failure = cls(error.index if isinstance(error, DataNodeLost) else None, str(error))
+        failure.is_lost = failure.index is not None
+        return failure
 
     @classmethod
     def at_first(cls, node: hdfs.DatanodeInfoProto, error: Exception) -> PipelineFailed:
         """Returns the failure for an error while connecting to the first DataNode."""
+        if isinstance(error, DataNodeLost):
+            return cls.of_silence(error)
         if not isinstance(error, RemoteFault):
             return cls(0, str(error))
         status = Status.ERROR_ACCESS_TOKEN if isinstance(error, STALE_CREDENTIALS) else Status.ERROR

@@ -24,6 +24,7 @@ from hdfsd.base.ids import Address
 from hdfsd.base.tokens import Token
 from hdfsd.client.observer_reads import ObserverRead, Observers, ReadAction
 from hdfsd.client.route import FailoverRoute, HedgedRoute, NameNodeRoute
+from hdfsd.client.silence.namenode_watch import NameNodeWatch
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.nameservices import NAMENODE_RPC_PORT
 from hdfsd.config.proxy_providers import ProxyProvider, Search, host_of, provider_of
@@ -40,13 +41,23 @@ log = logging.getLogger(__name__)
 CALL_ID_MAX = 0x7FFFFFFF
 SILENT_ATTEMPTS = 3
 """The number of attempts after which a warning tells users why they are waiting."""
+SHORTCUTS_MAX = 2
+"""How often a call skips its pause because a NameNode is active. One that is active but keeps
+failing must not use up the attempts in a moment."""
+QUESTION_MS = 5_000
+"""The time for the watch's questions. After it, a dead connection is replaced by a new one."""
+PATIENT_MS = 120_000
+"""Hadoop's default of ipc.client.rpc-timeout.ms. It limits only the silence of the server, while a
+value that the site has chosen limits the whole attempt."""
 CONFIGURED = ProxyProvider()
 """The default proxy provider of clients (ConfiguredFailoverProxyProvider)."""
 
 
 def limits_of(settings: ClientSettings) -> ClientLimits:
     return ClientLimits(
-        frame_bytes_max=settings.reply_bytes_max, connect_ms=settings.rpc_connect_ms
+        frame_bytes_max=settings.reply_bytes_max,
+        connect_ms=settings.rpc_connect_ms,
+        renews_deadlines=settings.rpc_timeout_ms == PATIENT_MS,
     )
 
 
@@ -82,10 +93,11 @@ class NameNodeProxy:
         limits: ClientLimits | None = None,
         real_user: str | None = None,
         token: Token | None = None,
+        silence_ms: int = 0,
     ) -> None:
         """Creates a client for each NameNode. `timeout_ms` bounds each attempt of a call
         (ipc.client.rpc-timeout.ms). `real_user` is the user who acts for `user`, if there is
-        one. `token` replaces the network's login."""
+        one. `token` replaces the network's login. `silence_ms` is hdfsd.client.silence.timeout."""
         assert addresses, "a nameservice without NameNodes"
         client_id = dice.token(16)
         observing = provider.search is Search.READING_OBSERVERS
@@ -119,6 +131,11 @@ class NameNodeProxy:
         self._observers = _observers(len(addresses), provider, dice) if observing else None
         self._msync = asyncio.Lock()
         self._next_call_id = 0
+        self._watch: NameNodeWatch | None = None
+        if silence_ms and protocol == CLIENT_PROTOCOL:
+            self._watch = NameNodeWatch(self._clients, silence_ms, self._ask_state, self._on_active)
+        self._findings = 0
+        """How often the watch has found an active NameNode."""
 
     @property
     def address(self) -> Address:
@@ -164,9 +181,9 @@ class NameNodeProxy:
 
     async def _call_active(self, method: str, request: Message, call_id: int) -> Any:
         retry = self._methods[method].retry
-        failovers = retries = 0
+        failovers = retries = shortcuts = 0
         while True:
-            targets = self._route.targets()
+            targets, findings = self._route.targets(), self._findings
             try:
                 return await self._attempt(targets, method, request, call_id, failovers + retries)
             except HdfsdError as error:
@@ -190,10 +207,27 @@ class NameNodeProxy:
                 self._route.failed(targets)
                 wait_ms = delay_ms(self._backoff, failovers, self._dice)
                 failovers += 1
+                if self._watch and len(self._clients) > 1 and shortcuts < SHORTCUTS_MAX:
+                    if findings == self._findings:
+                        await self._watch.sleep(wait_ms / 1000)
+                    shortcuts += findings != self._findings
+                    continue
             else:
                 retries += 1
                 wait_ms = delay_ms(self._backoff, retries, self._dice)
             await asyncio.sleep(wait_ms / 1000)
+
+    def _on_active(self, index: int) -> None:
+        self._route.prefer(index)
+        self._findings += 1
+
+    def _ask_state(self, index: int) -> asyncio.Future[Any]:
+        return self._clients[index].send(
+            "getHAServiceState",
+            client_namenode.HAServiceStateRequestProto(),
+            deadline_ms=QUESTION_MS,
+            call_id=self._take_call_id(),
+        )
 
     def _has_no_other(self, error: HdfsdError) -> bool:
         """Returns whether there is only one NameNode, and its host is unknown or it does not serve
@@ -240,13 +274,16 @@ class NameNodeProxy:
         # A NameNode must not answer before it has applied every transaction that
         # another one has reported.
         client.state_id = self.state_id
-        return client.send(
+        call = client.send(
             method,
             request,
             deadline_ms=timeout_ms or self._timeout_ms,
             call_id=call_id,
             retry_count=retry_count,
         )
+        if self._watch is not None:
+            self._watch.add(index, call)
+        return call
 
     # --- observers ---
 
@@ -309,6 +346,8 @@ class NameNodeProxy:
         return bool(answer.state == ha_service.OBSERVER)
 
     async def close(self) -> None:
+        if self._watch is not None:
+            await self._watch.close()
         for client in self._clients:
             await client.close()
 
@@ -360,6 +399,7 @@ def proxy_of(
         provider=provider,
         limits=limits_of(settings),
         token=token,
+        silence_ms=settings.silence_ms,
     )
 
 

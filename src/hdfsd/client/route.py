@@ -25,6 +25,10 @@ class NameNodeRoute(Protocol):
         """Records that this NameNode accepted a call."""
         ...
 
+    def prefer(self, index: int) -> None:
+        """Records that this NameNode has said that it is active."""
+        ...
+
     def failed(self, targets: Sequence[int]) -> None:
         """Records that none of the NameNodes in `targets` accepted the call."""
         ...
@@ -42,6 +46,9 @@ class FailoverRoute:
 
     def answered(self, index: int) -> None:
         """Does nothing, because this NameNode is already in use."""
+
+    def prefer(self, index: int) -> None:
+        self.first = index
 
     def failed(self, targets: Sequence[int]) -> None:
         if self.first in targets:
@@ -69,6 +76,8 @@ class HedgedRoute:
 
     def answered(self, index: int) -> None:
         self._chosen, self._excluded = index, None
+
+    prefer = answered
 
     def failed(self, targets: Sequence[int]) -> None:
         if self._chosen is None:

@@ -34,6 +34,7 @@ from hdfsd.client.file_reader import ALL, BlockReader, Span, readable_blocks, wi
 from hdfsd.client.new_file import FLAGS, NewFile
 from hdfsd.client.piece_reader import pieces_from
 from hdfsd.client.proxy import NameNodeProxy
+from hdfsd.client.silence.lost_datanodes import LostDataNodes
 from hdfsd.client.striped.group_reader import StripedFile
 from hdfsd.config.settings.client import ClientSettings
 from hdfsd.wire.messages import Message, client_namenode, hdfs
@@ -62,6 +63,7 @@ class UserFiles:
         client_name: str,
         local: LocalDataNode | None = None,
         key_provider: MakeProvider | None = None,
+        lost: LostDataNodes | None = None,
     ) -> None:
         self._namenode = namenode
         self._call_datanode = call_datanode
@@ -73,6 +75,7 @@ class UserFiles:
             local,
             namenode=self._call,
             has_fallen_back=lambda: namenode.has_fallen_back,
+            lost=lost,
         )
         self._local = local
         self._ciphers = Ciphers(namenode.call, settings, key_provider)

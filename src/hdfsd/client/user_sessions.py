@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import sys
 from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
@@ -14,6 +15,7 @@ from hdfsd.base.tokens import Token
 from hdfsd.client.datanodes import LocalDataNode
 from hdfsd.client.encrypted_files import provider_for
 from hdfsd.client.proxy import limits_of, proxy_of
+from hdfsd.client.silence.lost_datanodes import LostDataNodes
 from hdfsd.client.user_files import UserFiles
 from hdfsd.config.settings.client import ClientSettings
 from hdfsd.ports.http import HttpClient
@@ -62,6 +64,8 @@ class UserSessions:
         self._local = local
         self._max = sessions_max
         self._open = 0
+        self._lost: LostDataNodes | None = None
+        """The sessions share this, so a lost machine delays only the first transfers."""
         self._threads = ThreadPoolExecutor(THREADS_MAX, thread_name_prefix="web transfer")
 
     def open(
@@ -103,8 +107,15 @@ class UserSessions:
         keys = None
         if self._http is not None:
             keys = provider_for(caller, self._settings, self._network, self._http)
+        if self._lost is None:
+            loop = asyncio.get_running_loop()
+            self._lost = LostDataNodes(
+                self._settings.data,
+                self._network,
+                lambda probes: asyncio.run_coroutine_threadsafe(probes, loop).result(),
+            )
         files = UserFiles(
-            proxy, call_datanode, self._settings, self._threads, name, self._local, keys
+            proxy, call_datanode, self._settings, self._threads, name, self._local, keys, self._lost
         )
         self._open += 1
         files.on_close = self._closed

@@ -1,4 +1,4 @@
-"""Data. The times after which a silent DataNode is suspected or taken out of a pipeline.
+"""Data. The times after which a silent server is suspected, taken out of a pipeline, or left.
 
 A site that has set one of Hadoop's keys for the same purpose keeps its own time, unless it sets
 hdfsd's key too.
@@ -11,6 +11,7 @@ from hdfsd.config.fields import is_set
 
 SUSPECT_KEY = "hdfsd.datanode.suspect.timeout"
 PIPELINE_KEY = "hdfsd.datanode.pipeline.silence.timeout"
+CLIENT_KEY = "hdfsd.client.silence.timeout"
 PULSES_PER_TIMEOUT = 3
 TIMEOUT_MS_MIN = 100
 
@@ -31,9 +32,19 @@ def suspects_early(conf: Configuration) -> bool:
 def pipeline_silence_ms(conf: Configuration) -> int:
     """Returns the silence after which the next node of a pipeline is reported, or 0 if only
     dfs.client.socket-timeout counts. That is so if the site has raised it."""
-    key = "dfs.client.socket-timeout"
-    is_raised = not 0 < conf.get_duration_ms(key) <= Configuration.defaults().get_duration_ms(key)
-    return 0 if is_raised and not is_set(conf, PIPELINE_KEY) else _timeout_ms(conf, PIPELINE_KEY)
+    return _unless_raised_ms(conf, PIPELINE_KEY, "dfs.client.socket-timeout")
+
+
+def client_silence_ms(conf: Configuration, timeout_key: str) -> int:
+    """Returns the silence after which a client leaves a server, or 0 if only Hadoop's time-out for
+    the same connections counts."""
+    return _unless_raised_ms(conf, CLIENT_KEY, timeout_key)
+
+
+def _unless_raised_ms(conf: Configuration, key: str, hadoop_key: str) -> int:
+    default_ms = Configuration.defaults().get_duration_ms(hadoop_key)
+    is_raised = not 0 < conf.get_duration_ms(hadoop_key) <= default_ms
+    return 0 if is_raised and not is_set(conf, key) else _timeout_ms(conf, key)
 
 
 def _timeout_ms(conf: Configuration, key: str) -> int:

@@ -29,6 +29,7 @@ from hdfsd.client.file_reader import WHOLE, FileRanges, Span, read_file, readabl
 from hdfsd.client.file_writer import FileWriter
 from hdfsd.client.new_file import NewFile
 from hdfsd.client.proxy import NameNodeProxy, namenodes_behind
+from hdfsd.client.silence.lost_datanodes import LostDataNodes
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.nameservices import namenodes
 from hdfsd.config.settings.client import ClientSettings
@@ -51,6 +52,7 @@ from hdfsd.fs.snapshots import Snapshots
 from hdfsd.fs.view_filesystem import ViewFileSystem
 from hdfsd.fs.webhdfs.filesystem import WebHdfsFileSystem
 from hdfsd.fs.zones import all_zones, zone_of
+from hdfsd.io.network import TcpNetwork
 from hdfsd.io.security.login import client_login, login_of
 from hdfsd.ports.http import HttpClient
 from hdfsd.ports.key_provider import KeyProvider
@@ -110,6 +112,7 @@ class HdfsFileSystem:
             self.client_name,
             namenode=self._call,
             has_fallen_back=lambda: self._proxy is not None and self._proxy.has_fallen_back,
+            lost=LostDataNodes(settings.data, TcpNetwork(), self._runner.run),
         )
         self._ciphers = Ciphers(self._call_proxy, settings, self._key_provider)
         self._http: HttpClient | None = None

@@ -33,6 +33,7 @@ from hdfsd.rpc.connection import (
     ClientConnection,
     Disconnect,
     Refused,
+    ReplacedAttempt,
     Response,
     missing_fields,
 )
@@ -53,6 +54,8 @@ class ClientLimits:
     """ipc.maximum.response.length"""
     connect_ms: int = 20_000
     """ipc.client.connect.timeout, for connections opened by `send` and `call`."""
+    renews_deadlines: bool = False
+    """Whether a deadline starts again if the server has sent anything meanwhile, as in Hadoop."""
     ping_ms: int = 60_000
     """ipc.ping.interval: how often to send a ping while replies are outstanding."""
     pulse_ms: int = 0
@@ -78,9 +81,10 @@ class _Pending:
     method: Method
     waiter: Waiter
     reads: int
-    """The value of the connection's `_reads` when the call was sent."""
+    """The value of the client's `reads` when the call was sent."""
     deadline_ms: int
     due_s: float
+    retry_count: int
 
 
 class RpcClient:
@@ -113,6 +117,8 @@ class RpcClient:
         self.state_id: int | None = None
         """The highest state id received. It is sent with every call once known, if `aligned`."""
         self.aligned = aligned
+        self.reads = 0
+        """The number of reads that returned data, on all connections."""
         self.has_fallen_back = False
         """Whether the last SASL negotiation has found a server without security."""
         self.limits = limits or ClientLimits()
@@ -256,7 +262,6 @@ class _Link(asyncio.Protocol):
         "_out_ids",
         "_pending",
         "_ping_timer",
-        "_reads",
         "_transport",
         "_wrapped",
         "ended",
@@ -279,8 +284,6 @@ class _Link(asyncio.Protocol):
         call."""
         self._deadline_s = math.inf
         """The time at which the deadline timer fires: no call is due earlier."""
-        self._reads = 0
-        """The number of reads that returned data."""
         self._out: list[bytes] = []
         """The frames that are not written yet. They are collected, so that a burst of calls takes
         one write."""
@@ -359,7 +362,9 @@ class _Link(asyncio.Protocol):
         if call_id in self._pending:
             raise ValueError(f"call id {call_id} is in use on this connection")
         due_s = self._loop.time() + deadline_ms / 1000
-        self._pending[call_id] = _Pending(method, waiter, self._reads, deadline_ms, due_s)
+        self._pending[call_id] = _Pending(
+            method, waiter, self._client.reads, deadline_ms, due_s, retry_count
+        )
         if due_s < self._deadline_s:
             self._set_timer(due_s)
         frame = self._core.request(
@@ -414,8 +419,10 @@ class _Link(asyncio.Protocol):
         if pending is None or pending.waiter.done():
             return
         deadline_ms = pending.deadline_ms
-        if now_s - pending.due_s > SUSPENDED_S:
-            # The reply may have arrived meanwhile: the socket is read only after this callback.
+        is_renewed = self._client.limits.renews_deadlines and pending.reads != self._client.reads
+        # After a suspension the reply may be there: the socket is read only after this callback.
+        if is_renewed or now_s - pending.due_s > SUSPENDED_S:
+            pending.reads = self._client.reads if is_renewed else pending.reads
             pending.due_s = now_s + deadline_ms / 1000
             self._pending[call_id] = pending
             return
@@ -427,7 +434,11 @@ class _Link(asyncio.Protocol):
         else:
             error = DeadlineExceeded(f"{what}: no answer in {deadline_ms} ms")
         pending.waiter.set_exception(error)
-        if self._transport is not None and not self._pending and pending.reads == self._reads:
+        if (
+            self._transport is not None
+            and not self._pending
+            and pending.reads == self._client.reads
+        ):
             # Nothing was received since the call was sent: the connection may be dead (the peer
             # lost power, a firewall dropped its state), and TCP takes minutes to notice. Ending it
             # makes the next call open a new one.
@@ -441,7 +452,7 @@ class _Link(asyncio.Protocol):
     # -- answers
 
     def data_received(self, data: bytes) -> None:
-        self._reads += 1
+        self._client.reads += 1
         if self._handshake is not None:
             self._handshake.feed(data)
             return
@@ -464,9 +475,12 @@ class _Link(asyncio.Protocol):
         client = self._client
         if response.state_id is not None:
             client.state_id = max(response.state_id, client.state_id or 0)
-        pending = self._pending.pop(response.call_id, None)
+        pending = self._pending.get(response.call_id)
         if pending is None:
             return  # The call's deadline has passed.
+        if isinstance(response, ReplacedAttempt) and response.retry_count != pending.retry_count:
+            return
+        del self._pending[response.call_id]
         if pending.waiter.done():
             return  # The caller was cancelled.
         if response.fault is not None:

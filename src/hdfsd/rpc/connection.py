@@ -64,6 +64,7 @@ SASL_OPENING = MAGIC + bytes((VERSION, 0, AUTH_SASL))
 CALL_ID_FAILED = -1
 CALL_ID_PING = -4
 CALL_ID_MAX = 0x7FFFFFFF
+TOO_LATE = "The client has already retried this call: this attempt is not executed"
 RETRY_COUNT_NONE = -1
 CALL_HEAD = b"\x08\x02\x10\x00\x18"
 """The first bytes of a call's header: RPC_PROTOCOL_BUFFER, RPC_FINAL_PACKET, the tag of the call
@@ -663,6 +664,12 @@ class Response(NamedTuple):
     state_id: int | None
 
 
+class ReplacedAttempt(Response):
+    """The fault TOO_LATE. It concerns one attempt, and the next may use the same connection."""
+
+    retry_count: int
+
+
 class Refused(NamedTuple):
     """A FATAL response: the server closes the connection, and all calls on it are lost."""
 
@@ -767,6 +774,10 @@ def parse_response(body: bytes) -> ClientEvent:
     fault = RemoteFault.of(header.exceptionClassName, message_of(header.errorMsg))
     if header.status == ResponseHeader.FATAL:
         return Refused(fault)
+    if fault.message == TOO_LATE:
+        replaced = ReplacedAttempt(header.callId, fault, b"", state_id)
+        replaced.retry_count = header.retryCount
+        return replaced
     return Response(header.callId, fault, b"", state_id)
 
 

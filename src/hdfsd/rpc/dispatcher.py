@@ -40,7 +40,7 @@ from hdfsd.base.errors import (
 from hdfsd.ports.login import Login
 from hdfsd.rpc.call import DEFERRED, Call, DirectCall, Handler, HeldRun, Replier, Result, RunPeer
 from hdfsd.rpc.call_counts import NativeCounts
-from hdfsd.rpc.connection import Caller, Request, ServerEvent
+from hdfsd.rpc.connection import TOO_LATE, Caller, Request, ServerEvent
 from hdfsd.rpc.long_calls.early_frame import UNRETRIED_METHODS
 from hdfsd.rpc.long_calls.joins import Job, Joins
 from hdfsd.rpc.policy import CallPolicy
@@ -52,7 +52,6 @@ from hdfsd.security.kerberos.names import PrincipalName
 from hdfsd.wire.messages import Message, rpc_header
 from hdfsd.wire.services import PROTOCOL_META_INFO, Method, RetryClass
 
-TOO_LATE = "The client has already retried this call: this attempt is not executed"
 _IN_THE_FRAMES = rpc_header.RpcResponseHeaderProto()
 """The placeholder for the replies of a held run, which are serialised already."""
 

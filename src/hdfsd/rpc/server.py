@@ -28,10 +28,11 @@ from hdfsd.ports.network import Listener, Network, login_on
 from hdfsd.rpc.call import DEFERRED, NO_CALL_ID, Call, Deferred, Handler, Result, fault_of
 from hdfsd.rpc.call_counts import CallCounts
 from hdfsd.rpc.connection import (
+    TOO_LATE,
     Caller,
     Request,
 )
-from hdfsd.rpc.dispatcher import TOO_LATE, Dispatcher
+from hdfsd.rpc.dispatcher import Dispatcher
 from hdfsd.rpc.meta import ProtocolMetaInfo
 from hdfsd.rpc.policy import CallPolicy
 from hdfsd.rpc.routes import Routes, handlers_of

@@ -367,6 +367,7 @@ def proxy_of(
     backoff: Backoff = BACKOFF,
     timeout_ms: int = TIMEOUT_MS,
     search: Search = Search.IN_TURN,
+    silence_ms: int = 0,
 ) -> NameNodeProxy:
     """Returns a proxy for the NameNodes, as a client of the cluster uses it."""
     return NameNodeProxy(
@@ -377,6 +378,7 @@ def proxy_of(
         backoff=backoff,
         timeout_ms=timeout_ms,
         provider=ProxyProvider(search),
+        silence_ms=silence_ms,
     )
 
 

@@ -16,6 +16,7 @@ from typing import Protocol
 from hdfsd.base.errors import DeadlineExceeded, PeerError, SaslFailed
 from hdfsd.security.mechanisms.levels import SecurityLayer
 from hdfsd.transfer.handshake import AesKeys
+from hdfsd.transfer.watched_socket import WatchedSocket
 from hdfsd.wire.packets import PACKET_BYTES_MAX, BytesLike
 
 PIECE_BYTES = 256 << 10
@@ -35,7 +36,9 @@ class Channel(Protocol):
 class AesChannel:
     """One AES-CTR stream in each direction. The cipher runs without the interpreter's lock."""
 
-    def __init__(self, sock: socket.socket, keys: AesKeys, scratch: memoryview) -> None:
+    def __init__(
+        self, sock: socket.socket | WatchedSocket, keys: AesKeys, scratch: memoryview
+    ) -> None:
         """`scratch` is longer than a piece, and belongs to the channel until `close`."""
         # The library takes long to load, and only privacy needs it.
         from cryptography.hazmat.primitives.ciphers import Cipher, algorithms, modes
@@ -72,7 +75,10 @@ class FramedChannel:
     """Frames of a length and a token of DIGEST-MD5, for integrity and for privacy without AES."""
 
     def __init__(
-        self, sock: socket.socket, layer: SecurityLayer, space_for: Callable[[int], memoryview]
+        self,
+        sock: socket.socket | WatchedSocket,
+        layer: SecurityLayer,
+        space_for: Callable[[int], memoryview],
     ) -> None:
         """`space_for` enlarges the buffer of `recv_into` if a frame does not fit."""
         self._sock = sock

@@ -9,6 +9,7 @@ from __future__ import annotations
 import math
 import mmap
 import socket
+import time
 from collections.abc import Callable
 from typing import Self, TypeVar
 
@@ -16,6 +17,7 @@ from hdfsd.base.errors import ConnectFailed, DeadlineExceeded, LinkError, PeerEr
 from hdfsd.base.ids import Address
 from hdfsd.transfer.channels import AesChannel, Channel, FramedChannel, timeval
 from hdfsd.transfer.handshake import AesKeys, ClientHandshake, Credentials, SaslMessage, Wrapping
+from hdfsd.transfer.watched_socket import Watch, WatchedSocket
 from hdfsd.wire.messages import Message
 from hdfsd.wire.packets import (
     MESSAGE_BYTES_MAX,
@@ -43,7 +45,7 @@ class Stream:
     peer is silent for too long, and PeerError for invalid bytes."""
 
     __slots__ = (
-        *("_channel", "_scratch", "_send_ms", "_sock"),
+        *("_channel", "_scratch", "_send_ms", "_sock", "_watched"),
         *("buffer", "end", "peer", "receive_ms", "start", "view"),
     )
     IS_TCP = True
@@ -55,6 +57,7 @@ class Stream:
         which grows only for a packet that does not fit."""
         self._sock = sock
         self._channel: Channel = sock
+        self._watched: WatchedSocket | None = None
         self._scratch: list[memoryview] = []
         self.peer = peer
         self.buffer = _new_buffer(SMALL_BUFFER_BYTES) if is_crowded else _spare_buffer()
@@ -74,16 +77,23 @@ class Stream:
         timeout_ms: int,
         on_socket: OnSocket | None = None,
         credentials: Credentials | None = None,
+        watch: Watch | None = None,
     ) -> Self:
         """Connects to `address`, whose name is resolved at every call. A timeout of 0 leaves only
         the system's limit. `on_socket` gets each socket before it connects, so that another thread
         can shut it down to end the attempt. Raises ConnectFailed, and with `credentials` also the
-        errors of a ClientHandshake and of this class."""
+        errors of a ClientHandshake and of this class. A `watch` may end every wait of the stream
+        early with an error of its own."""
         try:
-            sock = _connected(address, timeout_ms, on_socket)
+            if watch is None:
+                sock = _connected(address, timeout_ms, on_socket)
+            else:
+                sock = _connected_under(watch, address, timeout_ms)
         except OSError as error:
             raise ConnectFailed(f"{address}: {error}") from error
         stream = cls(sock, str(address), timeout_ms)
+        if watch is not None:
+            stream._start_watching(watch)
         if credentials is not None:
             import secrets  # Commands without security start faster without this module.
 
@@ -93,6 +103,12 @@ class Stream:
                 stream.close()
                 raise
         return stream
+
+    def _start_watching(self, watch: Watch) -> None:
+        receive_ms, send_ms = self.receive_ms, self._send_ms
+        self.set_timeouts(watch.interval_ms, watch.interval_ms)
+        self._channel = self._watched = WatchedSocket(self._sock, watch)
+        self.set_timeouts(receive_ms, send_ms)
 
     def _authenticate(self, handshake: ClientHandshake) -> None:
         self.send(handshake.opening())
@@ -105,10 +121,11 @@ class Stream:
             return
         if self.start != self.end:
             raise PeerError("unprotected bytes follow the SASL handshake")
+        sock = self._watched or self._sock
         if isinstance(wrapping, AesKeys):
-            self._channel = AesChannel(self._sock, wrapping, self._borrow())
+            self._channel = AesChannel(sock, wrapping, self._borrow())
         else:
-            self._channel = FramedChannel(self._sock, wrapping, self._space_for)
+            self._channel = FramedChannel(sock, wrapping, self._space_for)
 
     def _borrow(self) -> memoryview:
         """Returns a further buffer, which is in use until the connection is closed."""
@@ -117,10 +134,13 @@ class Stream:
 
     def set_timeouts(self, receive_ms: int, send_ms: int) -> None:
         """Sets the timeouts of each call that receives or sends; 0 means no timeout."""
-        if receive_ms != self.receive_ms:
-            self._sock.setsockopt(socket.SOL_SOCKET, socket.SO_RCVTIMEO, timeval(receive_ms))
-        if send_ms != self._send_ms:
-            self._sock.setsockopt(socket.SOL_SOCKET, socket.SO_SNDTIMEO, timeval(send_ms))
+        if self._watched is not None:
+            self._watched.receive_ms, self._watched.send_ms = receive_ms, send_ms
+        else:
+            if receive_ms != self.receive_ms:
+                self._sock.setsockopt(socket.SOL_SOCKET, socket.SO_RCVTIMEO, timeval(receive_ms))
+            if send_ms != self._send_ms:
+                self._sock.setsockopt(socket.SOL_SOCKET, socket.SO_SNDTIMEO, timeval(send_ms))
         self.receive_ms, self._send_ms = receive_ms, send_ms
 
     @property
@@ -269,6 +289,20 @@ def _new_buffer(size_bytes: int) -> memoryview:
     """Allocates a buffer whose pages take memory only once they are used, and return to the system
     when it is freed."""
     return memoryview(mmap.mmap(-1, size_bytes, flags=mmap.MAP_PRIVATE))
+
+
+def _connected_under(watch: Watch, address: Address, timeout_ms: int) -> socket.socket:
+    """Connects in attempts of growing length, and asks the watch between them. Raises OSError."""
+    began_s, attempt_ms = time.monotonic(), watch.interval_ms
+    while True:
+        left_ms = (timeout_ms or math.inf) - (time.monotonic() - began_s) * 1000
+        try:
+            return _connected(address, max(1, int(min(attempt_ms, left_ms))), None)
+        except TimeoutError:
+            if left_ms <= attempt_ms:
+                raise
+        watch.check()
+        attempt_ms *= 2
 
 
 def _connected(address: Address, timeout_ms: int, on_socket: OnSocket | None) -> socket.socket:

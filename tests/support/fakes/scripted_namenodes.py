@@ -143,8 +143,11 @@ class Stage:
 Scenario = Callable[[Stage], Coroutine[Any, Any, None]]
 
 
-def play(provider: ProxyProvider, roles: tuple[int, ...], scenario: Scenario) -> None:
-    """Runs the scenario in the client's process and raises its exception, if any."""
+def play(
+    provider: ProxyProvider, roles: tuple[int, ...], scenario: Scenario, **options: Any
+) -> None:
+    """Runs the scenario in the client's process and raises its exception, if any. `options` are
+    those of the proxy."""
     world = SimWorld("proxy")
     stage = Stage(world, roles)
 
@@ -154,9 +157,8 @@ def play(provider: ProxyProvider, roles: tuple[int, ...], scenario: Scenario) ->
             network=process.network,
             dice=process.dice,
             user="hdfs",
-            backoff=BACKOFF,
-            timeout_ms=TIMEOUT_MS,
             provider=provider,
+            **{"backoff": BACKOFF, "timeout_ms": TIMEOUT_MS, **options},
         )
         try:
             await scenario(stage)

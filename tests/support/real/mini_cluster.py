@@ -36,6 +36,7 @@ from tests.support.waiting import PATIENCE_S, wait_for
 
 PATIENT = {
     "ha.health-monitor.rpc-timeout.ms": 120_000,
+    "hdfsd.client.silence.timeout": "60s",
     "hdfsd.ha.heartbeat.timeout": "60s",
     "ha.failover-controller.graceful-fence.rpc-timeout.ms": 60_000,
     "ha.zookeeper.session-timeout.ms": 60_000,

@@ -79,6 +79,8 @@ class GroupReader:
         self._path = path
         self._layout = layout
         self._end, self._verify = 0, True
+        self._has_spare = False
+        """Whether the stripe that is being read can do without one of the chosen units."""
         self._units = units_of(layout, group)
         self._readers: dict[int, UnitReader] = {}
         self._doubts: dict[tuple[int, str], int] = {}
@@ -151,6 +153,7 @@ class GroupReader:
     ) -> bool:
         """Adds the missing ranges to `cells`. Returns False after the first unit that fails."""
         self._close_all_but(reads.ranges)
+        self._has_spare = has_spare
         slow_ms = self._datanodes.settings.slow_unit_ms if has_spare else 0
         timeout_ms = self._datanodes.timeout_ms(1)
         missing = [
@@ -177,8 +180,16 @@ class GroupReader:
             self._readers.pop(unit.index).close()
         end = request_end(self._layout, self.group.b.numBytes, self._end, reads, unit.index)
         self._readers[unit.index] = UnitReader(
-            self._datanodes, unit, range(part.start, end), verify=self._verify, patience_ms=limit_ms
+            self._datanodes,
+            unit,
+            range(part.start, end),
+            verify=self._verify,
+            patience_ms=limit_ms,
+            watch=self._datanodes.watch((unit.node,), self._spares),
         )
+
+    def _spares(self) -> list[hdfs.DatanodeInfoProto]:
+        return [unit.node for unit in self._units] if self._has_spare else []
 
     def _failed(self, unit: Unit, error: HdfsdError) -> None:
         log.info("%s: %s", name_of(unit.block.b), error)

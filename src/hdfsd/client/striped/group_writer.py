@@ -185,13 +185,19 @@ class GroupWriter:
         self._group, self._lost = group.b, self._unplaced(group)
         stored = self._layout.stored_indices(self.offset)
         self._writers = {
-            unit.index: UnitWriter(self._datanodes, self._file, unit, self._recover)
+            unit.index: UnitWriter(self._datanodes, self._file, unit, self._recover, self._spares)
             for unit in units_of(self._layout, group)
             if unit.index in stored
         }
         return list(_failures(self._writers.values(), partial(UnitWriter.create, group=group)))
 
     # -- failures
+
+    def _spares(self) -> list[hdfs.DatanodeInfoProto]:
+        """Returns the DataNodes of the group, or none if it can't lose another unit."""
+        if refusal(self._layout, self._datanodes.settings.lost_units_max, {**self._lost, -1: ""}):
+            return []
+        return [writer.unit.node for writer in self._writers.copy().values()]
 
     def _recover(self, writer: UnitWriter, failure: PipelineFailed) -> None:
         self._renew_stamp((writer, failure))

@@ -11,6 +11,7 @@ from hdfsd.client.datanodes import DataNodes
 from hdfsd.client.pipeline import address_of
 from hdfsd.client.striped.units import Unit
 from hdfsd.transfer.replica_reads import replied_pieces
+from hdfsd.transfer.watched_socket import Watch
 from hdfsd.wire.messages import data_transfer
 from hdfsd.wire.packets import Op, operation
 
@@ -31,6 +32,7 @@ class UnitReader:
         *,
         verify: bool = True,
         patience_ms: int | None = None,
+        watch: Watch | None = None,
     ) -> None:
         self.unit = unit
         self.offset, self.end = part.start, part.stop
@@ -46,7 +48,9 @@ class UnitReader:
         )
         try:
             token = unit.block.blockToken
-            self._stream = datanodes.connect(unit.node, token=token, timeout_ms=patience_ms)
+            self._stream = datanodes.connect(
+                unit.node, token=token, timeout_ms=patience_ms, watch=watch
+            )
         except LinkError as error:
             self._check_patience(error)
             raise

@@ -12,6 +12,7 @@ from hdfsd.client.block_connection import WriteSetup
 from hdfsd.client.block_writer import PipelineWriter, WritableFile
 from hdfsd.client.datanodes import DataNodes
 from hdfsd.client.pipeline import PipelineFailed, Targets
+from hdfsd.client.silence.lost_datanodes import Spares
 from hdfsd.client.striped.units import Unit, renewed_token
 from hdfsd.wire.messages import hdfs
 from hdfsd.wire.packets import Stage
@@ -27,12 +28,13 @@ class UnitWriter(PipelineWriter):
         file: WritableFile,
         unit: Unit,
         on_failure: Callable[[UnitWriter, PipelineFailed], None],
+        spares: Spares | None = None,
     ) -> None:
         """`on_failure` must `reopen` this writer or `give_up` on it, or raise."""
         super().__init__(datanodes, file)
         self.unit = unit
         self._located, self._targets = unit.block, Targets.of(unit.block)
-        self._on_failure = on_failure
+        self._on_failure, self._spares = on_failure, spares
         self._retried_at: int | None = None
         """The acknowledged length at the latest failure."""
 
@@ -65,7 +67,7 @@ class UnitWriter(PipelineWriter):
         if self._await_credentials(failure) or self._await_restart(failure):
             return True
         retried_at, self._retried_at = self._retried_at, self.acknowledged_bytes
-        return failure.index is not None and retried_at != self._retried_at
+        return failure.index is not None and not failure.is_lost and retried_at != self._retried_at
 
     def give_up(self) -> None:
         self.disconnect()

@@ -21,6 +21,7 @@ from hdfsd.config.nameservices import NameNodeAddresses, namenode_ids, namenodes
 from hdfsd.config.settings.data_port import DataPortSecurity, DomainSocketSettings
 from hdfsd.config.settings.key_provider import KeyProviderSettings
 from hdfsd.config.settings.security import SecuritySettings
+from hdfsd.config.silence import client_silence_ms
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -55,6 +56,8 @@ class DataTransferSettings:
     lost_units_max: int = setting("dfs.client.ec.write.failed.blocks.tolerated", least=-1)
     """How many units a written group may lack; -1 for as many as it has parity units."""
     slow_unit_ms: int = setting("hdfsd.client.read.striped.slow.timeout")
+    silence_ms: int = 0
+    """The silence after which a DataNode is left if others answer; 0 for never."""
     security: DataPortSecurity = field(default_factory=DataPortSecurity)
     domain_socket: DomainSocketSettings = field(default_factory=DomainSocketSettings)
 
@@ -70,6 +73,7 @@ class DataTransferSettings:
             checksum_combine_mode=_combine_mode(conf),
             socket_timeout_ms=own_timeout_ms(conf, "dfs.client.socket-timeout") or DAY_MS,
             peer_timeout_ms=conf.get_duration_ms("dfs.client.socket-timeout") or DAY_MS,
+            silence_ms=client_silence_ms(conf, "dfs.client.socket-timeout"),
             replace_datanode=_replacement_policy(conf),
             security=DataPortSecurity.of_client(conf),
             domain_socket=_domain_socket(conf),
@@ -132,6 +136,7 @@ class ClientSettings:
     data: DataTransferSettings
     security: SecuritySettings = field(default_factory=SecuritySettings)
     key_provider: KeyProviderSettings = NO_KEY_PROVIDER
+    silence_ms: int = setting("hdfsd.client.silence.timeout", least=0, unset=1200)
     ignores_namenode_kms: bool = False
     """Whether the configured KMS is used even if the NameNode names one."""
 

@@ -10,6 +10,7 @@ from hdfsd.config.configuration import Configuration
 from hdfsd.config.fields import keyed_values, own_timeout_ms, setting
 from hdfsd.config.nameservices import WILDCARDS, namenode, namenode_ids
 from hdfsd.config.settings.web import CsrfSettings
+from hdfsd.config.silence import client_silence_ms
 from hdfsd.config.web_addresses import web_address
 
 _ADDRESS_KEYS = {"webhdfs": "dfs.namenode.http-address", "swebhdfs": "dfs.namenode.https-address"}
@@ -30,6 +31,7 @@ class WebHdfsClientSettings:
     """The waits for a single server that is down or in safe mode, as pairs of milliseconds and a
     count."""
     csrf: CsrfSettings
+    silence_ms: int = 0
 
     @classmethod
     def of_uri(cls, conf: Configuration, scheme: str, authority: str) -> WebHdfsClientSettings:
@@ -42,6 +44,7 @@ class WebHdfsClientSettings:
                 for address in _addresses(conf, scheme, authority)
             ),
             connect_ms=own_timeout_ms(conf, "dfs.webhdfs.socket.connect-timeout"),
+            silence_ms=client_silence_ms(conf, "dfs.webhdfs.socket.read-timeout"),
             outage_waits=_outage_waits(conf),
             csrf=CsrfSettings.from_configuration(conf),
             **keyed_values(cls, conf),

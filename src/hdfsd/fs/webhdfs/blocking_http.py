@@ -8,12 +8,14 @@ from __future__ import annotations
 import http.client
 import select
 import ssl
-from collections.abc import Iterator, Mapping
-from contextlib import contextmanager, suppress
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import AbstractContextManager, ExitStack, contextmanager, nullcontext, suppress
+from functools import partial
 
 from hdfsd.base.errors import ConfigError, ConnectFailed, OutcomeUnknown
 from hdfsd.base.ids import Address
 from hdfsd.config.web_addresses import TlsAddress
+from hdfsd.fs.webhdfs.server_watch import Evidence, ServerWatch
 from hdfsd.io.security.web_tls import ClientTls
 from hdfsd.security.kerberos.causes import explained
 from hdfsd.security.spnego import negotiate_offer, without_secrets
@@ -25,7 +27,14 @@ IDLE_CONNECTIONS_MAX = 4
 class Exchange:
     """One request and its reply. Methods raise OutcomeUnknown if the connection fails."""
 
-    def __init__(self, connection: http.client.HTTPConnection, address: Address) -> None:
+    def __init__(
+        self,
+        connection: http.client.HTTPConnection,
+        address: Address,
+        waiting: Callable[[], AbstractContextManager[None]] = nullcontext,
+    ) -> None:
+        """`waiting` encloses every wait for the server."""
+        self._waiting = waiting
         self._connection = connection
         self._address = address
         self._reply: http.client.HTTPResponse | None = None
@@ -34,7 +43,8 @@ class Exchange:
     @contextmanager
     def _failures(self) -> Iterator[None]:
         try:
-            yield
+            with self._waiting():
+                yield
         except (OSError, http.client.HTTPException) as error:
             raise OutcomeUnknown(f"{self._address}: {_reason(error)}") from error
 
@@ -45,6 +55,10 @@ class Exchange:
             for name, value in headers.items():
                 self._connection.putheader(name, value)
             self._connection.endheaders()
+
+    def stop_watching(self) -> None:
+        """Leaves the rest of the exchange to the time-outs."""
+        self._waiting = nullcontext
 
     def send_chunk(self, data: bytes) -> None:
         """Sends a part of a chunked body; an empty part ends the body."""
@@ -68,9 +82,13 @@ class Exchange:
 
     def body(self) -> Iterator[bytes]:
         """Yields the body of the reply."""
-        with self._failures():
-            while chunk := self.reply.read(CHUNK_BYTES):
-                yield chunk
+        reply = self.reply
+        while True:
+            with self._failures():
+                chunk = reply.read(CHUNK_BYTES)
+            if not chunk:
+                break
+            yield chunk
         if self.reply.length:
             raise OutcomeUnknown(f"{self._address}: the reply ends {self.reply.length} bytes early")
         self.is_complete = not self.reply.will_close
@@ -83,19 +101,25 @@ class Exchange:
 class HttpConnections:
     """The connections of one thread."""
 
-    def __init__(self, tls: ClientTls, connect_ms: int, read_ms: int) -> None:
-        """Takes the time limits for connecting and reading, where 0 means no limit."""
+    def __init__(self, tls: ClientTls, connect_ms: int, read_ms: int, silence_ms: int = 0) -> None:
+        """Takes the time limits for connecting and reading, where 0 means no limit, and
+        hdfsd.client.silence.timeout."""
+        self._watch = ServerWatch(silence_ms) if silence_ms else None
         self._tls = tls
         self._connect_s = connect_ms / 1000 or None
         self._read_s = read_ms / 1000 or None
         self._idle: dict[Address, http.client.HTTPConnection] = {}
 
     @contextmanager
-    def exchange(self, address: Address) -> Iterator[Exchange]:
+    def exchange(self, address: Address, evidence: Evidence | None = None) -> Iterator[Exchange]:
         """Provides a connection for one request. Raises ConnectFailed, or ConfigError for an
-        untrusted certificate."""
-        connection = self._reused(address) or self._connect(address)
+        untrusted certificate. With `evidence`, the request fails early if its server is lost."""
+        watch = self._watch if evidence is not None else None
+        connection = self._reused(address) or self._connect(address, watch)
         exchange = Exchange(connection, address)
+        if watch is not None and evidence is not None:
+            waiting = partial(watch.waiting, address, connection.sock, evidence)
+            exchange = Exchange(connection, address, waiting)
         try:
             yield exchange
         finally:
@@ -118,7 +142,10 @@ class HttpConnections:
             return None
         return connection
 
-    def _connect(self, address: Address) -> http.client.HTTPConnection:
+    def is_lost(self, address: Address) -> bool:
+        return self._watch is not None and self._watch.is_lost(address)
+
+    def _connect(self, address: Address, watch: ServerWatch | None) -> http.client.HTTPConnection:
         host, port = address.host, address.port
         connection = (
             http.client.HTTPSConnection(
@@ -128,7 +155,11 @@ class HttpConnections:
             else http.client.HTTPConnection(host, port, timeout=self._connect_s)
         )
         try:
-            connection.connect()
+            with ExitStack() as setup:
+                if watch is not None:
+                    # This is the only way to give the opening of the socket a limit of its own.
+                    connection._create_connection = partial(watch.connect, setup)  # type: ignore[attr-defined]
+                connection.connect()
         except (OSError, UnicodeError) as error:
             connection.close()
             if isinstance(error, ssl.SSLCertVerificationError):
@@ -138,6 +169,8 @@ class HttpConnections:
         return connection
 
     def close(self) -> None:
+        if self._watch is not None:
+            self._watch.close()
         while self._idle:
             with suppress(OSError):
                 self._idle.popitem()[1].close()

@@ -7,6 +7,7 @@ import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass, field
+from functools import partial
 from string import punctuation
 from typing import Any, TypeVar
 from urllib.parse import parse_qs, quote, urlencode, urlsplit
@@ -19,6 +20,7 @@ from hdfsd.config.web_addresses import TlsAddress, web_address
 from hdfsd.fs.webhdfs import replies as webhdfs_replies
 from hdfsd.fs.webhdfs.blocking_http import Exchange, HttpConnections
 from hdfsd.fs.webhdfs.retries import DataNodeFailed, Retries
+from hdfsd.fs.webhdfs.server_watch import Evidence
 from hdfsd.io.http.negotiation import Negotiation, is_challenge
 from hdfsd.io.security.login import RealLogin, client_login
 from hdfsd.io.security.web_tls import ClientTls
@@ -43,6 +45,8 @@ class _Request:
     """The hosts of DataNodes that have failed."""
     datanode: Address | None = None
     """The server to which the last attempt was redirected."""
+    is_patient: bool = False
+    """Whether no other DataNode is left, so that a silent one gets the whole time-out."""
 
 
 def _token_for(
@@ -65,7 +69,9 @@ class WebHdfsClient:
 
     def __init__(self, conf: Configuration, scheme: str, authority: str, user: str) -> None:
         self._settings = settings = WebHdfsClientSettings.of_uri(conf, scheme, authority)
-        self._connections = HttpConnections(ClientTls(conf), settings.connect_ms, settings.read_ms)
+        self._connections = HttpConnections(
+            ClientTls(conf), settings.connect_ms, settings.read_ms, settings.silence_ms
+        )
         self._current = 0
         login = client_login(conf)
         self._negotiation = Negotiation(login) if login.settings.kerberos else None
@@ -150,8 +156,12 @@ class WebHdfsClient:
                         **self._headers(method),
                         **self._upload_proof(request.datanode, target),
                     }
-                    exchange = stack.enter_context(self._connections.exchange(request.datanode))
+                    evidence = Evidence.MACHINE if self._has_other(request) else None
+                    exchange = stack.enter_context(
+                        self._connections.exchange(request.datanode, evidence)
+                    )
                     exchange.start(method, target, headers | UPLOAD_HEADERS)
+                    exchange.stop_watching()  # The content can't be sent again.
                     break
                 except HdfsdError as error:
                     self._recover(request, retries, error)
@@ -194,12 +204,15 @@ class WebHdfsClient:
         elif request.datanode is None and request.excluded and type(error) is IOFault:
             # No other DataNode can serve the request, so the excluded ones get another chance.
             request.excluded.clear()
+            request.is_patient = True
             cause = DataNodeFailed()
         retry = retries.after(cause)
         if retry is None:
             raise error
         if retry.at_next_server:
-            self._current = (self._current + 1) % len(self._settings.servers)
+            servers = self._settings.servers
+            order = [(self._current + step) % len(servers) for step in range(1, len(servers) + 1)]
+            self._current = min(order, key=lambda at: self._connections.is_lost(servers[at]))
         time.sleep(retry.delay_ms / 1000)
 
     @contextmanager
@@ -222,15 +235,21 @@ class WebHdfsClient:
             target = f"{PREFIX}{quote(request.path)}?{urlencode(texts, True, quote_via=quote)}"
         except UnicodeEncodeError as error:
             raise HdfsdError(f"{error.object!a}: HDFS has no names that are not UTF-8") from None
-        with self._sent(self._server, request.method, target) as exchange:
+        has_other = len(self._settings.servers) > 1
+        with self._sent(self._server, request.method, target, has_other) as exchange:
             yield exchange
 
     @contextmanager
-    def _sent(self, server: Address, method: str, target: str) -> Iterator[Exchange]:
-        """Sends a request without a body, and repeats it with a ticket if the server asks."""
+    def _sent(
+        self, server: Address, method: str, target: str, has_other: bool
+    ) -> Iterator[Exchange]:
+        """Sends a request without a body, and repeats it with a ticket if the server asks.
+        `has_other` says that another server could take the request."""
+        evidence = Evidence.PROCESS if method == "GET" else Evidence.MACHINE
+        connected = partial(self._connections.exchange, server, evidence if has_other else None)
         headers, negotiation = self._plain_headers(method), self._negotiation
         cookie = {} if negotiation is None else negotiation.cookie_for(server)
-        with self._connections.exchange(server) as exchange:
+        with connected() as exchange:
             exchange.start(method, target, headers | cookie)
             if negotiation is None or not is_challenge(*exchange.authentication):
                 yield exchange
@@ -238,7 +257,7 @@ class WebHdfsClient:
             negotiation.remember(server, exchange.reply.status, ())
             b"".join(exchange.body())
         ticket = negotiation.ticket_for(server.host)
-        with self._connections.exchange(server) as exchange:
+        with connected() as exchange:
             exchange.start(method, target, headers | ticket.headers)
             ticket.check(*exchange.authentication, was_asked=True)
             reply = exchange.reply
@@ -262,9 +281,16 @@ class WebHdfsClient:
                 return
             target = self._redirect(request, exchange)
         assert request.datanode is not None
-        with self._sent(request.datanode, request.method, target) as exchange:
+        with self._sent(
+            request.datanode, request.method, target, self._has_other(request)
+        ) as exchange:
             self._check(request, exchange)
             yield exchange
+
+    def _has_other(self, request: _Request) -> bool:
+        """Returns whether another DataNode may replace the one that the request was redirected to.
+        A gateway redirects to itself."""
+        return not request.is_patient and request.datanode != self._server
 
     def _redirect(self, request: _Request, exchange: Exchange) -> str:
         """Records the server that the reply names, and returns the path and query for it."""

@@ -10,6 +10,7 @@ from hdfsd.base.ids import Address
 from hdfsd.base.tokens import Token
 from hdfsd.client.datanodes import DataNodes
 from hdfsd.client.file_reader import ALL, read_file
+from hdfsd.client.silence.lost_datanodes import LostDataNodes
 from hdfsd.config.settings.client import DataTransferSettings
 from hdfsd.rpc.client import RpcClient
 from hdfsd.rpc.retry import Backoff
@@ -40,11 +41,14 @@ class BlockClient:
         self.note = cluster.world.loop.note
         self._process = process
         self._settings = DataTransferSettings.from_configuration(cluster.conf)
-        self._proxy = proxy_of(cluster, process, backoff=PATIENT)
+        self._proxy = proxy_of(
+            cluster, process, backoff=PATIENT, silence_ms=self._settings.silence_ms
+        )
 
     def datanodes(self) -> DataNodes:
         """Returns a new view of the DataNodes, which knows of no failure."""
-        return DataNodes(self._settings, self.name, namenode=self.namenode)
+        lost = LostDataNodes(self._settings, self._process.network, self.threads.call)
+        return DataNodes(self._settings, self.name, namenode=self.namenode, lost=lost)
 
     def namenode(self, method: str, request: Message) -> Any:
         return self.threads.call(self._proxy.call(method, request))

@@ -44,6 +44,8 @@ from hdfsd.sim.seed_result import Scenario, SeedResult, Watch, run_scenario
 LIVENESS_S = 90
 """Virtual time within which a repaired cluster must have finished its work."""
 CHECK_S = 0.1
+PROBES_CHANCE = 0.3
+"""The share of seeds whose clients leave silent DataNodes and NameNodes before their time-outs."""
 TOKENS_CHANCE = 0.3
 RACKS_CHANCE = 0.4
 CALM_CHANCE = 0.08
@@ -80,6 +82,7 @@ OPTIONS = {
     "dfs.datanode.ec.reconstruction.stripedread.buffer.size": "512",
     "dfs.datanode.ec.reconstruction.stripedread.timeout.millis": "500",
     **dict.fromkeys(suspicion_checks.OPTIONS, "0"),
+    "hdfsd.client.silence.timeout": "0",
     "ipc.client.connect.timeout": "2000",
     "ipc.client.rpc-timeout.ms": "3000",
     "ha.health-monitor.connect-retry-interval.ms": "100",
@@ -217,6 +220,8 @@ def run_seed(
     mix, token_dice = draw(dice.fork("mix"), only), dice.fork("block tokens")
     if tokens := tokens or (not only and not racks and token_dice.chance(TOKENS_CHANCE)):
         mix = replace(mix, options=mix.options | token_options(token_dice))
+    if not only and dice.fork("probes").chance(PROBES_CHANCE):
+        mix = replace(mix, options=mix.options | {"hdfsd.client.silence.timeout": "400"})
     rack_dice, group_dice = dice.fork("racks"), dice.fork("striped files")
     # The simulated mover has no keys, so it can't make the tokens that a move needs.
     may_have_racks = not only and not tokens and mix.pace.faults not in CALM

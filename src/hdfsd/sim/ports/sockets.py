@@ -111,7 +111,8 @@ class Socket(asyncio.Protocol):
         try:
             self._sockets.threads.call(attempt)
         except ConnectFailed as error:
-            raise ConnectionRefusedError(str(error)) from None
+            is_late = str(error).endswith(f"{limit_ms} ms")
+            raise (TimeoutError if is_late else ConnectionRefusedError)(str(error)) from None
 
     def recv_into(self, buffer: memoryview) -> int:
         if not self._sockets.threads.wait_for(self.is_readable, self._timeout_s, self.changed):
@@ -127,6 +128,10 @@ class Socket(asyncio.Protocol):
         if self._is_shut:
             raise BrokenPipeError(errno.EPIPE, "Broken pipe")
         self._connected().write(data)
+
+    def send(self, data: bytes, flags: int = 0) -> int:
+        self.sendall(data, flags)
+        return len(data)
 
     def shutdown(self, how: int) -> None:
         self._is_shut = True

@@ -6,12 +6,19 @@ import json
 import socket
 import threading
 from collections.abc import Iterator
+from contextlib import closing
 from http.server import BaseHTTPRequestHandler, HTTPServer
 from pathlib import Path
 from typing import Any
 
 import pytest
 
+from hdfsd.base.errors import ConnectFailed
+from hdfsd.config.configuration import Configuration
+from hdfsd.config.web_addresses import TlsAddress
+from hdfsd.fs.webhdfs.blocking_http import HttpConnections
+from hdfsd.fs.webhdfs.server_watch import Evidence
+from hdfsd.io.security.web_tls import ClientTls
 from tests.interop.our_shell import OurShell
 
 HOST = "127.0.0.1"
@@ -158,3 +165,36 @@ def test_a_server_of_another_kind(
     code, _, err = dfs(tmp_path, "-ls", f"webhdfs://{server.address}/f")
     assert code == 1
     assert message in err
+
+
+@pytest.fixture
+def frozen() -> Iterator[str]:
+    """An address at which only the kernel answers."""
+    with socket.create_server((HOST, 0)) as listener:
+        yield f"{HOST}:{listener.getsockname()[1]}"
+
+
+def test_a_tls_handshake_with_a_silent_server_is_given_up(frozen: str) -> None:
+    address = TlsAddress(HOST, int(frozen.rpartition(":")[2]))
+    connections = HttpConnections(ClientTls(Configuration.defaults()), 0, 0, silence_ms=100)
+    with (
+        closing(connections),
+        pytest.raises(ConnectFailed, match="process is silent"),
+        connections.exchange(address, Evidence.MACHINE),
+    ):
+        pass
+    assert connections.is_lost(address)
+
+
+def test_a_read_leaves_silent_servers(server: Server, frozen: str, tmp_path: Path) -> None:
+    keys = (
+        "-Ddfs.nameservices=ns",
+        "-Ddfs.ha.namenodes.ns=a,b",
+        f"-Ddfs.namenode.http-address.ns.a={frozen}",
+        f"-Ddfs.namenode.http-address.ns.b={server.address}",
+        "-Ddfs.webhdfs.socket.read-timeout=0",
+        "-Dhdfsd.client.silence.timeout=2s",
+    )
+    server.replies = [FILE, reply(307, location=f"http://{frozen}/f"), reply(200, b"abcdef")]
+    assert dfs(tmp_path, *keys, "-cat", "webhdfs://ns/f") == (0, "abcdef", "")
+    assert f"excludedatanodes={HOST}" in server.requests[-1].path

@@ -1,0 +1,1 @@
+"""Adapter. How a client tells a lost machine from slow work, without short time-outs."""
