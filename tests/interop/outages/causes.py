@@ -71,6 +71,11 @@ def fail_over(site: InitSite, machine: str, _: Wait) -> None:
     output_of(site.run("haadmin", "-failover", "nn1", "nn2"))
 
 
+def lose_packets_and_fail_over(site: InitSite, machine: str, wait: Wait) -> None:
+    site.machines.drop(machine, percent=30)
+    fail_over(site, machine, wait)
+
+
 def strain(seconds: float, site: InitSite, machine: str, wait: Wait) -> None:
     """Keeps the processors busy, drops 1 % of all frames, and stalls the disk of one machine after
     the other, and then all at once."""
@@ -120,6 +125,9 @@ CAUSES = {
     "slow-disk": _half_alive("the active's machine needs 10 s for each sync", slow_disk),
     "packet-loss": _half_alive(
         "the active's machine loses 30 % of its packets", dropping(percent=30)
+    ),
+    "packet-loss-failover": _half_alive(
+        "the same, and `haadmin -failover` at once", lose_packets_and_fail_over
     ),
     "datanode-packet-loss": _half_alive(
         "the third machine loses 30 % of its packets", dropping(percent=30), victim="m3"
