@@ -7,10 +7,8 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from google.protobuf.unknown_fields import UnknownFieldSet
-
-from hdfsd.wire.framing import varint
 from hdfsd.wire.messages import hdfs
+from hdfsd.wire.own_fields import add_numbers, numbers_of
 
 FIELDS = (10_001, 10_002, 10_003)
 
@@ -41,13 +39,12 @@ class LeavingProgress:
 
     def added_to(self, info: hdfs.DatanodeInfoProto) -> hdfs.DatanodeInfoProto:
         """Returns a copy of the description with this progress."""
-        values = zip(FIELDS, (self.done, self.left, self.elapsed_ms))
-        added = b"".join(varint(number << 3) + varint(value) for number, value in values)
-        return hdfs.DatanodeInfoProto.FromString(info.SerializeToString() + added)
+        copy = hdfs.DatanodeInfoProto()
+        copy.CopyFrom(info)
+        add_numbers(copy, FIELDS, (self.done, self.left, self.elapsed_ms))
+        return copy
 
     @classmethod
     def of(cls, info: hdfs.DatanodeInfoProto) -> LeavingProgress | None:
-        fields = UnknownFieldSet(info)
-        found = {fields[at].field_number: fields[at].data for at in range(len(fields))}
-        values = [value for number in FIELDS if isinstance(value := found.get(number), int)]
-        return cls(*values) if len(values) == len(FIELDS) else None
+        values = numbers_of(info, FIELDS)
+        return None if values is None else cls(*values)
