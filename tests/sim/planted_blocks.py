@@ -18,12 +18,14 @@ from hdfsd.blocks.manager_parts import suspicion
 from hdfsd.blocks.manager_parts.reports import ReplicaReports
 from hdfsd.blocks.manager_parts.status import BlockStatus
 from hdfsd.blocks.manager_parts.targets import WriteTargets
+from hdfsd.blocks.pacing.grants import RepairGrants
 from hdfsd.blocks.redundancy import Redundancy
 from hdfsd.client import file_reader
 from hdfsd.client.block_writer import BlockWriter
 from hdfsd.datanode import services
 from hdfsd.datanode.namenodes import messages
 from hdfsd.datanode.namenodes.actor import Actor
+from hdfsd.datanode.namenodes.repair_requests import RepairRequests
 from hdfsd.datanode.namenodes.reporter import encode_report
 from hdfsd.datanode.transfer.pipeline import Hop
 from hdfsd.datanode.volumes import replica_files as files
@@ -197,6 +199,18 @@ def follow_every_delete_hint(patch: MonkeyPatch) -> None:
     wrap(patch, redundancy, "choose_excess_replica", choose)
     patch.setattr(redundancy, "ensure", lambda *arguments: None)
     patch.setattr(Redundancy, "_shortfall", lambda self, row, nodes: (0, 0))
+
+
+def grant_more_than_the_site_allows(patch: MonkeyPatch) -> None:
+    def begin(original: Any, grants: Any, *arguments: Any) -> Any:
+        grants._settings.site_limits = frozenset()
+        return original(grants, *arguments)
+
+    wrap(patch, RepairGrants, "begin", begin)
+
+
+def ask_for_repairs_only_at_regular_heartbeats(patch: MonkeyPatch) -> None:
+    patch.setattr(RepairRequests, "answered", lambda self, reply: None)
 
 
 def leave_misplaced_blocks_where_they_are(patch: MonkeyPatch) -> None:

@@ -12,6 +12,7 @@ from functools import partial
 import pytest
 
 from hdfsd.datanode.volumes import replica_files as files
+from hdfsd.sim.blocks.backlog import BACKLOG
 from hdfsd.sim.blocks.faults import KILL_RACK, ROLLING_RESTART, ROLLING_STOP
 from hdfsd.sim.blocks.seeds import run_seed
 from tests.sim import planted_blocks as bugs
@@ -37,7 +38,7 @@ PLANTED: list[tuple[Plant, tuple[str, ...], int, str]] = [
     (
         bugs.forget_the_length_of_a_committed_block,
         ("kill all datanodes",),
-        76,
+        11,
         # With the wrong length, the only replica may also count as corrupt.
         f"{LOST}|P12: .*live=0.*corrupt=1",
     ),
@@ -66,6 +67,8 @@ PLANTED: list[tuple[Plant, tuple[str, ...], int, str]] = [
     (bugs.sync_no_parent_directories, POWER, 3, LOST),
     (bugs.keep_the_first_of_two_replicas, ("half a copy",), 0, "P8 at|P11 at|P12: "),
     (bugs.drop_the_whole_last_chunk_after_a_crash, ("kill datanode at a step",), 11, LOST),
+    (bugs.grant_more_than_the_site_allows, (BACKLOG,), 5, r"P18: dn\d runs \d+ copies"),
+    (bugs.ask_for_repairs_only_at_regular_heartbeats, (BACKLOG,), 5, "P18: the repairs took"),
 ]
 
 
@@ -144,6 +147,12 @@ def test_moves_keep_replicas_and_racks_while_daemons_are_killed() -> None:
     result = run_seed(109, only=faults, racks=True)
     assert result.failure == ""
     assert all(result.counts[kind] for kind in ("faults", "moves", "reads"))
+
+
+def test_a_backlog_of_repairs_ends_in_time_although_the_active_namenode_is_killed() -> None:
+    result = run_seed(2, only=(BACKLOG,))
+    assert (result.failure, result.counts["copies at once"]) == ("", 3)
+    assert result.mix.endswith("kills active")
 
 
 def test_a_seed_gives_the_same_run_again_and_leaves_the_real_system_in_place() -> None:

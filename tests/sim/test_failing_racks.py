@@ -160,9 +160,10 @@ def test_every_block_returns_to_its_policy_the_rarest_first(
     rounds: dict[int, list[int]] = defaultdict(list)
     order_copies = CopyOrders._order_copies
 
-    def recorded(self, row, source, count, now_ms, *more):
-        rounds[now_ms].append(self._ledger.counts(row).live)
-        return order_copies(self, row, source, count, now_ms, *more)
+    def recorded(self, row, source, count, now_ms, **more):
+        if "grant" not in more:  # A grant has only the rarest blocks of one DataNode.
+            rounds[now_ms].append(self._ledger.counts(row).live)
+        return order_copies(self, row, source, count, now_ms, **more)
 
     monkeypatch.setattr(CopyOrders, "_order_copies", recorded)
     story = FailingRacks(datanodes, blocks, policy, spread)

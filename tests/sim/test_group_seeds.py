@@ -25,7 +25,7 @@ PLANTED: list[tuple[Plant, dict[str, object], int, str]] = [
     (bugs.rebuild_another_index, SPOILED, 0, WRONG),
     (bugs.delete_any_unit_of_a_group_with_a_second_copy, MOVED, 0, "P5 at .* the last good copy"),
     (bugs.blame_the_first_unit_for_a_bad_one, SPOILED, 0, "P8 at .* is marked corrupt"),
-    (bugs.count_copies_instead_of_indices, LEAVING, 7, r"P12: .* has copies on \[\]"),
+    (bugs.count_copies_instead_of_indices, LEAVING, 9, r"P12: .* has copies on \[\]"),
     (
         bugs.shift_the_indices_of_a_recovery,
         {"only": ("full report",)},
@@ -42,7 +42,7 @@ PLANTED: list[tuple[Plant, dict[str, object], int, str]] = [
     (
         bugs.begin_every_maintenance_at_once,
         {"only": ("maintenance",)},
-        87,
+        7,
         "P5 at .* readers need its unit",
     ),
     (bugs.overlook_two_units_on_one_datanode, MOVED, 1, "P12: .* two units on one DataNode"),

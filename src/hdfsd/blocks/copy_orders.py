@@ -1,5 +1,5 @@
 """Core. Takes blocks from the queues of blocks.redundancy, the most urgent first, and chooses the
-sources and targets of their copies.
+sources and targets of their copies: in rounds, and for each DataNode that asks for work.
 
 Behaviour: Hadoop's BlockManager.computeReconstructionWorkForBlocks.
 """
@@ -8,12 +8,14 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
-from itertools import islice
+from itertools import chain, islice
 from typing import Protocol
 
 from hdfsd.base.ids import BlockId
 from hdfsd.blocks.blockmap import NO_ROW, BlockMap
 from hdfsd.blocks.datanodes import DataNode, DataNodeRegistry, Storage, Transfer
+from hdfsd.blocks.pacing.grants import MISSES_MAX, Grant, RepairGrants
+from hdfsd.blocks.pacing.waiting_rows import WaitingRows
 from hdfsd.blocks.placement.choice import Placement
 from hdfsd.blocks.placement.verdict import is_repair
 from hdfsd.blocks.settings import BlockSettings
@@ -21,6 +23,7 @@ from hdfsd.blocks.striped.census import Orders, Urgency
 from hdfsd.blocks.striped.repairs import GroupRepairs
 from hdfsd.ports.randomness import Dice
 from hdfsd.wire.messages import hdfs
+from hdfsd.wire.repair_room import RepairRoom
 
 HIGHEST, VERY_LOW, LOW, BADLY_DISTRIBUTED, MISSING, MISSING_SINGLE = range(6)
 """The queues of LowRedundancyBlocks. The last one is our own, for missing blocks with a replication
@@ -36,6 +39,7 @@ class CopyLedger(Orders, Protocol):
     """The part of blocks.redundancy that counts replicas and records orders."""
 
     groups: GroupRepairs
+    grants: RepairGrants
 
     @property
     def misplaced_count(self) -> int: ...
@@ -56,7 +60,7 @@ class CopyLedger(Orders, Protocol):
 
 
 class CopyOrders:
-    """The rounds in which copies are ordered."""
+    """The rounds and the grants in which copies are ordered."""
 
     def __init__(
         self,
@@ -67,7 +71,7 @@ class CopyOrders:
         dice: Dice,
         *,
         ledger: CopyLedger,
-        queues: Sequence[dict[BlockId, None]],
+        queues: Sequence[dict[BlockId, int]],
     ) -> None:
         self._settings = settings
         self._blocks = blocks
@@ -76,6 +80,7 @@ class CopyOrders:
         self._dice = dice
         self._ledger = ledger
         self._needed = queues
+        self.waiting = [WaitingRows() for _ in queues]
         self.scheduled_count = 0
         """The number of blocks for which the last round ordered copies."""
 
@@ -98,8 +103,7 @@ class CopyOrders:
                 if self._schedule_block(block_id, queue, now_ms):
                     scheduled += 1
                 elif block_id in waiting:
-                    del waiting[block_id]
-                    waiting[block_id] = None
+                    waiting[block_id] = waiting.pop(block_id)
                 if budget and budget % STEP_COPIES == 0:
                     yield
         self.scheduled_count = scheduled + groups
@@ -109,6 +113,39 @@ class CopyOrders:
             budget = min(budget_max - groups, FRUITLESS_REPAIRS_MAX)
             moved = yield from self._ledger.groups.schedule(Urgency.MISPLACED, budget, now_ms)
             self.scheduled_count += moved
+        budget = budget_max - self.scheduled_count
+        self._ledger.grants.round_ended(budget, has_backlog=bool(self._backlog()))
+
+    def _backlog(self) -> list[int]:
+        """Returns the queues in which blocks or groups lack replicas, the most urgent first."""
+        groups = self._ledger.groups.queues
+        return [one for one in (HIGHEST, VERY_LOW, LOW) if self._needed[one] or groups[one]]
+
+    def grant(self, node: DataNode, room: RepairRoom | None) -> int:
+        """Orders repairs of the rarest blocks that the node has, and returns how many of its queued
+        orders it may begin. The cost does not depend on the number of waiting blocks."""
+        grants, blocks = self._ledger.grants, self._blocks
+        rows = chain(
+            (blocks.row(task.group_id) for task in node.reconstructions),
+            (blocks.replica_row(transfer.block_id) for transfer in node.transfers),
+        )
+        grant = grants.begin(node, room, (0 if r == NO_ROW else blocks.length(r) for r in rows))
+        if grants.may_order and grant.room.is_open:
+            backlog, queued = self._backlog(), grant.count
+            for queue in backlog:
+                grant.is_most_urgent = queue == backlog[0]
+                self._ledger.groups.fill(grant, Urgency(queue))
+                found = self.waiting[queue].on(node, grant.room.orders + MISSES_MAX)
+                grant.fill(found, partial(self._grant_block, grant))
+            grants.ordered(node, grant.count - queued)
+            grants.has_backlog = bool(backlog)
+        return grant.count
+
+    def _grant_block(self, grant: Grant, row: int) -> bool:
+        missing = self._ledger.lacking(row) if self._blocks.is_complete(row) else 0
+        if missing <= 0 or grant.node not in _preferred(self._sources(row)):
+            return False
+        return self._order_copies(row, grant.node, missing, self._datanodes.now_ms, grant=grant)
 
     def _schedule_block(self, block_id: BlockId, queue: int, now_ms: int) -> bool:
         row = self._blocks.row(block_id)
@@ -131,13 +168,15 @@ class CopyOrders:
         source: DataNode,
         count: int,
         now_ms: int,
+        *,
         condition: Callable[[DataNode], bool] | None = None,
+        grant: Grant | None = None,
     ) -> bool:
         """Orders at most `count` copies from the source. Returns False if no node can take one."""
-        block_id = self._blocks.block_id(row)
+        block_id, length = self._blocks.block_id(row), self._blocks.length(row)
         targets = self._placement.choose(
             count,
-            self._blocks.length(row),
+            length,
             now_ms,
             writer=source,
             chosen=[*self._ledger.staying(row), *self._ledger.awaited(block_id)],
@@ -148,7 +187,7 @@ class CopyOrders:
         )
         # A DataNode may refuse a copy while it still has an old replica.
         targets = [t for t in targets if t.node.invalidate.get(block_id) is None]
-        if not targets:
+        if not targets or (grant is not None and not grant.take(targets, length, length)):
             return False
         source.transfers.append(Transfer(block_id, tuple(targets)))
         self._ledger.await_copies(row, source, targets, now_ms)
@@ -156,19 +195,23 @@ class CopyOrders:
 
     def _source(self, row: int, queue: int) -> DataNode | None:
         """Returns a node with a good replica and a free stream; the HIGHEST queue may use more
-        streams."""
+        streams. A node that seems lost is chosen only if all the others do too."""
         limit = self._settings.streams_hard_max if queue == HIGHEST else self._settings.streams_max
+        nodes = self._sources(row)
+        running = [node for node in nodes if not self._datanodes.is_silent(node)]
+        heard = [node for node in running if not node.suspect]
+        free = [node for node in heard or running or nodes if len(node.transfers) < limit]
+        return self._dice.pick(_preferred(free)) if free else None
+
+    def _sources(self, row: int) -> list[DataNode]:
         excess = self._ledger.excess_storages(self._blocks.block_id(row))
-        good = [
+        return [
             storage.node
             for storage in self._blocks.holders(row)
             if not self._blocks.is_corrupt(row, storage)
             and storage.index not in excess
             and storage.node.registered
-            and len(storage.node.transfers) < limit
         ]
-        there = [n for n in good if n.admin_state != hdfs.DatanodeInfoProto.DECOMMISSIONED]
-        return self._dice.pick(there or good) if good else None
 
     # --- misplaced ---
 
@@ -182,7 +225,8 @@ class CopyOrders:
                 waiting[block_id] = waiting.pop(block_id)
                 row = self._blocks.require_row(block_id)
                 if (source := self._source(row, BADLY_DISTRIBUTED)) is not None:
-                    is_ordered = self._order_copies(row, source, 1, now_ms, self._repairs(row))
+                    repairs = self._repairs(row)
+                    is_ordered = self._order_copies(row, source, 1, now_ms, condition=repairs)
                     self.scheduled_count += is_ordered
                     fruitless += not is_ordered
             if fruitless == FRUITLESS_REPAIRS_MAX:
@@ -199,3 +243,8 @@ class CopyOrders:
         places = live if len(live) >= replication else nodes
         rules = self._settings.placement
         return partial(is_repair, rules, places, replication=replication, racks=racks)
+
+
+def _preferred(sources: list[DataNode]) -> list[DataNode]:
+    """Leaves out decommissioned nodes, which may be switched off, unless there are no others."""
+    return [n for n in sources if n.admin_state != hdfs.DatanodeInfoProto.DECOMMISSIONED] or sources

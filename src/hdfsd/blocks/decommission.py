@@ -11,7 +11,7 @@ DatanodeAdminManager and DatanodeAdminDefaultMonitor.
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 from hdfsd.base.errors import DisallowedDatanode
 from hdfsd.base.ids import BlockId, InodeId
@@ -25,6 +25,9 @@ from hdfsd.wire.leaving_progress import LeavingProgress
 from hdfsd.wire.messages import datanode, hdfs
 
 STEP_BLOCKS = 1_000
+CHECKED_PER_MS = 10
+"""The blocks that checks may visit for each millisecond between them, unless the site has set their
+interval. This takes a few percent of the NameNode's time."""
 _States = hdfs.DatanodeInfoProto
 _PENDING_STATE = {
     _States.DECOMMISSIONED: _States.DECOMMISSION_INPROGRESS,
@@ -55,10 +58,13 @@ class Leaving:
     progress: LeavingProgress = field(default_factory=LeavingProgress)
     counted_ms: int = 0
     """The time of the last count in `progress`."""
+    logged_blocks: int = 0
+    """The number of blocks in the last line of the log."""
+    next_log_ms: int = 0
 
     def anew(self) -> Leaving:
         """Returns the record for the next check, which has no blocks yet."""
-        return Leaving(self.since_ms, progress=self.progress, counted_ms=self.counted_ms)
+        return replace(self, blocks=[], without_others=0, in_open_files=0)
 
     def count(self, now_ms: int) -> None:
         """Call this after a check, to update the progress."""
@@ -201,15 +207,24 @@ class Decommission:
         if not self._waiting or now_ms < self._next_check_ms:
             return
         self._next_check_ms = now_ms + self._settings.decommission_interval_ms
-        for node, before in list(self._waiting.items()):
+        checked = 0
+        for node in list(self._waiting):
             yield from self._recheck(node)
             if node in self._waiting and not self._waiting[node].blocks:
                 yield from self._check_all(node)
-            now = self._waiting.get(node)
-            if now is not None:
-                now.count(now_ms)
-            if now is not None and now.blocks and len(now.blocks) != len(before.blocks):
-                self._datanodes.events.add(NODE_WAITS, node, len(now.blocks), now.in_open_files)
+            if (leaving := self._waiting.get(node)) is not None:
+                leaving.count(now_ms)
+                checked += len(leaving.blocks) or node.num_blocks
+                self._log_progress(node, leaving, now_ms)
+        if "decommission_interval_ms" not in self._settings.site_limits:
+            self._next_check_ms = min(self._next_check_ms, now_ms + checked // CHECKED_PER_MS)
+
+    def _log_progress(self, node: DataNode, leaving: Leaving, now_ms: int) -> None:
+        left = len(leaving.blocks)
+        if left and left != leaving.logged_blocks and now_ms >= leaving.next_log_ms:
+            leaving.logged_blocks = left
+            leaving.next_log_ms = now_ms + self._settings.decommission_interval_ms
+            self._datanodes.events.add(NODE_WAITS, node, left, leaving.in_open_files)
 
     def _evaluate(self, node: DataNode, leaving: Leaving | None = None) -> Iterator[None]:
         """Checks the number of replicas of all blocks of the node. Adds the blocks that lack copies

@@ -8,7 +8,7 @@ LowRedundancyBlocks, PendingReconstructionBlocks, ExcessRedundancyMap, Invalidat
 
 The unit of a block group counts as a block with a replication of 1, so only a second copy of the
 same unit is ever surplus (B4). blocks.striped decides whatever depends on the whole group, and
-blocks.copy_orders chooses the sources and targets of copies.
+blocks.copy_orders chooses the sources and targets of copies, at the pace of blocks.pacing.
 """
 
 from __future__ import annotations
@@ -18,6 +18,7 @@ from collections.abc import Callable, Collection, Iterator, Sequence
 from dataclasses import dataclass, replace
 from enum import Enum
 from itertools import chain, islice
+from typing import NamedTuple
 
 from hdfsd.base.containers.paged_dict import PagedDict
 from hdfsd.base.errors import ensure
@@ -37,6 +38,7 @@ from hdfsd.blocks.datanodes import MAINTENANCE as MAINTENANCE
 from hdfsd.blocks.datanodes import DataNode, DataNodeRegistry, Storage
 from hdfsd.blocks.deletions import Deletion
 from hdfsd.blocks.events import BLOCK_MISSING, REPLICA_CORRUPT, REPLICA_OUTDATED
+from hdfsd.blocks.pacing.grants import RepairGrants
 from hdfsd.blocks.placement.choice import Placement
 from hdfsd.blocks.placement.excess import choose_excess_replica
 from hdfsd.blocks.placement.verdict import shortfall
@@ -44,6 +46,7 @@ from hdfsd.blocks.settings import BlockSettings
 from hdfsd.blocks.striped.census import Census, Urgency
 from hdfsd.blocks.striped.repairs import GroupRepairs
 from hdfsd.ports.randomness import Dice
+from hdfsd.wire.repair_room import RepairRoom
 
 _LOST = (MISSING, MISSING_SINGLE)
 STEP_BLOCKS = 1_000
@@ -82,8 +85,7 @@ class ReplicaCounts:
     """Live and corrupt replicas on storages with stale contents."""
 
 
-@dataclass(slots=True)
-class _PendingCopies:
+class _PendingCopies(NamedTuple):
     targets: list[Storage]
     since_ms: int
     written: bool = False
@@ -91,6 +93,8 @@ class _PendingCopies:
     missing."""
     source: DataNode | None = None
     """The DataNode that makes the copies ordered last."""
+    is_paced: bool = False
+    """Whether the copies use up the capacity of their targets (blocks.pacing.grants)."""
 
 
 class Redundancy:
@@ -109,7 +113,9 @@ class Redundancy:
         self._datanodes = datanodes
         self.groups = GroupRepairs(settings, blocks, datanodes, placement, self)
         self.populating = False
-        self._needed: list[dict[BlockId, None]] = [{} for _ in range(QUEUES)]
+        self.grants = RepairGrants(settings, datanodes)
+        self._needed: list[dict[BlockId, int]] = [{} for _ in range(QUEUES)]
+        """The row of each waiting block, by queue."""
         self._copies = CopyOrders(
             settings, blocks, datanodes, placement, dice, ledger=self, queues=self._needed
         )
@@ -250,10 +256,16 @@ class Redundancy:
     def clear(self) -> None:
         """Drops all work, when this NameNode becomes active or standby."""
         self.populating = False
-        for queue in (*self._needed, *self.groups.queues):
+        for queue in self._needed:
             queue.clear()
+        for groups in self.groups.queues:
+            groups.clear()
+        for waiting in (*self._copies.waiting, *self.groups.waiting):
+            waiting.clear()
         self._queue_of.clear()
         self._pending.clear()
+        self.grants.incoming.clear()
+        self.grants.has_backlog = False
         self._excess.clear()
         self.excess_count = 0
         self._postponed.clear()
@@ -270,7 +282,7 @@ class Redundancy:
         self.dequeue(block_id)
         if block_id < 0:
             self.groups.forget(block_id)
-        self._pending.pop(block_id, None)
+        self._set_pending(block_id, None)
         self.excess_count -= len(self._excess.get(block_id) or ())
         self._excess.discard(block_id)
         self._postponed.discard(block_id)
@@ -304,14 +316,30 @@ class Redundancy:
         holders = [storage.node for storage in self._blocks.holders(row)]
         waiting = [target for target in targets if target.node not in holders]
         if self.populating and waiting:
-            self._pending[self._blocks.block_id(row)] = _PendingCopies(
-                waiting, now_ms, written=True
-            )
+            pending = _PendingCopies(waiting, now_ms, written=True)
+            self._set_pending(self._blocks.block_id(row), pending)
+
+    def _set_pending(self, block_id: BlockId, pending: _PendingCopies | None) -> None:
+        """Replaces the awaited replicas of a block, and counts the copies for their targets."""
+        for one, change in ((self._pending.get(block_id), -1), (pending, 1)):
+            if one is not None and one.is_paced:
+                for target in one.targets:
+                    self.grants.incoming[target.node] += change
+        if pending is not None and pending.targets:
+            self._pending[block_id] = pending
+        else:
+            self._pending.pop(block_id, None)
 
     def await_copy(self, row: int, source: DataNode, target: Storage, now_ms: int) -> None:
         """Call this when `source` is to send a unit to `target`."""
-        self._pending[self._blocks.block_id(row)] = _PendingCopies([target], now_ms, source=source)
+        self._await(self._blocks.block_id(row), source, [target], now_ms)
         target.node.block_scheduled(target.storage_type)
+
+    def _await(
+        self, block_id: BlockId, source: DataNode, targets: list[Storage], now_ms: int
+    ) -> None:
+        is_paced = self.grants.offers_room(source)
+        self._set_pending(block_id, _PendingCopies(targets, now_ms, False, source, is_paced))
 
     def unreported(self, block_id: BlockId) -> list[Storage]:
         """Returns the storages that finalized a replica in the writer's pipeline but did not report
@@ -324,10 +352,9 @@ class Redundancy:
         pending = self._pending.get(block_id)
         if pending is None:
             return
-        pending.targets = [t for t in pending.targets if t.node is not storage.node]
-        if not pending.targets:
-            self.arrived_count += not pending.written
-            del self._pending[block_id]
+        left = [t for t in pending.targets if t.node is not storage.node]
+        self.arrived_count += not (left or pending.written)
+        self._set_pending(block_id, pending._replace(targets=left) if left else None)
 
     def removed(self, row: int, storage: Storage) -> None:
         """Call this when a replica was removed from the map."""
@@ -362,7 +389,7 @@ class Redundancy:
         self._drop_excess(reported.block_id, storage)
         pending = self._pending.get(reported.block_id)
         if pending is not None and pending.source is storage.node:
-            del self._pending[reported.block_id]  # These copies will never arrive.
+            self._set_pending(reported.block_id, None)  # These copies will never arrive.
         if self.populating:
             self._handle_corrupt(row, storage, reported)
             self._requeue(row)
@@ -425,9 +452,7 @@ class Redundancy:
             lost = pending.source is node
             kept = [t for t in pending.targets if t.node is not node and not lost]
             if len(kept) < len(pending.targets):
-                pending.targets = kept
-                if not kept:
-                    del self._pending[block_id]
+                self._set_pending(block_id, pending._replace(targets=kept))
                 self.requeue_id(block_id)
 
     # --- too few -------------------------------------------------------------------------------
@@ -454,7 +479,8 @@ class Redundancy:
             self.dequeue(block_id)
             if queue is not None:
                 self._queue_of[block_id] = queue
-                self._needed[queue][block_id] = None
+                self._needed[queue][block_id] = row
+                self._copies.waiting[queue].rows.add(row)
         return counts
 
     def requeue_id(self, block_id: BlockId) -> None:
@@ -466,14 +492,14 @@ class Redundancy:
         queue = self._queue_of.get(block_id)
         if queue is not None:
             del self._queue_of[block_id]
-            del self._needed[queue][block_id]
+            self._copies.waiting[queue].rows.discard(self._needed[queue].pop(block_id))
 
     def expire_pending(self, now_ms: int) -> None:
         """Puts blocks whose copies never arrived back into the queues."""
         limit = now_ms - self._settings.pending_timeout_ms
         late = [b for b, pending in self._pending.items() if pending.since_ms <= limit]
         for block_id in late:
-            del self._pending[block_id]
+            self._set_pending(block_id, None)
             self.timed_out_count += 1
             self.requeue_id(block_id)
 
@@ -493,8 +519,7 @@ class Redundancy:
     ) -> None:
         """Call this when `source` is to send further copies of a block."""
         block_id = self._blocks.block_id(row)
-        awaited = [*self.awaited(block_id), *targets]
-        self._pending[block_id] = _PendingCopies(awaited, now_ms, source=source)
+        self._await(block_id, source, [*self.awaited(block_id), *targets], now_ms)
         for target in targets:
             target.node.block_scheduled(target.storage_type)
         self._requeue(row)
@@ -697,12 +722,19 @@ class Redundancy:
 
     # --- work for a heartbeat ------------------------------------------------------------------
 
+    def grant(self, node: DataNode, room: RepairRoom | None) -> int:
+        """Orders repairs for the room that the node has offered, and returns how many of its queued
+        orders fit into that room."""
+        return self._copies.grant(node, room)
+
     def take_transfers(
-        self, node: DataNode, used: int = 0
+        self, node: DataNode, used: int = 0, granted: int = 0
     ) -> list[tuple[Block, Sequence[Storage]]]:
-        """Takes as many copy orders as the node has free streams, beside `used` ones."""
+        """Takes as many copy orders as the node has free streams or was granted, beside `used`
+        ones."""
+        free = max(self._settings.streams_max - node.xmits, granted) - used
         taken: list[tuple[Block, Sequence[Storage]]] = []
-        while node.transfers and len(taken) < self._settings.streams_max - node.xmits - used:
+        while node.transfers and len(taken) < free:
             transfer = node.transfers.popleft()
             row = self._blocks.replica_row(transfer.block_id)
             if row != NO_ROW and self._blocks.state(row) == BlockState.COMPLETE:

@@ -12,6 +12,8 @@ from itertools import chain, islice
 
 from pyroaring import BitMap
 
+FIRST_WINDOW_ROWS = 1 << 16
+
 
 class RowSet:
     """A set of row numbers, which begin at 0."""
@@ -51,6 +53,20 @@ class RowSet:
     def minus(self, other: RowSet) -> RowSet:
         """Returns the rows of this set that are not in the other."""
         return RowSet(self._rows - other._rows)
+
+    def common(self, other: RowSet, start: int, count: int) -> list[int]:
+        """Returns the first `count` rows of both sets from `start` on, or from the beginning if
+        there are none. It looks at a growing window, and so rarely at the whole sets."""
+        found: list[int] = []
+        if not self._rows.intersect(other._rows):
+            return found
+        at, end, size = start, self._rows.max() + 1, FIRST_WINDOW_ROWS
+        while at < end and len(found) < count:
+            window = BitMap()
+            window.add_range(at, min(at + size, end))
+            found += islice(window & self._rows & other._rows, count - len(found))
+            at, size = at + size, 2 * size
+        return found or (self.common(other, 0, count) if start else [])
 
     def around(self, rank: int) -> Iterator[int]:
         """Returns all rows of a copy, from the one with this rank on and then those before it."""

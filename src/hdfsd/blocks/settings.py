@@ -53,6 +53,9 @@ class BlockSettings:
     decommission_interval_ms: int = 30_000
     work_multiplier: int = 2
     """dfs.namenode.replication.work.multiplier.per.iteration: blocks per live node and round."""
+    redundancy_interval_ms: int = 3_000
+    site_limits: frozenset[str] = frozenset()
+    """The names of the limits of repairs that the site has set. The others bind only rounds."""
     restart_ms: int = 30_000
     """dfs.client.datanode-restart.timeout: how long writers wait for a DataNode's restart."""
     pending_timeout_ms: int = 300_000

@@ -19,6 +19,7 @@ from hdfsd.datanode.namenodes.lifeline import Lifeline
 from hdfsd.datanode.namenodes.messages import DataNodeAddresses
 from hdfsd.datanode.namenodes.nameservice import Nameservice, Served
 from hdfsd.datanode.namenodes.recoverer import Recoverer
+from hdfsd.datanode.namenodes.repair_requests import RepairRequests
 from hdfsd.datanode.replicas.dataset import ScanCounts
 from hdfsd.datanode.replicas.latency_watch import LatencyWatch, OutlierReports
 from hdfsd.datanode.short_circuit.segments import PoolSlots, Segments
@@ -177,6 +178,7 @@ class BlockPool:
             outliers=OutlierReports(self._shared.latencies),
             keys=self.nameservice.keys,
             lifeline=lifeline,
+            repairs=RepairRequests(self.port.peers.limits.repairs),
         )
 
     def _client(self, address: Address, protocol: str) -> RpcClient:

@@ -10,6 +10,7 @@ from hdfsd.base.ids import Block, BlockId, GenStamp, InodeId, NamespaceInfo, Sto
 from hdfsd.blocks.manager import BlockManager
 from hdfsd.blocks.settings import BlockSettings
 from hdfsd.wire.messages import datanode, hdfs
+from hdfsd.wire.repair_room import offer_room
 from tests.support import datanodes
 
 POOL = "BP-1-127.0.0.1-1"
@@ -116,7 +117,9 @@ class World:
             reg, reg.datanodeID.ipAddr, self.now_ms
         )
 
-    def heartbeat(self, name, *, remaining=TERABYTE, xceivers=0, xmits=0, failed=(), lease=False):
+    def heartbeat(
+        self, name, *, remaining=TERABYTE, xceivers=0, xmits=0, failed=(), lease=False, room=None
+    ):
         """Returns the commands. `failed`: indexes of the storages to report as failed."""
         request = datanode.HeartbeatRequestProto(
             registration=self.registrations[name],
@@ -136,6 +139,8 @@ class World:
                 for index in range(self.storage_counts[name])
             ],
         )
+        if room is not None:
+            offer_room(request, room)
         commands, self.lease = self.manager.heartbeats.heartbeat(
             request, self.now_ms, 1_700_000_000_000
         )

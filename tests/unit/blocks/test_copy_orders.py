@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import pytest
+
 from hdfsd.blocks.copy_orders import STEP_COPIES
 from tests.unit.blocks.test_redundancy import spread
 
@@ -60,3 +62,19 @@ def test_a_large_round_of_copies_pauses_and_ends_with_the_right_to_command(world
     world.manager.safe_mode.enter()
     list(steps)
     assert len(source.transfers) == STEP_COPIES
+
+
+@pytest.mark.parametrize(("suspect", "source"), [("a", "b"), ("b", "a")])
+def test_a_suspected_datanode_sends_only_the_blocks_that_no_other_has(worlds, suspect, source):
+    world = worlds(work_multiplier=100, streams_max=100, streams_hard_max=100)
+    for name in "abc":
+        world.add_node(name)
+    for number in range(20):
+        what = world.add_block(number)
+        world.received("a", what)
+        world.received("b", what)
+    world.received(suspect, world.add_block(20, replication=2))
+    world.storage(suspect).node.suspect = True
+    world.tick()
+    assert len(world.storage(source).node.transfers) == 20
+    assert len(world.storage(suspect).node.transfers) == 1

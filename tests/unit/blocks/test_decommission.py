@@ -195,3 +195,20 @@ def test_reports_show_the_progress_and_the_time_left(worlds) -> None:
     [(node, leaving)] = world.manager.decommission.leaving.items()
     row = decommissioning_row(node, leaving, world.now_ms)
     assert (row["progressPercent"], row["timeLeftMs"]) == (25, 120_000)
+
+
+@pytest.mark.parametrize(("limits", "rounds"), [((), 1), (("decommission_interval_ms",), 10)])
+def test_a_few_blocks_are_checked_in_every_round_unless_the_site_has_set_the_interval(
+    worlds, limits, rounds
+) -> None:
+    world = worlds(site_limits=frozenset(limits))
+    leaving, block = world.add_node("a"), world.add_block(replication=1)
+    world.add_node("b")
+    world.received("a", block)
+    world.manager.decommission.set_lists(lists(excluded=[1]))
+    world.tick()
+    world.received("b", block)
+    for _ in range(rounds):
+        assert leaving.admin_state == States.DECOMMISSION_INPROGRESS
+        world.tick()
+    assert leaving.admin_state == States.DECOMMISSIONED

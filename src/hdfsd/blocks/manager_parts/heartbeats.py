@@ -17,6 +17,7 @@ from hdfsd.blocks.redundancy import Redundancy
 from hdfsd.blocks.slow_datanodes import SlowDataNodes
 from hdfsd.blocks.striped.messages import reconstruction_command
 from hdfsd.wire.messages import datanode
+from hdfsd.wire.repair_room import RepairRoom, offered_room
 
 
 class Heartbeats:
@@ -95,17 +96,28 @@ class Heartbeats:
             # Registering again is the only command that makes a DataNode send a full report.
             # The command is repeated until the DataNode obeys, because a reply may be lost.
             return [located.register_command()], lease
-        return self._commands(node), lease
+        return self._commands(node, offered_room(request)), lease
 
-    def _commands(self, node: DataNode) -> list[datanode.DatanodeCommandProto]:
+    def invite(self, uuid: str) -> int | None:
+        """Returns the pause after which a DataNode may send its next heartbeat early, to get more
+        repairs, or None if there are none for it."""
+        node = self._datanodes.get(uuid)
+        if node is None or not self._lifecycle.sends_commands:
+            return None
+        return self._redundancy.grants.invite(node)
+
+    def _commands(
+        self, node: DataNode, room: RepairRoom | None
+    ) -> list[datanode.DatanodeCommandProto]:
         """Returns the commands for a node in Hadoop's order. If there are recoveries, they are the
         only commands (DatanodeManager.handleHeartbeat)."""
         recoveries = self._recoveries.take_recoveries(node)
         if recoveries:
             return [located.recovery_command(recoveries, self._pool)]
         commands = []
-        tasks = self._redundancy.groups.take_reconstructions(node) if node.reconstructions else []
-        transfers = self._redundancy.take_transfers(node, len(tasks))
+        granted, groups = self._redundancy.grant(node, room), self._redundancy.groups
+        tasks = groups.take_reconstructions(node, granted) if node.reconstructions else []
+        transfers = self._redundancy.take_transfers(node, len(tasks), granted)
         if transfers:
             commands.append(located.transfer_command(transfers, self._pool))
         if tasks:

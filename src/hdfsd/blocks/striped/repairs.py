@@ -17,6 +17,8 @@ from hdfsd.base.ids import BlockId
 from hdfsd.blocks.blockmap import BlockMap
 from hdfsd.blocks.datanodes import DataNode, DataNodeRegistry, Reconstruction, Storage, Transfer
 from hdfsd.blocks.events import GROUP_MISSING
+from hdfsd.blocks.pacing.grants import MISSES_MAX, Grant
+from hdfsd.blocks.pacing.waiting_rows import WaitingRows
 from hdfsd.blocks.placement.choice import Placement
 from hdfsd.blocks.settings import BlockSettings
 from hdfsd.blocks.striped.census import Census, Orders, Unit, Urgency, take_census
@@ -51,8 +53,9 @@ class GroupRepairs:
         self._datanodes = datanodes
         self._placement = placement
         self._ledger = ledger
-        self.queues: list[dict[BlockId, None]] = [{} for _ in Urgency]
-        """The ids of the groups that need work, by urgency."""
+        self.queues: list[dict[BlockId, Sequence[int]]] = [{} for _ in Urgency]
+        """The groups that need work, with the rows of their units, by urgency."""
+        self.waiting = [WaitingRows() for _ in Urgency]
         self.unfinished = UnfinishedUnits(blocks, datanodes, settings.pending_timeout_ms)
 
     def census(self, row: int) -> Census:
@@ -78,15 +81,18 @@ class GroupRepairs:
         if urgency is None or group_id not in self.queues[urgency]:
             self.forget(group_id)
             if urgency is not None:
-                self.queues[urgency][group_id] = None
+                rows = self.queues[urgency][group_id] = self._blocks.unit_rows(row)
+                for unit_row in rows:
+                    self.waiting[urgency].rows.add(unit_row)
             if urgency is Urgency.LOST:
                 inode_id = self._blocks.inode_id(row)
                 self._datanodes.events.add(GROUP_MISSING, group_id, inode_id=inode_id)
         return urgency
 
     def forget(self, group_id: BlockId) -> None:
-        for queue in self.queues:
-            queue.pop(group_id, None)
+        for queue, waiting in zip(self.queues, self.waiting):
+            for unit_row in queue.pop(group_id, ()):
+                waiting.rows.discard(unit_row)
 
     # --- orders --------------------------------------------------------------------------------
 
@@ -121,10 +127,44 @@ class GroupRepairs:
             return self._rebuild(row, census, unreadable, limit, now_ms)
         return sum(self._copy(row, unit, limit, now_ms) for unit in lacking) > 0
 
+    def fill(self, grant: Grant, urgency: Urgency) -> None:
+        """Orders repairs of the groups in a queue of which the grant's node has a unit."""
+        rows = self.waiting[urgency].on(grant.node, grant.room.orders + MISSES_MAX)
+        grant.fill(rows, partial(self._grant_group, grant))
+
+    def _grant_group(self, grant: Grant, unit_row: int) -> bool:
+        """Makes the node rebuild the lost units, or else copy its own. It reads one source from its
+        own disk, so the network carries as much as if the target did the work."""
+        node, row = grant.node, self._blocks.owner(unit_row)
+        census = self.census(row)
+        lacking = census.lacking()
+        units = [unit for unit in lacking if not self._sources(unit)]
+        if rebuilds := bool(units) and self._readers(census) >= census.needed:
+            is_fit, read_bytes = node.in_service, self._blocks.length(row)
+        else:
+            units = [u for u in lacking if u.row == unit_row and node in self._sources(u)]
+            is_fit, read_bytes = bool(units), self._blocks.length(unit_row)
+        now_ms = self._datanodes.now_ms
+        targets = self._targets(row, census, units, now_ms) if is_fit else []
+        if not targets or not grant.take(targets, self._blocks.length(units[0].row), read_bytes):
+            return False
+        if rebuilds:
+            sources = self._unit_sources(census)
+            sources.sort(key=lambda source: (source[1] is not node, source[1].suspect))
+            self._order_task(row, node, sources, list(zip(units, targets)), now_ms)
+        else:
+            self._order_copy(units[0], node, targets[0], now_ms)
+        self.requeue(row)
+        return True
+
+    def _unit_sources(self, census: Census) -> list[tuple[int, DataNode]]:
+        return [(u.index, nodes[0]) for u in census.units if (nodes := self._sources(u))]
+
     def _sources(self, unit: Unit) -> list[DataNode]:
-        """Returns the running DataNodes with a good copy, those with the least work first."""
+        """Returns the running DataNodes with a good copy, those with the least work first and
+        suspected ones last."""
         nodes = [s.node for s in unit.good if not self._datanodes.is_silent(s.node)]
-        return sorted(nodes, key=_queued_work)
+        return sorted(nodes, key=lambda node: (node.suspect, _queued_work(node)))
 
     def _readers(self, census: Census) -> int:
         return sum(1 for unit in census.units if self._sources(unit))
@@ -132,11 +172,11 @@ class GroupRepairs:
     def _rebuild(
         self, row: int, census: Census, units: Sequence[Unit], limit: int, now_ms: int
     ) -> bool:
-        """Orders one task for as many of the units as there are targets. Busy sources are listed
-        too, but last, so the DataNode reads them only if others fail."""
-        sources = [(u.index, nodes[0]) for u in census.units if (nodes := self._sources(u))]
-        sources.sort(key=lambda source: _queued_work(source[1]) >= limit)
-        if _queued_work(sources[census.needed - 1][1]) >= limit:
+        """Orders one task for as many of the units as there are targets. Busy and suspected
+        sources are listed too, but last, so the DataNode reads them only if others fail."""
+        sources = self._unit_sources(census)
+        sources.sort(key=lambda source: (source[1].suspect, _queued_work(source[1]) >= limit))
+        if any(_queued_work(node) >= limit for _, node in sources[: census.needed]):
             return False
         targets = self._targets(row, census, units, now_ms)
         if not targets:
@@ -147,13 +187,23 @@ class GroupRepairs:
         worker = targets[0].node
         if _queued_work(worker) >= limit:
             return False
-        for unit, target in zip(units, targets):
+        self._order_task(row, worker, sources, list(zip(units, targets)), now_ms)
+        return True
+
+    def _order_task(
+        self,
+        row: int,
+        worker: DataNode,
+        sources: Sequence[tuple[int, DataNode]],
+        targets: Sequence[tuple[Unit, Storage]],
+        now_ms: int,
+    ) -> None:
+        for unit, target in targets:
             self._ledger.await_copy(unit.row, worker, target, now_ms)
-        rebuilt = {unit.index: target for unit, target in zip(units, targets)}
+        rebuilt = {unit.index: target for unit, target in targets}
         worker.reconstructions.append(
             Reconstruction(self._blocks.block_id(row), dict(sources), rebuilt)
         )
-        return True
 
     def _copy(
         self,
@@ -172,9 +222,12 @@ class GroupRepairs:
         if not targets:
             self._make_room(census)
             return False
-        sources[0].transfers.append(Transfer(self._blocks.block_id(unit.row), (targets[0],)))
-        self._ledger.await_copy(unit.row, sources[0], targets[0], now_ms)
+        self._order_copy(unit, sources[0], targets[0], now_ms)
         return True
+
+    def _order_copy(self, unit: Unit, source: DataNode, target: Storage, now_ms: int) -> None:
+        source.transfers.append(Transfer(self._blocks.block_id(unit.row), (target,)))
+        self._ledger.await_copy(unit.row, source, target, now_ms)
 
     def _targets(
         self,
@@ -214,10 +267,11 @@ class GroupRepairs:
                     self._ledger.discard_corrupt(unit.row, storage)
                     return
 
-    def take_reconstructions(self, node: DataNode) -> list[Reconstruction]:
-        """Takes tasks for the node's free streams, which they share with its waiting copies. A task
-        whose units are no longer awaited is dropped."""
-        free, waiting = self._settings.streams_max - node.xmits, len(node.reconstructions)
+    def take_reconstructions(self, node: DataNode, granted: int = 0) -> list[Reconstruction]:
+        """Takes tasks for the node's free or granted streams, which they share with its waiting
+        copies. A task whose units are no longer awaited is dropped."""
+        free = max(self._settings.streams_max - node.xmits, granted)
+        waiting = len(node.reconstructions)
         share = -(-free * waiting // (waiting + len(node.transfers)))
         taken: list[Reconstruction] = []
         while node.reconstructions and len(taken) < share:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import math
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, fields
 
 from hdfsd.base.errors import NotBuilt
 from hdfsd.base.ids import Address
@@ -229,6 +229,10 @@ def default_ec_policy(conf: Configuration) -> str:
     return f"{name[:-1]}k" if name.endswith("K") else name
 
 
+REPAIR_LIMITS = ("streams_max", "streams_hard_max", "work_multiplier", "decommission_interval_ms")
+"""The settings whose defaults do not bind the repairs between two rounds (blocks.pacing)."""
+
+
 @formerly(minimum="replication_min", maximum="replication_max")
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ReplicationSettings:
@@ -285,6 +289,8 @@ class ReplicationSettings:
     excess_checks_max: int | None = setting(
         "dfs.namenode.excess.redundancy.timeout.check.limit", unset=None
     )
+    site_limits: frozenset[str] = frozenset()
+    """The names of those fields of REPAIR_LIMITS whose keys the site has set."""
 
     @property
     def dead_after_ms(self) -> int:
@@ -300,6 +306,11 @@ class ReplicationSettings:
             suspect_after_ms=suspect_after_ms(conf),
             placement=PlacementPolicy.from_configuration(conf),
             ec_placement=PlacementPolicy.from_configuration(conf, striped=True),
+            site_limits=frozenset(
+                item.name
+                for item in fields(cls)
+                if item.name in REPAIR_LIMITS and is_set(conf, item.metadata["key"])
+            ),
         )
 
 

@@ -34,6 +34,7 @@ from hdfsd.datanode.namenodes import messages
 from hdfsd.datanode.namenodes.cache_reporter import CacheReporter
 from hdfsd.datanode.namenodes.contact import Contact
 from hdfsd.datanode.namenodes.lifeline import Lifeline
+from hdfsd.datanode.namenodes.repair_requests import RepairRequests
 from hdfsd.datanode.namenodes.reporter import PendingChanges, ReportSchedule
 from hdfsd.datanode.replicas.activity import Activity
 from hdfsd.datanode.replicas.block_change import BlockChange
@@ -163,6 +164,7 @@ class Actor:
         activity: Activity | None = None,
         keys: DataNodeKeys | None = None,
         lifeline: Lifeline | None = None,
+        repairs: RepairRequests | None = None,
     ) -> None:
         self.node = node
         self.is_slow = False
@@ -171,6 +173,7 @@ class Actor:
         self._keys = keys or DataNodeKeys.without_tokens()
         self.contact = Contact()
         self._outliers = outliers
+        self._repairs = repairs
         self._activity = activity or Activity()
         self._client = client
         self._dataset = dataset
@@ -213,6 +216,8 @@ class Actor:
                     group.create_task(self._watch_connection())
                     if self._lifeline is not None:
                         group.create_task(self._lifeline.run(self._lifeline_request))
+                    if self._repairs is not None:
+                        group.create_task(self._repairs.run(self._commands.join, self._ask_early))
                     for _ in range(CONCURRENT_RECOVERIES_MAX):
                         group.create_task(self._recover())
         finally:
@@ -258,6 +263,10 @@ class Actor:
         on."""
         self._schedule.heartbeat_interval_ms = heartbeat_interval_ms
         self._schedule.block_report_interval_ms = block_report_interval_ms
+
+    def _ask_early(self) -> None:
+        self._schedule.next_heartbeat = self._clock.now_ms()
+        self._wake.set()
 
     # -- registration, heartbeats and commands
 
@@ -378,6 +387,8 @@ class Actor:
         request = self._heartbeat_request(registered, wants_lease=wants_lease)
         if self._outliers is not None:
             self._outliers.add_to(request, now_ms)
+        if self._repairs is not None:
+            self._repairs.add_to(request)
         # The heartbeat is recorded before it is sent, so that a heartbeat requested meanwhile is
         # not postponed.
         self._schedule.heartbeat_sent(now_ms)
@@ -405,6 +416,8 @@ class Actor:
         upgrading = messages.rolling_upgrade_of(answer, self._pool_id())
         await self._nameservice.rolling_upgrade(self.node, in_progress=upgrading)
         self._take_commands(answer.cmds)
+        if self._repairs is not None:
+            self._repairs.answered(answer)
 
     def _take_commands(self, commands: Sequence[datanode.DatanodeCommandProto]) -> None:
         for command in commands:
@@ -433,6 +446,7 @@ class Actor:
         while True:
             command = await self._commands.get()
             await self._nameservice.execute(self.node, command)
+            self._commands.task_done()
 
     async def _recover(self) -> None:
         while True:

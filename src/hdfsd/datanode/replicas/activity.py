@@ -5,8 +5,13 @@ from __future__ import annotations
 import threading
 import time
 from collections import Counter
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import contextmanager
+
+SHORT_READS, READ_OPENINGS, WRITE_OPENINGS = "ShortReads", "ReadOpenings", "WriteOpenings"
+CLIENT_LATENCIES = (SHORT_READS, READ_OPENINGS, WRITE_OPENINGS)
+"""The durations that show how much clients suffer from repairs, because they hardly depend on the
+length of a transfer: whole short reads, and the opening of a replica for a long read or write."""
 
 
 class Activity:
@@ -58,6 +63,13 @@ class Activity:
         with self._collecting:
             self.collect()
         return self._counts[name]
+
+    def totals(self, names: Iterable[str]) -> dict[str, tuple[int, int]]:
+        """Returns the number and the total nanoseconds of each of these operations."""
+        with self._collecting:
+            self.collect()
+        with self._lock:
+            return {name: (self._counts[name], self._nanos[name]) for name in names}
 
     def nanos(self) -> Mapping[str, int]:
         """Returns the total duration of each operation in nanoseconds."""

@@ -16,6 +16,7 @@ class TokenBucket:
     requested: int = 0
     allowed: float = 0
     updated_s: float = float("-inf")
+    burst_s: float = BURST_S
 
     def request(self, count: int, rate: int, now_s: float) -> int:
         """Queues `count` bytes and returns their ticket for `wait_s`."""
@@ -32,7 +33,7 @@ class TokenBucket:
     def _refill(self, rate: int, now_s: float) -> None:
         if rate:
             earned = self.allowed + (now_s - self.updated_s) * rate
-            self.allowed = min(earned, self.requested + rate * BURST_S)
+            self.allowed = min(earned, self.requested + rate * self.burst_s)
         else:
             self.allowed = self.requested
         self.updated_s = now_s

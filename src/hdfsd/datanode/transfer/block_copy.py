@@ -48,6 +48,8 @@ class BlockCopy:
                 packet_bytes=COPY_PACKET_BYTES,
                 # A client that rebuilds its pipeline waits for the copy.
                 throttle=None if client else peers.limits.transfers,
+                # The receiver would only drop a damaged copy, and nobody would learn the cause.
+                verifies=stage is not Stage.TRANSFER_RBW,
             )
             request = self.request(store, peers, sender.checksum, stage, client)
             token = request.header.baseHeader.token
@@ -57,6 +59,14 @@ class BlockCopy:
                 sender.send(stream)
                 if client:
                     self._await_close(stream)
+                else:
+                    # A copy counts as running until the target has stored it, so a slow target
+                    # gets fewer of them.
+                    stream.discard_until_closed()
+            except CorruptData as error:
+                if stage is not Stage.TRANSFER_RBW:
+                    store.corrupt_replicas.mark(replica, str(error))
+                raise
             finally:
                 stream.close()
         finally:
@@ -71,12 +81,6 @@ class BlockCopy:
                 reason = f"{replica.on_disk} bytes, the NameNode has {self.block.num_bytes}"
                 store.corrupt_replicas.mark(replica, reason)
                 raise IOFault(f"Can't replicate {replica.describe()}: {reason}")
-            try:
-                # The receiver would only drop a damaged copy, and nobody would learn the cause.
-                snapshot.files.verify(replica.on_disk)
-            except CorruptData as error:
-                store.corrupt_replicas.mark(replica, str(error))
-                raise
         return replica
 
     def request(

@@ -7,7 +7,6 @@ BlockReceiver.
 from __future__ import annotations
 
 import contextlib
-import functools
 import logging
 import socket
 import threading
@@ -17,6 +16,7 @@ from collections.abc import Callable
 from hdfsd.base.errors import IOFault, LinkError, PeerError, RemoteFault
 from hdfsd.base.ids import GenStamp
 from hdfsd.datanode.namenodes.messages import extended_block_of
+from hdfsd.datanode.replicas.activity import WRITE_OPENINGS
 from hdfsd.datanode.transfer.peers import (
     OPERATION_ERRORS,
     Peers,
@@ -121,7 +121,10 @@ class BlockWrite:
 
     def open_replica(self) -> OpenReplica:
         """Creates or reopens the replica of this node. Raises one of OPERATION_ERRORS."""
+        began_ns = time.monotonic_ns()
         opened = self._open_replica()
+        if self._answers:
+            self._peers.activity.add_duration(WRITE_OPENINGS, time.monotonic_ns() - began_ns)
         if self._request.pinning and self._peers.settings.pins_blocks:
             try:
                 opened.files.pin()
@@ -269,9 +272,7 @@ class BlockWrite:
             sent=self._sent,
             answers=self._answers,
             on_forwarded=self._peers.timer_to_last(self._request.targets),
-            pace=functools.partial(
-                self._peers.limits.writes.pace, check=self._stream.check_interrupted
-            ),
+            pace=self._pace,
             is_paced=self._peers.limits.writes.is_limited,
             signals=self._peers.signals,
             packet_bytes_max=settings.packet_bytes_max,
@@ -289,6 +290,12 @@ class BlockWrite:
             self._replicas.finalize(opened)
         if self._transfer:
             self._stream.send(delimited(op_reply(Status.SUCCESS)))
+
+    def _pace(self, count: int) -> None:
+        limits, check = self._peers.limits, self._stream.check_interrupted
+        limits.writes.pace(count, check)
+        if not self._client:
+            limits.repairs.pace(count, check)
 
     def _close_recovered(self) -> None:
         self._replicas.recover_close(self.block, self._new_stamp, self._request.minBytesRcvd)

@@ -15,6 +15,7 @@ from typing import NamedTuple
 from hdfsd.base import native
 from hdfsd.base.errors import HdfsdError, LinkError
 from hdfsd.datanode.namenodes.messages import extended_block_of
+from hdfsd.datanode.replicas.activity import SHORT_READS
 from hdfsd.datanode.transfer.local_operations import LocalOperations
 from hdfsd.datanode.transfer.peers import Peers, wall_ms
 from hdfsd.datanode.transfer.port_pools import PortPools
@@ -80,6 +81,7 @@ class Grants:
         )
         if counts["operations"]:
             self._activity.add_duration("ReadBlockOp", counts["duration_ns"], counts["operations"])
+            self._activity.add_duration(SHORT_READS, counts["duration_ns"], counts["operations"])
 
 
 class ReadRuns:

@@ -18,6 +18,7 @@ from contextlib import ExitStack, closing
 from hdfsd.base.errors import HdfsdError, IOFault, LinkError
 from hdfsd.datanode.namenodes.messages import extended_block_of
 from hdfsd.datanode.replicas.dataset import Reconstructor
+from hdfsd.datanode.replicas.repair_pace import BLOCK_COST_BYTES
 from hdfsd.datanode.transfer.block_copy import BlockCopy
 from hdfsd.datanode.transfer.peers import OPERATION_ERRORS, Peers
 from hdfsd.datanode.transfer.port_pools import PortPool
@@ -70,6 +71,7 @@ class Reconstructions(Reconstructor):
                 self._threads += 1
             self._waiting.append(task)
             self._xmits += task.xmits
+            self._peers.limits.repairs.begin(task.group.num_bytes)
 
     def stop(self) -> None:
         """Drops the waiting reconstructions, and ends the others at their next step."""
@@ -99,6 +101,7 @@ class Reconstructions(Reconstructor):
             )
             with self._lock:
                 self._xmits -= task.xmits
+                self._peers.limits.repairs.end(task.group.num_bytes)
 
     def _next(self) -> _Task | None:
         with self._lock:
@@ -145,6 +148,8 @@ class _Task:
     def run(self, check: Callable[[], None]) -> None:
         """Rebuilds the units. `check` is called regularly, and ends the work by raising an error.
         Raises HdfsdError, unless at least one target has got its unit."""
+        sources = self._layout.used_data_units(self.group.num_bytes)
+        self._peers.limits.repairs.pace(sources * BLOCK_COST_BYTES, check)
         length = max(copy.block.num_bytes for copy in self._copies.values())
         decoder = UnitDecoder(self._peers, self._layout, self.group, self._sources, length)
         with ExitStack() as cleanup:

@@ -13,7 +13,7 @@ import socket
 import threading
 import time
 from collections.abc import Callable, Mapping, Sequence
-from contextlib import closing, suppress
+from contextlib import closing, nullcontext, suppress
 from typing import Any
 
 from hdfsd.base import native
@@ -30,7 +30,9 @@ from hdfsd.base.ids import Address, Block
 from hdfsd.base.missing_features import refusal
 from hdfsd.config.settings.data_port import PROTECTION_KEY, Handshake
 from hdfsd.datanode.namenodes.messages import extended_block_of
+from hdfsd.datanode.replicas.activity import READ_OPENINGS, SHORT_READS
 from hdfsd.datanode.replicas.dataset import Copier
+from hdfsd.datanode.replicas.repair_pace import BLOCK_COST_BYTES
 from hdfsd.datanode.transfer.admission import Admission
 from hdfsd.datanode.transfer.authentication import authenticate, refuse
 from hdfsd.datanode.transfer.block_checksums import group_checksum, replica_checksum
@@ -51,7 +53,7 @@ from hdfsd.datanode.transfer.peers import (
     wall_ms,
 )
 from hdfsd.datanode.transfer.port_pools import PortPool, PortPools
-from hdfsd.datanode.transfer.sender import READ_PACKET_BYTES, BlockSender, Range
+from hdfsd.datanode.transfer.sender import READ_PACKET_BYTES, SHORT_READ_BYTES, BlockSender, Range
 from hdfsd.datanode.transfer.stream import ReplicaStream
 from hdfsd.datanode.volumes.store import ReplicaSnapshot, Store
 from hdfsd.rpc.connection_budget import CONNECTIONS
@@ -105,6 +107,8 @@ class XceiverServer(Copier):
         self._connections: Admission[ReplicaStream] = Admission(self._settings.transfers_max)
         self._has_handshake = False
         self._copies = 0
+        self._repairs = peers.limits.repairs
+        self._repairs.activity = peers.activity
         self._grants = Grants(store, peers) if native.AVAILABLE else None
 
     def add_pool(self, pool: PortPool) -> None:
@@ -166,8 +170,14 @@ class XceiverServer(Copier):
         """Copies a replica of `pool`, which is the first pool by default."""
         store, peers = pool or self.pools.all[0]
 
+        def count(change: int) -> None:
+            with self._lock:
+                self._copies += change
+            (self._repairs.begin if change > 0 else self._repairs.end)(block.num_bytes)
+
         def work() -> None:
             try:
+                self._repairs.pace(BLOCK_COST_BYTES)
                 copy = BlockCopy(block, targets, storage_types, storage_ids)
                 copy.run(store, peers, stage=Stage.PIPELINE_SETUP_CREATE, client="")
                 peers.activity.add(BlocksReplicated=1)
@@ -175,18 +185,15 @@ class XceiverServer(Copier):
             except OPERATION_ERRORS as error:
                 log.warning("can't copy %s: %s", block, error)
             finally:
-                with self._lock:
-                    self._copies -= 1
+                count(-1)
 
-        with self._lock:
-            self._copies += 1
+        count(1)
         try:
             threading.Thread(target=work, name=f"copy-{block.name}", daemon=True).start()
         except RuntimeError as error:
             # The NameNode orders the copy again after its timeout.
             log.error("can't copy %s: %s", block, error)
-            with self._lock:
-                self._copies -= 1
+            count(-1)
 
     def _serve(self, sock: socket.socket, peer: str) -> None:
         is_crowded = len(self._connections.admitted) >= LARGE_BUFFERS_MAX
@@ -384,7 +391,7 @@ class Xceiver:
     # -- reading
 
     def _read_block(self, request: data_transfer.OpReadBlockProto) -> bool:
-        block = extended_block_of(request.header.baseHeader.block)
+        block, began_ns = extended_block_of(request.header.baseHeader.block), time.monotonic_ns()
         try:
             snapshot = self._snapshot(block, request.offset + request.len)
         except OPERATION_ERRORS as error:
@@ -402,9 +409,16 @@ class Xceiver:
                 packet_bytes=READ_PACKET_BYTES,
                 throttle=self._peers.limits.reads,
             )
+            activity, opened_ns = self._peers.activity, time.monotonic_ns()
             sender.reply_and_send(self._stream)
-            self._peers.activity.read(span.length, local=self._stream.is_local)
-            return self._read_status(snapshot)
+            activity.read(span.length, local=self._stream.is_local)
+            more = self._read_status(snapshot)
+            # The reads of a reconstruction have no client's name.
+            if request.header.clientName and span.length > SHORT_READ_BYTES:
+                activity.add_duration(READ_OPENINGS, opened_ns - began_ns)
+            elif request.header.clientName:
+                activity.add_duration(SHORT_READS, time.monotonic_ns() - began_ns)
+            return more
         finally:
             is_long = self._settings.drops_read_pages and span.length > LONG_READ_BYTES
             if span.length and drops_pages(request.cachingStrategy, default=is_long):
@@ -483,8 +497,10 @@ class Xceiver:
 
     def _write_block(self, request: data_transfer.OpWriteBlockProto) -> bool:
         write = BlockWrite(self._store.open_replicas, self._peers, self._stream, request)
+        is_copy, check = not request.header.clientName, self._stream.check_interrupted
         try:
-            write.run()
+            with self._peers.limits.repairs.one_arrival(check) if is_copy else nullcontext():
+                write.run()
         except BadChecksum as error:
             log.error("%s", error)
         except LinkError as error:

@@ -22,6 +22,7 @@ from hdfsd.rpc.served_connection import ServedConnection
 from hdfsd.rpc.server import Call
 from hdfsd.security.tokens.block_keys import no_keys
 from hdfsd.wire.messages import datanode, datanode_lifeline, hdfs, hdfs_server
+from hdfsd.wire.repair_room import invite
 from hdfsd.wire.stop_notice import STOP_NOTICE
 
 log = logging.getLogger(__name__)
@@ -94,7 +95,7 @@ class DatanodeService:
             commands[:0] = access.commands(request.registration)
         upgrade = self._rolling_upgrade()
         self._listen(request.registration, call)
-        return datanode.HeartbeatResponseProto(
+        reply = datanode.HeartbeatResponseProto(
             cmds=commands,
             haStatus=hdfs_server.NNHAStatusHeartbeatProto(
                 state=HEARTBEAT_STATES[self._state.ha_state],
@@ -108,6 +109,9 @@ class DatanodeService:
             fullBlockReportLeaseId=lease,
             isSlownode=datanodes.get(uuid) in datanodes.slow_nodes or None,
         )
+        if (pause_ms := self._state.blocks.heartbeats.invite(uuid)) is not None:
+            invite(reply, pause_ms)
+        return reply
 
     def _rolling_upgrade(self) -> hdfs.RollingUpgradeStatusProto | None:
         """Returns the status of a rolling upgrade, if there was one. While an upgrade is in

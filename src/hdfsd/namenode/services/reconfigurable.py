@@ -47,7 +47,9 @@ def reconfigurable(state: NameNodeState) -> Mapping[str, Apply]:
 
 def _take_over(state: NameNodeState, name: str, conf: Configuration) -> None:
     settings = ReplicationSettings.from_configuration(conf)
-    setattr(state.blocks.settings, name, getattr(settings, name))
+    current = state.blocks.settings
+    setattr(current, name, getattr(settings, name))
+    current.site_limits = (current.site_limits - {name}) | (settings.site_limits & {name})
 
 
 def _switch_satisfier(state: NameNodeState, conf: Configuration) -> None:

@@ -97,6 +97,8 @@ def block_settings(settings: NameNodeSettings) -> BlockSettings:
         default_replication=settings.server_defaults.replication,
         decommission_interval_ms=replication.decommission_interval_ms,
         work_multiplier=replication.work_multiplier,
+        redundancy_interval_ms=replication.redundancy_interval_ms,
+        site_limits=replication.site_limits,
         restart_ms=replication.restart_ms,
         pending_timeout_ms=replication.pending_timeout_ms,
         committed_allowed=replication.committed_allowed,

@@ -65,6 +65,8 @@ class BlockCluster(Cluster):
         )
         self.disks: dict[str, VolumeDisk] = {}
         """The disks of the DataNodes, by the names of their machines."""
+        self.datanodes: dict[str, DataNodeServer] = {}
+        """The latest server on each of these machines."""
         self._last_active: NameNodeState | None = None
         for name in (f"dn{number + 1}" for number in range(datanodes)):
             machine = self.machines[name] = world.add_machine(name, VolumeDisk)
@@ -80,7 +82,7 @@ class BlockCluster(Cluster):
 
     async def _datanode(self, process: Process) -> None:
         System(process)
-        server = DataNodeServer(
+        server = self.datanodes[process.machine.name] = DataNodeServer(
             self._datanode_settings,
             process,
             user=USER,

@@ -5,7 +5,8 @@ sim.blocks.file_model and sim.blocks.checks. After all faults are repaired, ever
 decommission must end without a further request, every block must have its replicas, and every file
 is read. Some seeds have racks, storage types and a mover (sim.blocks.hardware, sim.blocks.mover);
 there every block must also return to its racks and types. In some seeds all files are erasure-coded
-(sim.blocks.striped_writer, sim.blocks.group_checks).
+(sim.blocks.striped_writer, sim.blocks.group_checks). A few seeds have a backlog of repairs instead
+(sim.blocks.backlog).
 """
 
 from __future__ import annotations
@@ -16,6 +17,7 @@ from dataclasses import dataclass, replace
 
 from hdfsd.erasure.layout import Layout
 from hdfsd.sim.blocks import suspicion_checks
+from hdfsd.sim.blocks.backlog import BACKLOG, BacklogRun
 from hdfsd.sim.blocks.checks import BlockChecker
 from hdfsd.sim.blocks.client import BlockClient
 from hdfsd.sim.blocks.cluster import BlockCluster
@@ -53,6 +55,7 @@ CALM = ((ROLLING_RESTART,), (ROLLING_STOP,))
 """If one of these is the only fault, writers must not fail either."""
 STRIPED_CHANCE = 0.2
 SUSPICION_CHANCE = 0.4
+BACKLOG_CHANCE = 0.02
 LAYOUTS = (
     Layout("xor", 2, 1, CELL_BYTES),
     Layout("rs", 2, 2, CELL_BYTES),
@@ -235,9 +238,14 @@ def run_seed(
     world = SimWorld(f"world of blocks {seed}")
     if watch is not None:
         watch(world)
-    run = BlockRun(world, mix, dice.fork("faults"))
-    with simulated_system():
+    backlog_dice = dice.fork("backlog")
+    is_drawn = not (only or tokens or racks or striped or suspicion)
+    if only == (BACKLOG,) or (is_drawn and backlog_dice.chance(BACKLOG_CHANCE)):
+        scenario = BacklogRun(world, OPTIONS, backlog_dice).scenario()
+    else:
+        run = BlockRun(world, mix, dice.fork("faults"))
         scenario = Scenario(mix.describe(), run.scenario, run.cluster.checker, run.counted)
+    with simulated_system():
         return run_scenario(seed, world, scenario)
 
 

@@ -42,6 +42,16 @@ def test_the_unit_of_a_dead_datanode_is_rebuilt(layout):
     world.check()
 
 
+@pytest.mark.parametrize("lost", ["e", "de"])
+def test_a_suspected_datanode_is_the_last_source_of_a_reconstruction(lost):
+    world = Groups()
+    world.lose(*lost)
+    world.node("a").suspect = True
+    world.tick()
+    (task,) = tasks(world, "def")
+    assert [node.id.hostName for node in task.sourceDnInfos.datanodes][-1] == "a"
+
+
 def test_fewer_targets_than_lost_units_get_the_right_ones():
     world = Groups()
     world.down |= {"b", "e"}

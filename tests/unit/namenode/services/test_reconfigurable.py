@@ -36,3 +36,13 @@ def test_each_key_changes_its_setting() -> None:
     key = "fs.protected.directories"
     keys[key](Configuration.parse([], {key: "/a,/b"}))
     assert state.namespace.limits.protected_directories == ("/a", "/b")
+
+
+def test_a_limit_of_repairs_counts_as_the_sites_own_only_while_its_key_is_set() -> None:
+    settings = BlockSettings(site_limits=frozenset({"work_multiplier"}))
+    keys = reconfigurable(cast(Any, SimpleNamespace(blocks=SimpleNamespace(settings=settings))))
+    key = "dfs.namenode.replication.max-streams"
+    keys[key](Configuration.parse([], {key: "2"}))
+    assert settings.site_limits == {"work_multiplier", "streams_max"}
+    keys[key](Configuration.parse([], {}))
+    assert settings.site_limits == {"work_multiplier"}

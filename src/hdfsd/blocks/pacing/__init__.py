@@ -1,0 +1,1 @@
+"""Core. The pace of repairs: which DataNode gets how much work, and when it may ask for more."""
