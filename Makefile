@@ -46,7 +46,7 @@ export HDFSD_BOOKKEEPER_LIB ?= $(abspath $(HADOOP)/bookkeeper)
 .PHONY: help setup lint lint-rust check test test-packages test-sim test-python test-python-cluster \
   test-soak soak sim sim-part sim-blocks sim-journal sim-members sim-machines sim-pairs fuzz chaos interop interop-setup apps \
   compiled test-compiled wheels deb bench bench-check bench-slopes bench-journal $(EXPERIMENTS) demo docs \
-  bench-outages bench-failover bench-lock-outages lock clean
+  bench-outages bench-repairs bench-failover bench-lock-outages lock clean
 
 help:
 	@echo "make demo     start a local cluster, write a file, kill the active NameNode, read the file"
@@ -305,6 +305,9 @@ bench-outages:
 
 # The tables of these two targets are now part of that one.
 bench-failover bench-lock-outages: bench-outages
+
+bench-repairs: $(BENCH_VENV)/.ready $(HADOOP)/lib/.complete
+	$(BENCH_PYTHON) -m bench.run --repairs $(BENCH)
 
 bench-check:
 	$(MAKE) bench BENCH="--check $(BENCH)"

@@ -1,7 +1,8 @@
 """Adapter. `make bench`: measures Hadoop and hdfsd in turns, with the same client programs.
 
 A full run writes its tables into docs/reference/benchmarks.md and its ratios into
-bench/baseline.json. `--java` does that for the main table alone. All other runs only print.
+bench/baseline.json. `--java` does that for the main table alone, and `--repairs` for that of
+repairs. All other runs only print.
 """
 
 from __future__ import annotations
@@ -32,6 +33,8 @@ from bench.report.rows import (
     JAVA_ROWS,
     MILLION_ROWS,
     OPERATION_COSTS,
+    REPAIR_DETAILS,
+    REPAIR_ROWS,
     SECURE_ROWS,
     SHORT_CIRCUIT_ROWS,
     progress,
@@ -40,6 +43,7 @@ from bench.rounds import (
     balancer_round,
     java_round,
     million,
+    repair_round,
     secure_round,
     short_circuit_round,
     striped_round,
@@ -53,6 +57,7 @@ CLUSTERS_S = 700.0
 """Without `--rounds`, a third round begins only if it should end within this time."""
 SECURE_ROUNDS_MAX = 2
 JAVA_ROUND_KEYS = frozenset(row.key for row in JAVA_ROUND_ROWS)
+REPAIR_KEYS = frozenset(row.key for row in REPAIR_ROWS)
 
 
 def measure_clusters(mode: Mode, sides: dict[str, Figures], limit_s: float) -> None:
@@ -101,6 +106,7 @@ def parse_options() -> argparse.Namespace:
     rows = parser.add_mutually_exclusive_group()
     rows.add_argument("--rows", type=row_keys, default=frozenset(), help="e.g. kill,failover")
     rows.add_argument("--java", action="store_true", help="only the round of the main table")
+    rows.add_argument("--repairs", action="store_true", help="only the round of repairs")
     parser.add_argument("--audited", action="store_true", help="add block tokens and the audit log")
     parser.add_argument("--warmup", type=float, help="the most seconds for a row of Java's client")
     parser.add_argument("--check", action="store_true", help="fail if a ratio has become worse")
@@ -122,7 +128,7 @@ def mode_of(options: argparse.Namespace) -> Mode:
         rounds=options.rounds or mode.rounds,
         java_warmup_s=mode.java_warmup_s if options.warmup is None else options.warmup,
         is_audited=options.audited,
-        rows=JAVA_ROUND_KEYS if options.java else options.rows,
+        rows=JAVA_ROUND_KEYS if options.java else REPAIR_KEYS if options.repairs else options.rows,
     )
 
 
@@ -147,6 +153,7 @@ def printed_tables(mode: Mode, theirs: Figures, ours: Figures) -> list[str]:
         (SHORT_CIRCUIT_ROWS, JAVA_DETAILS),
         (ERASURE_ROWS, JAVA_DETAILS),
         (BALANCER_ROWS, BALANCER_DETAILS),
+        (REPAIR_ROWS, REPAIR_DETAILS),
         (CLUSTER_ROWS, COSTS),
         (MILLION_ROWS, COSTS),
     )
@@ -199,6 +206,9 @@ def main() -> int:
     if mode.has("balancer"):
         for side, figures in sides.items():
             balancer_round.measure(side, figures)
+    if mode.has(*REPAIR_KEYS):
+        for side, figures in sides.items():
+            repair_round.measure(side, figures, mode)
     if mode.files and mode.has(*(row.key for row in MILLION_ROWS)):
         measure_many_files(mode, sides)
     parts = java_parts(mode, theirs, ours, facts())
@@ -207,7 +217,14 @@ def main() -> int:
     report = pages.paragraphs([*tables, footer])
     print(f"\n{monotonic() - began:.0f} s\n\n{report}")
     if pages.is_page(output):
-        pages.update(output, parts | ({} if options.java else page_parts(theirs, ours, facts())))
+        repairs = [comparison(REPAIR_ROWS, theirs, ours, REPAIR_DETAILS), facts()]
+        if options.repairs:
+            parts = {}
+        elif not options.java:
+            parts |= page_parts(theirs, ours, facts())
+        if not options.java:
+            parts[repair_round.PART] = pages.paragraphs(repairs)
+        pages.update(output, parts)
         baseline.write(theirs, ours)
     elif output is not None:
         output.write_text(f"{report}\n")

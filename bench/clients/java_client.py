@@ -88,6 +88,15 @@ class JavaClient:
         yield lambda seconds: self._run(daemons, seconds, unit)
         self._program.ask("close")
 
+    @contextmanager
+    def paced(self) -> Iterator[dict[str, float]]:
+        """Repeats the open row's operation with short pauses. Afterwards the yielded dict has its
+        figures, such as `p99_ms`."""
+        figures: dict[str, float] = {}
+        self._program.ask("pace")
+        yield figures
+        figures.update(self._program.ask("stop"))
+
     def longest_gap_s(self, disturb: Callable[[], None], step_s: float = GAP_STEP_S) -> float:
         """Returns the longest time between two whole files of one writer around a disturbance."""
         self._program.ask("open", "java_small", 1)

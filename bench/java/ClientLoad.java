@@ -15,6 +15,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.locks.LockSupport;
 import java.util.stream.LongStream;
 import org.apache.hadoop.conf.Configuration;
 import org.apache.hadoop.fs.FSDataInputStream;
@@ -35,6 +36,7 @@ import org.apache.hadoop.hdfs.client.HdfsDataInputStream;
  * <p>The arguments are the user and the number of threads. Each line of the input is a command, and
  * each reply is a line of JSON: "open ROW THREADS" prepares the operation for so many of the
  * threads, "run SECONDS" repeats it, and "close" ends it. Every operation checks its result.
+ * "pace" repeats it in one thread with short pauses, until "stop" returns the figures.
  *
  * <p>A new row needs a case in {@link #operation} and a line in JAVA_ROWS of bench/report/rows.py.
  */
@@ -49,6 +51,7 @@ public class ClientLoad {
   private static final int PER_DIRECTORY = 100;
   private static final int LARGE_BYTES = 64 << 20;
   private static final int READ_BYTES = 64 << 10;
+  private static final long PAUSE_NANOS = 2_000_000;
   private static final byte[] SMALL = new byte[4096];
   private static final byte[] RECORD = new byte[1024];
 
@@ -71,6 +74,8 @@ public class ClientLoad {
   private final List<Operation> operations = new ArrayList<>();
   private final ExecutorService pool;
   private final long[] done;
+  private Future<String> paced;
+  private volatile boolean isPacing;
 
   private ClientLoad(String user, int threads) throws Exception {
     Configuration conf = new HdfsConfiguration();
@@ -455,6 +460,23 @@ public class ClientLoad {
     for (Future<LongStream> loop : finished) {
       all = LongStream.concat(all, loop.get());
     }
+    return figures(all, took);
+  }
+
+  /** Leaves most of the machine to the cluster, as a client that does other work too. */
+  private String repeatWithPauses() throws IOException {
+    LongStream.Builder nanos = LongStream.builder();
+    long began = System.nanoTime();
+    do {
+      LockSupport.parkNanos(PAUSE_NANOS);
+      long before = System.nanoTime();
+      operations.get(0).run(done[0]++);
+      nanos.add(System.nanoTime() - before);
+    } while (isPacing);
+    return figures(nanos.build(), (System.nanoTime() - began) / 1e9);
+  }
+
+  private static String figures(LongStream all, double took) {
     long[] nanos = all.sorted().toArray();
     return String.format(
         Locale.ROOT,
@@ -492,6 +514,13 @@ public class ClientLoad {
         return open(words[1], Integer.parseInt(words[2]));
       case "run":
         return run(Double.parseDouble(words[1]));
+      case "pace":
+        isPacing = true;
+        paced = pool.submit(this::repeatWithPauses);
+        return "{}";
+      case "stop":
+        isPacing = false;
+        return paced.get();
       case "close":
         return close();
       default:

@@ -79,6 +79,18 @@ BALANCER_ROWS = (
 )
 BALANCER_DETAILS = {"moved_mib": "moved, MiB"}
 
+REPAIR_ROWS = (
+    Row("repair_leave", "1,500 tiny blocks: from `-refreshNodes` until decommissioned", "s"),
+    _rate("repair_tiny", "copies of these blocks"),
+    Row("repair_large", "blocks of 128 MiB from one DataNode", "MB/s", more_is_better=True),
+    Row("repair_striped", "units of 4 MiB, rebuilt for an empty disk", "MB/s", more_is_better=True),
+)
+REPAIR_DETAILS = {
+    "share": "% of the bandwidth limit",
+    "before_ms": "client's 99th percentile before, ms",
+    "during_ms": "during the repair, ms",
+}
+
 CLUSTER_ROWS = (
     _rate("stat", "getFileInfo, pipelined"),
     _rate("locations", "getBlockLocations, pipelined"),
@@ -124,6 +136,7 @@ ALL_ROWS = (
     *SHORT_CIRCUIT_ROWS,
     *ERASURE_ROWS,
     *BALANCER_ROWS,
+    *REPAIR_ROWS,
     *CLUSTER_ROWS,
     *MILLION_ROWS,
 )

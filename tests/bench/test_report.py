@@ -17,7 +17,7 @@ from bench.report import baseline, pages
 from bench.report.figures import Figures, comparison
 from bench.report.machine_facts import ROOT
 from bench.report.rows import ALL_ROWS, COSTS
-from bench.rounds import java_round
+from bench.rounds import java_round, repair_round
 from bench.rounds.cluster_round import FULL
 from bench.servers.striped_cluster import require_isal
 from bench.servers.twin_cluster import require_libhadoop
@@ -185,6 +185,7 @@ def test_each_generated_part_of_the_pages_has_exactly_one_writer(tmp_path: Path)
             *run.page_parts(*both, ""),
             *journal.page_parts(*both, ""),
             outages.PART,
+            repair_round.PART,
         ],
         pages.SCALE: [name for names in slopes.PAGE_TABLES.values() for name in names],
     }
