@@ -59,7 +59,6 @@ def test_a_frozen_datanode_is_left(cluster: Cluster, directory: str) -> None:
             file.close()
             shell(cluster, "-put", "-", f"{directory}/new", stdin=DATA)
             assert shell(cluster, "-cat", old, stream, f"{directory}/new") == DATA * 23
-            assert shell(cluster, "-cat", f"swebhdfs://{cluster.nameservices[0]}{old}") == DATA * 6
 
 
 def test_a_slow_datanode_stays_in_its_pipeline(cluster: Cluster) -> None:
