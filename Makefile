@@ -44,7 +44,7 @@ export HDFSD_KUBERNETES_BIN ?= $(abspath $(KUBERNETES)/bin)
 export HDFSD_BOOKKEEPER_LIB ?= $(abspath $(HADOOP)/bookkeeper)
 
 .PHONY: help setup lint lint-rust check test test-packages test-sim test-python test-python-cluster \
-  test-soak soak sim sim-part sim-blocks sim-journal sim-members sim-machines sim-pairs fuzz chaos interop interop-setup apps \
+  test-soak soak sim sim-part sim-blocks sim-journal sim-members sim-machines sim-pairs sim-remember fuzz chaos interop interop-setup apps \
   compiled test-compiled wheels deb bench bench-check bench-slopes bench-journal $(EXPERIMENTS) demo docs \
   bench-outages bench-repairs bench-failover bench-lock-outages lock clean
 
@@ -56,6 +56,7 @@ help:
 	@echo "make interop  tests with Apache Hadoop (downloads its jars, needs Java)"
 	@echo "make soak     the long campaigns, with fresh seeds (hours; SOAK_SEED= repeats a run)"
 	@echo "make test-soak    the tests that are too long for the gate"
+	@echo "make sim-remember records the seeds that find the planted bugs, which keeps test-sim short"
 	@echo "make sim      SEEDS=$(SEEDS) seeds of a simulated cluster with all causes of failovers"
 	@echo "make sim-part     CI_SEEDS=$(CI_SEEDS) of these seeds"
 	@echo "make sim-blocks   BLOCK_SEEDS=$(BLOCK_SEEDS) seeds with DataNodes, writers and readers"
@@ -147,6 +148,9 @@ test: test-packages $(READY)
 # They need processor time only, and .ci/run gives them little of it, so their time-out is long.
 test-sim: $(READY)
 	$(PYTEST) -n auto --timeout 3000 -m "sim and not soak" $(call marked,sim)
+
+sim-remember: $(READY)
+	HDFSD_REMEMBER_SEEDS=1 $(PYTEST) -n auto --timeout 3000 -m "not soak" -k is_found tests/sim
 
 test-soak: test-packages interop-setup $(HADOOP)/router/.complete
 	@scripts/need /usr/sbin/debootstrap debootstrap "tests of the container image" \

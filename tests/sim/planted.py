@@ -3,8 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-import re
-from collections.abc import Callable, Iterable
+from collections.abc import Callable
 from typing import Any
 
 import pytest
@@ -40,19 +39,8 @@ from hdfsd.ports.coordination import LockView
 from hdfsd.quorum import recovery, takeover
 from hdfsd.quorum.channels import JournalChannels
 from hdfsd.sim.ports.coordination import SimCoordination
-from hdfsd.sim.seed_result import SeedResult
 
 Plant = Callable[[pytest.MonkeyPatch], None]
-
-
-def must_be_found(run_seed: Callable[[int], SeedResult], seeds: Iterable[int], found: str) -> None:
-    """One of the seeds fails; the first failure matches `found`."""
-    for seed in seeds:
-        failure = run_seed(seed).failure
-        if failure:
-            assert re.search(found, failure), failure
-            return
-    pytest.fail("no seed found it")
 
 
 def acknowledge_before_fsync(patch: pytest.MonkeyPatch) -> None:

@@ -1,7 +1,6 @@
 """The world of blocks holds with our code, and finds each planted bug by the promise it breaks.
 
-Each bug is sought with the faults that expose it, from a seed on that has found it. If a change of
-the code moves the seeds, the search only takes longer; then record the new first seed.
+Each bug is sought with the faults that expose it.
 """
 
 from __future__ import annotations
@@ -16,7 +15,8 @@ from hdfsd.sim.blocks.backlog import BACKLOG
 from hdfsd.sim.blocks.faults import KILL_RACK, ROLLING_RESTART, ROLLING_STOP
 from hdfsd.sim.blocks.seeds import run_seed
 from tests.sim import planted_blocks as bugs
-from tests.sim.planted import Plant, must_be_found
+from tests.sim.bug_search import must_be_found
+from tests.sim.planted import Plant
 
 pytestmark = pytest.mark.sim
 

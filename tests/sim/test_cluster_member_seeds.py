@@ -10,6 +10,7 @@ import pytest
 from hdfsd.quorum.reader import QuorumReader
 from hdfsd.sim.cluster_member_seeds import KINDS, run_seed
 from tests.sim import planted
+from tests.sim.bug_search import must_be_found
 from tests.sim.test_member_seeds import skip_the_joint_state, switch_without_the_last_segment
 
 pytestmark = pytest.mark.sim
@@ -57,4 +58,4 @@ def test_a_planted_bug_is_found(
     monkeypatch: pytest.MonkeyPatch, plant: planted.Plant, found: str
 ) -> None:
     plant(monkeypatch)
-    planted.must_be_found(run_seed, range(20), found)
+    must_be_found(run_seed, range(20), found)

@@ -13,6 +13,7 @@ from hdfsd.sim.directory_seeds import FAULTS, DirectoryRun, draw, run_seed
 from hdfsd.sim.ports.randomness import SimDice
 from hdfsd.sim.ports.world import SimWorld
 from tests.sim import planted
+from tests.sim.bug_search import must_be_found
 
 pytestmark = pytest.mark.sim
 
@@ -72,4 +73,4 @@ def test_a_planted_bug_is_found(
     monkeypatch: pytest.MonkeyPatch, plant: planted.Plant, seeds: range, found: str
 ) -> None:
     plant(monkeypatch)
-    planted.must_be_found(run_seed, seeds, found)
+    must_be_found(run_seed, seeds, found)

@@ -12,7 +12,8 @@ import pytest
 from hdfsd.sim.blocks.faults import SPOIL_UNIT
 from hdfsd.sim.blocks.seeds import run_seed
 from tests.sim import planted_groups as bugs
-from tests.sim.planted import Plant, must_be_found
+from tests.sim.bug_search import must_be_found
+from tests.sim.planted import Plant
 
 pytestmark = pytest.mark.sim
 

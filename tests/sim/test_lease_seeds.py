@@ -21,7 +21,7 @@ from hdfsd.ports.lease_store import Record, Stored
 from hdfsd.sim.ports.clock import SimClock
 from hdfsd.sim.ports.loop import SimLoop
 from hdfsd.sim.ports.randomness import SimDice
-from tests.sim.planted import must_be_found
+from tests.sim.bug_search import must_be_found
 
 pytestmark = pytest.mark.sim
 

@@ -14,6 +14,7 @@ from hdfsd.quorum import writer_silence
 from hdfsd.sim.machine_seeds import run_seed
 from hdfsd.sim.ports.coordination import LockService
 from tests.sim import planted
+from tests.sim.bug_search import must_be_found
 
 pytestmark = pytest.mark.sim
 
@@ -114,4 +115,4 @@ def test_a_planted_bug_is_found(
     monkeypatch: pytest.MonkeyPatch, plant: planted.Plant, found: str
 ) -> None:
     plant(monkeypatch)
-    planted.must_be_found(run_seed, range(0, 120, 2), found)
+    must_be_found(run_seed, range(0, 120, 2), found)

@@ -14,6 +14,7 @@ from hdfsd.quorum.member_change import _Change
 from hdfsd.quorum.member_record import MemberRecord
 from hdfsd.sim.member_seeds import run_seed
 from tests.sim import planted
+from tests.sim.bug_search import must_be_found
 
 pytestmark = pytest.mark.sim
 
@@ -70,4 +71,4 @@ def test_a_planted_bug_is_found(
     monkeypatch: pytest.MonkeyPatch, plant: planted.Plant, found: str
 ) -> None:
     plant(monkeypatch)
-    planted.must_be_found(run_seed, range(60), found)
+    must_be_found(run_seed, range(60), found)

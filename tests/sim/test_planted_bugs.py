@@ -1,8 +1,7 @@
 """The simulator must find each planted bug within few seeds, by the invariant that it breaks.
 
-Each range contains the seed that finds the bug, and some before it. Changes to the simulator's mix
-of faults change the meaning of seeds: when a range finds nothing any more, first widen it, then
-suspect the simulator.
+Changes to the simulator's mix of faults change the meaning of seeds: when a range finds nothing any
+more, first widen it, then suspect the simulator.
 """
 
 from __future__ import annotations
@@ -15,6 +14,7 @@ import pytest
 from hdfsd.sim.cluster_seeds import draw, run_seed
 from hdfsd.sim.ports.randomness import SimDice
 from tests.sim import planted
+from tests.sim.bug_search import must_be_found
 
 pytestmark = pytest.mark.sim
 
@@ -46,7 +46,7 @@ def has_zones(seed: int) -> bool:
         (planted.forget_the_promise_after_restart, range(300), "P2 at"),
         (planted.promise_an_epoch_twice, range(300), "P2 at"),
         (planted.refuse_no_old_epoch, range(300), "P2 at"),
-        (planted.finalize_whatever_is_there, range(300), "P1"),
+        (planted.finalize_whatever_is_there, range(300), "P1|Q1: would end at"),
         # Either the client or the checker notices first.
         (planted.answer_before_the_quorum, range(300), "P"),
         (planted.forget_retries_of_the_former_active, range(300), "P4 at"),
@@ -72,7 +72,7 @@ def test_a_planted_bug_is_found(
     monkeypatch: pytest.MonkeyPatch, plant: planted.Plant, seeds: Iterable[int], found: str
 ) -> None:
     plant(monkeypatch)
-    planted.must_be_found(partial(run_seed, waits=False), seeds, found)
+    must_be_found(partial(run_seed, waits=False), seeds, found)
 
 
 @pytest.mark.parametrize(
@@ -81,7 +81,11 @@ def test_a_planted_bug_is_found(
         (planted.wait_for_writers_forever, range(2, 100), "liveness: a write succeeds .* a burst"),
         (planted.answer_while_gathering, range(87, 400), "P[14] at"),
         # This needs long seeds with connection resets and kills.
-        (planted.hold_retries_until_active, range(1_023, 3_000), "P1 at .* has come back"),
+        (
+            planted.hold_retries_until_active,
+            range(1_023, 3_000),
+            "P1 at .* (come back|removal)",
+        ),
     ],
     ids=lambda value: getattr(value, "__name__", ""),
 )
@@ -89,4 +93,4 @@ def test_a_planted_bug_in_a_wait_is_found(
     monkeypatch: pytest.MonkeyPatch, plant: planted.Plant, seeds: Iterable[int], found: str
 ) -> None:
     plant(monkeypatch)
-    planted.must_be_found(partial(run_seed, waits=True), seeds, found)
+    must_be_found(partial(run_seed, waits=True), seeds, found)

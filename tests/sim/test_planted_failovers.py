@@ -12,6 +12,7 @@ import pytest
 
 from hdfsd.sim.cluster_seeds import run_seed
 from tests.sim import planted
+from tests.sim.bug_search import must_be_found
 
 pytestmark = pytest.mark.sim
 
@@ -43,4 +44,4 @@ def test_a_planted_bug_is_found(
     monkeypatch: pytest.MonkeyPatch, plant: planted.Plant, seeds: range, found: str
 ) -> None:
     plant(monkeypatch)
-    planted.must_be_found(partial(run_seed, waits=False), seeds, found)
+    must_be_found(partial(run_seed, waits=False), seeds, found)

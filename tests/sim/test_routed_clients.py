@@ -16,7 +16,7 @@ from hdfsd.sim import cluster_seeds
 from hdfsd.sim.cluster import USER
 from hdfsd.sim.cluster_seeds import draw, run_seed
 from hdfsd.wire.services import CLIENT_PROTOCOL, Method, RetryClass
-from tests.sim import planted
+from tests.sim.bug_search import must_be_found
 from tests.support.routed_frames import routed
 
 pytestmark = pytest.mark.sim
@@ -54,4 +54,4 @@ def test_a_namenode_that_keeps_the_routers_ids_is_found(monkeypatch: pytest.Monk
         "origin_of",
         lambda self, router, request: Origin(router, request.client_id, request.call_id),
     )
-    planted.must_be_found(partial(run_seed, waits=False), range(300), "P4 at")
+    must_be_found(partial(run_seed, waits=False), range(300), "P4 at")

@@ -29,7 +29,8 @@ from hdfsd.sim.ports.world import Process, SimWorld
 from hdfsd.sim.seed_result import Scenario, SeedResult, run_scenario
 from hdfsd.wire.messages import acl
 from hdfsd.wire.messages import client_namenode as pb
-from tests.sim.planted import Plant, must_be_found
+from tests.sim.bug_search import must_be_found
+from tests.sim.planted import Plant
 
 pytestmark = pytest.mark.sim
 

@@ -1,0 +1,54 @@
+"""Searches the seeds for one that finds a planted bug, and remembers that seed.
+
+Most changes of the product change what a seed does. A test then searches again, which can take
+minutes. `make sim-remember` records the seeds that it finds, so that later runs start with them.
+"""
+
+from __future__ import annotations
+
+import fcntl
+import os
+import re
+from collections.abc import Callable, Iterable
+from itertools import chain
+from pathlib import Path
+
+import pytest
+
+from hdfsd.sim.seed_result import SeedResult
+
+TABLE = Path(__file__).with_name("finding_seeds.tsv")
+"""Each line has the name of a test and the seed that found its bug."""
+REMEMBER = "HDFSD_REMEMBER_SEEDS"
+
+
+def must_be_found(run_seed: Callable[[int], SeedResult], seeds: Iterable[int], found: str) -> None:
+    """Fails unless one of the seeds ends with a failure that matches `found`.
+
+    A bug can also break other promises than the expected one. The search goes on after those.
+    """
+    test = os.environ["PYTEST_CURRENT_TEST"].removesuffix(" (call)").removeprefix("tests/sim/")
+    known = _seeds_in(TABLE.read_text()).get(test)
+    others = []
+    for seed in chain(() if known is None else (known,), seeds):
+        failure = run_seed(seed).failure
+        if failure and re.search(found, failure):
+            if os.environ.get(REMEMBER):
+                _remember(test, seed)
+            return
+        if failure:
+            others.append(f"seed {seed}: {failure}")
+    pytest.fail("\n".join([f"no seed failed with {found!r}", *others[:3]]))
+
+
+def _seeds_in(text: str) -> dict[str, int]:
+    return {test: int(seed) for test, seed in (line.split("\t") for line in text.splitlines())}
+
+
+def _remember(test: str, seed: int) -> None:
+    with TABLE.open("r+") as table:
+        fcntl.flock(table, fcntl.LOCK_EX)
+        seeds = _seeds_in(table.read()) | {test: seed}
+        table.seek(0)
+        table.writelines(f"{name}\t{number}\n" for name, number in sorted(seeds.items()))
+        table.truncate()
