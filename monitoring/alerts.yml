@@ -77,6 +77,11 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations: {summary: "{{ $value }} DataNodes are dead."}
+      - alert: HdfsdDataNodeSuspected
+        expr: hdfsd_namenode_datanodes{state="suspected"} > 0 and on (cluster, instance) hdfsd_namenode_state{state="active"} == 1
+        for: 2m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $value }} DataNodes are silent or lose many packets."}
       - alert: HdfsdVolumeFailed
         expr: hdfsd_datanode_failed_volumes > 0
         labels: {severity: warning}

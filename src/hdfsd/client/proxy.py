@@ -42,8 +42,8 @@ CALL_ID_MAX = 0x7FFFFFFF
 SILENT_ATTEMPTS = 3
 """The number of attempts after which a warning tells users why they are waiting."""
 SHORTCUTS_MAX = 2
-"""How often a call skips its pause because a NameNode is active. One that is active but keeps
-failing must not use up the attempts in a moment."""
+"""The maximum number of pauses that a call skips because a NameNode reports that it is active. The
+limit keeps a failing NameNode from using up all attempts at once."""
 QUESTION_MS = 5_000
 """The time for the watch's questions. After it, a dead connection is replaced by a new one."""
 PATIENT_MS = 120_000

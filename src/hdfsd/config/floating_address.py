@@ -17,7 +17,9 @@ def floating_address(conf: Configuration) -> IPv4Address:
         ip = IPv4Address(text)
         if not (ip.is_loopback or ip.is_multicast or ip.is_unspecified or ip.is_reserved):
             return ip
-    raise conf.bad_value(ADDRESS_KEY, "a free IPv4 address in the subnet of the NameNodes")
+    raise conf.bad_value(
+        ADDRESS_KEY, "a free IPv4 address in the subnet of the NameNodes, without a prefix length"
+    )
 
 
 def tickler_port(conf: Configuration) -> int:

@@ -152,12 +152,20 @@ def datanode_stale(cluster: Cluster) -> Iterator[Finding]:
         # The count comes from the NameNode, because its clock may differ from ours.
         count = _count(leader, "StaleDataNodes")
         live = [row for row in leader.datanodes.value or () if not row.is_dead]
-        for row in sorted(live, key=lambda row: row.heard_ms)[:count]:
+        stale = [row.name for row in sorted(live, key=lambda row: row.heard_ms)[:count]]
+        for name in stale:
             yield warning(
-                f"DataNode {row.name}",
+                f"DataNode {name}",
                 f"{leader.name} has had no heartbeat from it for a while, and avoids it",
                 "look at its machine: it may be frozen or overloaded, or a disk hangs",
             )
+        for name in leader.own_bean("Suspicion").get("DataNodes") or ():
+            if name not in stale:
+                yield warning(
+                    f"DataNode {name}",
+                    f"{leader.name} suspects and avoids it: it is silent, or loses many packets",
+                    "look at its machine and its network link; the NameNode's log has the reason",
+                )
 
 
 def datanode_slow(cluster: Cluster) -> Iterator[Finding]:

@@ -27,6 +27,10 @@ PER_PIPELINE_NODE_MS = 5_000
 PIPELINE_NODES = 3
 TCP_GIVES_UP_MS = 924_600
 """The time for which Linux retransmits by default, which ends a wait without a time-out."""
+SLOW_ZOOKEEPER = (
+    "If that machine also has ZooKeeper's leader, the takeover waits for tickTime times syncLimit"
+    " of zoo.cfg: 10 s with the usual values, and under a second with those of `hdfsd init`."
+)
 _REPLACE = "dfs.client.block.write.replace-datanode-on-failure"
 
 
@@ -137,10 +141,12 @@ def advice_lines(conf: Configuration, *, is_hadoops: bool = False) -> list[str]:
                 is_shortened |= is_better
     except ConfigError:
         return []
+    if lines and not is_hadoops and conf.get("ha.zookeeper.quorum"):
+        lines.append(SLOW_ZOOKEEPER)
     if is_shortened:
         lines += [
             "To shorten it, give the clients and the NameNodes these settings (ipc.* in"
-            " core-site.xml, the others in hdfs-site.xml):",
+            " core-site.xml, the others in hdfs-site.xml), and restart them:",
             *(f"  {key}={value}" for key, value in changes.items()),
         ]
         if is_hadoops:

@@ -665,7 +665,8 @@ class Response(NamedTuple):
 
 
 class ReplacedAttempt(Response):
-    """The fault TOO_LATE. It concerns one attempt, and the next may use the same connection."""
+    """The server's refusal (TOO_LATE) of an attempt that the client has already retried. The retry
+    may still be answered on this connection."""
 
     retry_count: int
 

@@ -10,7 +10,7 @@ import pytest
 
 from tests.support.real.mini_cluster import MiniCluster, StartCluster
 from tests.support.waiting import wait_for
-from tests.system.witnesses import client_of, located, read_whole, wait_for_replicas
+from tests.system.witnesses import bean, client_of, located, read_whole, wait_for_replicas
 
 pytestmark = pytest.mark.system
 
@@ -45,6 +45,8 @@ def test_clients_avoid_a_frozen_datanode_also_after_a_failover(start_cluster: St
         wait_for(
             "two suspicions", lambda: suspects(cluster, "nn1") == suspects(cluster, "nn2") == 1
         )
+        suspicion = bean(cluster, "nn1", "hdfsd:service=NameNode,name=Suspicion")
+        assert suspicion["DataNodes"] == [f"127.0.0.1:{ports['data']}"]
         cluster.make_active("nn2")
         for number in range(5):
             (block,) = located(cluster, "/before")

@@ -130,6 +130,11 @@ def test_the_fault_is_recognised(rule: str) -> None:
     check(rule, CASES[rule], CONSEQUENCES)
 
 
+def test_a_suspected_datanode_is_named() -> None:
+    cluster = namenode_says(HEALTHY, "=Suspicion", DataNodes=["10.0.0.2:9866"])
+    check("datanode-stale", (cluster, "DataNode 10.0.0.2:9866"), CONSEQUENCES)
+
+
 def test_a_datanode_in_maintenance_may_be_away() -> None:
     away = {"is_dead": True, "state": "IN_MAINTENANCE"}
     cluster = row_with(row_with(HEALTHY, **away), of=1, **away)

@@ -77,6 +77,10 @@ def test_the_advice_has_only_the_missing_settings() -> None:
     assert printed == {key: value for key, value in RECOMMENDED.items() if key != TIMEOUT}
 
 
+def test_the_advice_names_the_time_that_zookeeper_may_add() -> None:
+    assert "syncLimit" in "".join(advice_lines(site({**HA, "ha.zookeeper.quorum": "node1:2181"})))
+
+
 def test_a_site_that_is_as_fast_gets_no_settings() -> None:
     lines = advice_lines(site({**HA, **RECOMMENDED, TIMEOUT: "1500"}))
     assert "  calls of a running client: 1.5 s" in lines

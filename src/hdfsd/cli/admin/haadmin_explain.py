@@ -44,7 +44,7 @@ def _node_lines(node: dict[str, Any]) -> list[str]:
     lines.append(f"    sees {its_health['state']} since {since} ({its_health['reason']})")
     lock = controller["lock"]
     held_by = f"held by {lock['holder']}" if lock.get("holder") else "free"
-    holder = lock.get("error") or f"the lock is {held_by}"
+    holder = lock.get("error") or f"that the lock is {held_by}"
     lines.append(f"    sees {holder}")
     lines += [f"    {line}" for line in _evidence_lines(controller.get("takeover"))]
     if controller["hold_ms"]:

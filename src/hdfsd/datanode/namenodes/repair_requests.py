@@ -43,7 +43,8 @@ class RepairRequests:
         request.xceiverCount = max(1, request.xceiverCount - self._repairs.receiving)
 
     def answered(self, reply: datanode.HeartbeatResponseProto) -> None:
-        """Call this when the commands of a reply are queued."""
+        """Records when the NameNode invites the next heartbeat, and wakes `run`. Call it after
+        queuing the reply's commands."""
         self._pause_ms = invited_after_ms(reply)
         self._answered.set()
 

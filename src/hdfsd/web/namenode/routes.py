@@ -119,8 +119,12 @@ class NameNodePages:
             self._timeline(),
             self._checkpoints.bean(),
             {"name": "hdfsd:service=NameNode,name=EventLoop", **self._stalls.as_json()},
+            {"name": "hdfsd:service=NameNode,name=Suspicion", "DataNodes": self._suspects()},
             *(panel.bean() for panel in self._panels),
         ]
+
+    def _suspects(self) -> list[str]:
+        return [node.xfer_address for node in self._state.blocks.datanodes.live() if node.suspect]
 
     def _timeline(self) -> dict[str, Any]:
         writer = self._lifecycle.writer

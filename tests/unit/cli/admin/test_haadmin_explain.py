@@ -81,7 +81,7 @@ def test_two_controllers_that_explain_themselves() -> None:
     text = "\n".join(format_lines(report))
     assert "because the lock was freed." in text
     assert "nn2 becomes active, after it fences the old active by shell(fence)" in text
-    assert "sees the lock is held by nn1" in text
+    assert "sees that the lock is held by nn1" in text
     assert "NameNode: standby → active" in text
     assert "nn1 did not become active in 42 ms" in text
     assert "ended: no method worked" in text
