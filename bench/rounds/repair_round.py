@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 import shutil
 import tempfile
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from contextlib import closing
 from pathlib import Path
 from statistics import median
@@ -13,7 +13,7 @@ from time import monotonic, sleep
 
 from bench.clients.java_client import JavaClient
 from bench.report.figures import Figures
-from bench.report.rows import REPAIR_ROWS, progress
+from bench.report.rows import progress
 from bench.rounds.cluster_round import Mode
 from bench.servers.clusters import Installed
 from tests.interop import hadoop
@@ -43,7 +43,7 @@ POLL_S = 0.5
 
 
 class Repairs:
-    """One cluster with its client. Each method measures a row, and leaves nothing to repair."""
+    """One cluster with its client. Each method measures a row."""
 
     def __init__(self, cluster: RepairCluster, client: JavaClient, figures: Figures) -> None:
         self._cluster = cluster
@@ -81,8 +81,6 @@ class Repairs:
         read = [now - then for now, then in zip(self._read_bytes(), first) if now > then]
         share = 100 * median(read) / (monotonic() - began_s) / READ_LIMIT
         self._add("repair_striped", rate / 1e6, before_ms, during, share=share)
-        cluster.ours.must("dfs", "-rm", "-r", "-skipTrash", "/striped")
-        self._wait(lambda: not cluster.stored_bytes(lost))
 
     def tiny(self) -> None:
         """Decommissions dn0. A side that is far from done has its time computed from its rate."""
@@ -132,8 +130,15 @@ class Repairs:
 
 
 def measure(side: str, figures: Figures, mode: Mode) -> None:
-    """Measures the rows on a new cluster, and records those that fail."""
-    lib, keys = hadoop.jars(), [row.key for row in REPAIR_ROWS if mode.has(row.key)]
+    """Measures the rows, and records those that fail. The decommission gets a cluster of its own,
+    because it counts block files, and the other rows leave some behind."""
+    for group in (("repair_large", "repair_striped"), ("repair_leave", "repair_tiny")):
+        if keys := [key for key in group if mode.has(key)]:
+            _measure_on_a_new_cluster(side, figures, keys)
+
+
+def _measure_on_a_new_cluster(side: str, figures: Figures, keys: Sequence[str]) -> None:
+    lib = hadoop.jars()
     assert lib is not None
     kinds = dict.fromkeys(("nn", *DATANODES), side.lower())
     try:
@@ -143,7 +148,7 @@ def measure(side: str, figures: Figures, mode: Mode) -> None:
         ):
             cluster.forks = False
             cluster.create()
-            _measure(cluster, figures, mode)
+            _measure(cluster, figures, keys)
     except (OSError, RuntimeError) as error:
         print(f"  {side:<7}a repair failed: {error}", flush=True)
         for key in keys:
@@ -153,20 +158,22 @@ def measure(side: str, figures: Figures, mode: Mode) -> None:
         print(progress(side, key, figures), flush=True)
 
 
-def _measure(cluster: RepairCluster, figures: Figures, mode: Mode) -> None:
-    if mode.has("repair_large"):
+def _measure(cluster: RepairCluster, figures: Figures, keys: Sequence[str]) -> None:
+    decommissions = "repair_leave" in keys or "repair_tiny" in keys
+    if "repair_large" in keys:
         cluster.put("/large", LARGE_BYTES, block_bytes=LARGE_BLOCK_BYTES)
     cluster.join(*DATANODES[1:3])
-    cluster.put_tiny("/tiny", TINY_BLOCKS - CLIENT_FILES, replication=3)
+    if decommissions:
+        cluster.put_tiny("/tiny", TINY_BLOCKS - CLIENT_FILES, replication=3)
     with closing(JavaClient(cluster.conf, cluster.root, threads=1)) as client:
         with client.warmed_up("java_open", [], 0) as run:
             cluster.join(*DATANODES[3:])
             run(WARMUP_S)
             repairs = Repairs(cluster, client, figures)
-            if mode.has("repair_large"):
+            if "repair_large" in keys:
                 repairs.large()
                 cluster.ours.must("dfs", "-rm", "-skipTrash", "/large")
-            if mode.has("repair_striped"):
+            if "repair_striped" in keys:
                 repairs.striped()
-            if mode.has("repair_tiny", "repair_leave"):
+            if decommissions:
                 repairs.tiny()
