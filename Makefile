@@ -64,8 +64,8 @@ help:
 	@echo "make sim-members  MEMBER_SEEDS=$(MEMBER_SEEDS) seeds in which the set of JournalNodes changes"
 	@echo "                  (then CLUSTER_MEMBER_SEEDS=$(CLUSTER_MEMBER_SEEDS) such seeds of a whole cluster)"
 	@echo "make sim-machines MACHINE_SEEDS=$(MACHINE_SEEDS) seeds in which machines are lost"
-	@echo "make sim-pairs    a fault at every call of a journal scenario, then at every pair"
-	@echo "                  (PAIRS=kinds: a third of them, without repeats on other journals)"
+	@echo "make sim-pairs    a fault at every call of a takeover and of a change of JournalNodes, then at every pair"
+	@echo "                  (PAIRS=kinds: without repeats on other journals)"
 	@echo "make fuzz     FUZZ=$(FUZZ) seconds each of coverage-guided fuzzing: edits, journals, credentials"
 	@echo "make chaos    CHAOS=$(CHAOS) seconds of faults in a real cluster, chosen by SEED=$(SEED)"
 	@echo "make apps     HBase, Spark and Flink while daemons are killed (downloads them, needs Java)"
@@ -187,6 +187,7 @@ sim-machines: $(READY)
 
 sim-pairs: $(READY)
 	$(BIN)/hdfsd sim --pairs $(PAIRS)
+	$(BIN)/hdfsd sim --world members --pairs $(PAIRS)
 
 fuzz: $(READY)
 	$(BIN)/python -m tests.fuzz.run --seconds $(FUZZ) --seed $(FUZZ_SEED)

@@ -27,6 +27,7 @@ from hdfsd.config.configuration import Configuration
 from hdfsd.config.nameservices import (
     NAMENODE_RPC_PORT,
     SHARED_EDITS,
+    JournalAddress,
     namenode_ids,
     nameservice_ids,
     parse_journal_uri,
@@ -176,12 +177,28 @@ def _journal_hosts(conf: Configuration) -> str:
     """Returns the hosts of the JournalNodes in the order of Java's HashSet, or "" if there are
     none."""
     found: dict[str, None] = {}
-    for uri in _journal_uris(conf):
+    for uri in dict.fromkeys(_journal_uris(conf)):
         if not uri.startswith("qjournal://"):
             break
-        nodes = parse_journal_uri(SHARED_EDITS, uri).nodes
+        journal = parse_journal_uri(SHARED_EDITS, uri)
+        is_named = conf.source(SHARED_EDITS) == "-D"
+        nodes = journal.nodes if is_named else _present_nodes(conf, journal)
         found.update(dict.fromkeys(host_name(node.host) for node in nodes))
     return " ".join(hash_map_order(list(found)))
+
+
+def _present_nodes(conf: Configuration, journal: JournalAddress) -> Sequence[Address]:
+    """Returns the stored members and those that are joining. If no JournalNode answers, as before
+    the start of a cluster, it returns those of the site file."""
+    # The other questions must not wait for these imports.
+    from hdfsd.cli.inspect.journal_members import stored_members
+
+    record = stored_members(conf, journal)
+    if record is None:
+        return journal.nodes
+    if why := record.mismatch(journal.nodes, journal.journal_id):
+        print(f"hdfsd getconf: these are the present JournalNodes; {why}", file=sys.stderr)
+    return record.members + record.joining
 
 
 def _journal_uris(conf: Configuration) -> list[str]:

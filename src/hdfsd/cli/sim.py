@@ -30,6 +30,7 @@ from hdfsd.sim import (
     cluster_seeds,
     directory_seeds,
     every_call,
+    every_member_call,
     journal_seeds,
     machine_seeds,
     member_seeds,
@@ -50,6 +51,7 @@ WORLDS: dict[str, Callable[..., SeedResult]] = {
     "members": member_seeds.run_seed,
 }
 PAIRS = {"all": every_call.pairs, "kinds": every_call.kinds_of_pairs}
+MEMBER_PAIRS = {"all": every_member_call.pairs, "kinds": every_member_call.kinds_of_pairs}
 
 
 def main(arguments: Sequence[str]) -> int:
@@ -63,6 +65,8 @@ def main(arguments: Sequence[str]) -> int:
         _disable_logging()
         return _report(options.world, seeds, map(_run, work))
     with multiprocessing.Pool(options.jobs, initializer=_initialize) as pool:
+        if options.pairs and options.world == "members":
+            return _pairs(pool, MEMBER_PAIRS[options.pairs](), of_members=True)
         if options.pairs:
             return _pairs(pool, PAIRS[options.pairs]())
         results = pool.imap(_run, work, chunksize=4)
@@ -88,7 +92,8 @@ def _parser() -> argparse.ArgumentParser:
         nargs="?",
         const="all",
         choices=sorted(PAIRS),
-        help="a fault at every call, then at every pair; kinds: one of three equivalent pairs",
+        help="a fault at every call, then at every pair; kinds: without equivalent pairs; with"
+        " `--world members`, during a change of the JournalNodes",
     )
     parser.add_argument("--seed", type=int, default=0, help="the first seed")
     parser.add_argument("--seeds", type=int, default=1, help="number of seeds")
@@ -125,14 +130,20 @@ def _run_with_faults(points: Sequence[every_call.FaultPoint]) -> every_call.Resu
     return every_call.run(points)
 
 
-def _pairs(pool: Pool, pairs: Iterable[tuple[every_call.FaultPoint, every_call.FaultPoint]]) -> int:
+def _pairs(
+    pool: Pool,
+    pairs: Iterable[tuple[every_call.FaultPoint, every_call.FaultPoint]],
+    *,
+    of_members: bool = False,
+) -> int:
     """Runs all faults alone, then pairs of them; prints each failure with
     the points of its faults."""
     began_s = time.monotonic()
-    alone = [(point,) for point in every_call.singles()]
+    alone = [(point,) for point in (every_member_call if of_members else every_call).singles()]
+    run = every_member_call.run if of_members else _run_with_faults
     every = [*alone, *pairs]
     failed = 0
-    for done, result in enumerate(pool.imap(_run_with_faults, every, chunksize=64), start=1):
+    for done, result in enumerate(pool.imap(run, every, chunksize=64), start=1):
         if result.failure:
             failed += 1
             print(f"{' and '.join(map(str, result.points))} FAILED: {result.failure}")

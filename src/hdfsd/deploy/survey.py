@@ -122,7 +122,7 @@ async def journal_content(address: Address, journal_id: str, ports: RealPorts) -
 
 
 async def journal_record(
-    nodes: Sequence[Address], journal_id: str, ports: RealPorts
+    nodes: Sequence[Address], journal_id: str, ports: RealPorts, answer_ms: int = ANSWER_MS
 ) -> Membership | None:
     """Returns the highest membership record on those of the JournalNodes that answer."""
     request = qjournal.IsFormattedRequestProto(jid=qjournal.JournalIdProto(identifier=journal_id))
@@ -130,7 +130,7 @@ async def journal_record(
     async def ask(address: Address) -> Membership | None:
         rpc = _client(address, QJOURNAL_PROTOCOL, ports)
         try:
-            return record_in(await rpc.call("isFormatted", request, deadline_ms=ANSWER_MS))
+            return record_in(await rpc.call("isFormatted", request, deadline_ms=answer_ms))
         except (LinkError, RemoteFault):
             return None
         finally:

@@ -168,6 +168,7 @@ class Collector:
         asked = replace(
             service, namenodes=nodes, journalnodes=journalnodes, others=others, bookies=bookies
         )
+        asked = await self._with_present_members(asked)
         reporting = asked.leader or next((n for n in nodes if n.datanodes.value), None)
         rows = reporting.datanodes.value or () if reporting else ()
         datanodes, copies = await asyncio.gather(
@@ -175,6 +176,19 @@ class Collector:
             _all(self._other(daemon) for daemon in _copies(reporting)),
         )
         return replace(asked, datanodes=datanodes, others=(*others, *copies))
+
+    async def _with_present_members(self, service: Nameservice) -> Nameservice:
+        """Replaces the JournalNodes of an outdated site file by the stored members."""
+        rank = (-1, -1)
+        while (record := service.membership) is not None and record.rank > rank:
+            rank, journal_id = record.rank, service.journalnodes[0].journal_id
+            if set(record.members) == {node.address for node in service.journalnodes}:
+                break
+            nodes = await _all(
+                self._journalnode(JournalNode(a, journal_id)) for a in record.members
+            )
+            service = replace(service, journalnodes=nodes)
+        return service
 
     async def _namenode(self, addresses: NameNodeAddresses, *, has_ha: bool) -> NameNode:
         automatic = has_ha and self._conf.get_bool("dfs.ha.automatic-failover.enabled")

@@ -8,16 +8,19 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, field
 from enum import Enum
 from typing import Any, Generic, TypeVar
 
+from hdfsd.base.errors import IllegalArgument
 from hdfsd.base.ids import Address
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.nameservices import JournalAddress, NameNodeAddresses, SharedEdits
 from hdfsd.failover.calls import ServiceStatus
 from hdfsd.failover.policy import ServiceState
 from hdfsd.security.kerberos.causes import Cause
+from hdfsd.storage.journal_members import Membership, newest
 
 T = TypeVar("T")
 T_co = TypeVar("T_co", covariant=True)
@@ -251,7 +254,16 @@ class Nameservice:
     @property
     def majority(self) -> int:
         nodes = self.journal.nodes if isinstance(self.journal, JournalAddress) else ()
-        return len(nodes) // 2 + 1
+        return len(self.journalnodes or nodes) // 2 + 1
+
+    @property
+    def membership(self) -> Membership | None:
+        """The highest record of its JournalNodes. A journal that was never changed has none."""
+        records = []
+        for node in self.journalnodes:
+            with suppress(IllegalArgument):
+                records.append(Membership.from_json(node.own_bean().get("Membership")))
+        return newest(*records)
 
 
 @dataclass(frozen=True, slots=True)

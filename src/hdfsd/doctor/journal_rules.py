@@ -4,15 +4,18 @@ JournalNodes or bookies."""
 from __future__ import annotations
 
 from collections.abc import Iterator
-from contextlib import suppress
 
-from hdfsd.base.errors import IllegalArgument
-from hdfsd.config.nameservices import SHARED_EDITS, BookKeeperAddress, SharedDirectory
+from hdfsd.config.nameservices import (
+    SHARED_EDITS,
+    BookKeeperAddress,
+    JournalAddress,
+    SharedDirectory,
+)
 from hdfsd.config.settings.all import BookKeeperSettings
 from hdfsd.doctor.description import Cluster, Contact, JournalNode, Nameservice, number
 from hdfsd.doctor.findings import Finding, advice, critical, warning
 from hdfsd.quorum.writer_state import MOVED_EPOCH
-from hdfsd.storage.journal_members import Membership, listed, newest
+from hdfsd.storage.journal_members import listed
 
 LAG_MS_MAX = 60_000
 SYNC_MICROS_MAX = 100_000
@@ -133,17 +136,9 @@ def journal_abandoned(cluster: Cluster) -> Iterator[Finding]:
             )
 
 
-def _membership(service: Nameservice) -> Membership | None:
-    records = []
-    for node in service.journalnodes:
-        with suppress(IllegalArgument):  # A journal that was never changed has no record.
-            records.append(Membership.from_json(node.own_bean().get("Membership")))
-    return newest(*records)
-
-
 def journal_change_unfinished(cluster: Cluster) -> Iterator[Finding]:
     for service in cluster.nameservices:
-        record = _membership(service)
+        record = service.membership
         if record is not None and record.target:
             yield warning(
                 service.title,
@@ -156,11 +151,12 @@ def journal_change_unfinished(cluster: Cluster) -> Iterator[Finding]:
 
 def journal_members_outdated(cluster: Cluster) -> Iterator[Finding]:
     for service in cluster.nameservices:
-        record, nodes = _membership(service), service.journalnodes
+        record, nodes = service.membership, service.journalnodes
         if record is None or record.target:
             continue
         remedy = f"set {SHARED_EDITS} to {record.uri(nodes[0].journal_id)} on all machines"
-        if set(record.members) != {node.address for node in nodes}:
+        configured = service.journal.nodes if isinstance(service.journal, JournalAddress) else ()
+        if set(record.members) != set(configured):
             problem = f"its JournalNodes have changed, and {SHARED_EDITS} is outdated"
             yield warning(service.title, problem, remedy)
             continue

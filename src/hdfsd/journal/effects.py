@@ -124,6 +124,8 @@ class Format:
     promised: Epoch = NO_EPOCH
     learn_until: TxId | None = None
     place: Place | None = None
+    keeps_edits: bool = False
+    """Whether `current/` is set aside instead, because it may be the only copy of some edits."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -73,7 +73,8 @@ def format_journal(
     # Retired JournalNodes still have their records, which later ones must outrank (M1).
     place = acceptor.state.place
     promised = NO_EPOCH if place is None else Epoch(place.record.epoch)
-    effects.append(Format(storage, promised, place=place))
+    has_edits = acceptor.state.has_edits or bool(acceptor.state.segments)
+    effects.append(Format(storage, promised, place=place, keeps_edits=has_edits))
     # The upgrade directories beside `current` stay, as in Hadoop's JNStorage.format.
     acceptor.reset(
         JournalState(

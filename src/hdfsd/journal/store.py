@@ -392,6 +392,11 @@ class JournalStore:
         self._disk.make_dirs(self.root, self._mode)
         if self._lock is None:
             self._lock = self._disk.lock(self.root)
+        if effect.keeps_edits and self._disk.is_dir(self.current):
+            kept = self._sibling(upgrade.BEFORE_FORMAT)
+            log.warning("%s is formatted; its former edits are kept in %s", self.root, kept)
+            await self._disk.remove_tree(kept)
+            await self._move(layout.CURRENT, upgrade.BEFORE_FORMAT)
         if self._disk.is_dir(self.current) and effect.place is not None:
             # A crash during the removal must not leave a VERSION without the membership (M1).
             await self._disk.remove_tree(self._sibling(layout.FORMATTED_TMP))

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections.abc import Callable
+from contextlib import suppress
 from functools import partial
 
 from hdfsd.base.errors import one_error
@@ -276,7 +277,7 @@ class NameNodeServer:
         self._events = EventReader(
             self._journal_maker(info) or (lambda: LocalReader(ports.disk, storage)),
             settings.inotify_events_max,
-            lambda: lifecycle.committer.durable_txid if lifecycle.committer else state.applied_txid,
+            lambda: lifecycle.durable_txid,
         )
         services = self._services(context, lifecycle, monitors, principals, subordinates)
         await lifecycle.start()
@@ -394,11 +395,16 @@ class NameNodeServer:
                 for server in self._servers:
                     group.create_task(server.run())
 
-    async def shutdown(self) -> None:
+    async def shutdown(self, *, record_ms: int = 0) -> None:
+        """Stops the NameNode, which has `record_ms` to record its last durable transaction."""
         for server in self._servers:
             await server.stop()
         if self._lifecycle is not None:
             await self._lifecycle.stop()
+            if record_ms:
+                with suppress(TimeoutError):
+                    async with asyncio.timeout(record_ms / 1000):
+                        await self._lifecycle.record_progress()
         if self._events is not None:
             await self._events.close()
         if self._principals is not None:

@@ -140,7 +140,10 @@ class QuorumReader:
         if not sources:
             newest = durable_edits.newest_txid(manifests, majority)
             if newest >= since_txid:
-                held = f"the journals hold txids up to {newest}, but not {since_txid}"
+                held = (
+                    f"the journals hold txids up to {newest}, but not {since_txid}. A NameNode"
+                    " whose image is that old needs `hdfsd namenode -bootstrapStandby`"
+                )
                 raise CorruptData("the journal", None, held)
             return EditsChunk(since_txid, 0, b"", NAMENODE_LAYOUT_VERSION)
         source = sources[0]

@@ -25,6 +25,8 @@ SERVICES: Mapping[str, str] = MappingProxyType(
         services.DATANODE_PROTOCOL: "security.datanode.protocol",
         services.INTER_DATANODE_PROTOCOL: "security.inter.datanode.protocol",
         services.NAMENODE_PROTOCOL: "security.namenode.protocol",
+        # Hadoop has no key for the edits that a NameNode sends to its BackupNode.
+        services.JOURNAL_PROTOCOL: "security.namenode.protocol",
         services.QJOURNAL_PROTOCOL: "security.qjournal.service.protocol",
         services.INTER_QJOURNAL_PROTOCOL: "security.interqjournal.service.protocol",
         services.HA_SERVICE_PROTOCOL: "security.ha.service.protocol",

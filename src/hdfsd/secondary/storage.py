@@ -19,7 +19,7 @@ from hdfsd.ports.clock import Clock
 from hdfsd.ports.disk import Disk
 from hdfsd.secondary.signature import Segment
 from hdfsd.storage.name_version import write_version
-from hdfsd.storage.upgrade_states import CURRENT
+from hdfsd.storage.upgrade_states import BEFORE_FORMAT, CURRENT
 from hdfsd.storage.version_file import date_comment
 
 
@@ -41,12 +41,18 @@ class CheckpointStorage(NameStorage):
         """The namespace of the local checkpoints; None if there are none."""
 
     async def open(self, *, erase: bool = False) -> None:
-        """Locks the directories and deletes what is unfinished, or everything with `erase`. Raises
+        """Locks the directories and deletes what is unfinished. `erase` sets the rest aside. Raises
         StorageError if another process uses one, or if they belong to different namespaces."""
         try:
             self.lock()
             for directory in self.all_dirs:
-                if erase or not self.is_formatted(directory):
+                if erase and self.is_formatted(directory):
+                    # These checkpoints may be newer than all that the NameNode has (P20).
+                    await self._disk.remove_tree(f"{directory}/{BEFORE_FORMAT}")
+                    await self._disk.rename(
+                        f"{directory}/{CURRENT}", f"{directory}/{BEFORE_FORMAT}"
+                    )
+                if not self.is_formatted(directory):
                     await self._disk.remove_tree(f"{directory}/{CURRENT}")
                 self._disk.make_dirs(f"{directory}/{CURRENT}", DIRECTORY_MODE)
             await remove_leftovers(self._disk, self.all_dirs)

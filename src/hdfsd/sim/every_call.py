@@ -70,10 +70,10 @@ class Result:
     """The number of calls, by journal and kind."""
 
 
-def run(points: Sequence[FaultPoint] = ()) -> Result:
-    """Runs the scenario with these faults."""
+def run(points: Sequence[FaultPoint] = (), scenario: type[FaultyRun] | None = None) -> Result:
+    """Runs a scenario with these faults; by default, that of this module."""
     world = SimWorld("every call", network_faults=CALM_NETWORK, disk_faults=CALM_DISK)
-    broken = _FaultyRun(world, points)
+    broken = (scenario or FaultyRun)(world, points)
     failure = ""
     try:
         world.run(broken.scenario())
@@ -83,13 +83,14 @@ def run(points: Sequence[FaultPoint] = ()) -> Result:
     return Result(tuple(points), "; ".join(violations) or failure, broken.calls)
 
 
-def singles() -> list[FaultPoint]:
+def singles(scenario: type[FaultyRun] | None = None) -> list[FaultPoint]:
     """Returns every fault point of the run without faults."""
-    calls = run().calls
+    scenario = scenario or FaultyRun
+    calls = run((), scenario).calls
     return [
         FaultPoint(journal, fault, number)
-        for journal in JOURNALS
-        for fault, kind in CALLS.items()
+        for journal in scenario.watched
+        for fault, kind in scenario.faults.items()
         for number in range(calls[journal, kind])
     ]
 
@@ -108,18 +109,25 @@ def kinds_of_pairs() -> Iterator[tuple[FaultPoint, FaultPoint]]:
             yield near, far
 
 
-class _FaultyRun:
+class FaultyRun:
     """One run of the scenario with the given faults."""
+
+    world_of: type[Journals] = Journals
+    watched: tuple[str, ...] = JOURNALS
+    faults = CALLS
+    liveness_s = LIVENESS_S
 
     def __init__(self, world: SimWorld, points: Sequence[FaultPoint]) -> None:
         self.world = world
-        self.journals = Journals(world, JournalWorkload(timeout_ms=60, restart_ms=4, writers=0))
+        workload = JournalWorkload(timeout_ms=60, restart_ms=4, writers=0)
+        self.journals = self.world_of(world, workload)
+        self._writer: Process | None = None
         self.calls: Counter[tuple[str, str]] = Counter()
-        self._wanted = {(p.journal, CALLS[p.fault], p.number): p.fault for p in points}
+        self._wanted = {(p.journal, self.faults[p.fault], p.number): p.fault for p in points}
         self._one_journal = len({point.journal for point in points}) <= 1
 
     async def scenario(self) -> None:
-        """Runs both writers and checks the journals. Raises Violation if an invariant did not
+        """Runs the writers and checks the journals. Raises Violation if an invariant did not
         hold."""
         journals = self.journals
         tasks = journals.supervise()
@@ -127,18 +135,19 @@ class _FaultyRun:
             await asyncio.sleep(0.01)
             await self._in_time("format", WRITERS[0], journals.format)
             self._watch()
-            lost = await self._in_time("the first writer", WRITERS[0], self._first)
-            await self._in_time(
-                "its successor", WRITERS[1], lambda p: write_after_repair(journals, p)
-            )
-            if self._one_journal and lost is not None:
-                raise Violation(
-                    f"liveness: two journals are healthy, but the writer failed: {lost}"
-                )
+            await self._story()
             journals.check()
         finally:
             for task in tasks:
                 task.cancel()
+
+    async def _story(self) -> None:
+        lost = await self._in_time("the first writer", WRITERS[0], self._first)
+        await self._in_time(
+            "its successor", WRITERS[1], lambda p: write_after_repair(self.journals, p)
+        )
+        if self._one_journal and lost is not None:
+            raise Violation(f"liveness: two journals are healthy, but the writer failed: {lost}")
 
     async def _first(self, process: Process) -> None:
         """Runs the first writer, which leaves its second segment open."""
@@ -161,9 +170,9 @@ class _FaultyRun:
         self, what: str, machine: str, main: Callable[[Process], Coroutine[Any, Any, None]]
     ) -> QuorumLost | None:
         """Runs a writer and returns its QuorumLost, if any; raises every other error."""
-        process = self.journals.machines[machine].start("writer", main)
+        self._writer = process = self.journals.machines[machine].start("writer", main)
         try:
-            await ended_in_time(process, what, LIVENESS_S)
+            await ended_in_time(process, what, self.liveness_s)
         except QuorumLost as error:
             return error
         return None
@@ -171,7 +180,7 @@ class _FaultyRun:
     # The points at which faults are injected
 
     def _watch(self) -> None:
-        for name in JOURNALS:
+        for name in self.watched:
             platter = self.journals.machines[name].platter
             platter.half_done = 0.0
             platter.on_operation = lambda moment, _, name=name: self._operation(name, moment)
@@ -184,17 +193,24 @@ class _FaultyRun:
         fault = self._wanted.get((journal, kind, number), "")
         if fault:
             self.world.loop.note(f"point: {FaultPoint(journal, fault, number)}")
+        if fault == "kill writer":
+            self._inject_soon(journal, fault)
         return fault
 
     def _operation(self, journal: str, moment: str) -> None:
         fault = self._count_call(journal, moment)
         if fault:
             # Inject the fault as soon as the caller waits for the operation.
-            context = self.world.loop.world.context
-            self.world.loop.call_soon(self._inject, journal, fault, context=context)
+            self._inject_soon(journal, fault)
+
+    def _inject_soon(self, journal: str, fault: str) -> None:
+        context = self.world.loop.world.context
+        self.world.loop.call_soon(self._inject, journal, fault, context=context)
 
     def _inject(self, journal: str, fault: str) -> None:
-        if fault == "kill before":
+        if fault == "kill writer" and self._writer is not None:
+            self._writer.kill()
+        elif fault == "kill before":
             self.journals.kill(journal)
         elif self.journals.power_off(journal):
             self.world.loop.call_later(DOWN_S, self.journals.power_on, journal)
@@ -203,6 +219,6 @@ class _FaultyRun:
         lost = [
             self._count_call(journal, kind)
             for journal, kind in ((receiver, "request"), (sender, "answer"))
-            if journal in JOURNALS
+            if journal in self.watched
         ]
         return not any(lost)

@@ -30,6 +30,8 @@ from hdfsd.base.ids import StorageInfo
 
 CURRENT = "current"
 SEEN_TXID = "seen_txid"
+BEFORE_FORMAT = "before-format"
+"""The former `current` of a JournalNode or SecondaryNameNode that was formatted."""
 PREVIOUS = "previous"
 PREVIOUS_TMP = "previous.tmp"
 REMOVED_TMP = "removed.tmp"

@@ -250,3 +250,25 @@ def test_wrong_use_gets_one_line_and_changes_nothing(
     changed.kill("nn1")
     assert "must be active" in refusal(changed, "add", "jn0", "jn1")
     assert changed.members() == before
+
+
+@pytest.mark.parametrize("retired", ["running", "stopped"])
+def test_the_edits_are_not_moved_onto_themselves(hadoop: Hadoop, retired: str) -> None:
+    cluster = ChangingCluster(hadoop)
+    cluster.create()
+    cluster.hdfsd("dfs", "-mkdir", "/before")
+    cluster.hdfsd("journal", "replace", *(name for pair in zip(FIRST, SPARE) for name in pair))
+    cluster.hdfsd("dfs", "-mkdir", "/after")
+    cluster.kill("jn0", "jn1")
+    assert f"{KEY} is outdated" in cluster.hdfsd("getconf", "-journalNodes")
+    report = cluster.hdfsd("doctor", code=None)
+    assert (cluster.at("jn3") in report, cluster.at("jn0") in report) == (True, False), report
+    cluster.kill("nn1", "nn2")
+    if retired == "stopped":
+        cluster.kill("jn2")
+    cluster.configure(*SPARE)
+    cluster.prepare("nn1", "-initializeSharedEdits", "-force")
+    assert not any(cluster.directory("jn3").glob("*/before-format"))
+    cluster.start("nn1")
+    cluster.activate("nn1")
+    cluster.hdfsd("dfs", "-mkdir", "/before/x", "/after/x")

@@ -7,8 +7,10 @@ from pathlib import Path
 import pytest
 
 from hdfsd.base.errors import ConfigError
+from hdfsd.base.ids import Address
 from hdfsd.cli.getconf import main
 from hdfsd.minicluster.site_files import site_xml
+from hdfsd.storage.journal_members import Membership
 
 HA = {
     "dfs.nameservices": "ns",
@@ -27,6 +29,11 @@ FEDERATION = {
     "dfs.namenode.shared.edits.dir.two": "qjournal://j2:1;j1:1/two",
 }
 SINGLE = {"fs.defaultFS": "hdfs://h1"}
+
+
+@pytest.fixture(autouse=True)
+def no_journalnode_answers(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("hdfsd.cli.inspect.journal_members.stored_members", lambda *_: None)
 
 
 def asked(directory: Path, site: dict[str, str], *words: str) -> int:
@@ -119,3 +126,17 @@ def test_a_key_of_the_gateway(tmp_path: Path, capsys: pytest.CaptureFixture[str]
     (tmp_path / "httpfs-site.xml").write_text(site_xml({"httpfs.http.port": "1"}))
     assert asked(tmp_path, {}, "-confKey", "httpfs.http.port") == 0
     assert capsys.readouterr().out == "1\n"
+
+
+def test_the_journalnodes_are_the_stored_members(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    record = Membership((Address("j4", 1),), version=3)
+    monkeypatch.setattr("hdfsd.cli.inspect.journal_members.stored_members", lambda *_: record)
+    assert asked(tmp_path, HA, "-journalNodes") == 0
+    out, err = capsys.readouterr()
+    assert out == "j4\n"
+    assert "set it to qjournal://j4:1/ns" in err
+    named = "dfs.namenode.shared.edits.dir=qjournal://j1:1/ns"
+    assert asked(tmp_path, HA, "-D", named, "-journalNodes") == 0
+    assert capsys.readouterr() == ("j1\n", "")

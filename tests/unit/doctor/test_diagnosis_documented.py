@@ -94,6 +94,9 @@ MESSAGES: Mapping[str, str] = {
     " `-9223372036854775808`, or `Cannot start an HA namenode with name dirs that need recovery`": (
         "journal-abandoned journals-differ-in-settings"
     ),
+    "`… ends at transaction M, but this NameNode has seen transaction N`": (
+        "no-active failover-failed"
+    ),
     "`txid N was acknowledged, but the segments end at M`": "no-active failover-failed",
     "`Cannot start datanode because the configured max locked memory size … is more than the"
     " datanode's available RLIMIT_MEMLOCK ulimit`": "memory-not-lockable",

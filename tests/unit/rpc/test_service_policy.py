@@ -8,7 +8,12 @@ from hdfsd.base.errors import AuthorizationFailed, ConfigError
 from hdfsd.config.configuration import Configuration
 from hdfsd.rpc.connection import Caller
 from hdfsd.rpc.service_policy import SERVICES, AccessList, service_rules
-from hdfsd.wire.services import CLIENT_PROTOCOL, DATANODE_PROTOCOL, PROTOCOLS
+from hdfsd.wire.services import (
+    CLIENT_PROTOCOL,
+    DATANODE_PROTOCOL,
+    JOURNAL_PROTOCOL,
+    PROTOCOLS,
+)
 
 ALICE = Caller("alice", None, "10.0.0.1")
 
@@ -94,3 +99,8 @@ def test_a_bad_range_is_refused_with_its_key() -> None:
 
 def test_lists_without_groups() -> None:
     assert AccessList.parse("a,b") == AccessList(frozenset("ab"), frozenset(), everybody=False)
+
+
+def test_a_backup_node_takes_edits_from_those_who_may_act_as_namenodes() -> None:
+    assert refusal({}, protocol=JOURNAL_PROTOCOL) is None
+    assert refusal({"security.namenode.protocol.acl": "hdfs"}, protocol=JOURNAL_PROTOCOL)

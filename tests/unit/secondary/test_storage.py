@@ -77,7 +77,7 @@ def test_a_new_directory_joins_the_others() -> None:
     play(story)
 
 
-def test_format_deletes_everything() -> None:
+def test_format_sets_everything_aside() -> None:
     async def story(ports: Ports, storage: CheckpointStorage) -> None:
         await storage.open()
         await receive(storage, 7)
@@ -85,6 +85,7 @@ def test_format_deletes_everything() -> None:
         storage.unlock()
         again = storage_of(ports)
         await again.open(erase=True)
+        assert ports.disk.exists("/a/before-format/fsimage_0000000000000000007")
         assert again.namespace is None
         assert again.images() == []
 

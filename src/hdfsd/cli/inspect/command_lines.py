@@ -25,6 +25,7 @@ DOCTOR = Syntax(
 
 _JOURNALS = (
     Option("--json"),
+    Option("-ns", Argument("NAMESERVICE")),
     Option("--journal", Argument("ID")),
     Argument("SOURCE", Source.LOCAL_FILES, optional=True, repeated=True),
 )

@@ -23,6 +23,8 @@ from hdfsd.config.nameservices import (
     BookKeeperAddress,
     JournalAddress,
     SharedDirectory,
+    namenode_ids,
+    nameservice_ids,
     parse_shared_edits,
 )
 from hdfsd.daemons.real_ports import RealPorts, journal_reader_login, ports_of
@@ -42,7 +44,8 @@ Usage: hdfsd journal verify {JOURNAL.commands["verify"]}
 
   SOURCE  all journals of one quorum: directories (<edits dir>/<journal id>), live JournalNodes
           (HOST:PORT with --journal ID, or qjournal://HOST:PORT;.../ID), or both;
-          without any, the present members of dfs.namenode.shared.edits.dir
+          without any, the present members of dfs.namenode.shared.edits.dir, for the
+          nameservice that -ns or --journal selects
 
 {help_table({name: one.description for name, one in JOURNAL.commands.items()})}
 
@@ -66,6 +69,7 @@ class Arguments:
     dry_run: bool = False
     journal_id: str | None = None
     sources: list[str] = field(default_factory=list)
+    nameservice: str | None = None
 
 
 def parse(arguments: Sequence[str]) -> Arguments:
@@ -83,6 +87,8 @@ def parse(arguments: Sequence[str]) -> Arguments:
                 parsed.dry_run = True
             case "--journal", [journal_id]:
                 parsed.journal_id = journal_id
+            case "-ns", [nameservice]:
+                parsed.nameservice = nameservice
             case _ if word.startswith("-"):
                 raise _UsageError(f"unknown option {word!r}, or its value is missing")
             case _:
@@ -92,18 +98,40 @@ def parse(arguments: Sequence[str]) -> Arguments:
 
 def sources_of(parsed: Arguments, conf: Configuration) -> list[Source]:
     """Returns the journals to inspect. Raises _UsageError or ConfigError."""
-    texts = parsed.sources
-    if not texts:
-        configured = conf.get_path(SHARED_EDITS)
-        if configured is None:
-            raise _UsageError(f"no journals are named, and {SHARED_EDITS} is not set")
-        texts = [configured]
+    if parsed.sources and parsed.nameservice is not None:
+        raise _UsageError("-ns is valid only without a SOURCE")
+    texts = parsed.sources or [_configured(parsed, conf)]
     found: list[Source] = []
     for text in texts:
         found += _sources(text, parsed.journal_id)
     if len(set(found)) != len(found):
         raise _UsageError("a journal is named twice")
     return found
+
+
+def _configured(parsed: Arguments, conf: Configuration) -> str:
+    """Returns the URI of the journal that -ns or --journal selects, or of the only one."""
+    services = list(nameservice_ids(conf))
+    if parsed.nameservice is not None:
+        if parsed.nameservice not in services:
+            raise _UsageError(f"{parsed.nameservice!r} is not in dfs.nameservices")
+        services = [parsed.nameservice]
+    found: dict[str, str] = {}
+    for service in services:
+        uris = (conf.scoped(service, n).get_path(SHARED_EDITS) for n in namenode_ids(conf, service))
+        if uri := next(filter(None, uris), None):
+            found.setdefault(uri, service)
+    if not found:
+        raise _UsageError(f"no journals are named, and {SHARED_EDITS} is not set")
+    chosen = [
+        uri for uri in found if parsed.journal_id in (None, uri.rstrip("/").rpartition("/")[2])
+    ]
+    if not chosen:
+        raise _UsageError(f"{SHARED_EDITS} names no journal {parsed.journal_id!r}")
+    if len(chosen) > 1:
+        names = ", ".join(found[uri] for uri in chosen)
+        raise _UsageError(f"name one nameservice with -ns: {names}")
+    return chosen[0]
 
 
 def _sources(text: str, journal_id: str | None) -> Sequence[Source]:

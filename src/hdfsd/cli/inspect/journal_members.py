@@ -32,6 +32,7 @@ from hdfsd.config.nameservices import (
 from hdfsd.config.settings.all import QuorumSettings
 from hdfsd.config.settings.client import ClientSettings
 from hdfsd.daemons.real_ports import RealPorts, journal_reader_login, ports_of
+from hdfsd.deploy.survey import journal_record
 from hdfsd.quorum.channels import JournalChannels
 from hdfsd.storage.journal_members import Membership, listed
 from hdfsd.wire.extension_ids import JOURNAL_MEMBERS
@@ -40,6 +41,7 @@ from hdfsd.wire.services import GENERIC_REFRESH_PROTOCOL
 
 COMMANDS = ("add", "remove", "replace", "resume", "undo", "members")
 STATE_MS = 10_000
+GLANCE_MS = 2_000
 CHANGE_MS = 24 * 3_600_000
 """The time limit of a change, which copies the whole journal."""
 
@@ -103,6 +105,24 @@ async def known_members(
         return channels.membership
     finally:
         await channels.close()
+
+
+def stored_members(conf: Configuration, journal: JournalAddress) -> Membership | None:
+    """Returns the highest record that JournalNodes show within a short time, or None. It needs no
+    quorum, and reports no errors."""
+
+    async def follow(ports: RealPorts) -> Membership | None:
+        record, nodes = None, journal.nodes
+        while found := await journal_record(nodes, journal.journal_id, ports, GLANCE_MS):
+            if record is not None and found.rank <= record.rank:
+                break
+            record, nodes = found, found.members + found.joining
+        return record
+
+    try:
+        return asyncio.run(follow(ports_of(conf, journal_reader_login(conf))))
+    except HdfsdError:
+        return None  # This user can't log in.
 
 
 async def _read_members(

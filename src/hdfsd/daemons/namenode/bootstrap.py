@@ -18,6 +18,7 @@ from hdfsd.base.ids import NAMENODE_LAYOUT_VERSION, NamespaceInfo, TxId
 from hdfsd.config.nameservices import NameNodeAddresses
 from hdfsd.config.settings.all import NameNodeSettings
 from hdfsd.config.web_addresses import url_of
+from hdfsd.daemons.namenode.kept_copies import keep_only_copies
 from hdfsd.daemons.namenode.name_directories import FormatOptions, may_destroy, name_storage
 from hdfsd.daemons.real_ports import RealPorts
 from hdfsd.namenode.edits.shared_journal import open_journal
@@ -114,6 +115,8 @@ async def _bootstrap(
             raise _NotBootstrapped(ALREADY_FORMATTED, "Nothing was copied.")
         if settings.journal is not None and not options.skip_shared_edits_check:
             await _check_journal(settings, info, ports, user, found.image_txid, found.newest_txid)
+        if existing:
+            keep_only_copies(ports.disk, storage, "before-bootstrap", (info, found.newest_txid))
         if follows:
             await _follow_upgrade(settings, storage, found, ports)
         else:

@@ -8,8 +8,9 @@ from typing import Protocol
 
 from hdfsd.base.errors import CorruptData, NotBuilt
 from hdfsd.base.ids import NAMENODE_LAYOUT_VERSION, TxId
-from hdfsd.editlog import files, segment
+from hdfsd.editlog import codec, files, segment
 from hdfsd.editlog.frames import FrameScanner, offset_of
+from hdfsd.editlog.ops import EndLogSegmentOp, StartLogSegmentOp
 from hdfsd.namenode.edits.local_edits import LocalEdits
 from hdfsd.namenode.storage.name_directories import NameStorage
 from hdfsd.ports.disk import Disk
@@ -47,20 +48,34 @@ async def copy_segment(target: EditsTarget, path: str, data: bytes, end_txid: Tx
     await target.finalize_segment(first, last)
 
 
+async def write_empty_segment(target: EditsTarget, first_txid: TxId) -> None:
+    ops = (StartLogSegmentOp(), EndLogSegmentOp())
+    data = b"".join(codec.encode(op, txid) for txid, op in enumerate(ops, first_txid))
+    await target.start_segment(first_txid)
+    await target.write(first_txid, len(ops), data)
+    await target.finalize_segment(first_txid, TxId(first_txid + len(ops) - 1))
+
+
 async def copy_journal(
     source: JournalReader, target: EditsTarget, *, images: Sequence[TxId], last_txid: TxId
 ) -> None:
-    """Copies the edits since the oldest image from which the journal is still complete. `last_txid`
-    is the end of the journal, whose segments are closed."""
+    """Copies the `needed_segments`."""
+    for info in await needed_segments(source, images=images, last_txid=last_txid):
+        await _copy(source, target, info)
+
+
+async def needed_segments(
+    source: JournalReader, *, images: Sequence[TxId], last_txid: TxId
+) -> Sequence[SegmentInfo]:
+    """Returns the segments since the oldest image from which the journal is still complete, or
+    raises CorruptData. `last_txid` is the end of the journal, whose segments are closed."""
     newest = max(images, default=TxId(0))
     for image in sorted({*images, newest}):
         # The last segment is always copied: a journal that ends before the image can't continue.
         since = min(TxId(image + 1), last_txid)
         found = await source.manifest(since)
         if found and found[0].first_txid <= since and found[-1].last_txid == last_txid:
-            for info in found:
-                await _copy(source, target, info)
-            return
+            return found
     if last_txid:
         raise CorruptData(
             "the shared edits",
@@ -68,6 +83,7 @@ async def copy_journal(
             f"they hold txids up to {last_txid}, but not all from {newest + 1} on: run this on the"
             " NameNode whose image is newer",
         )
+    return ()
 
 
 async def _copy(source: JournalReader, target: EditsTarget, info: SegmentInfo) -> None:

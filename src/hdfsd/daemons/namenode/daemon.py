@@ -21,7 +21,12 @@ from hdfsd.daemons.command_lines import NAMENODE_COPIES, NAMENODE_JOBS, NAMENODE
 from hdfsd.daemons.impersonation import service_authorization_of
 from hdfsd.daemons.namenode.backup import ROLES, run_copy
 from hdfsd.daemons.namenode.commands import COMMANDS
-from hdfsd.daemons.namenode.edits_location import check_location, keep_recorded
+from hdfsd.daemons.namenode.edits_location import (
+    LAST_RECORD_MS,
+    check_location,
+    keep_progress,
+    keep_recorded,
+)
 from hdfsd.daemons.namenode.format import new_cluster_id
 from hdfsd.daemons.namenode.fsck_repairs import FsckRepairs
 from hdfsd.daemons.namenode.import_checkpoint import import_into
@@ -218,15 +223,17 @@ async def serve(
         service_manager().probe = NameNodeProbe(daemon, settings, ports)
         watch = watch_loop(settings, stalls)
         recording = asyncio.create_task(keep_recorded(daemon, settings, ports.disk))
+        progress = asyncio.create_task(keep_progress(daemon))
         try:
             async with overview.running():
                 await daemon.run()
         finally:
             recording.cancel()
+            progress.cancel()
             watch.stop()
     finally:
         with opened:
-            await daemon.shutdown()
+            await daemon.shutdown(record_ms=LAST_RECORD_MS)
 
 
 def watch_loop(settings: NameNodeSettings, stalls: Stalls) -> LoopWatch:

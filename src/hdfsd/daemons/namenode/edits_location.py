@@ -29,6 +29,9 @@ log = logging.getLogger(__name__)
 
 LOCATION_BYTES_MAX = 1 << 14
 POLL_S = 0.5
+PROGRESS_S = 5
+LAST_RECORD_MS = 2_000
+"""How long a NameNode that stops waits for its disks to record its progress."""
 
 
 def configured_location(settings: NameNodeSettings) -> str:
@@ -107,3 +110,10 @@ async def keep_recorded(daemon: NameNodeServer, settings: NameNodeSettings, disk
         await record_location(settings, disk, location)
     except OSError as error:
         log.warning("can't record where the edits are: %s", error)
+
+
+async def keep_progress(daemon: NameNodeServer) -> None:
+    """Records again and again how far the shared journal reaches (P19)."""
+    while True:
+        await asyncio.sleep(PROGRESS_S)
+        await daemon.lifecycle.record_progress()

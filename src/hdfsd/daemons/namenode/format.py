@@ -11,6 +11,7 @@ from collections.abc import AsyncIterator
 from hdfsd.base.errors import ConfigError, StorageError
 from hdfsd.base.ids import NAMENODE_LAYOUT_VERSION, NamespaceInfo, StorageInfo, TxId
 from hdfsd.config.settings.all import NameNodeSettings
+from hdfsd.daemons.namenode.kept_copies import keep_only_copies
 from hdfsd.daemons.namenode.name_directories import FormatOptions, may_destroy, name_storage
 from hdfsd.daemons.real_ports import RealPorts
 from hdfsd.image.save import save
@@ -47,6 +48,7 @@ async def format_namenode(
     try:
         if not existing and storage.has_data():
             raise StorageError("another process has just formatted the name directories")
+        keep_only_copies(ports.disk, storage, "before-format")
         if journal is not None:
             await journal.format(info, force=options.force or bool(existing))
         await storage.format(info, date_comment(ports.clock.wall_ms()))

@@ -8,19 +8,16 @@ Hadoop, it first keeps a copy of the name directories.
 from __future__ import annotations
 
 import logging
-import os
-import shutil
 import sys
-import time
 from collections.abc import Sequence
 
 from hdfsd.base.errors import ConfigError, HdfsdError, InvariantBroken
 from hdfsd.base.ids import TxId
 from hdfsd.config.settings.all import NameNodeSettings
+from hdfsd.daemons.namenode.kept_copies import back_up
 from hdfsd.daemons.namenode.name_directories import FormatOptions, name_storage
 from hdfsd.daemons.namenode.recovery_sources import segments_from
 from hdfsd.daemons.real_ports import RealPorts
-from hdfsd.editlog import files
 from hdfsd.image.save import save
 from hdfsd.image.sections import ImageHeader
 from hdfsd.io.process.forked_writer import ForkingSnapshotWriter
@@ -29,7 +26,6 @@ from hdfsd.namenode.background.loader import load_with_settings
 from hdfsd.namenode.edits.edit_recovery import Choice, Edit, Question, not_applied, read_segment
 from hdfsd.namenode.edits.local_edits import LocalEdits
 from hdfsd.namenode.state.state import NameNodeState
-from hdfsd.storage.upgrade_states import CURRENT
 
 log = logging.getLogger(__name__)
 
@@ -39,7 +35,6 @@ WARNING = (
     " filesystem.  Please back up your edit log and fsimage before trying this!\n\n"
     "Are you ready to proceed? (Y/N)\n"
 )
-BACKUP = "before-recovery"
 
 
 class _Quit(Exception):
@@ -168,23 +163,3 @@ def _apply(state: NameNodeState, edit: Edit) -> Question | None:
         state.applied_txid = edit.txid
         return not_applied(edit, error)
     return None
-
-
-def back_up(directory: str) -> str:
-    """Copies `current` to a new directory beside it. Images and finalized segments never change, so
-    they are linked instead."""
-    target = os.path.join(directory, f"{BACKUP}-{time.strftime('%Y%m%dT%H%M%S', time.gmtime())}")
-    os.makedirs(target, 0o700)
-    current = os.path.join(directory, CURRENT)
-    for name in os.listdir(current):
-        source, copy = os.path.join(current, name), os.path.join(target, name)
-        segment = files.parse_segment(name)
-        if files.parse_image(name) or (segment is not None and not segment.in_progress):
-            try:
-                os.link(source, copy)
-                continue
-            except OSError:
-                pass  # The file system has no links.
-        if os.path.isfile(source):
-            shutil.copy2(source, copy)
-    return target

@@ -2,41 +2,53 @@
 
 The name directories record where the edits are: in another shared journal of any kind, or in this
 NameNode's own directories. Without a configured journal, the edits move to those directories.
+Nothing is overwritten before the source is known to be complete, and to be another journal (P20).
 """
 
 from __future__ import annotations
 
 import sys
+from collections.abc import AsyncIterator, Iterator
+from contextlib import asynccontextmanager
 from dataclasses import replace
+from itertools import zip_longest
 
 from hdfsd.base.errors import (
     ConfigError,
     CorruptData,
     HdfsdError,
+    QuorumLost,
+    StorageError,
 )
-from hdfsd.base.ids import NamespaceInfo, TxId
+from hdfsd.base.ids import Epoch, NamespaceInfo, TxId
 from hdfsd.config.nameservices import LOCAL, SHARED_EDITS, parse_shared_edits
 from hdfsd.config.settings.all import NameNodeSettings
 from hdfsd.daemons.namenode.copied_edits import (
-    EditsTarget,
     OwnDirectories,
     copy_journal,
     copy_segment,
+    needed_segments,
+    write_empty_segment,
 )
 from hdfsd.daemons.namenode.edits_location import (
     configured_location,
+    have_same_name,
     is_same_journal,
     record_location,
     recorded_location,
 )
 from hdfsd.daemons.namenode.name_directories import FormatOptions, may_destroy, name_storage
 from hdfsd.daemons.real_ports import RealPorts
-from hdfsd.editlog import segment
+from hdfsd.editlog import files, segment
 from hdfsd.editlog.codec import LAYOUT_WITH_LENGTH
 from hdfsd.namenode.edits.local_edits import LocalEdits
 from hdfsd.namenode.edits.shared_journal import open_journal
 from hdfsd.namenode.storage.name_directories import NameStorage
+from hdfsd.namenode.storage.reached_txid import reached_txid, require_reached
+from hdfsd.ports.disk import Disk
 from hdfsd.ports.journal import Journal, LeftJournal
+from hdfsd.quorum.journal import QuorumJournal
+from hdfsd.storage.upgrade_states import CURRENT
 
 
 async def initialize_shared_edits(
@@ -57,6 +69,8 @@ async def initialize_shared_edits(
         move = _Move(settings, options, ports, user, storage)
         if source == LOCAL:
             done = await move.from_own_directories()
+        elif await move.is_target(source):
+            done = await move.has_arrived() or await move.from_own_directories()
         else:
             done = await move.from_journal(source)
         if done:
@@ -87,66 +101,140 @@ class _Move:
             disk=ports.disk, storage=storage, directories_min=settings.edits_dirs_min
         )
 
+    async def is_target(self, uri: str) -> bool:
+        """Returns whether `uri` is the configured journal under another name, such as the retired
+        JournalNodes or another path. A running NameNode can no longer write there afterwards."""
+        if self._settings.journal is None:
+            return False
+        try:
+            async with self._opened(uri) as old:
+                if await old.is_moved():
+                    return False
+                last_txid = await old.recover()
+        except QuorumLost:
+            if have_same_name(uri, configured_location(self._settings)) and await self._changed():
+                return True  # The retired JournalNodes were stopped.
+            raise
+        try:
+            async with self._opened() as target:
+                if await target.newest_txid() != last_txid or await target.is_moved():
+                    return False
+            before = await self._claim(uri)
+            await self._claim()
+        except HdfsdError:
+            return False  # The source has just accepted a writer, so this is another journal.
+        # Each writer of a closed journal takes the next epoch, so a gap shows the target's writer.
+        return await self._claim(uri) > before + 1
+
+    async def _claim(self, uri: str | None = None) -> Epoch:
+        async with self._opened(uri) as journal:
+            await journal.recover()
+            return journal.epoch
+
+    async def _changed(self) -> bool:
+        """Returns whether the configured JournalNodes got their journal by a change of the set."""
+        async with self._opened() as target:
+            if not isinstance(target, QuorumJournal) or not await target.has_data():
+                return False
+            return target.channels.known.record is not None and not await target.is_moved()
+
+    async def has_arrived(self) -> bool:
+        """Returns whether the configured journal has all that this NameNode has seen."""
+        async with self._opened() as journal:
+            last_txid = await journal.recover()
+        if last_txid < reached_txid(self._ports.disk, self._storage):
+            return False
+        print(
+            f"The edits are in {configured_location(self._settings)} already, up to transaction"
+            f" {last_txid}. Nothing was formatted.",
+            file=sys.stderr,
+        )
+        return True
+
     async def from_own_directories(self) -> bool:
         """Copies the local edits. They must be complete, which they are not after a time as a
         standby."""
         await self._local.recover_unclosed()
         first_txid = TxId((self._storage.newest_image_txid() or TxId(0)) + 1)
-        last_txid = _last_without_gap(self._local, first_txid)
-        journal = open_journal(self._settings, self._info, self._ports, self._user)
-        try:
+        ends = _ends_without_gap(self._ports.disk, self._storage, first_txid)
+        last_txid = max(ends.values(), default=TxId(first_txid - 1))
+        self._require_reached(
+            "this NameNode's own copy of the edits",
+            last_txid,
+            "Run this on the NameNode that was active last, or name a journal with -from",
+        )
+        async with self._opened() as journal:
             if not await self._format(journal, last_txid):
                 return False
-            for path, data, end_txid in self._local.read_from(first_txid):
-                await copy_segment(journal, path, data, end_txid)
-        finally:
-            await journal.close()
+            for path, end_txid in ends.items():
+                await copy_segment(journal, path, _read(self._ports.disk, path), end_txid)
+            if last_txid and not ends:
+                # No NameNode becomes active on a journal that ends before its image.
+                await write_empty_segment(journal, first_txid)
         return True
 
     async def from_journal(self, uri: str) -> bool:
-        old = self._open(uri)
-        journal = None
-        try:
+        print(
+            f"Moving the edits from {parse_shared_edits('-from', uri).describe()}", file=sys.stderr
+        )
+        async with self._opened(uri) as old:
             # After `recover`, no running NameNode can write there.
             is_moved = await old.is_moved()  # An earlier attempt was interrupted at its end.
             last_txid = await (old.newest_txid() if is_moved else old.recover())
-            target: EditsTarget
-            if self._settings.journal is None:
-                target = OwnDirectories(self._ports.disk, self._storage, self._local)
-            else:
-                journal = open_journal(self._settings, self._info, self._ports, self._user)
-                if not await self._format(journal, last_txid):
-                    return False
-                target = journal
+            self._require_reached(
+                uri,
+                last_txid,
+                "Name a newer journal with -from, or this NameNode's own copy"
+                f" with `-from {LOCAL}`",
+            )
             images = [image.txid for image in self._storage.images()]
-            await copy_journal(old, target, images=images, last_txid=last_txid)
-            if journal is not None and (found := await journal.newest_txid()) != last_txid:
-                raise HdfsdError(f"copied transactions up to {found}, not {last_txid}: try again")
+            await needed_segments(old, images=images, last_txid=last_txid)
+            if self._settings.journal is None:
+                own = OwnDirectories(self._ports.disk, self._storage, self._local)
+                await copy_journal(old, own, images=images, last_txid=last_txid)
+            else:
+                async with self._opened() as journal:
+                    if is_moved and await _is_moved(journal):
+                        raise StorageError(
+                            "the edits were moved away from both journals, which may be the same"
+                            " one: name the journal that has them with -from. Nothing was changed"
+                        )
+                    if not await self._format(journal, last_txid):
+                        return False
+                    await copy_journal(old, journal, images=images, last_txid=last_txid)
+                    if (found := await journal.newest_txid()) != last_txid:
+                        raise HdfsdError(
+                            f"copied transactions up to {found}, not {last_txid}: try again"
+                        )
             if not is_moved:
                 # The mark also stops a NameNode that is started with the old configuration.
                 await old.mark_moved(self._successor())
-        finally:
-            for opened in (old, journal):
-                if opened is not None:
-                    await opened.close()
         return True
+
+    def _require_reached(self, what: str, last_txid: TxId, remedy: str) -> None:
+        require_reached(self._ports.disk, self._storage, what, last_txid, remedy=remedy)
 
     def _successor(self) -> str:
         if self._settings.journal is not None:
             return configured_location(self._settings)
         return f"the directories of the NameNode at {self._settings.addresses.rpc}"
 
-    def _open(self, uri: str) -> LeftJournal:
-        journal = parse_shared_edits("-from", uri)
-        print(f"Moving the edits from {journal.describe()}", file=sys.stderr)
-        return open_journal(
-            replace(self._settings, journal=journal), self._info, self._ports, self._user
-        )
+    @asynccontextmanager
+    async def _opened(self, uri: str | None = None) -> AsyncIterator[LeftJournal]:
+        """Provides the journal at `uri`, or the configured one."""
+        settings = self._settings
+        if uri is not None:
+            settings = replace(settings, journal=parse_shared_edits("-from", uri))
+        journal = open_journal(settings, self._info, self._ports, self._user)
+        try:
+            yield journal
+        finally:
+            await journal.close()
 
     async def _format(self, journal: Journal, last_txid: TxId) -> bool:
         existing = ["the shared edits"] if await journal.has_data() else []
         if existing:
-            await _warn_of_loss(journal, last_txid)
+            await _refuse_loss(journal, last_txid)
         if not may_destroy(existing, self._options):
             return False
         await journal.format(self._info, force=bool(existing))
@@ -154,12 +242,34 @@ class _Move:
         return True
 
 
-def _last_without_gap(local: LocalEdits, first_txid: TxId) -> TxId:
-    """Returns the last txid of the local edits from `first_txid` on. Raises CorruptData at a gap,
-    as Hadoop does when it loads the edits before it copies them."""
-    next_txid = first_txid
-    for path, data, end_txid in local.read_from(first_txid):
-        scanned = segment.scan(data, path, end_txid)
+def _read(disk: Disk, path: str) -> bytes:
+    return disk.read(path, limit=disk.size(path))
+
+
+def _own_segments(disk: Disk, storage: NameStorage) -> Iterator[tuple[str, TxId]]:
+    """Yields the path and last txid of the longest copy of each closed segment. A segment ends
+    before the next one: a recovery has dropped the rest, which was never acknowledged."""
+    copies = sorted(
+        (found.first_txid, found.last_txid, f"{directory}/{CURRENT}/{name}")
+        for directory in storage.edits_dirs
+        for name in disk.list(f"{directory}/{CURRENT}")
+        if (found := files.parse_segment(name)) and found.last_txid is not None
+    )
+    for (first, last, path), following in zip_longest(copies, copies[1:]):
+        if following is None:
+            yield path, last
+        elif following[0] > first:
+            yield path, min(last, TxId(following[0] - 1))
+
+
+def _ends_without_gap(disk: Disk, storage: NameStorage, first_txid: TxId) -> dict[str, TxId]:
+    """Returns the last txid of each local segment from `first_txid` on, by path. Raises CorruptData
+    at a gap, as Hadoop does when it loads the edits before it copies them."""
+    next_txid, ends = first_txid, dict[str, TxId]()
+    for path, end_txid in _own_segments(disk, storage):
+        if end_txid < first_txid:
+            continue
+        scanned = segment.scan(_read(disk, path), path, end_txid)
         if scanned.first_txid is None or scanned.last_txid is None:
             continue
         if scanned.layout_version > LAYOUT_WITH_LENGTH:
@@ -173,19 +283,27 @@ def _last_without_gap(local: LocalEdits, first_txid: TxId) -> TxId:
                 " shared journal that they used with -from, for example"
                 " `hdfsd namenode -initializeSharedEdits -from qjournal://host:8485/journal-id`",
             )
-        next_txid = max(next_txid, TxId(scanned.last_txid + 1))
-    return TxId(next_txid - 1)
+        ends[path], next_txid = scanned.last_txid, TxId(scanned.last_txid + 1)
+    return ends
 
 
-async def _warn_of_loss(journal: Journal, last_txid: TxId) -> None:
+async def _is_moved(journal: LeftJournal) -> bool:
+    try:
+        return await journal.is_moved()
+    except HdfsdError:
+        return False  # The journal is not formatted yet.
+
+
+async def _refuse_loss(journal: Journal, last_txid: TxId) -> None:
+    """Raises StorageError if the journal has transactions that its new content would lack."""
     try:
         newest = await journal.newest_txid()
     except (HdfsdError, OSError) as error:
         print(f"Can't read the shared edits: {error}", file=sys.stderr)
         return
     if newest > last_txid:
-        print(
+        raise StorageError(
             f"The shared edits hold transactions up to {newest}, this NameNode up to {last_txid}:"
-            " those between will be lost.",
-            file=sys.stderr,
+            " those between would be lost, so nothing was formatted. Start the NameNode on them as"
+            " they are. To discard them, move the journal's data away first"
         )

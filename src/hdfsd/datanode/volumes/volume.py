@@ -114,6 +114,9 @@ class Volume:
         except (OSError, CorruptData) as error:
             held.release()
             raise StorageError(f"{path}: {error}") from error
+        except BaseException:
+            held.release()
+            raise
 
     def for_another_pool(self) -> Volume:
         """Returns this directory for a further block pool, with the same lock and identity."""

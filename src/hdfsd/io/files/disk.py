@@ -256,8 +256,9 @@ class RealDisk:
                 f"{directory} is in use by {holder or 'another process'}: stop that daemon first"
             ) from error
         self._locks[path] = None
-        os.ftruncate(descriptor, 0)
-        os.pwrite(descriptor, f"{os.getpid()}@{socket.gethostname()}".encode(), 0)
+        with suppress(OSError):  # The text only names the holder, and the disk may be full.
+            os.ftruncate(descriptor, 0)
+            os.pwrite(descriptor, f"{os.getpid()}@{socket.gethostname()}".encode(), 0)
         return RealLock(path, descriptor, self._locks)
 
     async def _run(self, work: Callable[[], T]) -> T:

@@ -17,7 +17,7 @@ import logging
 import os
 import threading
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from pathlib import Path
 
 from hdfsd.base.errors import ConnectFailed, CorruptData, OutcomeUnknown, StorageError
@@ -80,8 +80,12 @@ class FileLockCoordination:
                 return False
             self._held = descriptor
             self._check_later(data)
-        os.ftruncate(self._held, 0)
-        os.pwrite(self._held, data, 0)
+        try:
+            os.ftruncate(self._held, 0)
+            os.pwrite(self._held, data, 0)
+        except OSError as error:
+            self._release()
+            raise StorageError(f"{self._lock_path}: {error}") from error
         return True
 
     async def read_lock(self, on_change: Callable[[], None] | None = None) -> LockView | None:
@@ -204,7 +208,8 @@ class FileLockCoordination:
             self._check.cancel()
         if self._held is not None:
             # Empty the file first: a process that reads it now must not take us for the holder.
-            os.ftruncate(self._held, 0)
+            with suppress(OSError):
+                os.ftruncate(self._held, 0)
             os.close(self._held)
             self._held = None
 

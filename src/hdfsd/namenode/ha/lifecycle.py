@@ -42,6 +42,7 @@ from hdfsd.namenode.state.state import NameNodeState
 from hdfsd.namenode.state.tasks import Tasks
 from hdfsd.namenode.storage.image_check import checker
 from hdfsd.namenode.storage.name_directories import NameStorage
+from hdfsd.namenode.storage.reached_txid import SeenTxid, require_reached
 from hdfsd.namenode.upgrade.rollback_images import RollbackImages
 from hdfsd.namenode.upgrade.rolling import RollingUpgrade
 from hdfsd.namespace.snapshot_sharing import is_choice_unknown
@@ -122,6 +123,7 @@ class Lifecycle:
         self._settings = settings
         self._state = state
         self._storage = storage
+        self._seen_txid = SeenTxid(disk, storage)
         self._local = local
         self._lagging: LaggingEdits | None = None
         self._make_journal = make_journal
@@ -249,6 +251,16 @@ class Lifecycle:
         for journal in (self._reader, self._writer):
             if journal is not None:
                 await journal.close()
+
+    @property
+    def durable_txid(self) -> TxId:
+        committer = self._committer
+        return self._state.applied_txid if committer is None else committer.durable_txid
+
+    async def record_progress(self) -> None:
+        """Records in the name directories how far the shared journal reaches (P19)."""
+        if self._reader is not None:
+            await self._seen_txid.advance(self.durable_txid)
 
     @property
     def not_ready(self) -> str | None:
@@ -432,6 +444,13 @@ class Lifecycle:
     async def _catch_up(self) -> None:
         if self._reader is None:
             return
+        require_reached(
+            self._disk,
+            self._storage,
+            "the shared journal",
+            self._recovered_txid,
+            applied_txid=self._state.applied_txid,
+        )
         try:
             self._replayed = await self._tailer().catch_up()
         except NotBuilt as error:

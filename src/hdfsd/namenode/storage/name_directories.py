@@ -119,7 +119,11 @@ class NameStorage:
             try:
                 make_directory(self._disk, directory, self.mode)
                 self._locks[directory] = self._disk.lock(directory)
+            except StorageError:
+                self.unlock()
+                raise
             except OSError as error:
+                self.unlock()
                 key = self.IMAGES_KEY if directory in self.image_dirs else self.EDITS_KEY
                 raise StorageError(
                     f"{key}: {directory} can't be written: {error.strerror}"

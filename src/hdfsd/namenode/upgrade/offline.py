@@ -23,6 +23,7 @@ from hdfsd.namenode.edits.local_edits import LocalEdits
 from hdfsd.namenode.edits.shared_journal import open_journal
 from hdfsd.namenode.state.state import NameNodeState
 from hdfsd.namenode.storage.name_directories import NameStorage
+from hdfsd.namenode.storage.reached_txid import require_reached
 from hdfsd.namenode.upgrade import plan as upgrade_plan
 from hdfsd.namenode.upgrade.directories import UpgradeDirectories, name_directories
 from hdfsd.namenode.upgrade.shared_edits import open_shared_upgrade, repair_shared
@@ -109,6 +110,7 @@ class StoppedNameNode:
 
         try:
             last = await journal.recover()
+            require_reached(self.ports.disk, self.storage, "the shared journal", last)
             tailer = Tailer(
                 reader=journal,
                 apply=lambda op, txid: state.replay(op, txid, clock.now_ms()),

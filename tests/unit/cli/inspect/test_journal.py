@@ -12,7 +12,8 @@ from typing import Any
 import pytest
 
 from hdfsd.base.ids import Address, NamespaceInfo, StorageInfo, TxId
-from hdfsd.cli.inspect.journal import main
+from hdfsd.cli.inspect.journal import main, parse, sources_of
+from hdfsd.cli.inspect.journal_sources import LiveJournal
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.settings.all import JournalNodeSettings, QuorumSettings
 from hdfsd.daemons.journalnode import JournalNodeDaemon
@@ -268,3 +269,16 @@ def test_usage(
     monkeypatch.delenv("HADOOP_CONF_DIR", raising=False)
     assert main(words) == 2
     assert text in capsys.readouterr().err
+
+
+def test_a_nameservice_of_a_federation_is_selected() -> None:
+    keys = {"dfs.nameservices": "one,two"}
+    for name, node in (("one", "j1"), ("two", "j2")):
+        keys[f"dfs.namenode.shared.edits.dir.{name}"] = f"qjournal://{node}:1/of-{name}"
+    conf = Configuration.parse([], keys)
+    for words in (["-ns", "two"], ["--journal", "of-two"]):
+        found = sources_of(parse(["verify", *words]), conf)
+        assert found == [LiveJournal(Address("j2", 1), "of-two")]
+    for words, error in (([], "with -ns: one, two"), (["-ns", "x"], "not in dfs.nameservices")):
+        with pytest.raises(Exception, match=error):
+            sources_of(parse(["verify", *words]), conf)

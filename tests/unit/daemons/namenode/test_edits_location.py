@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from hdfsd.base.errors import ConfigError, CorruptData, QuorumLost
+from hdfsd.base.errors import ConfigError, CorruptData, QuorumLost, StorageError
 from hdfsd.base.ids import TxId
 from hdfsd.config.nameservices import LOCAL
 from hdfsd.config.settings.all import NameNodeSettings
@@ -130,5 +130,25 @@ def test_from_one_journal_to_another_and_back_to_the_own_directories(
             check_location(mover.settings("b"), mover.ports.disk)
         assert await mover.move("b") == 1, "its old content is not overwritten without a question"
         assert await mover.move("b", FormatOptions(force=True)) == 0
+
+    asyncio.run(story())
+
+
+def test_a_journal_is_not_moved_onto_itself_or_from_an_older_copy(tmp_path: Path) -> None:
+    async def story() -> None:
+        mover, force = Mover(tmp_path), FormatOptions(force=True)
+        assert await format_namenode(mover.settings("a"), SILENT, mover.ports, "hadoop") == 0
+        await mover.write("a", 1, 5)
+        await record_location(mover.settings("a"), mover.ports.disk, f"file://{tmp_path}/a")
+        (tmp_path / "alias").symlink_to(tmp_path / "a")
+        assert await mover.move("alias", force) == 0
+        await mover.write("alias", 6, 7)
+        assert len(mover.names("a")) == 2
+
+        await name_storage(mover.settings("a"), mover.ports).write_seen_txid(TxId(9))
+        for place in ("b", None):
+            with pytest.raises(StorageError, match=r"ends at transaction 7, .* seen transaction 9"):
+                await mover.move(place, force)
+        assert not (tmp_path / "b").exists()
 
     asyncio.run(story())

@@ -27,7 +27,7 @@ from hdfsd.daemons.namenode import format as formatting
 from hdfsd.daemons.namenode.commands import COMMANDS
 from hdfsd.daemons.namenode.name_directories import FormatOptions, parse_options
 from hdfsd.daemons.real_ports import RealPorts
-from hdfsd.editlog import codec
+from hdfsd.editlog import codec, segment
 from hdfsd.editlog.ops import DeleteOp, EndLogSegmentOp, StartLogSegmentOp
 from hdfsd.image.save import save
 from hdfsd.image.sections import ImageHeader
@@ -490,21 +490,64 @@ def test_edits_with_a_gap_are_not_copied_and_nothing_is_lost(nest: Nest) -> None
     assert nest.journal.log == []
 
 
-def test_it_is_told_what_of_the_shared_edits_will_be_lost(
-    nest: Nest, capsys: pytest.CaptureFixture[str]
-) -> None:
+def test_shared_edits_that_are_the_only_copy_are_not_formatted(nest: Nest) -> None:
     write_locally(nest)
     assert nest.share() == 0
     for directory in nest.dirs:
         (directory / "current/edits_0000000000000000004-0000000000000000005").unlink()
-    capsys.readouterr()
-    assert nest.share() == 1
-    assert nest.journal.newest == 5
     told = "The shared edits hold transactions up to 5, this NameNode up to 3"
-    assert told in capsys.readouterr().err
-    assert nest.share(FORCE) == 0
-    assert told in capsys.readouterr().err
-    assert nest.journal.newest == 3
+    for options in (SILENT, FORCE):
+        with pytest.raises(StorageError, match=told):
+            nest.share(options)
+    assert nest.journal.newest == 5
+
+
+def test_an_own_copy_that_lacks_seen_transactions_is_not_shared(nest: Nest) -> None:
+    write_locally(nest)
+    asyncio.run(nest.storage().write_seen_txid(TxId(6)))
+    with pytest.raises(StorageError, match=r"ends at transaction 5, but .* seen transaction 6"):
+        nest.share(FORCE)
+    assert nest.journal.formatted is None
+
+
+def test_an_end_that_a_recovery_has_dropped_is_not_shared(nest: Nest) -> None:
+    write_locally(nest)
+    for directory in nest.dirs:
+        later = segment.header() + codec.encode(StartLogSegmentOp(), 5)
+        (directory / "current/edits_inprogress_0000000000000000005").write_bytes(later)
+    assert nest.share() == 0
+    assert nest.journal.log[-4:] == ["start 4", "finalize 4-4", "start 5", "finalize 5-5"]
+
+
+def test_a_journal_that_is_made_from_an_image_alone_reaches_that_image(nest: Nest) -> None:
+    with_peer(nest)
+    assert nest.bootstrap() == nest.share() == 0
+    assert [txid for _, txid in nest.journal.ops()] == [6, 7]
+
+
+def kept(nest: Nest, pattern: str) -> list[str]:
+    return sorted(path.name for path in nest.dirs[0].glob(pattern))
+
+
+def test_a_format_keeps_directories_that_have_transactions(nest: Nest) -> None:
+    assert nest.format() == nest.format(FORCE) == 0
+    assert kept(nest, "before-*") == []
+    shutil.rmtree(nest.dirs[0].parent)
+    write_locally(nest)
+    before = kept(nest, "current/*")
+    assert nest.format(FORCE) == 0
+    assert kept(nest, "before-format-*/*") == before
+
+
+@pytest.mark.parametrize(("newest", "images"), [(4, ["fsimage_0000000000000000005"]), (5, [])])
+def test_a_bootstrap_keeps_what_the_other_namenode_lacks(
+    nest: Nest, newest: int, images: list[str]
+) -> None:
+    with_peer(nest)
+    assert nest.bootstrap() == 0
+    with_peer(nest, image=newest, newest=newest)
+    assert nest.bootstrap(FORCE) == 0
+    assert kept(nest, "before-bootstrap-*/fsimage_*[0-9][0-9]") == images
 
 
 def test_long_segments_go_in_pieces(nest: Nest, monkeypatch: pytest.MonkeyPatch) -> None:

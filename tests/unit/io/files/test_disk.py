@@ -280,3 +280,14 @@ def test_errors_of_syncs_in_line_name_the_file(
         file.close()
 
     asyncio.run(story())
+
+
+def test_a_directory_on_a_full_disk_is_locked_and_released(
+    disk: RealDisk, tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def full(*_: object) -> int:
+        raise OSError(errno.ENOSPC, "No space left on device")
+
+    monkeypatch.setattr(os, "pwrite", full)
+    for _ in range(2):
+        disk.lock(str(tmp_path)).release()

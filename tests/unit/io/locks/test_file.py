@@ -1,6 +1,7 @@
 from __future__ import annotations
 
 import asyncio
+import errno
 import signal
 import subprocess
 import sys
@@ -223,3 +224,17 @@ def test_the_holder_locks_a_file_that_replaces_its_own(tmp_path: Path) -> None:
         await two.close()
 
     asyncio.run(story())
+
+
+def test_a_lock_whose_holder_cannot_be_written_stays_free(tmp_path: Path) -> None:
+    def full(*_: object) -> int:
+        raise OSError(errno.ENOSPC, "No space left on device")
+
+    async def story(one: FileLockCoordination, two: FileLockCoordination) -> None:
+        with pytest.MonkeyPatch.context() as patch:
+            patch.setattr("os.pwrite", full)
+            with pytest.raises(StorageError, match="No space left"):
+                await one.try_lock(b"one")
+        assert await two.try_lock(b"two")
+
+    play(tmp_path, story)
