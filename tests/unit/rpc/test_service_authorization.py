@@ -16,9 +16,9 @@ from hdfsd.rpc.service_authorization import ServiceAuthorization
 from hdfsd.rpc.service_policy import service_rules
 from hdfsd.wire.messages import client_namenode, protocol_info
 from hdfsd.wire.services import (
+    ALIAS_MAP_PROTOCOL,
     CLIENT_PROTOCOL,
     HA_SERVICE_PROTOCOL,
-    JOURNAL_PROTOCOL,
     PROTOCOL_META_INFO,
     PROTOCOLS,
 )
@@ -122,7 +122,7 @@ def test_a_connection_serves_only_its_own_protocol() -> None:
     ("protocol", "message"),
     [
         ("", "Null protocol not authorized"),
-        (JOURNAL_PROTOCOL, f"Protocol interface {JOURNAL_PROTOCOL} is not known."),
+        (ALIAS_MAP_PROTOCOL, f"Protocol interface {ALIAS_MAP_PROTOCOL} is not known."),
     ],
 )
 def test_protocols_without_a_list_are_refused(protocol: str, message: str) -> None:
