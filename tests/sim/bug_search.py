@@ -23,22 +23,16 @@ REMEMBER = "HDFSD_REMEMBER_SEEDS"
 
 
 def must_be_found(run_seed: Callable[[int], SeedResult], seeds: Iterable[int], found: str) -> None:
-    """Fails unless one of the seeds ends with a failure that matches `found`.
-
-    A bug can also break other promises than the expected one. The search goes on after those.
-    """
+    """Fails unless one of the seeds fails, and the first failure matches `found`."""
     test = os.environ["PYTEST_CURRENT_TEST"].removesuffix(" (call)").removeprefix("tests/sim/")
     known = _seeds_in(TABLE.read_text()).get(test)
-    others = []
     for seed in chain(() if known is None else (known,), seeds):
-        failure = run_seed(seed).failure
-        if failure and re.search(found, failure):
+        if failure := run_seed(seed).failure:
+            assert re.search(found, failure), f"seed {seed}: {failure}"
             if os.environ.get(REMEMBER):
                 _remember(test, seed)
             return
-        if failure:
-            others.append(f"seed {seed}: {failure}")
-    pytest.fail("\n".join([f"no seed failed with {found!r}", *others[:3]]))
+    pytest.fail("no seed found it")
 
 
 def _seeds_in(text: str) -> dict[str, int]:

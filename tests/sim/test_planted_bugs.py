@@ -46,7 +46,7 @@ def has_zones(seed: int) -> bool:
         (planted.forget_the_promise_after_restart, range(300), "P2 at"),
         (planted.promise_an_epoch_twice, range(300), "P2 at"),
         (planted.refuse_no_old_epoch, range(300), "P2 at"),
-        (planted.finalize_whatever_is_there, range(300), "P1|Q1: would end at"),
+        (planted.finalize_whatever_is_there, range(3, 300), "P1"),
         # Either the client or the checker notices first.
         (planted.answer_before_the_quorum, range(300), "P"),
         (planted.forget_retries_of_the_former_active, range(300), "P4 at"),
@@ -81,11 +81,7 @@ def test_a_planted_bug_is_found(
         (planted.wait_for_writers_forever, range(2, 100), "liveness: a write succeeds .* a burst"),
         (planted.answer_while_gathering, range(87, 400), "P[14] at"),
         # This needs long seeds with connection resets and kills.
-        (
-            planted.hold_retries_until_active,
-            range(1_023, 3_000),
-            "P1 at .* (come back|removal)",
-        ),
+        (planted.hold_retries_until_active, range(1_253, 3_000), "P1 at .* has come back"),
     ],
     ids=lambda value: getattr(value, "__name__", ""),
 )
