@@ -8,9 +8,8 @@ from typing import Protocol
 
 from hdfsd.base.errors import CorruptData, NotBuilt
 from hdfsd.base.ids import NAMENODE_LAYOUT_VERSION, TxId
-from hdfsd.editlog import codec, files, segment
+from hdfsd.editlog import files, segment
 from hdfsd.editlog.frames import FrameScanner, offset_of
-from hdfsd.editlog.ops import EndLogSegmentOp, StartLogSegmentOp
 from hdfsd.namenode.edits.local_edits import LocalEdits
 from hdfsd.namenode.storage.name_directories import NameStorage
 from hdfsd.ports.disk import Disk
@@ -48,18 +47,10 @@ async def copy_segment(target: EditsTarget, path: str, data: bytes, end_txid: Tx
     await target.finalize_segment(first, last)
 
 
-async def write_empty_segment(target: EditsTarget, first_txid: TxId) -> None:
-    ops = (StartLogSegmentOp(), EndLogSegmentOp())
-    data = b"".join(codec.encode(op, txid) for txid, op in enumerate(ops, first_txid))
-    await target.start_segment(first_txid)
-    await target.write(first_txid, len(ops), data)
-    await target.finalize_segment(first_txid, TxId(first_txid + len(ops) - 1))
-
-
 async def copy_journal(
     source: JournalReader, target: EditsTarget, *, images: Sequence[TxId], last_txid: TxId
 ) -> None:
-    """Copies the `needed_segments`."""
+    """Copies the segments that `needed_segments` selects."""
     for info in await needed_segments(source, images=images, last_txid=last_txid):
         await _copy(source, target, info)
 

@@ -28,7 +28,6 @@ from hdfsd.daemons.namenode.copied_edits import (
     copy_journal,
     copy_segment,
     needed_segments,
-    write_empty_segment,
 )
 from hdfsd.daemons.namenode.edits_location import (
     configured_location,
@@ -42,7 +41,7 @@ from hdfsd.daemons.real_ports import RealPorts
 from hdfsd.editlog import files, segment
 from hdfsd.editlog.codec import LAYOUT_WITH_LENGTH
 from hdfsd.namenode.edits.local_edits import LocalEdits
-from hdfsd.namenode.edits.shared_journal import open_journal
+from hdfsd.namenode.edits.shared_journal import open_journal, write_empty_segment
 from hdfsd.namenode.storage.name_directories import NameStorage
 from hdfsd.namenode.storage.reached_txid import reached_txid, require_reached
 from hdfsd.ports.disk import Disk

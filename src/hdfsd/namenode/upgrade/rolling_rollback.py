@@ -14,14 +14,13 @@ from dataclasses import replace
 from hdfsd.base.errors import CorruptData, NotBuilt, StorageError
 from hdfsd.base.ids import NAMENODE_LAYOUT_VERSION, BlockId, GenStamp, NamespaceInfo, TxId
 from hdfsd.config.settings.all import NameNodeSettings
-from hdfsd.editlog import codec, files
+from hdfsd.editlog import files
 from hdfsd.editlog.frames import offset_of
-from hdfsd.editlog.ops import EndLogSegmentOp, StartLogSegmentOp
 from hdfsd.erasure.layout import UNITS_MAX
 from hdfsd.image.load import load
 from hdfsd.image.save import save
 from hdfsd.image.sections import ImageHeader
-from hdfsd.namenode.edits.shared_journal import open_journal
+from hdfsd.namenode.edits.shared_journal import open_journal, write_empty_segment
 from hdfsd.namenode.state.derived_settings import new_namespace
 from hdfsd.namenode.storage.name_directories import IMAGE, NameStorage, StoredImage
 from hdfsd.namenode.upgrade.rollback_images import RollbackImages
@@ -150,10 +149,7 @@ class RollingRollback:
             elif last_txid < txid:
                 # The edits before the image were deleted long ago. The journal must not end before
                 # the newest image.
-                ops = (StartLogSegmentOp(), EndLogSegmentOp())
-                data = b"".join(codec.encode(op, txid + n) for n, op in enumerate(ops, 1))
-                chunk = EditsChunk(TxId(txid + 1), len(ops), data, NAMENODE_LAYOUT_VERSION)
-                await _write_segment(journal, [chunk])
+                await write_empty_segment(journal, TxId(txid + 1))
         finally:
             await journal.close()
 
