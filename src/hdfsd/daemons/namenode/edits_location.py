@@ -113,7 +113,7 @@ async def keep_recorded(daemon: NameNodeServer, settings: NameNodeSettings, disk
 
 
 async def keep_progress(daemon: NameNodeServer) -> None:
-    """Records again and again how far the shared journal reaches (P19)."""
+    """Records periodically how far the shared journal reaches (P19)."""
     while True:
         await asyncio.sleep(PROGRESS_S)
         await daemon.lifecycle.record_progress()

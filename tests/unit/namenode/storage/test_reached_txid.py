@@ -1,4 +1,4 @@
-"""What the name directories prove about the end of the journal, and the refusal of an older one."""
+"""The name directories prove how far the journal has reached, and a shorter journal is refused."""
 
 from __future__ import annotations
 
