@@ -23,7 +23,7 @@ from hdfsd.ports.http import HttpClient
 from hdfsd.ports.key_provider import EncryptedKey, KeyProvider
 from hdfsd.ports.network import Network, login_on
 from hdfsd.rpc.caller import Caller
-from hdfsd.security.encryption import keystream
+from hdfsd.security.encryption import check_file_key, keystream
 from hdfsd.wire.messages import Message, acl, client_namenode, hdfs
 
 VERSIONS = (hdfs.ENCRYPTION_ZONES,)
@@ -88,7 +88,9 @@ class Ciphers:
                 raise IOFault("No KeyProvider is configured, cannot access an encrypted file")
             self._provider = self._make_provider(uri)
         key = EncryptedKey(info.keyName, info.ezKeyVersionName, info.iv, info.key)
-        return FileCipher(await self._provider.decrypt(key), info.iv)
+        file_key = await self._provider.decrypt(key)
+        check_file_key(file_key, info.iv, info.ezKeyVersionName)  # Hadoop's KMS does not check.
+        return FileCipher(file_key, info.iv)
 
 
 def provider_for(

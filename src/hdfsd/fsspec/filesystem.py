@@ -20,7 +20,7 @@ from typing import Any, Self
 from fsspec import AbstractFileSystem
 from fsspec.utils import stringify_path
 
-from hdfsd.base import uris
+from hdfsd.base import paths, uris
 from hdfsd.base.errors import ConfigError, NotBuilt
 from hdfsd.base.ids import Address
 from hdfsd.client.file_reader import FileRanges
@@ -526,6 +526,9 @@ class HdfsdFileSystem(AbstractFileSystem):  # type: ignore[misc]
     def cp_file(self, path1: StrPath, path2: StrPath, **kwargs: Any) -> None:
         """Copies a file through this process, because HDFS can't copy."""
         source, target = self._absolute(path1), self._absolute(path2)
+        if any(f"{path}/".startswith(f"{paths.RESERVED_RAW}/") for path in (source, target)):
+            reason = "a raw copy would lose the keys of encrypted files: use `hdfsd dfs -cp`"
+            raise _error(errno.ENOTSUP, source, reason)
         if self.isdir(source):
             self.makedirs(target, exist_ok=True)
             return

@@ -2,13 +2,17 @@
 
 from __future__ import annotations
 
+import hashlib
+import hmac
 from collections.abc import Callable
 
-from hdfsd.base.errors import IllegalArgument
+from hdfsd.base.errors import IllegalArgument, IOFault
 
 SUITE = "AES/CTR/NoPadding"
 BLOCK_BYTES = 16
 KEY_BYTES = (16, 24, 32)
+CHECK_BYTES = 10
+"""The bytes of an IV that depend on the file's key. The others mark the IV as one with a check."""
 
 Keystream = Callable[[bytes | bytearray | memoryview], bytes]
 """A function that encrypts or decrypts the next bytes of a stream; the two are the same."""
@@ -37,3 +41,26 @@ def crypt_key(zone_key: bytes, iv: bytes, file_key: bytes) -> bytes:
     The counter starts at the file's IV with all bits flipped (EncryptedKeyVersion.deriveIV).
     """
     return keystream(zone_key, bytes(byte ^ 0xFF for byte in iv))(file_key)
+
+
+def iv_for(file_key: bytes) -> bytes:
+    """Returns the IV for a new, random key of a file, from which `check_file_key` recognizes it.
+
+    Counter mode decrypts with any key, and the IV is the only stored field that can hold a check
+    without a change of Hadoop's formats. A re-encryption changes neither the IV nor the file's key.
+    """
+    return _marked(hmac.digest(file_key, b"hdfsd file key", "sha256")[:CHECK_BYTES])
+
+
+def check_file_key(file_key: bytes, iv: bytes, version_name: str) -> None:
+    """Raises IOFault if the IV was made for another key. A random IV, as from Hadoop's KMS, lacks
+    the mark and passes."""
+    if iv == _marked(iv[:CHECK_BYTES]) and not hmac.compare_digest(iv, iv_for(file_key)):
+        raise IOFault(
+            f"the key {version_name} of the KMS is not the one that encrypted this file's key. It"
+            " was probably created again under the same name: restore the key store from a backup"
+        )
+
+
+def _marked(check: bytes) -> bytes:
+    return (check + hashlib.sha256(b"hdfsd checked iv" + check).digest())[:BLOCK_BYTES]

@@ -185,3 +185,43 @@ def test_a_zone_with_kerberos_through_a_failover(start_own_cluster: StartCluster
     )
     assert "k@1" in alice.must("crypto", "-getFileEncryptionInfo", "-path", f"{path}/f")
     assert alice.must("dfs", "-cat", f"{path}/f", f"swebhdfs://hdfsd{path}/f") == "one two" * 2
+
+
+def test_a_raw_copy_of_a_zone_is_a_zone_with_readable_files(
+    cluster: MiniCluster, fs: Any, kms: Kms
+) -> None:
+    assert kms.ask("POST", "keys?user.name=root", {"name": "inner"})[0] == 201
+    raw = "/.reserved/raw/trees"
+    for path, key in (("/trees/z", "k"), ("/trees/z/nested", "inner")):
+        fs.makedirs(path)
+        cluster.must("crypto", "-createZone", "-keyName", key, "-path", path)
+    files = {"f": b"one", "empty": b"", "d/f": b"two", "nested/f": b"three"}
+    fs.pipe({f"/trees/z/{name}": content for name, content in files.items()})
+    cluster.must("dfs", "-cp", "-t", "1", f"{raw}/z", f"{raw}/copy")
+    assert {name: fs.cat_file(f"/trees/copy/{name}") for name in files} == files
+
+    # A refused copy leaves no ciphertext, and takes no other files into a zone.
+    fs.pipe_file("/trees/plain/z/old", b"old")
+    done = cluster.hdfsd("dfs", "-cp", f"{raw}/z/f", f"{raw}/z/d", f"{raw}/z", f"{raw}/plain")
+    assert done.returncode == 1
+    assert done.stderr.count(b"in a non-encryption zone") == 2
+    assert b"can't become a copy of an encryption zone" in done.stderr
+    with pytest.raises(OSError, match="would lose the keys"):
+        fs.cp_file(f"{raw}/z/f", f"{raw}/plain/f")
+    assert fs.find("/trees/plain") == ["/trees/plain/z/old"]
+    fs.rm("/trees", recursive=True)
+
+
+def test_a_key_that_was_created_again_reads_no_garbage(
+    cluster: MiniCluster, fs: Any, kms: Kms
+) -> None:
+    for zone in ("/before", "/after"):
+        kms.ask("DELETE", "key/again?user.name=root")
+        assert kms.ask("POST", "keys?user.name=root", {"name": "again"})[0] == 201
+        fs.mkdir(zone)
+        cluster.must("crypto", "-createZone", "-keyName", "again", "-path", zone)
+        fs.pipe_file(f"{zone}/f", b"plain text")
+    assert fs.cat_file("/after/f") == b"plain text"
+    with pytest.raises(OSError, match="again@0 of the KMS is not the one that encrypted"):
+        fs.cat_file("/before/f")
+    fs.rm(["/before", "/after"], recursive=True)

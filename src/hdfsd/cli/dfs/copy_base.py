@@ -19,6 +19,7 @@ from hdfsd.cli.dfs.destination import CommandWithDestination
 from hdfsd.cli.dfs.file_copy import (
     CopyOptions,
     keep_attributes,
+    prepare_directory,
     refuse_one_raw,
     write_file,
 )
@@ -106,15 +107,15 @@ class CopyCommand(CommandWithDestination):
             target.refresh()
         refuse_one_raw(source, target)
         span = Span(verify=self.copying.verify)
-        self.write(source.filesystem.read(source.path, span), target)
+        self.write(source.filesystem.read(source.path, span), target, source)
         keep_attributes(source, target, self.copying.kept)
 
-    def write(self, chunks: Iterator[bytes], target: Item) -> None:
+    def write(self, chunks: Iterator[bytes], target: Item, source: Item | None = None) -> None:
         """Writes a file and shows the progress."""
         chunks = self.progress.counted(chunks)
         if self._threads is not None:
             chunks = self._threads.stoppable(chunks)
-        write_file(chunks, target, self.copying)
+        write_file(chunks, target, self.copying, source)
 
     @contextmanager
     def inside(self, directory: Item) -> Iterator[None]:
@@ -128,6 +129,7 @@ class CopyCommand(CommandWithDestination):
                 self.in_new_directory = True
             elif not target.is_directory:
                 raise PathError(target.text, "Is not a directory")
+            prepare_directory(directory, target)
             self.destination = target
             with super().inside(directory):
                 yield

@@ -4,20 +4,24 @@ leaves nothing under the final name."""
 from __future__ import annotations
 
 import contextlib
-from collections.abc import Collection, Iterator
+from collections.abc import Callable, Collection, Iterator
 from dataclasses import dataclass
 from enum import Enum
+from functools import partial
+
+from google.protobuf.message import DecodeError
 
 from hdfsd.base.errors import HdfsdError
 from hdfsd.cli.common.paths_and_commands import Item, PathError
 from hdfsd.cli.dfs.file_attributes import attributes_of
 from hdfsd.fs import local_checksums
-from hdfsd.fs.filesystems import LocalFileSystem
-from hdfsd.wire.messages import xattr
+from hdfsd.fs.filesystems import HdfsFileSystem, LocalFileSystem
+from hdfsd.wire.messages import hdfs, xattr
 
 COPYING_SUFFIX = "._COPYING_"
 RAW = "/.reserved/raw"
 """The path below which files show the attributes and bytes that encryption zones hide."""
+ZONE_XATTR = "hdfs.crypto.encryption.zone"
 
 
 class Attribute(Enum):
@@ -60,14 +64,23 @@ class _Chunks:
         yield from self._chunks
 
 
-def write_file(chunks: Iterator[bytes], target: Item, options: CopyOptions) -> None:
-    """Writes the chunks to the target. If that fails, it deletes the partial file."""
+def write_file(
+    chunks: Iterator[bytes], target: Item, options: CopyOptions, source: Item | None = None
+) -> None:
+    """Writes the chunks to the target, with the raw xattrs of their source. If that fails, it
+    deletes the partial file."""
     if target.exists and (target.is_directory or not options.overwrite):
         raise PathError(target.text, "File exists")
     written = target if options.direct else target.sibling(COPYING_SUFFIX)
-    data = _Chunks(chunks)
+    give_key = partial(_set_xattrs, written, _raw_xattrs(source) if source else [])
+    # Without its key, a file reads as ciphertext, so the key precedes the data. WebHDFS may create
+    # the file only when the data arrives.
+    is_key_first = isinstance(written.filesystem, HdfsFileSystem)
+    data = _Chunks(_after(give_key, chunks) if is_key_first else chunks)
     try:
         _write(iter(data), written, options)
+        if not is_key_first:
+            give_key()
         if not options.direct:
             # Readers always find the old or the new file; Hadoop's shell deletes the old one first.
             target.filesystem.move(written.path, target.path, overwrite=options.overwrite)
@@ -82,14 +95,19 @@ def write_file(chunks: Iterator[bytes], target: Item, options: CopyOptions) -> N
         local_checksums.write(target.path)
 
 
+def _after(first: Callable[[], None], chunks: Iterator[bytes]) -> Iterator[bytes]:
+    first()
+    yield from chunks
+
+
 def _write(chunks: Iterator[bytes], target: Item, options: CopyOptions) -> None:
     overwrite = options.overwrite or not options.direct
     target.filesystem.write(target.path, chunks, overwrite, lazy_persist=options.lazy_persist)
 
 
 def keep_attributes(source: Item, target: Item, kept: Collection[Attribute]) -> None:
-    """Gives the target the attributes of its source."""
-    if not kept and not source.path.startswith(RAW):
+    """Gives the target the attributes of its source, other than the raw xattrs."""
+    if not kept:
         return
     status, filesystem = source.need(), target.filesystem
     if Attribute.TIMES in kept:
@@ -102,17 +120,55 @@ def keep_attributes(source: Item, target: Item, kept: Collection[Attribute]) -> 
         old, old_path = attributes_of(source, "open")
         new, new_path = attributes_of(target, "setAcl")
         new.set_acl(new_path, old.acl(old_path, status.mode))
-    _copy_xattrs(source, target, only_raw=Attribute.XATTRS not in kept)
+    if Attribute.XATTRS in kept:
+        _set_xattrs(target, [one for one in _xattrs(source) if not _is_raw(one)])
 
 
-def _copy_xattrs(source: Item, target: Item, *, only_raw: bool) -> None:
-    if only_raw and not source.path.startswith(RAW):
-        return
-    old, old_path = attributes_of(source, "getXAttrs")
-    for attribute in old.xattrs(old_path):
-        if not only_raw or attribute.namespace == xattr.XAttrProto.RAW:
-            new, new_path = attributes_of(target, "setXAttr")
-            new.set_xattr(new_path, attribute)
+def prepare_directory(source: Item, target: Item) -> None:
+    """Gives a directory the raw xattrs of its source. This must precede the copies into it, because
+    only files in a zone can have keys. Raises PathError if older entries would change their zone."""
+    attributes = _raw_xattrs(source)
+    for zone in (one for one in attributes if one.name == ZONE_XATTR):
+        zone.value = _plain_zone(zone.value)
+        present = [_plain_zone(one.value) for one in _raw_xattrs(target) if one.name == ZONE_XATTR]
+        if zone.value in present:
+            attributes = [one for one in attributes if one is not zone]
+        elif target.children():
+            raise PathError(
+                target.text,
+                "Directory is not empty, so it can't become a copy of an encryption zone",
+            )
+    _set_xattrs(target, attributes)
+
+
+def _plain_zone(value: bytes) -> bytes:
+    """Returns a zone's xattr without the progress of a re-encryption, which is not the copy's and
+    would forbid renames in it."""
+    try:
+        zone = hdfs.ZoneEncryptionInfoProto.FromString(value)
+    except DecodeError:
+        return value  # The NameNode refuses it.
+    zone.ClearField("reencryptionProto")
+    return zone.SerializePartialToString()
+
+
+def _is_raw(attribute: xattr.XAttrProto) -> bool:
+    return attribute.namespace == xattr.XAttrProto.RAW
+
+
+def _raw_xattrs(item: Item) -> list[xattr.XAttrProto]:
+    return list(filter(_is_raw, _xattrs(item))) if item.path.startswith(RAW) else []
+
+
+def _xattrs(item: Item) -> list[xattr.XAttrProto]:
+    attributes, path = attributes_of(item, "getXAttrs")
+    return attributes.xattrs(path)
+
+
+def _set_xattrs(item: Item, values: Collection[xattr.XAttrProto]) -> None:
+    for value in values:
+        attributes, path = attributes_of(item, "setXAttr")
+        attributes.set_xattr(path, value)
 
 
 def refuse_one_raw(source: Item, target: Item) -> None:

@@ -2,12 +2,15 @@
 
 A change is durable before its reply, and replaces the file atomically. Changes take a lock and
 every request looks whether the file is still the same, so several daemons can share one file.
+The lock file also records that the store has had keys, so that a lost store is not taken for a new
+one.
 """
 
 from __future__ import annotations
 
 import asyncio
 import fcntl
+import logging
 import os
 import threading
 from collections.abc import Callable, Iterator
@@ -19,6 +22,9 @@ from hdfsd.base.errors import IOFault, StorageError
 from hdfsd.kms.keyring import Keyring
 from hdfsd.security.keystores.jceks import BadStore
 
+log = logging.getLogger(__name__)
+
+HAD_KEYS = b"The key store beside this file has had keys.\n"
 T = TypeVar("T")
 
 
@@ -26,8 +32,9 @@ class KeyFile:
     """The implementation of web.kms.api.KeyStore. The work runs in threads."""
 
     def __init__(self, path: str, empty: Keyring) -> None:
-        """Reads the file, or creates it if it is missing. Raises StorageError."""
+        """Reads the file, or creates it if there has never been one. Raises StorageError."""
         self._path = Path(path).resolve()
+        self._lock_path = Path(f"{self._path}.lock")
         self._keyring = empty
         self._mark: tuple[int, ...] | None = None
         self._loading = threading.Lock()
@@ -35,7 +42,7 @@ class KeyFile:
             with self._reported():
                 if not self._path.exists():
                     self._create()
-                self._current()
+                self._record_keys(self._current())
         except IOFault as error:
             raise StorageError(error.message) from error
 
@@ -51,6 +58,7 @@ class KeyFile:
             with self._reported(), self._locked():
                 changed, result = work(self._current(trust_mark=False))
                 self._write(changed)
+                self._record_keys(changed)
                 with self._loading:
                     self._keyring, self._mark = changed, None
                 return result
@@ -66,8 +74,26 @@ class KeyFile:
                 )
         self._path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
         with self._locked():
-            if not self._path.exists():
-                self._write(self._keyring)
+            if self._path.exists():
+                return
+            if self._lock_path.stat().st_size:
+                raise IOFault(
+                    f"the key store {self._path} is missing, and it had keys: restore it from a"
+                    f" backup. To give up all encrypted files instead, delete {self._lock_path}"
+                )
+            self._write(self._keyring)
+        log.warning(
+            "there was no key store at %s, so an empty one was created. If encryption zones exist,"
+            " restore the store from a backup: new keys of the same names can't decrypt their files",
+            self._path,
+        )
+
+    def _record_keys(self, keyring: Keyring) -> None:
+        """Records in the lock file that there are keys. A read-only directory is no error."""
+        if keyring.entries:
+            with suppress(OSError), open(self._lock_path, "ab", opener=_private) as lock:
+                if not lock.tell():
+                    lock.write(HAD_KEYS)
 
     def _current(self, *, trust_mark: bool = True) -> Keyring:
         with self._loading, open(self._path, "rb") as file:
@@ -100,7 +126,7 @@ class KeyFile:
 
     @contextmanager
     def _locked(self) -> Iterator[None]:
-        with open(f"{self._path}.lock", "ab", opener=_private) as lock:
+        with open(self._lock_path, "ab", opener=_private) as lock:
             fcntl.flock(lock, fcntl.LOCK_EX)
             yield
 

@@ -46,6 +46,7 @@ class ClientZones:
         if metadata is None:
             raise IOFault(f"Key {name} doesn't exist.")
         context.require_category(Category.WRITE)
+        keys.discard(name)  # The stock may belong to a deleted key of the same name.
         await keys.fill(name)
         context.require_category(Category.WRITE)
         return context.change_once(

@@ -100,6 +100,13 @@ def check_raw_xattr(ns: Namespace, row: int, attribute: XAttr) -> None:
         zone = zone_of_xattrs((attribute,))
         if zone is None or zone.suite == hdfs.UNKNOWN:
             raise IOFault(f"Could not parse encryption zone: raw.{ZONE_XATTR} is malformed")
+        old = ns.zones.get(row)
+        has_other_key = old is not None and old.keyName not in ("", zone.keyName)
+        if has_other_key and row in ns.children.rows:
+            raise IOFault(
+                f"Cannot give the encryption zone {ns.path_of_row(row)} the key '{zone.keyName}':"
+                " it is not empty, and its files would become unreadable"
+            )
     elif zones.is_key(attribute) and ns.kinds[row] == FILE:
         root = zones.zone_above(ns, row)
         if root == NO_ROW:

@@ -16,7 +16,7 @@ from hdfsd.kms.keyring import Keyring
 from hdfsd.kms.messages import metadata_json, version_json
 from hdfsd.ports.key_provider import EncryptedKey, KeyOptions, KeyVersion
 from hdfsd.rpc.caller import Caller
-from hdfsd.security.encryption import BLOCK_BYTES, crypt_key
+from hdfsd.security.encryption import check_file_key, crypt_key, iv_for
 from hdfsd.web.kms.acls import Acls, Right, Use
 
 ACL_NAME = "key.acl.name"
@@ -164,9 +164,8 @@ def _generate(keys: Keyring, call: Call) -> object:
     call.require_use(keys, call.name, Use.GENERATE_EEK)
     version = _current(keys, call.name)
     size = len(version.material or b"")
-    return [
-        _encrypted(version, call.random(BLOCK_BYTES), call.random(size)) for _ in range(int(count))
-    ]
+    file_keys = (call.random(size) for _ in range(int(count)))
+    return [_encrypted(version, iv_for(file_key), file_key) for file_key in file_keys]
 
 
 def _encrypted(version: KeyVersion, iv: bytes, file_key: bytes) -> object:
@@ -177,13 +176,18 @@ def _encrypted(version: KeyVersion, iv: bytes, file_key: bytes) -> object:
 def _decrypted(keys: Keyring, call: Call, key: EncryptedKey, use: Use) -> bytes:
     version = _version_of(keys, key.version_name)
     if version is None:
-        raise IllegalArgument(f"'{key.version_name}' not found")
+        raise IllegalArgument(
+            f"'{key.version_name}' not found in the key store. Restore the store from a backup: a"
+            " new key of the same name can't decrypt existing files"
+        )
     if version.name != key.name:
         raise IllegalArgument(
             f"KeyVersion '{key.version_name}' does not belong to the key '{key.name}'"
         )
     call.require_use(keys, key.name, use)
-    return crypt_key(version.material or b"", key.iv, key.material)
+    file_key = crypt_key(version.material or b"", key.iv, key.material)
+    check_file_key(file_key, key.iv, key.version_name)
+    return file_key
 
 
 def _decrypt(keys: Keyring, call: Call) -> object:

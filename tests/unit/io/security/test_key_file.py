@@ -64,3 +64,23 @@ def test_a_wrong_password_stops_the_start(tmp_path: Path) -> None:
     opened(tmp_path / "keys", "right")
     with pytest.raises(StorageError, match=r"password is wrong.*HADOOP_KEYSTORE_PASSWORD"):
         opened(tmp_path / "keys")
+
+
+def test_a_store_that_had_keys_is_not_created_again(tmp_path: Path) -> None:
+    path = tmp_path / "keys"
+    asyncio.run(create(opened(path), "a"))
+    path.rename(tmp_path / "backup")
+    with pytest.raises(StorageError, match="is missing, and it had keys: restore it"):
+        opened(path)
+    (tmp_path / "backup").rename(path)
+    (tmp_path / "keys.lock").unlink()
+    assert names(opened(path)) == ["a"]
+    path.unlink()
+    with pytest.raises(StorageError, match="it had keys"):
+        opened(path)
+
+
+def test_a_new_store_is_announced(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
+    opened(tmp_path / "keys")
+    opened(tmp_path / "keys")
+    assert caplog.text.count("there was no key store") == 1

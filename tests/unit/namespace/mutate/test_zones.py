@@ -102,3 +102,12 @@ def test_a_zone_stays_a_zone_and_only_superusers_write_raw() -> None:
         mutate.remove_xattr(tree.ns, bob, "/.reserved/raw/z/f", XAttr(XATTR_RAW, KEY_XATTR))
     with pytest.raises(HadoopIllegalArgument, match="concat can not be called for files in an"):
         mutate.concat(tree.ns, REQUEST, "/z/f", ["/z/g"])
+
+
+def test_a_zone_with_entries_keeps_its_key() -> None:
+    tree = Tree()
+    tree.create("/z/f")
+    same, other = (XAttr(XATTR_RAW, ZONE_XATTR, b"\x08\x02\x10\x02\x1a\x01" + k) for k in (b"k", b"n"))
+    assert mutate.set_xattr(tree.ns, REQUEST, "/.reserved/raw/z", same, 3)
+    with pytest.raises(IOFault, match="its files would become unreadable"):
+        mutate.set_xattr(tree.ns, REQUEST, "/.reserved/raw/z", other, 3)

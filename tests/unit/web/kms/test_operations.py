@@ -125,3 +125,23 @@ def test_the_rules_of_keys_can_be_turned_off() -> None:
 def test_bad_requests_are_refused(method: str, target: str, body: object, status: int) -> None:
     answered, error = ask(kms_with({}), method, target, body)
     assert (answered, error["RemoteException"]["exception"]) == (status, "IllegalArgumentException")
+
+
+def test_only_the_key_that_encrypted_a_file_key_opens_it() -> None:
+    kms = kms_with({})
+    url = "http://kms/kms/v1/key/k/_eek?eek_op=generate&user.name=alice"
+    (made,) = json.loads(asyncio.run(kms.request("GET", url)).content)
+    body = {"name": "k", "iv": made["iv"], "material": made["encryptedKeyVersion"]["material"]}
+    file_key = ask(kms, "POST", "keyversion/k@0/_eek?eek_op=decrypt", body)[1]["material"]
+    ask(kms, "POST", "key/k", {})
+    newer = ask(kms, "POST", "keyversion/k@0/_eek?eek_op=reencrypt", body)[1]
+    moved = body | {"material": newer["encryptedKeyVersion"]["material"]}
+    assert ask(kms, "POST", "keyversion/k@1/_eek?eek_op=decrypt", moved)[1]["material"] == file_key
+
+    ask(kms, "DELETE", "key/k")
+    refusal = ask(kms, "POST", "keyversion/k@0/_eek?eek_op=decrypt", body)[1]
+    assert "not found in the key store" in refusal["RemoteException"]["message"]
+    ask(kms, "POST", "keys", {"name": "k"})
+    for operation in ("decrypt", "reencrypt"):
+        refusal = ask(kms, "POST", f"keyversion/k@0/_eek?eek_op={operation}", body)[1]
+        assert "is not the one that encrypted" in refusal["RemoteException"]["message"]
