@@ -35,6 +35,7 @@ from hdfsd.deploy.roles import (
     workers_in,
 )
 from hdfsd.io.site import configuration_of, is_local_host
+from hdfsd.io.small_files import read_small
 
 if TYPE_CHECKING:
     from hdfsd.io.security.login import RealLogin
@@ -129,7 +130,7 @@ def _workers(conf: Configuration) -> tuple[str, ...]:
         return ()
     path = Path(conf.directory, WORKERS)
     try:
-        return workers_in(path.read_text(encoding="utf-8-sig"))
+        return workers_in(read_small(path).decode("utf-8-sig"))
     except FileNotFoundError:
         return ()
     except UnicodeError as error:

@@ -5,7 +5,6 @@ from __future__ import annotations
 import logging
 from collections.abc import Callable
 from functools import partial
-from pathlib import Path
 
 from hdfsd.base.errors import ConfigError, KerberosFailed
 from hdfsd.config.configuration import Configuration
@@ -15,6 +14,7 @@ from hdfsd.io.clock import RealClock
 from hdfsd.io.security.groups import groups_for
 from hdfsd.io.security.login import RealLogin, require_readable
 from hdfsd.io.site import impersonation_rules, look_up_hosts
+from hdfsd.io.small_files import read_small
 from hdfsd.ports.login import KerberosContext
 from hdfsd.rpc.impersonation import Impersonation
 from hdfsd.security.spnego import SERVICE
@@ -98,7 +98,7 @@ def _secret(path: str | None) -> bytes:
     if path is None:
         return b""
     try:
-        content = Path(path).read_bytes()
+        content = read_small(path)
     except OSError as error:
         level = logging.INFO if isinstance(error, FileNotFoundError) else logging.WARNING
         log.log(level, "cookies are signed with a random secret: %s: %s", path, error.strerror)

@@ -12,7 +12,6 @@ import os
 import secrets
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
-from pathlib import Path
 from types import MappingProxyType
 
 from hdfsd.base.errors import ConfigError
@@ -21,6 +20,7 @@ from hdfsd.config.fields import AUTHENTICATION_KEY, uses_kerberos
 from hdfsd.config.settings.http_authentication import is_kerberos
 from hdfsd.config.settings.security import SecuritySettings, keytab_of
 from hdfsd.io.site import GATEWAY_FILE, generic_options, read_configuration
+from hdfsd.io.small_files import read_small
 from hdfsd.web.server.page_access import ADMINISTRATORS
 
 log = logging.getLogger(__name__)
@@ -120,7 +120,7 @@ def cookie_secret(found: HttpFsConfiguration) -> bytes:
     content = b""
     if path is not None and (is_set or os.path.exists(path)):
         try:
-            content = Path(path).read_bytes()
+            content = read_small(path)
         except OSError as error:
             raise ConfigError(f"{SECRET_KEY}={path}: {error.strerror}") from error
     return content or secrets.token_bytes(SECRET_BYTES)

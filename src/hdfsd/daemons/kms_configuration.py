@@ -13,6 +13,7 @@ from hdfsd.config.configuration import Configuration
 from hdfsd.config.site_encoding import plain_text
 from hdfsd.io.security.credentials import NO_PASSWORD
 from hdfsd.io.site import KMS_FILE, generic_options, read_configuration, resource
+from hdfsd.io.small_files import read_small
 from hdfsd.kms.settings import PASSWORD_FILE_KEY
 from hdfsd.web.kms.acls import PREFIXES, Acls
 from hdfsd.web.server.page_access import ADMINISTRATORS
@@ -57,7 +58,7 @@ def store_password(conf: Configuration) -> str:
     password, name = os.environ.get(PASSWORD_VARIABLE), conf.value(PASSWORD_FILE_KEY)
     if password is None and name is not None:
         try:
-            password = plain_text(Path(conf.directory or os.curdir, name).read_bytes()).strip()
+            password = plain_text(read_small(Path(conf.directory or os.curdir, name))).strip()
         except OSError as error:
             raise ConfigError(f"{PASSWORD_FILE_KEY}={name}: {error.strerror}") from error
         except UnicodeDecodeError:

@@ -90,6 +90,11 @@ class HdfsdFileSystem(AbstractFileSystem):  # type: ignore[misc]
         block_size: int | str | None = None,
         skip_instance_cache: bool = False,
         use_listings_cache: bool = False,
+        listings_expiry_time: float | None = None,
+        max_paths: int | None = None,
+        asynchronous: bool = False,
+        loop: object = None,
+        batch_size: int | None = None,
     ) -> None:
         """Reads the configuration, but does not connect yet. Raises ValueError if it is unusable.
 
@@ -97,9 +102,11 @@ class HdfsdFileSystem(AbstractFileSystem):  # type: ignore[misc]
         `conf_dir` has the site files (default: $HADOOP_CONF_DIR), and `settings` override their
         keys. `user` defaults to the owner of a ticket or token, then to $HADOOP_USER_NAME, then to
         the user of the process. `replication` and `block_size` apply to new files.
+
+        Libraries pass the remaining options to every file system. They change nothing here, as in
+        fsspec's local one: listings are always current, and `async_impl` tells callers such as Zarr
+        to run the methods in threads.
         """
-        if use_listings_cache:
-            raise ValueError("use_listings_cache is not supported: listings are always current")
         super().__init__()
         chosen = {"dfs.replication": replication, "dfs.blocksize": block_size}
         values = {**(settings or {}), **{k: v for k, v in chosen.items() if v is not None}}

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Sequence
-from pathlib import Path
+from errno import EFBIG
 
 from hdfsd.base.errors import ConfigError
 from hdfsd.base.ids import Address
@@ -21,6 +21,7 @@ from hdfsd.blocks.host_lists import (
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.site_encoding import plain_text
 from hdfsd.io.java_addresses import all_ips
+from hdfsd.io.small_files import read_small
 
 log = logging.getLogger(__name__)
 
@@ -102,11 +103,10 @@ def _text_of(conf: Configuration, key: str) -> str:
     if not path:
         return ""
     try:
-        return plain_text(Path(path).read_bytes(), "replace")
+        return plain_text(read_small(path), "replace")
     except OSError as error:
-        raise ConfigError(
-            f"{key}={path}: {error.strerror}; write an empty file if there is nothing to list"
-        ) from error
+        hint = "" if error.errno == EFBIG else "; write an empty file if there is nothing to list"
+        raise ConfigError(f"{key}={path}: {error.strerror}{hint}") from error
 
 
 def _resolved(key: str, word: str, default_port: int) -> tuple[str, HostEntry | None]:

@@ -9,15 +9,16 @@ import selectors
 import signal
 import subprocess
 import time
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
-from functools import partial
+from functools import lru_cache, partial
 
 from hdfsd.base.errors import ConfigError
 from hdfsd.blocks.topology.sources import (
     RackSource,
     ScriptFailed,
+    doubt_about,
     is_host,
     parse_output,
     parse_table,
@@ -26,6 +27,7 @@ from hdfsd.config.configuration import Configuration
 from hdfsd.config.fields import is_accepted
 from hdfsd.config.site_encoding import plain_text
 from hdfsd.io.daemon_threads import in_daemon_thread
+from hdfsd.io.small_files import BYTES_MAX, read_small
 
 log = logging.getLogger(__name__)
 
@@ -36,7 +38,8 @@ TIMEOUT_KEY = "hdfsd.topology.script.timeout"
 COUNT_KEY = "net.topology.script.number.args"
 TABLE_MAPPING = "org.apache.hadoop.net.TableMapping"
 SCRIPT_MAPPING = "org.apache.hadoop.net.ScriptBasedMapping"
-TABLE_BYTES_MAX = 16 << 20
+TABLE_BYTES_MAX = BYTES_MAX
+DOUBTS_SHOWN = 10
 OUTPUT_BYTES_MAX = 1 << 20
 HOSTS_MAX = 1_000
 """The most arguments of one run, so that they fit into a command line and their racks into the
@@ -56,7 +59,7 @@ def read_rack_source(conf: Configuration) -> RackSource:
             log.warning("%s has no effect, because %s=%s", SCRIPT_KEY, MAPPING_KEY, mapping)
         if not table and not is_accepted(conf, TABLE_KEY):
             log.warning("all DataNodes are in one rack, because %s is not set", TABLE_KEY)
-        return RackSource(read_table(table) if table else {})
+        return _table_source(table) if table else RackSource()
     if mapping not in (None, SCRIPT_MAPPING):
         raise conf.bad_value(MAPPING_KEY, f"{SCRIPT_MAPPING} or {TABLE_MAPPING}")
     if mapping and table:
@@ -73,14 +76,26 @@ def read_rack_source(conf: Configuration) -> RackSource:
     )
 
 
-def read_table(path: str) -> dict[str, str]:
+def _table_source(path: str) -> RackSource:
+    found: list[str] = []
+    table = read_table(path, found.append)
+    doubts = [f"{TABLE_KEY}={path}: {doubt}" for doubt in found[:DOUBTS_SHOWN]]
+    for doubt in doubts:
+        log.warning("%s", doubt)
+    return RackSource(table, doubts=doubts)
+
+
+@lru_cache(maxsize=1024)
+def _check_printed(script: str, rack: str) -> None:
+    """Warns once of a doubtful rack in the output of a script."""
+    if doubt := doubt_about(rack):
+        log.warning("%s=%s: %s", SCRIPT_KEY, script, doubt)
+
+
+def read_table(path: str, doubt: Callable[[str], None] = lambda _: None) -> dict[str, str]:
     """Returns the rack of each host in a table. Raises ConfigError."""
     try:
-        with open(path, "rb") as file:
-            content = file.read(TABLE_BYTES_MAX + 1)
-        if len(content) > TABLE_BYTES_MAX:
-            raise ConfigError(f"{TABLE_KEY}={path}: it has more than {TABLE_BYTES_MAX >> 20} MiB")
-        return parse_table(plain_text(content, "replace"))
+        return parse_table(plain_text(read_small(path), "replace"), doubt)
     except OSError as error:
         raise ConfigError(f"{TABLE_KEY}={path}: {error.strerror}") from error
     except ValueError as error:
@@ -101,11 +116,14 @@ class RackScript:
             for host in hosts:
                 if not is_host(host):
                     raise ScriptFailed(f"was not run, because {host!r} is not a host")
-            return parse_output(await in_daemon_thread(partial(self._run, hosts)), len(hosts))
+            racks = parse_output(await in_daemon_thread(partial(self._run, hosts)), len(hosts))
         except OSError as error:
             raise ScriptFailed(f"{SCRIPT_KEY}={self.path} can't be run: {error.strerror}") from None
         except ScriptFailed as error:
             raise type(error)(f"{SCRIPT_KEY}={self.path} {error}") from None
+        for rack in racks:
+            _check_printed(self.path, rack)
+        return racks
 
     def _run(self, hosts: Sequence[str]) -> bytes:
         deadline_s = time.monotonic() + self.timeout_ms / 1000

@@ -16,7 +16,7 @@ from collections.abc import Collection, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
 from errno import ENOENT
-from functools import partial
+from functools import cache, partial
 from ipaddress import ip_address
 from pathlib import Path
 from stat import S_ISDIR
@@ -26,7 +26,8 @@ from hdfsd.base.errors import ConfigError
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.nameservices import WILDCARDS
 from hdfsd.io.java_properties import java_properties, system_user
-from hdfsd.io.site_variables import site_variables
+from hdfsd.io.site_variables import site_variables, unused_variables
+from hdfsd.io.small_files import read_small
 from hdfsd.security.proxy_users import PREFIX, ProxyUser, proxy_users
 
 log = logging.getLogger(__name__)
@@ -35,6 +36,7 @@ SITE_FILES = ("core-site.xml", "hdfs-site.xml")
 POLICY_FILE = "hadoop-policy.xml"
 GATEWAY_FILE = "httpfs-site.xml"
 KMS_FILE = "kms-site.xml"
+MOUNT_TABLES = "fs.viewfs.mounttable."
 _OPTION = re.compile(
     r"--?(?:(?P<name>D|conf|fs)(?:=(?P<value>.*))?|D(?P<pair>[^=]+=.*))", re.DOTALL
 )
@@ -129,7 +131,11 @@ def read_configuration(
             log.warning("-conf %s has no effect: there is no such file", name)
     if last is not None:
         texts += _file_and_variables(directory, last)
-    return _parsed(texts, chosen, overrides)
+    conf = _parsed(texts, chosen, overrides)
+    for key, entry in conf.set_keys():
+        if key.lower().startswith(MOUNT_TABLES) and not key.startswith(MOUNT_TABLES):
+            _warn_once(f"{key} ({entry.place}) has no effect: write {MOUNT_TABLES} in lower case")
+    return conf
 
 
 def _file_and_variables(directory: str | None, name: str) -> list[tuple[str, bytes]]:
@@ -145,7 +151,15 @@ def _file_and_variables(directory: str | None, name: str) -> list[tuple[str, byt
 def _variables_for(directory: str | None, name: str) -> list[tuple[str, bytes]]:
     if directory != os.environ.get("HADOOP_CONF_DIR"):
         return []  # The directory may describe another cluster than the variables do.
+    for warning in unused_variables(os.environ):
+        _warn_once(warning)
     return [(one.name, one.as_xml()) for one in site_variables(os.environ) if one.file == name]
+
+
+@cache
+def _warn_once(message: str) -> None:
+    """Logs a message once, however often this process reads its configuration."""
+    log.warning("%s", message)
 
 
 def has_site_files(directory: str | None) -> bool:
@@ -190,7 +204,7 @@ def _check_directory(named: str, directory: str) -> None:
 
 def _content_of(path: Path) -> tuple[str, bytes]:
     try:
-        return str(path), path.read_bytes()
+        return str(path), read_small(path)
     except FileNotFoundError:
         raise
     except OSError as error:

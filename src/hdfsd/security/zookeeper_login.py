@@ -86,6 +86,11 @@ def login_in(
     )
 
 
+def misspelt_sections(jaas: str) -> list[str]:
+    """Returns the sections that differ from `Client` only in letter case. Java ignores them."""
+    return [name for name in parse_jaas(jaas) if name != "Client" and name.lower() == "client"]
+
+
 def _kerberos(module: LoginModule, krb5_conf: str | None) -> SecuritySettings:
     """Prefers the keytab if there are both kinds of credentials, because it never expires."""
     if module.is_on("useKeyTab") and ("keyTab" in module.options or not _has_cache(module)):

@@ -66,12 +66,21 @@ def test_pickle_and_json_keep_the_options() -> None:
         ({"conf_dir": "/no/such"}, "conf_dir=/no/such: no such directory"),
         ({"host": "h", "port": "x"}, "h:x"),
         ({"host": "h", "replication": "many"}, "dfs.replication"),
-        ({"host": "h", "use_listings_cache": True}, "listings are always current"),
     ],
 )
 def test_unusable_options_are_refused_at_once(options: dict[str, Any], message: str) -> None:
     with pytest.raises(ValueError, match=message):
         HdfsdFileSystem(**options)
+
+
+def test_the_common_options_of_fsspec_are_accepted() -> None:
+    cache = {"use_listings_cache": True, "listings_expiry_time": 5, "max_paths": 9}
+    fs, path = fsspec.url_to_fs(
+        "hdfsd://h:1/grid.zarr", asynchronous=True, loop=None, batch_size=4, **cache
+    )
+    assert (path, fs.async_impl) == ("/grid.zarr", False)
+    with pytest.raises(TypeError, match="replicaton"):
+        fsspec.filesystem("hdfsd", host="h", replicaton=1)
 
 
 def test_an_unreachable_cluster_is_not_taken_for_an_empty_one() -> None:

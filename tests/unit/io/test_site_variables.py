@@ -57,3 +57,40 @@ def test_an_error_names_the_variable(value: str, monkeypatch: pytest.MonkeyPatch
     monkeypatch.setenv("HDFS-SITE.XML_dfs.replication", value)
     with pytest.raises(ConfigError, match=r"HDFS-SITE\.XML_dfs\.replication"):
         read_configuration().get_int("dfs.replication")
+
+
+@pytest.mark.parametrize(
+    ("name", "key"),
+    [
+        ("HDFS_SITE_XML_dfs.replication", "dfs.replication"),
+        ("HDFS-SITE.XML_DFS.REPLICATION", "dfs.replication"),
+        ("CORE_SITE_XML_FS_DEFAULTFS", "fs.defaultFS"),
+        ("hdfs_site_xml_dfs_namenode_rpc___address", "dfs.namenode.rpc-address"),
+    ],
+)
+def test_a_known_key_in_the_spelling_of_a_shell(
+    name: str, key: str, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
+) -> None:
+    monkeypatch.setenv(name, "2")
+    assert (read_configuration().get(key), caplog.text) == ("2", "")
+
+
+@pytest.mark.parametrize(
+    ("name", "advice"),
+    [
+        ("HDFS_SITE_XML_DFS_HA_NAMENODES_NS", "write the key with its dots"),
+        ("HDFS_CONF_dfs_replication", "name the variable HDFS-SITE.XML_dfs.replication"),
+        ("CORE-SITE_fs.defaultFS", "name the variable CORE-SITE.XML_fs.defaultFS"),
+        ("CORE-SITE.XML_fs.viewfs.mountTable.t.link./a", "fs.viewfs.mounttable. in lower case"),
+    ],
+)
+def test_a_setting_without_effect_is_named_once(
+    name: str, advice: str, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
+) -> None:
+    monkeypatch.setenv(name, "2")
+    monkeypatch.setenv("HDFS_CONF_DIR", "/etc")
+    read_configuration()
+    read_configuration()
+    (message,) = caplog.messages
+    assert name in message
+    assert advice in message

@@ -12,6 +12,7 @@ from hdfsd.security.zookeeper_login import (
     Password,
     jaas_path,
     login_in,
+    misspelt_sections,
     server_principal,
     uses_canonical_host,
     uses_sasl,
@@ -84,3 +85,8 @@ def test_switches() -> None:
         uses_sasl({"zookeeper.sasl.client": "no"})
     assert uses_canonical_host({})
     assert not uses_canonical_host({"zookeeper.sasl.client.canonicalize.hostname": "false"})
+
+
+def test_a_section_in_another_letter_case_is_found() -> None:
+    jaas = "".join(section(DIGEST_MODULE, "", name) for name in ("client", "Client", "Server"))
+    assert misspelt_sections(jaas) == ["client"]

@@ -31,4 +31,9 @@ def java_pattern(text: str) -> re.Pattern[str]:
             in_class = part[0] == "["
         return part[0]
 
-    return re.compile(_PART.sub(translated, text), re.ASCII)
+    try:
+        return re.compile(_PART.sub(translated, text), re.ASCII)
+    except RecursionError:
+        raise re.error("its groups are nested too deeply") from None
+    except (OverflowError, ValueError) as error:  # These are for huge counts and some flags.
+        raise re.error(str(error)) from None

@@ -14,6 +14,8 @@ from hdfsd.config.site_encoding import plain_text
 
 _HOST = re.compile(r"[\w:][\w.:%-]*", re.ASCII)
 """A host name or address. It never begins with a dash, so no program takes it for an option."""
+_STRAY = re.compile(r"""#(?![0-9])|[,;"']$|[,;]/""")
+"""The trace of a comment, a list or a quotation in a rack. `/rack#1` is an ordinary name."""
 
 
 class ScriptFailed(Exception):
@@ -35,22 +37,39 @@ class RackSource:
     """net.topology.script.number.args"""
     rejects_unresolved: bool = False
     """dfs.namenode.reject-unresolved-dn-topology-mapping"""
+    doubts: Sequence[str] = ()
+    """The probable mistakes in the table. Hadoop accepts them, so they don't prevent a start."""
 
 
 def is_host(name: str) -> bool:
     return _HOST.fullmatch(name) is not None
 
 
-def parse_table(text: str) -> dict[str, str]:
-    """Returns the rack of each host in lines of two columns. Raises ValueError."""
-    table = {}
+def doubt_about(rack: str) -> str | None:
+    """Returns a complaint if the name of a rack has probably taken in other text."""
+    if (stray := _STRAY.search(rack)) is None:
+        return None
+    cure = "put a space before a comment" if stray[0] == "#" else f"remove the {stray[0][0]!r}"
+    return f"{rack!r} would be a rack of its own: {cure}"
+
+
+def parse_table(text: str, doubt: Callable[[str], None] = lambda _: None) -> dict[str, str]:
+    """Returns the rack of each host in lines of two columns, and passes each probable mistake to
+    `doubt`. Raises ValueError."""
+    table: dict[str, str] = {}
     for number, line in enumerate(text.splitlines(), 1):
         if words := re.sub(r"(^|\s)#.*", "", line).split():
             try:
                 host, rack = _entry(words)
             except ValueError as error:
                 raise ValueError(f"line {number}: {error}") from None
+            if complaint := doubt_about(rack):
+                doubt(f"line {number}: {complaint}")
+            if table.get(host, rack) != rack:
+                doubt(f"line {number}: {host} is in {rack}, but an earlier line says {table[host]}")
             table[host] = rack
+    if not table:
+        doubt("the table lists no host, so all DataNodes would be in one rack")
     require_one_depth(table)
     return table
 

@@ -12,7 +12,6 @@ import time
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import closing
 from dataclasses import replace
-from pathlib import Path
 from typing import Any
 
 from hdfsd.base import uris
@@ -31,6 +30,7 @@ from hdfsd.datanode.disk_balancer.progress import Result
 from hdfsd.fs.filesystem_types import status_or_none
 from hdfsd.fs.filesystems import FileSystems
 from hdfsd.io.site import configuration_of
+from hdfsd.io.small_files import read_small
 from hdfsd.wire.messages import Message, client_datanode, client_namenode, hdfs
 from hdfsd.wire.services import CLIENT_DATANODE_PROTOCOL
 
@@ -312,7 +312,7 @@ def _volumes_report(filesystems: FileSystems, nodes: Sequence[Node], typed: str)
     listed = typed
     if typed.startswith("file://"):
         try:
-            listed = plain_text(Path(uris.file_path(typed)).read_bytes(), "replace")
+            listed = plain_text(read_small(uris.file_path(typed)), "replace")
         except FileNotFoundError:
             return [
                 *lines,

@@ -5,13 +5,13 @@ from __future__ import annotations
 import time
 from collections.abc import Callable
 from datetime import datetime
-from pathlib import Path
 
 from hdfsd.balancing.exit_status import ExitStatus
 from hdfsd.base.errors import ConfigError, HdfsdError, InvariantBroken, IOFault, RemoteFault
 from hdfsd.cli.common.interruptions import cleaning_up_at_signals
 from hdfsd.config.site_encoding import plain_text
 from hdfsd.io.process.background_start import report_start
+from hdfsd.io.small_files import read_small
 
 HELP = frozenset(("-h", "-help", "--help"))
 
@@ -49,7 +49,7 @@ def date_now() -> str:
 def local_text(path: str) -> str:
     """Reads a local file in UTF-8 or UTF-16. Raises ConfigError."""
     try:
-        return plain_text(Path(path).read_bytes())
+        return plain_text(read_small(path))
     except OSError as error:
         raise ConfigError(f"{path}: {error.strerror}") from None
     except UnicodeError:

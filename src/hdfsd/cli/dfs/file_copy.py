@@ -126,7 +126,7 @@ def keep_attributes(source: Item, target: Item, kept: Collection[Attribute]) -> 
 
 def prepare_directory(source: Item, target: Item) -> None:
     """Gives a directory the raw xattrs of its source. This must precede the copies into it, because
-    only files in a zone can have keys. Raises PathError if older entries would change their zone."""
+    only files in a zone can have keys. Raises PathError if older entries would change zones."""
     attributes = _raw_xattrs(source)
     for zone in (one for one in attributes if one.name == ZONE_XATTR):
         zone.value = _plain_zone(zone.value)

@@ -279,8 +279,9 @@ def _suggestions(unknown: list[tuple[str, str]]) -> Iterator[str]:
     """Yields a `did you mean …` for each unknown key that resembles a known one."""
     known = {**KEYS, **DEPRECATED}
     for name, source in unknown[:MISSPELT_MAX]:
-        if name.startswith(_OWN_NAMESPACES):
-            close = difflib.get_close_matches(_without_port(name), known, 1, SIMILARITY_MIN)
+        if name.lower().startswith(_OWN_NAMESPACES):
+            typed = name.lower() if name.isupper() else name
+            close = difflib.get_close_matches(_without_port(typed), known, 1, SIMILARITY_MIN)
             if (with_port := name.replace("ipc.", f"ipc.{PORT_NUMBER}.", 1)) in KEYS:
                 close = [with_port]
             if close:

@@ -1,7 +1,8 @@
-"""Core. Counts the connections of the data port, apart from those that have not authenticated.
+"""Core. Counts the connections of the data port, apart from those that are unproven.
 
-Only authenticated connections use up dfs.datanode.max.transfer.threads. The others have a smaller
-limit of their own, at which the oldest gives way, so they can't lock anybody out.
+A connection is proven once it has authenticated or, without security, has sent a whole request.
+Only proven connections use up dfs.datanode.max.transfer.threads. The others have a smaller limit of
+their own, at which the oldest gives way, so they can't lock anybody out.
 """
 
 from __future__ import annotations
@@ -21,12 +22,12 @@ class Admission(Generic[C]):
     def __init__(self, transfers_max: int) -> None:
         self.admitted: dict[C, None] = {}
         self.unproven: dict[C, None] = {}
-        """The connections that have not authenticated yet, the oldest one first."""
+        """The connections that are not proven yet, the oldest one first."""
         self._transfers_max = transfers_max
         self._unproven_max = max(UNPROVEN_MIN, transfers_max // 4)
 
     def arrive(self, connection: C) -> C | None:
-        """Adds a connection that must authenticate, and returns the one to close for it, if any."""
+        """Adds an unproven connection, and returns the one to close for it, if any."""
         self.unproven[connection] = None
         if len(self.unproven) <= self._unproven_max:
             return None

@@ -206,19 +206,16 @@ class XceiverServer(Copier):
         """Handles a connection until it ends. One to the domain socket has `local` operations, and
         no handshake because its bytes stay on this machine."""
         has_handshake = self._has_handshake and local is None
+        is_open = not has_handshake and not self.pools.require_tokens()
         try:
-            on_proven = None
-            if has_handshake or self.pools.require_tokens():
-                self._await_proof(stream)
-                on_proven = functools.partial(self._admit, stream)
-            else:
-                self._admit(stream)
+            self._await_proof(stream)
+            on_proven = functools.partial(self._admit, stream)
             store, peers = self.pools.all[0]
             xceiver = Xceiver(
                 store, peers, stream, on_proven, local, grants=self._grants, pools=self.pools
             )
             if CONNECTIONS.admit(sock, xceiver.idle_ms, stream.interrupt, TRANSFER_DESCRIPTORS):
-                xceiver.run(with_handshake=has_handshake)
+                xceiver.run(with_handshake=has_handshake, is_open=is_open)
         except LinkError as error:
             log.debug("%s", error)
         except OPERATION_ERRORS as error:
@@ -235,7 +232,10 @@ class XceiverServer(Copier):
         with self._lock:
             oldest = self._connections.arrive(stream)
         if oldest is not None:
-            log.warning("%s: closed, as too many connections have to authenticate", oldest.peer)
+            log.warning(
+                "%s: closed, as too many connections are silent or have to authenticate",
+                oldest.peer,
+            )
             oldest.interrupt()
 
     def _admit(self, stream: ReplicaStream) -> None:
@@ -278,10 +278,11 @@ class Xceiver:
             return self._runs.idle_ms() if self._runs else None
         return int((time.monotonic() - since_s) * 1000)
 
-    def run(self, *, with_handshake: bool = False) -> None:
+    def run(self, *, with_handshake: bool = False, is_open: bool = False) -> None:
         """Handles operations until one of them or the peer ends the connection. Raises the
-        error, if any, that ended it."""
-        if self._on_proven is not None:
+        error, if any, that ended it. If the port `is_open` to everybody, the peer is not
+        restricted, and its first request proves it."""
+        if self._on_proven is not None and not is_open:
             self._pools.wait_for_any(self._stream)
             self._stream.restrict(self._settings.security.handshake_ms)
         if with_handshake:
@@ -335,7 +336,8 @@ class Xceiver:
         on_proven, self._on_proven = self._on_proven, None
         if on_proven is not None:
             on_proven()
-            self._stream.trust()
+            if not self._stream.is_plain:
+                self._stream.trust()
 
     def _dispatch(self, op: int) -> bool:
         """Handles one operation; returns whether another one may follow."""

@@ -110,9 +110,9 @@ class CorruptionReport:
             str(corruption),
             str(inode_id),
             "true" if parent_path is None else "false",
-            csv(parent_path or ""),
+            csv(parent_path or "", self._delimiter),
             str(parent or NO_PARENT),
-            csv(name),
+            csv(name, self._delimiter),
             kind,
             str(corruption.missing_children),
         )

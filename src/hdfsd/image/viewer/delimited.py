@@ -13,6 +13,7 @@ from itertools import islice
 
 import numpy as np
 
+from hdfsd.base.control_characters import CONTROL
 from hdfsd.base.ids import ROOT_INODE_ID
 from hdfsd.editlog.ops import XATTR_SYSTEM, XAttr
 from hdfsd.image import sections
@@ -36,6 +37,8 @@ CACHED_TIMES = 1 << 16
 MINUTE_MS = 60_000
 EC_POLICY = "hdfs.erasurecoding.policy"
 _QUOTED = re.compile('[,"\r\n]')
+_ESCAPED = re.compile(f"^[-=+@]|[\t\n]|{CONTROL.pattern}")
+"""The characters that a spreadsheet, a terminal or a reader of lines would act on."""
 _INODE = pb.INodeSection.INode
 
 
@@ -60,15 +63,13 @@ class Columns:
         return self.delimiter.join(names) + "\n"
 
 
-def csv(text: str) -> str:
-    """Quotes a text where CSV needs it; line feeds become `%x0A`, so that each inode stays on one
-    line."""
-    if _QUOTED.search(text) is None:
-        return text
-    text = '"' + text.replace('"', '""') + '"'
-    if "\r\n" in text:
-        return text.replace("\r\n", "%x0D%x0A")
-    return text.replace("\n", "%x0A")
+def csv(text: str, delimiter: str = "\t") -> str:
+    """Makes a text safe as one column. It is quoted where CSV needs that. Control characters and
+    the sign that begins a formula are written as Hadoop writes a line feed: `%x0A`."""
+    safe = _ESCAPED.sub(lambda found: "".join(f"%x{b:02X}" for b in found[0].encode()), text)
+    if _QUOTED.search(text) or (delimiter and delimiter in safe):
+        return '"' + safe.replace('"', '""') + '"'
+    return safe
 
 
 class DelimitedText:
@@ -133,7 +134,7 @@ class DelimitedText:
         # Hadoop removes one character from the start of a line, however long the delimiter is.
         begin, cut = self._delimiter[1:], 0 if self._delimiter else 1
         last, above = 0, None
-        needs_quotes = _QUOTED.search
+        delimiter = self._delimiter
         for row, (parent, start, end, value) in enumerate(
             zip(parents, files.name_starts.tolist(), files.name_ends.tolist(), values, strict=True)
         ):
@@ -151,8 +152,8 @@ class DelimitedText:
             else:
                 self.ignored += 1
                 continue
-            if needs_quotes(path):
-                path = csv(path)
+            if not path.isprintable() or "," in path or '"' in path or delimiter in path:
+                path = csv(path, delimiter)
             yield f"{begin}{path[cut:]}{value}"
 
     def _files(self, files: FileColumns) -> Iterator[str]:
@@ -214,7 +215,7 @@ class DelimitedText:
             return f"{d}0{d}{d.join(times)}{d}{zeros}{d}-{owner}{self._policies(0, '-')}\n"
         directory = inode.directory
         xattrs = self._strings.xattrs(directory.xAttrs)
-        policies = self._policies(policy_of_xattrs(xattrs), csv(_ec_policy(xattrs)) or "-")
+        policies = self._policies(policy_of_xattrs(xattrs), csv(_ec_policy(xattrs), d) or "-")
         owner = self._owner(directory.permission)
         acl = "+" if directory.acl.entries else ""
         return (
@@ -234,7 +235,8 @@ class DelimitedText:
         known = self._owners.get(packed)
         if known is None:
             user, group, mode = self._strings.permission(packed)
-            known = self._delimiter.join((mode_text(mode), csv(user), csv(group)))
+            d = self._delimiter
+            known = d.join((mode_text(mode), csv(user, d), csv(group, d)))
             self._owners[packed] = known
         return known
 

@@ -15,6 +15,7 @@ from pathlib import Path
 from hdfsd.base import uris
 from hdfsd.base.errors import ConfigError
 from hdfsd.config.site_encoding import plain_text
+from hdfsd.io.small_files import read_small
 from hdfsd.security.keystores import jceks
 
 PROVIDERS_KEY = "hadoop.security.credential.provider.path"
@@ -29,7 +30,7 @@ def resolved(text: str) -> str:
     if not text.startswith("@"):
         return text
     try:
-        return plain_text(Path(text[1:]).read_bytes()).strip()
+        return plain_text(read_small(text[1:])).strip()
     except (OSError, UnicodeDecodeError) as error:
         raise ConfigError(f"{text}: {error}") from error
 
@@ -67,7 +68,7 @@ def _asked(
         raise ConfigError(f"{PROVIDERS_KEY}: {provider}: the ${{…}} has no value: write the path")
     path = Path(uris.file_path(provider))
     try:
-        content = path.read_bytes()
+        content = read_small(path)
     except FileNotFoundError:
         return None  # As in Hadoop, a missing store is an empty one.
     except OSError as error:
@@ -90,6 +91,6 @@ def _password(configuration: Mapping[str, str], environment: Mapping[str, str]) 
     # Hadoop looks for the file on its class path, which includes the configuration directory.
     path = Path(environment.get("HADOOP_CONF_DIR", os.curdir), name)
     try:
-        return plain_text(path.read_bytes()).strip()
+        return plain_text(read_small(path)).strip()
     except (OSError, UnicodeDecodeError) as error:
         raise ConfigError(f"{PASSWORD_FILE_KEY}={name}: {error}") from error

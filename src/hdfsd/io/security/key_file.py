@@ -84,7 +84,7 @@ class KeyFile:
             self._write(self._keyring)
         log.warning(
             "there was no key store at %s, so an empty one was created. If encryption zones exist,"
-            " restore the store from a backup: new keys of the same names can't decrypt their files",
+            " restore the store from a backup: new keys of the same names can't decrypt old files",
             self._path,
         )
 

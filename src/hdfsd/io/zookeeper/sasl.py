@@ -10,7 +10,6 @@ import logging
 import secrets
 import socket
 from collections.abc import Callable, Mapping
-from pathlib import Path
 from typing import Any
 
 from kazoo import exceptions as zk
@@ -22,6 +21,7 @@ from hdfsd.base.errors import ConfigError, ConnectFailed, HdfsdError, SaslFailed
 from hdfsd.config.settings.security import Protection, SecuritySettings
 from hdfsd.io.java_properties import java_properties
 from hdfsd.io.security.login import login_of
+from hdfsd.io.small_files import read_small
 from hdfsd.security import zookeeper_login
 from hdfsd.security.kerberos.causes import Cause, cause_of
 from hdfsd.security.mechanisms.digest_md5 import DigestClient, Service, new_nonce
@@ -99,7 +99,8 @@ def login_for(
         krb5_conf = own.krb5_conf or properties.get("java.security.krb5.conf")
         place = f"the JAAS file {path} (-D{zookeeper_login.JAAS_PROPERTY})"
         try:
-            found = zookeeper_login.login_in(Path(path).read_text("utf-8"), properties, krb5_conf)
+            text = read_small(path).decode().replace("\r\n", "\n").replace("\r", "\n")
+            found = zookeeper_login.login_in(text, properties, krb5_conf)
         except OSError as error:
             raise ConfigError(f"can't read {place}: {error.strerror}") from None
         except UnicodeDecodeError:
@@ -108,6 +109,8 @@ def login_for(
             raise ConfigError(f"{place}: {error}") from None
         if found is not None:
             return ZooKeeperLogin(found, properties, is_required=True)
+        for name in zookeeper_login.misspelt_sections(text):
+            log.warning("%s: the section %s has no effect: name it Client", place, name)
     return ZooKeeperLogin(own, properties, is_required=is_needed) if own.kerberos else None
 
 

@@ -97,7 +97,10 @@ class RackLookups:
 
     async def racks_from(self, source: RackSource) -> Mapping[str, str]:
         """Returns the racks that a source gives to the live DataNodes, and changes nothing. Raises
-        ConfigError if a DataNode would lose its rack, or if the racks differ in depth."""
+        ConfigError if a DataNode would lose its rack, if the racks differ in depth, or if a
+        table is doubtful. An empty table may stay empty."""
+        if source.doubts and (source.table or self._source.table or self._source.script):
+            raise ConfigError("; ".join(source.doubts))
         nodes = self._state.blocks.datanodes.live()
         listed = dict(source.table)
         if source.script is not None:

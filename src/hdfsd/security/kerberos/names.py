@@ -10,6 +10,7 @@ from hdfsd.base.errors import ConfigError, RemoteFault
 from hdfsd.base.java.patterns import java_pattern
 
 ANY_HOST = "_HOST"
+RULE_SHOWN_MAX = 200
 _NAME = re.compile(r"([^/@]+)(?:/([^/@]+))?(?:@([^/@]+))?")
 _RULE = re.compile(
     r"""\s* (?: DEFAULT
@@ -153,4 +154,5 @@ def _rule_of(found: re.Match[str]) -> _Rule:
 
 
 def _bad_rule(text: str, problem: str) -> ConfigError:
-    return ConfigError(f"hadoop.security.auth_to_local: Invalid rule: {text}: {problem}")
+    shown = text if len(text) <= RULE_SHOWN_MAX else f"{text[:RULE_SHOWN_MAX]}..."
+    return ConfigError(f"hadoop.security.auth_to_local: Invalid rule: {shown}: {problem}")

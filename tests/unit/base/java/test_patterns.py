@@ -28,3 +28,13 @@ def test_it_matches_as_in_java(pattern: str, matching: str, other: str) -> None:
 def test_what_would_match_differently_is_refused(pattern: str) -> None:
     with pytest.raises(re.error):
         java_pattern(pattern)
+
+
+@pytest.mark.parametrize(
+    "pattern",
+    ["(" * 5000 + ")" * 5000, "a{99999999999999999999}", f"a{{{'9' * 5000}}}", "(?u)a"],
+    ids=["nested", "count", "digits", "flag"],
+)
+def test_an_extreme_pattern_is_an_ordinary_error(pattern: str) -> None:
+    with pytest.raises(re.error):
+        java_pattern(pattern)

@@ -43,3 +43,22 @@ def test_a_script_separates_racks_by_any_space(encoding: str) -> None:
 def test_a_wrong_output(output: bytes, error: str) -> None:
     with pytest.raises(ScriptFailed, match=error):
         parse_output(output, 2)
+
+
+@pytest.mark.parametrize(
+    ("text", "expected"),
+    [
+        (
+            "a /r1#moved",
+            ["line 1: '/r1#moved' would be a rack of its own: put a space before a comment"],
+        ),
+        ("a /r1,", ["line 1: '/r1,' would be a rack of its own: remove the ','"]),
+        ("a /r1\nA /r2", ["line 2: a is in /r2, but an earlier line says /r1"]),
+        ("# no hosts\n", ["the table lists no host, so all DataNodes would be in one rack"]),
+        ("a /rack#1\na /rack#1/\nb /row1,2", []),
+    ],
+)
+def test_probable_mistakes_in_a_table(text: str, expected: list[str]) -> None:
+    doubts: list[str] = []
+    parse_table(text, doubts.append)
+    assert doubts == expected

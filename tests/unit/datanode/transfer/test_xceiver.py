@@ -6,6 +6,7 @@ import asyncio
 import errno
 import os
 import random
+import select
 import socket
 import struct
 from typing import Any
@@ -573,11 +574,23 @@ def test_invalid_packets_end_the_write(lab: Any, packet: bytes) -> None:
 
 def test_connections_above_the_limit_are_closed(lab: Any) -> None:
     node = lab.start()
-    object.__setattr__(node.server._settings, "transfers_max", 0)
-    stream = node.connect()
+    node.server._connections._transfers_max = 0
     with pytest.raises(LinkError):
-        stream.take(1)
-    stream.close()
+        lab.write([node], lab.block(), DATA[:100])
+
+
+def test_silent_connections_take_no_place_from_a_transfer(lab: Any) -> None:
+    node = lab.start()
+    node.server._connections._transfers_max = node.server._connections._unproven_max = 2
+    silent = [node.connect() for _ in range(3)]
+    try:
+        closed, _, _ = select.select([stream._sock for stream in silent], [], [], 60)
+        assert len(closed) == 1
+        assert node.server.transfers_running == 1
+        lab.write([node], lab.block(), DATA[:100])
+    finally:
+        for stream in silent:
+            stream.close()
 
 
 def test_stop_interrupts_transfers(lab: Any) -> None:

@@ -15,7 +15,11 @@ TEXTS = [
     ('say "a"', '"say ""a"""'),
     ("a\nb", '"a%x0Ab"'),
     ("a\r\nb", '"a%x0D%x0Ab"'),
-    ("a\tb", "a\tb"),
+    ("a\tb", "a%x09b"),
+    ("a\r\nb\nc\rd", '"a%x0D%x0Ab%x0Ac%x0Dd"'),
+    ("\x1b[2J\u2028", "%x1B[2J%xE2%x80%xA8"),
+    ("=1+1", "%x3D1+1"),
+    ("day=1 -ü@%\u00a0", "day=1 -ü@%\u00a0"),
 ]
 
 
@@ -28,6 +32,15 @@ def lines(image: WrittenImage, columns: Columns, tree: dict[int, list[int]]) -> 
     reader = image.reader(tree)
     text = DelimitedText(reader, InodePaths(reader), columns, lambda time_ms: f"<{time_ms}>")
     return "".join(text.lines()).splitlines()
+
+
+@pytest.mark.parametrize(
+    ("delimiter", "name", "start"), [("\t", "a\tb", "/a%x09b\t"), ("|", "a|b", '"/a|b"|')]
+)
+def test_a_name_shifts_no_column(delimiter: str, name: str, start: str) -> None:
+    image = WrittenImage()
+    image.add_file(2, name)
+    assert lines(image, Columns(delimiter), {ROOT: [2]})[-1].startswith(start)
 
 
 def test_every_kind_of_inode() -> None:

@@ -152,6 +152,18 @@ async def test_a_refresh_moves_datanodes_and_forgets_clients(site: Site) -> None
 
 
 @in_loop
+async def test_a_refresh_refuses_a_doubtful_table(site: Site) -> None:
+    a, empty = await site.register("a", A), RackSource(doubts=["no host"])
+    for source in (RackSource({A: "/r1,"}, doubts=["a comma"]), empty):
+        with pytest.raises(ConfigError, match=source.doubts[0]):
+            await site.refresh(source)
+    assert a.location == "/r1"
+    await site.refresh(RackSource())
+    await site.refresh(empty)
+    assert a.location == DEFAULT_RACK
+
+
+@in_loop
 async def test_a_wrong_refresh_moves_nothing(site: Site) -> None:
     a, b = await site.register("a", A), await site.register("b", B)
     site.answers = {A: "/r7", B: "/dc/r8"}

@@ -107,7 +107,9 @@ def test_a_zone_stays_a_zone_and_only_superusers_write_raw() -> None:
 def test_a_zone_with_entries_keeps_its_key() -> None:
     tree = Tree()
     tree.create("/z/f")
-    same, other = (XAttr(XATTR_RAW, ZONE_XATTR, b"\x08\x02\x10\x02\x1a\x01" + k) for k in (b"k", b"n"))
+    same, other = (
+        XAttr(XATTR_RAW, ZONE_XATTR, b"\x08\x02\x10\x02\x1a\x01" + k) for k in (b"k", b"n")
+    )
     assert mutate.set_xattr(tree.ns, REQUEST, "/.reserved/raw/z", same, 3)
     with pytest.raises(IOFault, match="its files would become unreadable"):
         mutate.set_xattr(tree.ns, REQUEST, "/.reserved/raw/z", other, 3)
