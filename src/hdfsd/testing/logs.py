@@ -36,6 +36,12 @@ def last_warnings(directory: Path, since: Mapping[str, int] | None = None) -> st
     return "\n".join(parts)
 
 
+def storage_errors(path: Path, start: int) -> list[str]:
+    """Returns the StorageErrors with which a daemon has ended, from an offset of its log on."""
+    lines = _tail(path, start).splitlines() if path.exists() else []
+    return [line for line in lines if line.startswith("StorageError: ")]
+
+
 def _logs(directory: Path) -> list[Path]:
     """Returns the logs of the launcher and the daemons, without those of formatting and audits."""
     return sorted(path for path in directory.glob("logs/*.log") if "-" not in path.stem)

@@ -10,7 +10,12 @@ from pathlib import Path
 from hdfsd.injection.records import Kind
 from hdfsd.minicluster.processes import is_listening
 from hdfsd.testing.control import Control
+from hdfsd.testing.errors import ClusterError
 from hdfsd.testing.faults import ProcessFaults
+from hdfsd.testing.logs import storage_errors
+
+REFUSALS_MAX = 5
+"""The number of starts that must end with a StorageError before waiting is given up."""
 
 
 def end(control: Control, daemon_id: str, number: signal.Signals) -> None:
@@ -32,14 +37,23 @@ def end(control: Control, daemon_id: str, number: signal.Signals) -> None:
 
 def start(control: Control, daemon_id: str) -> None:
     """Lets the launcher start a daemon, and waits until it listens. A daemon with a failed volume
-    or without a network may never listen, so that one is not waited for."""
+    or without a network may never listen, so that one is not waited for. Raises ClusterError if the
+    daemon keeps refusing its storage."""
     ProcessFaults(str(control.directory)).release(daemon_id)
     kinds = {record.kind for record in control.ledger.read().values() if record.daemon == daemon_id}
     if kinds.isdisjoint((Kind.FAIL_VOLUME, Kind.PARTITION)):
         port = control.plan.find(daemon_id).last_port
-        control.wait_for(
-            f"{daemon_id} to listen", lambda: control.process(daemon_id) and is_listening(port)
-        )
+        log_path = control.directory / "logs" / f"{daemon_id}.log"
+        offset = log_path.stat().st_size if log_path.exists() else 0
+
+        def listens() -> bool:
+            if control.process(daemon_id) and is_listening(port):
+                return True
+            if len(refusals := storage_errors(log_path, offset)) >= REFUSALS_MAX:
+                raise ClusterError(f"{daemon_id} does not start: {refusals[-1]}")
+            return False
+
+        control.wait_for(f"{daemon_id} to listen", listens)
 
 
 @contextmanager

@@ -17,6 +17,7 @@ from urllib.request import urlopen
 import pytest
 
 from hdfsd.security.encryption import keystream
+from hdfsd.testing.errors import ClusterError
 from hdfsd.wire.messages import hdfs
 from tests.support.real.gateway import CLUSTER_KEYS, Gateway, ask
 from tests.support.real.kms import OPEN_KEYS, Kms
@@ -225,3 +226,13 @@ def test_a_key_that_was_created_again_reads_no_garbage(
     with pytest.raises(OSError, match="again@0 of the KMS is not the one that encrypted"):
         fs.cat_file("/before/f")
     fs.rm(["/before", "/after"], recursive=True)
+
+
+@pytest.mark.soak
+def test_a_kms_without_its_key_store_does_not_start(start_own_cluster: StartCluster) -> None:
+    own = start_own_cluster("--kms", *SMALL)
+    own.must("key", "create", "k")
+    own["kms"].stop()
+    (own["kms"].dirs[0] / "kms.keystore").unlink()
+    with pytest.raises(ClusterError, match=r"kms does not start: .* is missing, and it had keys"):
+        own["kms"].start()
