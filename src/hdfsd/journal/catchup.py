@@ -209,6 +209,35 @@ def still_missing(
     return f"transactions up to {until_txid} are not finalized yet"
 
 
+def gap_txns(ours: Mapping[TxId, Segment], settled_txid: TxId) -> int:
+    """Counts the transactions above `settled_txid` that lie between the oldest and the newest
+    segment, but in no finalized one."""
+    count, end = 0, None
+    segments = sorted(ours.values(), key=lambda segment: segment.first_txid)
+    for segment in segments:
+        if end is not None:
+            count += max(segment.first_txid - 1 - max(end, settled_txid), 0)
+        last = segment.last_txid if segment.finalized else None
+        end = max(end or 0, last or segment.first_txid - 1)
+    return count
+
+
+def lacking_txns(ours: Mapping[TxId, Segment], wanted: Collection[Segment]) -> int:
+    """Counts the transactions of those wanted segments that are not finalized here yet."""
+    return sum(
+        (one.last_txid or 0) - one.first_txid + 1
+        for one in wanted
+        if ours.get(one.first_txid) != one
+    )
+
+
+def continues(ours: Mapping[TxId, Segment], first_txid: TxId) -> bool:
+    """Returns whether a segment is the first of the journal, or follows a finalized one."""
+    return first_txid <= 1 or any(
+        one.finalized and one.last_txid == first_txid - 1 for one in ours.values()
+    )
+
+
 def pause_ms(interval_ms: int, *, complete: bool) -> int:
     """Returns the time until the next round, which is shorter if a peer or a segment was
     unavailable."""

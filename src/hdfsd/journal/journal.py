@@ -17,6 +17,7 @@ from typing import Any, Protocol
 
 from hdfsd.base.errors import EditsCacheMiss, HdfsdError, IOFault, RemoteFault
 from hdfsd.base.ids import INVALID_TXID, Address, TxId
+from hdfsd.journal import catchup
 from hdfsd.journal.acceptor import Acceptor, BatchHead
 from hdfsd.journal.cache import EditsCache
 from hdfsd.journal.effects import (
@@ -32,6 +33,7 @@ from hdfsd.journal.effects import (
 from hdfsd.journal.maintenance import InstallSegment
 from hdfsd.journal.metrics import JournalMetrics
 from hdfsd.journal.requests import Request, step
+from hdfsd.journal.state import Segment
 from hdfsd.journal.store import JournalStore
 from hdfsd.wire.messages import Message, qjournal
 
@@ -74,6 +76,13 @@ class SyncStatus:
     divergent: tuple[str, ...] = ()
     peers_committed: TxId = INVALID_TXID
     """The highest txid that a peer reports as committed."""
+    wanted: tuple[Segment, ...] = ()
+    """The segments that the last round set out to fetch."""
+    settled_txid: TxId = INVALID_TXID
+    """The end of the finalized segments when all peers last answered. A gap below it is among the
+    wanted segments, or no peer can fill it."""
+    is_first_round: bool = False
+    """Whether the peers have yet to be asked since the start, so that the lag is unknown."""
 
 
 class _Waiting:
@@ -105,12 +114,16 @@ class HostedJournal:
         """Whether the URL that a writer gives for fetching belongs to this JournalNode."""
         self.configured: frozenset[Address] = frozenset()
         """The JournalNodes that the site file names for this journal."""
+        self.on_gap: Callable[[], None] = lambda: None
+        """Called when a writer starts a segment although earlier ones are missing here."""
         self.fetching = asyncio.Lock()
         """The lock of the directory `edits.sync`, which the syncer and a writer's requests use."""
         self.sync_status = SyncStatus()
         self.metrics = JournalMetrics()
         self.failure = ""
         """Why the journal can't be opened; empty if it is open or no attempt was made."""
+        self._gap_txns = 0
+        self._lacking_txns = 0
         self._lagging_since_ms: int | None = None
         self._heard_ms = store.clock.now_ms()
         """When a request was last finished."""
@@ -148,18 +161,31 @@ class HostedJournal:
         if self._acceptor is None:
             self._acceptor = Acceptor(self.journal_id, self.store.root, state)
             self._acceptor.configured = self.configured
+            self.count_missing()
             if state.storage is not None:
                 log.info("journal %s: %s", self.journal_id, self._acceptor.describe())
 
     @property
     def lag_txns(self) -> int:
         """The number of transactions that the writer or a peer reports as committed but that are
-        not durable here."""
+        not durable here, including those of earlier segments that were missed."""
         acceptor = self.acceptor
         # A journal that was just formatted from its peers has no committed txid yet.
         learning = acceptor.state.learn_until or INVALID_TXID
         committed = max(acceptor.state.committed, self.sync_status.peers_committed, learning)
-        return max(committed - acceptor.durable_txid, 0)
+        return max(max(committed - acceptor.durable_txid, 0) + self._gap_txns, self._lacking_txns)
+
+    def count_missing(self) -> None:
+        """Counts the transactions of missed segments. Call it when the segments or the results of
+        the syncer have changed."""
+        segments, status = self.acceptor.state.segments, self.sync_status
+        self._gap_txns = catchup.gap_txns(segments, status.settled_txid)
+        self._lacking_txns = catchup.lacking_txns(segments, status.wanted)
+        self.note_lag()
+
+    @property
+    def has_gap(self) -> bool:
+        return self._gap_txns > 0
 
     @property
     def lag_ms(self) -> int:
@@ -304,8 +330,21 @@ class HostedJournal:
             return
         if method in REPLACING and self._cache is not None:
             self._cache.clear()
+        if method != "heartbeat" and self._acceptor is not None:
+            self._note_segments(method)
         assert answer is not None
         _answer(caller, answer)
+
+    def _note_segments(self, method: str) -> None:
+        if method in REPLACING:
+            self.sync_status.settled_txid = INVALID_TXID
+        if method in (*REPLACING, "purge_logs"):
+            self.sync_status.wanted = ()
+        self.count_missing()
+        first = self.acceptor.open_first
+        if method == "start_log_segment" and first is not None:
+            if self.has_gap or not catchup.continues(self.acceptor.state.segments, first):
+                self.on_gap()
 
     def _append_group(self) -> Waits:
         """Writes all batches at the head of the queue, syncs once, and answers them."""

@@ -5,6 +5,7 @@ from __future__ import annotations
 import logging
 from collections.abc import Callable, Mapping
 from contextlib import suppress
+from functools import partial
 from urllib.parse import urlsplit
 
 from hdfsd.base.errors import CorruptData, InconsistentStorage
@@ -67,6 +68,8 @@ class JournalNode:
         self._directory_mode = directory_mode
         self._fetch_timeout_ms = fetch_timeout_ms
         self._fetch_bandwidth = fetch_bandwidth
+        self.on_gap: dict[str, Callable[[], None]] = {}
+        """The function that wakes the syncer of each journal."""
         self._journals: dict[str, HostedJournal] = {}
 
     @property
@@ -109,10 +112,15 @@ class JournalNode:
         )
         journal = HostedJournal(journal_id, store, cache=cache)
         journal.is_own_url = self._is_own_url
+        journal.on_gap = partial(self._wake_syncer, journal_id)
         journal.configured = frozenset(self.configured.get(journal_id, ()))
         if self._disk.is_dir(root):
             self._journals[journal_id] = journal
         return journal
+
+    def _wake_syncer(self, journal_id: str) -> None:
+        if (wake := self.on_gap.get(journal_id)) is not None:
+            wake()
 
     def _new_cache(self) -> EditsCache | None:
         if self._cache_bytes is None:

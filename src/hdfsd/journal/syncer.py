@@ -10,6 +10,7 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections.abc import Callable, Coroutine, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any, TypeVar
 
@@ -58,11 +59,19 @@ class JournalSyncer:
         """The last message logged for each subject, to avoid repeating it every round."""
 
     async def run(self) -> None:
+        """Runs a round at once, after each pause, and when the journal finds a gap."""
+        gap_found = asyncio.Event()
+        self._node.on_gap[self.journal_id] = gap_found.set
+        status = self._node.journal(self.journal_id).sync_status
+        status.is_first_round = True
         while True:
+            gap_found.clear()
             complete = await self._try_round()
-            await asyncio.sleep(
-                catchup.pause_ms(self._options.interval_ms, complete=complete) / 1000
-            )
+            status.is_first_round = False
+            pause_ms = catchup.pause_ms(self._options.interval_ms, complete=complete)
+            with suppress(TimeoutError):
+                async with asyncio.timeout(pause_ms / 1000):
+                    await gap_found.wait()
 
     async def _try_round(self) -> bool:
         try:
@@ -135,6 +144,11 @@ class JournalSyncer:
         for cause in steps.divergent:
             self._log_change(cause, f"journal {self.journal_id}: {cause}", level=logging.ERROR)
         complete = len(views) == len(peers)
+        status.wanted = tuple(wanted.segment for wanted in steps.wanted)
+        if complete:
+            ends = (one.last_txid for view in views.values() for one in view.finalized)
+            status.settled_txid = max(filter(None, ends), default=INVALID_TXID)
+        journal.count_missing()
         for wanted in steps.wanted:
             assert state.storage is not None, "only a formatted journal fetches segments"
             complete &= await self._fetch(journal, wanted, peers, views, state.storage)
@@ -144,7 +158,7 @@ class JournalSyncer:
         complete &= await self._end_learning(journal, views, len(peers) + 1)
         status.rounds += 1
         journal.note_lag()
-        return complete
+        return complete and not journal.has_gap
 
     async def _fetch(
         self,

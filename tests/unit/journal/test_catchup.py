@@ -168,3 +168,16 @@ def test_the_next_round_is_sooner_when_something_was_left() -> None:
     assert catchup.pause_ms(120_000, complete=True) == 120_000
     assert catchup.pause_ms(120_000, complete=False) == 10_000
     assert catchup.pause_ms(500, complete=False) == 500
+
+
+def segments_of(*ranges: tuple[int, int, bool]) -> dict[TxId, Segment]:
+    return {TxId(a): Segment(TxId(a), TxId(b), finalized) for a, b, finalized in ranges}
+
+
+def test_gaps_and_stale_segments_count_until_the_peers_have_settled_them() -> None:
+    ours = segments_of((11, 20, True), (21, 22, False), (31, 40, True), (46, 47, False))
+    assert [catchup.gap_txns(ours, TxId(settled)) for settled in (0, 30, 45)] == [15, 5, 0]
+    assert catchup.gap_txns(segments_of((11, 20, True), (21, 22, False)), TxId(0)) == 0
+    wanted = segments_of((1, 10, True), (11, 20, True), (21, 30, True)).values()
+    assert catchup.lacking_txns(ours, wanted) == 20
+    assert [catchup.continues(ours, TxId(first)) for first in (1, 21, 23)] == [True, True, False]

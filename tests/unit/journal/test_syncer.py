@@ -16,6 +16,7 @@ from hdfsd.config.configuration import Configuration
 from hdfsd.config.settings.all import JournalNodeSettings
 from hdfsd.daemons.journalnode import JournalNodeDaemon
 from hdfsd.daemons.real_ports import RealPorts
+from hdfsd.editlog import segment
 from hdfsd.io.clock import RealClock
 from hdfsd.io.files.disk import RealDisk
 from hdfsd.journal.effects import (
@@ -415,5 +416,50 @@ def test_an_unformatted_peer_says_so(tmp_path: Path) -> None:
             await peer.identify()
         await peer.close()
         await world.http_client.close()
+
+    play(tmp_path, story)
+
+
+async def start_segment(rig: Rig, index: int, first: int) -> None:
+    info = qjournal.RequestInfoProto(
+        journalId=qjournal.JournalIdProto(identifier="ns1"), epoch=1, ipcSerialNumber=first
+    )
+    request = qjournal.StartLogSegmentRequestProto(reqInfo=info, txid=first, layoutVersion=-67)
+    await rig.ask(index, "startLogSegment", request)
+
+
+def test_a_segment_that_was_open_at_the_restart_is_fetched_when_the_next_one_starts(
+    tmp_path: Path,
+) -> None:
+    async def story(rig: Rig) -> None:
+        for index, last in enumerate((9, 9, 6)):
+            await rig.furnish(index, *written(1, 5), *written(6, last, finalize=False))
+            await rig.start(index, sync_interval="3600000")
+        await until(lambda: rig.journal(2).sync_status.rounds == 1)
+        for index in (0, 1):
+            await rig.nodes[index].shutdown()
+            unfinished = rig.current(index) / "edits_inprogress_0000000000000000006"
+            unfinished.unlink()
+            finalized = unfinished.with_name("edits_0000000000000000006-0000000000000000009")
+            finalized.write_bytes(segment.header() + frames(6, 9))
+            await rig.start(index, sync_interval="3600000")
+        await start_segment(rig, 2, 10)
+        await until(lambda: rig.has_fetched_one(2))
+        assert rig.segments(0).items() <= rig.segments(2).items()
+        assert rig.journal(2).lag_txns == 0
+
+    play(tmp_path, story)
+
+
+def test_a_missed_segment_is_lag_while_no_peer_supplies_it(tmp_path: Path) -> None:
+    async def story(rig: Rig) -> None:
+        await rig.furnish(2, *written(1, 5), *written(10, 12))
+        await rig.start(2)
+        await until(lambda: rig.journal(2).sync_status.rounds >= 1)
+        assert rig.journal(2).lag_txns == 4
+        await rig.furnish(0, *written(1, 5), *written(6, 9), *written(10, 12))
+        await rig.start(0)
+        await until(lambda: rig.journal(2).lag_txns == 0)
+        assert rig.segments(2) == rig.segments(0)
 
     play(tmp_path, story)

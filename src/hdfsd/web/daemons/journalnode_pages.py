@@ -167,8 +167,13 @@ def _hadoops(journal: HostedJournal, now_ms: int) -> dict[str, int | float]:
         "LastWrittenTxId": journal.acceptor.durable_txid if formatted else 0,
         "LastPromisedEpoch": UNKNOWN if state is None else state.promised,
         "LastWriterEpoch": UNKNOWN if state is None else state.writer_epoch,
-        "CurrentLagTxns": journal.lag_txns if formatted else UNKNOWN,
+        "CurrentLagTxns": _lag_txns(journal) if formatted else UNKNOWN,
     }
+
+
+def _lag_txns(journal: HostedJournal) -> int:
+    """Returns the lag. A journal that has just started can't know that it has none."""
+    return journal.lag_txns or (UNKNOWN if journal.sync_status.is_first_round else 0)
 
 
 def _ours(journal: HostedJournal) -> dict[str, int]:
