@@ -73,6 +73,7 @@ COMMANDS: dict[str, tuple[str, str]] = {
     "lsSnapshot": ("hdfsd.cli.admin.ls_snapshot", "list the snapshots of a directory"),
     "snapshotDiff": ("hdfsd.cli.admin.snapshot_diff", "show what changed between two snapshots"),
     "journal": ("hdfsd.cli.inspect.journal", "check the journals of a quorum; change its members"),
+    "backup": ("hdfsd.cli.admin.backup", "create, verify and restore backups of the metadata"),
     "doctor": ("hdfsd.cli.inspect.doctor", "say what is wrong with a cluster, and what to do"),
     "migrate": ("hdfsd.cli.inspect.migrate", "plan the move of a Hadoop cluster to hdfsd and back"),
     "oiv": ("hdfsd.cli.inspect.oiv", "show an image as XML or text, or serve it through WebHDFS"),
@@ -96,7 +97,7 @@ LONG_OUTPUT = frozenset(("cluster", "sim", "journal", "oev", "oiv"))
 """The tools that end when their output can't be written. The others continue, as Hadoop's do."""
 MOVING_TOOLS = frozenset(("balancer", "mover", "sps"))
 """The tools that may run for days, also in the background."""
-LONG_RUNNING = DAEMONS | MOVING_TOOLS | (LONG_OUTPUT - {"cluster"})
+LONG_RUNNING = DAEMONS | MOVING_TOOLS | (LONG_OUTPUT - {"cluster"}) | {"backup"}
 """The commands that collect garbage and exit in the usual way. The others skip both to save
 time."""
 HELP = frozenset(("-h", "-help", "--help"))

@@ -71,6 +71,61 @@ MIGRATE = Syntax(
     }
 )
 
+RESTORED_ROLES = ("namenode", "journalnode", "kms")
+_BACKUP = (
+    Argument("DIR", Source.LOCAL_FILES),
+    Option(
+        "--passphrase-file",
+        Argument("FILE", Source.LOCAL_FILES),
+        description="the file with the passphrase that encrypts the backup",
+    ),
+    Option("--json", description="print JSON"),
+)
+_ONE_NAMESERVICE = Option(
+    "--nameservice", Argument("ID", Source.NAMESERVICES), description="only this nameservice"
+)
+BACKUP = Syntax(
+    commands={
+        "create": Syntax(
+            *_BACKUP,
+            _ONE_NAMESERVICE,
+            Option("--image-txid", Argument("TXID"), description="start from this older image"),
+            Option(
+                "--kms-conf",
+                Argument("CONFDIR", Source.LOCAL_FILES),
+                description="the directory of kms-site.xml, if it is not that of the site files",
+            ),
+            Option("--without-keys", description="leave out the key store of this machine"),
+            description="Saves the metadata of a running cluster in a new directory.",
+        ),
+        "verify": Syntax(
+            *_BACKUP, description="Checks every file of a backup, and loads its namespaces."
+        ),
+        "restore": Syntax(
+            *_BACKUP,
+            _ONE_NAMESERVICE,
+            Option(
+                "--role",
+                Argument("ROLE", RESTORED_ROLES),
+                description="fill the empty directories of this namenode, journalnode or kms",
+            ),
+            Option(
+                "--to",
+                Argument("NEWDIR", Source.LOCAL_FILES),
+                description="unpack everything into a new directory instead",
+            ),
+            Option("--before-txid", Argument("TXID"), description="stop before this transaction"),
+            Option(
+                "--before-time",
+                Argument("TIME"),
+                description="stop before this time, such as 2026-03-01T14:05Z",
+            ),
+            Option("--yes", description="write the files"),
+            description="Shows what a restore would lose, and with --yes restores the backup.",
+        ),
+    }
+)
+
 _FILE, _VALUE = Argument("<arg>", Source.LOCAL_FILES), Argument("<arg>")
 HELP = Option("-h", alias="--help", description="this text")
 
@@ -173,6 +228,7 @@ OIV = Syntax(
 )
 
 SYNTAXES: Mapping[str, Syntax] = {
+    "backup": BACKUP,
     "doctor": DOCTOR,
     "fsck": fsck_options.SYNTAX,
     "journal": JOURNAL,

@@ -1,0 +1,1 @@
+"""Adapter. Backups of the metadata: `hdfsd backup`. The package `backup` is the BackupNode."""

@@ -1,0 +1,247 @@
+"""Adapter. `hdfsd backup create`, `verify` and `restore`."""
+
+from __future__ import annotations
+
+import json
+import sys
+from collections.abc import Mapping, Sequence
+from datetime import datetime
+from pathlib import Path
+from typing import Any
+
+from hdfsd.archive import history, restore
+from hdfsd.archive.create import Request, create
+from hdfsd.archive.folder import Backup
+from hdfsd.archive.manifest import SavedNamespace
+from hdfsd.archive.verify import Verdict, verify
+from hdfsd.base.errors import ConfigError, HdfsdError
+from hdfsd.base.ids import TxId
+from hdfsd.cli.inspect.command_lines import BACKUP, RESTORED_ROLES
+from hdfsd.config.configuration import Configuration
+from hdfsd.config.nameservices import nameservice_ids
+from hdfsd.daemons.kms_configuration import kms_configuration
+from hdfsd.io.site import configuration_of, generic_options
+
+USAGE = "\n\n".join(
+    [
+        *(
+            f"Usage: hdfsd backup {one.after(name)}\n{one.description}\n{one.help_table()}"
+            for name, one in BACKUP.commands.items()
+        ),
+        "Exit codes: 0 done, 1 failed or refused, 2 wrong use.",
+    ]
+)
+PASSPHRASE_BYTES = range(12, 4097)
+EXCLUSIVE = (
+    ("--to", "--role"),
+    ("--before-txid", "--before-time"),
+    ("--kms-conf", "--without-keys"),
+)
+Options = Mapping[str, str]
+
+
+class _WrongUse(HdfsdError):
+    """A command line that can't be understood."""
+
+
+def main(arguments: Sequence[str]) -> int:
+    """Runs `hdfsd backup` and returns its exit code."""
+    words = generic_options(arguments, anywhere=True, warn=False).rest
+    if not {"-h", "-help", "--help"}.isdisjoint(words):
+        print(USAGE)
+        return 0
+    try:
+        command, path, options = _parse(words)
+        if command == "restore":
+            _restore(arguments, Backup(path, _passphrase(options)), options)
+        elif command == "verify":
+            _print_verdict(path, verify(Backup(path, _passphrase(options))), options)
+        else:
+            conf, _ = configuration_of(arguments, anywhere=True)
+            _print_verdict(path, create(conf, _request(conf, path, options)), options)
+    except _WrongUse as error:
+        print(f"hdfsd backup: {error}\nRun `hdfsd backup --help`.", file=sys.stderr)
+        return 2
+    return 0
+
+
+def _parse(words: Sequence[str]) -> tuple[str, Path, Options]:
+    if not words or words[0] not in BACKUP.commands:
+        raise _WrongUse(f"write one of {', '.join(BACKUP.commands)}")
+    syntax, paths, options = BACKUP.commands[words[0]], [], {}
+    for option, values, word in syntax.scan(words[1:]):
+        if not option and word and not word.startswith("-"):
+            paths.append(word)
+        elif option and len(list(filter(None, values))) == len(syntax.options[option].values):
+            if option in options:
+                raise _WrongUse(f"{option} is given twice")
+            options[option] = "".join(values)
+        else:
+            raise _WrongUse(f"{word!r} is not an option of {words[0]}, or lacks its value")
+    if len(paths) != 1:
+        raise _WrongUse("name one directory of a backup")
+    for pair in EXCLUSIVE:
+        if options.keys() >= set(pair):
+            raise _WrongUse(f"{' and '.join(pair)} exclude each other")
+    if words[0] == "restore" and "--to" not in options:
+        if options.get("--role") not in RESTORED_ROLES:
+            raise _WrongUse(f"write --to DIR, or --role with one of {', '.join(RESTORED_ROLES)}")
+    if options.get("--role") == "kms" and any(one.startswith("--before") for one in options):
+        raise _WrongUse("a key store is always restored whole: omit --before-txid or --before-time")
+    return words[0], Path(paths[0]).absolute(), options
+
+
+def _passphrase(options: Options) -> bytes | None:
+    if (name := options.get("--passphrase-file")) is None:
+        return None
+    with open(name, "rb") as file:
+        passphrase = file.read(PASSPHRASE_BYTES.stop + 2).rstrip(b"\r\n")
+    if len(passphrase) not in PASSPHRASE_BYTES:
+        raise ConfigError(f"{name}: a passphrase has 12 to 4096 bytes")
+    return passphrase
+
+
+def _txid(options: Options, option: str, nameservice_count: int) -> TxId | None:
+    if (text := options.get(option)) is None:
+        return None
+    if not (text.isascii() and text.isdecimal() and len(text) < 20):
+        raise _WrongUse(f"{option} {text}: write a transaction id")
+    if nameservice_count > 1:
+        raise _WrongUse(f"{option} needs --nameservice, because each has its own transactions")
+    return TxId(int(text))
+
+
+def _time_ms(text: str) -> int:
+    try:
+        time = datetime.fromisoformat(text)
+    except ValueError:
+        time = None
+    # All machines must stop at the same transaction, whatever their own time zones are.
+    if time is None or time.tzinfo is None:
+        raise _WrongUse(f"--before-time {text}: write a time with its zone, as 2026-03-01T14:05Z")
+    return round(time.timestamp() * 1000)
+
+
+def _chosen(names: Sequence[str], options: Options) -> Sequence[str]:
+    if (name := options.get("--nameservice")) is None:
+        return names
+    if name not in names:
+        raise _WrongUse(f"--nameservice {name}: the nameservices are {list(names)}")
+    return [name]
+
+
+def _request(conf: Configuration, path: Path, options: Options) -> Request:
+    names = _chosen(conf.get_list("dfs.internal.nameservices") or nameservice_ids(conf), options)
+    return Request(
+        path,
+        names,
+        _passphrase(options),
+        options.get("--kms-conf"),
+        with_keys="--without-keys" not in options,
+        image_txid=_txid(options, "--image-txid", len(names)),
+    )
+
+
+def _facts(saved: SavedNamespace, proof: history.Proof, last_txid: TxId) -> dict[str, Any]:
+    return {
+        "nameservice": saved.nameservice,
+        "taken": history.time_text(saved.taken_ms),
+        "imageTxid": saved.image_txid,
+        "lastTxid": last_txid,
+        "inodes": proof.inodes,
+    }
+
+
+def _print_verdict(path: Path, verdict: Verdict, options: Options) -> None:
+    has_keys = bool(verdict.manifest.key_store)
+    for warning in verdict.warnings:
+        print(f"hdfsd backup: warning: {warning}", file=sys.stderr)
+    if "--json" in options:
+        namespaces = [
+            {**_facts(saved, proof, saved.last_txid), "lastDeletions": proof.deletions}
+            for saved, proof in verdict.proofs
+        ]
+        facts = {"encrypted": verdict.is_encrypted, "keyStore": has_keys}
+        print(json.dumps({"namespaces": namespaces, **facts, "warnings": verdict.warnings}))
+        return
+    for saved, proof in verdict.proofs:
+        print(
+            f"{saved.label}, taken {history.time_text(saved.taken_ms)}: the image of txid"
+            f" {saved.image_txid} and the edits up to {saved.last_txid} load, with {proof.inodes}"
+            " files and directories."
+        )
+        if proof.deletions:
+            print("  Last deletions:", *proof.deletions, sep="\n    ")
+    print(
+        f"{path} is intact, is {'' if verdict.is_encrypted else 'not '}encrypted, and has"
+        f" {'the' if has_keys else 'no'} key store."
+    )
+
+
+def _stops(backup: Backup, options: Options) -> restore.Stops:
+    names = _chosen([one.nameservice for one in backup.manifest.namespaces], options)
+    txid, stops = _txid(options, "--before-txid", len(names)), {}
+    for saved in (one for one in backup.manifest.namespaces if one.nameservice in names):
+        if txid is not None:
+            stops[saved] = history.stop_before_txid(saved, txid)
+        elif (time := options.get("--before-time")) is not None:
+            stops[saved] = history.stop_before_time(saved, backup.read, _time_ms(time))
+        else:
+            stops[saved] = saved.last_txid
+    return stops
+
+
+def _targets(
+    arguments: Sequence[str], backup: Backup, stops: restore.Stops, options: Options
+) -> list[restore.Target]:
+    if "--to" in options:
+        return restore.into_directory(backup, stops, Path(options["--to"]).absolute())
+    conf, rest = configuration_of(arguments, anywhere=True)
+    if options["--role"] == "kms":
+        generic = [word for word in arguments if word not in rest]
+        return restore.into_kms(backup, kms_configuration(generic))
+    if options["--role"] == "namenode":
+        return restore.into_namenode(backup, stops, conf)
+    return restore.into_journalnode(backup, stops, conf)
+
+
+def _restore(arguments: Sequence[str], backup: Backup, options: Options) -> None:
+    stops = {} if options.get("--role") == "kms" else _stops(backup, options)
+    targets, as_json = _targets(arguments, backup, stops, options), "--json" in options
+    namespaces = []
+    for saved, last_txid in stops.items():
+        proof = history.prove(saved, backup.read, last_txid)
+        loss = history.loss(saved, backup.read, last_txid)
+        facts = _facts(saved, proof, last_txid)
+        namespaces.append({**facts, "lostEdits": loss.counts, "firstLost": loss.first})
+        if not as_json:
+            _print_loss(saved, proof, loss, last_txid)
+    if not stops and not as_json:
+        print("Lost: every key and key version that was created after the backup.")
+    sys.stdout.flush()
+    if is_real := "--yes" in options:
+        restore.write_all(targets)
+    obstacles = [] if is_real else [found for one in targets if (found := one.obstacle())]
+    paths = [str(target.path) for target in targets]
+    if as_json:
+        outcome = {"targets": paths, "obstacles": obstacles, "written": is_real}
+        print(json.dumps({"namespaces": namespaces, **outcome}))
+    elif is_real:
+        print(f"Restored {', '.join(paths)}.")
+    else:
+        for obstacle in obstacles:
+            print(f"{obstacle}: move that away first.")
+        print(f"Nothing was written. Add --yes to restore {', '.join(paths)}.")
+
+
+def _print_loss(
+    saved: SavedNamespace, proof: history.Proof, loss: history.Loss, last_txid: TxId
+) -> None:
+    print(f"{saved.label} returns to txid {last_txid}, with {proof.inodes} files and directories.")
+    if loss.counts:
+        counts = ", ".join(f"{count} {name}" for name, count in loss.counts.items())
+        print(f"  Lost: these edits of the backup: {counts}.", *loss.first, sep="\n    ")
+    print(
+        f"  Lost: every change after txid {saved.last_txid}, with which the backup of"
+        f" {history.time_text(saved.taken_ms)} ends."
+    )
