@@ -35,7 +35,7 @@ from hdfsd.namenode.calls.block_access import BlockAccess
 from hdfsd.namenode.services.client_reads import ClientReads
 from hdfsd.namespace import mutate
 from hdfsd.namespace.mutate import leases as mutate_leases
-from hdfsd.namespace.state import inode_records
+from hdfsd.namespace.state import inode_records, usage
 from hdfsd.security.tokens import block_keys
 from hdfsd.wire.packets import NOTICE_SEQNO, Ack
 from hdfsd.wire.replica_state import ReplicaState
@@ -243,3 +243,7 @@ def take_a_suspect_for_dead(patch: MonkeyPatch) -> None:
 
 def suspect_after_one_late_pulse(patch: MonkeyPatch) -> None:
     patch.setattr(suspicion.Suspicion, "_limit_ms", lambda self, watch: watch.link.pulse_ms)
+
+
+def count_no_usage_in_images(patch: MonkeyPatch) -> None:
+    patch.setattr(usage, "count_all", lambda namespace: None)

@@ -42,7 +42,7 @@ PLANTED: list[tuple[Plant, tuple[str, ...], int, str]] = [
         # With the wrong length, the only replica may also count as corrupt.
         f"{LOST}|P12: .*live=0.*corrupt=1",
     ),
-    (bugs.forget_recoveries_in_images, BOTH_KILLED, 6, "P12: .* (still open|UNDER_)"),
+    (bugs.forget_recoveries_in_images, BOTH_KILLED, 6, "S5 at|P12: .* (still open|UNDER_)"),
     (
         bugs.take_a_replica_under_recovery_for_corrupt,
         ("freeze datanode", "full report"),
@@ -140,6 +140,17 @@ def test_a_planted_bug_of_suspicion_is_found(
     plant(monkeypatch)
     run = partial(run_seed, only=(fault,), suspicion=True)
     must_be_found(run, range(first_seed, first_seed + 300), f"P17.* {found}")
+
+
+def test_a_planted_bug_of_images_is_found(monkeypatch: pytest.MonkeyPatch) -> None:
+    bugs.count_no_usage_in_images(monkeypatch)
+    must_be_found(partial(run_seed, only=("full report",)), range(100), "S5 at .* the usage of")
+
+
+def test_replicas_move_in_a_cluster_with_block_tokens() -> None:
+    result = run_seed(1, only=("full report",), tokens=True, racks=True)
+    assert result.failure == ""
+    assert result.counts["moves"]
 
 
 def test_moves_keep_replicas_and_racks_while_daemons_are_killed() -> None:

@@ -294,6 +294,9 @@ class SnapshotRestorer:
         self._record_grown_blocks(set(deleted))
         # Children are emptied before their parents, as when a tree is deleted.
         for row in reversed(deleted):
+            if row in ns.open_files and (last := ns.blocks.last(row)) is not None:
+                if last.block_id in history.snapshot_blocks(ns, row):
+                    snapshot_copies.note_unfinished_block(ns, row)
             snapshot_copies.empty(ns, row)
             snapshots.deleted_inodes[ns.ids[row]] = row
         deleted_rows = [*reversed(deleted), *self._last_snapshots]

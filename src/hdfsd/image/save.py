@@ -14,12 +14,14 @@ from hdfsd.image.string_table import string_records
 from hdfsd.namespace.checks.cache_pools import sorted_names
 from hdfsd.namespace.state import inode_records
 from hdfsd.namespace.state.inode import COLUMNS_FROM, DIRECTORY, FileRow
+from hdfsd.namespace.state.pending_recovery import machine_in_image
 from hdfsd.namespace.state.tree import Namespace
 from hdfsd.wire.integers import uint64
 from hdfsd.wire.messages import client_namenode
 from hdfsd.wire.messages import fsimage as pb
 
 _DEFAULT_CACHE_REPLICATION = 1
+_DELETED_FILES_WRITER = "HDFS_NameNode"
 
 
 def save(namespace: Namespace, header: ImageHeader, codec: str = NO_CODEC) -> Iterator[bytes]:
@@ -80,10 +82,16 @@ def _inodes(namespace: Namespace, packer: InodePacker) -> Iterator[bytes]:
         count = sum(1 for _ in saved_snapshots.all_rows(namespace))
     yield delimited(pb.INodeSection(lastInodeId=namespace.last_inode_id, numInodes=count))
 
+    unfinished = namespace.snapshots.unfinished_blocks
+
     def encoded(row: int) -> bytes:
         record = inode_records.record_of(namespace, saved_snapshots.last_state(namespace, row))
         if isinstance(record, FileRow) and namespace.snapshots.grown_blocks:
             record = record._replace(blocks=saved_snapshots.last_blocks(namespace, row))
+        if isinstance(record, FileRow) and record.blocks and unfinished:
+            if (waiting := unfinished.get(record.blocks[-1].block_id)) is not None:
+                machine = machine_in_image("", waiting.recovery)
+                record = record._replace(writer=(_DELETED_FILES_WRITER, machine))
         return delimited(packer.inode(record))
 
     if count < COLUMNS_FROM:

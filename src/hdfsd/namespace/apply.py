@@ -16,12 +16,14 @@ from hdfsd.base.errors import InvariantBroken
 from hdfsd.base.ids import Block, BlockId, GenStamp, InodeId
 from hdfsd.editlog import ops
 from hdfsd.editlog.ops import EditOp
+from hdfsd.namespace import unfinished_blocks
 from hdfsd.namespace.snapshot_sharing import ACCESS_TIMES, WRITES, is_shared
 from hdfsd.namespace.state import acl, attributes, removal, usage
 from hdfsd.namespace.state import snapshot_history as history
 from hdfsd.namespace.state.containing_snapshots import newest_snapshot
 from hdfsd.namespace.state.effects import (
     BlockCopied,
+    BlockGivenUp,
     BlockReopened,
     BlocksAdded,
     BlocksMoved,
@@ -336,7 +338,10 @@ def _update_blocks(
     if len(new) > common:
         effects.append(_added(ns, row, new[common:], not closing))
     if old != new:
-        effects.extend(_removed(history.release_blocks(ns, row, common)))
+        released = history.release_blocks(ns, row, common)
+        effects.extend(_removed(released))
+        if len(old) > common and not released:
+            effects.append(BlockGivenUp(old[-1].block_id))
         ns.blocks.set(row, new)
     record = ns.open_files.get(row)
     if record is not None and len(old) != len(new):
@@ -625,7 +630,18 @@ def _same_xattr(first: ops.XAttr, second: ops.XAttr) -> bool:
     return first.namespace == second.namespace and first.name == second.name
 
 
+def _finish_block(ns: Namespace, block_id: BlockId, recovered: Block | None) -> Sequence[Effect]:
+    """Applies the recovery of a deleted file's block. A standby may not have reached that file yet
+    in a large tree that it frees in steps."""
+    effects: list[Effect] = []
+    while block_id not in ns.snapshots.unfinished_blocks and ns.detached:
+        effects += free_next(ns)
+    return (*effects, *unfinished_blocks.finish(ns, block_id, recovered))
+
+
 def _set_xattr(ns: Namespace, op: ops.SetXAttrOp, now_ms: int) -> Sequence[Effect]:
+    if (result := unfinished_blocks.result_in(op.xattrs)) is not None:
+        return _finish_block(ns, *result)
     row = _row(ns, op, op.src)
     history.record_modification(ns, row)
     kept = [

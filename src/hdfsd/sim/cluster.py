@@ -41,7 +41,9 @@ from hdfsd.sim.checkers import CheckedService, InvariantChecker
 from hdfsd.sim.ports.clock import EPOCH_MS
 from hdfsd.sim.ports.coordination import LockService, SimCoordination
 from hdfsd.sim.ports.key_provider import SimKeyProvider
+from hdfsd.sim.ports.randomness import SimDice
 from hdfsd.sim.ports.world import Machine, Process, SimWorld
+from hdfsd.sim.restart_checks import restarted, state_differences
 from hdfsd.web.daemons.journalnode_pages import JournalNodePages
 from hdfsd.web.namenode.routes import NameNodePages
 
@@ -148,6 +150,8 @@ class Cluster:
         self.options = {**base_options(layout), **options}
         self.namenodes: dict[str, NameNodeServer] = {}
         """The last server of each NameNode, whether it is still running or not."""
+        self.contexts: dict[str, HandlerContext] = {}
+        """What the handlers of each of these servers share."""
         self.first_image = b""
         self._loaded: dict[str, int] = {}
         """The txid of the image that each NameNode's last server started with."""
@@ -211,6 +215,7 @@ class Cluster:
         def make_handler(
             context: HandlerContext, storage: NameStorage, lifecycle: Lifecycle
         ) -> Handler:
+            self.contexts[name] = context
             self._loaded[name] = context.state.applied_txid
             return NameNodePages(
                 settings=settings,
@@ -226,7 +231,11 @@ class Cluster:
             process,
             user=USER,
             groups=NoGroups(),
-            snapshots=InlineSnapshots(process.disk, lambda: self._written(name)),
+            snapshots=InlineSnapshots(
+                process.disk,
+                lambda: self._written(name),
+                lambda image: self._check_image(name, image),
+            ),
             make_handler=make_handler,
             files=self.operator_files,
             keys=self.kms,
@@ -236,6 +245,14 @@ class Cluster:
             await server.run()
         finally:
             await server.shutdown()
+
+    def _check_image(self, name: str, image: bytes) -> None:
+        """Checks that a restart from the image would give the state from which it was made."""
+        state = self.namenodes[name].state
+        if state is None:
+            return
+        if difference := state_differences(state, restarted(state, image, SimDice("restart"))):
+            self.checker.report_violation("S5", f"in {name}, {difference}")
 
     def _written(self, name: str) -> None:
         if self.on_image is not None:
@@ -370,7 +387,13 @@ class InlineSnapshots:
     """An implementation of ports.forked_writer that collects all data at once, so the state need
     not be frozen."""
 
-    def __init__(self, disk: Disk, on_written: Callable[[], None]) -> None:
+    def __init__(
+        self,
+        disk: Disk,
+        on_written: Callable[[], None],
+        on_collected: Callable[[bytes], None] = lambda image: None,
+    ) -> None:
+        self._on_collected = on_collected
         self._disk = disk
         self._on_written = on_written
 
@@ -378,6 +401,7 @@ class InlineSnapshots:
         self, paths: Sequence[str], chunks: Callable[[], Iterator[bytes]]
     ) -> WrittenFile:
         data = b"".join(chunks())
+        self._on_collected(data)
         try:
             for path in paths:
                 await self._disk.remove(path)

@@ -150,6 +150,15 @@ class BlockEdits:
             self.drop_source(construction)
         self._reconciler.replay(new.block_id)
 
+    def give_up(self, block_id: BlockId) -> None:
+        """Completes a block that nobody will finish, whatever replicas it has."""
+        row = self._blocks.require_row(block_id)
+        construction = self._blocks.open.get(row)
+        if construction is not None:
+            self._blocks.set_state(row, BlockState.COMPLETE)
+            self.drop_source(construction)
+            self._redundancy.evaluate(row)
+
     def drop_source(self, construction: UnderConstruction) -> None:
         """Call this when recovery no longer needs the block that a truncation copies."""
         source, construction.copy_of = construction.copy_of, None

@@ -116,7 +116,8 @@ class Monitors:
         NameNode.
 
         It also repeats every recovery that any NameNode has started, until its file is closed: the
-        client was told to wait, and may not call again (invariant P12).
+        client was told to wait, and may not call again (invariant P12). And it recovers the blocks
+        that snapshots hold of files that were deleted while they were written (S4).
         """
         namespace, blocks = self._state.namespace, self._state.blocks
         while True:
@@ -124,6 +125,10 @@ class Monitors:
             if blocks.safe_mode.active:
                 continue
             await self._release_all(mutate.files_in_recovery(namespace), mutate.repeat_recovery)
+            for block_id in list(namespace.snapshots.unfinished_blocks):
+                self._carry_out(mutate.recover_unfinished(namespace, block_id, blocks.status))
+                log_events(self._state, self._clock.now_ms())
+                await asyncio.sleep(0)
             for holder in namespace.leases.hard_expired(self._clock.now_ms()):
                 blocks.events.add(LEASE_EXPIRED, holder)
                 await self._release_all(namespace.leases.files_of(holder), mutate.release_lease)
@@ -139,10 +144,14 @@ class Monitors:
             await asyncio.sleep(0)
 
     def _release(self, inode_id: InodeId, make_plan: MakePlan) -> None:
-        state, now_ms = self._state, self._clock.now_ms()
+        state = self._state
         if not state.namespace.has(inode_id) or state.namespace.writer_of(inode_id) is None:
             return
         plan = make_plan(state.namespace, self._clock.wall_ms(), inode_id, state.blocks.status)
+        self._carry_out(plan)
+
+    def _carry_out(self, plan: mutate.EditPlan) -> None:
+        state, now_ms = self._state, self._clock.now_ms()
         state.commit(plan.ops, now_ms)
         note_lease_recovery(state, plan.ops)
         if plan.recovery is not None:

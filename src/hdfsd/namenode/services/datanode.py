@@ -18,6 +18,7 @@ from hdfsd.namenode.calls.handler_context import HandlerContext, block_of
 from hdfsd.namenode.services.namenode import HEARTBEAT_STATES, namespace_info
 from hdfsd.namenode.state.background_work import run_in_steps
 from hdfsd.namespace import mutate
+from hdfsd.namespace.unfinished_blocks import ops_to_finish
 from hdfsd.rpc.served_connection import ServedConnection
 from hdfsd.rpc.server import Call
 from hdfsd.security.tokens.block_keys import no_keys
@@ -205,14 +206,18 @@ class DatanodeService:
                 return answer
             raise IOFault(f"Block (={reported}) not found")
         inode_id = blocks.status.inode_of(reported.block_id)
-        if inode_id is None or not namespace.has(inode_id) or not namespace.writer_of(inode_id):
-            # A second primary of the same recovery comes too late: the file is closed, or deleted,
-            # and only snapshots have the block.
+        unfinished = namespace.snapshots.unfinished_blocks
+        is_open = inode_id is not None and namespace.has(inode_id) and namespace.writer_of(inode_id)
+        if inode_id is not None and is_open:
+            written = namespace.blocks_of(inode_id)[-1:]
+        else:
+            written = tuple(one.block for one in unfinished.values() if one.inode_id == inode_id)
+        if inode_id is None or not (is_open or written):
+            # A second primary of the same recovery comes too late.
             return answer
-        found = namespace.blocks_of(inode_id)
-        if found and blocks.status.is_truncate_copy(reported.block_id, found[-1].block_id):
+        if written and blocks.status.is_truncate_copy(reported.block_id, written[0].block_id):
             # The DataNode names the block that it copied from.
-            stored = found[-1]
+            stored = written[0]
         recovery_id = blocks.status.recovery_id(stored.block_id)
         if recovery_id != request.newGenStamp:
             raise IOFault(
@@ -220,15 +225,18 @@ class DatanodeService:
                 f"{recovery_id} for block {reported}"
             )
         agreed = Block(stored.block_id, request.newLength, GenStamp(request.newGenStamp))
-        ops = mutate.commit_block_synchronization(
-            namespace,
-            context.clock.wall_ms(),
-            inode_id,
-            stored,
-            agreed,
-            close_file=request.closeFile,
-            delete_block=request.deleteBlock,
-        )
+        if not is_open:
+            ops = ops_to_finish(stored.block_id, None if request.deleteBlock else agreed)
+        else:
+            ops = mutate.commit_block_synchronization(
+                namespace,
+                context.clock.wall_ms(),
+                inode_id,
+                stored,
+                agreed,
+                close_file=request.closeFile,
+                delete_block=request.deleteBlock,
+            )
         context.commit(ops)
         if not request.deleteBlock:
             targets = blocks.datanodes.select_with_gaps(
@@ -239,7 +247,7 @@ class DatanodeService:
         outcome = (
             "the block is removed" if request.deleteBlock else f"{agreed.num_bytes} byte(s) remain"
         )
-        if request.closeFile:
+        if request.closeFile and is_open:
             outcome += ", and the file is closed"
         blocks.events.add(RECOVERY_DONE, recovery_id, agreed.block_id, outcome, inode_id=inode_id)
         log_events(self._state, context.clock.now_ms())

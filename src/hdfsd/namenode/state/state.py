@@ -36,6 +36,7 @@ from hdfsd.namespace.state import attributes, removal
 from hdfsd.namespace.state import snapshot_history as history
 from hdfsd.namespace.state.effects import (
     BlockCopied,
+    BlockGivenUp,
     BlockReopened,
     BlocksAdded,
     BlocksMoved,
@@ -143,8 +144,9 @@ class NameNodeState:
                 continue
             replication = namespace.layouts[namespace.layout_of[row]].replication
             striping, last = attributes.striping(namespace, row), namespace.blocks.count(row) - 1
+            record = namespace.open_files.get(row)
             for index, block in enumerate(namespace.blocks.of(row)):
-                being_written = row in namespace.open_files and index == last
+                being_written = index == last and record is not None and record.last_open
                 blocks.edits.add_block(
                     InodeId(namespace.ids[row]), block, replication, being_written, layout=striping
                 )
@@ -153,20 +155,27 @@ class NameNodeState:
         blocks.edits.update_gen_stamp(namespace.gen_stamp)
 
     def _load_held_blocks(self) -> None:
-        """Adds the blocks that only snapshots have."""
+        """Adds the blocks that only snapshots have, and gives all blocks of a file the highest
+        replication that its snapshots require."""
         namespace, blocks = self.namespace, self.blocks
         for row in namespace.snapshots.versions:
+            if namespace.kinds[row] != FILE:
+                continue
+            replication = history.replication(namespace, row)
+            striping, inode_id = attributes.striping(namespace, row), InodeId(namespace.ids[row])
             for block in history.snapshot_blocks(namespace, row).values():
                 if blocks.blocks.row(block.block_id) == NO_ROW:
-                    replication = history.replication(namespace, row)
-                    striping = attributes.striping(namespace, row)
-                    inode_id = InodeId(namespace.ids[row])
-                    blocks.edits.add_block(inode_id, block, replication, False, layout=striping)
+                    is_open = block.block_id in namespace.snapshots.unfinished_blocks
+                    blocks.edits.add_block(inode_id, block, replication, is_open, layout=striping)
+            if striping is None:
+                blocks.edits.set_replication(history.all_blocks(namespace, row), replication)
 
     def _load_truncations(self) -> None:
         """Adds the truncations that were unfinished when the image was saved."""
-        for row, record in self.namespace.open_files.items():
-            recovery, last = record.recovery, self.namespace.blocks.last(row)
+        namespace = self.namespace
+        waiting = [(namespace.blocks.last(r), o.recovery) for r, o in namespace.open_files.items()]
+        waiting += [(u.block, u.recovery) for u in namespace.snapshots.unfinished_blocks.values()]
+        for last, recovery in waiting:
             if recovery is not None and recovery.truncate_to is not None and last is not None:
                 self.blocks.edits.resume_truncation(
                     last.block_id, recovery.truncate_to, recovery.source
@@ -262,6 +271,8 @@ class NameNodeState:
                 blocks.edits.add_copy(
                     inode_id, copy, replication, source, keeps_source=keeps_source
                 )
+            case BlockGivenUp(block_id):
+                blocks.edits.give_up(block_id)
             case BlocksRemoved(removed):
                 blocks.edits.remove_blocks(removed)
             case BlocksMoved(inode_id, moved, replication):

@@ -43,6 +43,7 @@ from hdfsd.namespace.mutate.leases import (
     commit_block_synchronization,
     files_in_recovery,
     recover_lease,
+    recover_unfinished,
     release_lease,
     repeat_recovery,
 )
@@ -83,6 +84,7 @@ __all__ = [
     "modify_acl_entries",
     "next_gen_stamp",
     "recover_lease",
+    "recover_unfinished",
     "release_lease",
     "remove_acl",
     "remove_acl_entries",

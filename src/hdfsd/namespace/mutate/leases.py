@@ -6,9 +6,10 @@ from __future__ import annotations
 from datetime import UTC, datetime
 
 from hdfsd.base.errors import AlreadyBeingCreated, IOFault, RecoveryInProgress
-from hdfsd.base.ids import Block, GenStamp, InodeId
+from hdfsd.base.ids import Block, BlockId, GenStamp, InodeId
 from hdfsd.editlog import ops
 from hdfsd.editlog.ops import EditOp, PermissionStatus
+from hdfsd.namespace import unfinished_blocks
 from hdfsd.namespace.checks import permission
 from hdfsd.namespace.checks.open_paths import path_for_edit
 from hdfsd.namespace.checks.permission import WRITE
@@ -146,6 +147,21 @@ def repeat_recovery(ns: Namespace, now_ms: int, inode_id: InodeId, blocks: Block
         return EditPlan()
     plan = release(ns, now_ms, row, record.client_name, blocks)
     return plan._replace(ops=[op for op in plan.ops if not isinstance(op, ops.ReassignLeaseOp)])
+
+
+def recover_unfinished(ns: Namespace, block_id: BlockId, blocks: BlockStates) -> EditPlan:
+    """Starts the recovery of a block whose file was deleted while it was written, or logs the block
+    if its writer had finished it. The plan is empty in the same cases as in `repeat_recovery`."""
+    unfinished = ns.snapshots.unfinished_blocks.get(block_id)
+    if unfinished is None:
+        return EditPlan()
+    if blocks.is_complete(block_id):
+        return EditPlan(unfinished_blocks.ops_to_finish(block_id, blocks.stored(block_id)))
+    if not blocks.can_recover(block_id):
+        return EditPlan()
+    recovery_id = GenStamp(ns.gen_stamp + 1)
+    recovery = Recovery(unfinished.inode_id, unfinished.block, recovery_id)
+    return EditPlan([ops.SetGenstampV2Op(recovery_id)], recovery, result=False)
 
 
 def recover_lease(

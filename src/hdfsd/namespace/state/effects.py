@@ -64,6 +64,14 @@ class BlockCopied:
 
 
 @dataclass(frozen=True, slots=True)
+class BlockGivenUp:
+    """A block that only snapshots hold will not be written or recovered any more. It is complete as
+    it is, even without replicas."""
+
+    block_id: BlockId
+
+
+@dataclass(frozen=True, slots=True)
 class BlocksRemoved:
     """Blocks that no longer belong to any file; their replicas must be invalidated."""
 
@@ -93,6 +101,7 @@ Effect = (
     | BlockUpdated
     | BlockReopened
     | BlockCopied
+    | BlockGivenUp
     | BlocksRemoved
     | BlocksMoved
     | ReplicationChanged

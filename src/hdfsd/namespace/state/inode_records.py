@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from hdfsd.base.errors import CorruptData
-from hdfsd.base.ids import ROOT_INODE_ID, InodeId
+from hdfsd.base.ids import ROOT_INODE_ID, Block, InodeId
 from hdfsd.namespace.state import attributes
 from hdfsd.namespace.state.attributes import set_quotas, set_xattrs
 from hdfsd.namespace.state.children import are_sorted
@@ -26,7 +26,12 @@ from hdfsd.namespace.state.inode import (
     Quotas,
     SymlinkRow,
 )
-from hdfsd.namespace.state.pending_recovery import machine_in_image, parse_machine
+from hdfsd.namespace.state.pending_recovery import (
+    machine_after,
+    machine_in_image,
+    parse_machine,
+    parse_machine_after,
+)
 from hdfsd.namespace.state.storage_policy import STORAGE_TYPE_COUNT
 from hdfsd.namespace.state.tree import Namespace, OpenRecord
 
@@ -68,12 +73,15 @@ def file_record(ns: Namespace, row: int) -> FileRow:
         ns.blocks.of(row),
         ns.acls.get(row, ()),
         ns.xattrs.get(row, ()),
-        None if record is None else _writer(record),
+        None if record is None else _writer(record, ns.blocks.last(row)),
     )
 
 
-def _writer(record: OpenRecord) -> tuple[str, str]:
-    return record.client_name, machine_in_image(record.client_machine, record.recovery)
+def _writer(record: OpenRecord, last: Block | None) -> tuple[str, str]:
+    machine = record.client_machine
+    if last is not None and not record.last_open:
+        machine = machine_after(machine, last)
+    return record.client_name, machine_in_image(machine, record.recovery)
 
 
 def directory_record(ns: Namespace, row: int) -> DirectoryRow:
@@ -107,7 +115,8 @@ def restore_file(ns: Namespace, record: FileRow) -> None:
     fill(ns, row, record)
     if record.writer is not None:
         machine, recovery = parse_machine(record.writer[1])
-        ns.open_file(row, record.writer[0], machine, bool(record.blocks), 0)
+        machine, last_open = parse_machine_after(machine, ns.blocks.last(row))
+        ns.open_file(row, record.writer[0], machine, last_open, 0)
         ns.open_files[row].recovery = recovery
 
 

@@ -2,7 +2,8 @@
 
 Every NameNode learns of it from the edits that truncate a file or reassign its lease, so whichever
 is active can repeat it (invariant P12). Hadoop's image has no field for it. hdfsd appends it to the
-name of the writer's machine, which Hadoop only uses to place new blocks, and keeps as it is.
+name of the writer's machine, which Hadoop only uses to place new blocks, and keeps as it is. The
+same field says when the last block of an open file is not being written.
 """
 
 from __future__ import annotations
@@ -10,11 +11,12 @@ from __future__ import annotations
 import re
 from dataclasses import dataclass
 
-from hdfsd.base.ids import Block, BlockId, GenStamp
+from hdfsd.base.ids import Block, BlockId, GenStamp, InodeId
 
 _SUFFIX = re.compile(
     r" \(recovering(?: to (\d{1,18})(?: from blk_(-?\d{1,19})_(\d{1,18}) of (\d{1,18}))?)?\)\Z"
 )
+_AFTER = re.compile(r" \(after blk_-?\d+_\d+\)\Z")
 
 
 @dataclass(frozen=True, slots=True)
@@ -23,6 +25,28 @@ class PendingRecovery:
     """The length to which the last block is cut; None for the recovery of a lease."""
     source: Block | None = None
     """The block from whose first bytes the last block is made, if a truncation must keep it."""
+
+
+@dataclass(frozen=True, slots=True)
+class UnfinishedBlock:
+    """The last block of a deleted file, which snapshots hold (`unfinished_blocks`)."""
+
+    inode_id: InodeId
+    block: Block
+    recovery: PendingRecovery
+
+
+def machine_after(machine: str, last: Block) -> str:
+    """Returns the machine of a writer that does not write the file's last block. The text names the
+    block, so that it no longer applies if Hadoop keeps it while the writer continues."""
+    return f"{machine} (after blk_{last.block_id}_{last.gen_stamp})"
+
+
+def parse_machine_after(text: str, last: Block | None) -> tuple[str, bool]:
+    """Reverses `machine_after`. Returns the machine, and whether the last block is being
+    written."""
+    machine = _AFTER.sub("", text)
+    return machine, last is not None and text != machine_after(machine, last)
 
 
 def machine_in_image(machine: str, recovery: PendingRecovery | None) -> str:

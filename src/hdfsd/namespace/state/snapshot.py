@@ -13,8 +13,9 @@ from bisect import bisect_left
 from dataclasses import dataclass, field
 
 from hdfsd.base.containers.paged_dict import PagedDict
-from hdfsd.base.ids import Block
+from hdfsd.base.ids import Block, BlockId
 from hdfsd.namespace.state.inode import Quotas
+from hdfsd.namespace.state.pending_recovery import UnfinishedBlock
 
 NO_SNAPSHOT = -1
 """The id for no snapshot (Snapshot.NO_SNAPSHOT_ID). Real ids count from 0."""
@@ -85,6 +86,8 @@ class SnapshotManager:
         """The inverse of `renamed_from`."""
         self.deleted_inodes: PagedDict[int] = PagedDict()
         """The deleted row of each inode that is not current anywhere, by inode id."""
+        self.unfinished_blocks: dict[BlockId, UnfinishedBlock] = {}
+        """The blocks of deleted files that wait for a recovery, by id (`unfinished_blocks`)."""
         self.grown_blocks: dict[int, Block] = {}
         """The blocks that grew after a snapshot of their file, by id, with the length and stamp
         that DataNodes have. If the current file still has the block, its own entry is used

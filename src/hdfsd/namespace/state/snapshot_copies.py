@@ -2,8 +2,12 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
+from hdfsd.base.ids import InodeId
 from hdfsd.namespace.state.attributes import quotas_of
 from hdfsd.namespace.state.inode import DIRECTORY, FILE, NO_QUOTAS
+from hdfsd.namespace.state.pending_recovery import PendingRecovery, UnfinishedBlock
 from hdfsd.namespace.state.tree import Namespace
 
 
@@ -14,11 +18,8 @@ def copy_inode(ns: Namespace, row: int) -> int:
     if kind == FILE:
         ns.layout_of[copy] = ns.layout_of[row]
         ns.blocks.copy(row, copy)
-        if row in ns.open_files and (last := ns.blocks.last(row)) and not last.num_bytes:
-            # The snapshot has no byte of this block. If it kept the block after the file has
-            # dropped it, the block would stay under construction for ever.
-            ns.blocks.set(copy, ns.blocks.of(row)[:-1])
-            ns.blocks.total += 1
+        if row in ns.open_files:
+            _limit_last_block(ns, row, copy)
     elif kind == DIRECTORY:
         ns.children.copy(row, copy)
         if row in ns.directory_policies:
@@ -38,6 +39,19 @@ def copy_inode(ns: Namespace, row: int) -> int:
     return copy
 
 
+def _limit_last_block(ns: Namespace, row: int, copy: int) -> None:
+    """Leaves the copy of an open file only the bytes that its last block is sure to keep."""
+    last, recovery = ns.blocks.last(row), ns.open_files[row].recovery
+    if last is None:
+        return
+    if not last.num_bytes:
+        # The snapshot has no byte of this block, so it need not keep it when the file drops it.
+        ns.blocks.set(copy, ns.blocks.of(row)[:-1])
+        ns.blocks.total += 1
+    elif recovery is not None and recovery.truncate_to is not None:
+        ns.blocks.replace_last(copy, replace(last, num_bytes=recovery.truncate_to))
+
+
 def copy_identity(ns: Namespace, row: int) -> int:
     """Creates a row with another row's id, name, kind and parent; it can't be found by its id."""
     copy = ns.new_row(
@@ -53,6 +67,16 @@ def free(ns: Namespace, row: int) -> None:
     ns.clear_row(row)
     ns.extra_rows -= 1
     ns.free_row(row)
+
+
+def note_unfinished_block(ns: Namespace, row: int) -> None:
+    """Records the last block of a file if it is being written. Call this before the deletion of a
+    file whose snapshots have that block."""
+    record, last = ns.open_files.get(row), ns.blocks.last(row)
+    if record is not None and record.last_open and last is not None:
+        ns.snapshots.unfinished_blocks[last.block_id] = UnfinishedBlock(
+            InodeId(ns.ids[row]), last, record.recovery or PendingRecovery()
+        )
 
 
 def empty(ns: Namespace, row: int) -> None:

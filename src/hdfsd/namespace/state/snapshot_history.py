@@ -301,6 +301,8 @@ def delete_inode(ns: Namespace, row: int, freed: Freed) -> None:
     use = usage.of_tree(ns, row)
     freed.note(ns, row)
     if ns.kinds[row] == FILE:
+        if row in ns.open_files and snapshot_block_count(ns, row) == ns.blocks.count(row):
+            snapshot_copies.note_unfinished_block(ns, row)
         freed.blocks += release_blocks(ns, row, 0)
         ns.blocks.set(row, ())
     snapshot_copies.empty(ns, row)
@@ -437,6 +439,7 @@ def _free_copy(ns: Namespace, row: int, copy: int) -> list[int]:
         held = max((ns.blocks.common(copy, other) for other in _copies(ns, row)), default=0)
         for block_id in ns.blocks.tail(copy, held)[0]:
             ns.snapshots.grown_blocks.pop(block_id, None)
+            ns.snapshots.unfinished_blocks.pop(BlockId(block_id), None)
         present = ns.blocks.common(copy, ns.snapshots.all_rows(row)[0])
         block_ids = ns.blocks.tail(copy, max(held, present))[0]
         ns.blocks.total -= len(block_ids)

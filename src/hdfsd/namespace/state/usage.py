@@ -106,8 +106,12 @@ def _stored_bytes(ns: Namespace, row: int, first: int, striping: Layout) -> int:
 
 
 def of_bytes(ns: Namespace, row: int, size: int, space: int) -> Use:
-    """Returns the usage of a number of bytes in a file. `size` is 0 for a striped one."""
-    policy_id = ns.layouts[ns.layout_of[row]].storage_policy_id
+    """Returns the usage of a number of bytes in a file. `size` is 0 for a striped one. At a place
+    that the file has left, the storage policy in the newest snapshot counts, because an image has
+    no other."""
+    versions = ns.snapshots.versions.get(row)
+    state = versions[-1][1] if versions and ns.is_deleted(row) else row
+    policy_id = ns.layouts[ns.layout_of[state]].storage_policy_id
     decided = of_striped(space) if not size and attributes.ec_policy_id(ns, row) else ()
     return Use(0, size, space, decide(policy_id, size, space, decided) if policy_id else decided)
 

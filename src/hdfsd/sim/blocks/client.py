@@ -6,18 +6,21 @@ from contextlib import closing, suppress
 from typing import Any
 
 from hdfsd.base.errors import HdfsdError
-from hdfsd.base.ids import Address
+from hdfsd.base.ids import Address, BlockId
 from hdfsd.base.tokens import Token
 from hdfsd.client.datanodes import DataNodes
 from hdfsd.client.file_reader import ALL, read_file
 from hdfsd.client.silence.lost_datanodes import LostDataNodes
+from hdfsd.config.settings.block_tokens import BlockTokenSettings
 from hdfsd.config.settings.client import DataTransferSettings
 from hdfsd.rpc.client import RpcClient
 from hdfsd.rpc.retry import Backoff
+from hdfsd.security.tokens.block_keys import DataNodeKeys
+from hdfsd.security.tokens.block_tokens import KIND, AccessMode, BlockTokenIdentifier
 from hdfsd.sim.blocks.cluster import CALL_MS, BlockCluster
 from hdfsd.sim.blocks.file_model import FileModel, Reading
 from hdfsd.sim.blocks.system import System
-from hdfsd.sim.cluster import USER
+from hdfsd.sim.cluster import INFO, USER
 from hdfsd.sim.ports.world import Process
 from hdfsd.sim.workload import proxy_of
 from hdfsd.wire.messages import Message, data_transfer, hdfs
@@ -39,6 +42,7 @@ class BlockClient:
         self.dice = process.dice.fork("operations")
         self.report = cluster.checker.report_violation
         self.note = cluster.world.loop.note
+        self._cluster = cluster
         self._process = process
         self._settings = DataTransferSettings.from_configuration(cluster.conf)
         self._proxy = proxy_of(
@@ -61,6 +65,27 @@ class BlockClient:
             except HdfsdError as error:
                 self.note(f"{self.name}: {method} is refused: {error}")
                 self.threads.sleep(RETRY_S)
+
+    def token_to_move(self, block_id: BlockId, storage_type: int) -> Token:
+        """Signs the token of a move with the active NameNode's keys, as a balancer does. The token
+        is empty in a cluster without block tokens, and while no NameNode is active."""
+        cluster, now_ms = self._cluster, self._process.clock.wall_ms()
+        keys = DataNodeKeys(BlockTokenSettings.from_configuration(cluster.conf))
+        for name in cluster.actives():
+            if (access := cluster.contexts[name].block_access) is not None:
+                keys.merge(name, INFO.block_pool_id, access.exported(), now_ms=now_ms)
+                signer, modes = keys.signer(), (AccessMode.COPY, AccessMode.REPLACE)
+                identifier = BlockTokenIdentifier(
+                    now_ms + signer.lifetime_ms,
+                    signer.key.key_id,
+                    USER,
+                    INFO.block_pool_id,
+                    block_id,
+                    modes,
+                    (storage_type,),
+                ).encode(protobuf=True)
+                return Token(identifier, signer.key.mac(identifier), KIND)
+        return Token(b"", b"")
 
     def _datanode(
         self, address: Address, method: str, request: Message, token: Token | None = None

@@ -82,13 +82,17 @@ class GroupChecker(BlockChecker):
         return sum(bool(nodes.difference(without)) for nodes in holders) >= needed
 
     def spare_units(self, blocks: BlockMap) -> list[StoredReplica]:
-        """Returns the good copies of units whose complete groups are readable without them."""
+        """Returns the good copies of units whose complete groups are readable without them.
+        A report names only the DataNode, so units of which it also has a leftover copy are left
+        out."""
         good = self._good_nodes(blocks)
+        stored = [replica for node in self._cluster.disks for replica in self.replicas_on(node)]
+        copies = Counter((replica.node, replica.block_id) for replica in stored)
         return [
             replica
-            for node in self._cluster.disks
-            for replica in self.replicas_on(node)
-            if node in good.get(replica.block_id, ())
+            for replica in stored
+            if copies[replica.node, replica.block_id] == 1
+            and replica.node in good.get(replica.block_id, ())
             and blocks.is_complete(row := blocks.replica_row(replica.block_id))
             and self._is_readable(blocks, row, {**good, replica.block_id: set()})
         ]

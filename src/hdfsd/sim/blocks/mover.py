@@ -94,6 +94,10 @@ class Mover:
             source=source,
             storageType=hdfs.StorageTypeProto.Name(storage_type),
         )
+        if block.blockToken.identifier:
+            token = self._client.token_to_move(block_of(block.b).block_id, storage_type)
+            request.header.token.identifier = token.identifier
+            request.header.token.password = token.password
         what = f"{block_of(block.b)} from {source.id.hostName} to {target.id.hostName}"
         try:
             with closing(datanodes.connect(target)) as stream:

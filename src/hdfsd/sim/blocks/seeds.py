@@ -50,6 +50,8 @@ PROBES_CHANCE = 0.3
 """The share of seeds whose clients leave silent DataNodes and NameNodes before their time-outs."""
 TOKENS_CHANCE = 0.3
 RACKS_CHANCE = 0.4
+GROUP_RACKS_CHANCE = 0.7
+OPEN_DELETIONS_CHANCE = 0.4
 CALM_CHANCE = 0.08
 CALM = ((ROLLING_RESTART,), (ROLLING_STOP,))
 """If one of these is the only fault, writers must not fail either."""
@@ -111,6 +113,7 @@ class BlockMix:
     hardware: Hardware | None = None
     layout: Layout | None = None
     """The layout of all files, or None if they are replicated."""
+    deletes_open_files: bool = False
 
     def has_only(self, fault: str) -> bool:
         is_alone = self.pace.faults == (fault,) and self.layout is None
@@ -121,7 +124,8 @@ class BlockMix:
         kind = self.layout.name if self.layout else f"replication {self.replications}"
         return (
             f"{self.pace.describe()}; {self.datanodes} DataNodes, {self.writers} writers,"
-            f" {kind}; resets {self.network.reset_mean_ms}; {limits}"
+            f" {kind}{', deletions of open files' * self.deletes_open_files};"
+            f" resets {self.network.reset_mean_ms}; {limits}"
         ) + (f"; {self.hardware.describe()}" if self.hardware else "")
 
 
@@ -215,31 +219,34 @@ def run_seed(
     racks: bool = False,
     striped: bool = False,
     suspicion: bool = False,
+    open_deletions: bool = False,
 ) -> SeedResult:
     """Runs one seed from start to verdict, with the faults in `only` if there are any. It has block
-    tokens with `tokens`, racks with `racks`, erasure-coded files with `striped` and the suspicion
-    of silent DataNodes with `suspicion`, and each by chance if the faults are drawn."""
+    tokens with `tokens`, racks with `racks`, erasure-coded files with `striped`, the suspicion of
+    silent DataNodes with `suspicion`, and deletions of open files with `open_deletions`. If the
+    faults are drawn, it also has each of these by chance, whatever others it has."""
     dice = SimDice(f"blocks {seed}")
     mix, token_dice = draw(dice.fork("mix"), only), dice.fork("block tokens")
-    if tokens := tokens or (not only and not racks and token_dice.chance(TOKENS_CHANCE)):
+    if tokens := tokens or (not only and token_dice.chance(TOKENS_CHANCE)):
         mix = replace(mix, options=mix.options | token_options(token_dice))
     if not only and dice.fork("probes").chance(PROBES_CHANCE):
         mix = replace(mix, options=mix.options | {"hdfsd.client.silence.timeout": "400"})
     rack_dice, group_dice = dice.fork("racks"), dice.fork("striped files")
-    # The simulated mover has no keys, so it can't make the tokens that a move needs.
-    may_have_racks = not only and not tokens and mix.pace.faults not in CALM
+    may_have_racks = not only and mix.pace.faults not in CALM
     if (group_dice.chance(STRIPED_CHANCE) and not only) or striped:
-        has_mover = racks or not (only or tokens)
+        has_mover = racks or (not only and dice.fork("racks of groups").chance(GROUP_RACKS_CHANCE))
         mix = with_groups(mix, group_dice, adds_faults=not only, has_mover=has_mover)
     elif racks or (may_have_racks and rack_dice.chance(RACKS_CHANCE)):
         mix = with_racks(mix, rack_dice, may_kill_racks=not only)
     if suspicion or (not only and dice.fork("suspicion").chance(SUSPICION_CHANCE)):
         mix = replace(mix, options=mix.options | suspicion_checks.OPTIONS)
+    if open_deletions or (not only and dice.fork("open files").chance(OPEN_DELETIONS_CHANCE)):
+        mix = replace(mix, deletes_open_files=True)
     world = SimWorld(f"world of blocks {seed}")
     if watch is not None:
         watch(world)
     backlog_dice = dice.fork("backlog")
-    is_drawn = not (only or tokens or racks or striped or suspicion)
+    is_drawn = not (only or tokens or racks or striped or suspicion or open_deletions)
     if only == (BACKLOG,) or (is_drawn and backlog_dice.chance(BACKLOG_CHANCE)):
         scenario = BacklogRun(world, OPTIONS, backlog_dice).scenario()
     else:
@@ -280,6 +287,7 @@ class BlockRun:
             self._checker.damage,
             is_calm=mix.has_only(ROLLING_RESTART),
             always_replaces=mix.has_only(ROLLING_STOP),
+            deletes_open_files=mix.deletes_open_files,
         )
         self._obstacles: dict[str, str] = {}
         """What each client that has not ended is waiting for."""

@@ -40,6 +40,8 @@ class Workload:
     """The only faults are announced restarts, so no pipeline may lose a DataNode."""
     always_replaces: bool = False
     """The only faults are orderly stops, so a writer that asks for another DataNode gets one."""
+    deletes_open_files: bool = False
+    """Whether writers sometimes delete a file that they give up, instead of having it recovered."""
     is_over: bool = False
     files: list[FileModel] = field(default_factory=list)
     counts: Counter[str] = field(default_factory=Counter)
@@ -155,6 +157,11 @@ class Writer:
                 writer.complete()
                 file.synced = len(file.content) if can_sync and syncs_blocks else file.synced
                 self._closed(file, len(file.content))
+                return
+            if self._work.deletes_open_files and self._dice.chance(0.5):
+                self._work.counts["deleted open files"] += 1
+                self.delete(file)
+                writer.disconnect()
                 return
             self._recover(file, "the writer gives up")
             for _ in range(self._dice.below(3)):

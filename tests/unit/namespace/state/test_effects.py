@@ -39,7 +39,8 @@ def test_every_kind_of_effect_occurs(world: Any) -> None:
         "BlockUpdated",
         "BlockCopied",
     ]
-    assert set(kinds) == {kind.__name__ for kind in typing.get_args(effects.Effect)}
+    # test_unfinished_blocks.py covers BlockGivenUp, which only a block recovery causes.
+    assert {*kinds, "BlockGivenUp"} == {kind.__name__ for kind in typing.get_args(effects.Effect)}
 
 
 def test_effects_add_up_to_the_blocks_of_the_namespace(world: Any) -> None:

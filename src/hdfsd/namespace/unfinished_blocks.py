@@ -1,0 +1,50 @@
+"""Core. Blocks that were being written when their file was deleted, and that snapshots still hold.
+
+Their replicas are unfinished, and unreadable after a restart of their DataNodes, so they need a
+block recovery although no lease covers them (invariant S4). Hadoop has no edit for a block without
+a path. hdfsd logs the result as a hidden xattr of the root, which the next edit removes again. In
+an image the deleted file is still under construction, as in Hadoop's images.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from hdfsd.base.ids import Block, BlockId, GenStamp
+from hdfsd.editlog.ops import XATTR_SYSTEM, EditOp, RemoveXAttrOp, SetXAttrOp, XAttr
+from hdfsd.namespace.state.effects import BlockGivenUp, BlockUpdated, Effect
+from hdfsd.namespace.state.tree import Namespace
+
+XATTR_NAME = "hdfsd.snapshot.recovered.block"
+"""The xattr's name. Its value is the block's id, and then its length and generation stamp unless
+the block is lost."""
+
+
+def ops_to_finish(block_id: BlockId, recovered: Block | None) -> list[EditOp]:
+    """Returns the ops that record the result of a recovery, which is None if it found no data."""
+    numbers = (recovered.num_bytes, recovered.gen_stamp) if recovered else ()
+    value = b" ".join(b"%d" % number for number in (block_id, *numbers))
+    return [
+        SetXAttrOp("/", (XAttr(XATTR_SYSTEM, XATTR_NAME, value),)),
+        RemoveXAttrOp("/", (XAttr(XATTR_SYSTEM, XATTR_NAME, None),)),
+    ]
+
+
+def result_in(xattrs: Sequence[XAttr]) -> tuple[BlockId, Block | None] | None:
+    """Returns the arguments of `ops_to_finish` if these are the xattrs of its first op."""
+    if len(xattrs) != 1 or (xattrs[0].namespace, xattrs[0].name) != (XATTR_SYSTEM, XATTR_NAME):
+        return None
+    number, *rest = map(int, (xattrs[0].value or b"").split())
+    block_id = BlockId(number)
+    return block_id, Block(block_id, rest[0], GenStamp(rest[1])) if rest else None
+
+
+def finish(ns: Namespace, block_id: BlockId, recovered: Block | None) -> Sequence[Effect]:
+    """Applies the result of a recovery, unless the block's last snapshot has been deleted."""
+    unfinished = ns.snapshots.unfinished_blocks.pop(block_id, None)
+    if unfinished is None:
+        return ()
+    if recovered is None:
+        return (BlockGivenUp(block_id),)
+    ns.snapshots.grown_blocks[block_id] = recovered
+    return (BlockUpdated(unfinished.inode_id, unfinished.block, recovered, True),)

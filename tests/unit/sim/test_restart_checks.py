@@ -1,0 +1,73 @@
+"""An image and the edits after it give the running NameNode's state, with all that is derived."""
+
+from __future__ import annotations
+
+from collections import Counter
+
+import pytest
+
+from hdfsd.base.ids import TxId
+from hdfsd.image.save import save
+from hdfsd.image.sections import ImageHeader
+from hdfsd.namenode.state.state import NameNodeState
+from hdfsd.sim.ports.randomness import SimDice
+from hdfsd.sim.restart_checks import restarted, state_differences
+from tests.support.random_features import WEIGHTS, FeatureWalk
+
+CHECKPOINTS, STEPS = 12, 25
+KEYS = (
+    {},
+    {"dfs__namenode__snapshot__capture__openfiles": "true"},
+    {"dfs__namenode__snapshot__capture__openfiles": "false"},
+    {"dfs__namenode__block__deletion__increment": "1"},
+)
+
+
+def from_image(state: NameNodeState) -> NameNodeState:
+    list(state.free_snapshot_states())
+    image = b"".join(save(state.namespace, ImageHeader(7, state.applied_txid)))
+    return restarted(state, image, SimDice("restart"))
+
+
+def walk_and_compare(seed: int) -> Counter[str]:
+    """Compares at each checkpoint with its image, and with every earlier one plus the edits."""
+    walk = FeatureWalk(seed, **KEYS[seed % len(KEYS)])
+    running, followers = walk.rig.state, [from_image(walk.rig.state)]
+    for _ in range(CHECKPOINTS):
+        walk.rig.log.frames.clear()
+        for _ in range(STEPS):
+            walk.step()
+        edits = walk.rig.log.ops()
+        for follower in followers:
+            for op in edits:
+                follower.replay(op, TxId(follower.applied_txid + 1), 0)
+            list(follower.free_snapshot_states())
+        followers = [followers[0], *followers[1:][-1:], from_image(running)]
+        for follower in reversed(followers):
+            assert not (found := state_differences(running, follower)), found
+    return walk.accepted
+
+
+@pytest.mark.slow
+def test_a_restart_gives_the_running_state_after_random_calls_of_every_feature() -> None:
+    accepted = sum(map(walk_and_compare, range(12)), Counter[str]())
+    assert accepted.keys() >= {*WEIGHTS, "recoveries of deleted files"}
+
+
+@pytest.mark.soak
+@pytest.mark.parametrize("seed", range(12, 200))
+def test_the_same_holds_for_many_more_seeds(seed: int) -> None:
+    walk_and_compare(seed)
+
+
+def test_a_difference_in_derived_state_is_described() -> None:
+    walk = FeatureWalk(0)
+    running = walk.rig.state
+    while not any(running.blocks.blocks.block_id(row) > 0 for row in running.blocks.blocks.rows()):
+        walk.step()
+    loaded = from_image(running)
+    block_id = max(map(loaded.blocks.blocks.block_id, loaded.blocks.blocks.rows()))
+    loaded.blocks.edits.set_replication([block_id], 9)
+    found = state_differences(running, loaded)
+    assert found.startswith(f"the replication of blk_{block_id} is ")
+    assert found.endswith("but 9 after a restart")
