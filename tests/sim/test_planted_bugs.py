@@ -63,7 +63,7 @@ def has_zones(seed: int) -> bool:
         (
             planted.load_images_without_tokens,
             filter(has_tokens, filter(has_new_images, range(10_000))),
-            r"P1 at .* token \d+",
+            "S5 at .* the list of tokens",
         ),
     ],
     ids=lambda value: getattr(value, "__name__", ""),

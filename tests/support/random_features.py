@@ -151,7 +151,8 @@ class FeatureWalk:
         """Makes a snapshot hold bytes of the block that is being written, a rare coincidence."""
         if last is not None and not self._blocks.status.is_complete(last.block_id):
             synced = c.FsyncRequestProto(src=path, client=WRITER, lastBlockLength=last.num_bytes)
-            self.ask("fsync", synced)
+            if self._blocks.status.truncating_to(last.block_id) is None:
+                self.ask("fsync", synced)
             root, name = f"/{path.split('/')[1]}", f"t{self._number}"
             self.ask(
                 "create_snapshot",
