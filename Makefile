@@ -29,8 +29,10 @@ FUZZ ?= 30
 FUZZ_SEED ?= 0
 CHAOS ?= 300
 SEED ?= 1
+MINUTES ?= 45
 SOAK_SEED ?= $(shell shuf -n 1 -i 1000000-999999999)
 APPS ?= tests/apps
+APPLICATIONS := $(foreach name,pyspark hbase spark flink,$(HADOOP)/apps/$(name)/.complete)
 DIST ?= dist
 COMPILED ?= .compiled
 BENCH_VENV ?= .bench
@@ -54,7 +56,7 @@ help:
 	@echo "make test     unit tests, stored formats, and clusters of real processes"
 	@echo "make test-sim tests of the simulator: chosen seeds, and planted bugs that it must find"
 	@echo "make interop  tests with Apache Hadoop (downloads its jars, needs Java)"
-	@echo "make soak     the long campaigns, with fresh seeds (hours; SOAK_SEED= repeats a run)"
+	@echo "make soak     the long campaigns, with fresh seeds, for MINUTES=$(MINUTES) (SOAK_SEED= repeats a run)"
 	@echo "make test-soak    the tests that are too long for the gate"
 	@echo "make sim-remember records the seeds that find the planted bugs, which keeps test-sim short"
 	@echo "make sim      SEEDS=$(SEEDS) seeds of a simulated cluster with all causes of failovers"
@@ -160,34 +162,32 @@ test-soak: test-packages interop-setup $(HADOOP)/router/.complete
 	  modprobe kmod "tests of NFS"
 	$(PYTEST) -n $(INTEROP_WORKERS) $(SPREAD) --timeout 3000 -m soak $(call marked,soak)
 
-# All campaigns run even if one fails. The seed is drawn once, and each command shows how it is used.
-soak:
-	@seed=$(SOAK_SEED); echo "To repeat this run: make soak SOAK_SEED=$$seed"; \
-	$(MAKE) -k -j1 test-soak test-python sim sim-journal sim-members sim-machines sim-pairs sim-blocks fuzz chaos apps \
-	  FIRST_SEED=$$seed FUZZ_SEED=$$seed SEED=$$seed
+# The downloads come first, so that they do not use up the time of the campaigns.
+soak: test-packages interop-setup $(HADOOP)/router/.complete $(APPLICATIONS)
+	$(BIN)/python -m tests.soak.run --minutes $(MINUTES) --seed $(SOAK_SEED) --make $(MAKE)
 
 sim: $(READY)
-	$(BIN)/hdfsd sim --seed $(FIRST_SEED) --seeds $(SEEDS)
+	$(BIN)/hdfsd sim --seed $(FIRST_SEED) --seeds $(SEEDS) $(SIM)
 
 sim-part: $(READY)
-	$(BIN)/hdfsd sim --seed $(FIRST_SEED) --seeds $(CI_SEEDS)
+	$(BIN)/hdfsd sim --seed $(FIRST_SEED) --seeds $(CI_SEEDS) $(SIM)
 
 sim-blocks: $(READY)
-	$(BIN)/hdfsd sim --world blocks --seed $(FIRST_SEED) --seeds $(BLOCK_SEEDS)
+	$(BIN)/hdfsd sim --world blocks --seed $(FIRST_SEED) --seeds $(BLOCK_SEEDS) $(SIM)
 
 sim-journal: $(READY)
-	$(BIN)/hdfsd sim --world journal --seed $(FIRST_SEED) --seeds $(JOURNAL_SEEDS)
+	$(BIN)/hdfsd sim --world journal --seed $(FIRST_SEED) --seeds $(JOURNAL_SEEDS) $(SIM)
 
 sim-members: $(READY)
-	$(BIN)/hdfsd sim --world members --seed $(FIRST_SEED) --seeds $(MEMBER_SEEDS)
-	$(BIN)/hdfsd sim --world cluster-members --seed $(FIRST_SEED) --seeds $(CLUSTER_MEMBER_SEEDS)
+	$(BIN)/hdfsd sim --world members --seed $(FIRST_SEED) --seeds $(MEMBER_SEEDS) $(SIM)
+	$(BIN)/hdfsd sim --world cluster-members --seed $(FIRST_SEED) --seeds $(CLUSTER_MEMBER_SEEDS) $(SIM)
 
 sim-machines: $(READY)
-	$(BIN)/hdfsd sim --world machines --seed $(FIRST_SEED) --seeds $(MACHINE_SEEDS)
+	$(BIN)/hdfsd sim --world machines --seed $(FIRST_SEED) --seeds $(MACHINE_SEEDS) $(SIM)
 
 sim-pairs: $(READY)
-	$(BIN)/hdfsd sim --pairs $(PAIRS)
-	$(BIN)/hdfsd sim --world members --pairs $(PAIRS)
+	$(BIN)/hdfsd sim --pairs $(PAIRS) --seed $(FIRST_SEED) $(SIM)
+	$(BIN)/hdfsd sim --world members --pairs $(PAIRS) --seed $(FIRST_SEED) $(SIM)
 
 fuzz: $(READY)
 	$(BIN)/python -m tests.fuzz.run --seconds $(FUZZ) --seed $(FUZZ_SEED)
@@ -208,8 +208,7 @@ interop: interop-setup
 	$(PYTEST) -n $(INTEROP_WORKERS) $(SPREAD) -m "interop and not soak" $(call marked,interop)
 
 # One application runs at a time. APPS=tests/apps/test_flink.py chooses one.
-apps: $(READY) $(HADOOP)/lib/.complete $(HADOOP)/apps/pyspark/.complete \
-  $(foreach name,hbase spark flink,$(HADOOP)/apps/$(name)/.complete)
+apps: $(READY) $(HADOOP)/lib/.complete $(APPLICATIONS)
 	scripts/need javac default-jdk-headless "the programs for HBase and Flink"
 	scripts/need ss iproute2 "the list of listening sockets"
 	HDFSD_APPS=$(abspath $(HADOOP)/apps) $(PYTEST) -n 0 -m apps $(APPS)

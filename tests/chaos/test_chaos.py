@@ -39,11 +39,11 @@ SECONDS = int(os.environ.get("CHAOS", "60"))
 JOURNAL = os.environ.get("JOURNAL", "")
 """The only kind to run."""
 KINDS: dict[str, tuple[type[ChaosSite], float]] = {
-    "qjournal": (ChaosSite, 0.5),
-    "file": (DirectorySite, 0.2),
-    "bookkeeper": (BookKeeperSite, 0.15),
+    "qjournal": (ChaosSite, 0.35),
+    "file": (DirectorySite, 0.15),
+    "bookkeeper": (BookKeeperSite, 0.1),
 }
-"""The cluster of each kind, and its part of the time; the rest is for starting them."""
+"""The cluster of each kind, and its part of the time; the rest is for test_all_features.py."""
 PLANT = os.environ.get("PLANT", "")
 SEED = int(os.environ.get("SEED", "1"))
 TICK_S = 0.05
@@ -214,7 +214,9 @@ def test_chaos(chaos: Chaos) -> None:
     for kind in ("own", "native"):
         chaos.clients.read_everything(kind, wanted, LAST_READS_S)
     verdict, report = chaos.judge(last_reads_from_s)
-    log.info("%d rounds, %d clients replaced", round_count, chaos.clients.replaced)
+    log.info(
+        "covered: %d rounds of faults, %d clients replaced", round_count, chaos.clients.replaced
+    )
     for what, count in sorted(verdict.counts.items()):
         log.info("%s: %d", what, count)
     if verdict.accusations:

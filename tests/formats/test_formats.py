@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import hashlib
+import json
 import time
 from collections import Counter
 from collections.abc import Callable, Iterator
@@ -25,6 +26,7 @@ from hdfsd.namespace.apply import apply
 from hdfsd.namespace.state.inode import Limits, Permission
 from hdfsd.namespace.state.tree import Namespace
 from hdfsd.ports.coordination import Breadcrumb
+from tests.formats.features import ARCHIVE, FILES, POLICY
 from tests.support.archives import unpack
 from tests.support.image_records import records
 from tests.support.real.ports import cluster_ports
@@ -125,6 +127,22 @@ def test_its_daemons_start_and_every_file_is_read_back(
     assert {path: value for path, value in sums.items() if path in expected} == expected
     assert cluster.hdfsd("dfs", "-put", "-", "/new", stdin=b"new").returncode == 0
     assert cluster.hdfsd("dfs", "-cat", "/new").stdout == b"new"
+
+
+@pytest.mark.system
+@pytest.mark.parametrize("archive", sorted(HERE.glob(f"*/{ARCHIVE}")), ids=lambda p: p.parent.name)
+def test_striped_files_zones_and_a_changed_journal_open(
+    archive: Path, tmp_path: Path, start_cluster: Callable[..., Any]
+) -> None:
+    unpack(archive, tmp_path)
+    cluster = start_cluster(directory=tmp_path)
+    fs = cluster.api.fs
+    assert {path: fs.cat_file(path) for path in FILES} == FILES
+    assert all(fs.cat_file(f"/.reserved/raw{p}") != FILES[p] for p in FILES if "zone" in p)
+    assert POLICY in cluster.must("ec", "-getPolicy", "-path", "/zone/striped/in-the-edits")
+    assert len(json.loads(cluster.must("journal", "members", "--json"))["members"]) == 3
+    fs.pipe_file("/zone/striped/new", b"new")
+    assert fs.cat_file("/zone/striped/new") == b"new"
 
 
 def await_closed(cluster: Any, path: str) -> None:

@@ -1,8 +1,9 @@
 """Lists the modules of a source tree with their public functions and classes.
 
-`python-names.json` holds this list for the release b957bb6c:
+`python-names-2.json` holds this list for the release b957bb6c, and `python-names-3.json` for
+315cea63:
 
-    python -m tests.interface.python_names CHECKOUT/src > tests/interface/python-names.json
+    python -m tests.interface.python_names CHECKOUT/src > tests/interface/python-names-N.json
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """Adapter. What users' programs rely on, asked from outside: a running cluster and its commands.
 
-`recorded-1.json` holds the answers of the release 7ccf253, `recorded-2.json` those of b957bb6c.
-Whatever is in them stays. A release adds a file of its own:
+The files `recorded-1.json` to `recorded-3.json` hold the answers of the releases 7ccf253, b957bb6c
+and 315cea63. Whatever is in them stays. A release adds a file of its own:
 
     python -m tests.interface.recorder > tests/interface/recorded-N.json
 """
@@ -28,7 +28,8 @@ COMMANDS = (
     *("lsSnapshottableDir", "lsSnapshot", "snapshotDiff", "journal", "oev", "cluster", "sim"),
     *("version", "secondarynamenode", "httpfs", "fs", "fsck", "groups", "storagepolicies"),
     *("debug", "jmxget", "daemonlog", "cacheadmin", "doctor", "oiv", "classpath", "envvars"),
-    "completion",
+    *("completion", "kms", "init", "prepare", "fetchdt", "kerbname", "key", "ec", "crypto"),
+    *("diskbalancer", "balancer", "mover", "sps", "migrate"),
 )
 USAGES = (
     *((command, "--help") for command in COMMANDS),
@@ -86,6 +87,15 @@ CALLS = (
     "oiv -p XML -i /missing",
     "envvars",
     "completion bash",
+    "ec -listPolicies",
+    "ec -getPolicy -path /missing",
+    "crypto -listZones",
+    "key list",
+    "balancer -no-such-option",
+    "mover -no-such-option",
+    "diskbalancer -report",
+    "journal members",
+    "journal resume",
 )
 """Run in this order; the exit code of each is recorded."""
 DAEMON_PAGES = ("/", "/jmx", "/metrics", "/prom", "/conf", "/stacks", "/logLevel", "/lastErrors")
@@ -102,6 +112,7 @@ PAGES = {
 JSON_COMMANDS = (
     "haadmin -explain --json",
     "journal verify --json",
+    "journal members --json",
     "journal recover --dry-run --json",
     "dfsadmin -report --json",
     "dfsadmin -safemode get --json",

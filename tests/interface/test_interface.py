@@ -38,5 +38,5 @@ def test_every_daemon_names_the_version_of_hadoop_first(cluster: Any) -> None:
         assert found == [(f"3.4.1, hdfsd {__version__}", "3.4.1")], row["id"]
 
 
-def test_both_releases_are_recorded() -> None:
-    assert {"recorded-1", "recorded-2"} <= {path.stem for path in RECORDED}
+def test_all_releases_are_recorded() -> None:
+    assert {"recorded-1", "recorded-2", "recorded-3"} <= {path.stem for path in RECORDED}

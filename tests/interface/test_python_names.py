@@ -1,4 +1,4 @@
-"""Programs that import the modules of the release b957bb6c keep working."""
+"""Programs that import the modules of a release keep working."""
 
 from __future__ import annotations
 
@@ -14,7 +14,6 @@ import pytest
 import hdfsd
 from hdfsd.former_names import present_name
 
-RELEASED: dict[str, str] = json.loads(Path(__file__).with_name("python-names.json").read_text())
 REMOVED = {"hdfsd.io.dataclass_cache", "hdfsd.io.http_front"}
 
 
@@ -23,13 +22,15 @@ def python(*arguments: str) -> str:
     return subprocess.run(command, capture_output=True, text=True, check=True).stdout
 
 
-def test_every_module_is_there_with_its_functions_and_classes() -> None:
-    assert len(RELEASED) > 800
-    modules = {name: import_module(name) for name in RELEASED.keys() - REMOVED}
+@pytest.mark.parametrize("release", [2, 3])
+def test_every_module_is_there_with_its_functions_and_classes(release: int) -> None:
+    released = json.loads(Path(__file__).with_name(f"python-names-{release}.json").read_text())
+    assert len(released) > 800
+    modules = {name: import_module(name) for name in released.keys() - REMOVED}
     lost = [
         f"{name}.{attribute}"
         for name, module in modules.items()
-        for attribute in RELEASED[name].split()
+        for attribute in released[name].split()
         if not hasattr(module, attribute)
     ]
     assert sorted(lost) == []

@@ -15,13 +15,16 @@ import argparse
 import gc
 import logging
 import multiprocessing
+import random
 import re
 import sys
 import time
 import warnings
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Sequence
+from math import inf
 from multiprocessing.pool import Pool
+from typing import TypeVar
 
 from hdfsd.base.command_syntax import Syntax
 from hdfsd.cli.common.argparse_syntax import syntax_of_parser
@@ -40,6 +43,8 @@ from hdfsd.sim.ports.loop import current_lane
 from hdfsd.sim.ports.world import SimWorld
 from hdfsd.sim.seed_result import SeedResult
 
+T = TypeVar("T")
+
 BRIEF_SEEDS_MIN = 1_000
 WORLDS: dict[str, Callable[..., SeedResult]] = {
     "blocks": block_seeds.run_seed,
@@ -50,8 +55,7 @@ WORLDS: dict[str, Callable[..., SeedResult]] = {
     "machines": machine_seeds.run_seed,
     "members": member_seeds.run_seed,
 }
-PAIRS = {"all": every_call.pairs, "kinds": every_call.kinds_of_pairs}
-MEMBER_PAIRS = {"all": every_member_call.pairs, "kinds": every_member_call.kinds_of_pairs}
+PAIRS = ("all", "kinds")
 
 
 def main(arguments: Sequence[str]) -> int:
@@ -63,14 +67,12 @@ def main(arguments: Sequence[str]) -> int:
     work = [(options.world, seed) for seed in seeds]
     if len(seeds) == 1 and not options.pairs:
         _disable_logging()
-        return _report(options.world, seeds, map(_run, work))
+        return _report(options.world, map(_run, work))
     with multiprocessing.Pool(options.jobs, initializer=_initialize) as pool:
-        if options.pairs and options.world == "members":
-            return _pairs(pool, MEMBER_PAIRS[options.pairs](), of_members=True)
         if options.pairs:
-            return _pairs(pool, PAIRS[options.pairs]())
-        results = pool.imap(_run, work, chunksize=4)
-        return _report(options.world, seeds, results, every=_report_interval(len(seeds)))
+            return _pairs(pool, options)
+        results = _within(options.seconds, pool.imap(_run, work, chunksize=4))
+        return _report(options.world, results, every=_report_interval(len(seeds)))
 
 
 def syntax() -> Syntax:
@@ -91,12 +93,18 @@ def _parser() -> argparse.ArgumentParser:
         "--pairs",
         nargs="?",
         const="all",
-        choices=sorted(PAIRS),
+        choices=PAIRS,
         help="a fault at every call, then at every pair; kinds: without equivalent pairs; with"
         " `--world members`, during a change of the JournalNodes",
     )
     parser.add_argument("--seed", type=int, default=0, help="the first seed")
     parser.add_argument("--seeds", type=int, default=1, help="number of seeds")
+    parser.add_argument(
+        "--seconds",
+        type=float,
+        default=inf,
+        help="stop after this time; --pairs then runs in an order that --seed decides",
+    )
     parser.add_argument("--jobs", type=int, default=2, help="number of processes")
     parser.add_argument("--trace", action="store_true", help="print every event of one seed")
     return parser
@@ -121,29 +129,32 @@ def _disable_logging() -> None:
     warnings.filterwarnings("ignore", message="coroutine .* was never awaited")
 
 
+def _within(seconds: float, results: Iterable[T]) -> Iterator[T]:
+    """Yields the results up to the first one that comes after this time."""
+    end_s = time.monotonic() + seconds
+    for result in results:
+        yield result
+        if time.monotonic() > end_s:
+            return
+
+
 def _run(work: tuple[str, int]) -> SeedResult:
     world, seed = work
     return WORLDS[world](seed)
 
 
-def _run_with_faults(points: Sequence[every_call.FaultPoint]) -> every_call.Result:
-    return every_call.run(points)
-
-
-def _pairs(
-    pool: Pool,
-    pairs: Iterable[tuple[every_call.FaultPoint, every_call.FaultPoint]],
-    *,
-    of_members: bool = False,
-) -> int:
+def _pairs(pool: Pool, options: argparse.Namespace) -> int:
     """Runs all faults alone, then pairs of them; prints each failure with
     the points of its faults."""
     began_s = time.monotonic()
-    alone = [(point,) for point in (every_member_call if of_members else every_call).singles()]
-    run = every_member_call.run if of_members else _run_with_faults
-    every = [*alone, *pairs]
-    failed = 0
-    for done, result in enumerate(pool.imap(run, every, chunksize=64), start=1):
+    calls = every_member_call if options.world == "members" else every_call
+    alone = [(point,) for point in calls.singles()]
+    every = [*alone, *(calls.pairs() if options.pairs == "all" else calls.kinds_of_pairs())]
+    if options.seconds < inf:
+        random.Random(options.seed).shuffle(every)
+    done = failed = 0
+    results = _within(options.seconds, pool.imap(calls.run, every, chunksize=16))
+    for done, result in enumerate(results, start=1):
         if result.failure:
             failed += 1
             print(f"{' and '.join(map(str, result.points))} FAILED: {result.failure}")
@@ -151,15 +162,15 @@ def _pairs(
             print(f"{done} of {len(every)}, {time.monotonic() - began_s:.0f} s")
         sys.stdout.flush()
     took_s = time.monotonic() - began_s
-    print(f"{len(alone)} faults and {len(every) - len(alone)} pairs: {failed} fail, {took_s:.0f} s")
+    planned = f"{len(alone)} faults and {len(every) - len(alone)} pairs"
+    part = f"{done} of " if done < len(every) else ""
+    print(f"{part}{planned}: {failed} fail, {took_s:.0f} s")
     return 1 if failed else 0
 
 
-def _report(
-    world: str, seeds: Sequence[int], results: Iterator[SeedResult], *, every: int = 1
-) -> int:
+def _report(world: str, results: Iterator[SeedResult], *, every: int = 1) -> int:
     """Prints seeds with their digests; a failed seed comes with the command that repeats it."""
-    began_s, failed = time.monotonic(), []
+    began_s, done, failed = time.monotonic(), 0, []
     for done, result in enumerate(results, start=1):
         if result.failure:
             failed.append(result.seed)
@@ -170,8 +181,8 @@ def _report(
             print(f"seed {result.seed} holds {result.digest} ({summary})")
         sys.stdout.flush()
     took_s = time.monotonic() - began_s
-    held = f"{len(seeds) - len(failed)} of {len(seeds)} seeds hold"
-    print(f"{held}, {took_s:.0f} s, {len(seeds) / took_s:.1f} a second")
+    held = f"{done - len(failed)} of {done} seeds hold"
+    print(f"{held}, {took_s:.0f} s, {done / took_s:.1f} a second")
     return 1 if failed else 0
 
 

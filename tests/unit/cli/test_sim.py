@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import logging
 from collections import Counter
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 
 import pytest
 
@@ -85,37 +85,39 @@ def test_the_journal_world_and_how_to_see_a_seed_of_it(
 
 def test_many_seeds_are_reported_briefly(capsys: pytest.CaptureFixture[str]) -> None:
     outcomes = [_result(seed, "P1: lost" if seed == 3 else "") for seed in range(6)]
-    assert sim._report("cluster", range(6), iter(outcomes), every=4) == 1
+    assert sim._report("cluster", iter(outcomes), every=4) == 1
     told = [line.partition(" d")[0] for line in capsys.readouterr().out.splitlines()]
     assert [line for line in told if line.startswith("seed ")] == ["seed 3 FAILED"]
     outcomes[3] = _result(3, "")
-    assert sim._report("cluster", range(6), iter(outcomes), every=4) == 0
+    assert sim._report("cluster", iter(outcomes), every=4) == 0
     told = capsys.readouterr().out.splitlines()
     assert [line.partition(" holds")[0] for line in told[:-1]] == ["seed 3"]
 
 
-def test_pairs_of_either_kind(monkeypatch: pytest.MonkeyPatch) -> None:
-    asked: list[object] = []
-    monkeypatch.setattr(sim, "_pairs", lambda _, pairs: len(asked.append(pairs) or asked))
-    monkeypatch.setattr(sim, "PAIRS", {"all": lambda: "every pair", "kinds": lambda: "some"})
-    assert [sim.main(words) for words in (["--pairs"], ["--pairs", "kinds"])] == [1, 2]
-    assert asked == ["every pair", "some"]
+def test_a_time_limit_ends_the_seeds_early(capsys: pytest.CaptureFixture[str]) -> None:
+    assert sim.main(["--world", "journal", "--seeds", "1000", "--seconds", "0"]) == 0
+    assert "1 of 1 seeds hold" in capsys.readouterr().out
 
 
-@pytest.mark.parametrize("failure", ["", "P1: lost"])
+def fails_in_pairs(points: Sequence[FaultPoint]) -> Result:
+    return Result(tuple(points), "P1: lost" if len(points) == 2 else "", Counter())
+
+
+@pytest.mark.parametrize("world", ["cluster", "members"])
+@pytest.mark.parametrize(("kind", "failures"), [("all", 1), ("kinds", 0)])
 def test_faults_alone_and_in_pairs(
-    monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str], failure: str
+    monkeypatch: pytest.MonkeyPatch,
+    capsys: pytest.CaptureFixture[str],
+    world: str,
+    kind: str,
+    failures: int,
 ) -> None:
     points = [FaultPoint("jn1", "power before", 3), FaultPoint("jn2", "lose answer", 7)]
-    monkeypatch.setattr(sim.every_call, "singles", lambda: points)
-    monkeypatch.setattr(
-        sim.every_call,
-        "run",
-        lambda chosen: Result(tuple(chosen), failure if len(chosen) == 2 else "", Counter()),
-    )
-    assert sim.main(["--pairs"]) == (1 if failure else 0)
+    calls = sim.every_member_call if world == "members" else sim.every_call
+    monkeypatch.setattr(calls, "singles", lambda: points)
+    monkeypatch.setattr(calls, "kinds_of_pairs", list)
+    monkeypatch.setattr(calls, "run", fails_in_pairs)
+    assert sim.main(["--world", world, "--pairs", kind]) == failures
     out = capsys.readouterr().out
-    assert ("power before 3 of jn1 and lose answer 7 of jn2 FAILED: P1: lost" in out) == bool(
-        failure
-    )
-    assert f"2 faults and 1 pairs: {len(failure) // 8} fail" in out
+    assert out.count("power before 3 of jn1 and lose answer 7 of jn2 FAILED: P1: lost") == failures
+    assert f"2 faults and {failures} pairs: {failures} fail" in out
