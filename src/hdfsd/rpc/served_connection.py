@@ -455,7 +455,7 @@ class ServedConnection(asyncio.Protocol):
         self._server.counts.refused += 1
         self._discard_events()
         self.outbox.add(self._core.refuse(fault))
-        self._disconnect(fault.message)
+        self.close(fault.message)
 
     def _process(self, events: list[ServerEvent], *, admitted: bool = False) -> None:
         self._dispatching = True
@@ -483,7 +483,7 @@ class ServedConnection(asyncio.Protocol):
                     elif isinstance(event, ProxyContext):
                         waiting = dispatcher.authorize_proxy(event.caller)
                     else:
-                        self._disconnect(event.reason)
+                        self.close(event.reason)
             except AuthorizationFailed as fault:
                 self._refuse(fault)
                 break
@@ -744,12 +744,10 @@ class ServedConnection(asyncio.Protocol):
             return idle_ms - DAEMON_GRACE_MS
         return idle_ms
 
-    def _disconnect(self, reason: str) -> None:
-        self.outbox.flush()
-        self.close(reason)
-
     def close(self, reason: str) -> None:
+        """Sends the last replies, and closes. The log has the reason before the client has them."""
         log.info("closing the connection of %s: %s", self._core.address, reason)
+        self.outbox.flush()
         self.outbox.finish_sending()
         if self._transport is not None:
             self._transport.close()
