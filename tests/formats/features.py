@@ -19,6 +19,9 @@ from tests.formats.make import HERE, pack
 
 ARCHIVE = "features.tar.xz"
 POLICY = "RS-3-2-4k"
+PORT_BASE = ("--port-base", "9900")
+"""The journal stores its members' ports, so the cluster keeps them. No other test uses these."""
+DAEMONS = ("--journalnodes", "5", "--datanodes", "5", "--kms")
 FILES = {
     f"/{area}/{name}": random.Random(f"{area}/{name}").randbytes(13_001)
     for area in ("striped", "zone", "zone/striped")
@@ -49,7 +52,11 @@ def store_features(cluster: Cluster) -> None:
 
 def main(directory: str) -> None:
     with tempfile.TemporaryDirectory(prefix="hdfsd-format-") as root:
-        with Cluster(directory=Path(root, "c"), journalnodes=5, datanodes=5, kms=True) as cluster:
+        place = Path(root, "cluster")
+        for words in (("up", *PORT_BASE, *DAEMONS), ("down",)):
+            command = [sys.executable, "-m", "hdfsd", "cluster", *words, "--dir", str(place)]
+            subprocess.run(command, check=True)
+        with Cluster(directory=place, journalnodes=5, datanodes=5, kms=True) as cluster:
             store_features(cluster)
         pack(cluster.directory, HERE / directory / ARCHIVE)
 

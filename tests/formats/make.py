@@ -142,10 +142,13 @@ def sums(version: Version, into: Path) -> str:
     into.mkdir()
     conf = ("--config", str(version.cluster / "conf"))
     for turn in (1, 2):
-        version.hdfsd(*conf, "dfs", "-get", f"/work{turn}", str(into))
-        past = into / f"work{turn}/d/.snapshot"
+        (top := into / f"work{turn}").mkdir()
+        entries = version.hdfsd(*conf, "dfs", "-ls", "-C", f"/work{turn}").decode().splitlines()
+        closed = (entry for entry in entries if not entry.endswith("/open"))
+        version.hdfsd(*conf, "dfs", "-get", *closed, str(top))
+        past = top / "d/.snapshot"
         version.hdfsd(*conf, "dfs", "-get", f"/work{turn}/d/.snapshot", str(past))
-    files = sorted(p for p in into.rglob("*") if p.is_file() and p.name != "open")
+    files = sorted(p for p in into.rglob("*") if p.is_file())
     return "".join(
         f"{hashlib.md5(path.read_bytes()).hexdigest()}  /{path.relative_to(into)}\n"
         for path in files

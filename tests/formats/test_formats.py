@@ -26,7 +26,7 @@ from hdfsd.namespace.apply import apply
 from hdfsd.namespace.state.inode import Limits, Permission
 from hdfsd.namespace.state.tree import Namespace
 from hdfsd.ports.coordination import Breadcrumb
-from tests.formats.features import ARCHIVE, FILES, POLICY
+from tests.formats.features import ARCHIVE, FILES, POLICY, PORT_BASE
 from tests.support.archives import unpack
 from tests.support.image_records import records
 from tests.support.real.ports import cluster_ports
@@ -135,7 +135,7 @@ def test_striped_files_zones_and_a_changed_journal_open(
     archive: Path, tmp_path: Path, start_cluster: Callable[..., Any]
 ) -> None:
     unpack(archive, tmp_path)
-    cluster = start_cluster(directory=tmp_path)
+    cluster = start_cluster(*PORT_BASE, directory=tmp_path)
     fs = cluster.api.fs
     assert {path: fs.cat_file(path) for path in FILES} == FILES
     assert all(fs.cat_file(f"/.reserved/raw{p}") != FILES[p] for p in FILES if "zone" in p)
