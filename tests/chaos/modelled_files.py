@@ -7,6 +7,8 @@ from __future__ import annotations
 
 import random
 from collections import Counter
+from collections.abc import Mapping
+from itertools import pairwise
 
 from hdfsd.testing import Cluster
 from tests.support.real.commands import output_of, run_hdfsd
@@ -28,6 +30,8 @@ class ModelledFiles:
         self._files: dict[str, bytes] = {}
         self._snapshots: dict[str, dict[str, bytes]] = {}
         self.counts: Counter[str] = Counter()
+        self.history: list[dict[str, bytes]] = []
+        """The contents after each step that has been acknowledged."""
 
     @property
     def contents(self) -> dict[str, bytes]:
@@ -42,6 +46,7 @@ class ModelledFiles:
         """Creates two files in each area."""
         for area in AREAS * 2:
             self._create(f"{area}/f{len(self._files)}")
+        self.history.append(self.contents)
 
     def step(self) -> None:
         """Makes one random change, or reads a file."""
@@ -53,6 +58,19 @@ class ModelledFiles:
         step = self._dice.choice(steps)
         step(name)
         self.counts[step.__name__.lstrip("_")] += 1
+        self.history.append(self.contents)
+
+    def has_had(self, lengths: Mapping[str, int], steps: range) -> bool:
+        """Returns whether the files had these lengths after one of the `steps`. A file that the
+        following step changes may be in any state."""
+        return any(
+            all(
+                lengths.get(path) == (len(state[path]) if path in state else None)
+                for path in {*lengths, *state}
+                if state.get(path) == following.get(path)
+            )
+            for state, following in pairwise(self.history[steps.start : steps.stop + 1])
+        )
 
     def differences(self) -> list[str]:
         """Reads everything, and returns the paths that are missing, surplus or different."""

@@ -1,7 +1,7 @@
 """All features together: a client and an operator work on one cluster while faults occur.
 
 The cluster has Kerberos, a zone, erasure coding, racks, storage types, snapshots and quotas. In the
-end it restarts from its disks, and must equal the client's model.
+end it restarts from its disks, and then from a backup. Both times it must equal the client's model.
 """
 
 from __future__ import annotations
@@ -10,8 +10,9 @@ import logging
 import os
 import threading
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
+from functools import partial
 from pathlib import Path
 
 import pytest
@@ -86,11 +87,30 @@ def turn_everything_on(cluster: Cluster, operator: Operator) -> None:
         operator.must("dfsadmin", "-setSpaceQuota", "1g", *limit, TOP)
 
 
-def work_under_faults(cluster: Cluster, operator: Operator, files: ModelledFiles) -> None:
-    tasks = (
-        *(operator.decommission, operator.balance, operator.change_journalnodes),
-        *(operator.reencrypt, operator.move, operator.balance_disks),
-    )
+def check_a_backup(operator: Operator, files: ModelledFiles) -> int:
+    """Takes a backup while the client works. It must have every step that was acknowledged before.
+    Counts the files in it."""
+    first_step = len(files.history) - 1
+    backup = operator.back_up()
+    last_step = len(files.history) - 1
+    lengths = operator.lengths_in(backup)
+    # A step that has begun is in the history only after its end.
+    operator.until("the client's next step", lambda: len(files.history) > last_step + 1)
+    assert files.has_had(lengths, range(first_step, last_step + 1)), (backup, lengths)
+    return len(lengths)
+
+
+def work_under_faults(cluster: Cluster, operator: Operator, files: ModelledFiles) -> Path:
+    """Returns a backup that was taken after the client's last step, but still under faults."""
+    tasks: dict[str, Callable[[], int]] = {
+        "replicas on decommissioned DataNodes": operator.decommission,
+        "replicas that the balancer moved": operator.balance,
+        "changes of JournalNodes": operator.change_journalnodes,
+        "re-encrypted files": operator.reencrypt,
+        "replicas that the mover moved": operator.move,
+        "replicas that the disk balancer moved": operator.balance_disks,
+        "files in restored backups": partial(check_a_backup, operator, files),
+    }
     ends, end_s = threading.Event(), time.monotonic() + SECONDS
 
     def keep_writing() -> None:
@@ -98,20 +118,23 @@ def work_under_faults(cluster: Cluster, operator: Operator, files: ModelledFiles
             files.step()
 
     with cluster.chaos(SEED) as chaos, ThreadPoolExecutor(1) as threads:
-        client = threads.submit(keep_writing)
+        client = operator.client = threads.submit(keep_writing)
         try:
             while not ends.is_set():
-                for task in tasks:
-                    log.info("%s, after %d faults", task.__name__, len(chaos.events))
-                    task()
-                    if client.done():
-                        client.result()
+                for work, task in tasks.items():
+                    # A fault can leave a task nothing to do. Only a run that did work counts.
+                    amount = operator.until(work, task)
+                    log.info("%d %s, after %d faults", amount, work, len(chaos.events))
+                    operator.counts[work] += amount
                 if time.monotonic() > end_s:
                     ends.set()
         finally:
             ends.set()
         client.result()
+        backup = operator.back_up()
+    assert chaos.events
     log.info("covered: %d faults with all features on", len(chaos.events))
+    return backup
 
 
 def description(operator: Operator) -> list[str]:
@@ -133,15 +156,19 @@ def test_nothing_is_lost_where_features_meet(
     operator, files = Operator(cluster, excluded, tmp_path), ModelledFiles(cluster, SEED)
     turn_everything_on(cluster, operator)
     files.fill()
-    work_under_faults(cluster, operator, files)
+    backup = work_under_faults(cluster, operator, files)
     for counts in (files.counts, operator.counts):
         log.info("covered: %s", ", ".join(f"{count} {what}" for what, count in counts.items()))
     assert files.differences() == []
     before = description(operator)
 
-    cluster.stop()
-    cluster.start()
-    cluster.wait_until_healthy()
-    assert files.differences() == []
-    assert description(operator) == before
-    assert "is HEALTHY" in operator.must("fsck", TOP, "-includeSnapshots")
+    for source in ("its disks", "a backup"):
+        cluster.stop()
+        if source == "a backup":
+            operator.restore(backup)
+        cluster.start()
+        cluster.wait_until_healthy()
+        assert files.differences() == [], source
+        assert description(operator) == before, source
+        assert "is HEALTHY" in operator.must("fsck", TOP, "-includeSnapshots"), source
+        log.info("covered: %d files after a start from %s", len(files.contents), source)
