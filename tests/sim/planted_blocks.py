@@ -31,11 +31,13 @@ from hdfsd.datanode.transfer.pipeline import Hop
 from hdfsd.datanode.volumes import replica_files as files
 from hdfsd.datanode.volumes import replica_loader, replica_map, volume
 from hdfsd.datanode.volumes.open_replicas import OpenReplicas
+from hdfsd.image.inodes import InodePacker
 from hdfsd.namenode.calls.block_access import BlockAccess
 from hdfsd.namenode.services.client_reads import ClientReads
 from hdfsd.namespace import mutate
 from hdfsd.namespace.mutate import leases as mutate_leases
 from hdfsd.namespace.state import inode_records, usage
+from hdfsd.namespace.state.inode import FileRow
 from hdfsd.security.tokens import block_keys
 from hdfsd.wire.packets import NOTICE_SEQNO, Ack
 from hdfsd.wire.replica_state import ReplicaState
@@ -106,6 +108,19 @@ def do_not_hold_a_writer_for_a_restart(patch: MonkeyPatch) -> None:
 
 def never_repeat_a_recovery(patch: MonkeyPatch) -> None:
     patch.setattr(mutate, "files_in_recovery", lambda namespace: [])
+
+
+def recover_no_block_of_a_deleted_file(patch: MonkeyPatch) -> None:
+    patch.setattr(mutate, "recover_unfinished", lambda ns, block_id, blocks: mutate.EditPlan())
+
+
+def save_deleted_files_as_closed(patch: MonkeyPatch) -> None:
+    def inode(original: Any, self: Any, record: Any) -> Any:
+        if isinstance(record, FileRow) and record.writer and record.writer[1] == " (recovering)":
+            record = record._replace(writer=None)
+        return original(self, record)
+
+    wrap(patch, InodePacker, "inode", inode)
 
 
 def forget_the_length_of_a_committed_block(patch: MonkeyPatch) -> None:

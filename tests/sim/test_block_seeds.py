@@ -42,7 +42,12 @@ PLANTED: list[tuple[Plant, tuple[str, ...], int, str]] = [
         # With the wrong length, the only replica may also count as corrupt.
         f"{LOST}|P12: .*live=0.*corrupt=1",
     ),
-    (bugs.forget_recoveries_in_images, BOTH_KILLED, 6, "S5 at|P12: .* (still open|UNDER_)"),
+    (
+        bugs.forget_recoveries_in_images,
+        BOTH_KILLED,
+        6,
+        r"^S5 at \S+ s: in nn\d, the recovery of \S+ is PendingRecovery[^;]*, but None after",
+    ),
     (
         bugs.take_a_replica_under_recovery_for_corrupt,
         ("freeze datanode", "full report"),
@@ -145,6 +150,23 @@ def test_a_planted_bug_of_suspicion_is_found(
 def test_a_planted_bug_of_images_is_found(monkeypatch: pytest.MonkeyPatch) -> None:
     bugs.count_no_usage_in_images(monkeypatch)
     must_be_found(partial(run_seed, only=("full report",)), range(100), "S5 at .* the usage of")
+
+
+@pytest.mark.parametrize(
+    ("plant", "found"),
+    [
+        (bugs.recover_no_block_of_a_deleted_file, r"P12: .*blk_\S+ is UNDER_CONSTRUCTION"),
+        (bugs.save_deleted_files_as_closed, "S5 at .* the queue of unfinished blocks is"),
+    ],
+    ids=lambda value: getattr(value, "__name__", ""),
+)
+def test_a_planted_bug_of_deleted_open_files_is_found(
+    monkeypatch: pytest.MonkeyPatch, plant: Plant, found: str
+) -> None:
+    """These bugs break invariant S4."""
+    plant(monkeypatch)
+    run = partial(run_seed, only=("kill datanode",), open_deletions=True)
+    must_be_found(run, range(300), found)
 
 
 def test_replicas_move_in_a_cluster_with_block_tokens() -> None:

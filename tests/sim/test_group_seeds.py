@@ -10,10 +10,12 @@ from functools import partial
 import pytest
 
 from hdfsd.sim.blocks.faults import SPOIL_UNIT
+from hdfsd.sim.blocks.group_checks import GroupChecker
 from hdfsd.sim.blocks.seeds import run_seed
 from tests.sim import planted_groups as bugs
 from tests.sim.bug_search import must_be_found
 from tests.sim.planted import Plant
+from tests.sim.planted_blocks import wrap
 
 pytestmark = pytest.mark.sim
 
@@ -71,6 +73,32 @@ def test_units_survive_failovers_decommission_and_moves_during_their_reconstruct
     result = run_seed(0, only=faults, racks=True, striped=True)
     assert result.failure == ""
     assert all(result.counts[kind] for kind in ("rebuilt units", "copied units", "moves", "reads"))
+
+
+def test_a_leftover_copy_is_not_spoiled_in_place_of_the_unit_beside_it(monkeypatch):
+    """The fault reports the DataNode, so the NameNode would give up the good copy there."""
+    met, offered = [], []
+
+    def spare_units(original, checker, blocks):
+        spare, good = original(checker, blocks), checker._good_nodes(blocks)
+        leftovers = [
+            copy
+            for unit_id, nodes in good.items()
+            for node in nodes
+            for copy in checker.replicas_on(node)
+            if copy.block_id == unit_id and copy.data in checker.spoiled
+        ]
+        met.extend(leftovers)
+        offered.extend(copy.path for copy in leftovers if copy in spare)
+        return spare
+
+    wrap(monkeypatch, GroupChecker, "spare_units", spare_units)
+    for seed in range(50):
+        result = run_seed(seed, only=(SPOIL_UNIT, "half a copy"), striped=True)
+        assert (offered, result.failure) == ([], "")
+        if met:
+            return
+    pytest.fail("no seed spoiled a unit while a leftover copy existed")
 
 
 def test_some_ordinary_seeds_have_striped_files_and_repeat_exactly():

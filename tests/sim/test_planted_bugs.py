@@ -63,7 +63,7 @@ def has_zones(seed: int) -> bool:
         (
             planted.load_images_without_tokens,
             filter(has_tokens, filter(has_new_images, range(10_000))),
-            "S5 at .* the list of tokens",
+            r"^S5 at \S+ s: in nn\d, the list of tokens is .*, but \({}, {}\) after a restart",
         ),
     ],
     ids=lambda value: getattr(value, "__name__", ""),

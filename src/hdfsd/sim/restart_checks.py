@@ -86,6 +86,9 @@ def _tree(ns: Namespace) -> Facts:
             yield f"the zone at {path}", ns.zones.get(row)
         elif ns.kinds[row] == FILE:
             yield f"the list of blocks of {path}", ns.blocks.of(row)
+            if (record := ns.open_files.get(row)) is not None:
+                # The inode's record has this only as text, which is made as for an image.
+                yield f"the recovery of {path}", record.recovery
 
 
 def _snapshots(ns: Namespace) -> Facts:

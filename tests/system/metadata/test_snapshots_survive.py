@@ -11,6 +11,7 @@ from pathlib import Path
 import pytest
 from hdfs_native import Client
 
+from tests.support.real.dead_appender import append_and_die
 from tests.support.real.mini_cluster import MiniCluster, StartCluster
 from tests.support.waiting import wait_for
 from tests.system.witnesses import bean
@@ -151,3 +152,33 @@ def test_a_file_that_grew_and_went_is_read_as_it_was(cluster: MiniCluster) -> No
     wait_for("the block is reported", lambda: cluster.hdfsd(*read).returncode == 0)
     assert cluster.must(*read) == "before\n"
     assert corrupt_blocks(cluster) == 0
+
+
+def test_a_file_that_was_deleted_during_an_append_lets_a_decommission_end(
+    start_own_cluster: StartCluster, tmp_path: Path
+) -> None:
+    """The only replica is unfinished, so it can be copied only after a recovery (S4)."""
+    (excluded := tmp_path / "excluded").touch()
+    cluster = start_own_cluster(
+        *("--datanodes", "2", "--journalnodes", "1"),
+        keys={
+            "dfs.replication": 1,
+            "dfs.hosts.exclude": excluded,
+            "dfs.namenode.decommission.interval": "1s",
+        },
+    )
+    cluster.must("dfs", "-mkdir", "/d")
+    put(cluster, "/d/f", "before\n")
+    (holder,) = cluster.api.holders("/d/f")
+    cluster.must("dfsadmin", "-allowSnapshot", "/d")
+    cluster.must("dfs", "-createSnapshot", "/d", "s")
+    append_and_die(cluster.processes, cluster.conf_dir, {"/d/f": "after\n"})
+    excluded.write_text(f"127.0.0.1:{cluster.daemon(holder.id).ports['data']}")
+    cluster.must("dfsadmin", "-refreshNodes")
+    report = ("dfsadmin", "-report", "-live")
+    assert "Decommission in progress" in cluster.must(*report)
+
+    cluster.must("dfs", "-rm", "-skipTrash", "/d/f")
+    cluster.wait_for("the decommission", lambda: ": Decommissioned" in cluster.must(*report))
+    holder.kill()
+    assert cluster.must("dfs", "-cat", "/d/.snapshot/s/f") == "before\n"
