@@ -102,6 +102,6 @@ def test_a_leftover_copy_is_not_spoiled_in_place_of_the_unit_beside_it(monkeypat
 
 
 def test_some_ordinary_seeds_have_striped_files_and_repeat_exactly():
-    first, second = run_seed(3), run_seed(3)
+    first, second = run_seed(18), run_seed(18)
     assert (first.failure, first.digest) == ("", second.digest)
     assert first.counts["rebuilt units"]
