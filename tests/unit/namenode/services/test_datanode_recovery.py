@@ -103,12 +103,17 @@ def snapshot_of(rig: HandlerRig) -> None:
     rig.ask("create_snapshot", request, call_id=50)
 
 
-def test_a_recovery_comes_too_late_for_a_file_that_only_a_snapshot_shows() -> None:
+def test_a_recovery_counts_once_for_a_file_that_only_a_snapshot_shows() -> None:
     rig, block = recovering(synced=10)
     snapshot_of(rig)
     rig.ask("delete", c.DeleteRequestProto(src="/f", recursive=False), call_id=51)
+    request = agreed(rig, block)
+    report(rig, request)
+    status = rig.state.blocks.status
+    assert status.stored(block.block_id) == Block(block.block_id, 40, request.newGenStamp)
+    assert status.is_complete(block.block_id)
     before = rig.dump()
-    assert report(rig, agreed(rig, block)).IsInitialized()
+    assert report(rig, request).IsInitialized()
     assert rig.dump() == before
 
 
