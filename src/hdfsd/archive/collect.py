@@ -4,16 +4,24 @@ from __future__ import annotations
 
 import asyncio
 import hashlib
+import os
 from collections.abc import AsyncGenerator, AsyncIterator
 from contextlib import AsyncExitStack, aclosing, suppress
 from dataclasses import dataclass, replace
 
 from hdfsd.archive.folder import BackupWriter
 from hdfsd.archive.manifest import SavedNamespace
-from hdfsd.base.errors import CorruptData, HdfsdError, LinkError, QuorumLost, RemoteFault
+from hdfsd.base.errors import (
+    CorruptData,
+    HdfsdError,
+    LinkError,
+    QuorumLost,
+    RemoteFault,
+    SafeModeFault,
+)
 from hdfsd.base.ids import NamespaceInfo, TxId
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.nameservices import JournalAddress, namenode_ids, namenodes
+from hdfsd.config.nameservices import JournalAddress, SharedDirectory, namenode_ids, namenodes
 from hdfsd.config.settings.all import NameNodeSettings
 from hdfsd.config.settings.security import Role
 from hdfsd.daemons.real_ports import RealPorts, journal_reader_login, ports_of
@@ -24,6 +32,8 @@ from hdfsd.namenode.edits.shared_journal import open_journal
 from hdfsd.ports.journal import EditsChunk, JournalReader
 from hdfsd.rpc.client import RpcClient
 from hdfsd.secondary.primary import PrimaryNameNode, image_query, segment_query
+from hdfsd.storage.name_version import VERSION
+from hdfsd.storage.upgrade_states import CURRENT
 from hdfsd.wire.services import NAMENODE_PROTOCOL
 
 CALL_MS = 20_000
@@ -63,22 +73,32 @@ async def collect(
         writer.add(saved.image_file, image)
         del image
         login = journal_reader_login(conf) if journal_id else None
-        is_barred = bool(journal_id) and ports.is_secure and login is None
-        if settings.journal is None or is_barred:
-            chunks = _from_namenode(sources, image_txid, is_barred=is_barred)
+        barrier = _barrier(settings, lacks_login=ports.is_secure and login is None)
+        if settings.journal is None or barrier:
+            chunks = _from_namenode(sources, image_txid, barrier)
         else:
             own = ports_of(conf, login)
             stack.push_async_callback(own.http_client.close)
             journal = open_journal(settings, info, own, own.user)
             stack.push_async_callback(journal.close)
             chunks = _from_journal(journal, sources, image_txid, goal)
-        if is_barred:
+        if barrier:
             notes.append(
-                f"the edits of {saved.label} are the active NameNode's copy, because JournalNodes"
-                " answer only to the keytab of a NameNode or a JournalNode"
+                f"the edits of {saved.label} are the active NameNode's copy, because {barrier}"
             )
         async with aclosing(chunks):
             return await _store(saved, chunks, writer), notes
+
+
+def _barrier(settings: NameNodeSettings, *, lacks_login: bool) -> str:
+    """Returns why this process can't read the shared journal, or "" if it can."""
+    journal = settings.journal
+    if isinstance(journal, JournalAddress) and lacks_login:
+        return "JournalNodes answer only to the keytab of a NameNode or a JournalNode"
+    if isinstance(journal, SharedDirectory):
+        if not os.access(f"{journal.path}/{CURRENT}/{VERSION}", os.R_OK):
+            return f"the shared directory {journal.path} can't be read on this machine"
+    return ""
 
 
 async def _sources(
@@ -130,12 +150,16 @@ async def _download(source: _Source, query: dict[str, str]) -> bytes:
 
 
 async def _roll(sources: list[_Source]) -> tuple[_Source, TxId]:
-    """Makes the active NameNode end its segment. Returns that NameNode and the segment's end."""
+    """Makes the active NameNode end its segment. Returns that NameNode, and the txid up to which
+    its finalized segments must reach."""
     reasons = []
     for source in sources:
         try:
             signature = await source.node.roll_edits()
             return source, TxId(signature.segment_txid - 1)
+        except SafeModeFault:
+            # Hadoop does not roll in safe mode. The first transaction of a segment changes nothing.
+            return source, TxId(source.last_txid - 1)
         except (LinkError, RemoteFault) as error:
             reasons.append(str(error))
     raise HdfsdError(f"no NameNode rolled its edit log: {'; '.join(reasons)}")
@@ -162,11 +186,12 @@ async def _from_journal(
 
 
 async def _from_namenode(
-    sources: list[_Source], txid: TxId, *, is_barred: bool
+    sources: list[_Source], txid: TxId, barrier: str
 ) -> AsyncGenerator[EditsChunk, None]:
     """Yields the edits after `txid` from the active NameNode's own directories."""
     source, goal = await _roll(sources)
-    for one in await source.node.segments(TxId(txid + 1)):
+    finalized = await source.node.segments(TxId(txid + 1))
+    for one in finalized:
         if one.first_txid > txid + 1:
             break
         if one.last_txid > txid:
@@ -179,10 +204,11 @@ async def _from_namenode(
             yield EditsChunk(TxId(txid + 1), one.last_txid - txid, frames, scan.layout_version)
             txid = one.last_txid
     if txid < goal:
-        keytab = "run this where the keytab of a NameNode or a JournalNode can be read, or "
+        has_gap = any(one.last_txid > txid for one in finalized)
         raise HdfsdError(
-            f"the active NameNode has no copy of transaction {txid + 1}:"
-            f" {keytab if is_barred else ''}try again after the next checkpoint"
+            f"the active NameNode has no finalized copy of transaction {txid + 1}"
+            f"{f', and {barrier}' if barrier else ''}: try again"
+            f" {'after the next checkpoint' if has_gap else 'outside of safe mode'}"
         )
 
 
