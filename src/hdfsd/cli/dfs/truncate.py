@@ -12,6 +12,8 @@ from hdfsd.base.command_syntax import (
 )
 from hdfsd.cli.common.paths_and_commands import Command, Item, PathError, UsageError
 from hdfsd.cli.common.valued_options import integer
+from hdfsd.fs.filesystems import HdfsFileSystem
+from hdfsd.wire.messages import client_namenode
 
 POLL_S = 1
 
@@ -19,6 +21,16 @@ POLL_S = 1
 def truncate(item: Item, length: int) -> bool:
     """Truncates a file. Returns False if DataNodes have yet to shorten the last block."""
     return item.filesystem.truncate(item.path, length)
+
+
+def _is_open(item: Item) -> bool:
+    """Returns whether HDFS has yet to close a file. A file whose last block is copied for a
+    snapshot has its new length before that. WebHDFS has no such query."""
+    filesystem, path = item.stored("isFileClosed")
+    if not isinstance(filesystem, HdfsFileSystem):
+        return False
+    request = client_namenode.IsFileClosedRequestProto(src=path)
+    return not filesystem.call_active("isFileClosed", request).result
 
 
 class Truncate(Command):
@@ -65,7 +77,7 @@ class Truncate(Command):
     def _wait_for(self, item: Item) -> None:
         print(f"Waiting for {item.text} ...", flush=True)
         item.refresh()
-        while item.need().length != self.length:
+        while item.need().length != self.length or _is_open(item):
             time.sleep(POLL_S)
             item.refresh()
         print(f"Truncated {item.text} to length: {self.length}", flush=True)

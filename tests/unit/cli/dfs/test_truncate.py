@@ -48,6 +48,7 @@ def test_unfinished_truncations_are_waited_for(
             calls, "files", type("Files", (), {"get": lambda _self, path: statuses[path].pop(0)})()
         )
         calls.answers["truncate"] = client_namenode.TruncateResponseProto(result=False)
+        calls.answers["isFileClosed"] = client_namenode.IsFileClosedResponseProto(result=True)
         assert main([*HDFS, "-truncate", "-w", "0", "/d/f"]) == 0
         statuses["/d/f"] = [long]
         assert main([*HDFS, "-truncate", "0", "/d/f"]) == 0
@@ -57,3 +58,16 @@ def test_unfinished_truncations_are_waited_for(
         "Truncating /d/f to length: 0. Wait for block recovery to complete before further updating"
         " this file.",
     ]
+
+
+def test_the_new_length_of_an_open_file_does_not_end_the_wait(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    closed = client_namenode.IsFileClosedResponseProto(result=False)
+    monkeypatch.setattr(dfs_truncate.time, "sleep", lambda _: setattr(closed, "result", True))
+    with snapshot_calls(monkeypatch) as calls:
+        monkeypatch.setattr(calls, "files", {"/d/f": status("", directory=False)})
+        calls.answers["truncate"] = client_namenode.TruncateResponseProto(result=False)
+        calls.answers["isFileClosed"] = closed
+        assert main([*HDFS, "-truncate", "-w", "0", "/d/f"]) == 0
+    assert closed.result
