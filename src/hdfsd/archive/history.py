@@ -18,6 +18,7 @@ from hdfsd.namespace.checks import zones
 from hdfsd.namespace.state import removal
 from hdfsd.namespace.state.inode import Limits, Permission
 from hdfsd.namespace.state.tree import Namespace
+from hdfsd.ports.key_provider import EncryptedKey
 
 Read = Callable[[str], bytes]
 """A function that returns the checked content of a file of the backup."""
@@ -33,11 +34,13 @@ class Proof:
     inodes: int
     keys: frozenset[str]
     """The names of the zones' keys, and of the versions that files use."""
+    file_keys: tuple[EncryptedKey, ...]
+    """The keys of the first and the last file of each version, with which a key store is tested."""
     deletions: tuple[str, ...]
     """The last deletions among the replayed edits."""
     in_rolling_upgrade: bool
     modified_ms: int
-    """The latest modification time of an inode that does not lie after the backup."""
+    """The newest modification time of any inode, ignoring times after the backup was taken."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -66,7 +69,7 @@ def transactions(saved: SavedNamespace, read: Read) -> Iterator[tuple[ops.EditOp
 def prove(saved: SavedNamespace, read: Read, last_txid: TxId) -> Proof:
     """Builds the namespace up to `last_txid` with the NameNode's code. Raises CorruptData or
     NotBuilt."""
-    # The NameNode's limit is unknown here, and a lower one would disable its policies.
+    # Striping cells may have any size: a limit below the NameNode's would disable policies.
     namespace = Namespace(Limits(ec_cell_bytes_max=1 << 32), Permission("", "", 0), 0)
     header = load(read(saved.image_file), namespace, saved.image_file)
     if (header.namespace_id, header.txid) != (saved.info.storage.namespace_id, saved.image_txid):
@@ -85,21 +88,26 @@ def prove(saved: SavedNamespace, read: Read, last_txid: TxId) -> Proof:
             deletions.append((op, txid))
     while removal.is_waiting(namespace):
         free_next(namespace)
+    first: dict[str, EncryptedKey] = {}
+    last: dict[str, EncryptedKey] = {}
+    for key in _file_keys(namespace):
+        first.setdefault(key.version_name, key)
+        last[key.version_name] = key
     return Proof(
         namespace.inode_count,
-        frozenset(_keys(namespace)),
+        frozenset((*(zone.keyName for zone in namespace.zones.values()), *first)),
+        (*first.values(), *last.values()),
         tuple(describe(*deletion) for deletion in deletions),
         namespace.retained.rolling_upgrade_start_ms is not None,
         max(filter(saved.taken_ms.__ge__, namespace.mtimes), default=0),
     )
 
 
-def _keys(namespace: Namespace) -> Iterator[str]:
-    yield from (zone.keyName for zone in namespace.zones.values())
+def _file_keys(namespace: Namespace) -> Iterator[EncryptedKey]:
     for attributes in namespace.xattrs.values():
         with suppress(IOFault):  # No key can open a file whose attribute is malformed.
             if (key := zones.file_key(zones.Zone(), attributes)) is not None:
-                yield key.version_name
+                yield key
 
 
 def stop_before_txid(saved: SavedNamespace, txid: int) -> TxId:
@@ -117,8 +125,9 @@ def stop_before_txid(saved: SavedNamespace, txid: int) -> TxId:
 
 
 def stop_before_time(saved: SavedNamespace, read: Read, time_ms: int) -> TxId:
-    """Returns the last transaction that is known to be older than a time. Edits without a time of
-    their own count as older only if a later one is. Raises HdfsdError if the image is too new."""
+    """Returns the last transaction that is known to be older than a time. An edit without a time is
+    kept only if a later edit is dated before `time_ms`. Raises HdfsdError if the image is too
+    new."""
     known = None
     for op, txid in transactions(saved, read):
         if (at_ms := time_of(op)) is not None:

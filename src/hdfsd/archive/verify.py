@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from hdfsd.archive import history
 from hdfsd.archive.folder import Backup
 from hdfsd.archive.manifest import KMS_SITE, Manifest, SavedNamespace
-from hdfsd.base.errors import CorruptData
+from hdfsd.base.errors import CorruptData, IllegalArgument, IOFault
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.site_encoding import plain_text
 from hdfsd.daemons.kms_configuration import PASSWORD_VARIABLE
@@ -16,6 +16,8 @@ from hdfsd.io.security.credentials import NO_PASSWORD
 from hdfsd.io.site import KMS_FILE
 from hdfsd.kms.keyring import Keyring
 from hdfsd.kms.settings import PASSWORD_FILE_KEY
+from hdfsd.ports.key_provider import EncryptedKey
+from hdfsd.security.encryption import check_file_key, crypt_key
 from hdfsd.security.keystores.jceks import BadStore
 
 
@@ -43,13 +45,14 @@ def verify(backup: Backup, store_password: str | None = None) -> Verdict:
         for saved, proof in proofs
         if proof.in_rolling_upgrade
     ]
-    needed = {key for _, proof in proofs for key in proof.keys}
-    warnings += _key_warnings(backup, needed, store_password)
+    warnings += _key_warnings(backup, [proof for _, proof in proofs], store_password)
     return Verdict(manifest, backup.is_encrypted, proofs, warnings)
 
 
-def _key_warnings(backup: Backup, needed: set[str], given_password: str | None) -> list[str]:
-    name = backup.manifest.key_store
+def _key_warnings(
+    backup: Backup, proofs: list[history.Proof], given_password: str | None
+) -> list[str]:
+    name, needed = backup.manifest.key_store, {key for proof in proofs for key in proof.keys}
     if not name:
         lack = "there are encryption zones, but no key store: back it up on the machine of the KMS"
         return [lack] if needed else []
@@ -60,10 +63,28 @@ def _key_warnings(backup: Backup, needed: set[str], given_password: str | None) 
         if given_password is not None:
             raise CorruptData(name, None, str(error)) from error
         return [f"the keys were not checked ({error}): set {PASSWORD_VARIABLE}"]
-    lacking = sorted(key for key in needed if not (keyring.version(key) or keyring.metadata(key)))
-    if lacking:
-        return [f"the key store lacks {', '.join(lacking)}: the files that need them are lost"]
-    return []
+    lacking = {key for key in needed if not (keyring.version(key) or keyring.metadata(key))}
+    samples = (key for proof in proofs for key in proof.file_keys)
+    replaced = {key.version_name for key in samples if _is_replaced(keyring, key)}
+    return [
+        f"the key store {problem} {', '.join(sorted(keys))}, so some files can't be read: keep the"
+        " older backups, whose key store may fit"
+        for problem, keys in (("lacks", lacking), ("has a different key named", replaced))
+        if keys
+    ]
+
+
+def _is_replaced(keyring: Keyring, key: EncryptedKey) -> bool:
+    """Returns whether the store's key of this version is not the one that the file needs."""
+    version = keyring.version(key.version_name)
+    if version is None:
+        return False
+    try:
+        file_key = crypt_key(version.material or b"", key.iv, key.material)
+        check_file_key(file_key, key.iv, key.version_name)
+    except (IOFault, IllegalArgument):
+        return True
+    return False
 
 
 def _store_password(backup: Backup) -> str:

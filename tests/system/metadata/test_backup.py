@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import shlex
+import shutil
 import subprocess
 from datetime import UTC, datetime
 from pathlib import Path
@@ -139,6 +140,12 @@ def test_a_secure_cluster_with_a_zone_returns_to_the_moment_before_a_deletion(
     restore(cluster, tmp_path, *before)
     assert cluster.must("dfs", "-cat", "/zone/file") == CONTENT
     cluster.must("dfs", "-mkdir", "/after")
+
+    cluster.must("key", "delete", "sales", "-f")
+    cluster.must("key", "create", "sales")
+    shutil.rmtree(tmp_path / "monday")
+    with pytest.raises(AssertionError, match="has a different key named sales@0"):
+        follow("regularly", cluster, "kms", tmp_path)
 
 
 @pytest.mark.soak
