@@ -12,6 +12,7 @@ from collections.abc import Callable, Mapping, Sequence
 from itertools import groupby
 from pathlib import Path
 from time import monotonic
+from typing import Any
 
 from tests.support.real.commands import HDFSD
 from tests.support.real.lease_servers import Etcd, Kubernetes
@@ -133,8 +134,15 @@ class LockSite(HaSite):
             for name in self.namenodes:
                 for role in ("namenode", "zkfc"):
                     self.processes[f"{role}-{name}"].thaw()
-                    if self.processes[f"{role}-{name}"].poll() is not None:
-                        self.spawn(name, role)
+
+    def explain(self) -> dict[str, Any]:
+        """Starts the daemons that have ended, as systemd would, before each look at the cluster. A
+        former active NameNode may end some time after the network is repaired."""
+        for name in self.namenodes:
+            for role in ("namenode", "zkfc"):
+                if self.processes[f"{role}-{name}"].poll() is not None:
+                    self.spawn(name, role)
+        return super().explain()
 
     def begin(self) -> None:
         """Forgets all writes but the last one."""

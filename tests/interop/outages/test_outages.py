@@ -45,8 +45,9 @@ def test_no_call_fails_when_the_machine_of_the_active_namenode_is_lost(tmp_path:
 @pytest.mark.soak
 class TestOtherCauses:
     @pytest.fixture(scope="class")
+    @classmethod
     def site(
-        self,
+        cls,
         request: pytest.FixtureRequest,
         etcd_programs: None,
         need_program: Callable[[str, str], str],

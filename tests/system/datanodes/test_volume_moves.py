@@ -42,7 +42,7 @@ def hdfsd(cluster: Cluster, *words: str) -> str:
 
 def located(cluster: Cluster, path: str) -> Any:
     request = client_namenode.GetBlockLocationsRequestProto(src=path, offset=0, length=len(DATA))
-    return cluster.fs._session.hdfs.call_active("getBlockLocations", request).locations.blocks
+    return cluster._control.call_active("getBlockLocations", request).locations.blocks
 
 
 def files_of(cluster: Cluster, datanode: int, path: str) -> list[Path]:
