@@ -23,7 +23,7 @@ ENOUGH_SEEDS = 1_000_000
 _COVERED = re.compile(
     r"\d+ of \d+ seeds hold.*|.*\d+ faults and \d+ pairs: .*"
     r"|\d+ (?:passed|failed|skipped).* in \S+s"
-    rf"|^(?:{'|'.join(FUZZ_TARGETS)}): .*|(?<=covered: ).*"
+    rf"|^(?:{'|'.join(FUZZ_TARGETS)}): .*|(?<= covered: ).*"
 )
 
 
@@ -44,7 +44,8 @@ class Outcome:
 
 
 def seeds(*counts: str, commands: int = 1) -> Callable[[float, int], list[str]]:
-    """Limits a target that runs the simulator in so many commands, with these numbers of seeds."""
+    """Divides the seconds among the target's `commands` runs of the simulator. `counts` names the
+    variables with the numbers of seeds, which are set so high that the time ends each run."""
     return lambda seconds, seed: [
         f"FIRST_SEED={seed}",
         f"SIM=--seconds {seconds / commands:.0f}",

@@ -179,7 +179,7 @@ async def _from_journal(
         polls += 1
         if polls > END_POLLS:
             raise QuorumLost(f"the journal ends with txid {txid}, but a NameNode has {goal}", {})
-        if polls == 2:  # Without a majority of its copies, only a finalized segment can be read.
+        if polls == 2:  # The open segment is readable only if a majority has it, so finalize it.
             with suppress(HdfsdError):
                 await _roll(sources)
         await asyncio.sleep(END_POLL_S)

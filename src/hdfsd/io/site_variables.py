@@ -1,9 +1,9 @@
 """Core. Settings in environment variables, in the form of Apache Hadoop's container image.
 
 `CORE-SITE.XML_fs.defaultFS=hdfs://nn` sets fs.defaultFS as if it were in core-site.xml. The file's
-name may have any letter case, and `.` and `_` are both accepted on either side of `XML`. Shells
-allow only names such as `CORE_SITE_XML_FS_DEFAULTFS`, so hdfsd's own files and the known keys may
-also be written with underscores and capitals.
+name may have any letter case, and `.` and `_` are both accepted on either side of `XML`. A shell's
+names can't contain dots or hyphens, so `CORE_SITE_XML_FS_DEFAULTFS` works too, for hdfsd's own
+files and the known keys.
 """
 
 from __future__ import annotations

@@ -210,8 +210,8 @@ def still_missing(
 
 
 def gap_txns(ours: Mapping[TxId, Segment], settled_txid: TxId) -> int:
-    """Counts the transactions above `settled_txid` that lie between the oldest and the newest
-    segment, but in no finalized one."""
+    """Counts the transactions that are missing between our segments, ignoring those up to
+    `settled_txid`. A segment that is not finalized counts as empty."""
     count, end = 0, None
     segments = sorted(ours.values(), key=lambda segment: segment.first_txid)
     for segment in segments:

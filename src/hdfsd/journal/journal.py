@@ -79,8 +79,8 @@ class SyncStatus:
     wanted: tuple[Segment, ...] = ()
     """The segments that the last round set out to fetch."""
     settled_txid: TxId = INVALID_TXID
-    """The end of the finalized segments when all peers last answered. A gap below it is among the
-    wanted segments, or no peer can fill it."""
+    """The highest txid that any peer had finalized when all of them last answered. The lag ignores
+    gaps up to it, because they are either in `wanted` or can't be filled."""
     is_first_round: bool = False
     """Whether the peers have yet to be asked since the start, so that the lag is unknown."""
 

@@ -1,9 +1,9 @@
 """Core. Blocks that were being written when their file was deleted, and that snapshots still hold.
 
 Their replicas are unfinished, and unreadable after a restart of their DataNodes, so they need a
-block recovery although no lease covers them (invariant S4). Hadoop has no edit for a block without
-a path. hdfsd logs the result as a hidden xattr of the root, which the next edit removes again. In
-an image the deleted file is still under construction, as in Hadoop's images.
+block recovery although no lease covers them (invariant S4). Hadoop's edits address blocks by path,
+and these blocks have none. So hdfsd logs the result by setting and removing a hidden xattr of the
+root. In an image the deleted file is still under construction, as in Hadoop's images.
 """
 
 from __future__ import annotations

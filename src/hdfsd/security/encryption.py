@@ -12,7 +12,8 @@ SUITE = "AES/CTR/NoPadding"
 BLOCK_BYTES = 16
 KEY_BYTES = (16, 24, 32)
 CHECK_BYTES = 10
-"""The bytes of an IV that depend on the file's key. The others mark the IV as one with a check."""
+"""This many bytes of an IV are an HMAC under the file's key. The others are a hash of those bytes,
+which marks the IV as one that can be checked."""
 
 Keystream = Callable[[bytes | bytearray | memoryview], bytes]
 """A function that encrypts or decrypts the next bytes of a stream; the two are the same."""
@@ -46,8 +47,9 @@ def crypt_key(zone_key: bytes, iv: bytes, file_key: bytes) -> bytes:
 def iv_for(file_key: bytes) -> bytes:
     """Returns the IV for a new, random key of a file, from which `check_file_key` recognizes it.
 
-    Counter mode decrypts with any key, and the IV is the only stored field that can hold a check
-    without a change of Hadoop's formats. A re-encryption changes neither the IV nor the file's key.
+    With a wrong key, counter mode gives garbage instead of an error. The IV is the only stored
+    field that can hold a check without a change of Hadoop's formats. A re-encryption changes
+    neither the IV nor the file's key.
     """
     return _marked(hmac.digest(file_key, b"hdfsd file key", "sha256")[:CHECK_BYTES])
 

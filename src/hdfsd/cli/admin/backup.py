@@ -241,7 +241,5 @@ def _print_loss(
     if loss.counts:
         counts = ", ".join(f"{count} {name}" for name, count in loss.counts.items())
         print(f"  Lost: these edits of the backup: {counts}.", *loss.first, sep="\n    ")
-    print(
-        f"  Lost: every change after txid {saved.last_txid}, with which the backup of"
-        f" {history.time_text(saved.taken_ms)} ends."
-    )
+    taken = history.time_text(saved.taken_ms)
+    print(f"  Lost: all changes since the backup ({taken}, txid {saved.last_txid}).")
