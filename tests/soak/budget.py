@@ -30,8 +30,9 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     items.sort(key=lambda item: random.Random(seed + item.nodeid.partition("::")[0]).random())
 
 
-@pytest.hookimpl(tryfirst=True)
 def pytest_runtest_setup() -> None:
+    """Skips a late test. This runs after the check for leaks has frozen the existing objects;
+    otherwise each skipped test would cost a full garbage collection."""
     if time.time() > float(os.environ[END]):
         pytest.skip("the time of this campaign is up")
 

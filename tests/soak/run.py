@@ -66,8 +66,8 @@ CAMPAIGNS = (
     # Those that may overrun come first, so that the simulator can make up for them.
     Campaign("chaos", 9, chaos),
     Campaign("apps", 4, test_budget),
-    Campaign("test-soak", 12, test_budget),
-    Campaign("test-python", 2, test_budget),
+    Campaign("test-soak", 10, test_budget),
+    Campaign("test-python", 4, test_budget),
     Campaign("fuzz", 1, fuzzing),
     Campaign("sim-blocks", 6, seeds("BLOCK_SEEDS")),
     Campaign("sim", 4, seeds("SEEDS")),
