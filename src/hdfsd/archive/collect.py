@@ -30,11 +30,9 @@ from hdfsd.editlog.frames import offset_of
 from hdfsd.io.security.login import keytab_login
 from hdfsd.namenode.edits.shared_journal import open_journal
 from hdfsd.ports.journal import EditsChunk, JournalReader
-from hdfsd.rpc.client import RpcClient
 from hdfsd.secondary.primary import PrimaryNameNode, image_query, segment_query
 from hdfsd.storage.name_version import VERSION
 from hdfsd.storage.upgrade_states import CURRENT
-from hdfsd.wire.services import NAMENODE_PROTOCOL
 
 CALL_MS = 20_000
 FILE_BYTES = 32 << 20
@@ -107,21 +105,19 @@ async def _sources(
     """Returns the NameNodes that answer, the one with the newest image first."""
     found, reasons = [], []
     for addresses in namenodes(conf, settings.nameservice):
-        address = addresses.for_servers
-        rpc = RpcClient(ports.network, address, NAMENODE_PROTOCOL, user=ports.user, dice=ports.dice)
-        stack.push_async_callback(rpc.close)
-        node = PrimaryNameNode(
-            rpc,
-            ports.http_client,
-            addresses.http,
+        node = PrimaryNameNode.at(
+            addresses,
+            ports,
+            ports.user,
             call_timeout_ms=CALL_MS,
             transfer_timeout_ms=settings.checkpoint.transfer_timeout_ms,
         )
+        stack.push_async_callback(node.rpc.close)
         try:
             info, image_txid = await node.namespace(), await node.image_txid()
             found.append(_Source(node, info, image_txid, await node.last_txid()))
         except (LinkError, RemoteFault) as error:
-            reasons.append(f"{address}: {error}")
+            reasons.append(f"{addresses.for_servers}: {error}")
     if not found:
         raise HdfsdError(f"no NameNode answered: {'; '.join(reasons)}")
     if len({source.info.block_pool_id for source in found}) > 1:

@@ -14,6 +14,7 @@ from pathlib import Path
 from hdfsd.archive.manifest import Manifest
 from hdfsd.archive.sealing import NONCE_BYTES, SALT_BYTES, Seal
 from hdfsd.base.errors import CorruptData, HdfsdError, NotBuilt
+from hdfsd.io.files.disk import sync_directory
 
 HEADER, MANIFEST, FORMAT = "hdfsd-backup.json", "manifest.json", 1
 
@@ -27,14 +28,6 @@ def write_private(path: Path, pieces: Iterable[bytes]) -> None:
         file.writelines(pieces)
         file.flush()
         os.fsync(file.fileno())
-
-
-def sync_directory(path: Path | str) -> None:
-    descriptor = os.open(path, os.O_RDONLY | os.O_DIRECTORY)
-    try:
-        os.fsync(descriptor)
-    finally:
-        os.close(descriptor)
 
 
 @contextmanager

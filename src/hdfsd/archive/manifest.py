@@ -51,7 +51,8 @@ class Manifest:
     key_store: str = ""
     """The path of the key store in the backup; empty if there is none."""
     notes: tuple[str, ...] = ()
-    """What the backup lacks, and what else its restore must take into account."""
+    """`create` records these warnings, such as a site file that it left out. `verify` repeats
+    them."""
 
     def files_in(self, folder: str) -> list[str]:
         return sorted(name for name in self.digests if name.startswith(f"{folder}/"))

@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
 
-from hdfsd.archive.folder import Backup, new_directory, sync_directory, write_private
+from hdfsd.archive.folder import Backup, new_directory, write_private
 from hdfsd.archive.manifest import KEYS, KMS_SITE, SITE, SavedNamespace
 from hdfsd.archive.restored_files import Files, journal_files, name_files
 from hdfsd.base.errors import HdfsdError
@@ -17,7 +17,7 @@ from hdfsd.base.ids import TxId
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.settings.all import JournalNodeSettings, NameNodeSettings
 from hdfsd.daemons.service_user import require_service_user
-from hdfsd.io.files.disk import LOCK_NAME, RealDisk
+from hdfsd.io.files.disk import LOCK_NAME, RealDisk, sync_directory
 from hdfsd.io.site import is_local_host
 from hdfsd.kms.settings import KmsSettings
 from hdfsd.storage.upgrade_states import CURRENT

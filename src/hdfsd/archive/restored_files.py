@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from hdfsd.archive.history import Read
 from hdfsd.archive.manifest import SavedNamespace
 from hdfsd.base.ids import TxId
-from hdfsd.editlog import codec, files, ops, segment
+from hdfsd.editlog import files, segment
 from hdfsd.editlog.frames import offset_of
 from hdfsd.journal import layout
 from hdfsd.storage import name_version
@@ -43,10 +43,9 @@ def journal_files(saved: SavedNamespace, read: Read, last_txid: TxId) -> Files:
 def _segments(saved: SavedNamespace, read: Read, last_txid: TxId) -> Files:
     if last_txid == saved.image_txid:
         # A journal that ends before the image can't continue, so it gets a segment without changes.
-        first, last = last_txid + 1, last_txid + 2
-        start, end = codec.encode(ops.StartLogSegmentOp(), first), ops.EndLogSegmentOp()
+        first, last = last_txid + 1, last_txid + segment.EMPTY_TXNS
         head = segment.header(name_version.written_layout(saved.info))
-        yield files.finalized_name(first, last), head + start + codec.encode(end, last)
+        yield files.finalized_name(first, last), head + segment.empty_frames(first)
     for first, last in saved.segments:
         if first > last_txid:
             return

@@ -14,9 +14,7 @@ from hdfsd.base.ids import NamespaceInfo, TxId
 from hdfsd.base.log_backoff import Absence
 from hdfsd.config.settings.backup import BackupSettings
 from hdfsd.ports.process import ProcessPorts
-from hdfsd.rpc.client import RpcClient
 from hdfsd.secondary.primary import PrimaryNameNode
-from hdfsd.wire.services import NAMENODE_PROTOCOL
 
 log = logging.getLogger(__name__)
 
@@ -30,17 +28,14 @@ class NameNodeLink:
     ) -> None:
         address, own = settings.namenode, settings.own.addresses
         self._clock = ports.clock
-        self._rpc = RpcClient(
-            ports.network, address.for_servers, NAMENODE_PROTOCOL, user=user, dice=ports.dice
-        )
-        self.primary = PrimaryNameNode(
-            self._rpc,
-            ports.http_client,
-            address.http,
+        self.primary = PrimaryNameNode.at(
+            address,
+            ports,
+            user,
             call_timeout_ms=CALL_MS,
             transfer_timeout_ms=settings.own.checkpoint.transfer_timeout_ms,
         )
-        self.registration = Registration(self._rpc, role, own.for_servers, own.http)
+        self.registration = Registration(self.primary.rpc, role, own.for_servers, own.http)
 
     # --- these wait while the NameNode does not answer; they raise RemoteFault ---
 
@@ -67,4 +62,4 @@ class NameNodeLink:
     async def close(self) -> None:
         """Tells the NameNode that this node is shutting down, and closes the connection."""
         await self.registration.leave()
-        await self._rpc.close()
+        await self.primary.rpc.close()

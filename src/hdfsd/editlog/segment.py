@@ -19,9 +19,10 @@ from hdfsd.editlog.codec import (
     at_clean_end,
     check_layout,
     decode_frame,
+    encode,
     frame_end,
 )
-from hdfsd.editlog.ops import OPCODE_INVALID, EditOp
+from hdfsd.editlog.ops import OPCODE_INVALID, EditOp, EndLogSegmentOp, StartLogSegmentOp
 
 HEADER_BYTES = 8
 PREALLOCATION_BYTES = 1 << 20
@@ -53,6 +54,15 @@ class Scan:
 def header(layout_version: int = NAMENODE_LAYOUT_VERSION) -> bytes:
     """Returns the first bytes of a segment that is being started."""
     return _HEADER.pack(layout_version, 0)
+
+
+EMPTY_TXNS = 2
+"""The number of transactions in a segment that changes nothing."""
+
+
+def empty_frames(first_txid: int) -> bytes:
+    """Returns the transactions of a segment that changes nothing: its start and its end."""
+    return encode(StartLogSegmentOp(), first_txid) + encode(EndLogSegmentOp(), first_txid + 1)
 
 
 def read_header(data: bytes, where: str) -> tuple[int, int]:

@@ -115,7 +115,7 @@ class HostedJournal:
         self.configured: frozenset[Address] = frozenset()
         """The JournalNodes that the site file names for this journal."""
         self.on_gap: Callable[[], None] = lambda: None
-        """Called when a writer starts a segment although earlier ones are missing here."""
+        """The journal calls this when a writer starts a segment while earlier ones are missing."""
         self.fetching = asyncio.Lock()
         """The lock of the directory `edits.sync`, which the syncer and a writer's requests use."""
         self.sync_status = SyncStatus()

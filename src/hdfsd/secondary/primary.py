@@ -13,11 +13,14 @@ from urllib.parse import urlencode
 
 from hdfsd.base.errors import HdfsdError, LinkError
 from hdfsd.base.ids import Address, NamespaceInfo, StorageInfo, TxId
+from hdfsd.config.nameservices import NameNodeAddresses
 from hdfsd.config.web_addresses import url_of
 from hdfsd.ports.http import HttpClient, HttpReply
+from hdfsd.ports.process import ProcessPorts
 from hdfsd.rpc.client import RpcClient
 from hdfsd.secondary.signature import Segment, Signature
 from hdfsd.wire.messages import Message, hdfs_server, namenode
+from hdfsd.wire.services import NAMENODE_PROTOCOL
 from hdfsd.wire.storage_info import from_namespace_message
 
 
@@ -46,10 +49,30 @@ class PrimaryNameNode:
     ) -> None:
         """Stores the connections. `rpc` is a client of NamenodeProtocol."""
         self.http_address = http_address
-        self._rpc = rpc
+        self.rpc = rpc
         self._http = http
         self._call_timeout_ms = call_timeout_ms
         self._transfer_timeout_ms = transfer_timeout_ms
+
+    @classmethod
+    def at(
+        cls,
+        addresses: NameNodeAddresses,
+        ports: ProcessPorts,
+        user: str,
+        *,
+        call_timeout_ms: int,
+        transfer_timeout_ms: int,
+    ) -> PrimaryNameNode:
+        """Returns a client of the NameNode at these addresses. The caller must close its `rpc`."""
+        address = addresses.for_servers
+        return cls(
+            RpcClient(ports.network, address, NAMENODE_PROTOCOL, user=user, dice=ports.dice),
+            ports.http_client,
+            addresses.http,
+            call_timeout_ms=call_timeout_ms,
+            transfer_timeout_ms=transfer_timeout_ms,
+        )
 
     # --- calls; they raise LinkError and RemoteFault ---
 
@@ -91,7 +114,7 @@ class PrimaryNameNode:
         )
 
     async def _call(self, method: str, request: Message) -> Any:
-        return await self._rpc.call(method, request, deadline_ms=self._call_timeout_ms)
+        return await self.rpc.call(method, request, deadline_ms=self._call_timeout_ms)
 
     # --- files ---
 

@@ -17,14 +17,12 @@ from hdfsd.ports.forked_writer import SnapshotWriter
 from hdfsd.ports.http import Handler
 from hdfsd.ports.network import Listener
 from hdfsd.ports.process import ProcessPorts
-from hdfsd.rpc.client import RpcClient
 from hdfsd.secondary.primary import PrimaryNameNode
 from hdfsd.secondary.signature import WrongNameNode, check_namespace
 from hdfsd.secondary.storage import CheckpointStorage
 from hdfsd.secondary.workflow import CheckpointWorkflow, MergeFailed, Report, Step
 from hdfsd.standby.checkpoints import Checkpoints
 from hdfsd.standby.image_upload import Upload
-from hdfsd.wire.services import NAMENODE_PROTOCOL
 
 log = logging.getLogger(__name__)
 
@@ -73,17 +71,10 @@ class SecondaryNameNode:
         self._ports = ports
         self._clock = ports.clock
         self._report_to = report
-        self._rpc = RpcClient(
-            ports.network,
-            settings.namenode.for_servers,
-            NAMENODE_PROTOCOL,
-            user=user,
-            dice=ports.dice,
-        )
-        self.primary = PrimaryNameNode(
-            self._rpc,
-            ports.http_client,
-            settings.namenode.http,
+        self.primary = PrimaryNameNode.at(
+            settings.namenode,
+            ports,
+            user,
             call_timeout_ms=settings.call_timeout_ms,
             transfer_timeout_ms=settings.checkpoint.transfer_timeout_ms,
         )
@@ -140,7 +131,9 @@ class SecondaryNameNode:
         self._http = await self._ports.http_server.serve(
             self.settings.http, handler, self.settings.https
         )
-        log.info("SecondaryNameNode of %s up: HTTP at %s", self._rpc.address, self._http.address)
+        log.info(
+            "SecondaryNameNode of %s up: HTTP at %s", self.primary.rpc.address, self._http.address
+        )
 
     async def run(self) -> None:
         """Makes checkpoints until cancelled. Raises WrongNameNode, or MergeFailed after more
@@ -152,7 +145,7 @@ class SecondaryNameNode:
     async def close(self) -> None:
         if self._http is not None:
             await self._http.close()
-        await self._rpc.close()
+        await self.primary.rpc.close()
         await self._ports.http_client.close()
         self.storage.unlock()
 

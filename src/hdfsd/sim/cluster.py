@@ -151,7 +151,7 @@ class Cluster:
         self.namenodes: dict[str, NameNodeServer] = {}
         """The last server of each NameNode, whether it is still running or not."""
         self.contexts: dict[str, HandlerContext] = {}
-        """What the handlers of each of these servers share."""
+        """This maps each NameNode to the context that the RPC handlers of its last server use."""
         self.first_image = b""
         self._loaded: dict[str, int] = {}
         """The txid of the image that each NameNode's last server started with."""

@@ -24,11 +24,9 @@ from hdfsd.daemons.real_ports import RealPorts
 from hdfsd.namenode.edits.shared_journal import open_journal
 from hdfsd.namenode.storage.name_directories import NameStorage
 from hdfsd.namenode.upgrade.directories import name_directories
-from hdfsd.rpc.client import RpcClient
 from hdfsd.secondary.primary import PrimaryNameNode, image_query
 from hdfsd.storage.name_version import HADOOP_3_3_LAYOUT
 from hdfsd.storage.version_file import date_comment
-from hdfsd.wire.services import NAMENODE_PROTOCOL
 
 FAILED_CONNECT, INVALID_VERSION, ALREADY_FORMATTED, LOGS_UNAVAILABLE = 2, 3, 5, 6
 """Exit codes of BootstrapStandby."""
@@ -151,13 +149,10 @@ async def _ask_peers(settings: NameNodeSettings, ports: RealPorts, user: str) ->
     """Asks the other NameNodes in turn, and returns the first one that replies."""
     reasons = []
     for node in settings.peers:
-        rpc = RpcClient(
-            ports.network, node.for_servers, NAMENODE_PROTOCOL, user=user, dice=ports.dice
-        )
-        peer = PrimaryNameNode(
-            rpc,
-            ports.http_client,
-            node.http,
+        peer = PrimaryNameNode.at(
+            node,
+            ports,
+            user,
             call_timeout_ms=RPC_DEADLINE_MS,
             transfer_timeout_ms=settings.checkpoint.transfer_timeout_ms,
         )
@@ -177,7 +172,7 @@ async def _ask_peers(settings: NameNodeSettings, ports: RealPorts, user: str) ->
         except (LinkError, RemoteFault) as error:
             reasons.append(f"{node.node_id} at {node.for_servers}: {error}")
         finally:
-            await rpc.close()
+            await peer.rpc.close()
     raise _NotBootstrapped(FAILED_CONNECT, f"no other NameNode answered: {'; '.join(reasons)}")
 
 

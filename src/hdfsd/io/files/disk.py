@@ -228,7 +228,7 @@ class RealDisk:
         await self._run(lambda: _remove_tree(path))
 
     async def sync_dir(self, path: str) -> None:
-        await self._run(lambda: _sync_dir(path))
+        await self._run(lambda: sync_directory(path))
 
     def free_bytes(self, path: str) -> int:
         found = os.statvfs(path)
@@ -288,9 +288,9 @@ def _write_atomic(path: str, data: bytes) -> None:
 
 def _rename(source: str, target: str) -> None:
     os.replace(source, target)
-    _sync_dir(os.path.dirname(target))
+    sync_directory(os.path.dirname(target))
     if os.path.dirname(source) != os.path.dirname(target):
-        _sync_dir(os.path.dirname(source))
+        sync_directory(os.path.dirname(source))
 
 
 def _remove(path: str) -> None:
@@ -298,7 +298,7 @@ def _remove(path: str) -> None:
         os.unlink(path)
     except FileNotFoundError:
         return
-    _sync_dir(os.path.dirname(path))
+    sync_directory(os.path.dirname(path))
 
 
 def _remove_tree(path: str) -> None:
@@ -306,10 +306,11 @@ def _remove_tree(path: str) -> None:
         shutil.rmtree(path)
     except FileNotFoundError:
         return
-    _sync_dir(os.path.dirname(path))
+    sync_directory(os.path.dirname(path))
 
 
-def _sync_dir(path: str) -> None:
+def sync_directory(path: str | os.PathLike[str]) -> None:
+    """Makes the entries of a directory durable."""
     descriptor = os.open(path or ".", os.O_RDONLY | os.O_DIRECTORY | os.O_CLOEXEC)
     try:
         os.fsync(descriptor)

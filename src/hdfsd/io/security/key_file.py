@@ -19,6 +19,7 @@ from pathlib import Path
 from typing import TypeVar
 
 from hdfsd.base.errors import IOFault, StorageError
+from hdfsd.io.files.disk import sync_directory
 from hdfsd.kms.keyring import Keyring
 from hdfsd.security.keystores.jceks import BadStore
 
@@ -118,11 +119,7 @@ class KeyFile:
             with suppress(OSError):
                 temporary.unlink()
             raise
-        directory = os.open(self._path.parent, os.O_RDONLY | os.O_DIRECTORY)
-        try:
-            os.fsync(directory)
-        finally:
-            os.close(directory)
+        sync_directory(self._path.parent)
 
     @contextmanager
     def _locked(self) -> Iterator[None]:

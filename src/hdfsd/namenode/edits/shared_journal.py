@@ -11,8 +11,7 @@ from hdfsd.bookkeeper.entries import Seal
 from hdfsd.bookkeeper.journal import BookKeeperJournal
 from hdfsd.config.nameservices import BookKeeperAddress, JournalAddress, SharedDirectory
 from hdfsd.config.settings.all import NameNodeSettings
-from hdfsd.editlog import codec
-from hdfsd.editlog.ops import EndLogSegmentOp, StartLogSegmentOp
+from hdfsd.editlog.segment import EMPTY_TXNS, empty_frames
 from hdfsd.ports.journal import JournalWriter, LeftJournal
 from hdfsd.ports.process import ProcessPorts
 from hdfsd.quorum.channels import LAST_RECORDS_MS, JournalChannels, KnownMembers
@@ -143,8 +142,6 @@ def open_channels(
 
 async def write_empty_segment(journal: JournalWriter, first_txid: TxId) -> None:
     """Writes a segment that changes nothing, so that the journal does not end before an image."""
-    ops = (StartLogSegmentOp(), EndLogSegmentOp())
-    data = b"".join(codec.encode(op, txid) for txid, op in enumerate(ops, first_txid))
     await journal.start_segment(first_txid)
-    await journal.write(first_txid, len(ops), data)
-    await journal.finalize_segment(first_txid, TxId(first_txid + len(ops) - 1))
+    await journal.write(first_txid, EMPTY_TXNS, empty_frames(first_txid))
+    await journal.finalize_segment(first_txid, TxId(first_txid + EMPTY_TXNS - 1))

@@ -282,7 +282,7 @@ class Peer:
 def with_peer(nest: Nest, **about: Any) -> Peer:
     peer = Peer(**about)
     nest.peer = peer
-    nest.monkeypatch.setattr(bootstrap, "RpcClient", peer.rpc)
+    nest.monkeypatch.setattr("hdfsd.secondary.primary.RpcClient", peer.rpc)
     return peer
 
 
