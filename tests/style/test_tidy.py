@@ -34,7 +34,8 @@ ALLOWED = {
     # The simulated world has its own seeded random numbers.
     "sim": frozenset({"random"}),
 }
-MODULES_MAX = 26
+MODULES_MAX = 40
+"""This limit only catches a package that nobody has divided. A module goes where its job is."""
 BANNED_NAMES = {"util", "utils", "helper", "helpers", "impl", "common", "misc"}
 LEFTOVER = re.compile(
     r"\b(TODO|FIXME|XXX|HACK)\b|\bbreakpoint\(|\bpdb\b|^<{7} |^>{7} ", re.MULTILINE

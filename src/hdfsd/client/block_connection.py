@@ -16,9 +16,8 @@ from hdfsd.client.pipeline import PipelineFailed, Targets, address_of, failed_no
 from hdfsd.client.silence.lost_datanodes import Spares
 from hdfsd.wire.checksum import BytesLike
 from hdfsd.wire.messages import data_transfer, hdfs
-from hdfsd.wire.packets import Ack, Op, Stage, Status, operation, packet_header
+from hdfsd.wire.packets import HEARTBEAT_SEQNO, Ack, Op, Stage, Status, operation, packet_header
 
-HEARTBEAT_SEQNO = -1
 HEARTBEAT = packet_header(offset=0, seqno=HEARTBEAT_SEQNO, data_bytes=0, crcs_bytes=0, last=False)
 
 

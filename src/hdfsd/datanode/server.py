@@ -38,6 +38,7 @@ from hdfsd.datanode.transfer.peers import Peers, TransferSettings
 from hdfsd.datanode.transfer.port_pools import PortPool, PortPools
 from hdfsd.datanode.transfer.reconstruction import Reconstructions
 from hdfsd.datanode.transfer.successors import Successors
+from hdfsd.datanode.transfer.waiting_writers import WaitingWriters
 from hdfsd.datanode.transfer.xceiver import XceiverServer
 from hdfsd.datanode.volumes.store import Store
 from hdfsd.datanode.volumes.volume import Volume
@@ -115,6 +116,7 @@ class DataNodeServer:
         self._http: Listener | None = None
         self.latencies = LatencyWatch(settings.outliers)
         self._successors = Successors()
+        self._writers = WaitingWriters()
         self.disk_balancer: DiskBalancer | None = None
         self.limits = Limits(settings.limits, self._balance_rate)
 
@@ -306,6 +308,7 @@ class DataNodeServer:
             is_slow=is_slow,
             report_corrupt=listener.remote_replica_corrupt,
             successors=self._successors,
+            writers=self._writers,
         )
 
     def _new_pool(
@@ -405,6 +408,7 @@ class DataNodeServer:
                 probing = group.create_task(
                     self._successors.watch(self._ports.network, self._settings.pipeline_silence_ms)
                 )
+                holding = group.create_task(self._writers.watch(self._settings.writer_hold_ms))
                 ending = group.create_task(self._ending.wait())
                 try:
                     await asyncio.wait((watching, ending), return_when=asyncio.FIRST_COMPLETED)
@@ -413,7 +417,7 @@ class DataNodeServer:
                     raise
                 reason = "" if self._ending.is_set() else watching.result()
                 self._ending.set()
-                for task in (serving, watching, probing, ending):
+                for task in (serving, watching, probing, holding, ending):
                     task.cancel()
                 for pool in self._pools:
                     pool.cancel_actors()

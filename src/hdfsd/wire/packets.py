@@ -28,6 +28,7 @@ UNCONGESTED, CONGESTED, NOT_SLOW, SLOW = 1 << 5, 3 << 5, 1 << 7, 2 << 7
 """The signals that a node adds to its status in the flags of an acknowledgement (PipelineAck)."""
 _STATUS_BITS = 0xF
 PACKET_HEADER_BYTES_MAX = 33
+HEARTBEAT_SEQNO = -1
 NOTICE_SEQNO = -2
 """The sequence number of an acknowledgement without a packet (PipelineAck.UNKOWN_SEQNO)."""
 Status = data_transfer.Status

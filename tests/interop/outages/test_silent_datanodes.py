@@ -72,6 +72,12 @@ def lacks_replicas(site: InitSite) -> bool:
     return b"Under replicated blocks: 0\n" not in site.run("dfsadmin", "-report").stdout
 
 
+def has_three_replicas(site: InitSite) -> bool:
+    """Asks fsck, because the report no longer counts a block once its copy has been ordered."""
+    report = site.run("fsck", "/", "-includeSnapshots").stdout
+    return b"Average block replication:\t3.0\n" in report
+
+
 @pytest.mark.parametrize("kind", [InitSite, SiteWithHadoopsDataNode])
 def test_streams_continue_with_two_replicas_and_get_the_third_later(
     tmp_path: Path, kind: type[InitSite]
@@ -89,9 +95,8 @@ def test_streams_continue_with_two_replicas_and_get_the_third_later(
             output_of(site.run("dfs", "-createSnapshot", "/outages", "kept"))
         assert lacks_replicas(site)
         site.machines.heal()
-        site.processes.wait_for("all replicas", lambda: not lacks_replicas(site), PATIENCE_S)
-        report = site.run("fsck", "/", "-includeSnapshots").stdout
-        assert b"Average block replication:\t3.0" in report
+        site.processes.wait_for("all replicas", lambda: has_three_replicas(site), PATIENCE_S)
+        assert not lacks_replicas(site)
 
 
 def test_a_datanode_whose_link_loses_many_packets_is_suspected(tmp_path: Path) -> None:

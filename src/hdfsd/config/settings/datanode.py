@@ -86,6 +86,8 @@ class DataNodeSettings:
     incremental_report_interval_ms: int = setting("dfs.blockreport.incremental.intervalMsec")
     transfers_max: int = setting("dfs.datanode.max.transfer.threads")
     socket_timeout_ms: int
+    writer_hold_ms: int = 0
+    """How much longer than by its own, shortened time-out a Java client waits for a slow disk."""
     write_timeout_ms: int = setting("dfs.datanode.socket.write.timeout")
     keepalive_ms: int = setting("dfs.datanode.socket.reuse.keepalive")
     ready_ms: int = setting("dfs.datanode.bp-ready.timeout")
@@ -130,6 +132,7 @@ class DataNodeSettings:
         services = conf.get_list("dfs.internal.nameservices") or nameservice_ids(conf)
         scan_hours = conf.get_int("dfs.datanode.scan.period.hours")
         data_directories = _data_directories(conf)
+        socket_timeout_ms = own_timeout_ms(conf, "dfs.client.socket-timeout")
         http, https = web_addresses(conf, "dfs.datanode.http.address", "dfs.datanode.https.address")
         return cls(
             http=http,
@@ -139,7 +142,8 @@ class DataNodeSettings:
             placement=PlacementSettings.from_configuration(conf),
             failed_volumes_tolerated=failures_tolerated(conf, len(data_directories)),
             nameservices=MappingProxyType({ns: namenodes(conf, ns) for ns in services}),
-            socket_timeout_ms=own_timeout_ms(conf, "dfs.client.socket-timeout"),
+            socket_timeout_ms=socket_timeout_ms,
+            writer_hold_ms=socket_timeout_ms - conf.get_duration_ms("dfs.client.socket-timeout"),
             rpc_timeout_ms=rpc_timeout_ms(conf),
             rpc_connect_ms=own_timeout_ms(conf, "ipc.client.connect.timeout"),
             lifeline_interval_ms=_lifeline_interval_ms(conf),

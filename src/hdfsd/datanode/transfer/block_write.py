@@ -279,7 +279,8 @@ class BlockWrite:
         )
         self.watch_mirror(receiver.waiting_since_s)
         before = opened.replica.on_disk
-        receiver.run()
+        with self._peers.writers.serving(self._stream, self._request, receiver.unanswered_since_s):
+            receiver.run()
         written = max(0, opened.replica.on_disk - before)
         self._peers.activity.wrote(written, local=self._stream.is_local)
         if self._answers:

@@ -52,6 +52,12 @@ class PacketResponder:
         self._owed_since_s = 0.0
         """Start of the current wait for an acknowledgement from the next node, if any is due."""
         self._sending_since_s: float | None = None
+        self._unanswered_since_s: float | None = None
+
+    def unanswered_since_s(self) -> float | None:
+        """Returns since when this node has owed an acknowledgement without sending any, or None if
+        it owes none. Any thread may call this."""
+        return self._unanswered_since_s
 
     def waiting_since_s(self) -> float | None:
         """Returns since when the next node has kept this one waiting, or None if it does not. Any
@@ -96,6 +102,7 @@ class PacketResponder:
             self.forward(memoryview(outcome.unsent_packets))
         if outcome.has_acknowledged or not was_owed:
             self._owed_since_s = time.monotonic()
+            self._note_answer()
         mirror = self.mirror
         if mirror is not None and message_bounds(mirror.view, mirror.start, mirror.end):
             self.receive_acks()
@@ -103,6 +110,8 @@ class PacketResponder:
 
     def forward(self, data: memoryview) -> None:
         """Sends packets, or parts of them, to the next node."""
+        if self._unanswered_since_s is None:
+            self._unanswered_since_s = time.monotonic()
         if self.mirror is None:
             return
         began_s = self._sending_since_s = time.monotonic()
@@ -160,15 +169,21 @@ class PacketResponder:
         self._upstream.send(
             b"".join(ack_message(ack.seqno, ack.statuses, (own, *ack.signals)) for ack in acks)
         )
+        self._note_answer()
         if any(ack.end for ack in acks):
             self.over = True
+            self._unanswered_since_s = None
             self._upstream.discard_until_closed()
+
+    def _note_answer(self) -> None:
+        self._unanswered_since_s = time.monotonic() if self._hop.waiting else None
 
     def refuse(self, status: int, seqno: int) -> None:
         """Sends an error status to a client that waits, because packet `seqno` can't be handled."""
         if not self._answers:
             return
         refusal = self._hop.failed(status, seqno)
+        self._unanswered_since_s = None
         try:
             self._upstream.send(ack_message(refusal.seqno, refusal.statuses))
         except LinkError as error:

@@ -18,6 +18,7 @@ from hdfsd.datanode.replicas.latency_watch import LatencyWatch
 from hdfsd.datanode.transfer.limits import Limits
 from hdfsd.datanode.transfer.stream import ReplicaStream
 from hdfsd.datanode.transfer.successors import Successors
+from hdfsd.datanode.transfer.waiting_writers import WaitingWriters
 from hdfsd.security.tokens.block_keys import DataNodeKeys
 from hdfsd.security.tokens.block_tokens import AccessMode
 from hdfsd.security.tokens.encoding import to_proto
@@ -108,6 +109,7 @@ class Peers:
     report_corrupt: Callable[[Block, hdfs.DatanodeInfoProto], None] = lambda block, node: None
     """Tells the NameNodes that another DataNode has sent a corrupt replica."""
     successors: Successors = field(default_factory=Successors)
+    writers: WaitingWriters = field(default_factory=WaitingWriters)
 
     def signals(self) -> int:
         """Returns the signals for acknowledgements. Hadoop's clients pause for a congested node,

@@ -72,6 +72,7 @@ class BlockReceiver:
             signals=signals,
         )
         self.waiting_since_s = self._responder.waiting_since_s
+        self.unanswered_since_s = self._responder.unanswered_since_s
         self._last_received = False
         self._received_s = time.monotonic()
         """When the upstream node last sent something."""

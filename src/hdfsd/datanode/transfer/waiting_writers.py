@@ -1,0 +1,73 @@
+"""Adapter. Keeps Java's writers waiting while a disk in their pipeline is slow.
+
+With the short `dfs.client.socket-timeout` of `hdfsd init`, Java's client gives up after 17 s
+without an acknowledgement, and blames the first DataNode, whichever one is slow. The first
+DataNode therefore sends it heartbeat acknowledgements, so that it waits as long as with Hadoop's
+default. A lost or frozen DataNode sends none, and `successors` reports one further down.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import select
+import time
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
+
+from hdfsd.base.errors import LinkError
+from hdfsd.datanode.transfer.stream import ReplicaStream
+from hdfsd.wire.messages import data_transfer
+from hdfsd.wire.packets import HEARTBEAT_SEQNO, Status, ack_message
+
+INTERVAL_S = 1.5
+"""A writer gets its first heartbeat within two intervals. Java waits for more than 5 s."""
+OwedSince = Callable[[], float | None]
+"""Returns since when a writer has waited for an acknowledgement, or None if it does not wait."""
+
+
+def is_from_java_client(request: data_transfer.OpWriteBlockProto) -> bool:
+    """Returns whether this DataNode is the first of a pipeline that Java's client has set up.
+
+    A DataNode would take a heartbeat that it has not asked for as an error. Other clients leave
+    the first node out of `pipelineSize`, so their requests do not show a node's position.
+    """
+    is_first = request.pipelineSize == len(request.targets) + 1
+    return is_first and request.header.clientName.startswith("DFSClient_")
+
+
+class WaitingWriters:
+    """The Java clients whose pipelines begin at this DataNode. Any thread may add one."""
+
+    def __init__(self) -> None:
+        self._open: dict[ReplicaStream, tuple[int, OwedSince]] = {}
+
+    @contextmanager
+    def serving(
+        self, stream: ReplicaStream, request: data_transfer.OpWriteBlockProto, owed: OwedSince
+    ) -> Iterator[None]:
+        if is_from_java_client(request):
+            self._open[stream] = (request.pipelineSize, owed)
+        try:
+            yield
+        finally:
+            self._open.pop(stream, None)
+
+    async def watch(self, extension_ms: int) -> None:
+        """Prolongs each wait by at most `extension_ms`. Runs until cancelled, unless that is 0."""
+        while extension_ms:
+            await asyncio.sleep(INTERVAL_S)
+            for stream, (nodes, owed) in list(self._open.items()):
+                since_s = owed()
+                waited_s = 0.0 if since_s is None else time.monotonic() - since_s
+                if INTERVAL_S <= waited_s <= extension_ms / 1000:
+                    await asyncio.to_thread(_send_heartbeat, stream, nodes)
+
+
+def _send_heartbeat(stream: ReplicaStream, nodes: int) -> None:
+    """Sends nothing to a client that does not read, because the other clients would have to wait
+    for that."""
+    poll = select.poll()
+    with suppress(LinkError, ValueError):  # ValueError means that the socket is closed already.
+        poll.register(stream.fileno(), select.POLLOUT)
+        if poll.poll(0):
+            stream.send(ack_message(HEARTBEAT_SEQNO, [Status.SUCCESS] * nodes))
