@@ -5,11 +5,9 @@ The word PYTEST_DONT_REWRITE keeps pytest from warning if this package was impor
 has found its plugin.
 """
 
-import sys
+from hdfsd.compat import hooks as _hooks
 
-from hdfsd import former_names
-
-sys.meta_path.append(former_names.Finder())
+_hooks.install()
 
 __version__ = "0.1.0"
 HADOOP_VERSION = "3.4.1"

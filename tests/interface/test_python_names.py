@@ -11,8 +11,7 @@ from pathlib import Path
 
 import pytest
 
-import hdfsd
-from hdfsd.former_names import present_name
+from hdfsd.compat.hooks import present_name, read_table
 
 REMOVED = {"hdfsd.io.dataclass_cache", "hdfsd.io.http_front"}
 
@@ -83,12 +82,12 @@ def test_the_source_uses_only_present_names() -> None:
 import hdfsd, importlib, pkgutil
 for module in pkgutil.walk_packages(hdfsd.__path__, "hdfsd."):
     importlib.import_module(module.name)
-print(len(hdfsd.former_names._table))
+print(len(hdfsd.compat.hooks._table))
 """
     assert python("-c", program) == "0\n"
 
 
 def test_the_table_leads_to_modules_that_exist() -> None:
-    table = Path(hdfsd.__file__).with_name("former_names.tsv").read_text()
+    table = read_table("modules")
     for former, present in map(str.split, table.splitlines()):
         assert present_name(former) == import_module(present).__name__

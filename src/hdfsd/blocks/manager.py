@@ -15,7 +15,6 @@ Behaviour: Hadoop's BlockManager and DatanodeManager.
 from __future__ import annotations
 
 from collections.abc import Generator, Iterator, Mapping
-from operator import attrgetter
 
 from hdfsd.base.ids import NamespaceInfo
 from hdfsd.blocks.blockmap import BlockMap
@@ -201,42 +200,3 @@ class BlockManager:
             yield
             if not self.lifecycle.sends_commands:
                 return
-
-
-_MOVED = {
-    "lifecycle": (
-        "active become_active stop_following become_standby finish_loading leave_safe_mode"
-        " check_safe_mode sends_commands"
-    ),
-    "status": (
-        "state inode_of stored expected location_count is_complete is_committed is_under_recovery"
-        " truncating_to unfinished_truncations is_truncate_copy recovery_id has_minimum_replicas"
-        " is_sufficiently_replicated is_unwritten awaits_recovery can_recover check_complete"
-    ),
-    "targets": "choose_targets choose_additional awaits_restart",
-    "writes": "set_expected commit_block",
-    "edits": (
-        "add_block rules add_complete_blocks note_block add_copy resume_truncation update_block"
-        " reopen_block remove_blocks set_replication move_blocks set_legacy_limit update_gen_stamp"
-    ),
-    "recoveries": "start_recovery finish_recovery",
-    "locations": "located_block for_locating prepared_location new_located_block",
-    "statistics": "fs_stats datanode_report datanode_storage_report",
-    "heartbeats": (
-        "register heartbeat lifeline connected disconnected stop_announced error_report"
-    ),
-    "reports": "process_report received_and_deleted report_bad_blocks",
-}
-FORMER_MEMBERS = {
-    **{name: f"{part}.{name}" for part, names in _MOVED.items() for name in names.split()},
-    "enter_safe_mode": "safe_mode.enter",
-    "storages": "datanodes.select",
-    "node": "datanodes.get",
-    "bytes_in_future": "reconciler.bytes_in_future",
-    "queued_message_count": "reconciler.queued_messages.count",
-}
-"""The members that BlockManager had in earlier releases, and where each of them is now. Only
-programs written for those releases use them; mypy does not see them."""
-
-for _name, _path in FORMER_MEMBERS.items():
-    setattr(BlockManager, _name, property(attrgetter(_path)))

@@ -4,20 +4,9 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 
-from hdfsd.base.renamed import formerly
 from hdfsd.config.placement import PlacementPolicy
 
 
-@formerly(
-    tolerated_heartbeats="heartbeats_tolerated",
-    avoid_read_stale="avoid_stale_for_read",
-    avoid_write_stale="avoid_stale_for_write",
-    max_streams="streams_max",
-    max_streams_hard_limit="streams_hard_max",
-    report_leases="report_leases_max",
-    safemode_min_datanodes="safemode_datanodes_min",
-    recheck_interval_ms="heartbeat_recheck_ms",
-)
 @dataclass(slots=True)
 class BlockSettings:
     """The settings of the block manager, named after the keys of hdfs-default.xml. Times are in

@@ -21,7 +21,6 @@ from typing import Any
 
 from hdfsd.base.errors import HdfsdError, NotBuilt
 from hdfsd.base.ids import Address
-from hdfsd.base.renamed import formerly
 from hdfsd.config.nameservices import NameNodeAddresses
 from hdfsd.config.settings.failover import FailoverSettings
 from hdfsd.failover.calls import Clients, RequestSource, reach
@@ -68,7 +67,6 @@ class FencingFailed(HdfsdError):
     active."""
 
 
-@formerly(graceful_timeout_ms="graceful_fence_timeout_ms")
 @dataclass(frozen=True, slots=True)
 class FencingPlan:
     """The configuration of fencing."""

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Awaitable, Callable, Collection, Generator, Hashable, Mapping
-from dataclasses import dataclass, field, replace
-from typing import TYPE_CHECKING, Any, Protocol, TypeAlias
+from dataclasses import dataclass, field
+from typing import Any, Protocol, TypeAlias
 
 from hdfsd.base.ids import Address
 from hdfsd.config.configuration import Configuration
@@ -149,17 +149,3 @@ class CallPolicy:
         """The entry for ClientProtocol calls from within this process; None until it is served."""
         self.wait_for_turn: Callable[[Caller, Method], Awaitable[None]] | None = None
         """The entry to the clients' call queue for reads that no handler serves."""
-
-
-def _former_attribute(stage: str) -> property:
-    def assign(policy: CallPolicy, value: Any) -> None:
-        policy.stages = replace(policy.stages, **{stage: value})
-
-    return property(lambda policy: getattr(policy.stages, stage), assign)
-
-
-if not TYPE_CHECKING:
-    # Programs written for earlier releases assign single stages as attributes of the policy.
-    CallPolicy.gate = _former_attribute("check_state")
-    for _stage in ("look_up", "runs", "wait_for_state", "repeat", "hold"):
-        setattr(CallPolicy, _stage, _former_attribute(_stage))

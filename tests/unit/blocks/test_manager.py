@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import random
+import re
 
 import pytest
 
-from hdfsd.blocks.manager import FORMER_MEMBERS, BlockManager
+from hdfsd.blocks.manager import BlockManager
+from hdfsd.compat.hooks import read_table
 from hdfsd.sim.blocks.seeds import run_seed
 from hdfsd.wire.messages import datanode
 from tests.unit.blocks.manager_parts.arrange import Kind
@@ -44,7 +46,7 @@ def test_the_members_of_earlier_releases_lead_to_their_parts(world):
 
 def test_hdfsd_works_without_the_members_of_earlier_releases(monkeypatch):
     """mypy finds their use in typed code; a simulated cluster also runs the untyped paths."""
-    for name in FORMER_MEMBERS:
+    for name in re.findall(r"\tBlockManager\.(\w+)\t", read_table("members")):
         monkeypatch.delattr(BlockManager, name)
     assert not run_seed(2).failure
 

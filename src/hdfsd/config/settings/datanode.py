@@ -9,7 +9,6 @@ from types import MappingProxyType
 
 from hdfsd.base.errors import NotBuilt
 from hdfsd.base.ids import Address
-from hdfsd.base.renamed import formerly
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.fields import (
     directory_mode,
@@ -50,7 +49,6 @@ class DataDirectory:
     reserve: Reserve = NO_RESERVE
 
 
-@formerly(superuser_group="supergroup")
 @dataclass(frozen=True, slots=True, kw_only=True)
 class DataNodeSettings:
     data: Address = setting("dfs.datanode.address")

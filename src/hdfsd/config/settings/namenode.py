@@ -7,7 +7,6 @@ from dataclasses import dataclass, field, fields
 
 from hdfsd.base.errors import NotBuilt
 from hdfsd.base.ids import Address
-from hdfsd.base.renamed import formerly
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.fields import (
     bind_address,
@@ -171,7 +170,6 @@ class LeaseSettings:
         return cls(soft_limit_ms=LEASE_SOFT_LIMIT_MS, **keyed_values(cls, conf))
 
 
-@formerly(listing_max="list_limit")
 @dataclass(frozen=True, slots=True, kw_only=True)
 class LimitSettings:
     """The limits of the namespace."""
@@ -233,7 +231,6 @@ REPAIR_LIMITS = ("streams_max", "streams_hard_max", "work_multiplier", "decommis
 """The settings whose defaults do not bind the repairs between two rounds (blocks.pacing)."""
 
 
-@formerly(minimum="replication_min", maximum="replication_max")
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ReplicationSettings:
     """The settings for placing and repairing blocks."""
@@ -477,7 +474,6 @@ def _retry_cache_expiry_ms(conf: Configuration) -> int:
     return conf.get_duration_ms("dfs.namenode.retrycache.expirytime.millis")
 
 
-@formerly(superuser_group="supergroup")
 @dataclass(frozen=True, slots=True, kw_only=True)
 class NameNodeSettings:
     nameservice: str

@@ -4,12 +4,10 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from hdfsd.base.renamed import formerly
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.fields import keyed_values, setting
 
 
-@formerly(peers="finds_slow_nodes")
 @dataclass(frozen=True, slots=True, kw_only=True)
 class OutlierSettings:
     finds_slow_nodes: bool = setting("dfs.datanode.peer.stats.enabled")

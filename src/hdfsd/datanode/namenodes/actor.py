@@ -27,7 +27,6 @@ from hdfsd.base.errors import (
 from hdfsd.base.ids import Address, Block, NodeId, TxId
 from hdfsd.base.java.versions import require_version
 from hdfsd.base.log_backoff import Absence
-from hdfsd.base.renamed import formerly
 from hdfsd.config.settings.all import DataNodeSettings
 from hdfsd.config.settings.block_tokens import ENABLE_KEY
 from hdfsd.datanode.namenodes import messages
@@ -67,14 +66,6 @@ COMMANDS_MAX = 10_000
 NameNode repeats those that matter."""
 
 
-@formerly(
-    heartbeat_ms="heartbeat_interval_ms",
-    full_report_ms="block_report_interval_ms",
-    first_report_delay_ms="block_report_delay_ms",
-    incremental_ms="incremental_report_interval_ms",
-    call_ms="rpc_timeout_ms",
-    cache_report_ms="cache_report_interval_ms",
-)
 @dataclass(frozen=True, slots=True)
 class ActorSettings:
     heartbeat_interval_ms: int

@@ -10,7 +10,6 @@ from collections.abc import Iterable
 from dataclasses import dataclass, field, replace
 
 from hdfsd.base.ids import BlockId
-from hdfsd.base.renamed import formerly
 from hdfsd.datanode.replicas.block_change import BlockChange
 from hdfsd.datanode.replicas.block_change import BlockStatus as BlockStatus
 from hdfsd.datanode.replicas.replica import Replica
@@ -63,7 +62,6 @@ class PendingChanges:
             self.add(change)
 
 
-@formerly(heartbeat_ms="heartbeat_interval_ms", full_report_ms="block_report_interval_ms")
 @dataclass(slots=True)
 class ReportSchedule:
     """When to send a heartbeat and a full block report; `now_ms` is monotonic."""

@@ -1,5 +1,1 @@
 """Driver. Upgrades and rollbacks, offline and rolling."""
-
-from hdfsd import former_names
-
-former_names.keep_attributes(__name__)

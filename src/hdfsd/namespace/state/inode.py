@@ -6,7 +6,6 @@ from dataclasses import dataclass
 from typing import Final, NamedTuple
 
 from hdfsd.base.ids import Block, InodeId
-from hdfsd.base.renamed import formerly
 from hdfsd.editlog.ops import AclEntry, XAttr
 from hdfsd.namespace.state.retained import DEFAULT_EC_POLICY
 from hdfsd.namespace.state.storage_policy import HOT_ID, STORAGE_TYPE_COUNT
@@ -118,7 +117,6 @@ class SymlinkRow(NamedTuple):
     target: bytes
 
 
-@formerly(committed_blocks_allowed="committed_allowed")
 @dataclass(frozen=True, slots=True)
 class Limits:
     """Limits and switches of the namespace, from hdfs-site.xml (key in the comment)."""

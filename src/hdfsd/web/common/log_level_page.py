@@ -12,7 +12,6 @@ from html import escape
 from urllib.parse import parse_qsl
 
 from hdfsd.base.logger_names import LEVELS, level_name, logger_name, parse_level
-from hdfsd.former_names import present_name
 from hdfsd.ports.http import HttpRequest, HttpResponse
 from hdfsd.web.server.csrf import may_change
 from hdfsd.web.server.html_pages import HTML, html_page
@@ -56,7 +55,7 @@ async def _form(request: HttpRequest) -> Mapping[str, str] | None:
 
 def _answer(name: str, level: str | None, request: HttpRequest) -> Iterator[str]:
     """Applies the request, and yields the lines that Hadoop prints for it."""
-    ours = present_name(logger_name(name))
+    ours = logger_name(name)
     yield f"Submitted Class Name: <b>{escape(name)}</b>"
     yield f"Log Class: <b>logging.Logger {escape(ours or 'root')}</b>"
     if level:

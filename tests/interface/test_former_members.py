@@ -1,0 +1,70 @@
+"""Former arguments, attributes and methods of released classes keep working."""
+
+from __future__ import annotations
+
+import pickle
+from dataclasses import FrozenInstanceError, replace
+from importlib import import_module
+from operator import attrgetter
+from typing import Any
+
+import pytest
+
+from hdfsd.compat.hooks import read_table
+from hdfsd.compat.members import resolve
+from tests.interface.test_python_names import python
+
+ROWS = [line.split("\t") for line in read_table("members").splitlines()]
+
+
+def released(reference: str) -> Any:
+    """Returns an object by a name that the type checker need not know."""
+    return resolve(f"hdfsd.{reference}")
+
+
+def test_every_line_of_the_table_leads_to_something() -> None:
+    assert len({(module, former) for module, former, _ in ROWS}) == len(ROWS)
+    for module, former, meaning in ROWS:
+        assert import_module(module).__name__ == module
+        if former == "*":
+            import_module(meaning)
+        else:
+            attrgetter(former)(import_module(module))
+        if ":" in meaning:
+            resolve(meaning.removeprefix("@"))
+
+
+def test_a_former_field_can_be_passed_read_assigned_and_replaced() -> None:
+    block_settings = released("blocks.settings:BlockSettings")
+    settings = block_settings(max_streams=7)
+    assert (settings.streams_max, settings.max_streams) == (7, 7)
+    settings.max_streams = 8
+    assert settings == block_settings(streams_max=8)
+    assert replace(settings, max_streams=9).streams_max == 9
+    assert pickle.loads(pickle.dumps(settings)).max_streams == 8
+
+
+def test_a_frozen_class_stays_frozen() -> None:
+    limits = released("namespace.inode:Limits")()
+    with pytest.raises((FrozenInstanceError, TypeError)):
+        limits.committed_blocks_allowed = 1
+    assert limits.committed_blocks_allowed == 0
+
+
+def test_a_stage_can_be_assigned_as_an_attribute_of_the_policy() -> None:
+    policy = released("rpc.policy:CallPolicy")()
+    policy.gate, policy.hold = print, max
+    assert (policy.stages.check_state, policy.stages.hold, policy.gate) == (print, max, print)
+
+
+def test_a_pickle_finds_a_function_by_its_former_names() -> None:
+    program = "import pickle; print(pickle.loads(b'chdfsd.cli.dfs\\nmain\\n.').__module__)"
+    assert python("-c", program) == "hdfsd.cli.dfs.shell\n"
+
+
+def test_present_names_load_no_retired_code() -> None:
+    program = """
+import hdfsd.cli.dfs.shell, hdfsd.daemons.namenode.daemon, hdfsd.daemons.datanode, sys
+print(*sorted(name for name in sys.modules if name.startswith("hdfsd.compat.")))
+"""
+    assert python("-c", program) == "hdfsd.compat.hooks hdfsd.compat.members\n"
