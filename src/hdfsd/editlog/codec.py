@@ -1,15 +1,14 @@
-"""Core. Edit log ops to and from bytes: frames, checksums, layout versions (FSEditLogOp).
+"""Core. Converts edit log ops to and from frames of bytes, with checksums (Hadoop's FSEditLogOp).
 
-docs/reference/protocol.md#edit-segments describes a frame, `FIELDS` the fields of each op. OP_ADD
-and OP_CLOSE, the most frequent ops, have faster code of their own, which the tests compare with the
-table.
+docs/reference/protocol.md#edit-segments describes a frame, and `ops` declares the fields of each
+op. OP_ADD and OP_CLOSE, the most frequent ops, have faster code of their own, which the tests
+compare with the code that is derived from the declarations.
 """
 
 from __future__ import annotations
 
-import dataclasses
 import struct
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from functools import lru_cache
 from operator import attrgetter
@@ -20,32 +19,8 @@ from hdfsd.base.errors import CorruptData, IllegalArgument
 from hdfsd.base.ids import NAMENODE_LAYOUT_VERSION, Block, TxId
 from hdfsd.editlog import ops
 from hdfsd.editlog.fields import (
-    ACL_LIST,
-    ACL_PB,
-    BLOCKS_COMPACT,
-    BLOCKS_FULL,
-    BOOL,
-    BYTES32,
-    CALL_ID,
-    CLIENT_ID,
-    DIRECTIVE,
-    EC_POLICY,
-    I8,
-    I16,
-    I32,
-    I64,
-    KEY,
-    LAST_BLOCKS,
     MALFORMED,
-    MODE,
-    OPTIONAL_BLOCK,
-    PERMISSION_STATUS,
-    POOL,
-    TOKEN,
-    UTF8,
-    UTF8_ARRAY32,
-    XATTR_LIST,
-    XATTR_PB,
+    TYPES,
     FieldType,
     decode_utf8,
     encode_utf8,
@@ -64,6 +39,7 @@ OLDEST_LAYOUT_VERSION = -47
 """The oldest layout that is read; older segments have no rpc ids. Layout versions count
 downwards."""
 LAYOUT_WITH_LENGTH = -56
+"""The first layout whose frames have a length field."""
 OP_BYTES_MAX = 52428800
 """Maximum size of a frame: the default of dfs.namenode.max.op.size."""
 FRAME_BYTES_MIN = 17
@@ -83,76 +59,19 @@ class Since:
     default: Any
 
 
-_RPC_IDS = (CLIENT_ID, CALL_ID)
-_OLD_ACL = Since(ACL_LIST, -53, ())
-_OLD_XATTRS = Since(XATTR_LIST, -57, ())
-_SNAPSHOT_MTIME = Since(I64, -66, 0)
-_FILE = (I64, UTF8, I16, I64, I64, I64, BLOCKS_FULL, PERMISSION_STATUS)
+def _stored_fields(kind: type[EditOp]) -> list[FieldType | Since]:
+    stored: list[FieldType | Since] = []
+    for form in kind.FORMS.values():
+        field_type = TYPES[form.type]
+        for _ in range(field_type.width - 1):
+            stored.pop()  # This type also stores the fields before it.
+        since = form.since
+        stored.append(field_type if since is None else Since(field_type, since, form.missing))
+    return stored
 
-FIELDS: Mapping[type[EditOp], Sequence[FieldType | Since]] = {
-    ops.AddOp: (
-        *_FILE,
-        _OLD_ACL,
-        _OLD_XATTRS,
-        UTF8,
-        UTF8,
-        Since(BOOL, -58, False),
-        Since(I8, -60, 0),
-        Since(I8, -64, 0),
-        *_RPC_IDS,
-    ),
-    ops.RenameOldOp: (UTF8, UTF8, I64, *_RPC_IDS),
-    ops.DeleteOp: (UTF8, I64, *_RPC_IDS),
-    ops.MkdirOp: (I64, UTF8, I64, I64, PERMISSION_STATUS, _OLD_ACL, _OLD_XATTRS),
-    ops.SetReplicationOp: (UTF8, I16),
-    ops.SetPermissionsOp: (UTF8, MODE),
-    ops.SetOwnerOp: (UTF8, UTF8, UTF8),
-    ops.CloseOp: _FILE,
-    ops.SetGenstampV1Op: (I64,),
-    ops.SetNSQuotaOp: (UTF8, I64),
-    ops.ClearNSQuotaOp: (UTF8,),
-    ops.TimesOp: (UTF8, I64, I64),
-    ops.SetQuotaOp: (UTF8, I64, I64),
-    ops.RenameOp: (UTF8, UTF8, I64, BYTES32, *_RPC_IDS),
-    ops.ConcatDeleteOp: (UTF8, UTF8_ARRAY32, I64, *_RPC_IDS),
-    ops.SymlinkOp: (I64, UTF8, UTF8, I64, I64, PERMISSION_STATUS, *_RPC_IDS),
-    ops.GetDelegationTokenOp: (TOKEN, I64),
-    ops.RenewDelegationTokenOp: (TOKEN, I64),
-    ops.CancelDelegationTokenOp: (TOKEN,),
-    ops.UpdateMasterKeyOp: (KEY,),
-    ops.ReassignLeaseOp: (UTF8, UTF8, UTF8),
-    ops.EndLogSegmentOp: (),
-    ops.StartLogSegmentOp: (),
-    ops.UpdateBlocksOp: (UTF8, BLOCKS_COMPACT, *_RPC_IDS),
-    ops.CreateSnapshotOp: (UTF8, UTF8, _SNAPSHOT_MTIME, *_RPC_IDS),
-    ops.DeleteSnapshotOp: (UTF8, UTF8, _SNAPSHOT_MTIME, *_RPC_IDS),
-    ops.RenameSnapshotOp: (UTF8, UTF8, UTF8, _SNAPSHOT_MTIME, *_RPC_IDS),
-    ops.AllowSnapshotOp: (UTF8,),
-    ops.DisallowSnapshotOp: (UTF8,),
-    ops.SetGenstampV2Op: (I64,),
-    ops.AllocateBlockIdOp: (I64,),
-    ops.AddBlockOp: (UTF8, LAST_BLOCKS, *_RPC_IDS),
-    ops.AddCacheDirectiveInfoOp: (DIRECTIVE, *_RPC_IDS),
-    ops.RemoveCacheDirectiveInfoOp: (I64, *_RPC_IDS),
-    ops.AddCachePoolOp: (POOL, *_RPC_IDS),
-    ops.ModifyCachePoolOp: (POOL, *_RPC_IDS),
-    ops.RemoveCachePoolOp: (UTF8, *_RPC_IDS),
-    ops.ModifyCacheDirectiveInfoOp: (DIRECTIVE, *_RPC_IDS),
-    ops.SetAclOp: (ACL_PB,),
-    ops.RollingUpgradeStartOp: (I64,),
-    ops.RollingUpgradeFinalizeOp: (I64,),
-    ops.SetXAttrOp: (XATTR_PB, *_RPC_IDS),
-    ops.RemoveXAttrOp: (XATTR_PB, *_RPC_IDS),
-    ops.SetStoragePolicyOp: (UTF8, I8),
-    ops.TruncateOp: (UTF8, UTF8, UTF8, I64, I64, OPTIONAL_BLOCK),
-    ops.AppendOp: (UTF8, UTF8, UTF8, BOOL, *_RPC_IDS),
-    ops.SetQuotaByStorageTypeOp: (UTF8, I32, I64),
-    ops.AddErasureCodingPolicyOp: (EC_POLICY, *_RPC_IDS),
-    ops.EnableErasureCodingPolicyOp: (UTF8, *_RPC_IDS),
-    ops.DisableErasureCodingPolicyOp: (UTF8, *_RPC_IDS),
-    ops.RemoveErasureCodingPolicyOp: (UTF8, *_RPC_IDS),
-}
-"""The fields of each op, in the order of their bytes and of the class's fields."""
+
+FIELDS = {kind: _stored_fields(kind) for kind in ops.OP_CLASSES}
+"""The types of each op's fields, in the order of their bytes."""
 
 Decoder = Callable[[bytes, int], tuple[EditOp, int]]
 Encoder = Callable[[Any], bytes]
@@ -182,7 +101,7 @@ def encode(op: EditOp, txid: int) -> bytes:
 def table_encoder(kind: type[EditOp]) -> Encoder:
     """Returns an encoder for the fields of an op of this class, made from FIELDS."""
     types = [f.kind if isinstance(f, Since) else f for f in FIELDS[kind]]
-    names = _field_names(kind)
+    names = list(kind.FORMS)
     parts: list[tuple[Callable[[Any], bytes], Callable[[Any], Any]]] = []
     at = 0
     for field_type in types:
@@ -194,10 +113,6 @@ def table_encoder(kind: type[EditOp]) -> Encoder:
         return b"".join([write(get(op)) for write, get in parts])
 
     return encode_fields
-
-
-def _field_names(kind: type[EditOp]) -> list[str]:
-    return [field.name for field in dataclasses.fields(kind)]  # type: ignore[arg-type]
 
 
 _RUN_OF_FILE = struct.Struct(">hqqq")
@@ -471,9 +386,9 @@ def _decoder_of(opcode: int, offset: int, layout_version: int, where: str) -> De
 
 
 def at_clean_end(data: bytes, offset: int) -> bool:
-    """Returns whether no op can follow: the end of the data, or padding of 0xFF (or 0x00) up to it.
+    """Returns whether the data ends at `offset`, or only padding follows.
 
-    Hadoop: FSEditLogOp.Reader.verifyTerminator; padding begins with 0xFF.
+    Padding is 0xFF, followed by any number of 0xFF or 0x00 (FSEditLogOp.Reader.verifyTerminator).
     """
     if offset >= len(data):
         return True
@@ -507,8 +422,8 @@ def iter_ops(
 def next_op(
     data: bytes, offset: int, layout_version: int, where: str, previous_txid: int | None
 ) -> tuple[EditOp, TxId, int]:
-    """Works like `decode_frame`, and also checks that the op follows the previous one, if there is
-    one."""
+    """Works like `decode_frame`, and also checks that the txid follows `previous_txid`, unless that
+    is None."""
     op, txid, end = decode_frame(data, offset, layout_version, where)
     if previous_txid is not None and txid != previous_txid + 1:
         raise CorruptData(where, offset, f"txid {txid} instead of {previous_txid + 1}")

@@ -1,10 +1,10 @@
-"""Data. The field types of edit log ops, each to and from bytes.
+"""Data. Converts each type of field of an edit log op to and from bytes.
 
 Source: docs/reference/protocol.md#edit-fields; Hadoop's FSImageSerialization and FSEditLogOp.
 
 A reader takes (data, pos) and returns (value, next pos); a writer takes a value and returns bytes.
-Readers raise one of MALFORMED for invalid bytes. For a value that is cut short they may return a
-`next pos` beyond the data; the frame's decoder compares the last one with the frame's end.
+Readers raise one of MALFORMED for invalid bytes. If a value is cut short, a reader may instead
+return a position beyond the data. `codec` detects that when it has read the op's last field.
 """
 
 from __future__ import annotations
@@ -93,9 +93,7 @@ def decode_utf8(raw: bytes) -> str:
 
 def encode_utf8(text: str) -> bytes:
     """Encodes a string in Java's legacy format, prefixed with its length. Raises IllegalArgument if
-    it is too long.
-
-    (Hadoop's UTF8 class truncates such a string, which would lose a path.)
+    the string is too long; Hadoop's UTF8 class truncates it instead, which would lose a path.
     """
     raw = legacy_utf8(text)
     if len(raw) > UTF8_BYTES_MAX:
@@ -447,20 +445,20 @@ I8 = FieldType("i8", *_fixed(">b"))
 I16 = FieldType("i16", *_fixed(">h"))
 I32 = FieldType("i32", *_fixed(">i"))
 I64 = FieldType("i64", *_fixed(">q"))
-MODE = FieldType("i16", *_fixed(">H"))
+MODE = FieldType("u16", *_fixed(">H"))
 BOOL = FieldType("bool", *_fixed(">?"))
 UTF8 = FieldType("utf8", read_utf8, encode_utf8)
-UTF8_ARRAY32 = FieldType("utf8_array32", _read_utf8_array32, _write_utf8_array32)
-BYTES32 = FieldType("bytes32", _read_bytes32, _write_bytes32)
-CLIENT_ID = FieldType("rpcids", _read_client_id, _write_client_id)
-CALL_ID = FieldType("rpcids", *_fixed(">i"))
+UTF8_ARRAY32 = FieldType("concat_sources", _read_utf8_array32, _write_utf8_array32)
+BYTES32 = FieldType("rename_options", _read_bytes32, _write_bytes32)
+CLIENT_ID = FieldType("client_id", _read_client_id, _write_client_id)
+CALL_ID = FieldType("call_id", *_fixed(">i"))
 PERMISSION_STATUS = FieldType("permstatus", read_permission_status, write_permission_status)
 BLOCKS_FULL = FieldType("blocks_full", read_blocks_full, write_blocks_full)
 BLOCKS_COMPACT = FieldType("blocks_compact", read_blocks_compact, write_blocks_compact)
-LAST_BLOCKS = FieldType("blocks_compact", _read_last_blocks, write_blocks_compact)
-OPTIONAL_BLOCK = FieldType("blocks_compact", _read_optional_block, _write_optional_block)
+LAST_BLOCKS = FieldType("last_blocks", _read_last_blocks, write_blocks_compact)
+OPTIONAL_BLOCK = FieldType("optional_block", _read_optional_block, _write_optional_block)
 ACL_LIST = FieldType("acl_list", read_acl_list, write_acl_list)
-XATTR_LIST = FieldType("xattr_pb", read_xattr_list, write_xattr_list)
+XATTR_LIST = FieldType("xattr_list", read_xattr_list, write_xattr_list)
 XATTR_PB = FieldType("xattr_pb", _read_xattr_pb, _write_xattr_pb, 2)
 ACL_PB = FieldType("acl_pb", _read_acl_pb, _write_acl_pb, 2)
 TOKEN = FieldType("dt_identifier", read_identifier, write_identifier)
@@ -468,6 +466,9 @@ KEY = FieldType("delegation_key", _read_key, _write_key)
 DIRECTIVE = FieldType("cache_directive", _read_directive, _write_directive)
 POOL = FieldType("cache_pool", _read_pool, _write_pool)
 EC_POLICY = FieldType("ec_policy", _read_ec_policy, _write_ec_policy)
+
+TYPES = {kind.name: kind for kind in globals().values() if isinstance(kind, FieldType)}
+"""The types above, by the names with which `ops` declares its fields."""
 
 _DIRECTIVE_KINDS = (UTF8, I16, UTF8, I64)
 _DIRECTIVE_BITS = (1, 2, 4, 8)

@@ -1,14 +1,18 @@
-"""Data. One immutable class per edit log opcode; class names are those of Hadoop's FSEditLogOp.
+"""Data. Declares each op of the edit log: its class, its bytes and its XML.
 
-The fields of a class are in the order of the bytes; `client_id` and `call_id` of the RPC come last.
-Times are in milliseconds since 1970, lengths in bytes. See also
-docs/reference/protocol.md#edit-operations.
+A new op needs only a class in this file, unless it has a new type of field. `codec` derives the
+binary form from the declarations, and `xml` both directions of the XML of `hdfs oev`.
+
+Class names are those of Hadoop's FSEditLogOp. The fields of a class are in the order of the bytes.
+An op that records its RPC ends with `client_id` and `call_id`, which need no `_field`. Times are in
+milliseconds since 1970, lengths in bytes. See also docs/reference/protocol.md#edit-operations.
 """
 
 from __future__ import annotations
 
-from dataclasses import dataclass
-from typing import ClassVar, NamedTuple, TypeVar, dataclass_transform
+from collections.abc import Callable, Mapping
+from dataclasses import MISSING, dataclass, field, fields
+from typing import Any, ClassVar, NamedTuple, TypeVar, cast, dataclass_transform
 
 from hdfsd.base.ids import Block
 from hdfsd.base.tokens import DelegationKey as DelegationKey
@@ -18,13 +22,13 @@ T = TypeVar("T")
 
 NO_CLIENT_ID = b""
 NO_CALL_ID = -2
-"""`client_id` and `call_id` of an op without a client's RPC (Hadoop's RpcConstants)."""
+"""The `client_id` and `call_id` of an op that no client asked for (Hadoop's RpcConstants)."""
 
 ACL_ACCESS, ACL_DEFAULT = 0, 1
 ACL_USER, ACL_GROUP, ACL_MASK, ACL_OTHER = 0, 1, 2, 3
 XATTR_USER, XATTR_TRUSTED, XATTR_SECURITY, XATTR_SYSTEM, XATTR_RAW = 0, 1, 2, 3, 4
 RENAME_NONE, RENAME_OVERWRITE, RENAME_TO_TRASH = 0, 1, 2
-"""Ordinals on the wire: ACL scope and type, xattr namespace, byte of RenameOp.options."""
+"""The stored numbers of ACL scopes and types, xattr namespaces and rename options."""
 
 
 class PermissionStatus(NamedTuple):
@@ -47,8 +51,8 @@ class AclEntry:
 
 @dataclass(frozen=True, slots=True)
 class XAttr:
-    """One extended attribute, whose `namespace` is an XATTR_ ordinal. Only the encoded bytes
-    distinguish a missing value from an empty one."""
+    """One extended attribute, whose `namespace` is an XATTR_ ordinal. A missing value (None) and
+    an empty one are stored differently."""
 
     namespace: int
     name: str
@@ -90,586 +94,495 @@ class ErasureCodingPolicy:
     options: tuple[tuple[str, str], ...]
 
 
+class FieldForm(NamedTuple):
+    """The way in which one field of an op is stored."""
+
+    type: str
+    """A key of `fields.TYPES` and of `xml_fields.TYPES`. The types "acl_pb" and "xattr_pb" are
+    messages that also contain the field before them, the path."""
+    tag: str = ""
+    """The name of the XML element. Types with several elements have fixed names and need none."""
+    since: int | None = None
+    """The layout version that introduced the field."""
+    optional: bool = False
+    """Whether the XML element may be left out."""
+    missing: Any = None
+    """The field's value if an older layout or the XML does not contain it."""
+
+
 class EditOp:
-    """Base class of all ops, with the opcode and its name."""
+    """Base class of all ops. The decorator `_op` sets the class variables."""
 
     __slots__ = ()
     OPCODE: ClassVar[int]
     NAME: ClassVar[str]
+    FORMS: ClassVar[Mapping[str, FieldForm]]
+    XML_ORDER: ClassVar[tuple[str, ...]]
+    """The content of the op's XML: names of fields, and constant elements such as `<A/>`."""
 
 
-@dataclass_transform(frozen_default=True)
-def _op(kind: type[T]) -> type[T]:
-    """Makes a dataclass that is frozen only for the type checker. Freezing it at run time as well
-    would double the time to create an op, and every call that changes the namespace creates one."""
-    return dataclass(slots=True, unsafe_hash=True)(kind)
+_RPC_IDS = {
+    "client_id": FieldForm("client_id", "RPC_CLIENTID", optional=True, missing=NO_CLIENT_ID),
+    "call_id": FieldForm("call_id", "RPC_CALLID", optional=True, missing=NO_CALL_ID),
+}
+_declared: list[type[EditOp]] = []
 
 
-@_op
+def _field(type_name: str, tag: str = "", *, default: Any = MISSING, **options: Any) -> Any:
+    """Declares a field. `default` is for the constructor; the other arguments are a FieldForm."""
+    return field(default=default, metadata={"form": FieldForm(type_name, tag, **options)})
+
+
+@dataclass_transform(frozen_default=True, field_specifiers=(_field,))
+def _op(
+    opcode: int, name: str, *, xml_length: bool = False, xml_order: str = ""
+) -> Callable[[type[T]], type[T]]:
+    """Declares an op. With `xml_length`, its XML begins with Hadoop's unused LENGTH element.
+    `xml_order` is needed only if the XML does not list all fields in their order.
+
+    The dataclass is frozen only for the type checker. Freezing it at run time would double the time
+    to create an op, and every call that changes the namespace creates one.
+    """
+
+    def declare(plain: type[T]) -> type[T]:
+        kind: Any = dataclass(slots=True, unsafe_hash=True)(plain)
+        kind.OPCODE, kind.NAME = opcode, name
+        kind.FORMS = {f.name: _RPC_IDS.get(f.name) or f.metadata["form"] for f in fields(kind)}
+        length = ["<LENGTH>0</LENGTH>"] if xml_length else []
+        kind.XML_ORDER = (*length, *(xml_order.split() or kind.FORMS))
+        _declared.append(kind)
+        return cast(type[T], kind)
+
+    return declare
+
+
+@_op(
+    0,
+    "OP_ADD",
+    xml_length=True,
+    xml_order="inode_id path replication mtime atime block_size client_name client_machine"
+    " overwrite blocks permissions acl_entries erasure_coding_policy_id client_id call_id",
+)
 class AddOp(EditOp):
     """Creates a file (or, in old logs, opens one for append)."""
 
-    OPCODE: ClassVar[int] = 0
-    NAME: ClassVar[str] = "OP_ADD"
-    inode_id: int
-    path: str
-    replication: int
-    mtime: int
-    atime: int
-    block_size: int
-    blocks: tuple[Block, ...]
-    permissions: PermissionStatus
-    acl_entries: tuple[AclEntry, ...]
-    xattrs: tuple[XAttr, ...]
-    client_name: str
-    client_machine: str
-    overwrite: bool
-    storage_policy_id: int
-    erasure_coding_policy_id: int
+    inode_id: int = _field("i64", "INODEID")
+    path: str = _field("utf8", "PATH")
+    replication: int = _field("i16", "REPLICATION")
+    mtime: int = _field("i64", "MTIME")
+    atime: int = _field("i64", "ATIME")
+    block_size: int = _field("i64", "BLOCKSIZE")
+    blocks: tuple[Block, ...] = _field("blocks_full")
+    permissions: PermissionStatus = _field("permstatus")
+    acl_entries: tuple[AclEntry, ...] = _field("acl_list", since=-53, missing=())
+    xattrs: tuple[XAttr, ...] = _field("xattr_list", since=-57, missing=())
+    client_name: str = _field("utf8", "CLIENT_NAME")
+    client_machine: str = _field("utf8", "CLIENT_MACHINE")
+    overwrite: bool = _field("bool", "OVERWRITE", since=-58, missing=False, optional=True)
+    storage_policy_id: int = _field("i8", since=-60, missing=0)
+    erasure_coding_policy_id: int = _field(
+        "i8", "ERASURE_CODING_POLICY_ID", since=-64, missing=0, optional=True
+    )
     client_id: bytes = NO_CLIENT_ID
     call_id: int = NO_CALL_ID
 
 
-@_op
+@_op(1, "OP_RENAME_OLD", xml_length=True)
 class RenameOldOp(EditOp):
-    OPCODE: ClassVar[int] = 1
-    NAME: ClassVar[str] = "OP_RENAME_OLD"
-    src: str
-    dst: str
-    timestamp: int
+    src: str = _field("utf8", "SRC")
+    dst: str = _field("utf8", "DST")
+    timestamp: int = _field("i64", "TIMESTAMP")
     client_id: bytes = NO_CLIENT_ID
     call_id: int = NO_CALL_ID
 
 
-@_op
+@_op(2, "OP_DELETE", xml_length=True)
 class DeleteOp(EditOp):
-    OPCODE: ClassVar[int] = 2
-    NAME: ClassVar[str] = "OP_DELETE"
-    path: str
-    timestamp: int
+    path: str = _field("utf8", "PATH")
+    timestamp: int = _field("i64", "TIMESTAMP")
     client_id: bytes = NO_CLIENT_ID
     call_id: int = NO_CALL_ID
 
 
-@_op
+@_op(3, "OP_MKDIR", xml_length=True, xml_order="inode_id path mtime permissions acl_entries xattrs")
 class MkdirOp(EditOp):
     """Creates one directory; `atime` is a copy of `mtime`."""
 
-    OPCODE: ClassVar[int] = 3
-    NAME: ClassVar[str] = "OP_MKDIR"
-    inode_id: int
-    path: str
-    mtime: int
-    atime: int
-    permissions: PermissionStatus
-    acl_entries: tuple[AclEntry, ...] = ()
-    xattrs: tuple[XAttr, ...] = ()
+    inode_id: int = _field("i64", "INODEID")
+    path: str = _field("utf8", "PATH")
+    mtime: int = _field("i64", "TIMESTAMP")
+    atime: int = _field("i64", "TIMESTAMP")
+    permissions: PermissionStatus = _field("permstatus")
+    acl_entries: tuple[AclEntry, ...] = _field("acl_list", since=-53, missing=(), default=())
+    xattrs: tuple[XAttr, ...] = _field("xattr_list", since=-57, missing=(), default=())
 
 
-@_op
+@_op(4, "OP_SET_REPLICATION")
 class SetReplicationOp(EditOp):
-    OPCODE: ClassVar[int] = 4
-    NAME: ClassVar[str] = "OP_SET_REPLICATION"
-    path: str
-    replication: int
+    path: str = _field("utf8", "PATH")
+    replication: int = _field("i16", "REPLICATION")
 
 
-@_op
+@_op(7, "OP_SET_PERMISSIONS")
 class SetPermissionsOp(EditOp):
-    OPCODE: ClassVar[int] = 7
-    NAME: ClassVar[str] = "OP_SET_PERMISSIONS"
-    src: str
-    mode: int
+    src: str = _field("utf8", "SRC")
+    mode: int = _field("u16", "MODE")
 
 
-@_op
+@_op(8, "OP_SET_OWNER")
 class SetOwnerOp(EditOp):
     """Sets the owner and group. An empty name leaves the owner or group unchanged."""
 
-    OPCODE: ClassVar[int] = 8
-    NAME: ClassVar[str] = "OP_SET_OWNER"
-    src: str
-    username: str
-    groupname: str
+    src: str = _field("utf8", "SRC")
+    username: str = _field("utf8", "USERNAME", missing="", optional=True)
+    groupname: str = _field("utf8", "GROUPNAME", missing="", optional=True)
 
 
-@_op
+@_op(
+    9,
+    "OP_CLOSE",
+    xml_length=True,
+    xml_order="inode_id path replication mtime atime block_size"
+    " <CLIENT_NAME/> <CLIENT_MACHINE/> <OVERWRITE>false</OVERWRITE> blocks permissions",
+)
 class CloseOp(EditOp):
     """Closes a file; `inode_id` is always 0 in logs."""
 
-    OPCODE: ClassVar[int] = 9
-    NAME: ClassVar[str] = "OP_CLOSE"
-    inode_id: int
-    path: str
-    replication: int
-    mtime: int
-    atime: int
-    block_size: int
-    blocks: tuple[Block, ...]
-    permissions: PermissionStatus
+    inode_id: int = _field("i64", "INODEID")
+    path: str = _field("utf8", "PATH")
+    replication: int = _field("i16", "REPLICATION")
+    mtime: int = _field("i64", "MTIME")
+    atime: int = _field("i64", "ATIME")
+    block_size: int = _field("i64", "BLOCKSIZE")
+    blocks: tuple[Block, ...] = _field("blocks_full")
+    permissions: PermissionStatus = _field("permstatus")
 
 
-@_op
+@_op(10, "OP_SET_GENSTAMP_V1")
 class SetGenstampV1Op(EditOp):
-    OPCODE: ClassVar[int] = 10
-    NAME: ClassVar[str] = "OP_SET_GENSTAMP_V1"
-    gen_stamp_v1: int
+    gen_stamp_v1: int = _field("i64", "GENSTAMP")
 
 
-@_op
+@_op(11, "OP_SET_NS_QUOTA")
 class SetNSQuotaOp(EditOp):
     """An old op that sets a namespace quota. Hadoop reads it but no longer writes it."""
 
-    OPCODE: ClassVar[int] = 11
-    NAME: ClassVar[str] = "OP_SET_NS_QUOTA"
-    src: str
-    ns_quota: int
+    src: str = _field("utf8", "SRC")
+    ns_quota: int = _field("i64", "NSQUOTA")
 
 
-@_op
+@_op(12, "OP_CLEAR_NS_QUOTA")
 class ClearNSQuotaOp(EditOp):
     """An old op that clears a namespace quota. Hadoop reads it but no longer writes it."""
 
-    OPCODE: ClassVar[int] = 12
-    NAME: ClassVar[str] = "OP_CLEAR_NS_QUOTA"
-    src: str
+    src: str = _field("utf8", "SRC")
 
 
-@_op
+@_op(13, "OP_TIMES", xml_length=True)
 class TimesOp(EditOp):
     """Sets the modification and access times. -1 leaves a time unchanged."""
 
-    OPCODE: ClassVar[int] = 13
-    NAME: ClassVar[str] = "OP_TIMES"
-    path: str
-    mtime: int
-    atime: int
+    path: str = _field("utf8", "PATH")
+    mtime: int = _field("i64", "MTIME")
+    atime: int = _field("i64", "ATIME")
 
 
-@_op
+@_op(14, "OP_SET_QUOTA")
 class SetQuotaOp(EditOp):
     """Sets the quotas of a directory. -1 resets a quota, and 2**63-1 leaves it unchanged."""
 
-    OPCODE: ClassVar[int] = 14
-    NAME: ClassVar[str] = "OP_SET_QUOTA"
-    src: str
-    ns_quota: int
-    ds_quota: int
+    src: str = _field("utf8", "SRC")
+    ns_quota: int = _field("i64", "NSQUOTA")
+    ds_quota: int = _field("i64", "DSQUOTA")
 
 
-@_op
+@_op(15, "OP_RENAME", xml_length=True)
 class RenameOp(EditOp):
     """Renames a path. `options` has one byte per option, a RENAME_ ordinal."""
 
-    OPCODE: ClassVar[int] = 15
-    NAME: ClassVar[str] = "OP_RENAME"
-    src: str
-    dst: str
-    timestamp: int
-    options: bytes
+    src: str = _field("utf8", "SRC")
+    dst: str = _field("utf8", "DST")
+    timestamp: int = _field("i64", "TIMESTAMP")
+    options: bytes = _field("rename_options")
     client_id: bytes = NO_CLIENT_ID
     call_id: int = NO_CALL_ID
 
 
-@_op
+@_op(16, "OP_CONCAT_DELETE", xml_length=True, xml_order="trg timestamp srcs client_id call_id")
 class ConcatDeleteOp(EditOp):
-    OPCODE: ClassVar[int] = 16
-    NAME: ClassVar[str] = "OP_CONCAT_DELETE"
-    trg: str
-    srcs: tuple[str, ...]
-    timestamp: int
+    trg: str = _field("utf8", "TRG")
+    srcs: tuple[str, ...] = _field("concat_sources")
+    timestamp: int = _field("i64", "TIMESTAMP")
     client_id: bytes = NO_CLIENT_ID
     call_id: int = NO_CALL_ID
 
 
-@_op
+@_op(17, "OP_SYMLINK", xml_length=True)
 class SymlinkOp(EditOp):
-    OPCODE: ClassVar[int] = 17
-    NAME: ClassVar[str] = "OP_SYMLINK"
-    inode_id: int
-    path: str
-    value: str
-    mtime: int
-    atime: int
-    permissions: PermissionStatus
+    inode_id: int = _field("i64", "INODEID")
+    path: str = _field("utf8", "PATH")
+    value: str = _field("utf8", "VALUE")
+    mtime: int = _field("i64", "MTIME")
+    atime: int = _field("i64", "ATIME")
+    permissions: PermissionStatus = _field("permstatus")
     client_id: bytes = NO_CLIENT_ID
     call_id: int = NO_CALL_ID
 
 
-@_op
+@_op(18, "OP_GET_DELEGATION_TOKEN")
 class GetDelegationTokenOp(EditOp):
-    OPCODE: ClassVar[int] = 18
-    NAME: ClassVar[str] = "OP_GET_DELEGATION_TOKEN"
-    token: DelegationTokenIdentifier
-    expiry_time: int
+    token: DelegationTokenIdentifier = _field("dt_identifier")
+    expiry_time: int = _field("i64", "EXPIRY_TIME")
 
 
-@_op
+@_op(19, "OP_RENEW_DELEGATION_TOKEN")
 class RenewDelegationTokenOp(EditOp):
-    OPCODE: ClassVar[int] = 19
-    NAME: ClassVar[str] = "OP_RENEW_DELEGATION_TOKEN"
-    token: DelegationTokenIdentifier
-    expiry_time: int
+    token: DelegationTokenIdentifier = _field("dt_identifier")
+    expiry_time: int = _field("i64", "EXPIRY_TIME")
 
 
-@_op
+@_op(20, "OP_CANCEL_DELEGATION_TOKEN")
 class CancelDelegationTokenOp(EditOp):
-    OPCODE: ClassVar[int] = 20
-    NAME: ClassVar[str] = "OP_CANCEL_DELEGATION_TOKEN"
-    token: DelegationTokenIdentifier
+    token: DelegationTokenIdentifier = _field("dt_identifier")
 
 
-@_op
+@_op(21, "OP_UPDATE_MASTER_KEY")
 class UpdateMasterKeyOp(EditOp):
-    OPCODE: ClassVar[int] = 21
-    NAME: ClassVar[str] = "OP_UPDATE_MASTER_KEY"
-    key: DelegationKey
+    key: DelegationKey = _field("delegation_key")
 
 
-@_op
+@_op(22, "OP_REASSIGN_LEASE")
 class ReassignLeaseOp(EditOp):
-    OPCODE: ClassVar[int] = 22
-    NAME: ClassVar[str] = "OP_REASSIGN_LEASE"
-    lease_holder: str
-    path: str
-    new_holder: str
+    lease_holder: str = _field("utf8", "LEASEHOLDER")
+    path: str = _field("utf8", "PATH")
+    new_holder: str = _field("utf8", "NEWHOLDER")
 
 
-@_op
+@_op(23, "OP_END_LOG_SEGMENT")
 class EndLogSegmentOp(EditOp):
-    OPCODE: ClassVar[int] = 23
-    NAME: ClassVar[str] = "OP_END_LOG_SEGMENT"
+    """Marks the end of a segment."""
 
 
-@_op
+@_op(24, "OP_START_LOG_SEGMENT")
 class StartLogSegmentOp(EditOp):
-    OPCODE: ClassVar[int] = 24
-    NAME: ClassVar[str] = "OP_START_LOG_SEGMENT"
+    """Marks the start of a segment."""
 
 
-@_op
+@_op(25, "OP_UPDATE_BLOCKS")
 class UpdateBlocksOp(EditOp):
     """Replaces the whole block list of a file with `blocks`."""
 
-    OPCODE: ClassVar[int] = 25
-    NAME: ClassVar[str] = "OP_UPDATE_BLOCKS"
-    path: str
-    blocks: tuple[Block, ...]
+    path: str = _field("utf8", "PATH")
+    blocks: tuple[Block, ...] = _field("blocks_compact")
     client_id: bytes = NO_CLIENT_ID
     call_id: int = NO_CALL_ID
 
 
-@_op
+@_op(26, "OP_CREATE_SNAPSHOT")
 class CreateSnapshotOp(EditOp):
-    OPCODE: ClassVar[int] = 26
-    NAME: ClassVar[str] = "OP_CREATE_SNAPSHOT"
-    snapshot_root: str
-    snapshot_name: str
-    mtime: int
+    snapshot_root: str = _field("utf8", "SNAPSHOTROOT")
+    snapshot_name: str = _field("utf8", "SNAPSHOTNAME")
+    mtime: int = _field("i64", "MTIME", since=-66, missing=0)
     client_id: bytes = NO_CLIENT_ID
     call_id: int = NO_CALL_ID
 
 
-@_op
+@_op(27, "OP_DELETE_SNAPSHOT")
 class DeleteSnapshotOp(EditOp):
-    OPCODE: ClassVar[int] = 27
-    NAME: ClassVar[str] = "OP_DELETE_SNAPSHOT"
-    snapshot_root: str
-    snapshot_name: str
-    mtime: int
+    snapshot_root: str = _field("utf8", "SNAPSHOTROOT")
+    snapshot_name: str = _field("utf8", "SNAPSHOTNAME")
+    mtime: int = _field("i64", "MTIME", since=-66, missing=0)
     client_id: bytes = NO_CLIENT_ID
     call_id: int = NO_CALL_ID
 
 
-@_op
+@_op(28, "OP_RENAME_SNAPSHOT")
 class RenameSnapshotOp(EditOp):
-    OPCODE: ClassVar[int] = 28
-    NAME: ClassVar[str] = "OP_RENAME_SNAPSHOT"
-    snapshot_root: str
-    snapshot_old_name: str
-    snapshot_new_name: str
-    mtime: int
+    snapshot_root: str = _field("utf8", "SNAPSHOTROOT")
+    snapshot_old_name: str = _field("utf8", "SNAPSHOTOLDNAME")
+    snapshot_new_name: str = _field("utf8", "SNAPSHOTNEWNAME")
+    mtime: int = _field("i64", "MTIME", since=-66, missing=0)
     client_id: bytes = NO_CLIENT_ID
     call_id: int = NO_CALL_ID
 
 
-@_op
+@_op(29, "OP_ALLOW_SNAPSHOT")
 class AllowSnapshotOp(EditOp):
-    OPCODE: ClassVar[int] = 29
-    NAME: ClassVar[str] = "OP_ALLOW_SNAPSHOT"
-    snapshot_root: str
+    snapshot_root: str = _field("utf8", "SNAPSHOTROOT")
 
 
-@_op
+@_op(30, "OP_DISALLOW_SNAPSHOT")
 class DisallowSnapshotOp(EditOp):
-    OPCODE: ClassVar[int] = 30
-    NAME: ClassVar[str] = "OP_DISALLOW_SNAPSHOT"
-    snapshot_root: str
+    snapshot_root: str = _field("utf8", "SNAPSHOTROOT")
 
 
-@_op
+@_op(31, "OP_SET_GENSTAMP_V2")
 class SetGenstampV2Op(EditOp):
-    OPCODE: ClassVar[int] = 31
-    NAME: ClassVar[str] = "OP_SET_GENSTAMP_V2"
-    gen_stamp_v2: int
+    gen_stamp_v2: int = _field("i64", "GENSTAMPV2")
 
 
-@_op
+@_op(32, "OP_ALLOCATE_BLOCK_ID")
 class AllocateBlockIdOp(EditOp):
-    OPCODE: ClassVar[int] = 32
-    NAME: ClassVar[str] = "OP_ALLOCATE_BLOCK_ID"
-    block_id: int
+    block_id: int = _field("i64", "BLOCK_ID")
 
 
-@_op
+@_op(33, "OP_ADD_BLOCK")
 class AddBlockOp(EditOp):
     """Adds a block to a file. `blocks` holds the previous last block with its committed length, if
     there is one, and then the new block."""
 
-    OPCODE: ClassVar[int] = 33
-    NAME: ClassVar[str] = "OP_ADD_BLOCK"
-    path: str
-    blocks: tuple[Block, ...]
+    path: str = _field("utf8", "PATH")
+    blocks: tuple[Block, ...] = _field("last_blocks")
     client_id: bytes = NO_CLIENT_ID
     call_id: int = NO_CALL_ID
 
 
-@_op
+@_op(34, "OP_ADD_CACHE_DIRECTIVE")
 class AddCacheDirectiveInfoOp(EditOp):
-    OPCODE: ClassVar[int] = 34
-    NAME: ClassVar[str] = "OP_ADD_CACHE_DIRECTIVE"
-    directive: CacheDirective
+    directive: CacheDirective = _field("cache_directive")
     client_id: bytes = NO_CLIENT_ID
     call_id: int = NO_CALL_ID
 
 
-@_op
+@_op(35, "OP_REMOVE_CACHE_DIRECTIVE")
 class RemoveCacheDirectiveInfoOp(EditOp):
-    OPCODE: ClassVar[int] = 35
-    NAME: ClassVar[str] = "OP_REMOVE_CACHE_DIRECTIVE"
-    directive_id: int
+    directive_id: int = _field("i64", "ID")
     client_id: bytes = NO_CLIENT_ID
     call_id: int = NO_CALL_ID
 
 
-@_op
+@_op(36, "OP_ADD_CACHE_POOL")
 class AddCachePoolOp(EditOp):
-    OPCODE: ClassVar[int] = 36
-    NAME: ClassVar[str] = "OP_ADD_CACHE_POOL"
-    info: CachePool
+    info: CachePool = _field("cache_pool")
     client_id: bytes = NO_CLIENT_ID
     call_id: int = NO_CALL_ID
 
 
-@_op
+@_op(37, "OP_MODIFY_CACHE_POOL")
 class ModifyCachePoolOp(EditOp):
-    OPCODE: ClassVar[int] = 37
-    NAME: ClassVar[str] = "OP_MODIFY_CACHE_POOL"
-    info: CachePool
+    info: CachePool = _field("cache_pool")
     client_id: bytes = NO_CLIENT_ID
     call_id: int = NO_CALL_ID
 
 
-@_op
+@_op(38, "OP_REMOVE_CACHE_POOL")
 class RemoveCachePoolOp(EditOp):
-    OPCODE: ClassVar[int] = 38
-    NAME: ClassVar[str] = "OP_REMOVE_CACHE_POOL"
-    pool_name: str
+    pool_name: str = _field("utf8", "POOLNAME")
     client_id: bytes = NO_CLIENT_ID
     call_id: int = NO_CALL_ID
 
 
-@_op
+@_op(39, "OP_MODIFY_CACHE_DIRECTIVE")
 class ModifyCacheDirectiveInfoOp(EditOp):
-    OPCODE: ClassVar[int] = 39
-    NAME: ClassVar[str] = "OP_MODIFY_CACHE_DIRECTIVE"
-    directive: CacheDirective
+    directive: CacheDirective = _field("cache_directive")
     client_id: bytes = NO_CLIENT_ID
     call_id: int = NO_CALL_ID
 
 
-@_op
+@_op(40, "OP_SET_ACL")
 class SetAclOp(EditOp):
     """Replaces the whole ACL with `entries`. An empty list removes the ACL."""
 
-    OPCODE: ClassVar[int] = 40
-    NAME: ClassVar[str] = "OP_SET_ACL"
-    src: str
-    entries: tuple[AclEntry, ...]
+    src: str = _field("utf8", "SRC")
+    entries: tuple[AclEntry, ...] = _field("acl_pb")
 
 
-@_op
+@_op(41, "OP_ROLLING_UPGRADE_START")
 class RollingUpgradeStartOp(EditOp):
-    OPCODE: ClassVar[int] = 41
-    NAME: ClassVar[str] = "OP_ROLLING_UPGRADE_START"
-    time: int
+    time: int = _field("i64", "STARTTIME")
 
 
-@_op
+@_op(42, "OP_ROLLING_UPGRADE_FINALIZE")
 class RollingUpgradeFinalizeOp(EditOp):
-    OPCODE: ClassVar[int] = 42
-    NAME: ClassVar[str] = "OP_ROLLING_UPGRADE_FINALIZE"
-    time: int
+    time: int = _field("i64", "FINALIZETIME")
 
 
-@_op
+@_op(43, "OP_SET_XATTR")
 class SetXAttrOp(EditOp):
-    OPCODE: ClassVar[int] = 43
-    NAME: ClassVar[str] = "OP_SET_XATTR"
-    src: str
-    xattrs: tuple[XAttr, ...]
+    src: str = _field("utf8", "SRC")
+    xattrs: tuple[XAttr, ...] = _field("xattr_pb")
     client_id: bytes = NO_CLIENT_ID
     call_id: int = NO_CALL_ID
 
 
-@_op
+@_op(44, "OP_REMOVE_XATTR")
 class RemoveXAttrOp(EditOp):
-    OPCODE: ClassVar[int] = 44
-    NAME: ClassVar[str] = "OP_REMOVE_XATTR"
-    src: str
-    xattrs: tuple[XAttr, ...]
+    src: str = _field("utf8", "SRC")
+    xattrs: tuple[XAttr, ...] = _field("xattr_pb")
     client_id: bytes = NO_CLIENT_ID
     call_id: int = NO_CALL_ID
 
 
-@_op
+@_op(45, "OP_SET_STORAGE_POLICY")
 class SetStoragePolicyOp(EditOp):
-    OPCODE: ClassVar[int] = 45
-    NAME: ClassVar[str] = "OP_SET_STORAGE_POLICY"
-    path: str
-    policy_id: int
+    path: str = _field("utf8", "PATH")
+    policy_id: int = _field("i8", "POLICYID")
 
 
-@_op
+@_op(46, "OP_TRUNCATE")
 class TruncateOp(EditOp):
     """Truncates a file. `truncate_block` is None if the new length falls on a block boundary."""
 
-    OPCODE: ClassVar[int] = 46
-    NAME: ClassVar[str] = "OP_TRUNCATE"
-    src: str
-    client_name: str
-    client_machine: str
-    new_length: int
-    timestamp: int
-    truncate_block: Block | None
+    src: str = _field("utf8", "SRC")
+    client_name: str = _field("utf8", "CLIENTNAME")
+    client_machine: str = _field("utf8", "CLIENTMACHINE")
+    new_length: int = _field("i64", "NEWLENGTH")
+    timestamp: int = _field("i64", "TIMESTAMP")
+    truncate_block: Block | None = _field("optional_block")
 
 
-@_op
+@_op(47, "OP_APPEND")
 class AppendOp(EditOp):
-    OPCODE: ClassVar[int] = 47
-    NAME: ClassVar[str] = "OP_APPEND"
-    path: str
-    client_name: str
-    client_machine: str
-    new_block: bool
+    path: str = _field("utf8", "PATH")
+    client_name: str = _field("utf8", "CLIENT_NAME")
+    client_machine: str = _field("utf8", "CLIENT_MACHINE")
+    new_block: bool = _field("bool", "NEWBLOCK")
     client_id: bytes = NO_CLIENT_ID
     call_id: int = NO_CALL_ID
 
 
-@_op
+@_op(48, "OP_SET_QUOTA_BY_STORAGETYPE")
 class SetQuotaByStorageTypeOp(EditOp):
     """Sets the quota of one storage type. `storage_type` is an ordinal: RAM_DISK 0, SSD 1, DISK 2,
     ARCHIVE 3, PROVIDED 4, NVDIMM 5."""
 
-    OPCODE: ClassVar[int] = 48
-    NAME: ClassVar[str] = "OP_SET_QUOTA_BY_STORAGETYPE"
-    src: str
-    storage_type: int
-    ds_quota: int
+    src: str = _field("utf8", "SRC")
+    storage_type: int = _field("i32", "STORAGETYPE")
+    ds_quota: int = _field("i64", "DSQUOTA")
 
 
-@_op
+@_op(49, "OP_ADD_ERASURE_CODING_POLICY")
 class AddErasureCodingPolicyOp(EditOp):
-    OPCODE: ClassVar[int] = 49
-    NAME: ClassVar[str] = "OP_ADD_ERASURE_CODING_POLICY"
-    policy: ErasureCodingPolicy
+    policy: ErasureCodingPolicy = _field("ec_policy")
     client_id: bytes = NO_CLIENT_ID
     call_id: int = NO_CALL_ID
 
 
-@_op
+@_op(50, "OP_ENABLE_ERASURE_CODING_POLICY")
 class EnableErasureCodingPolicyOp(EditOp):
-    OPCODE: ClassVar[int] = 50
-    NAME: ClassVar[str] = "OP_ENABLE_ERASURE_CODING_POLICY"
-    ec_policy_name: str
+    ec_policy_name: str = _field("utf8", "POLICYNAME")
     client_id: bytes = NO_CLIENT_ID
     call_id: int = NO_CALL_ID
 
 
-@_op
+@_op(51, "OP_DISABLE_ERASURE_CODING_POLICY")
 class DisableErasureCodingPolicyOp(EditOp):
-    OPCODE: ClassVar[int] = 51
-    NAME: ClassVar[str] = "OP_DISABLE_ERASURE_CODING_POLICY"
-    ec_policy_name: str
+    ec_policy_name: str = _field("utf8", "POLICYNAME")
     client_id: bytes = NO_CLIENT_ID
     call_id: int = NO_CALL_ID
 
 
-@_op
+@_op(52, "OP_REMOVE_ERASURE_CODING_POLICY")
 class RemoveErasureCodingPolicyOp(EditOp):
-    OPCODE: ClassVar[int] = 52
-    NAME: ClassVar[str] = "OP_REMOVE_ERASURE_CODING_POLICY"
-    ec_policy_name: str
+    ec_policy_name: str = _field("utf8", "POLICYNAME")
     client_id: bytes = NO_CLIENT_ID
     call_id: int = NO_CALL_ID
 
 
 OPCODE_INVALID = 255
-"""Terminator and padding byte; never the opcode of a frame."""
+"""The byte that ends a segment and pads it. No op has this opcode."""
 OPCODES_OBSOLETE = {5: "OP_DATANODE_ADD", 6: "OP_DATANODE_REMOVE"}
 """Opcodes of Hadoop before 0.20, which can no longer be encoded."""
 
-OP_CLASSES: tuple[type[EditOp], ...] = (
-    AddOp,
-    RenameOldOp,
-    DeleteOp,
-    MkdirOp,
-    SetReplicationOp,
-    SetPermissionsOp,
-    SetOwnerOp,
-    CloseOp,
-    SetGenstampV1Op,
-    SetNSQuotaOp,
-    ClearNSQuotaOp,
-    TimesOp,
-    SetQuotaOp,
-    RenameOp,
-    ConcatDeleteOp,
-    SymlinkOp,
-    GetDelegationTokenOp,
-    RenewDelegationTokenOp,
-    CancelDelegationTokenOp,
-    UpdateMasterKeyOp,
-    ReassignLeaseOp,
-    EndLogSegmentOp,
-    StartLogSegmentOp,
-    UpdateBlocksOp,
-    CreateSnapshotOp,
-    DeleteSnapshotOp,
-    RenameSnapshotOp,
-    AllowSnapshotOp,
-    DisallowSnapshotOp,
-    SetGenstampV2Op,
-    AllocateBlockIdOp,
-    AddBlockOp,
-    AddCacheDirectiveInfoOp,
-    RemoveCacheDirectiveInfoOp,
-    AddCachePoolOp,
-    ModifyCachePoolOp,
-    RemoveCachePoolOp,
-    ModifyCacheDirectiveInfoOp,
-    SetAclOp,
-    RollingUpgradeStartOp,
-    RollingUpgradeFinalizeOp,
-    SetXAttrOp,
-    RemoveXAttrOp,
-    SetStoragePolicyOp,
-    TruncateOp,
-    AppendOp,
-    SetQuotaByStorageTypeOp,
-    AddErasureCodingPolicyOp,
-    EnableErasureCodingPolicyOp,
-    DisableErasureCodingPolicyOp,
-    RemoveErasureCodingPolicyOp,
-)
-"""Every opcode that has an encoding, in the order of the opcodes."""
+OP_CLASSES = tuple(_declared)
+"""Every op that has an encoding, in the order of the opcodes."""

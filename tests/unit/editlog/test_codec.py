@@ -14,6 +14,7 @@ from hypothesis import strategies as st
 from hdfsd.base.errors import CorruptData, IllegalArgument
 from hdfsd.base.ids import Block
 from hdfsd.editlog import codec, ops
+from hdfsd.editlog import fields as field_types
 from hdfsd.editlog.codec import FIELDS, Since, decode_frame, encode, iter_ops
 from hdfsd.editlog.ops import EditOp
 
@@ -45,34 +46,34 @@ def optional(strategy: st.SearchStrategy[Any]) -> st.SearchStrategy[Any]:
 
 
 VALUES: dict[int, st.SearchStrategy[Any]] = {
-    id(codec.I8): st.integers(-128, 127),
-    id(codec.I16): I16,
-    id(codec.I32): I32,
-    id(codec.I64): I64,
-    id(codec.MODE): st.integers(0, 0xFFFF),
-    id(codec.BOOL): st.booleans(),
-    id(codec.UTF8): TEXT,
-    id(codec.UTF8_ARRAY32): st.lists(TEXT, max_size=3).map(tuple),
-    id(codec.BYTES32): st.binary(max_size=3),
-    id(codec.CLIENT_ID): st.sampled_from([b"", bytes(range(16))]),
-    id(codec.CALL_ID): I32,
-    id(codec.PERMISSION_STATUS): st.builds(
+    id(field_types.I8): st.integers(-128, 127),
+    id(field_types.I16): I16,
+    id(field_types.I32): I32,
+    id(field_types.I64): I64,
+    id(field_types.MODE): st.integers(0, 0xFFFF),
+    id(field_types.BOOL): st.booleans(),
+    id(field_types.UTF8): TEXT,
+    id(field_types.UTF8_ARRAY32): st.lists(TEXT, max_size=3).map(tuple),
+    id(field_types.BYTES32): st.binary(max_size=3),
+    id(field_types.CLIENT_ID): st.sampled_from([b"", bytes(range(16))]),
+    id(field_types.CALL_ID): I32,
+    id(field_types.PERMISSION_STATUS): st.builds(
         ops.PermissionStatus, TEXT, TEXT, st.integers(0, 0xFFFF)
     ),
-    id(codec.BLOCKS_FULL): BLOCKS,
-    id(codec.BLOCKS_COMPACT): BLOCKS,
-    id(codec.LAST_BLOCKS): st.lists(BLOCK, min_size=1, max_size=2).map(tuple),
-    id(codec.OPTIONAL_BLOCK): optional(BLOCK),
-    id(codec.ACL_LIST): ACLS,
-    id(codec.XATTR_LIST): XATTRS,
-    id(codec.XATTR_PB): st.tuples(TEXT, XATTRS),
-    id(codec.ACL_PB): st.tuples(TEXT, ACLS),
-    id(codec.TOKEN): TOKEN,
-    id(codec.KEY): st.builds(ops.DelegationKey, I32, I64, optional(st.binary(max_size=5))),
-    id(codec.DIRECTIVE): st.builds(
+    id(field_types.BLOCKS_FULL): BLOCKS,
+    id(field_types.BLOCKS_COMPACT): BLOCKS,
+    id(field_types.LAST_BLOCKS): st.lists(BLOCK, min_size=1, max_size=2).map(tuple),
+    id(field_types.OPTIONAL_BLOCK): optional(BLOCK),
+    id(field_types.ACL_LIST): ACLS,
+    id(field_types.XATTR_LIST): XATTRS,
+    id(field_types.XATTR_PB): st.tuples(TEXT, XATTRS),
+    id(field_types.ACL_PB): st.tuples(TEXT, ACLS),
+    id(field_types.TOKEN): TOKEN,
+    id(field_types.KEY): st.builds(ops.DelegationKey, I32, I64, optional(st.binary(max_size=5))),
+    id(field_types.DIRECTIVE): st.builds(
         ops.CacheDirective, I64, optional(TEXT), optional(I16), optional(TEXT), optional(I64)
     ),
-    id(codec.POOL): st.builds(
+    id(field_types.POOL): st.builds(
         ops.CachePool,
         TEXT,
         optional(TEXT),
@@ -82,7 +83,7 @@ VALUES: dict[int, st.SearchStrategy[Any]] = {
         optional(I64),
         optional(I16),
     ),
-    id(codec.EC_POLICY): st.builds(ops.ErasureCodingPolicy, TEXT, I32, I32, I32, OPTIONS),
+    id(field_types.EC_POLICY): st.builds(ops.ErasureCodingPolicy, TEXT, I32, I32, I32, OPTIONS),
 }
 
 

@@ -15,8 +15,14 @@ from hdfsd.editlog.ops import (
 )
 
 
-def test_every_op_has_its_elements() -> None:
-    assert set(xml.ELEMENTS) == set(OP_CLASSES)
+def test_the_xml_of_an_op_omits_only_the_fields_that_hadoop_omits() -> None:
+    omitted = {
+        (kind.NAME, name)
+        for kind in OP_CLASSES
+        for name in kind.FORMS
+        if name not in kind.XML_ORDER
+    }
+    assert omitted == {("OP_ADD", "xattrs"), ("OP_ADD", "storage_policy_id"), ("OP_MKDIR", "atime")}
 
 
 def test_a_document() -> None:
@@ -34,7 +40,7 @@ def test_a_document() -> None:
     )
 
 
-def test_what_an_op_leaves_as_it_is_has_no_element() -> None:
+def test_an_unchanged_attribute_has_no_element() -> None:
     assert "USERNAME" not in "".join(xml.record(SetOwnerOp("/d", "", "dev"), 1))
     pool = CachePool("p", None, None, None, 0, None, None)
     text = "".join(xml.record(ModifyCachePoolOp(pool), 1))

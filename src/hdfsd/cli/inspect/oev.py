@@ -23,7 +23,6 @@ from hdfsd.cli.common.local_files import mapped
 from hdfsd.cli.common.posix_options import BadOptions, PosixOptions
 from hdfsd.cli.inspect.command_lines import OEV
 from hdfsd.config.site_encoding import decoded_pieces
-from hdfsd.editlog.from_xml import read_op
 from hdfsd.editlog.ops import EditOp
 from hdfsd.editlog.segment import read_header, recovered_ops
 from hdfsd.editlog.views import (
@@ -34,6 +33,7 @@ from hdfsd.editlog.views import (
     XmlView,
     binary_ops,
 )
+from hdfsd.editlog.xml import read_op
 from hdfsd.editlog.xml_records import BadXml, DocumentReader
 from hdfsd.io.site import generic_options
 

@@ -14,7 +14,7 @@ from google.protobuf.internal.enum_type_wrapper import EnumTypeWrapper
 
 from hdfsd.base.java import calendar
 from hdfsd.editlog.ops import ACL_ACCESS, ACL_DEFAULT, AclEntry, XAttr
-from hdfsd.editlog.xml import ACL_TYPES, ACTIONS, XATTR_NAMESPACES
+from hdfsd.editlog.xml_fields import ACL_TYPES, ACTIONS, XATTR_NAMESPACES
 from hdfsd.editlog.xml_records import BadXml, XmlElement
 from hdfsd.image.packing import KIND_GROUP, KIND_USER, StringNumbers, StringTable
 from hdfsd.namespace.state.acl import entry_text

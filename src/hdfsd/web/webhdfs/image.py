@@ -15,7 +15,7 @@ from hdfsd.base.errors import (
     XAttrNotFound,
 )
 from hdfsd.editlog.ops import XAttr
-from hdfsd.editlog.xml import XATTR_NAMESPACES
+from hdfsd.editlog.xml_fields import XATTR_NAMESPACES
 from hdfsd.image.viewer.browser import ImageBrowser
 from hdfsd.ports.http import HttpResponse
 from hdfsd.web.webhdfs import json_replies as webhdfs_json

@@ -9,9 +9,9 @@ from typing import Any
 import pytest
 
 from hdfsd.base.ids import Block, BlockId, GenStamp
-from hdfsd.editlog import codec, ops, segment, xml
-from hdfsd.editlog.from_xml import READERS, read_op
+from hdfsd.editlog import codec, fields, ops, segment, xml, xml_fields
 from hdfsd.editlog.ops import OP_CLASSES, EditOp
+from hdfsd.editlog.xml import read_op
 from hdfsd.editlog.xml_records import BadXml, DocumentReader, OpRecord
 
 GOLDEN = Path(__file__).resolve().parents[2] / "golden/data/all-opcodes.edits"
@@ -34,11 +34,9 @@ def again(op: EditOp, txid: int = 7) -> EditOp:
     return found
 
 
-def test_every_op_has_its_reader_and_every_field_is_read() -> None:
-    assert set(READERS) == set(OP_CLASSES)
-    for kind, readers in READERS.items():
-        names = {f.name for f in dataclasses.fields(kind)}  # type: ignore[arg-type]
-        assert set(readers) == names, kind
+def test_every_type_of_field_has_a_binary_and_an_xml_form() -> None:
+    declared = {form.type for kind in OP_CLASSES for form in kind.FORMS.values()}
+    assert declared == set(fields.TYPES) == set(xml_fields.TYPES)
 
 
 def without_what_xml_omits(op: EditOp) -> EditOp:
@@ -47,7 +45,7 @@ def without_what_xml_omits(op: EditOp) -> EditOp:
     return op
 
 
-def test_every_opcode_comes_back() -> None:
+def test_every_opcode_round_trips() -> None:
     data = GOLDEN.read_bytes()
     seen = set()
     for op, txid in codec.iter_ops(data, offset=segment.HEADER_BYTES):
@@ -104,7 +102,9 @@ WRONG = [
 
 
 @pytest.mark.parametrize(("op", "old", "new", "cause"), WRONG)
-def test_what_is_wrong_with_a_record(op: EditOp, old: str, new: str, cause: str) -> None:
+def test_an_invalid_record_is_refused_with_its_cause(
+    op: EditOp, old: str, new: str, cause: str
+) -> None:
     (record,) = document(xml.document_record(op, 7).replace(old, new))
     with pytest.raises(BadXml, match=cause):
         read_op(record)
