@@ -12,14 +12,15 @@ from hdfsd.injection.current import CurrentFaults
 from hdfsd.injection.records import FaultRecord, Kind
 from hdfsd.rpc import server
 from hdfsd.rpc.connection import Caller, Request, ServerEvent
-from hdfsd.rpc.dispatcher import Dispatcher, Peer
+from hdfsd.rpc.intake import Intake
+from hdfsd.rpc.peer import Peer
 
 
 def install(faults: CurrentFaults) -> None:
-    server.Dispatcher = partial(FaultyDispatcher, faults)  # type: ignore[attr-defined, assignment]
+    server.Intake = partial(FaultyIntake, faults)  # type: ignore[attr-defined, assignment]
 
 
-class FaultyDispatcher(Dispatcher):
+class FaultyIntake(Intake):
     def __init__(self, faults: CurrentFaults, *arguments: Any, **options: Any) -> None:
         super().__init__(*arguments, **options)
         self._faults = faults
@@ -34,11 +35,11 @@ class FaultyDispatcher(Dispatcher):
         if (waiting := super().admit(peer, caller, protocol)) is not None:
             await waiting
 
-    def dispatch(
+    def take(
         self, peer: Peer, caller: Caller, events: list[ServerEvent], index: int, bytes_max: int
     ) -> int:
         if not self._faults.records:
-            return super().dispatch(peer, caller, events, index, bytes_max)
+            return super().take(peer, caller, events, index, bytes_max)
         request = cast(Request, events[index])
         fault = self._fault_of(request)
         if fault is not None and fault.kind is Kind.FAIL_CALLS:
@@ -47,7 +48,7 @@ class FaultyDispatcher(Dispatcher):
         if fault is not None:
             peer = cast(Peer, _LostReply(peer))
         # The call is dispatched alone, because a run would take its successors past the faults.
-        return super().dispatch(peer, caller, [request], 0, bytes_max)
+        return super().take(peer, caller, [request], 0, bytes_max)
 
     def _fault_of(self, request: Request) -> FaultRecord | None:
         try:

@@ -45,12 +45,13 @@ Handler = Callable[[Any, "Call"], Result]
 
 
 class Replier(Protocol):
-    """The connection on which a call has arrived (rpc.served_connection)."""
+    """The connection on which a call has arrived (rpc.peer)."""
 
     def reply(self, call: Call, message: Message) -> None: ...
     def fail(self, call: Call, error: Exception) -> None: ...
     def on_disconnect(self, key: Hashable, listener: Callable[[], None]) -> None: ...
     def after_batch(self, work: Callable[[], None]) -> None: ...
+    def keep_waiting(self, call: Call) -> None: ...
 
 
 class RunPeer(Protocol):
@@ -88,6 +89,8 @@ class Call:
     later."""
     counts: MethodCounts
     callers = 1
+    is_remote = True
+    """False for a call from within the process, which carries no state id and is not retried."""
 
     def __init__(
         self, connection: Replier, caller: Caller, method: Method, request: Request
@@ -120,6 +123,12 @@ class Call:
         self._connection.fail(self, error)
 
     @property
+    def may_be_retry(self) -> bool:
+        """Whether the client may have sent this call before. A router does not pass that on."""
+        is_routed = self.is_remote and self.client_id != self.request.client_id
+        return is_routed or self.retry_count > 0
+
+    @property
     def connection(self) -> object:
         """Identifies the connection: all of its calls return the same object."""
         return self._connection
@@ -132,6 +141,10 @@ class Call:
         """Runs `work` once, after all calls received with this one have been dispatched."""
         self._connection.after_batch(work)
 
+    def keep_waiting(self) -> None:
+        """Keeps the client from timing out until the call is answered."""
+        self._connection.keep_waiting(self)
+
     def __repr__(self) -> str:
         return f"Call({self.method.name}#{self.call_id} of {self.caller.user})"
 
@@ -140,6 +153,7 @@ class DirectCall(Call):
     """A call without a connection."""
 
     __slots__ = ("_answer",)
+    is_remote = False
 
     def __init__(self, caller: Caller, method: Method) -> None:
         self.caller = caller
@@ -177,6 +191,9 @@ class DirectCall(Call):
 
     def after_batch(self, work: Callable[[], None]) -> None:
         work()
+
+    def keep_waiting(self) -> None:
+        """Does nothing, because the caller has no time-out."""
 
 
 @dataclass(slots=True)

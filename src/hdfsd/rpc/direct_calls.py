@@ -9,8 +9,8 @@ from __future__ import annotations
 
 from typing import Any
 
-from hdfsd.base.errors import InvariantBroken
-from hdfsd.rpc.call import NO_CALL_ID, DirectCall, fault_of
+from hdfsd.base.errors import InvariantBroken, RemoteFault
+from hdfsd.rpc.call import DEFERRED, NO_CALL_ID, DirectCall, fault_of
 from hdfsd.rpc.connection import Caller
 from hdfsd.rpc.server import RpcServer
 from hdfsd.wire.messages import Message
@@ -24,23 +24,33 @@ class DirectCalls:
 
     def __init__(self, server: RpcServer, protocol: str) -> None:
         self._server = server
-        self._methods = PROTOCOLS[protocol].methods
-        self._handlers = {name: server.routes.handler(protocol, name) for name in self._methods}
+        self._routes = {
+            name: server.routes.of_method(method)
+            for name, method in PROTOCOLS[protocol].methods.items()
+        }
 
     async def __call__(self, caller: Caller, name: str, request: Message) -> Any:
         """Returns the response, or raises RemoteFault. A caller that acts for another user must
         have been authorised already."""
-        server, call = self._server, DirectCall(caller, self._methods[name])
+        server, route = self._server, self._routes[name]
+        call, look_up = DirectCall(caller, route.method), server.policy.stages.look_up
         if server.scheduler is not None:
             await server.wait_for_turn(caller, call.method)
         began_ns, failed = server.clock.now_ns(), True
         try:
-            outcome = await server.dispatcher.dispatch_direct(self._handlers[name], request, call)
-            if isinstance(outcome, Message):
-                failed = False
-                return outcome
-            if isinstance(outcome, InvariantBroken):
-                server.broken(outcome)
-            raise fault_of(outcome, call) from outcome
+            lookup = None if look_up is None else look_up(caller)
+            outcome = server.dispatcher.dispatch(route, call, request, lookup)
+            if not isinstance(outcome, Message):
+                if outcome is not DEFERRED:
+                    await outcome
+                outcome = await call.answer()
+            failed = False
+            return outcome
+        except Exception as error:
+            if isinstance(error, InvariantBroken):
+                server.broken(error)
+            if isinstance(error, RemoteFault):
+                raise
+            raise fault_of(error, call) from error
         finally:
             server.counts.add(caller.user, name, server.clock.now_ns() - began_ns, failed=failed)

@@ -26,10 +26,10 @@ class Outbox:
         "_collected",
         "_counts",
         "_sending",
-        "_transport",
         "collected_bytes",
         "early",
         "lent_socket",
+        "transport",
         "wrap",
     )
 
@@ -42,16 +42,16 @@ class Outbox:
         self.early: EarlyFrame | None = None
         """The frame whose first bytes have been sent. No other frame may be sent before its end."""
         self._counts = counts
-        self._transport: asyncio.Transport | None = None
+        self.transport: asyncio.Transport | None = None
         self._collected: list[bytes] = []
         self._sending: Replies | None = None
         """Replies that another core may be writing to the socket. They come before `_collected`."""
 
     def attach(self, transport: asyncio.Transport) -> None:
-        self._transport = transport
+        self.transport = transport
 
     def detach(self) -> None:
-        self._transport = None
+        self.transport = None
         self._collected.clear()
 
     def add(self, data: bytes) -> None:
@@ -60,7 +60,7 @@ class Outbox:
 
     def send(self, data: bytes) -> None:
         """Adds the data and flushes. The extension sends it if no other output is pending."""
-        transport = self._transport
+        transport = self.transport
         if (
             self.lent_socket is not None
             and not (self._collected or self._sending or self.wrap or self.early)
@@ -82,7 +82,7 @@ class Outbox:
             return
         self.finish_sending()
         self.flush()
-        transport = self._transport
+        transport = self.transport
         if transport is None or transport.is_closing():
             return
         self._sending = frames
@@ -120,18 +120,18 @@ class Outbox:
         self.early = early
 
     def _write(self, data: bytes) -> None:
-        if self.early is not None and self._transport is not None:
+        if self.early is not None and self.transport is not None:
             try:
                 data = self.early.complete(data)
             except PeerError as error:
                 log.warning("closing a connection: %s", error)
-                self._transport.abort()
+                self.transport.abort()
                 return
             if not data:
                 return
             self.early = None
-        if self._transport is not None and not self._transport.is_closing():
+        if self.transport is not None and not self.transport.is_closing():
             if self.wrap is not None:
                 data = self.wrap(data)
-            self._transport.write(data)
+            self.transport.write(data)
             self._counts.sent_bytes += len(data)

@@ -86,8 +86,11 @@ class Routes:
         method = table.methods.get(header.methodName)
         if method is None:
             raise NoSuchMethod(f"Unknown method {header.methodName} called on {protocol} protocol.")
-        run_handler = self._policy.stages.runs.get((protocol, method.name))
-        handler = self.handler(protocol, method.name)
+        return self.of_method(method)
+
+    def of_method(self, method: Method) -> Route:
+        run_handler = self._policy.stages.runs.get((method.protocol, method.name))
+        handler = self.handler(method.protocol, method.name)
         return Route(method, method.request.FromString, handler, run_handler)
 
 

@@ -1,5 +1,5 @@
-"""Driver. Serves RPC protocols at one address: listens, owns the dispatcher and the call queue that
-its connections share (rpc.served_connection), and closes idle connections.
+"""Driver. Serves RPC protocols at one address: listens, closes idle connections, and owns what its
+connections share: the intake, the dispatcher and the call queue.
 
 A handler returns one of these:
 - its reply
@@ -33,14 +33,20 @@ from hdfsd.rpc.connection import (
     Request,
 )
 from hdfsd.rpc.dispatcher import Dispatcher
+from hdfsd.rpc.intake import Intake
 from hdfsd.rpc.meta import ProtocolMetaInfo
 from hdfsd.rpc.policy import CallPolicy
 from hdfsd.rpc.routes import Routes, handlers_of
 from hdfsd.rpc.scheduling.fair_queue import FairQueue
 from hdfsd.rpc.scheduling.scheduler import Line, Scheduler
-from hdfsd.rpc.scheduling.settings import QueueSettings, ServerSettings, queue_settings
+from hdfsd.rpc.scheduling.settings import (
+    QueueSettings,
+    ServerLimits,
+    ServerSettings,
+    queue_settings,
+)
 from hdfsd.rpc.scheduling.slow_calls import SlowCalls
-from hdfsd.rpc.served_connection import ServedConnection, ServerLimits
+from hdfsd.rpc.served_connection import ServedConnection
 from hdfsd.rpc.shared_runs import SharedRuns
 from hdfsd.wire.framing import read_delimited
 from hdfsd.wire.services import (
@@ -93,14 +99,17 @@ class RpcServer:
         self._on_broken = on_broken
         self._services = {**services, PROTOCOL_META_INFO: ProtocolMetaInfo(tuple(services))}
         self.routes = Routes(self._services, self.policy)
-        self.dispatcher = Dispatcher(
+        self.dispatcher = Dispatcher(self.policy)
+        self.joins = self.dispatcher.joins
+        self.intake = Intake(
             self.routes,
             self.policy,
+            self.dispatcher,
             native_counts=self.counts.native,
             state_id=state_id,
             on_broken=self.broken,
         )
-        self.shared_runs = SharedRuns(self.dispatcher, clock)
+        self.shared_runs = SharedRuns(self.intake, clock)
         self.login: Login | None = None
         self.scheduler: Scheduler | None = None
         self.slow_calls: SlowCalls | None = None
@@ -137,7 +146,7 @@ class RpcServer:
         """Counts the calls that wait to be dispatched, and the dispatched calls that have no reply
         yet."""
         waiting = sum(connection.waiting for connection in self._connections)
-        return waiting, sum(connection.unanswered for connection in self._connections)
+        return waiting, sum(connection.peer.unanswered for connection in self._connections)
 
     async def start(self, network: Network, address: Address) -> None:
         """Starts listening, and authenticates callers as the network's login requires. Raises
@@ -156,7 +165,7 @@ class RpcServer:
             self.set_call_queue(queue_settings(conf, address.port, self.limits.handlers_key))
         self.login = login = login_on(network)
         if login is not None and login.settings.kerberos:
-            self.dispatcher.kerberos = login
+            self.intake.kerberos = login
         self._listener = await network.listen(address, lambda: ServedConnection(self))
         self.policy.servers.append(self)
         self._schedule_idle_scan()
@@ -230,7 +239,7 @@ class RpcServer:
             return
         log.critical("invariant broken: %s", error, exc_info=error)
         self._broken = error
-        self.dispatcher.offers_runs = False
+        self.intake.offers_runs = False
         self._broken_event.set()
         self._abort_connections()
         if self._on_broken is not None:
@@ -250,7 +259,7 @@ class RpcServer:
 
     def _close_idle(self) -> None:
         self.counts.tick(self.clock.now_ms())
-        self.dispatcher.joins.expire(self.clock.now_ms())
+        self.joins.expire(self.clock.now_ms())
         oldest_ms = self.clock.now_ms() - self.limits.idle_ms
         for connection in list(self._connections):
             if len(self._connections) < self.limits.idle_connections_min:

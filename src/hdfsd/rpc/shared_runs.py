@@ -16,15 +16,15 @@ import logging
 from collections import defaultdict
 from collections.abc import Callable, Hashable
 from dataclasses import dataclass, field
-from typing import Protocol
+from typing import Protocol, cast
 
 from hdfsd.base import native
 from hdfsd.ports.clock import Clock
-from hdfsd.rpc.call import HeldRun, RunPeer
+from hdfsd.rpc.call import HeldRun
 from hdfsd.rpc.call_counts import MethodCounts
-from hdfsd.rpc.connection import Caller, Request
-from hdfsd.rpc.dispatcher import Dispatcher
-from hdfsd.rpc.outbox import Outbox
+from hdfsd.rpc.connection import Caller, Request, ServerEvent
+from hdfsd.rpc.intake import Intake
+from hdfsd.rpc.peer import Peer
 from hdfsd.rpc.runs import Frames
 from hdfsd.wire.framing import LENGTH
 from hdfsd.wire.services import Method
@@ -43,11 +43,10 @@ BUSY_MIN = 16
 """The number of connections with data in one turn from which the extension reads their sockets."""
 
 
-class Member(RunPeer, Protocol):
+class Member(Protocol):
     """A connection whose calls may share runs (rpc.served_connection, which has the comments)."""
 
-    authorized_edition: tuple[int, int] | None
-    outbox: Outbox
+    peer: Peer
 
     @property
     def caller(self) -> Caller | None: ...
@@ -57,19 +56,17 @@ class Member(RunPeer, Protocol):
     def reclaim_socket(self) -> None: ...
     def admit(self, request: Request) -> bool: ...
     def serve_call(self, request: Request) -> None: ...
-    def begin_dispatch(self, now_ns: int) -> None: ...
-    def defer_shared(self, run: HeldRun, began_ns: int) -> None: ...
 
 
 Groups = defaultdict[Hashable, dict[Member, Request]]
-"""The calls of one turn, by `Dispatcher.run_key`."""
+"""The calls of one turn, by `Intake.run_key`."""
 
 
 class SharedRuns:
     """The data that the connections of one server have received in this turn of the loop."""
 
-    def __init__(self, dispatcher: Dispatcher, clock: Clock) -> None:
-        self._dispatcher = dispatcher
+    def __init__(self, intake: Intake, clock: Clock) -> None:
+        self._intake = intake
         self._now_ns = clock.now_ns
         self._arrived: dict[Member, bytes] = {}
         self._ungathered = 0
@@ -147,16 +144,18 @@ class SharedRuns:
         index, first, is_shared = 0, members[0], False
         if len(members) > 1:
             if first.admit(requests[0]):
-                is_shared = len({member.authorized_edition for member in members}) == 1
+                is_shared = len({member.peer.authorized_edition for member in members}) == 1
             else:
                 index = 1
         caller = first.caller
         assert caller is not None
-        empty_runs = 0
+        empty_runs, events = 0, cast(list[ServerEvent], requests)
         while index < len(members):
             if is_shared and empty_runs < EMPTY_RUNS_MAX and index + 1 < len(members):
                 peers = _Peers(members, index, self._now_ns())
-                count = self._dispatcher.dispatch_shared(peers, caller, requests, index, BYTES_MAX)
+                count = self._intake.offer_run(
+                    peers, caller, events, index, BYTES_MAX, is_shared=True
+                )
                 index += count
                 empty_runs = 0 if count else empty_runs + 1
             if index < len(members):
@@ -167,7 +166,7 @@ class SharedRuns:
 def _abort(*members: Member) -> None:
     log.exception("unexpected error: closing %d connections", len(members))
     for member in members:
-        member.abort()
+        member.peer.abort()
 
 
 def _split(frames: Frames) -> list[bytes]:
@@ -181,7 +180,7 @@ def _split(frames: Frames) -> list[bytes]:
 
 @dataclass(slots=True)
 class _Peers:
-    """The connections of one run, which stand in for a single connection at the dispatcher."""
+    """The connections of one run, which stand in for a single connection at the intake."""
 
     members: list[Member]
     start: int
@@ -192,18 +191,18 @@ class _Peers:
     def send_frames(self, frames: Frames) -> None:
         members = self.members
         for index, frame in enumerate(_split(frames), self.start):
-            members[index].outbox.send(frame)
+            members[index].peer.outbox.send(frame)
 
     def end_dispatch(self, method: Method, answered: int) -> MethodCounts:
-        first = self.members[self.start]  # All connections of a run count for the same user.
-        first.begin_dispatch(self.began_ns)
+        first = self.members[self.start].peer  # All calls of a run count for the same user.
+        first.mark_ns = self.began_ns
         return first.end_dispatch(method, answered)
 
     def defer(self, call: HeldRun, count: int) -> None:
         for index, frame in enumerate(_split(call.frames), self.start):
-            member = self.members[index]
-            self.held.append(part := HeldRun(member, call.method, 1, frame))
-            member.defer_shared(part, self.began_ns)
+            peer = self.members[index].peer
+            self.held.append(part := HeldRun(peer, call.method, 1, frame))
+            peer.defer_shared(part, self.began_ns)
 
     def release(self, run: HeldRun) -> None:
         for part in self.held:

@@ -22,7 +22,7 @@ from hdfsd.namenode.services.client_reads import ClientReads
 from hdfsd.namenode.services.datanode import DatanodeService
 from hdfsd.namespace.query import status
 from hdfsd.rpc.call import Call
-from hdfsd.rpc.dispatcher import Dispatcher
+from hdfsd.rpc.intake import Intake
 
 LONG_S = 3.0
 """More than the time-out that `hdfsd init` gives clients."""
@@ -47,9 +47,11 @@ def _steps(name: str) -> Generator[None, None, bool]:
 
 
 def install() -> None:
-    @around(Dispatcher, "_dispatch_run")
+    @around(Intake, "offer_run")
     def leave_to_python(original: Any, *arguments: Any, **options: Any) -> Any:
-        is_slow = arguments[3].name in ("getContentSummary", "delete")
+        intake, _, _, events, index = arguments[:5]
+        method = intake._routes.find(events[index].header).method
+        is_slow = method.name in ("getContentSummary", "delete")
         return 0 if is_slow else original(*arguments, **options)
 
     @around(status, "content_summary")  # type: ignore[arg-type]

@@ -7,6 +7,7 @@ from collections.abc import Awaitable, Callable
 from contextlib import closing
 from functools import wraps
 from itertools import product
+from typing import Any
 
 import pytest
 import uvloop
@@ -208,10 +209,14 @@ async def test_few_declined_calls_are_offered_twice(
     node: ServedNameNode, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     peers, offers = [*await three(node), *await three(node)], []
-    offer = node.server.dispatcher.dispatch_shared
-    monkeypatch.setattr(
-        node.server.dispatcher, "dispatch_shared", lambda *a: offers.append(a) or offer(*a)
-    )
+    offer = node.server.intake.offer_run
+
+    def note_shared(*arguments: Any, is_shared: bool = False) -> int:
+        if is_shared:
+            offers.append(arguments)
+        return offer(*arguments, is_shared=is_shared)
+
+    monkeypatch.setattr(node.server.intake, "offer_run", note_shared)
     root = c.GetFileInfoRequestProto(src="/").SerializeToString()
     assert ids(await turn(peers, [frame_of("getFileInfo", root, 1)] * 6)) == [[1]] * 6
     assert len(offers) == shared_runs.EMPTY_RUNS_MAX

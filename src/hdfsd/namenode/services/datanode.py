@@ -19,6 +19,7 @@ from hdfsd.namenode.services.namenode import HEARTBEAT_STATES, namespace_info
 from hdfsd.namenode.state.background_work import run_in_steps
 from hdfsd.namespace import mutate
 from hdfsd.namespace.unfinished_blocks import ops_to_finish
+from hdfsd.rpc.peer import Peer
 from hdfsd.rpc.served_connection import ServedConnection
 from hdfsd.rpc.server import Call
 from hdfsd.security.tokens.block_keys import no_keys
@@ -130,8 +131,8 @@ class DatanodeService:
         that it may be lost."""
         uuid, link = registration.datanodeID.datanodeUuid, call.connection
         self._state.blocks.heartbeats.connected(uuid, link)
-        if isinstance(link, ServedConnection):
-            self._state.blocks.suspicion.listen(uuid, link)
+        if isinstance(link, Peer) and isinstance(link.connection, ServedConnection):
+            self._state.blocks.suspicion.listen(uuid, link.connection)
         call.on_disconnect(uuid, lambda: self._on_disconnect(uuid, link))
 
     def _on_disconnect(self, uuid: str, link: object) -> None:

@@ -14,6 +14,7 @@ from hdfsd.base.units import parse_duration_ms
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.fields import keyed_values, setting
 from hdfsd.config.keys import PORT_NUMBER
+from hdfsd.wire.framing import FRAME_BYTES_MAX
 
 LEVELS_MAX = 32
 _PACKAGE = "org.apache.hadoop.ipc."
@@ -49,6 +50,26 @@ _OTHER_NAMES: Mapping[str, str] = {
     ),
 }
 """The key that applies if a key is not set: its form without a port, or its former name."""
+
+
+@dataclass(frozen=True, slots=True)
+class ServerLimits:
+    frame_bytes_max: int = FRAME_BYTES_MAX
+    """ipc.maximum.data.length"""
+    unanswered_max: int = 1024
+    """The number of unanswered calls at which a connection stops reading."""
+    output_bytes_max: int = 1 << 20
+    """The size of the collected replies at which they are written before the batch is complete."""
+    batch_ms: int = 50
+    """The time after which the remaining calls of a read let other connections go first (P7)."""
+    idle_ms: int = 20_000
+    """Twice ipc.client.connection.maxidletime: a connection idle for this long may be closed."""
+    idle_connections_min: int = 4000
+    """ipc.client.idlethreshold: with fewer connections, idle ones stay open."""
+    handlers_key: str = "dfs.namenode.handler.count"
+    """The key with the number of Hadoop's handler threads, which sizes the call queue."""
+    client_timeout_ms: int = 0
+    """ipc.client.rpc-timeout.ms: the silence after which Java's client gives up, if positive."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
