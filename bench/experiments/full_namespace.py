@@ -28,12 +28,13 @@ from bench.servers.clusters import HdfsdCluster
 from bench.servers.many_files import NOW_MS, ManyFiles
 from bench.servers.single_namenode import HdfsdSide
 from hdfsd.base.ids import Address, TxId
+from hdfsd.config.settings.namespace import Limits
 from hdfsd.editlog import files
 from hdfsd.image.load import load
 from hdfsd.image.save import save
 from hdfsd.image.sections import ImageHeader
 from hdfsd.minicluster.record import ClusterRecord
-from hdfsd.namespace.state.inode import Limits, Permission
+from hdfsd.namespace.state.inode import Permission
 from hdfsd.namespace.state.tree import Namespace
 from hdfsd.testing.faults import ProcessFaults
 from hdfsd.wire.messages import Message, client_namenode

@@ -17,10 +17,11 @@ from time import monotonic
 
 from bench.servers.many_files import ManyFiles
 from hdfsd.base.ids import TxId
+from hdfsd.config.settings.namespace import Limits
 from hdfsd.image.save import save
 from hdfsd.image.sections import ImageHeader
 from hdfsd.namespace.apply import apply
-from hdfsd.namespace.state.inode import Limits, Permission
+from hdfsd.namespace.state.inode import Permission
 from hdfsd.namespace.state.tree import Namespace
 from tests.interop import hadoop
 

@@ -14,6 +14,7 @@ from typing import Any
 import pytest
 
 from hdfsd.base.ids import TxId
+from hdfsd.config.settings.namespace import Limits
 from hdfsd.editlog import codec, files, segment
 from hdfsd.editlog.ops import EditOp
 from hdfsd.failover import target
@@ -23,7 +24,7 @@ from hdfsd.image.save import save
 from hdfsd.image.sections import ImageHeader
 from hdfsd.io.locks.file import FileLockCoordination
 from hdfsd.namespace.apply import apply
-from hdfsd.namespace.state.inode import Limits, Permission
+from hdfsd.namespace.state.inode import Permission
 from hdfsd.namespace.state.tree import Namespace
 from hdfsd.ports.coordination import Breadcrumb
 from tests.formats.features import ARCHIVE, FILES, POLICY, PORT_BASE

@@ -10,6 +10,7 @@ from pathlib import Path
 
 import pytest
 
+from hdfsd.config.settings.namespace import Limits
 from hdfsd.editlog import codec, files, segment
 from hdfsd.editlog.ops import MkdirOp
 from hdfsd.image import sections
@@ -18,7 +19,7 @@ from hdfsd.image.save import save
 from hdfsd.image.sections import ImageHeader, ImageReader
 from hdfsd.namespace.apply import apply
 from hdfsd.namespace.state import usage
-from hdfsd.namespace.state.inode import ROOT, Limits, Permission
+from hdfsd.namespace.state.inode import ROOT, Permission
 from hdfsd.namespace.state.tree import Namespace
 from tests.interop.image_trees import shown
 from tests.support.image_records import records

@@ -68,3 +68,31 @@ import hdfsd.cli.dfs.shell, hdfsd.daemons.namenode.daemon, hdfsd.daemons.datanod
 print(*sorted(name for name in sys.modules if name.startswith("hdfsd.compat.")))
 """
     assert python("-c", program) == "hdfsd.compat.hooks hdfsd.compat.members\n"
+
+
+def test_settings_that_have_moved_into_a_group_keep_their_flat_names() -> None:
+    limits = released("namespace.inode:Limits")(default_policy_id=2, lease_hard_limit_ms=5)
+    limits = replace(limits, storage_policies_enabled=False)
+    assert (limits.policies.default_policy, limits.policies.enabled) == ("COLD", False)
+    assert (limits.default_policy_id, limits.lease.hard_limit_ms) == (2, 5)
+    blocks = released("blocks.settings:BlockSettings")(safemode_threshold=1, finds_slow_disks=True)
+    blocks.safemode_min_datanodes = 3
+    assert (blocks.safemode.threshold, blocks.safemode.datanodes_min) == (1, 3)
+    assert blocks.finds_slow_disks
+
+
+def test_the_settings_of_daemons_keep_their_former_groups() -> None:
+    conf = released("base.config:Configuration").parse(
+        [], {"fs.defaultFS": "hdfs://a:1", "dfs.replication.max": "9"}
+    )
+    own = released("base.settings:NameNodeSettings").of_namenode(conf, "", "")
+    assert (own.replication.maximum, own.lease.hard_limit_ms) == (9, 1_200_000)
+    own = replace(own, replication=replace(own.replication, minimum=2), superuser_group="ops")
+    own = replace(own, safemode=replace(own.safemode, extension_ms=7))
+    limits = released("namenode.views:namespace_limits")(own)
+    blocks = released("namenode.views:block_settings")(own)
+    assert (limits.replication_min, limits.replication_max, limits.supergroup) == (2, 9, "ops")
+    assert (blocks.replication_min, blocks.safemode_extension_ms) == (2, 7)
+    node = released("base.settings:DataNodeSettings").from_configuration(conf)
+    node = replace(node, socket_timeout_ms=5)
+    assert released("datanode.peers:TransferSettings").of(node).timeout_ms == 5

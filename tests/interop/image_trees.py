@@ -11,12 +11,13 @@ from pathlib import Path
 from typing import Any
 
 from hdfsd.base.ids import TxId
+from hdfsd.config.settings.namespace import Limits
 from hdfsd.editlog import codec, files, segment
 from hdfsd.editlog.ops import EditOp, EndLogSegmentOp, StartLogSegmentOp
 from hdfsd.image.load import load
 from hdfsd.image.sections import ImageHeader
 from hdfsd.namespace.query import status as query
-from hdfsd.namespace.state.inode import FILE, NO_ROW, Limits, Permission
+from hdfsd.namespace.state.inode import FILE, NO_ROW, Permission
 from hdfsd.namespace.state.tree import Namespace
 from hdfsd.wire.messages import client_namenode, hdfs
 from tests.interop.clusters import SingleCluster

@@ -7,9 +7,10 @@ from collections.abc import Callable, Iterable
 from typing import Any
 
 from hdfsd.base.ids import Block, BlockId, GenStamp
+from hdfsd.config.settings.namespace import Limits
 from hdfsd.editlog import ops
 from hdfsd.namespace.apply import apply
-from hdfsd.namespace.state.inode import Limits, Permission
+from hdfsd.namespace.state.inode import Permission
 from hdfsd.namespace.state.storage_policy import HOT_ID
 from hdfsd.namespace.state.tree import Namespace
 from tests.support.snapshot_tree import OWNER, Tree

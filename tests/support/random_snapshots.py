@@ -10,6 +10,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field
 
 from hdfsd.base.ids import ROOT_INODE_ID, Block, BlockId, GenStamp
+from hdfsd.config.settings.namespace import Limits
 from hdfsd.editlog import ops
 from hdfsd.namespace.apply import apply
 from hdfsd.namespace.state import snapshot_history as history
@@ -22,7 +23,7 @@ from hdfsd.namespace.state.effects import (
     Effect,
     ReplicationChanged,
 )
-from hdfsd.namespace.state.inode import DIRECTORY, FILE, FREE, ROOT, Limits, Permission
+from hdfsd.namespace.state.inode import DIRECTORY, FILE, FREE, ROOT, Permission
 from hdfsd.namespace.state.tree import Namespace
 from tests.support.usage_from_scratch import check_usage
 

@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 from hdfsd.base.ids import Block
+from hdfsd.config.settings.namespace import Limits
 from hdfsd.editlog import ops
 from hdfsd.namespace.apply import apply
-from hdfsd.namespace.state.inode import Limits, Permission
+from hdfsd.namespace.state.inode import Permission
 from hdfsd.namespace.state.tree import Namespace
 
 OWNER = ops.PermissionStatus("alice", "staff", 0o755)

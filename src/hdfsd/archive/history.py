@@ -11,12 +11,13 @@ from datetime import UTC, datetime
 from hdfsd.archive.manifest import SavedNamespace
 from hdfsd.base.errors import CorruptData, HdfsdError, InvariantBroken, IOFault
 from hdfsd.base.ids import TxId
+from hdfsd.config.settings.namespace import Limits
 from hdfsd.editlog import codec, ops, segment
 from hdfsd.image.load import load
 from hdfsd.namespace.apply import apply, free_next
 from hdfsd.namespace.checks import zones
 from hdfsd.namespace.state import removal
-from hdfsd.namespace.state.inode import Limits, Permission
+from hdfsd.namespace.state.inode import Permission
 from hdfsd.namespace.state.tree import Namespace
 from hdfsd.ports.key_provider import EncryptedKey
 

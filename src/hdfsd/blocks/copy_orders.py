@@ -18,9 +18,9 @@ from hdfsd.blocks.pacing.grants import MISSES_MAX, Grant, RepairGrants
 from hdfsd.blocks.pacing.waiting_rows import WaitingRows
 from hdfsd.blocks.placement.choice import Placement
 from hdfsd.blocks.placement.verdict import is_repair
-from hdfsd.blocks.settings import BlockSettings
 from hdfsd.blocks.striped.census import Orders, Urgency
 from hdfsd.blocks.striped.repairs import GroupRepairs
+from hdfsd.config.settings.blocks import BlockSettings
 from hdfsd.ports.randomness import Dice
 from hdfsd.wire.messages import hdfs
 from hdfsd.wire.repair_room import RepairRoom

@@ -20,7 +20,7 @@ from hdfsd.blocks.datanodes import DEFAULT_RACK, DataNode, DataNodeRegistry, Sto
 from hdfsd.blocks.events import NODE_WAITS, SERVICE_CHANGED
 from hdfsd.blocks.host_lists import HostLists
 from hdfsd.blocks.redundancy import MAINTENANCE, Redundancy, ReplicaCounts
-from hdfsd.blocks.settings import BlockSettings
+from hdfsd.config.settings.blocks import BlockSettings
 from hdfsd.wire.leaving_progress import LeavingProgress
 from hdfsd.wire.messages import datanode, hdfs
 

@@ -41,8 +41,8 @@ from hdfsd.blocks.placement.choice import Placement
 from hdfsd.blocks.reconcile import Reconciler
 from hdfsd.blocks.redundancy import Redundancy
 from hdfsd.blocks.safemode import SafeMode
-from hdfsd.blocks.settings import BlockSettings
 from hdfsd.blocks.slow_datanodes import SlowDataNodes
+from hdfsd.config.settings.blocks import BlockSettings
 from hdfsd.ports.randomness import Dice
 
 __all__ = ["FIRST_DATANODE_MS", "STEP_LOST", "BlockManager", "BlockRules"]

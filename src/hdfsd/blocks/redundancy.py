@@ -42,9 +42,9 @@ from hdfsd.blocks.pacing.grants import RepairGrants
 from hdfsd.blocks.placement.choice import Placement
 from hdfsd.blocks.placement.excess import choose_excess_replica
 from hdfsd.blocks.placement.verdict import shortfall
-from hdfsd.blocks.settings import BlockSettings
 from hdfsd.blocks.striped.census import Census, Urgency
 from hdfsd.blocks.striped.repairs import GroupRepairs
+from hdfsd.config.settings.blocks import BlockSettings
 from hdfsd.ports.randomness import Dice
 from hdfsd.wire.repair_room import RepairRoom
 

@@ -15,7 +15,7 @@ from enum import Enum
 
 from hdfsd.blocks.blockmap import BlockMap
 from hdfsd.blocks.datanodes import DataNodeRegistry
-from hdfsd.blocks.settings import BlockSettings
+from hdfsd.config.settings.blocks import BlockSettings
 
 _HOW_TO_LEAVE = 'Use "hdfs dfsadmin -safemode leave" to turn safe mode off.'
 _AUTOMATICALLY = "Safe mode will be turned off automatically "
@@ -69,7 +69,7 @@ class SafeMode:
         (BlockManagerSafeMode.canInitializeReplQueues)."""
         if not self.is_startup:
             return True
-        share = self._settings.queue_threshold
+        share = self._settings.safemode.queue_threshold
         return (
             share is not None
             and self.status is not SafeModeStatus.LOADING
@@ -85,7 +85,7 @@ class SafeMode:
     @property
     def block_threshold(self) -> int:
         """The number of safe blocks that are needed."""
-        return int(self._blocks.complete_count * self._settings.safemode_threshold)
+        return int(self._blocks.complete_count * self._settings.safemode.threshold)
 
     def start(self, now_ms: int) -> None:
         """Call this when the namespace is loaded. It ends safe mode if the thresholds are met."""
@@ -146,7 +146,7 @@ class SafeMode:
 
     def _blocks_text(self) -> str:
         safe, needed = self._blocks.safe_count, self.block_threshold
-        total, share = self._blocks.complete_count, self._settings.safemode_threshold
+        total, share = self._blocks.complete_count, self._settings.safemode.threshold
         if safe < needed:
             return (
                 f"The reported blocks {safe} needs additional {needed - safe} blocks to reach the "
@@ -158,7 +158,7 @@ class SafeMode:
         )
 
     def _nodes_text(self) -> str:
-        needed = self._settings.safemode_datanodes_min
+        needed = self._settings.safemode.datanodes_min
         if not needed:
             return "The minimum number of live datanodes is not required. "
         if self._blocks.safe_count < self.block_threshold:
@@ -195,10 +195,10 @@ class SafeMode:
         return f"{_AUTOMATICALLY}once the thresholds have been reached."
 
     def _left_ms(self, now_ms: int) -> int:
-        return self._reached_ms + self._settings.safemode_extension_ms - now_ms
+        return self._reached_ms + self._settings.safemode.extension_ms - now_ms
 
     def _thresholds_met(self) -> bool:
         return self._blocks.safe_count >= self.block_threshold and (
-            not self._settings.safemode_datanodes_min
-            or self._datanodes.live_count() >= self._settings.safemode_datanodes_min
+            not self._settings.safemode.datanodes_min
+            or self._datanodes.live_count() >= self._settings.safemode.datanodes_min
         )

@@ -8,7 +8,7 @@ from __future__ import annotations
 from typing import Any
 
 from hdfsd.blocks.datanodes import DataNode, DataNodeRegistry
-from hdfsd.blocks.settings import BlockSettings
+from hdfsd.config.settings.blocks import BlockSettings
 from hdfsd.wire.messages import datanode
 
 INTERVALS_VALID = 3
@@ -33,10 +33,10 @@ class SlowDataNodes:
     def heartbeat(self, request: datanode.HeartbeatRequestProto, now_ms: int) -> None:
         identity = request.registration.datanodeID
         reporter = f"{identity.ipAddr}:{identity.ipcPort}"
-        if self._settings.finds_slow_nodes:
+        if self._settings.outliers.finds_slow_nodes:
             for peer in request.slowPeers:
                 self._peers.setdefault(peer.dataNodeId, {})[reporter] = now_ms, peer
-        if self._settings.finds_slow_disks:
+        if self._settings.outliers.disk_percentage > 0:
             for disk in request.slowDisks:
                 self._disks[f"{reporter}:{disk.basePath}"] = now_ms, disk
 
@@ -50,7 +50,7 @@ class SlowDataNodes:
         rules = self._settings.placement
         if now_ms >= self._next_collection_ms:
             self._next_collection_ms = now_ms + rules.slow_nodes_interval_ms
-            found = self.nodes(now_ms) if self._settings.finds_slow_nodes else []
+            found = self.nodes(now_ms) if self._settings.outliers.finds_slow_nodes else []
             self._datanodes.slow_nodes = frozenset(found[: rules.slow_nodes_max])
 
     def _node(self, name: str) -> DataNode | None:
@@ -61,7 +61,7 @@ class SlowDataNodes:
         return next(iter(exact or there), None)
 
     def _reported(self, now_ms: int) -> dict[str, dict[str, datanode.SlowPeerReportProto]]:
-        oldest_ms = now_ms - INTERVALS_VALID * self._settings.outlier_report_ms
+        oldest_ms = now_ms - INTERVALS_VALID * self._settings.outliers.report_ms
         for name, reports in list(self._peers.items()):
             for reporter in [r for r, (at_ms, _) in reports.items() if at_ms < oldest_ms]:
                 del reports[reporter]
@@ -73,7 +73,7 @@ class SlowDataNodes:
     def peers_report(self, now_ms: int) -> list[dict[str, Any]] | None:
         """Returns the report of slow DataNodes for the beans, or None if their detection is
         disabled."""
-        if not self._settings.finds_slow_nodes:
+        if not self._settings.outliers.finds_slow_nodes:
             return None
         reported = list(self._reported(now_ms).items())[: self._settings.slow_reported_max]
         return [
@@ -96,9 +96,9 @@ class SlowDataNodes:
     def disks_report(self, now_ms: int) -> list[dict[str, Any]] | None:
         """Returns the report of slow disks for the beans, the slowest first, or None if their
         detection is disabled."""
-        if not self._settings.finds_slow_disks:
+        if self._settings.outliers.disk_percentage <= 0:
             return None
-        oldest_ms = now_ms - INTERVALS_VALID * self._settings.outlier_report_ms
+        oldest_ms = now_ms - INTERVALS_VALID * self._settings.outliers.report_ms
         self._disks = {name: d for name, d in self._disks.items() if d[0] >= oldest_ms}
         found: list[dict[str, Any]] = [
             {

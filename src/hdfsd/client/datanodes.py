@@ -12,11 +12,11 @@ from hdfsd.base.ids import Address
 from hdfsd.client.encryption_keys import EncryptionKeys, NameNode
 from hdfsd.client.silence.lost_datanodes import LostDataNodes, Spares
 from hdfsd.config.settings.client import DataTransferSettings
-from hdfsd.config.settings.data_port import DataPortSecurity
+from hdfsd.config.settings.data_port import PER_NODE_MS, DataPortSecurity
 from hdfsd.transfer.handshake import credentials_for
 from hdfsd.transfer.replica_reads import require_success as require_success
 from hdfsd.transfer.short_circuit import ShortCircuit
-from hdfsd.transfer.stream import PER_NODE_MS, Stream
+from hdfsd.transfer.stream import Stream
 from hdfsd.transfer.watched_socket import Watch
 from hdfsd.wire.checksum import ChecksumType, ChunkChecksum
 from hdfsd.wire.integers import int64

@@ -33,19 +33,22 @@ if TYPE_CHECKING:
 def add_former_names(module: ModuleType, meanings: dict[str, str]) -> None:
     moved: dict[str, str] = {}
     aliases: dict[type, dict[str, str]] = {}
+    wrappers: list[tuple[object, str, str]] = []
     for former, meaning in meanings.items():
         class_name, _, name = former.rpartition(".")
         owner: Any = getattr(module, class_name) if class_name else module
         if meaning.startswith("@"):
-            setattr(owner, name, _wrapped(getattr(owner, name), meaning[1:]))
+            wrappers.append((owner, name, meaning[1:]))
         elif owner is module:
             moved[name] = meaning
         elif ":" in meaning:
-            setattr(owner, name, _Borrowed(meaning))
+            setattr(owner, name, _Borrowed(owner, name, meaning))
         else:
             aliases.setdefault(owner, {})[name] = meaning
     for cls, present_names in aliases.items():
         formerly(**present_names)(cls)
+    for owner, name, wrapper in wrappers:
+        setattr(owner, name, _wrapped(getattr(owner, name), wrapper))
     if moved:
         _forward(module, moved)
 
@@ -87,14 +90,18 @@ def _wrapped(present: Callable[..., Any], wrapper: str) -> Callable[..., Any]:
 
 
 class _Borrowed:
-    """A member of a class that is defined in another module."""
+    """Stands for a member that another module defines, until its first use."""
 
-    def __init__(self, reference: str) -> None:
-        self._reference = reference
+    def __init__(self, cls: type, name: str, reference: str) -> None:
+        self._cls, self._name, self._reference = cls, name, reference
 
     def __get__(self, instance: object, owner: type | None = None) -> Any:
-        found = resolve(self._reference)
+        setattr(self._cls, self._name, found := resolve(self._reference))
         return found.__get__(instance, owner) if hasattr(found, "__get__") else found
+
+    def __set__(self, instance: object, value: object) -> None:
+        setattr(self._cls, self._name, resolve(self._reference))
+        setattr(instance, self._name, value)
 
 
 def formerly(**present_names: str) -> Callable[[Any], Any]:
@@ -106,13 +113,13 @@ def formerly(**present_names: str) -> Callable[[Any], Any]:
     def decorate(cls: Any) -> Any:
         initialise = cls.__init__
         parameters = initialise.__code__.co_varnames if hasattr(initialise, "__code__") else ()
-        keywords = {former for former, present in present_names.items() if present in parameters}
+        keywords = {old for old, new in present_names.items() if new.split(".")[0] in parameters}
 
         @wraps(initialise)
         def initialise_by_any_name(self: object, *values: object, **named: object) -> None:
             # `dataclasses.replace` passes the old value by its present name, so former names win.
             for former in keywords.intersection(named):
-                named[present_names[former]] = named.pop(former)
+                _pass_as(cls, named, present_names[former], named.pop(former))
             initialise(self, *values, **named)
 
         if keywords:
@@ -122,6 +129,17 @@ def formerly(**present_names: str) -> Callable[[Any], Any]:
         return cls
 
     return decorate
+
+
+def _pass_as(cls: Any, named: dict[str, Any], path: str, value: object) -> None:
+    """Adds an argument of a constructor, or changes a field of the dataclass in that argument."""
+    from dataclasses import replace
+
+    name, _, field = path.partition(".")
+    if field:
+        part = named[name] if name in named else cls.__dataclass_fields__[name].default
+        value = replace(part, **{field: value})
+    named[name] = value
 
 
 def _alias(path: str) -> property:

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from dataclasses import replace
+from typing import Any
 
 from hdfsd.compat.hooks import present_name
 
@@ -10,3 +12,28 @@ from hdfsd.compat.hooks import present_name
 def logger_name(present: Callable[[str], str], name: str) -> str:
     """Lets `daemonlog` find the logger of a module by the module's former name."""
     return present_name(present(name))
+
+
+def limits(present: Callable[..., None], self: Any, /, *values: Any, **named: Any) -> None:
+    if "default_policy_id" in named:
+        from hdfsd.wire.storage_policies import POLICY_BY_ID
+
+        name = POLICY_BY_ID[named.pop("default_policy_id")].name
+        policies = named.get("policies", self.__dataclass_fields__["policies"].default)
+        named["policies"] = replace(policies, default_policy=name)
+    present(self, *values, **named)
+
+
+def block_settings(present: Callable[..., None], self: Any, /, *values: Any, **named: Any) -> None:
+    finds_slow_disks = named.pop("finds_slow_disks", None)
+    present(self, *values, **named)
+    if finds_slow_disks is not None:
+        self.finds_slow_disks = finds_slow_disks
+
+
+def namenode_settings(present: Callable[..., None], self: Any, /, **named: Any) -> None:
+    if "replication" in named:
+        named["blocks"] = blocks = named.pop("replication")
+        shared = ("replication_min", "replication_max", "committed_allowed")
+        named["limits"] = replace(named["limits"], **{one: getattr(blocks, one) for one in shared})
+    present(self, **named)

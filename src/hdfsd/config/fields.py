@@ -14,6 +14,7 @@ from hdfsd.base import paths, uris
 from hdfsd.base.errors import NotBuilt
 from hdfsd.base.ids import Address
 from hdfsd.config.configuration import Configuration
+from hdfsd.config.keys import DEFAULTS
 
 AUTHENTICATION_KEY = "hadoop.security.authentication"
 ACCEPTED_KEY = "hdfsd.unprotected.accepted"
@@ -24,13 +25,28 @@ DAY_MS = 86_400_000
 """The time-out that replaces a configured 0, with which Hadoop waits for ever."""
 
 
-def setting(key: str, *, least: int | None = None, unset: object = MISSING) -> Any:
+_NO_SITE_FILES = Configuration.defaults()
+
+
+def setting(
+    key: str, *, least: int | None = None, optional: bool = False, unset: object = MISSING
+) -> Any:
     """Declares a field of a settings class that has the value of a key; `keyed_values` reads it.
 
-    config.keys describes the key. `least` is the smallest value that is accepted. `unset` is the
-    field's default, and replaces Hadoop's unless the user sets the key (`is_set`).
+    `keys.tsv` gives the key's type and the field's default. `least` is the smallest value that is
+    accepted. An `optional` key may be set to an empty text, which also gives the default. `unset`
+    is for the few fields that ignore Hadoop's default unless the user sets the key (`is_set`).
     """
-    return field(default=unset, metadata={"key": key, "least": least, "unset": unset})
+    default = unset
+    if unset is MISSING and key in DEFAULTS and "${" not in DEFAULTS[key]:
+        default = default_of(key)
+    metadata = {"key": key, "least": least, "unset": default if optional else unset}
+    return field(default=default, metadata=metadata)
+
+
+def default_of(key: str) -> Any:
+    """Returns the default that `keys.tsv` has for a key, converted to the key's type."""
+    return _NO_SITE_FILES.value(key)
 
 
 def keyed_values(settings: type, conf: Configuration) -> dict[str, Any]:

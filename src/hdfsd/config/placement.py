@@ -6,10 +6,11 @@ from dataclasses import dataclass, replace
 
 from hdfsd.base.errors import NotBuilt
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.fields import is_accepted, unprotected
+from hdfsd.config.fields import default_of, is_accepted, keyed_values, setting, unprotected
 
 CLASS_KEY = "dfs.block.replicator.classname"
 EC_CLASS_KEY = "dfs.block.placement.ec.classname"
+_STALE_RATIO_KEY = "dfs.namenode.write.stale.datanode.ratio"
 _PACKAGE = "org.apache.hadoop.hdfs.server.blockmanagement."
 CLASSES = (
     "BlockPlacementPolicyDefault",
@@ -43,36 +44,27 @@ class PlacementPolicy:
     upgrade_domains: int = 0
     """The number of upgrade domains that a block belongs in; 0 if they do not matter."""
     space: SpacePreference | None = None
-    prefers_local_node: bool = True
-    blocks_free_min: int = 1
+    prefers_local_node: bool = setting(
+        "dfs.namenode.block-placement-policy.default.prefer-local-node"
+    )
+    blocks_free_min: int = setting("dfs.namenode.block-placement.min-blocks-for.write", least=0)
     """The number of blocks for which a storage must have room to get one."""
-    load_by_storage_type: bool = False
-    load_by_volume: bool = False
-    stale_ratio_max: float = 0.5
+    load_by_storage_type: bool = setting("dfs.namenode.redundancy.considerLoadByStorageType")
+    load_by_volume: bool = setting("dfs.namenode.redundancy.considerLoadByVolume")
+    stale_ratio_max: float = default_of(_STALE_RATIO_KEY)
     """The share of stale DataNodes above which writers no longer avoid them."""
-    excludes_slow_nodes: bool = False
-    slow_nodes_max: int = 5
+    excludes_slow_nodes: bool = setting(
+        "dfs.namenode.block-placement-policy.exclude-slow-nodes.enabled"
+    )
+    slow_nodes_max: int = setting("dfs.namenode.max.slowpeer.collect.nodes", least=0)
     """The most DataNodes that count as slow at one time."""
-    slow_nodes_interval_ms: int = 1_800_000
+    slow_nodes_interval_ms: int = setting("dfs.namenode.slowpeer.collect.interval")
 
     @classmethod
     def from_configuration(cls, conf: Configuration, *, striped: bool = False) -> PlacementPolicy:
         """Reads the policy for replicated blocks, or with `striped` that for block groups. Raises
         ConfigError for a value out of range, and NotBuilt for another Java class."""
-        policy = cls(
-            prefers_local_node=conf.get_bool(
-                "dfs.namenode.block-placement-policy.default.prefer-local-node"
-            ),
-            blocks_free_min=_at_least(conf, "dfs.namenode.block-placement.min-blocks-for.write", 0),
-            load_by_storage_type=conf.get_bool("dfs.namenode.redundancy.considerLoadByStorageType"),
-            load_by_volume=conf.get_bool("dfs.namenode.redundancy.considerLoadByVolume"),
-            stale_ratio_max=_fraction(conf, "dfs.namenode.write.stale.datanode.ratio"),
-            excludes_slow_nodes=conf.get_bool(
-                "dfs.namenode.block-placement-policy.exclude-slow-nodes.enabled"
-            ),
-            slow_nodes_max=_at_least(conf, "dfs.namenode.max.slowpeer.collect.nodes", 0),
-            slow_nodes_interval_ms=conf.get_duration_ms("dfs.namenode.slowpeer.collect.interval"),
-        )
+        policy = cls(stale_ratio_max=_fraction(conf, _STALE_RATIO_KEY), **keyed_values(cls, conf))
         name = (
             _class_name(conf, EC_CLASS_KEY, conf.get(EC_CLASS_KEY), default=CLASSES[1])
             if striped

@@ -6,10 +6,11 @@ from dataclasses import dataclass
 
 from hdfsd.base.errors import NotBuilt
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.fields import is_accepted
+from hdfsd.config.fields import default_of, is_accepted, keyed_values, setting
 
 POLICY_NAMES = ("HOT", "WARM", "COLD", "ALL_SSD", "ONE_SSD", "ALL_NVDIMM", "LAZY_PERSIST")
 NO_PROVIDED = "the storage policy PROVIDED needs provided storage, which hdfsd does not implement"
+DEFAULT_KEY = "dfs.storage.default.policy"
 MODE_KEY = "dfs.storage.policy.satisfier.mode"
 SUPERUSER_KEY = "dfs.storage.policy.permissions.superuser-only"
 
@@ -18,30 +19,27 @@ SUPERUSER_KEY = "dfs.storage.policy.permissions.superuser-only"
 class PolicySettings:
     """The NameNode's settings of storage policies."""
 
-    enabled: bool = True
-    default_policy: str = "HOT"
+    enabled: bool = setting("dfs.storage.policy.enabled")
+    default_policy: str = default_of(DEFAULT_KEY)
     superuser_only: bool = False
-    type_quotas_enabled: bool = True
+    type_quotas_enabled: bool = setting("dfs.quota.by.storage.type.enabled")
     has_satisfier: bool = False
-    satisfier_paths_max: int = 10_000
-    scrub_interval_ms: int = 300_000
+    satisfier_paths_max: int = setting("dfs.storage.policy.satisfier.max.outstanding.paths")
+    scrub_interval_ms: int = setting("dfs.namenode.lazypersist.file.scrub.interval.sec")
     """The time between two searches for lost LAZY_PERSIST files; 0 turns them off."""
 
     @classmethod
     def from_configuration(cls, conf: Configuration) -> PolicySettings:
         return cls(
-            enabled=conf.value("dfs.storage.policy.enabled"),
             default_policy=_default_policy(conf),
             superuser_only=conf.value(SUPERUSER_KEY) and not is_accepted(conf, SUPERUSER_KEY),
-            type_quotas_enabled=conf.value("dfs.quota.by.storage.type.enabled"),
             has_satisfier=has_satisfier(conf),
-            satisfier_paths_max=conf.value("dfs.storage.policy.satisfier.max.outstanding.paths"),
-            scrub_interval_ms=conf.value("dfs.namenode.lazypersist.file.scrub.interval.sec"),
+            **keyed_values(cls, conf),
         )
 
 
 def _default_policy(conf: Configuration) -> str:
-    key = "dfs.storage.default.policy"
+    key = DEFAULT_KEY
     name = str(conf.value(key)).upper()
     if name == "PROVIDED":
         raise NotBuilt(f"{key}={name} ({conf.place(key)}): {NO_PROVIDED}")

@@ -18,7 +18,7 @@ from hdfsd.datanode.replicas.latency_watch import LatencyWatch
 from hdfsd.datanode.server import DataNodeServer
 from hdfsd.datanode.transfer.limits import Limits
 from hdfsd.datanode.transfer.local_blocks import LocalBlocks
-from hdfsd.datanode.transfer.peers import Peers, TransferSettings
+from hdfsd.datanode.transfer.peers import Peers
 from hdfsd.datanode.volumes.store import Store
 from hdfsd.io.site import look_up_hosts
 from hdfsd.ports.http import Handler, HttpRequest, HttpResponse
@@ -46,7 +46,7 @@ def webhdfs_of(conf: Configuration, settings: DataNodeSettings, ports: RealPorts
         if not rules.enabled:
             return None
         peers = Peers(
-            TransferSettings.of(settings),
+            settings.transfer,
             lambda: nameservice.datanode_id,
             watch,
             nameservice.activity,
@@ -58,7 +58,7 @@ def webhdfs_of(conf: Configuration, settings: DataNodeSettings, ports: RealPorts
             network=ports.network,
             dice=ports.dice,
             local=LocalBlocks(store, peers, None if server is None else server.port_pools),
-            sessions_max=settings.transfers_max,
+            sessions_max=settings.transfer.transfers_max,
             http=ports.http_client,
         )
 

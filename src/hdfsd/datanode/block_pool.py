@@ -103,8 +103,8 @@ class BlockPool:
             network=shared.ports.network,
             dice=shared.ports.dice,
             user=shared.user,
-            timeout_ms=settings.socket_timeout_ms or DAY_MS,
-            use_hostname=settings.use_hostname,
+            timeout_ms=settings.transfer.timeout_ms or DAY_MS,
+            use_hostname=settings.transfer.use_hostname,
             connect_ms=2 * settings.pipeline_silence_ms,
         )
         transfers = _Transfers(shared, port)

@@ -34,7 +34,7 @@ from hdfsd.datanode.replicas.volume_health import VolumeFailure, too_many_failed
 from hdfsd.datanode.services import ClientDatanodeService, InterDatanodeService
 from hdfsd.datanode.short_circuit.domain_server import DomainServer, start_domain_server
 from hdfsd.datanode.transfer.limits import Limits
-from hdfsd.datanode.transfer.peers import Peers, TransferSettings
+from hdfsd.datanode.transfer.peers import Peers
 from hdfsd.datanode.transfer.port_pools import PortPool, PortPools
 from hdfsd.datanode.transfer.reconstruction import Reconstructions
 from hdfsd.datanode.transfer.successors import Successors
@@ -208,7 +208,7 @@ class DataNodeServer:
             ),
         )
         await self._serve_pages(store, nameservice)
-        settings.data_security.check_ports(data, None if self._http is None else settings.http)
+        settings.transfer.security.check_ports(data, None if self._http is None else settings.http)
         await self._rpc.start(ports.network, settings.ipc)
         nameservice.addresses = replace(nameservice.addresses, ipc=self._rpc.address.port)
         await self._serve_nameservices(settings)
@@ -299,7 +299,7 @@ class DataNodeServer:
             return nameservice is not None and any(one.is_slow for one in nameservice.actors)
 
         return Peers(
-            TransferSettings.of(self._settings),
+            self._settings.transfer,
             datanode_id,
             self.latencies,
             store.activity,

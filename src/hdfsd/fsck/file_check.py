@@ -17,7 +17,7 @@ from hdfsd.fsck.replicas import Replicas, ReplicaStates, storage_type_name
 from hdfsd.fsck.storage_summary import StorageSummary
 from hdfsd.fsck.totals import Totals
 from hdfsd.fsck.tree_walk import Found
-from hdfsd.namespace.state.attributes import striping
+from hdfsd.namespace.state.attributes import default_policy, striping
 from hdfsd.namespace.state.storage_policy import STRIPING_POLICY_IDS
 from hdfsd.namespace.state.tree import Namespace
 
@@ -207,7 +207,7 @@ class FileCheck:
             findings.misplaced.append(block.block_id)
         if self.storage is not None:
             applies = not is_striped or found.policy_id in STRIPING_POLICY_IDS
-            policy_id = (found.policy_id if applies else 0) or self._ns.limits.default_policy_id
+            policy_id = (found.policy_id if applies else 0) or default_policy(self._ns).policy_id
             self.storage.add(map(storage_type_name, storages), policy_id)
         if self._shows_blocks:
             shown = " MISSING!" if is_missing else ""

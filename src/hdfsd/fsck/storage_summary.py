@@ -6,13 +6,8 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterable
 
-from hdfsd.namespace.state.storage_policy import (
-    HOT_ID,
-    POLICIES,
-    POLICY_BY_ID,
-    STORAGE_TYPE_NAMES,
-    StoragePolicy,
-)
+from hdfsd.namespace.state.storage_policy import HOT_ID, ORDINAL_OF_TYPE, STORAGE_TYPE_NAMES
+from hdfsd.wire.storage_policies import POLICIES, POLICY_BY_ID, BlockStoragePolicy
 
 _HEADER = "Storage Policy                  # of blocks       % of blocks\n"
 _REFUSED_HEADER = (
@@ -50,10 +45,10 @@ class StorageSummary:
         return f"{text}{title}{_REFUSED_HEADER}{''.join(refused)}"
 
 
-def _policy_of(types: tuple[int, ...]) -> StoragePolicy | None:
+def _policy_of(types: tuple[int, ...]) -> BlockStoragePolicy | None:
     """Returns the policy that would choose these storage types."""
     for policy in reversed(POLICIES):
-        wanted = tuple(sorted(policy.storage_types))
+        wanted = tuple(sorted(ORDINAL_OF_TYPE[each] for each in policy.storage_types))
         further = types[len(wanted) :]
         if types[: len(wanted)] == wanted and all(each == wanted[-1] for each in further):
             return policy

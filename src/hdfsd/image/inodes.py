@@ -6,13 +6,9 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from hdfsd.base.ids import Block, BlockId, GenStamp, InodeId
-from hdfsd.image.packing import (
-    PROTO_OF_STORAGE_TYPE,
-    STORAGE_TYPE_OF_PROTO,
-    StringNumbers,
-    StringTable,
-)
+from hdfsd.image.packing import StringNumbers, StringTable
 from hdfsd.namespace.state.inode import DirectoryRow, FileLayout, FileRow, SymlinkRow
+from hdfsd.namespace.state.storage_policy import ORDINAL_OF_TYPE, TYPE_OF_ORDINAL
 from hdfsd.namespace.state.tree import Namespace
 from hdfsd.wire.integers import UINT64_MAX, int64
 from hdfsd.wire.messages import fsimage as pb
@@ -75,7 +71,7 @@ class InodePacker:
             directory.xAttrs.CopyFrom(self._strings.xattrs(row.xattrs))
         for storage_type, quota in row.type_quotas:
             directory.typeQuotas.quotas.add(
-                storageType=PROTO_OF_STORAGE_TYPE[storage_type],
+                storageType=TYPE_OF_ORDINAL[storage_type],
                 quota=quota,
             )
 
@@ -148,7 +144,7 @@ class InodeUnpacker:
             int64(directory.nsQuota),
             int64(directory.dsQuota),
             tuple(
-                (STORAGE_TYPE_OF_PROTO[q.storageType], int64(q.quota))
+                (ORDINAL_OF_TYPE[q.storageType], int64(q.quota))
                 for q in directory.typeQuotas.quotas
             ),
         )

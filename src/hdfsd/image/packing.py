@@ -17,11 +17,6 @@ KIND_GLOBAL, KIND_USER, KIND_GROUP, KIND_XATTR = 0, 1, 2, 3
 _SERIAL_MAX = (1 << 24) - 1
 _ID_MAX = (1 << 32) - 1
 
-STORAGE_TYPE_OF_PROTO = {1: 2, 2: 1, 3: 3, 4: 0, 5: 4, 6: 5}
-"""The ordinal in the edit log and the namespace (RAM_DISK 0 …) of each StorageTypeProto (DISK 1
-…)."""
-PROTO_OF_STORAGE_TYPE = {ordinal: proto for proto, ordinal in STORAGE_TYPE_OF_PROTO.items()}
-
 
 class StringTable:
     """Strings by kind and serial, as read from an image. Unknown serials raise KeyError."""

@@ -37,7 +37,7 @@ def find_callers(
     principals = Principals(
         groups,
         clock,
-        Rights(user, settings.supergroup, settings.permissions_enabled),
+        Rights(user, settings.limits.supergroup, settings.permissions_enabled),
         Lifetimes(settings.group_cache_ms, settings.group_negative_cache_ms),
     )
     policy.impersonation.groups_of = principals.known_groups

@@ -8,9 +8,10 @@ that is older than the choice never changes.
 
 from __future__ import annotations
 
+from hdfsd.config.settings.namespace import Limits
 from hdfsd.editlog.ops import XATTR_SYSTEM, EditOp, SetXAttrOp, XAttr
 from hdfsd.namespace.state.containing_snapshots import newest_snapshot
-from hdfsd.namespace.state.inode import ROOT, Limits
+from hdfsd.namespace.state.inode import ROOT
 from hdfsd.namespace.state.snapshot import NO_SNAPSHOT
 from hdfsd.namespace.state.tree import Namespace
 

@@ -13,6 +13,7 @@ from dataclasses import dataclass
 
 from hdfsd.base.errors import CorruptData
 from hdfsd.base.ids import NamespaceInfo, TxId
+from hdfsd.config.settings.namespace import Limits
 from hdfsd.editlog.frames import FrameScanner
 from hdfsd.editlog.ops import EditOp
 from hdfsd.image.load import load
@@ -20,7 +21,7 @@ from hdfsd.image.save import save
 from hdfsd.image.sections import ImageHeader
 from hdfsd.namespace.apply import apply, free_next
 from hdfsd.namespace.state import removal
-from hdfsd.namespace.state.inode import Limits, Permission
+from hdfsd.namespace.state.inode import Permission
 from hdfsd.namespace.state.tree import Namespace
 from hdfsd.standby.replay import replay
 

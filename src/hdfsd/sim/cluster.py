@@ -29,8 +29,7 @@ from hdfsd.namenode.edits.shared_journal import open_journal
 from hdfsd.namenode.ha.lifecycle import Lifecycle
 from hdfsd.namenode.server import NameNodeServer
 from hdfsd.namenode.state.allowed_calls import HAState
-from hdfsd.namenode.state.derived_settings import new_namespace
-from hdfsd.namenode.state.state import NameNodeState
+from hdfsd.namenode.state.state import NameNodeState, new_namespace
 from hdfsd.namenode.storage.name_directories import NameStorage
 from hdfsd.namespace.state.tree import Namespace
 from hdfsd.ports.disk import Disk

@@ -32,9 +32,6 @@ M = TypeVar("M", bound=Message)
 OnSocket = Callable[[socket.socket], None]
 BUFFER_BYTES = 1 << 20
 SMALL_BUFFER_BYTES = 256 << 10
-PER_NODE_MS = 5_000
-"""The time added to a timeout for each node further down the pipeline, so that the neighbour of a
-silent node is the first to notice (Hadoop's READ_TIMEOUT_EXTENSION and WRITE_TIMEOUT_EXTENSION)."""
 _SPARE_BUFFERS_MAX = 8
 _spare_buffers: list[memoryview] = []
 

@@ -50,6 +50,19 @@ class BlockStoragePolicy:
     copy_on_create_file: bool = False
     """Whether the policy is written into a file at its creation, and never changes afterwards."""
 
+    def __str__(self) -> str:
+        """Formats the policy like BlockStoragePolicy.toString."""
+
+        def names(types: tuple[int, ...]) -> str:
+            return ", ".join(TYPE_NAMES[each] for each in types)
+
+        return (
+            f"BlockStoragePolicy{{{self.name}:{self.policy_id},"
+            f" storageTypes=[{names(self.storage_types)}],"
+            f" creationFallbacks=[{names(self.creation_fallbacks)}],"
+            f" replicationFallbacks=[{names(self.replication_fallbacks)}]}}"
+        )
+
     def wanted_types(self, replication: int) -> tuple[int, ...]:
         """Returns the storage type of each replica. RAM_DISK is never among them: the NameNode
         chooses a DISK, and a DataNode puts the replica into memory if its writer allows that."""

@@ -15,10 +15,11 @@ from contextlib import contextmanager
 import pytest
 
 from hdfsd.base.ids import TxId
+from hdfsd.config.settings.namespace import Limits
 from hdfsd.image.load import load
 from hdfsd.image.save import save
 from hdfsd.image.sections import ImageHeader
-from hdfsd.namespace.state.inode import Limits, Permission
+from hdfsd.namespace.state.inode import Permission
 from hdfsd.namespace.state.tree import Namespace
 from tests.interop.clusters import MixedCluster
 from tests.interop.hadoop import HADOOP, HDFSD, Hadoop, NewHadoop, all_of

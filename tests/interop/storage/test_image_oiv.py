@@ -7,11 +7,12 @@ from pathlib import Path
 
 import pytest
 
+from hdfsd.config.settings.namespace import Limits
 from hdfsd.editlog import codec, segment
 from hdfsd.image.load import load
 from hdfsd.image.save import save
 from hdfsd.image.sections import DEFAULT_CODEC, NO_CODEC
-from hdfsd.namespace.state.inode import Limits, Permission
+from hdfsd.namespace.state.inode import Permission
 from hdfsd.namespace.state.tree import Namespace
 from tests.interop.hadoop import GOLDEN
 from tests.interop.java_shell import JavaShell

@@ -14,7 +14,7 @@ from hdfsd.image.sections import ImageHeader
 from hdfsd.namenode.calls.handler_context import HandlerContext
 from hdfsd.namenode.ha.lifecycle import Lifecycle
 from hdfsd.namenode.server import NameNodeServer
-from hdfsd.namenode.state.derived_settings import new_namespace
+from hdfsd.namenode.state.state import new_namespace
 from hdfsd.namenode.storage.name_directories import IMAGE, NameStorage
 from hdfsd.ports.http import Handler
 from hdfsd.rpc.client import RpcClient

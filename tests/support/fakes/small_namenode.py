@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import hashlib
 from collections.abc import AsyncIterator, Callable, Coroutine, Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from types import SimpleNamespace
 from typing import Any, TypeVar
 
@@ -33,8 +33,7 @@ from hdfsd.namenode.ha.lifecycle import Lifecycle
 from hdfsd.namenode.services.client import ClientService
 from hdfsd.namenode.services.datanode import DatanodeService
 from hdfsd.namenode.state.allowed_calls import HAState
-from hdfsd.namenode.state.derived_settings import block_settings, new_namespace
-from hdfsd.namenode.state.state import NameNodeState
+from hdfsd.namenode.state.state import NameNodeState, new_namespace
 from hdfsd.namenode.storage.name_directories import NameStorage
 from hdfsd.namespace.state import inode_records
 from hdfsd.ports.forked_writer import WrittenFile
@@ -163,7 +162,7 @@ def new_state(chosen: NameNodeSettings, dice: Any | None = None) -> NameNodeStat
     return NameNodeState(
         info=INFO,
         namespace=new_namespace(chosen, "hdfs", EPOCH_MS),
-        blocks=BlockManager(block_settings(chosen), dice or SimDice("nn"), INFO),
+        blocks=BlockManager(replace(chosen.blocks), dice or SimDice("nn"), INFO),
         applied_txid=TxId(0),
         retry_life_ms=600_000,
     )
@@ -408,7 +407,7 @@ class LivingNameNode:
             self.storage,
             info=INFO,
             make_namespace=lambda: new_namespace(chosen, "hdfs", ports.clock.wall_ms()),
-            blocks=BlockManager(block_settings(chosen), ports.dice, INFO),
+            blocks=BlockManager(replace(chosen.blocks), ports.dice, INFO),
             retry_life_ms=chosen.retry_cache_expiry_ms,
         )
         self.local = LocalEdits(

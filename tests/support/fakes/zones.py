@@ -8,6 +8,7 @@ from collections.abc import Callable, Coroutine
 from itertools import count
 from typing import Any
 
+from hdfsd.config.settings.namespace import Limits
 from hdfsd.editlog.ops import EditOp
 from hdfsd.namenode.background.file_keys import FileKeys
 from hdfsd.namenode.background.reencrypter import Reencrypter
@@ -17,7 +18,7 @@ from hdfsd.namespace.apply import apply
 from hdfsd.namespace.checks.permission import Principal
 from hdfsd.namespace.mutate.zones import create_zone
 from hdfsd.namespace.query import status as query
-from hdfsd.namespace.state.inode import Limits, Permission
+from hdfsd.namespace.state.inode import Permission
 from hdfsd.namespace.state.tree import Namespace
 from hdfsd.ports.key_provider import EncryptedKey
 from hdfsd.sim.ports.key_provider import SimKeyProvider

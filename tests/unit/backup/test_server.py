@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 import pytest
 
 from hdfsd.backup.checkpoint_node import CheckpointNode
@@ -11,8 +13,7 @@ from hdfsd.blocks.manager import BlockManager
 from hdfsd.editlog import files
 from hdfsd.namenode.background.loader import load_image, replay_local
 from hdfsd.namenode.edits.local_edits import LocalEdits
-from hdfsd.namenode.state.derived_settings import block_settings, new_namespace
-from hdfsd.namenode.state.state import NameNodeState
+from hdfsd.namenode.state.state import NameNodeState, new_namespace
 from hdfsd.namenode.storage.name_directories import NameStorage
 from hdfsd.sim.ports.world import Process
 from tests.support.fakes.namenode_copies import Copies
@@ -157,7 +158,7 @@ def test_a_name_node_can_start_on_its_files() -> None:
             storage,
             info=info,
             make_namespace=lambda: new_namespace(own, "hdfs", 0),
-            blocks=BlockManager(block_settings(own), process.dice, info),
+            blocks=BlockManager(replace(own.blocks), process.dice, info),
             retry_life_ms=1,
         )
         local = LocalEdits(disk=process.disk, storage=storage, directories_min=1)

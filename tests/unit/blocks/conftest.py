@@ -8,7 +8,7 @@ import pytest
 
 from hdfsd.base.ids import Block, BlockId, GenStamp, InodeId, NamespaceInfo, StorageInfo
 from hdfsd.blocks.manager import BlockManager
-from hdfsd.blocks.settings import BlockSettings
+from hdfsd.config.settings.blocks import BlockSettings, SafemodeSettings
 from hdfsd.wire.messages import datanode, hdfs
 from hdfsd.wire.repair_room import offer_room
 from tests.support import datanodes
@@ -76,7 +76,7 @@ class World:
     varint = staticmethod(varint)
 
     def __init__(self, *, active=True, seed=0, racks=None, **settings):
-        settings = {"safemode_extension_ms": 0, **settings}
+        settings = {"safemode": SafemodeSettings(extension_ms=0), **settings}
         self.settings = BlockSettings(**settings)
         self.manager = BlockManager(self.settings, SeededDice(seed), INFO, racks)
         self.now_ms = 1_000

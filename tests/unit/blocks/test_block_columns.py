@@ -12,7 +12,7 @@ from hdfsd.base.ids import InodeId
 from hdfsd.blocks.block_columns import BlockColumns, add
 from hdfsd.blocks.blockmap import BlockState
 from hdfsd.blocks.manager import BlockManager
-from hdfsd.blocks.settings import BlockSettings
+from hdfsd.config.settings.blocks import BlockSettings, SafemodeSettings
 from tests.unit.blocks.conftest import FIRST, INFO, SeededDice, block
 
 COLUMNS = BlockColumns(
@@ -25,7 +25,7 @@ COLUMNS = BlockColumns(
 
 
 def manager(safe_replication: int = 1) -> BlockManager:
-    settings = replace(BlockSettings(), safemode_replication_min=safe_replication)
+    settings = replace(BlockSettings(), safemode=SafemodeSettings(replication_min=safe_replication))
     return BlockManager(settings, SeededDice(), INFO)
 
 

@@ -7,6 +7,7 @@ from dataclasses import replace
 import pytest
 
 from hdfsd.blocks.manager import BlockManager
+from hdfsd.config.settings.blocks import SafemodeSettings
 from tests.unit.blocks.striped.arrange import CELL, GROUP_ID, INODE, STAMP, Groups, kinds
 
 
@@ -73,7 +74,9 @@ def test_units_from_the_future_are_counted_and_kept():
 
 @pytest.mark.parametrize("stamp_is_logged", [False, True])
 def test_14687_a_standby_that_restarts_during_a_write_leaves_safe_mode(stamp_is_logged):
-    world = Groups(0, stored=False, active=False, safemode_threshold=1.0)
+    world = Groups(
+        0, stored=False, active=False, safemode=SafemodeSettings(threshold=1.0, extension_ms=0)
+    )
     world.manager = BlockManager(world.settings, world.Dice(), world.INFO)
     world.blocks, old = world.manager.blocks, world.add_block(stamp=STAMP - 1, replication=1)
     world.manager.lifecycle.finish_loading(world.now_ms)

@@ -3,6 +3,7 @@ from __future__ import annotations
 import pytest
 
 from hdfsd.blocks.safemode import SafeModeStatus
+from hdfsd.config.settings.blocks import SafemodeSettings
 
 
 def loaded(worlds, count, **settings):
@@ -17,13 +18,13 @@ def loaded(worlds, count, **settings):
 
 
 def test_an_empty_namespace_is_never_in_safe_mode(worlds):
-    world, safe_mode = loaded(worlds, 0, safemode_extension_ms=30_000)
+    world, safe_mode = loaded(worlds, 0, safemode=SafemodeSettings(extension_ms=30_000))
     assert not safe_mode.active
     assert safe_mode.message(world.now_ms) == ""
 
 
 def test_without_extension_it_is_left_with_the_last_needed_report(worlds):
-    world, safe_mode = loaded(worlds, 10, safemode_threshold=0.8)
+    world, safe_mode = loaded(worlds, 10, safemode=SafemodeSettings(threshold=0.8, extension_ms=0))
     world.add_node("a")
     for number in range(8):
         assert safe_mode.is_startup
@@ -32,7 +33,9 @@ def test_without_extension_it_is_left_with_the_last_needed_report(worlds):
 
 
 def test_the_text_counts_down(worlds):
-    world, safe_mode = loaded(worlds, 10, safemode_datanodes_min=1, safemode_extension_ms=30_000)
+    world, safe_mode = loaded(
+        worlds, 10, safemode=SafemodeSettings(datanodes_min=1, extension_ms=30_000)
+    )
     assert safe_mode.message(world.now_ms) == (
         "The reported blocks 0 needs additional 9 blocks to reach the threshold 0.9990 of total "
         "blocks 10.\nThe number of live datanodes is not calculated since reported blocks hasn't "
@@ -54,7 +57,9 @@ def test_the_text_counts_down(worlds):
 
 
 def test_the_extension_ends_only_while_the_thresholds_hold(worlds):
-    world, safe_mode = loaded(worlds, 1, safemode_threshold=1.0, safemode_extension_ms=1_000)
+    world, safe_mode = loaded(
+        worlds, 1, safemode=SafemodeSettings(threshold=1.0, extension_ms=1_000)
+    )
     world.add_node("a")
     world.received("a", world.block(0))
     assert safe_mode.status is SafeModeStatus.EXTENSION
@@ -69,13 +74,13 @@ def test_the_extension_ends_only_while_the_thresholds_hold(worlds):
     ("share", "total", "needed"), [(0.999, 1000, 999), (0.999, 1, 0), (0.5, 3, 1), (1.5, 10, 15)]
 )
 def test_the_threshold_is_rounded_down(worlds, share, total, needed):
-    _, safe_mode = loaded(worlds, total, safemode_threshold=share)
+    _, safe_mode = loaded(worlds, total, safemode=SafemodeSettings(threshold=share, extension_ms=0))
     assert safe_mode.block_threshold == needed
     assert safe_mode.active == (needed > 0)
 
 
 def test_min_datanodes_alone_can_hold_it(worlds):
-    world, safe_mode = loaded(worlds, 0, safemode_datanodes_min=2)
+    world, safe_mode = loaded(worlds, 0, safemode=SafemodeSettings(datanodes_min=2, extension_ms=0))
     world.add_node("a")
     assert safe_mode.active
     world.add_node("b")
@@ -83,7 +88,9 @@ def test_min_datanodes_alone_can_hold_it(worlds):
 
 
 def test_safe_replication_may_be_more_than_one(worlds):
-    world, safe_mode = loaded(worlds, 1, safemode_threshold=1.0, safemode_replication_min=2)
+    world, safe_mode = loaded(
+        worlds, 1, safemode=SafemodeSettings(threshold=1.0, replication_min=2, extension_ms=0)
+    )
     world.add_node("a")
     world.received("a", world.block(0))
     assert safe_mode.active
@@ -93,7 +100,7 @@ def test_safe_replication_may_be_more_than_one(worlds):
 
 
 def test_blocks_that_come_and_go_by_edits_move_the_total(worlds):
-    world, safe_mode = loaded(worlds, 2, safemode_threshold=1.0)
+    world, safe_mode = loaded(worlds, 2, safemode=SafemodeSettings(threshold=1.0, extension_ms=0))
     world.add_node("a")
     world.received("a", world.block(0))
     world.add_block(2, open_=True)
@@ -129,7 +136,7 @@ def test_leaving_by_hand_ends_the_startup_kind_too(worlds):
 
 def restored(worlds, *, extension_ms=0):
     """A NameNode that knows only block 0 of the two blocks that a DataNode reports."""
-    world, safe_mode = loaded(worlds, 1, safemode_extension_ms=extension_ms)
+    world, safe_mode = loaded(worlds, 1, safemode=SafemodeSettings(extension_ms=extension_ms))
     world.activate()
     world.add_node("a", report=False)
     world.full_report("a", [world.block(0), world.block(1, length=77, stamp=1002)])
@@ -213,7 +220,7 @@ def test_a_former_active_that_was_behind_learns_what_it_took_for_the_future(worl
 
 
 def test_blocks_are_copied_once_no_replica_from_the_future_is_left(worlds):
-    world, safe_mode = loaded(worlds, 1, safemode_threshold=1.0)
+    world, safe_mode = loaded(worlds, 1, safemode=SafemodeSettings(threshold=1.0, extension_ms=0))
     world.activate()
     world.add_node("a", report=False)
     world.full_report("a", [world.block(0), world.block(1, stamp=1002)])
@@ -227,7 +234,9 @@ def test_blocks_are_copied_once_no_replica_from_the_future_is_left(worlds):
 
 @pytest.mark.parametrize(("share", "counted"), [(None, 0), (0.75, 0), (0.5, 2)])
 def test_missing_blocks_are_counted_in_safe_mode_from_the_queue_threshold(worlds, share, counted):
-    world, safe_mode = loaded(worlds, 4, queue_threshold=share)
+    world, safe_mode = loaded(
+        worlds, 4, safemode=SafemodeSettings(queue_threshold=share, extension_ms=0)
+    )
     world.activate()
     world.add_node("a", report=False)
     world.full_report("a", [world.block(0), world.block(1)])

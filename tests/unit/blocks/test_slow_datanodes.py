@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from hdfsd.base.ids import NamespaceInfo, StorageInfo
 from hdfsd.blocks.datanodes import DataNodeRegistry
-from hdfsd.blocks.settings import BlockSettings
 from hdfsd.blocks.slow_datanodes import SlowDataNodes
+from hdfsd.config.settings.blocks import BlockSettings
+from hdfsd.config.settings.outliers import OutlierSettings
 from hdfsd.wire.messages import datanode as d
 from tests.support.datanodes import registration
 
@@ -52,7 +53,9 @@ class Cluster:
 
 
 def test_datanodes_that_most_others_call_slow_come_first() -> None:
-    cluster = Cluster("a", "b", "c", "d", finds_slow_nodes=True, slow_reported_max=1)
+    cluster = Cluster(
+        "a", "b", "c", "d", outliers=OutlierSettings(finds_slow_nodes=True), slow_reported_max=1
+    )
     assert cluster.slow.peers_report(0) == []
     cluster.say("a", "b", "c")
     cluster.say("d", "c")
@@ -75,7 +78,9 @@ def test_datanodes_that_most_others_call_slow_come_first() -> None:
 
 
 def test_old_reports_no_longer_count() -> None:
-    cluster = Cluster("a", "b", "c", finds_slow_nodes=True, outlier_report_ms=HOUR_MS)
+    cluster = Cluster(
+        "a", "b", "c", outliers=OutlierSettings(finds_slow_nodes=True, report_ms=HOUR_MS)
+    )
     cluster.say("a", "b")
     cluster.say("c", "b", now_ms=HOUR_MS)
     assert len(cluster.names(3 * HOUR_MS)) == 1
@@ -84,7 +89,7 @@ def test_old_reports_no_longer_count() -> None:
 
 
 def test_slow_disks() -> None:
-    cluster = Cluster("a", finds_slow_disks=True)
+    cluster = Cluster("a", outliers=OutlierSettings(disk_percentage=100))
     disks = [
         d.SlowDiskReportProto(basePath="/1", meanReadIoLatency=50),
         d.SlowDiskReportProto(basePath="/2", meanWriteIoLatency=70, meanMetadataOpLatency=60),

@@ -5,7 +5,7 @@ import pytest
 from hdfsd.base.errors import ConfigError
 from hdfsd.config.client_timeouts import RECOMMENDED
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings.namenode import ReplicationSettings
+from hdfsd.config.settings.blocks import BlockSettings
 from hdfsd.config.silence import PIPELINE_KEY, SUSPECT_KEY, pipeline_silence_ms
 
 STALE, SOCKET = "dfs.namenode.stale.datanode.interval", "dfs.client.socket-timeout"
@@ -24,7 +24,7 @@ STALE, SOCKET = "dfs.namenode.stale.datanode.interval", "dfs.client.socket-timeo
     ],
 )
 def test_the_settings_of_suspicion(keys, expected):
-    found = ReplicationSettings.from_configuration(Configuration.parse([], keys))
+    found = BlockSettings.from_configuration(Configuration.parse([], keys))
     assert expected == (
         found.suspects_early,
         found.suspect_after_ms,

@@ -12,12 +12,13 @@ from typing import Any
 import pytest
 
 from hdfsd.base.ids import Address, Block, BlockId, GenStamp, NamespaceInfo, StorageInfo
+from hdfsd.config.settings.data_port import TransferSettings
 from hdfsd.config.settings.volumes import MemorySettings
 from hdfsd.datanode.namenodes.messages import extended_block_message
 from hdfsd.datanode.replicas.block_change import BlockChange, BlockStatus
 from hdfsd.datanode.replicas.volume_health import VolumeFailure
 from hdfsd.datanode.transfer.limits import Limits
-from hdfsd.datanode.transfer.peers import Peers, TransferSettings
+from hdfsd.datanode.transfer.peers import Peers
 from hdfsd.datanode.transfer.stream import ReplicaStream
 from hdfsd.datanode.transfer.xceiver import XceiverServer
 from hdfsd.datanode.volumes.store import Store

@@ -5,17 +5,11 @@ from __future__ import annotations
 import pytest
 
 from hdfsd.base.ids import Block, BlockId, GenStamp, InodeId
+from hdfsd.config.settings.namespace import Limits
 from hdfsd.editlog.ops import AclEntry, XAttr
 from hdfsd.image.inodes import InodePacker, InodeUnpacker, blocks_of
 from hdfsd.image.packing import MASK_BITS, StringNumbers, StringTable
-from hdfsd.namespace.state.inode import (
-    DirectoryRow,
-    FileLayout,
-    FileRow,
-    Limits,
-    Permission,
-    SymlinkRow,
-)
+from hdfsd.namespace.state.inode import DirectoryRow, FileLayout, FileRow, Permission, SymlinkRow
 from hdfsd.namespace.state.tree import Namespace
 from hdfsd.wire.messages import fsimage as pb
 from hdfsd.wire.messages import hdfs

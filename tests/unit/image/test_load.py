@@ -11,12 +11,13 @@ import pytest
 
 from hdfsd.base.errors import CorruptData
 from hdfsd.base.ids import Block
+from hdfsd.config.settings.namespace import Limits
 from hdfsd.editlog.ops import AclEntry, CacheDirective, CachePool, XAttr
 from hdfsd.image import sections
 from hdfsd.image.load import load
 from hdfsd.image.sections import DEFAULT_CODEC, NO_CODEC, ImageHeader, delimited
 from hdfsd.namespace.state import inode_records, usage
-from hdfsd.namespace.state.inode import ROOT, Limits, Permission, SymlinkRow
+from hdfsd.namespace.state.inode import ROOT, Permission, SymlinkRow
 from hdfsd.namespace.state.tree import Namespace
 from hdfsd.wire.messages import Message, client_namenode, hdfs
 from hdfsd.wire.messages import fsimage as pb

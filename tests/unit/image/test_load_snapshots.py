@@ -9,11 +9,12 @@ import pytest
 
 from hdfsd.base.errors import CorruptData
 from hdfsd.base.ids import Block, BlockId, GenStamp, TxId
+from hdfsd.config.settings.namespace import Limits
 from hdfsd.image import sections
 from hdfsd.image.load import load
 from hdfsd.image.save import save
 from hdfsd.image.sections import ImageHeader, ImageReader
-from hdfsd.namespace.state.inode import ROOT, Limits, Permission
+from hdfsd.namespace.state.inode import ROOT, Permission
 from hdfsd.namespace.state.snapshot import QUOTA_MAX
 from hdfsd.namespace.state.tree import Namespace
 from tests.support.snapshot_tree import FIRST, Tree

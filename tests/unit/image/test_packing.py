@@ -7,15 +7,8 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from hdfsd.editlog.ops import AclEntry, XAttr
-from hdfsd.image.packing import (
-    KIND_GROUP,
-    KIND_USER,
-    KIND_XATTR,
-    PROTO_OF_STORAGE_TYPE,
-    STORAGE_TYPE_OF_PROTO,
-    StringNumbers,
-    StringTable,
-)
+from hdfsd.image.packing import KIND_GROUP, KIND_USER, KIND_XATTR, StringNumbers, StringTable
+from hdfsd.namespace.state.storage_policy import ORDINAL_OF_TYPE, TYPE_OF_ORDINAL
 
 RULES = settings(derandomize=True, deadline=None, max_examples=100)
 NAMES = st.text(st.characters(exclude_categories=["Cs"]), min_size=1, max_size=6)
@@ -113,6 +106,6 @@ def test_invalid_string_tables() -> None:
 
 
 def test_storage_types_both_ways() -> None:
-    assert sorted(STORAGE_TYPE_OF_PROTO) == [1, 2, 3, 4, 5, 6]
-    assert sorted(PROTO_OF_STORAGE_TYPE) == [0, 1, 2, 3, 4, 5]
-    assert STORAGE_TYPE_OF_PROTO[1] == 2  # DISK
+    assert sorted(ORDINAL_OF_TYPE) == [1, 2, 3, 4, 5, 6]
+    assert sorted(TYPE_OF_ORDINAL) == [0, 1, 2, 3, 4, 5]
+    assert ORDINAL_OF_TYPE[1] == 2  # DISK

@@ -8,6 +8,7 @@ from array import array
 from collections.abc import Sequence
 
 from hdfsd.base.ids import ROOT_INODE_ID, Block, BlockId, GenStamp, InodeId
+from hdfsd.config.settings.namespace import Limits
 from hdfsd.image.restore_snapshots import (
     DirectoryDiff,
     FileDiff,
@@ -15,7 +16,7 @@ from hdfsd.image.restore_snapshots import (
     SnapshotRestorer,
 )
 from hdfsd.namespace.state import inode_records, usage
-from hdfsd.namespace.state.inode import DirectoryRow, FileLayout, FileRow, Limits, Permission
+from hdfsd.namespace.state.inode import DirectoryRow, FileLayout, FileRow, Permission
 from hdfsd.namespace.state.tree import Namespace
 
 DIR, FILE, OTHER = (InodeId(ROOT_INODE_ID + i) for i in (1, 2, 3))

@@ -7,6 +7,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from hdfsd.base.ids import Block, BlockId, GenStamp, InodeId, TxId
+from hdfsd.config.settings.namespace import Limits
 from hdfsd.editlog.ops import (
     AclEntry,
     CacheDirective,
@@ -21,14 +22,7 @@ from hdfsd.image.save import save
 from hdfsd.image.sections import DEFAULT_CODEC, NO_CODEC, WRITTEN_ORDER, ImageHeader, ImageReader
 from hdfsd.namespace.state import inode_records
 from hdfsd.namespace.state.children import name_order
-from hdfsd.namespace.state.inode import (
-    DirectoryRow,
-    FileLayout,
-    FileRow,
-    Limits,
-    Permission,
-    SymlinkRow,
-)
+from hdfsd.namespace.state.inode import DirectoryRow, FileLayout, FileRow, Permission, SymlinkRow
 from hdfsd.namespace.state.retained import EC_ENABLED, EcPolicyRecord
 from hdfsd.namespace.state.tree import Namespace
 from tests.support.child_ids import child_ids

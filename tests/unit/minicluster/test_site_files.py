@@ -67,7 +67,7 @@ def test_every_daemon_finds_itself_in_its_files() -> None:
             assert (settings.node_id, settings.rpc_bind) == (daemon.id, rpc)
             assert settings.name_dirs == daemon.dirs
             assert len(settings.peers) == 2
-            assert settings.safemode.extension_ms == 0
+            assert settings.blocks.safemode.extension_ms == 0
         elif daemon.role == "zkfc":
             controller = FailoverSettings.from_configuration(conf, nowhere)
             assert (controller.node_id[-1], controller.bind) == (daemon.id[-1], rpc)

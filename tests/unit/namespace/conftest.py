@@ -9,6 +9,7 @@ import pytest
 
 from hdfsd.base.errors import RemoteFault
 from hdfsd.base.ids import Block, BlockId, InodeId
+from hdfsd.config.settings.namespace import Limits
 from hdfsd.editlog.ops import EditOp
 from hdfsd.namespace import mutate
 from hdfsd.namespace.apply import apply
@@ -16,7 +17,7 @@ from hdfsd.namespace.checks.permission import Principal
 from hdfsd.namespace.mutate.requests import CREATE, OVERWRITE, RequestInfo
 from hdfsd.namespace.state import inode_records, usage
 from hdfsd.namespace.state.effects import Effect
-from hdfsd.namespace.state.inode import ROOT, Limits, Permission
+from hdfsd.namespace.state.inode import ROOT, Permission
 from hdfsd.namespace.state.tree import Namespace
 from tests.support.child_ids import child_ids
 from tests.support.usage_from_scratch import check_usage

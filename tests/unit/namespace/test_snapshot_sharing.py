@@ -7,11 +7,12 @@ from dataclasses import replace
 import pytest
 
 from hdfsd.base.ids import Block, BlockId, GenStamp, InodeId
+from hdfsd.config.settings.namespace import Limits
 from hdfsd.editlog import ops
 from hdfsd.namespace import query
 from hdfsd.namespace.apply import apply
 from hdfsd.namespace.snapshot_sharing import is_choice_unknown, ops_before_snapshot
-from hdfsd.namespace.state.inode import Limits, Permission
+from hdfsd.namespace.state.inode import Permission
 from hdfsd.namespace.state.tree import Namespace
 
 SHARING = Limits(capture_open_files=False, skip_access_times=True)

@@ -7,8 +7,9 @@ from dataclasses import replace
 
 import pytest
 
+from hdfsd.config.settings.namespace import Limits
 from hdfsd.image.load import load
-from hdfsd.namespace.state.inode import Limits, Permission
+from hdfsd.namespace.state.inode import Permission
 from hdfsd.namespace.state.tree import Namespace
 from hdfsd.secondary.signature import WrongNameNode
 from hdfsd.secondary.workflow import MergeFailed, Report, Step

@@ -12,9 +12,10 @@ from dataclasses import dataclass
 
 import pytest
 
+from hdfsd.config.settings.namespace import Limits
 from hdfsd.image.load import load
 from hdfsd.namenode.storage.name_directories import NameStorage
-from hdfsd.namespace.state.inode import Limits, Permission
+from hdfsd.namespace.state.inode import Permission
 from hdfsd.namespace.state.tree import Namespace
 from hdfsd.sim.ports.disk import SimDisk
 from hdfsd.sim.ports.world import Machine

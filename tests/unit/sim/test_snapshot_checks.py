@@ -5,12 +5,13 @@ from __future__ import annotations
 import asyncio
 from typing import Any
 
+from hdfsd.config.settings.namespace import Limits
 from hdfsd.namespace import mutate
 from hdfsd.namespace.apply import apply
 from hdfsd.namespace.checks.permission import Principal
 from hdfsd.namespace.mutate import snapshots as mutate_snapshots
 from hdfsd.namespace.mutate.requests import RequestInfo
-from hdfsd.namespace.state.inode import Limits, Permission
+from hdfsd.namespace.state.inode import Permission
 from hdfsd.namespace.state.tree import Namespace
 from hdfsd.sim.ports.randomness import SimDice
 from hdfsd.sim.snapshot_checks import SNAPSHOTS_MAX, SnapshotChecker

@@ -12,7 +12,7 @@ from hdfsd.base.ids import BlockId
 from hdfsd.blocks.blockmap import BlockMap
 from hdfsd.blocks.datanodes import Storage
 from hdfsd.blocks.redundancy import STEP_BLOCKS, Redundancy
-from hdfsd.blocks.settings import BlockSettings
+from hdfsd.config.settings.blocks import BlockSettings
 
 TIMEOUT_MS, CHECKS_MAX = 3_600_000, 1_000
 """Hadoop's defaults, which also replace values of 0 and below."""

@@ -14,8 +14,8 @@ from hdfsd.blocks.manager_parts.edits import BlockEdits
 from hdfsd.blocks.manager_parts.writes import BlockWrites
 from hdfsd.blocks.reconcile import Reconciler
 from hdfsd.blocks.recovery import assign_recovery, participants, recoverable, source_row
-from hdfsd.blocks.settings import BlockSettings
 from hdfsd.blocks.striped.recovery import group_recovery
+from hdfsd.config.settings.blocks import BlockSettings
 
 
 class BlockRecoveries:

@@ -8,8 +8,8 @@ from hdfsd.base.errors import IOFault, NotReplicatedYet
 from hdfsd.blocks.datanodes import DataNode, DataNodeRegistry, Storage
 from hdfsd.blocks.manager_parts.lifecycle import BlockLifecycle
 from hdfsd.blocks.placement.choice import Placement
-from hdfsd.blocks.settings import BlockSettings
 from hdfsd.blocks.striped.spread import striped_policy
+from hdfsd.config.settings.blocks import BlockSettings
 from hdfsd.erasure.layout import Layout
 from hdfsd.wire.storage_policies import HOT, TYPE_NAMES, BlockStoragePolicy
 

@@ -11,7 +11,7 @@ from hdfsd.blocks.datanodes import DataNodeRegistry, Storage
 from hdfsd.blocks.decommission import Decommission
 from hdfsd.blocks.reconcile import Reconciler
 from hdfsd.blocks.redundancy import Redundancy
-from hdfsd.blocks.settings import BlockSettings
+from hdfsd.config.settings.blocks import BlockSettings
 
 
 class BlockWrites:

@@ -20,10 +20,10 @@ from hdfsd.blocks.events import GROUP_MISSING
 from hdfsd.blocks.pacing.grants import MISSES_MAX, Grant
 from hdfsd.blocks.pacing.waiting_rows import WaitingRows
 from hdfsd.blocks.placement.choice import Placement
-from hdfsd.blocks.settings import BlockSettings
 from hdfsd.blocks.striped.census import Census, Orders, Unit, Urgency, take_census
 from hdfsd.blocks.striped.spread import Spread, striped_policy
 from hdfsd.blocks.striped.unfinished import UnfinishedUnits
+from hdfsd.config.settings.blocks import BlockSettings
 
 STEP_GROUPS = 10
 """The number of groups for which targets are chosen in one step."""

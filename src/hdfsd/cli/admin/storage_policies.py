@@ -16,6 +16,7 @@ from hdfsd.fs.filesystem_types import status_or_none
 from hdfsd.fs.filesystems import FileSystems, HdfsFileSystem
 from hdfsd.fs.view_filesystem import ViewFileSystem
 from hdfsd.wire.messages import client_namenode, hdfs
+from hdfsd.wire.storage_policies import BlockStoragePolicy
 
 UNSPECIFIED_ID = 0
 SATISFIER_ID_PATH = "/system/mover.id"
@@ -51,16 +52,9 @@ def _policies(filesystem: HdfsFileSystem) -> Sequence[hdfs.BlockStoragePolicyPro
 
 def policy_text(policy: hdfs.BlockStoragePolicyProto) -> str:
     """Formats a policy as BlockStoragePolicy.toString does."""
-
-    def names(types: hdfs.StorageTypesProto) -> str:
-        return ", ".join(hdfs.StorageTypeProto.Name(kind) for kind in types.storageTypes)
-
-    return (
-        f"BlockStoragePolicy{{{policy.name}:{policy.policyId},"
-        f" storageTypes=[{names(policy.creationPolicy)}],"
-        f" creationFallbacks=[{names(policy.creationFallbackPolicy)}],"
-        f" replicationFallbacks=[{names(policy.replicationFallbackPolicy)}]}}"
-    )
+    lists = policy.creationPolicy, policy.creationFallbackPolicy, policy.replicationFallbackPolicy
+    types, creation, replication = (tuple(each.storageTypes) for each in lists)
+    return str(BlockStoragePolicy(policy.policyId, policy.name, types, creation, replication))
 
 
 def run_list(filesystems: FileSystems, values: Mapping[str, str]) -> None:

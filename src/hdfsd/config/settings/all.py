@@ -29,18 +29,14 @@ from hdfsd.config.settings.journalnode import JournalNodeSettings
 from hdfsd.config.settings.namenode import (
     IMAGE_CODECS,
     IN_PROGRESS_TAIL_PERIOD_MS,
-    LEASE_SOFT_LIMIT_MS,
     CheckpointSettings,
-    LeaseSettings,
-    LimitSettings,
     NameNodeSettings,
     QuorumSettings,
-    ReplicationSettings,
     ResourceSettings,
-    SafemodeSettings,
     ServerDefaults,
     TailSettings,
 )
+from hdfsd.config.settings.namespace import LEASE_SOFT_LIMIT_MS
 from hdfsd.config.settings.secondary import SecondarySettings
 
 __all__ = [
@@ -57,13 +53,9 @@ __all__ = [
     "FailoverSettings",
     "HealthSettings",
     "JournalNodeSettings",
-    "LeaseSettings",
-    "LimitSettings",
     "NameNodeSettings",
     "QuorumSettings",
-    "ReplicationSettings",
     "ResourceSettings",
-    "SafemodeSettings",
     "SecondarySettings",
     "ServerDefaults",
     "TailSettings",

@@ -64,6 +64,7 @@ class BackupSettings:
             lifeline_rpc=None,
             http=reachable(http),
         )
+        blocks = of_namenode.blocks
         own = replace(
             of_namenode,
             addresses=addresses,
@@ -71,7 +72,7 @@ class BackupSettings:
             service_rpc_bind=service,
             http_bind=http,
             https_bind=https,
-            safemode=replace(of_namenode.safemode, threshold=NEVER_ENOUGH),
+            blocks=replace(blocks, safemode=replace(blocks.safemode, threshold=NEVER_ENOUGH)),
         )
         return cls(
             service_rpc_bind=service,

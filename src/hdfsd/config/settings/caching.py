@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.fields import keyed_values, setting
+from hdfsd.config.fields import default_of, keyed_values, setting
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -33,14 +33,13 @@ class BlockCacheSettings:
     """The memory that the DataNode may lock. With 0, it caches nothing."""
     report_interval_ms: int = setting("dfs.cachereport.intervalMsec", least=1)
     threads_per_volume: int = setting("dfs.datanode.fsdatasetcache.max.threads.per.volume", least=1)
-    revocation_ms: int = 900_000
+    revocation_ms: int = setting("dfs.datanode.cache.revocation.timeout.ms")
     """How long an uncached block stays locked for clients that have anchored it."""
-    revocation_poll_ms: int = 500
+    revocation_poll_ms: int = default_of("dfs.datanode.cache.revocation.polling.ms")
 
     @classmethod
     def from_configuration(cls, conf: Configuration) -> BlockCacheSettings:
         return cls(
-            revocation_ms=conf.value("dfs.datanode.cache.revocation.timeout.ms"),
             revocation_poll_ms=max(1, conf.value("dfs.datanode.cache.revocation.polling.ms")),
             **keyed_values(cls, conf),
         )

@@ -136,7 +136,7 @@ class ClientSettings:
     data: DataTransferSettings
     security: SecuritySettings = field(default_factory=SecuritySettings)
     key_provider: KeyProviderSettings = NO_KEY_PROVIDER
-    silence_ms: int = setting("hdfsd.client.silence.timeout", least=0, unset=1200)
+    silence_ms: int = setting("hdfsd.client.silence.timeout", least=0, optional=True)
     ignores_namenode_kms: bool = False
     """Whether the configured KMS is used even if the NameNode names one."""
 

@@ -1,15 +1,22 @@
-"""Data. The protection of connections to the data ports of DataNodes, and their domain sockets."""
+"""Data. The settings of the data ports of DataNodes, and of their domain sockets."""
 
 from __future__ import annotations
 
 import math
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from enum import Enum, auto
 
 from hdfsd.base.errors import ConfigError
 from hdfsd.base.ids import Address
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.fields import is_accepted, keyed_values, setting, uses_kerberos
+from hdfsd.config.fields import (
+    default_of,
+    is_accepted,
+    keyed_values,
+    own_timeout_ms,
+    setting,
+    uses_kerberos,
+)
 from hdfsd.config.settings.security import Protection, protection_levels
 from hdfsd.config.web_addresses import POLICY_KEY, TlsAddress
 
@@ -20,6 +27,9 @@ AES_SUITE = "AES/CTR/NoPadding"
 SOCKET_PATH_KEY = "dfs.domain.socket.path"
 STEP_BYTES_MAX = 64 << 20
 PRIVILEGED_PORTS = range(1, 1024)
+PER_NODE_MS = 5_000
+"""The time added to a timeout for each node further down the pipeline, so that the neighbour of a
+silent node is the first to notice (Hadoop's READ_TIMEOUT_EXTENSION and WRITE_TIMEOUT_EXTENSION)."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -71,7 +81,7 @@ class DataPortSecurity:
     """Whether a DataNode requires data encryption keys. Clients ask the NameNode instead."""
     aes_key_bytes: int = 0
     """The length of the AES keys that a DataNode makes, or 0 if it does not offer AES."""
-    handshake_ms: int = 20_000
+    handshake_ms: int = default_of("hdfsd.security.handshake.timeout")
     proves_data_port: bool = False
     """Whether a DataNode must prove to clients that its data port is its own."""
     proves_web_port: bool = False
@@ -141,7 +151,7 @@ def _aes_key_bytes(conf: Configuration) -> int:
 class LimitSettings:
     """The limits that all transfers of a DataNode share. A bandwidth of 0 means no limit."""
 
-    moves_max: int = 100
+    moves_max: int = setting("dfs.datanode.balance.max.concurrent.moves", least=1)
     read_bytes_per_s: int = 0
     write_bytes_per_s: int = 0
     transfer_bytes_per_s: int = 0
@@ -150,11 +160,8 @@ class LimitSettings:
 
     @classmethod
     def from_configuration(cls, conf: Configuration) -> LimitSettings:
-        moves_key = "dfs.datanode.balance.max.concurrent.moves"
-        if (moves_max := conf.value(moves_key)) < 1:
-            raise conf.bad_value(moves_key, "at least 1")
         return cls(
-            moves_max=moves_max,
+            **keyed_values(cls, conf),
             read_bytes_per_s=max(0, conf.value("dfs.datanode.data.read.bandwidthPerSec")),
             write_bytes_per_s=max(0, conf.value("dfs.datanode.data.write.bandwidthPerSec")),
             transfer_bytes_per_s=max(0, conf.value("dfs.datanode.data.transfer.bandwidthPerSec")),
@@ -171,16 +178,18 @@ class LimitSettings:
 class ErasureSettings:
     """The settings with which a DataNode decodes the units of block groups."""
 
-    threads: int = setting("dfs.datanode.ec.reconstruction.threads", least=1, unset=8)
+    threads: int = setting("dfs.datanode.ec.reconstruction.threads", least=1, optional=True)
     step_bytes: int = setting(
         "dfs.datanode.ec.reconstruction.stripedread.buffer.size", least=1, unset=1 << 20
     )
     read_ms: int = setting(
-        "dfs.datanode.ec.reconstruction.stripedread.timeout.millis", least=1, unset=5_000
+        "dfs.datanode.ec.reconstruction.stripedread.timeout.millis", least=1, optional=True
     )
     verifies: bool = setting("dfs.datanode.ec.reconstruction.validation", unset=True)
-    xmits_weight: float = setting("dfs.datanode.ec.reconstruction.xmits.weight", least=0, unset=0.5)
-    checksum_ms: int = setting("dfs.checksum.ec.socket-timeout", least=0, unset=3_000)
+    xmits_weight: float = setting(
+        "dfs.datanode.ec.reconstruction.xmits.weight", least=0, optional=True
+    )
+    checksum_ms: int = setting("dfs.checksum.ec.socket-timeout", least=0, optional=True)
 
     @classmethod
     def from_configuration(cls, conf: Configuration) -> ErasureSettings:
@@ -191,3 +200,58 @@ class ErasureSettings:
         if not math.isfinite(settings.xmits_weight):
             raise conf.bad_value("dfs.datanode.ec.reconstruction.xmits.weight", "a finite number")
         return settings
+
+
+@dataclass(frozen=True, slots=True)
+class TransferSettings:
+    """The settings of the data port. A timeout of 0 ms means no limit."""
+
+    timeout_ms: int
+    """How long a peer may be silent (dfs.client.socket-timeout)."""
+    write_timeout_ms: int = setting("dfs.datanode.socket.write.timeout")
+    keepalive_ms: int = setting("dfs.datanode.socket.reuse.keepalive")
+    """How long a connection may be idle between two operations. With 0, it is closed after the
+    first operation."""
+    transfers_max: int = setting("dfs.datanode.max.transfer.threads")
+    use_hostname: bool = setting("dfs.datanode.use.datanode.hostname")
+    ready_ms: int = setting("dfs.datanode.bp-ready.timeout")
+    """How long operations of clients wait, after a start, until a NameNode has been reached."""
+    stop_writer_ms: int = setting("dfs.datanode.xceiver.stop.timeout.millis")
+    """How long an operation waits for the writer that it interrupts to end."""
+    per_node_ms: int = PER_NODE_MS
+    security: DataPortSecurity = field(default_factory=DataPortSecurity)
+    pins_blocks: bool = setting("dfs.datanode.block-pinning.enabled")
+    """Whether replicas on a writer's favored nodes are kept from being moved away."""
+    remote_lazy_persist: bool = setting("dfs.datanode.non.local.lazy.persist")
+    """Whether a client on another machine may ask for a replica in memory."""
+    packet_bytes_max: int = setting("dfs.data.transfer.max.packet.size", least=2 << 20)
+    signals_slowness: bool = setting("dfs.pipeline.slownode")
+    congestion_load: float | None = None
+    """The load average for each core above which writers are told to slow down, if they are."""
+    syncs_behind: bool = setting("dfs.datanode.sync.behind.writes")
+    drops_written_pages: bool = setting("dfs.datanode.drop.cache.behind.writes")
+    drops_read_pages: bool = setting("dfs.datanode.drop.cache.behind.reads")
+    erasure: ErasureSettings = field(default_factory=ErasureSettings)
+
+    @classmethod
+    def from_configuration(cls, conf: Configuration) -> TransferSettings:
+        return cls(
+            timeout_ms=own_timeout_ms(conf, "dfs.client.socket-timeout"),
+            security=DataPortSecurity.of_datanode(conf),
+            congestion_load=_congestion_load(conf),
+            erasure=ErasureSettings.from_configuration(conf),
+            **keyed_values(cls, conf),
+        )
+
+    def extended(self, timeout_ms: int, nodes: int) -> int:
+        """Returns the timeout for a pipeline of `nodes` nodes."""
+        return timeout_ms + self.per_node_ms * nodes if timeout_ms else 0
+
+
+def _congestion_load(conf: Configuration) -> float | None:
+    if not conf.value("dfs.pipeline.ecn"):
+        return None
+    key = "dfs.pipeline.congestion.ratio"
+    if not (ratio := conf.get_float(key)) > 0:
+        raise conf.bad_value(key, "a number above 0")
+    return ratio

@@ -22,10 +22,9 @@ from hdfsd.config.nameservices import NameNodeAddresses, namenodes, nameservice_
 from hdfsd.config.settings.block_tokens import BlockTokenSettings
 from hdfsd.config.settings.caching import BlockCacheSettings
 from hdfsd.config.settings.data_port import (
-    DataPortSecurity,
     DomainSocketSettings,
-    ErasureSettings,
     LimitSettings,
+    TransferSettings,
 )
 from hdfsd.config.settings.outliers import OutlierSettings
 from hdfsd.config.settings.space import NO_RESERVE, PlacementSettings, Reserve
@@ -59,7 +58,6 @@ class DataNodeSettings:
     ipc: Address = setting("dfs.datanode.ipc.address")
     hostname: str | None = setting("dfs.datanode.hostname")
     """The host name that the DataNode reports, or None for the machine's own name."""
-    use_hostname: bool = setting("dfs.datanode.use.datanode.hostname")
     directories: tuple[DataDirectory, ...]
     directory_mode: int
     namenode_version_min: str = setting("dfs.datanode.min.supported.namenode.version", unset="")
@@ -74,22 +72,13 @@ class DataNodeSettings:
     pulse_ms: int = 0
     """The interval of the signs of life for NameNodes; 0 for none."""
     pipeline_silence_ms: int = 0
-    signals_slowness: bool = setting("dfs.pipeline.slownode")
-    congestion_load: float | None = None
-    """The load average for each core above which writers are told to slow down, if they are."""
-    packet_bytes_max: int = setting("dfs.data.transfer.max.packet.size", least=2 << 20)
     block_report_interval_ms: int = setting("dfs.blockreport.intervalMsec")
     block_report_delay_ms: int = setting("dfs.blockreport.initialDelay")
     block_report_split_threshold: int = setting("dfs.blockreport.split.threshold")
     incremental_report_interval_ms: int = setting("dfs.blockreport.incremental.intervalMsec")
-    transfers_max: int = setting("dfs.datanode.max.transfer.threads")
-    socket_timeout_ms: int
+    transfer: TransferSettings
     writer_hold_ms: int = 0
     """How much longer than by its own, shortened time-out a Java client waits for a slow disk."""
-    write_timeout_ms: int = setting("dfs.datanode.socket.write.timeout")
-    keepalive_ms: int = setting("dfs.datanode.socket.reuse.keepalive")
-    ready_ms: int = setting("dfs.datanode.bp-ready.timeout")
-    stop_writer_ms: int = setting("dfs.datanode.xceiver.stop.timeout.millis")
     restart_ms: int = setting("dfs.datanode.restart.replica.expiration")
     hadoop_cache_root: str | None = setting("dfs.datanode.replica.cache.root.dir")
     """Where a DataNode of Hadoop keeps its list of replicas, if not in the volume."""
@@ -98,9 +87,6 @@ class DataNodeSettings:
     rpc_connect_ms: int
     sync_on_close: bool = setting("dfs.datanode.synconclose")
     """Whether every finished block is written to disk before its writer gets the last answer."""
-    syncs_behind: bool = setting("dfs.datanode.sync.behind.writes")
-    drops_written_pages: bool = setting("dfs.datanode.drop.cache.behind.writes")
-    drops_read_pages: bool = setting("dfs.datanode.drop.cache.behind.reads")
     balance_bandwidth: int = setting("dfs.datanode.balance.bandwidthPerSec")
     scan_period_ms: int
     """The period of the block scanner. With 0, the scanner is off."""
@@ -110,15 +96,9 @@ class DataNodeSettings:
     outliers: OutlierSettings
     cache: BlockCacheSettings
     block_tokens: BlockTokenSettings = BlockTokenSettings()  # noqa: RUF009 (it is frozen)
-    data_security: DataPortSecurity = DataPortSecurity()  # noqa: RUF009 (it is frozen)
     limits: LimitSettings = LimitSettings()  # noqa: RUF009 (it is frozen)
-    erasure: ErasureSettings = ErasureSettings()  # noqa: RUF009 (it is frozen)
     memory: MemorySettings = MemorySettings()  # noqa: RUF009 (it is frozen)
     disk_balancer: DiskBalancerSettings = DiskBalancerSettings()  # noqa: RUF009 (it is frozen)
-    pins_blocks: bool = False
-    """Whether replicas on a writer's favored nodes are kept from being moved away."""
-    remote_lazy_persist: bool = False
-    """Whether a client on another machine may ask for a replica in memory."""
     domain_socket: DomainSocketSettings = DomainSocketSettings()  # noqa: RUF009 (it is frozen)
     replication_min: int = setting("dfs.namenode.replication.min")
     supergroup: str = setting("dfs.permissions.superusergroup")
@@ -130,7 +110,7 @@ class DataNodeSettings:
         services = conf.get_list("dfs.internal.nameservices") or nameservice_ids(conf)
         scan_hours = conf.get_int("dfs.datanode.scan.period.hours")
         data_directories = _data_directories(conf)
-        socket_timeout_ms = own_timeout_ms(conf, "dfs.client.socket-timeout")
+        transfer = TransferSettings.from_configuration(conf)
         http, https = web_addresses(conf, "dfs.datanode.http.address", "dfs.datanode.https.address")
         return cls(
             http=http,
@@ -140,14 +120,13 @@ class DataNodeSettings:
             placement=PlacementSettings.from_configuration(conf),
             failed_volumes_tolerated=failures_tolerated(conf, len(data_directories)),
             nameservices=MappingProxyType({ns: namenodes(conf, ns) for ns in services}),
-            socket_timeout_ms=socket_timeout_ms,
-            writer_hold_ms=socket_timeout_ms - conf.get_duration_ms("dfs.client.socket-timeout"),
+            transfer=transfer,
+            writer_hold_ms=transfer.timeout_ms - conf.get_duration_ms("dfs.client.socket-timeout"),
             rpc_timeout_ms=rpc_timeout_ms(conf),
             rpc_connect_ms=own_timeout_ms(conf, "ipc.client.connect.timeout"),
             lifeline_interval_ms=_lifeline_interval_ms(conf),
             pulse_ms=suspect_after_ms(conf) // PULSES_PER_TIMEOUT,
             pipeline_silence_ms=pipeline_silence_ms(conf),
-            congestion_load=_congestion_load(conf),
             # VolumeScanner: negative turns it off, 0 means the default of three weeks.
             scan_period_ms=max(0, scan_hours or 504) * 3_600_000,
             directory_scan_interval_ms=max(0, conf.value("dfs.datanode.directoryscan.interval")),
@@ -155,13 +134,9 @@ class DataNodeSettings:
             outliers=OutlierSettings.from_configuration(conf),
             cache=BlockCacheSettings.from_configuration(conf),
             block_tokens=BlockTokenSettings.from_configuration(conf),
-            data_security=DataPortSecurity.of_datanode(conf),
             limits=LimitSettings.from_configuration(conf),
-            erasure=ErasureSettings.from_configuration(conf),
             memory=MemorySettings.from_configuration(conf),
             disk_balancer=DiskBalancerSettings.from_configuration(conf),
-            pins_blocks=conf.value("dfs.datanode.block-pinning.enabled"),
-            remote_lazy_persist=conf.value("dfs.datanode.non.local.lazy.persist"),
             domain_socket=DomainSocketSettings.from_configuration(conf),
             **keyed_values(cls, conf),
         )
@@ -173,15 +148,6 @@ def _lifeline_interval_ms(conf: Configuration) -> int:
     heartbeat_ms: int = conf.value("dfs.heartbeat.interval")
     interval_ms = conf.get_duration_ms("dfs.datanode.lifeline.interval.seconds", "s", 0)
     return interval_ms if interval_ms > heartbeat_ms else max(1, 3 * heartbeat_ms)
-
-
-def _congestion_load(conf: Configuration) -> float | None:
-    if not conf.value("dfs.pipeline.ecn"):
-        return None
-    key = "dfs.pipeline.congestion.ratio"
-    if not (ratio := conf.get_float(key)) > 0:
-        raise conf.bad_value(key, "a number above 0")
-    return ratio
 
 
 def _data_directories(conf: Configuration) -> tuple[DataDirectory, ...]:

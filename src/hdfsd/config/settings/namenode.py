@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import math
-from dataclasses import dataclass, field, fields
+from dataclasses import dataclass
 
 from hdfsd.base.errors import NotBuilt
 from hdfsd.base.ids import Address
@@ -18,7 +18,6 @@ from hdfsd.config.fields import (
     is_set,
     keyed_values,
     own_timeout_ms,
-    protected_directories,
     required_directories,
     setting,
     tails_in_progress,
@@ -35,22 +34,17 @@ from hdfsd.config.nameservices import (
     namenode,
     namenode_ids,
 )
-from hdfsd.config.placement import PlacementPolicy
 from hdfsd.config.settings.audit import AuditSettings
 from hdfsd.config.settings.block_tokens import BlockTokenSettings
+from hdfsd.config.settings.blocks import BlockSettings
 from hdfsd.config.settings.bookkeeper import BookKeeperSettings
 from hdfsd.config.settings.caching import CachingSettings
 from hdfsd.config.settings.delegation_tokens import DelegationTokenSettings
 from hdfsd.config.settings.key_provider import KeyProviderSettings
-from hdfsd.config.settings.outliers import OutlierSettings
+from hdfsd.config.settings.namespace import Limits
 from hdfsd.config.settings.web import WebHdfsSettings
-from hdfsd.config.silence import suspect_after_ms, suspects_early
-from hdfsd.config.storage_policies import PolicySettings
 from hdfsd.config.web_addresses import bound_to, web_addresses
 
-LEASE_SOFT_LIMIT_MS = 60_000
-"""The soft limit of a lease, which is fixed in Hadoop too
-(HdfsConstants.LEASE_SOFTLIMIT_PERIOD)."""
 IN_PROGRESS_TAIL_PERIOD_MS = 250
 """Our default period of in-progress tailing; Hadoop's 60 s is meant for finished segments."""
 IMAGE_CODECS = tuple(
@@ -78,7 +72,7 @@ class CheckpointSettings:
     download_bandwidth: int = setting("dfs.image.transfer.bandwidthPerSec", unset=0)
     """The same limit for the files that others download."""
     bootstrap_bandwidth: int = setting(
-        "dfs.image.transfer-bootstrap-standby.bandwidthPerSec", unset=0
+        "dfs.image.transfer-bootstrap-standby.bandwidthPerSec", optional=True
     )
 
     @classmethod
@@ -139,179 +133,6 @@ class TailSettings:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class SafemodeSettings:
-    threshold: float = setting("dfs.namenode.safemode.threshold-pct")
-    """The share of blocks that need `replication_min` replicas. Above 1, safe mode stays on."""
-    datanodes_min: int = setting("dfs.namenode.safemode.min.datanodes")
-    extension_ms: int = setting("dfs.namenode.safemode.extension")
-    replication_min: int
-    recheck_interval_ms: int = setting("dfs.namenode.safemode.recheck.interval")
-    queue_threshold: float | None = setting("dfs.namenode.replqueue.threshold-pct", unset=None)
-
-    @classmethod
-    def from_configuration(cls, conf: Configuration) -> SafemodeSettings:
-        return cls(
-            replication_min=conf.get_int(
-                "dfs.namenode.safemode.replication.min",
-                conf.get_int("dfs.namenode.replication.min"),
-            ),
-            **keyed_values(cls, conf),
-        )
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class LeaseSettings:
-    soft_limit_ms: int
-    hard_limit_ms: int = setting("dfs.namenode.lease-hard-limit-sec")
-    recheck_ms: int = setting("dfs.namenode.lease-recheck-interval-ms")
-
-    @classmethod
-    def from_configuration(cls, conf: Configuration) -> LeaseSettings:
-        return cls(soft_limit_ms=LEASE_SOFT_LIMIT_MS, **keyed_values(cls, conf))
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class LimitSettings:
-    """The limits of the namespace."""
-
-    component_length_max: int = setting("dfs.namenode.fs-limits.max-component-length")
-    directory_items_max: int = setting("dfs.namenode.fs-limits.max-directory-items")
-    block_size_min: int = setting("dfs.namenode.fs-limits.min-block-size")
-    blocks_per_file_max: int = setting("dfs.namenode.fs-limits.max-blocks-per-file")
-    xattrs_per_inode_max: int = setting("dfs.namenode.fs-limits.max-xattrs-per-inode")
-    xattr_size_max: int = setting("dfs.namenode.fs-limits.max-xattr-size")
-    list_limit: int = setting("dfs.ls.limit")
-    batched_paths_max: int = setting("dfs.batched.ls.limit", least=1)
-    summary_step: int = setting("dfs.content-summary.limit")
-    deletion_step: int = setting("dfs.namenode.block.deletion.increment", least=1)
-    snapshots_per_directory_max: int = setting("dfs.namenode.snapshot.max.limit")
-    snapshots_max: int = setting("dfs.namenode.snapshot.filesystem.limit")
-    snapshot_diff_page_max: int = setting("dfs.namenode.snapshotdiff.listing.limit")
-    corrupt_files_max: int = setting("dfs.namenode.max-corrupt-file-blocks-returned", least=1)
-    protected_directories: tuple[str, ...]
-    protected_subdirectories: bool = setting("dfs.protected.subdirectories.enable")
-    inodes_max: int = setting("dfs.namenode.max.objects", least=0, unset=0)
-    open_files_max: int = setting("dfs.namenode.list.openfiles.num.responses", least=1, unset=1000)
-    posix_acl_inheritance: bool = setting("dfs.namenode.posix.acl.inheritance.enabled", unset=True)
-    owners_set_quotas: bool = setting("dfs.permissions.allow.owner.set.quota", unset=False)
-    summary_checks_first: bool = setting("dfs.permissions.ContentSummary.subAccess", unset=False)
-    capture_open_files: bool | None = setting("dfs.namenode.snapshot.capture.openfiles", unset=None)
-    skip_access_times: bool = setting(
-        "dfs.namenode.snapshot.skip.capture.accesstime-only-change", unset=False
-    )
-    replays_like_hadoop: bool = setting("hdfsd.namenode.snapshot.replay-like-hadoop", unset=False)
-    diff_of_descendants: bool = setting(
-        "dfs.namenode.snapshotdiff.allow.snap-root-descendant", unset=True
-    )
-    default_ec_policy: str = "RS-6-3-1024k"
-    ec_cell_bytes_max: int = setting(
-        "dfs.namenode.ec.policies.max.cellsize", least=0, unset=4 << 20
-    )
-    user_ec_policies_allowed: bool = setting(
-        "dfs.namenode.ec.userdefined.policy.allowed", unset=True
-    )
-
-    @classmethod
-    def from_configuration(cls, conf: Configuration) -> LimitSettings:
-        return cls(
-            protected_directories=protected_directories(conf),
-            default_ec_policy=default_ec_policy(conf),
-            **keyed_values(cls, conf),
-        )
-
-
-def default_ec_policy(conf: Configuration) -> str:
-    """Reads the name of the default erasure coding policy in any letter case. An unknown name does
-    not stop the NameNode, as in earlier releases; it fails the calls that need the default."""
-    name = (conf.get("dfs.namenode.ec.system.default.policy") or "").strip().upper()
-    return f"{name[:-1]}k" if name.endswith("K") else name
-
-
-REPAIR_LIMITS = ("streams_max", "streams_hard_max", "work_multiplier", "decommission_interval_ms")
-"""The settings whose defaults do not bind the repairs between two rounds (blocks.pacing)."""
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class ReplicationSettings:
-    """The settings for placing and repairing blocks."""
-
-    replication_min: int = setting("dfs.namenode.replication.min")
-    replication_max: int = setting("dfs.replication.max")
-    maintenance_min: int = setting("dfs.namenode.maintenance.replication.min", least=0)
-    heartbeat_interval_ms: int = setting("dfs.heartbeat.interval")
-    heartbeats_tolerated: int = setting("dfs.namenode.tolerate.heartbeat.multiplier")
-    """A DataNode that misses more heartbeats than this is silent, and its surplus replicas are
-    deleted first."""
-    heartbeat_recheck_ms: int = setting("dfs.namenode.heartbeat.recheck-interval")
-    stale_interval_ms: int = setting("dfs.namenode.stale.datanode.interval")
-    stale_heartbeats_min: int = setting("dfs.namenode.stale.datanode.minimum.interval")
-    avoid_stale_for_read: bool = setting("dfs.namenode.avoid.read.stale.datanode")
-    avoid_slow_for_read: bool = setting("dfs.namenode.avoid.read.slow.datanode")
-    read_considers_load: bool = setting("dfs.namenode.read.considerLoad")
-    read_considers_storage_type: bool = setting("dfs.namenode.read.considerStorageType")
-    avoid_stale_for_write: bool = setting("dfs.namenode.avoid.write.stale.datanode")
-    suspect_after_ms: int = 1_500
-    suspects_early: bool = True
-    writers_continue: bool = setting(
-        "dfs.client.block.write.replace-datanode-on-failure.best-effort", unset=False
-    )
-    avoid_suspects_for_read: bool = setting("dfs.namenode.avoid.read.stale.datanode", unset=True)
-    avoid_suspects_for_write: bool = setting("dfs.namenode.avoid.write.stale.datanode", unset=True)
-    redundancy_interval_ms: int = setting("dfs.namenode.redundancy.interval.seconds")
-    decommission_interval_ms: int = setting("dfs.namenode.decommission.interval")
-    streams_max: int = setting("dfs.namenode.replication.max-streams")
-    streams_hard_max: int = setting("dfs.namenode.replication.max-streams-hard-limit")
-    work_multiplier: int = setting("dfs.namenode.replication.work.multiplier.per.iteration")
-    restart_ms: int = setting("dfs.client.datanode-restart.timeout")
-    pending_timeout_ms: int = setting("dfs.namenode.reconstruction.pending.timeout-sec")
-    committed_allowed: int = setting("dfs.namenode.file.close.num-committed-allowed")
-    """The number of blocks at the end of a file that may lack their minimum of replicas when it is
-    closed."""
-    invalidate_limit: int = setting("dfs.block.invalidate.limit")
-    consider_load: bool = setting("dfs.namenode.redundancy.considerLoad")
-    load_factor: float = setting("dfs.namenode.redundancy.considerLoad.factor")
-    report_leases_max: int = setting("dfs.namenode.max.full.block.report.leases")
-    report_lease_ms: int = setting("dfs.namenode.full.block.report.lease.length.ms")
-    slow_reported_max: int = setting("dfs.datanode.max.nodes.to.report")
-    placement: PlacementPolicy = field(default_factory=PlacementPolicy)
-    ec_placement: PlacementPolicy = field(
-        default_factory=lambda: PlacementPolicy(spreads_racks=True)
-    )
-    deletion_delay_ms: int = setting(
-        "dfs.namenode.startup.delay.block.deletion.sec", least=0, unset=0
-    )
-    excess_timeout_ms: int | None = setting(
-        "dfs.namenode.excess.redundancy.timeout-sec", unset=None
-    )
-    excess_checks_max: int | None = setting(
-        "dfs.namenode.excess.redundancy.timeout.check.limit", unset=None
-    )
-    site_limits: frozenset[str] = frozenset()
-    """The names of those fields of REPAIR_LIMITS whose keys the site has set."""
-
-    @property
-    def dead_after_ms(self) -> int:
-        """Returns the silence after which a DataNode is dead: two rechecks and ten heartbeats
-        (DatanodeManager)."""
-        return 2 * self.heartbeat_recheck_ms + 10 * self.heartbeat_interval_ms
-
-    @classmethod
-    def from_configuration(cls, conf: Configuration) -> ReplicationSettings:
-        return cls(
-            **keyed_values(cls, conf),
-            suspects_early=suspects_early(conf),
-            suspect_after_ms=suspect_after_ms(conf),
-            placement=PlacementPolicy.from_configuration(conf),
-            ec_placement=PlacementPolicy.from_configuration(conf, striped=True),
-            site_limits=frozenset(
-                item.name
-                for item in fields(cls)
-                if item.name in REPAIR_LIMITS and is_set(conf, item.metadata["key"])
-            ),
-        )
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
 class QuorumSettings:
     """How long the writer waits for a majority of JournalNodes, per call."""
 
@@ -350,7 +171,7 @@ class ServerDefaults:
     trash_interval_min: int
     checksum_type: str
     key_provider_uri: str = ""
-    snapshot_trash_roots: bool = setting("dfs.namenode.snapshot.trashroot.enabled", unset=False)
+    snapshot_trash_roots: bool = setting("dfs.namenode.snapshot.trashroot.enabled", optional=True)
 
     @classmethod
     def from_configuration(cls, conf: Configuration) -> ServerDefaults:
@@ -376,7 +197,7 @@ class TrashSettings:
     """Whether files outside of checkpoints are deleted as well."""
     homes: str = setting("dfs.user.home.dir.prefix")
     """The parent of the home directories."""
-    snapshot_trash_roots: bool = setting("dfs.namenode.snapshot.trashroot.enabled", unset=False)
+    snapshot_trash_roots: bool = setting("dfs.namenode.snapshot.trashroot.enabled", optional=True)
 
     @classmethod
     def from_configuration(cls, conf: Configuration) -> TrashSettings:
@@ -492,14 +313,14 @@ class NameNodeSettings:
     name_dirs: tuple[str, ...]
     edits_dirs: tuple[str, ...]
     edits_dirs_min: int = setting("dfs.namenode.edits.dir.minimum")
-    gather_ms: int = setting("hdfsd.namenode.edits.gather.delay", unset=2)
-    retry_hold_ms: int = setting("hdfsd.ha.standby.hold.timeout", unset=2000)
+    gather_ms: int = setting("hdfsd.namenode.edits.gather.delay", optional=True)
+    retry_hold_ms: int = setting("hdfsd.ha.standby.hold.timeout", optional=True)
     has_short_client_timeout: bool = False
     """Whether the site has shortened ipc.client.rpc-timeout.ms for Hadoop's client alone."""
     takeover_silence_ms: int = 0
     """The silence after which a standby may take over (hdfsd.ha.takeover.silence), or 0."""
     local_sync_delay_ms: int = setting("hdfsd.namenode.edits.local-sync.delay")
-    local_roll_ms: int = setting("hdfsd.namenode.edits.local-roll.timeout", unset=1000)
+    local_roll_ms: int = setting("hdfsd.namenode.edits.local-roll.timeout", optional=True)
     journal: SharedEdits | None
     shared_edits: str
     """The text of dfs.namenode.shared.edits.dir, from which `journal` was made. It is empty if the
@@ -519,11 +340,8 @@ class NameNodeSettings:
     """Whether the NameNode may become active while it is in safe mode."""
     checkpoint: CheckpointSettings
     tail: TailSettings
-    safemode: SafemodeSettings
-    lease: LeaseSettings
-    limits: LimitSettings
-    replication: ReplicationSettings
-    outliers: OutlierSettings
+    limits: Limits
+    blocks: BlockSettings
     server_defaults: ServerDefaults
     trash: TrashSettings
     resources: ResourceSettings
@@ -532,10 +350,6 @@ class NameNodeSettings:
     retry_cache_expiry_ms: int
     """How long replies are kept for repeated calls; 0 if the retry cache is turned off."""
     permissions_enabled: bool = setting("dfs.permissions.enabled")
-    supergroup: str = setting("dfs.permissions.superusergroup")
-    acls_enabled: bool = setting("dfs.namenode.acls.enabled")
-    xattrs_enabled: bool = setting("dfs.namenode.xattrs.enabled")
-    access_time_precision_ms: int = setting("dfs.namenode.accesstime.precision")
     format_allowed: bool = setting("dfs.namenode.support.allow.format")
     reformat_allowed: bool
     """Whether formatting may replace the contents of name directories."""
@@ -556,7 +370,6 @@ class NameNodeSettings:
     audit: AuditSettings
     delegation_tokens: DelegationTokenSettings | None = None
     block_tokens: BlockTokenSettings = BlockTokenSettings()  # noqa: RUF009 (it is frozen)
-    policies: PolicySettings = PolicySettings()  # noqa: RUF009 (it is frozen)
     position: int = 0
     """The index of this NameNode in dfs.ha.namenodes, which decides the ids of its block keys."""
     required_edits_dirs: tuple[str, ...] = ()
@@ -614,17 +427,13 @@ class NameNodeSettings:
             active_in_safemode=not conf.get_bool("dfs.ha.nn.not-become-active-in-safemode"),
             checkpoint=CheckpointSettings.from_configuration(conf),
             tail=TailSettings.from_configuration(conf),
-            safemode=SafemodeSettings.from_configuration(conf),
-            lease=LeaseSettings.from_configuration(conf),
-            limits=LimitSettings.from_configuration(conf),
-            replication=ReplicationSettings.from_configuration(conf),
-            outliers=OutlierSettings.from_configuration(conf),
+            limits=Limits.from_configuration(conf),
+            blocks=BlockSettings.from_configuration(conf),
             server_defaults=ServerDefaults.from_configuration(conf),
             trash=TrashSettings.from_configuration(conf),
             resources=ResourceSettings.from_configuration(conf),
             caching=CachingSettings.from_configuration(conf),
             zones=ZoneSettings.from_configuration(conf),
-            policies=PolicySettings.from_configuration(conf),
             reformat_allowed=not conf.get_bool("dfs.reformat.disabled"),
             group_overrides=conf.get("hadoop.user.group.static.mapping.overrides") or "",
             umask=umask_of(conf),

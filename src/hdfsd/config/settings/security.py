@@ -6,7 +6,7 @@ from dataclasses import dataclass, replace
 from enum import Enum, IntEnum
 
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.fields import is_accepted, uses_kerberos
+from hdfsd.config.fields import default_of, is_accepted, uses_kerberos
 from hdfsd.config.settings.token_sources import TokenSources
 
 RPC_PROTECTION_KEY = "hadoop.rpc.protection"
@@ -68,7 +68,7 @@ class SecuritySettings:
     """Whether a server takes unprotected requests after integrity or privacy was agreed."""
     falls_back: bool = False
     """Whether a client with Kerberos also calls servers that have no security."""
-    handshake_ms: int = 20_000
+    handshake_ms: int = default_of("hdfsd.security.handshake.timeout")
     name_rules: str = "RULE:[1:$1] RULE:[2:$1]"
     """The rules for user names. Without Kerberos, they keep the first component of any name."""
     keeps_realms: bool = False

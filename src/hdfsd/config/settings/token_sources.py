@@ -9,6 +9,7 @@ from hdfsd.base import uris
 from hdfsd.base.errors import ConfigError, NotBuilt
 from hdfsd.base.ids import Address
 from hdfsd.config.configuration import Configuration
+from hdfsd.config.fields import default_of
 from hdfsd.config.nameservices import namenodes
 
 FILES_KEY, TEXTS_KEY = "hadoop.token.files", "hadoop.tokens"
@@ -19,7 +20,7 @@ class TokenSources:
     files: tuple[str, ...] = ()
     texts: tuple[str, ...] = field(default=(), repr=False)
     """Tokens in the form that they have in URLs."""
-    uses_ip: bool = True
+    uses_ip: bool = default_of("hadoop.security.token.service.use_ip")
     """Whether the service of a new token has the server's IP address instead of its name."""
     nameservices: tuple[tuple[Address, str], ...] = ()
     """The RPC address of each configured NameNode, with its nameservice."""

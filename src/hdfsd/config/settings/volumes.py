@@ -59,47 +59,34 @@ def _throttle(ms_per_s: int) -> int:
 class MemorySettings:
     """The use of RAM_DISK volumes."""
 
-    retry_ms: int = 60_000
+    retry_ms: int = setting("dfs.datanode.lazywriter.interval.sec")
     """The time after which a failed copy to a disk is repeated. With 0, no replica is written to
     memory."""
-    limit_bytes: int = 0
+    limit_bytes: int = setting("dfs.datanode.max.locked.memory")
     """The most that all RAM_DISK volumes may hold together. With 0, only their size limits it."""
 
     @classmethod
     def from_configuration(cls, conf: Configuration) -> MemorySettings:
-        return cls(
-            retry_ms=conf.value("dfs.datanode.lazywriter.interval.sec"),
-            limit_bytes=conf.value("dfs.datanode.max.locked.memory"),
-        )
+        return cls(**keyed_values(cls, conf))
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class DiskBalancerSettings:
     """The disk balancer of a DataNode. A plan may have its own bandwidth, errors and tolerance."""
 
-    enabled: bool = True
-    valid_ms: int = 86_400_000
+    enabled: bool = setting("dfs.disk.balancer.enabled")
+    valid_ms: int = setting("dfs.disk.balancer.plan.valid.interval", least=0)
     valid_text: str = "1d"
     """The age limit of plans as it was configured, for the refusal of an older one."""
-    megabytes_per_s: int = 10
-    errors_max: int = 5
-    tolerance_percent: int = 10
+    megabytes_per_s: int = setting("dfs.disk.balancer.max.disk.throughputInMBperSec", least=0)
+    errors_max: int = setting("dfs.disk.balancer.max.disk.errors", least=0)
+    tolerance_percent: int = setting("dfs.disk.balancer.block.tolerance.percent", least=0)
 
     @classmethod
     def from_configuration(cls, conf: Configuration) -> DiskBalancerSettings:
-        def at_least(key: str, least: int) -> int:
-            if (value := int(conf.value(key))) < least:
-                raise conf.bad_value(key, f"at least {least}")
-            return value
-
-        age_key = "dfs.disk.balancer.plan.valid.interval"
-        age = conf.get(age_key) or ""
-        return cls(
-            enabled=conf.value("dfs.disk.balancer.enabled"),
-            valid_ms=at_least(age_key, 0),
-            valid_text=f"{age}ms" if age.isdigit() else age,
-            # Hadoop takes 0 for the default in these two keys.
-            megabytes_per_s=at_least("dfs.disk.balancer.max.disk.throughputInMBperSec", 0) or 10,
-            tolerance_percent=at_least("dfs.disk.balancer.block.tolerance.percent", 0) or 10,
-            errors_max=at_least("dfs.disk.balancer.max.disk.errors", 0),
-        )
+        values = keyed_values(cls, conf)
+        for name in ("megabytes_per_s", "tolerance_percent"):
+            if not values[name]:
+                del values[name]  # Hadoop takes 0 for the default.
+        age = conf.get("dfs.disk.balancer.plan.valid.interval") or ""
+        return cls(valid_text=f"{age}ms" if age.isdigit() else age, **values)

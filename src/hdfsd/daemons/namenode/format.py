@@ -17,7 +17,7 @@ from hdfsd.daemons.real_ports import RealPorts
 from hdfsd.image.save import save
 from hdfsd.image.sections import ImageHeader
 from hdfsd.namenode.edits.shared_journal import open_journal
-from hdfsd.namenode.state.derived_settings import new_namespace
+from hdfsd.namenode.state.state import new_namespace
 from hdfsd.namenode.storage.name_directories import NameStorage
 from hdfsd.ports.randomness import Dice
 from hdfsd.storage.version_file import date_comment

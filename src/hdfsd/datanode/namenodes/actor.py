@@ -27,6 +27,7 @@ from hdfsd.base.errors import (
 from hdfsd.base.ids import Address, Block, NodeId, TxId
 from hdfsd.base.java.versions import require_version
 from hdfsd.base.log_backoff import Absence
+from hdfsd.config.fields import default_of
 from hdfsd.config.settings.all import DataNodeSettings
 from hdfsd.config.settings.block_tokens import ENABLE_KEY
 from hdfsd.datanode.namenodes import messages
@@ -75,8 +76,8 @@ class ActorSettings:
     """How long changes are collected before they are reported; with 0 they are reported at once."""
     split_threshold: int
     """From this number of replicas on, each storage is reported in a separate call."""
-    rpc_timeout_ms: int = 120_000
-    cache_report_interval_ms: int = 10_000
+    rpc_timeout_ms: int = default_of("ipc.client.rpc-timeout.ms")
+    cache_report_interval_ms: int = default_of("dfs.cachereport.intervalMsec")
     namenode_version_min: str = ""
 
     @classmethod

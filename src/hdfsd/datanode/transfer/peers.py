@@ -11,8 +11,9 @@ from dataclasses import dataclass, field
 from hdfsd.base.errors import HdfsdError, RemoteFault
 from hdfsd.base.ids import Address, Block
 from hdfsd.base.tokens import Token
-from hdfsd.config.settings.all import DataNodeSettings
-from hdfsd.config.settings.data_port import DataPortSecurity, ErasureSettings
+from hdfsd.config.settings.data_port import (
+    TransferSettings,
+)
 from hdfsd.datanode.replicas.activity import Activity
 from hdfsd.datanode.replicas.latency_watch import LatencyWatch
 from hdfsd.datanode.transfer.limits import Limits
@@ -23,71 +24,16 @@ from hdfsd.security.tokens.block_keys import DataNodeKeys
 from hdfsd.security.tokens.block_tokens import AccessMode
 from hdfsd.security.tokens.encoding import to_proto
 from hdfsd.transfer.handshake import credentials_for
-from hdfsd.transfer.stream import PER_NODE_MS, OnSocket
+from hdfsd.transfer.stream import OnSocket
 from hdfsd.wire.checksum import ChunkChecksum
 from hdfsd.wire.messages import data_transfer, hdfs, security
-from hdfsd.wire.packets import CONGESTED, NOT_SLOW, PACKET_BYTES_MAX, SLOW, UNCONGESTED
+from hdfsd.wire.packets import CONGESTED, NOT_SLOW, SLOW, UNCONGESTED
 
 OPERATION_ERRORS = (HdfsdError, OSError)
 """Errors that an operation may raise without a defect in the code."""
 TOKEN_USER = "datanode"
 """The user in the tokens that DataNodes sign. Only logs show it."""
 _CORES = os.cpu_count() or 1
-
-
-@dataclass(frozen=True, slots=True)
-class TransferSettings:
-    """The settings of the data port. A timeout of 0 ms means no limit."""
-
-    timeout_ms: int
-    """How long a peer may be silent (dfs.client.socket-timeout)."""
-    write_timeout_ms: int
-    keepalive_ms: int
-    """How long a connection may be idle between two operations. With 0, it is closed after the
-    first operation."""
-    transfers_max: int
-    use_hostname: bool
-    ready_ms: int = 20_000
-    """How long operations of clients wait, after a start, until a NameNode has been reached."""
-    stop_writer_ms: int = 60_000
-    """How long an operation waits for the writer that it interrupts to end."""
-    per_node_ms: int = PER_NODE_MS
-    security: DataPortSecurity = field(default_factory=DataPortSecurity)
-    pins_blocks: bool = False
-    remote_lazy_persist: bool = False
-    packet_bytes_max: int = PACKET_BYTES_MAX
-    signals_slowness: bool = False
-    congestion_load: float | None = None
-    syncs_behind: bool = False
-    drops_written_pages: bool = False
-    drops_read_pages: bool = False
-    erasure: ErasureSettings = field(default_factory=ErasureSettings)
-
-    @classmethod
-    def of(cls, settings: DataNodeSettings) -> TransferSettings:
-        return cls(
-            timeout_ms=settings.socket_timeout_ms,
-            write_timeout_ms=settings.write_timeout_ms,
-            keepalive_ms=settings.keepalive_ms,
-            transfers_max=settings.transfers_max,
-            use_hostname=settings.use_hostname,
-            ready_ms=settings.ready_ms,
-            stop_writer_ms=settings.stop_writer_ms,
-            security=settings.data_security,
-            pins_blocks=settings.pins_blocks,
-            remote_lazy_persist=settings.remote_lazy_persist,
-            packet_bytes_max=settings.packet_bytes_max,
-            signals_slowness=settings.signals_slowness,
-            congestion_load=settings.congestion_load,
-            syncs_behind=settings.syncs_behind,
-            drops_written_pages=settings.drops_written_pages,
-            drops_read_pages=settings.drops_read_pages,
-            erasure=settings.erasure,
-        )
-
-    def extended(self, timeout_ms: int, nodes: int) -> int:
-        """Returns the timeout for a pipeline of `nodes` nodes."""
-        return timeout_ms + self.per_node_ms * nodes if timeout_ms else 0
 
 
 @dataclass(frozen=True, slots=True)

@@ -9,6 +9,7 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections.abc import Callable, Generator
+from dataclasses import replace
 from typing import cast
 
 from hdfsd.base.errors import CorruptData, StorageError
@@ -20,10 +21,9 @@ from hdfsd.editlog import segment
 from hdfsd.image import load as image_load
 from hdfsd.image.sections import ImageHeader
 from hdfsd.namenode.edits.local_edits import LocalEdits
-from hdfsd.namenode.state.derived_settings import block_settings, new_namespace
 from hdfsd.namenode.state.native_replay import replay_run
 from hdfsd.namenode.state.startup_progress import Phase, StartupProgress, Step
-from hdfsd.namenode.state.state import NameNodeState
+from hdfsd.namenode.state.state import NameNodeState, new_namespace
 from hdfsd.namenode.storage.name_directories import NameStorage
 from hdfsd.namespace.state.tree import Namespace
 from hdfsd.ports.process import ProcessPorts
@@ -54,7 +54,8 @@ def load_in_steps(
     progress: StartupProgress,
 ) -> Generator[None, None, NameNodeState]:
     """Works like `load_with_settings`, but pauses now and then and reports its progress."""
-    blocks = BlockManager(block_settings(settings), ports.dice, info)
+    # The manager gets a copy of its settings, because `dfsadmin -reconfig` changes them.
+    blocks = BlockManager(replace(settings.blocks), ports.dice, info)
     if delay_ms := blocks.settings.deletion_delay_ms:
         blocks.lifecycle.deletes_from_ms = ports.clock.now_ms() + delay_ms
         log.info("no replicas are deleted in the next %d seconds", delay_ms // 1000)

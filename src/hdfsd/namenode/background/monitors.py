@@ -70,7 +70,7 @@ class Monitors:
         sent only while active. Also removes expired replies from the retry cache: after a
         busy time there are many."""
         while True:
-            await asyncio.sleep(self._settings.replication.redundancy_interval_ms / 1000)
+            await asyncio.sleep(self._settings.blocks.redundancy_interval_ms / 1000)
             await run_in_steps(self._state.blocks.tick(self._clock.now_ms()), self._state)
             log_events(self._state, self._clock.now_ms())
             await run_in_steps(self._state.forget_expired_calls(self._clock.now_ms()), self._state)
@@ -84,7 +84,7 @@ class Monitors:
         """Ends startup safe mode when its time is over (BlockManagerSafeMode.SafeModeMonitor)."""
         blocks, interval_ms = (
             self._state.blocks,
-            max(1, self._settings.safemode.recheck_interval_ms),
+            max(1, self._settings.blocks.safemode.recheck_interval_ms),
         )
         while blocks.safe_mode.is_startup:
             await asyncio.sleep(interval_ms / 1000)
@@ -109,7 +109,9 @@ class Monitors:
             await run_in_steps(self._state.free_waiting(), self._state)
 
     async def watch_lazy_persist_files(self) -> None:
-        await scrub_regularly(self._state, self._clock, self._settings.policies.scrub_interval_ms)
+        await scrub_regularly(
+            self._state, self._clock, self._settings.limits.policies.scrub_interval_ms
+        )
 
     async def watch_leases(self) -> None:
         """Releases leases past the hard limit (LeaseManager.Monitor). It runs only on an active
@@ -121,7 +123,7 @@ class Monitors:
         """
         namespace, blocks = self._state.namespace, self._state.blocks
         while True:
-            await asyncio.sleep(self._settings.lease.recheck_ms / 1000)
+            await asyncio.sleep(self._settings.limits.lease.recheck_ms / 1000)
             if blocks.safe_mode.active:
                 continue
             await self._release_all(mutate.files_in_recovery(namespace), mutate.repeat_recovery)

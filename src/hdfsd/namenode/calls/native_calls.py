@@ -20,7 +20,6 @@ from hdfsd.namenode.state.write_replies import packed
 from hdfsd.namespace.apply import is_settled
 from hdfsd.namespace.checks import quota
 from hdfsd.namespace.checks.permission import Principal
-from hdfsd.namespace.state.storage_policy import LAZY_PERSIST_ID
 from hdfsd.namespace.state.tree import Namespace
 from hdfsd.namespace.state.usage import ONE_INODE
 from hdfsd.rpc.connection import Caller
@@ -116,7 +115,7 @@ def _change(context: HandlerContext, method: str, run: Run) -> Answered:
     ns, log = state.namespace, state.log
     if log is None or not state.is_serving or ns.limits.inodes_max or not is_settled(ns):
         return NONE_ANSWERED
-    if ns.limits.default_policy_id == LAZY_PERSIST_ID:
+    if ns.limits.policies.default_policy == "LAZY_PERSIST":
         return NONE_ANSWERED  # The extension does not copy this policy into new files.
     writing = Writing(
         method,

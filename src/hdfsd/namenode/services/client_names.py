@@ -8,19 +8,16 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from hdfsd.editlog.ops import AclEntry, XAttr
-from hdfsd.image.packing import PROTO_OF_STORAGE_TYPE
 from hdfsd.namenode.calls.handler_context import HandlerContext
 from hdfsd.namespace import mutate
 from hdfsd.namespace.mutate.satisfier import satisfy_storage_policy
 from hdfsd.namespace.state.inode import QUOTA_DONT_SET
-from hdfsd.namespace.state.storage_policy import NVDIMM
+from hdfsd.namespace.state.storage_policy import NVDIMM, ORDINAL_OF_TYPE
 from hdfsd.rpc.policy import Work
 from hdfsd.rpc.server import Call
 from hdfsd.storage.name_version import require_nvdimm_layout
 from hdfsd.wire.integers import int64
 from hdfsd.wire.messages import acl, client_namenode, xattr
-
-ORDINAL_OF_STORAGE_TYPE = {proto: ordinal for ordinal, proto in PROTO_OF_STORAGE_TYPE.items()}
 
 
 class ClientNames:
@@ -175,7 +172,7 @@ class ClientNames:
         storage_type = None
         namespace_quota = int64(request.namespaceQuota)
         if request.HasField("storageType"):
-            storage_type = ORDINAL_OF_STORAGE_TYPE[request.storageType]
+            storage_type = ORDINAL_OF_TYPE[request.storageType]
             namespace_quota = QUOTA_DONT_SET
             if storage_type == NVDIMM:
                 require_nvdimm_layout(context.state.info)

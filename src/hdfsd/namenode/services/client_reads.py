@@ -7,15 +7,15 @@ from collections.abc import Generator, Iterable, Iterator, Sequence
 from hdfsd.base.errors import FileNotFound, IllegalArgument, ObserverRetryOnActive
 from hdfsd.base.ids import Block
 from hdfsd.config.settings.all import ServerDefaults
-from hdfsd.image.packing import PROTO_OF_STORAGE_TYPE
 from hdfsd.namenode.calls.handler_context import HandlerContext
 from hdfsd.namenode.state.allowed_calls import HAState
 from hdfsd.namenode.state.background_work import Answer, begin, in_steps
 from hdfsd.namespace import mutate
 from hdfsd.namespace.query import status as query
-from hdfsd.namespace.state.storage_policy import POLICIES, POLICY_BY_ID, StoragePolicy
+from hdfsd.namespace.state.attributes import default_policy, policy_or_default
 from hdfsd.rpc.server import Call
 from hdfsd.wire.messages import acl, client_namenode, ha_service, hdfs, xattr
+from hdfsd.wire.storage_policies import POLICIES, BlockStoragePolicy
 
 CHECKSUM_TYPES = {
     "NULL": hdfs.CHECKSUM_NULL,
@@ -457,7 +457,7 @@ class ClientReads:
         policy_id = query.storage_policy(
             context.state.namespace, context.who(call.caller), request.path
         )
-        policy = POLICY_BY_ID[policy_id or context.state.namespace.limits.default_policy_id]
+        policy = policy_or_default(context.state.namespace, policy_id)
         return client_namenode.GetStoragePolicyResponseProto(storagePolicy=_policy(policy))
 
     def get_storage_policies(
@@ -492,7 +492,7 @@ class ClientReads:
                 checksumType=CHECKSUM_TYPES[defaults.checksum_type],
                 keyProviderUri=defaults.key_provider_uri,
                 snapshotTrashRootEnabled=defaults.snapshot_trash_roots,
-                policyId=self._context.state.namespace.limits.default_policy_id,
+                policyId=default_policy(self._context.state.namespace).policy_id,
             )
         )
 
@@ -535,7 +535,7 @@ def _overlapping(blocks: Sequence[Block], offset: int, length: int) -> Iterator[
             return
 
 
-def _policy(policy: StoragePolicy) -> hdfs.BlockStoragePolicyProto:
+def _policy(policy: BlockStoragePolicy) -> hdfs.BlockStoragePolicyProto:
     return hdfs.BlockStoragePolicyProto(
         policyId=policy.policy_id,
         name=policy.name,
@@ -545,7 +545,5 @@ def _policy(policy: StoragePolicy) -> hdfs.BlockStoragePolicyProto:
     )
 
 
-def _types(ordinals: Iterable[int]) -> hdfs.StorageTypesProto:
-    types = hdfs.StorageTypesProto()
-    types.storageTypes.extend(PROTO_OF_STORAGE_TYPE[o] for o in ordinals)  # type: ignore[misc]
-    return types
+def _types(numbers: Iterable[int]) -> hdfs.StorageTypesProto:
+    return hdfs.StorageTypesProto(storageTypes=numbers)  # type: ignore[arg-type]

@@ -8,7 +8,7 @@ from functools import partial
 
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.fields import protected_directories
-from hdfsd.config.settings.namenode import ReplicationSettings
+from hdfsd.config.settings.blocks import BlockSettings
 from hdfsd.config.storage_policies import MODE_KEY, has_satisfier
 from hdfsd.namenode.calls.handler_context import HandlerContext
 from hdfsd.namenode.state.state import NameNodeState
@@ -23,7 +23,7 @@ BLOCK_KEYS = {
     "dfs.namenode.replication.max-streams-hard-limit": "streams_hard_max",
     "dfs.namenode.replication.work.multiplier.per.iteration": "work_multiplier",
 }
-"""The name of each key's field in ReplicationSettings and BlockSettings."""
+"""The name of each key's field in BlockSettings."""
 
 
 class ReconfigurationService(ReconfigurationHandlers):
@@ -46,14 +46,16 @@ def reconfigurable(state: NameNodeState) -> Mapping[str, Apply]:
 
 
 def _take_over(state: NameNodeState, name: str, conf: Configuration) -> None:
-    settings = ReplicationSettings.from_configuration(conf)
+    settings = BlockSettings.from_configuration(conf)
     current = state.blocks.settings
     setattr(current, name, getattr(settings, name))
     current.site_limits = (current.site_limits - {name}) | (settings.site_limits & {name})
 
 
 def _switch_satisfier(state: NameNodeState, conf: Configuration) -> None:
-    state.namespace.limits = replace(state.namespace.limits, has_satisfier=has_satisfier(conf))
+    limits = state.namespace.limits
+    policies = replace(limits.policies, has_satisfier=has_satisfier(conf))
+    state.namespace.limits = replace(limits, policies=policies)
 
 
 def _protect(state: NameNodeState, conf: Configuration) -> None:

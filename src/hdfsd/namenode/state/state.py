@@ -16,6 +16,7 @@ from hdfsd.base.ids import InodeId, NamespaceInfo, TxId
 from hdfsd.blocks.blockmap import NO_ROW
 from hdfsd.blocks.manager import BlockManager
 from hdfsd.config.settings.caching import CachingSettings
+from hdfsd.config.settings.namenode import NameNodeSettings
 from hdfsd.editlog import codec
 from hdfsd.editlog.ops import NO_CALL_ID, NO_CLIENT_ID, EditOp
 from hdfsd.namenode.state.allowed_calls import HAState
@@ -45,7 +46,7 @@ from hdfsd.namespace.state.effects import (
     Effect,
     ReplicationChanged,
 )
-from hdfsd.namespace.state.inode import COLUMNS_FROM, FILE
+from hdfsd.namespace.state.inode import COLUMNS_FROM, FILE, Permission
 from hdfsd.namespace.state.tree import Namespace
 from hdfsd.wire.messages import Message
 
@@ -279,3 +280,9 @@ class NameNodeState:
                 blocks.edits.move_blocks(inode_id, moved, replication)
             case ReplicationChanged(_, changed, replication):
                 blocks.edits.set_replication(changed, replication)
+
+
+def new_namespace(settings: NameNodeSettings, superuser: str, now_ms: int) -> Namespace:
+    """Creates an empty namespace whose root is owned by the superuser as after a format."""
+    root = Permission(superuser, settings.limits.supergroup, 0o755)
+    return Namespace(settings.limits, root, now_ms)

@@ -10,8 +10,9 @@ from collections.abc import Awaitable, Callable
 
 from hdfsd.base.errors import CorruptData
 from hdfsd.base.ids import TxId
+from hdfsd.config.settings.namespace import Limits
 from hdfsd.image.load import load
-from hdfsd.namespace.state.inode import Limits, Permission
+from hdfsd.namespace.state.inode import Permission
 from hdfsd.namespace.state.tree import Namespace
 from hdfsd.ports.disk import Disk
 from hdfsd.ports.forked_writer import SnapshotWriter

@@ -21,7 +21,7 @@ from hdfsd.image.load import load
 from hdfsd.image.save import save
 from hdfsd.image.sections import ImageHeader
 from hdfsd.namenode.edits.shared_journal import open_journal, write_empty_segment
-from hdfsd.namenode.state.derived_settings import new_namespace
+from hdfsd.namenode.state.state import new_namespace
 from hdfsd.namenode.storage.name_directories import IMAGE, NameStorage, StoredImage
 from hdfsd.namenode.upgrade.rollback_images import RollbackImages
 from hdfsd.ports.forked_writer import SnapshotWriter

@@ -42,8 +42,9 @@ from hdfsd.namespace.mutate.requests import XATTR_CREATE, XATTR_REPLACE, Request
 from hdfsd.namespace.mutate.zones import check_raw_xattr
 from hdfsd.namespace.state import acl, attributes, usage
 from hdfsd.namespace.state.inode import DIRECTORY, FILE, QUOTA_DONT_SET, QUOTA_RESET, ROOT
-from hdfsd.namespace.state.storage_policy import POLICY_BY_ID, UNSPECIFIED_ID
+from hdfsd.namespace.state.storage_policy import UNSPECIFIED_ID
 from hdfsd.namespace.state.tree import Namespace
+from hdfsd.wire.storage_policies import POLICY_BY_ID
 
 _UNREADABLE_BY_SUPERUSER = "hdfs.unreadable.by.superuser"
 _NO_DEFAULT_ACL = "Invalid ACL: only directories may have a default ACL."
@@ -174,7 +175,7 @@ def set_quota(
             raise IllegalArgument(
                 f"Illegal value for nsQuota or ssQuota : {namespace_quota} and {space_quota}"
             )
-    enabled = ns.limits.type_quotas_enabled
+    enabled = ns.limits.policies.type_quotas_enabled
     if storage_type is not None and (not enabled or namespace_quota != QUOTA_DONT_SET):
         raise UnsupportedAction(
             "Failed to set quota by storage type because either"
@@ -241,12 +242,12 @@ def unset_storage_policy(ns: Namespace, request: RequestInfo, path: str) -> list
 
 
 def check_policies_enabled(ns: Namespace, doing: str) -> None:
-    if not ns.limits.storage_policies_enabled:
+    if not ns.limits.policies.enabled:
         raise IOFault(f"Failed to {doing} since dfs.storage.policy.enabled is set to false.")
 
 
 def _check_policy_rights(ns: Namespace, who: Principal, operation: str) -> None:
-    if ns.limits.policies_superuser_only and not who.is_unrestricted:
+    if ns.limits.policies.superuser_only and not who.is_unrestricted:
         permission.check_superuser(who, operation)
 
 

@@ -66,15 +66,10 @@ from hdfsd.namespace.state import snapshot_history as history
 from hdfsd.namespace.state.containing_snapshots import newest_snapshot
 from hdfsd.namespace.state.inode import DIRECTORY, FILE, NO_ROW
 from hdfsd.namespace.state.snapshot import NO_SNAPSHOT
-from hdfsd.namespace.state.storage_policy import (
-    LAZY_PERSIST_ID,
-    PROVIDED_ID,
-    UNSPECIFIED_ID,
-    StoragePolicy,
-    policy_by_name,
-)
+from hdfsd.namespace.state.storage_policy import LAZY_PERSIST_ID, PROVIDED_ID, UNSPECIFIED_ID
 from hdfsd.namespace.state.tree import Namespace
 from hdfsd.namespace.state.usage import Use
+from hdfsd.wire.storage_policies import POLICY_BY_NAME, BlockStoragePolicy
 
 # ---- create
 
@@ -221,14 +216,14 @@ def _policy_of_new_file(ns: Namespace, new: NewFile, directory: int) -> int:
     if new.storage_policy:
         return require_policy(new.storage_policy).policy_id
     inherited = attributes.effective_policy(ns, directory) if ns.directory_policies else 0
-    if (inherited or ns.limits.default_policy_id) == LAZY_PERSIST_ID:
+    if (inherited or attributes.default_policy(ns).policy_id) == LAZY_PERSIST_ID:
         return LAZY_PERSIST_ID
     return UNSPECIFIED_ID
 
 
-def require_policy(name: str) -> StoragePolicy:
+def require_policy(name: str) -> BlockStoragePolicy:
     """Returns the storage policy that a caller asks for by name."""
-    policy = policy_by_name(name)
+    policy = POLICY_BY_NAME.get(name.upper())
     if policy is None:
         raise HadoopIllegalArgument(f"Cannot find a block policy with the name {name}")
     if policy.policy_id == PROVIDED_ID:

@@ -23,12 +23,12 @@ from hdfsd.namespace.state.tree import Namespace
 def satisfy_storage_policy(ns: Namespace, request: RequestInfo, path: str) -> list[EditOp]:
     """Returns the op that queues a path, or no op for a file that is empty or queued already."""
     check_policies_enabled(ns, "satisfy storage policy")
-    if not ns.limits.has_satisfier:
+    if not ns.limits.policies.has_satisfier:
         raise UnsupportedAction(
             "Cannot request to satisfy storage policy when storage policy satisfier feature has"
             " been disabled by admin. Seek for an admin help to enable it or use Mover tool."
         )
-    limit = ns.limits.satisfier_paths_max
+    limit = ns.limits.policies.satisfier_paths_max
     if len(ns.satisfier_queue) >= limit:
         raise IOFault(f"Outstanding satisfier queue limit: {limit} exceeded, try later!")
     at = resolve(ns, request.who, path)
@@ -47,7 +47,7 @@ def satisfy_storage_policy(ns: Namespace, request: RequestInfo, path: str) -> li
 def take_request(ns: Namespace, client_id: bytes) -> InodeId | None:
     """Gives the oldest request to a satisfier (getNextSPSPath). Only one satisfier runs at a time,
     so a new client first gets the requests that its predecessor left unfinished."""
-    if not (ns.limits.has_satisfier and ns.limits.storage_policies_enabled):
+    if not (ns.limits.policies.has_satisfier and ns.limits.policies.enabled):
         raise IOFault(
             "SPS service mode is NONE, so external SPS service is not allowed to fetch the path Ids"
         )

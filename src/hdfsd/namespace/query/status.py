@@ -54,7 +54,11 @@ from hdfsd.namespace.state.inode import (
 )
 from hdfsd.namespace.state.retained import EcPolicyRecord
 from hdfsd.namespace.state.snapshot import CURRENT
-from hdfsd.namespace.state.storage_policy import QUOTA_STORAGE_TYPES, STORAGE_TYPE_COUNT
+from hdfsd.namespace.state.storage_policy import (
+    QUOTA_STORAGE_TYPES,
+    STORAGE_TYPE_COUNT,
+    TYPE_OF_ORDINAL,
+)
 from hdfsd.namespace.state.tree import Namespace
 from hdfsd.wire.messages import acl, client_namenode, hdfs, xattr
 
@@ -71,8 +75,6 @@ _HAS_ACL, _HAS_CRYPT, _HAS_EC, _SNAPSHOT_ENABLED = 1, 2, 4, 8
 """Bits of HdfsFileStatusProto.Flags."""
 _SNAPSHOT_SUFFIX = f"/{paths.SNAPSHOT_DIRECTORY}"
 _DOT_INODES_ID, _RAW_ID = 16387, 16388
-_PROTO_OF_STORAGE_TYPE = (4, 2, 1, 3, 5, 6)
-"""StorageTypeProto by the edit log's ordinal (RAM_DISK, SSD, DISK, ARCHIVE, PROVIDED, NVDIMM)."""
 _REPLICATED_POLICY_NAME = "Replicated"
 _OPEN_FILES_STEP = 1000
 
@@ -609,7 +611,7 @@ def _type_quotas(quotas: Sequence[int], consumed: Sequence[int]) -> hdfs.Storage
     if any(q >= 0 for q in quotas) or any(consumed):
         for ordinal in QUOTA_STORAGE_TYPES:
             infos.typeQuotaInfo.add(
-                type=_PROTO_OF_STORAGE_TYPE[ordinal],
+                type=TYPE_OF_ORDINAL[ordinal],
                 quota=quotas[ordinal] & _U64,
                 consumed=consumed[ordinal],
             )

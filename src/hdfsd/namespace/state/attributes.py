@@ -17,7 +17,7 @@ from hdfsd.namespace.state.storage_policy import (
 )
 from hdfsd.namespace.state.tree import Namespace
 from hdfsd.wire.messages import hdfs
-from hdfsd.wire.storage_policies import POLICY_BY_ID, BlockStoragePolicy
+from hdfsd.wire.storage_policies import POLICY_BY_ID, POLICY_BY_NAME, BlockStoragePolicy
 
 ZONE_XATTR = "hdfs.crypto.encryption.zone"
 EC_XATTR = "hdfs.erasurecoding.policy"
@@ -101,8 +101,12 @@ def snapshot_root_policy(ns: Namespace, directory: int, snapshot_id: int) -> int
     return own or effective_policy(ns, directory)
 
 
+def default_policy(ns: Namespace) -> BlockStoragePolicy:
+    return POLICY_BY_NAME[ns.limits.policies.default_policy]
+
+
 def policy_or_default(ns: Namespace, policy_id: int) -> BlockStoragePolicy:
-    return POLICY_BY_ID.get(policy_id) or POLICY_BY_ID[ns.limits.default_policy_id]
+    return POLICY_BY_ID.get(policy_id) or default_policy(ns)
 
 
 def placement_policy(ns: Namespace, inode_id: int) -> BlockStoragePolicy:

@@ -2,13 +2,11 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from typing import Final, NamedTuple
 
 from hdfsd.base.ids import Block, InodeId
 from hdfsd.editlog.ops import AclEntry, XAttr
-from hdfsd.namespace.state.retained import DEFAULT_EC_POLICY
-from hdfsd.namespace.state.storage_policy import HOT_ID, STORAGE_TYPE_COUNT
+from hdfsd.namespace.state.storage_policy import STORAGE_TYPE_COUNT
 
 ROOT: Final = 0
 """The root's row."""
@@ -115,54 +113,3 @@ class SymlinkRow(NamedTuple):
     mtime_ms: int
     atime_ms: int
     target: bytes
-
-
-@dataclass(frozen=True, slots=True)
-class Limits:
-    """Limits and switches of the namespace, from hdfs-site.xml (key in the comment)."""
-
-    component_length_max: int = 255  # dfs.namenode.fs-limits.max-component-length, 0 = none
-    directory_items_max: int = 1024 * 1024  # dfs.namenode.fs-limits.max-directory-items
-    blocks_per_file_max: int = 10_000  # dfs.namenode.fs-limits.max-blocks-per-file
-    block_size_min: int = 1024 * 1024  # dfs.namenode.fs-limits.min-block-size
-    xattrs_per_inode_max: int = 32  # dfs.namenode.fs-limits.max-xattrs-per-inode
-    xattr_size_max: int = 16_384  # dfs.namenode.fs-limits.max-xattr-size
-    replication_min: int = 1  # dfs.namenode.replication.min
-    committed_allowed: int = 0  # dfs.namenode.file.close.num-committed-allowed
-    replication_max: int = 512  # dfs.replication.max
-    inodes_max: int = 0  # dfs.namenode.max.objects, 0 = none
-    access_time_precision_ms: int = 3_600_000  # dfs.namenode.accesstime.precision
-    acls_enabled: bool = True  # dfs.namenode.acls.enabled
-    posix_acl_inheritance: bool = True  # dfs.namenode.posix.acl.inheritance.enabled
-    xattrs_enabled: bool = True  # dfs.namenode.xattrs.enabled
-    storage_policies_enabled: bool = True  # dfs.storage.policy.enabled
-    type_quotas_enabled: bool = True  # dfs.quota.by.storage.type.enabled
-    list_limit: int = 1000  # dfs.ls.limit
-    batched_paths_max: int = 100  # dfs.batched.ls.limit
-    summary_step: int = 5000  # dfs.content-summary.limit, 0 = all in one
-    deletion_step: int = 1000  # dfs.namenode.block.deletion.increment
-    snapshots_per_directory_max: int = 65_536  # dfs.namenode.snapshot.max.limit
-    snapshots_max: int = 65_536  # dfs.namenode.snapshot.filesystem.limit
-    snapshot_diff_page_max: int = 1000  # dfs.namenode.snapshotdiff.listing.limit
-    corrupt_files_max: int = 100  # dfs.namenode.max-corrupt-file-blocks-returned
-    supergroup: str = "supergroup"  # dfs.permissions.superusergroup
-    protected_directories: tuple[str, ...] = ()  # fs.protected.directories, sorted
-    protected_subdirectories: bool = False  # dfs.protected.subdirectories.enable
-    lease_soft_limit_ms: int = 60_000  # HdfsConstants.LEASE_SOFTLIMIT_PERIOD
-    lease_hard_limit_ms: int = 1_200_000  # dfs.namenode.lease-hard-limit-sec
-    open_files_max: int = 1000  # dfs.namenode.list.openfiles.num.responses
-    owners_set_quotas: bool = False  # dfs.permissions.allow.owner.set.quota
-    summary_checks_first: bool = False  # dfs.permissions.ContentSummary.subAccess
-    capture_open_files: bool | None = None
-    """dfs.namenode.snapshot.capture.openfiles. With None, an open file keeps its length as with
-    True, but is copied only at its next change."""
-    skip_access_times: bool = False  # dfs.namenode.snapshot.skip.capture.accesstime-only-change
-    replays_like_hadoop: bool = False  # hdfsd.namenode.snapshot.replay-like-hadoop
-    diff_of_descendants: bool = True  # dfs.namenode.snapshotdiff.allow.snap-root-descendant
-    default_policy_id: int = HOT_ID  # dfs.storage.default.policy
-    policies_superuser_only: bool = False  # dfs.storage.policy.permissions.superuser-only
-    has_satisfier: bool = False  # dfs.storage.policy.satisfier.mode
-    satisfier_paths_max: int = 10_000  # dfs.storage.policy.satisfier.max.outstanding.paths
-    default_ec_policy: str = DEFAULT_EC_POLICY  # dfs.namenode.ec.system.default.policy
-    ec_cell_bytes_max: int = 4 << 20  # dfs.namenode.ec.policies.max.cellsize
-    user_ec_policies_allowed: bool = True  # dfs.namenode.ec.userdefined.policy.allowed

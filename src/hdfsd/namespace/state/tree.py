@@ -29,6 +29,7 @@ from typing import Any
 from hdfsd.base.containers.shrinking import shrink
 from hdfsd.base.errors import ensure
 from hdfsd.base.ids import FIRST_BLOCK_ID, ROOT_INODE_ID, Block, BlockId, GenStamp, InodeId
+from hdfsd.config.settings.namespace import Limits
 from hdfsd.editlog.ops import AclEntry, XAttr
 from hdfsd.namespace.state.ancestors import AncestorSearch, Shape
 from hdfsd.namespace.state.children import Children
@@ -43,7 +44,6 @@ from hdfsd.namespace.state.inode import (
     QUOTA_DONT_SET,
     ROOT,
     FileLayout,
-    Limits,
     Permission,
     Quotas,
 )
@@ -100,7 +100,7 @@ class Namespace:
     def __init__(self, limits: Limits, root: Permission, now_ms: int) -> None:
         """Creates a new namespace with a root directory (16385) and a fresh set of counters."""
         self.limits = limits
-        self.leases = Leases(limits.lease_soft_limit_ms, limits.lease_hard_limit_ms)
+        self.leases = Leases(limits.lease.soft_limit_ms, limits.lease.hard_limit_ms)
         self.retained = Retained(limits.default_ec_policy)
         self.snapshots = SnapshotManager()
         self.last_inode_id = ROOT_INODE_ID

@@ -12,11 +12,12 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from hdfsd.namespace.state.storage_policy import (
-    POLICY_BY_ID,
+    ORDINAL_OF_TYPE,
     QUOTA_STORAGE_TYPES,
     STORAGE_TYPE_COUNT,
     STRIPING_POLICY_IDS,
 )
+from hdfsd.wire.storage_policies import POLICY_BY_ID
 
 Decided = tuple[int, ...]
 """A decided usage: the bytes of one replica, the bytes of all replicas, the latter by storage
@@ -49,7 +50,8 @@ def by_type(policy_id: int, size: int, space: int) -> tuple[int, ...]:
     found = [0] * STORAGE_TYPE_COUNT
     policy = POLICY_BY_ID.get(policy_id)
     if policy is not None:
-        first, last = policy.storage_types[0], policy.storage_types[-1]
+        types = policy.storage_types
+        first, last = ORDINAL_OF_TYPE[types[0]], ORDINAL_OF_TYPE[types[-1]]
         # A replica in memory counts for the type to which it will be saved.
         found[first if first in QUOTA_STORAGE_TYPES else last] += size
         found[last] += space - size

@@ -9,6 +9,7 @@ import pytest
 from hdfsd.base.errors import IOFault
 from hdfsd.blocks.placement.choice import Placement, _Choice
 from hdfsd.config.placement import PlacementPolicy, SpacePreference
+from hdfsd.config.settings.outliers import OutlierSettings
 from hdfsd.wire import storage_policies
 from hdfsd.wire.messages import datanode
 from hdfsd.wire.storage_policies import ALL_SSD, ARCHIVE, DISK, HOT, SSD, TYPE_NAMES
@@ -132,7 +133,7 @@ def test_stale_nodes_are_avoided_only_while_they_are_few(worlds, ratio, expected
 @pytest.mark.parametrize("excludes", [False, True])
 def test_slow_nodes_are_left_out_on_request(worlds, excludes):
     world = build(worlds, NINE[:3], excludes_slow_nodes=excludes)
-    world.settings.finds_slow_nodes = True
+    world.settings.outliers = OutlierSettings(finds_slow_nodes=True)
     report = datanode.HeartbeatRequestProto(slowPeers=[{"dataNodeId": "a1:9864"}])
     world.manager.slow.heartbeat(report, world.now_ms)
     world.tick()

@@ -7,7 +7,8 @@ import pytest
 from hdfsd.base.errors import ConfigError, NotBuilt
 from hdfsd.base.ids import Address
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings.namenode import LimitSettings, NameNodeSettings
+from hdfsd.config.settings.namenode import NameNodeSettings
+from hdfsd.config.settings.namespace import Limits
 from tests.support.ha_settings import HA, nowhere, parse
 
 
@@ -28,16 +29,16 @@ def test_a_namenode_knows_itself_and_its_peers() -> None:
 
 def test_a_namenode_with_hadoops_defaults() -> None:
     settings = namenode()
-    assert settings.replication.dead_after_ms == 630_000
+    assert settings.blocks.dead_after_ms == 630_000
     assert settings.checkpoint.period_ms == 3_600_000
-    assert settings.safemode.threshold == pytest.approx(0.999)
-    assert settings.safemode.replication_min == 1
+    assert settings.blocks.safemode.threshold == pytest.approx(0.999)
+    assert settings.blocks.safemode.replication_min == 1
     assert settings.limits.block_size_min == 1 << 20
     assert settings.server_defaults.block_size == 128 << 20
     assert settings.quorum.write_ms == 20_000
     assert settings.quorum.operations_ms == 60_000
     assert settings.retry_cache_expiry_ms == 600_000
-    assert settings.lease.hard_limit_ms == 1_200_000
+    assert settings.limits.lease.hard_limit_ms == 1_200_000
     assert settings.umask == 0o022
 
 
@@ -89,8 +90,8 @@ def test_how_images_are_compressed() -> None:
 
 
 def test_deletions_go_on_by_some_inodes() -> None:
-    assert LimitSettings.from_configuration(parse({})).deletion_step == 1000, "as Hadoop's"
+    assert Limits.from_configuration(parse({})).deletion_step == 1000, "as Hadoop's"
     key = "dfs.namenode.block.deletion.increment"
-    assert LimitSettings.from_configuration(parse({key: "7"})).deletion_step == 7
+    assert Limits.from_configuration(parse({key: "7"})).deletion_step == 7
     with pytest.raises(ConfigError, match=f"{key}.*at least 1"):
-        LimitSettings.from_configuration(parse({key: "0"}))
+        Limits.from_configuration(parse({key: "0"}))

@@ -37,7 +37,7 @@ from hdfsd.namenode.background.loader import load_image
 from hdfsd.namenode.edits.local_edits import LocalEdits
 from hdfsd.namenode.services.namenode import namespace_info
 from hdfsd.namenode.state.allowed_calls import HAState
-from hdfsd.namenode.state.derived_settings import block_settings, new_namespace
+from hdfsd.namenode.state.state import new_namespace
 from hdfsd.namenode.storage.name_directories import NameStorage
 from hdfsd.namespace.state import inode_records
 from hdfsd.storage.version_file import parse
@@ -138,7 +138,7 @@ def test_a_format_makes_directories_that_can_be_loaded(nest: Nest) -> None:
         nest.storage(),
         info=info,
         make_namespace=lambda: new_namespace(chosen, "somebody", 0),
-        blocks=BlockManager(block_settings(chosen), RealDice(), info),
+        blocks=BlockManager(replace(chosen.blocks), RealDice(), info),
         retry_life_ms=1,
     )
     assert (state.applied_txid, state.namespace.inode_count) == (0, 1)

@@ -10,7 +10,6 @@ import pytest
 from hdfsd.base.errors import LinkError
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.settings.datanode import DataNodeSettings
-from hdfsd.datanode.transfer.peers import TransferSettings
 from hdfsd.datanode.transfer.xceiver import LARGE_BUFFERS_MAX
 from hdfsd.datanode.volumes import replica_files
 from hdfsd.transfer.stream import BUFFER_BYTES, SMALL_BUFFER_BYTES
@@ -20,7 +19,7 @@ from hdfsd.wire.packets import PACKET_BYTES_MAX
 
 def settings(keys: dict[str, str]) -> dict[str, Any]:
     conf = Configuration.parse([], {"fs.defaultFS": "hdfs://127.0.0.1:1", **keys})
-    found = TransferSettings.of(DataNodeSettings.from_configuration(conf))
+    found = DataNodeSettings.from_configuration(conf).transfer
     names: tuple[str, ...] = "packet_bytes_max", "signals_slowness", "congestion_load"
     names += "syncs_behind", "drops_written_pages", "drops_read_pages"
     return {name: getattr(found, name) for name in names}

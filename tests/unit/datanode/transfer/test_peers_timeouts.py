@@ -16,7 +16,6 @@ from hdfsd.base.ids import GenStamp
 from hdfsd.config.settings.datanode import DataNodeSettings
 from hdfsd.datanode.namenodes.actor import ActorSettings
 from hdfsd.datanode.replicas.block_change import BlockStatus
-from hdfsd.datanode.transfer.peers import TransferSettings
 from hdfsd.datanode.transfer.stream import ReplicaStream
 from hdfsd.datanode.volumes.open_replicas import Writer
 from hdfsd.wire.messages import data_transfer, hdfs
@@ -39,7 +38,7 @@ def test_timeouts_are_those_of_hadoop() -> None:
             }
         )
     )
-    transfer = TransferSettings.of(settings)
+    transfer = settings.transfer
     assert (transfer.timeout_ms, transfer.write_timeout_ms) == (70_000, 480_000)
     assert (transfer.keepalive_ms, transfer.ready_ms, transfer.stop_writer_ms) == (0, 3000, 5000)
     assert transfer.extended(transfer.timeout_ms, 2) == 80_000

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
+from hdfsd.config.settings.namespace import Limits
 from hdfsd.image.columns.load import restore_ordinary
 from hdfsd.image.inodes import InodeUnpacker
 from hdfsd.image.packing import StringTable
 from hdfsd.image.sections import Records, delimited
-from hdfsd.namespace.state.inode import FileLayout, Limits, Permission
+from hdfsd.namespace.state.inode import FileLayout, Permission
 from hdfsd.namespace.state.tree import Namespace
 from hdfsd.wire.messages import fsimage as pb
 from tests.unit.image.columns.test_plain_inodes import INODE, a_directory, a_file

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Coroutine
+from dataclasses import replace
 from typing import Any, TypeVar
 
 import pytest
@@ -12,8 +13,7 @@ from hdfsd.base.ids import InodeId, NamespaceInfo, StorageInfo, TxId
 from hdfsd.blocks.manager import BlockManager
 from hdfsd.namenode.background.loader import load_image, replay_local
 from hdfsd.namenode.edits.local_edits import LocalEdits
-from hdfsd.namenode.state.derived_settings import block_settings, new_namespace
-from hdfsd.namenode.state.state import NameNodeState
+from hdfsd.namenode.state.state import NameNodeState, new_namespace
 from hdfsd.wire.messages import acl
 from tests.support.child_ids import child_ids
 from tests.support.fakes.small_namenode import (
@@ -37,7 +37,7 @@ def load(made: LivingNameNode, info: NamespaceInfo = INFO) -> NameNodeState:
         made.storage,
         info=info,
         make_namespace=lambda: new_namespace(chosen, "hdfs", 0),
-        blocks=BlockManager(block_settings(chosen), made.ports.dice, info),
+        blocks=BlockManager(replace(chosen.blocks), made.ports.dice, info),
         retry_life_ms=1,
     )
 

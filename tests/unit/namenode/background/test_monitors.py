@@ -248,7 +248,7 @@ def test_a_silent_datanode_is_dead_in_time() -> None:
         made.state.blocks.heartbeats.register(reg, "10.0.0.1", now_ms)
         made.state.blocks.heartbeats.heartbeat(_heartbeat(reg), now_ms, 0)
         assert made.state.blocks.datanodes.live_count() == 1
-        await asyncio.sleep(made.settings.replication.dead_after_ms / 1000 + 10)
+        await asyncio.sleep(made.settings.blocks.dead_after_ms / 1000 + 10)
         assert made.state.blocks.datanodes.live_count() == 0
 
     on_virtual_time(story)

@@ -10,9 +10,9 @@ from hdfsd.base.errors import (
     StandbyError,
     UnknownCryptoProtocolVersion,
 )
+from hdfsd.config.settings.namespace import Limits
 from hdfsd.namenode.ha.observer_reads import ObserverReads
 from hdfsd.namenode.state.allowed_calls import HAState
-from hdfsd.namespace.state.inode import Limits
 from hdfsd.rpc.connection import Response
 from hdfsd.wire.messages import Message, acl
 from hdfsd.wire.messages import client_namenode as c

@@ -5,11 +5,11 @@ from __future__ import annotations
 from types import SimpleNamespace
 from typing import Any, cast
 
-from hdfsd.blocks.settings import BlockSettings
 from hdfsd.config.configuration import Configuration
+from hdfsd.config.settings.blocks import BlockSettings
+from hdfsd.config.settings.namespace import Limits
 from hdfsd.config.storage_policies import MODE_KEY
 from hdfsd.namenode.services.reconfigurable import reconfigurable
-from hdfsd.namespace.state.inode import Limits
 
 CHANGED = {
     "dfs.block.invalidate.limit": ("7", "invalidate_limit", 7),
@@ -32,7 +32,7 @@ def test_each_key_changes_its_setting() -> None:
         keys[key](Configuration.parse([], {key: text}))
         assert getattr(state.blocks.settings, field) == expected, key
     keys[MODE_KEY](Configuration.parse([], {MODE_KEY: "external"}))
-    assert state.namespace.limits.has_satisfier
+    assert state.namespace.limits.policies.has_satisfier
     key = "fs.protected.directories"
     keys[key](Configuration.parse([], {key: "/a,/b"}))
     assert state.namespace.limits.protected_directories == ("/a", "/b")

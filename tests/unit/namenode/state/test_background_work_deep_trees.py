@@ -14,6 +14,7 @@ import pytest
 
 from hdfsd.base.ids import TxId
 from hdfsd.blocks.metasave import MetaSave
+from hdfsd.config.settings.namespace import Limits
 from hdfsd.editlog import ops
 from hdfsd.fsck.corrupt_files import list_corrupt_blocks
 from hdfsd.fsck.tree_walk import TreeWalk
@@ -27,7 +28,7 @@ from hdfsd.namespace.checks.permission import Principal
 from hdfsd.namespace.query import snapshot_diff
 from hdfsd.namespace.query import status as query
 from hdfsd.namespace.state import removal, usage
-from hdfsd.namespace.state.inode import DIRECTORY, ROOT, Limits
+from hdfsd.namespace.state.inode import DIRECTORY, ROOT
 from hdfsd.namespace.state.tree import Namespace
 from tests.support.deep_trees import DeepTree, lines_by_step
 from tests.support.fakes.checked_files import CheckedFiles

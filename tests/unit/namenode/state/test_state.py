@@ -10,9 +10,11 @@ from hdfsd.blocks.blockmap import BlockState
 from hdfsd.editlog import ops
 from hdfsd.editlog.ops import EditOp
 from hdfsd.namenode.state.allowed_calls import HAState
-from hdfsd.namenode.state.state import NameNodeState
+from hdfsd.namenode.state.state import NameNodeState, new_namespace
 from hdfsd.namenode.state.write_replies import Created, unpacked
+from hdfsd.namespace.state import inode_records
 from hdfsd.namespace.state.inode import FileLayout, Permission
+from hdfsd.namespace.state.tree import Namespace
 from hdfsd.wire.messages import client_namenode
 from tests.support.fakes.small_namenode import CLIENT, FrameLog, HandlerRig, new_state, settings
 from tests.support.sample_ops import OWNER, add_op
@@ -244,3 +246,11 @@ def test_active_says_whether_it_is() -> None:
     assert rig.state.is_active
     rig.state.ha_state = HAState.STANDBY
     assert not rig.state.is_active
+
+
+def test_an_empty_namespace_belongs_to_the_superuser() -> None:
+    made = new_namespace(settings(dfs__permissions__superusergroup="ops"), "hadoop", 1234)
+    assert isinstance(made, Namespace)
+    (root,) = inode_records.all_records(made)
+    assert made.permissions[root.permission] == ("hadoop", "ops", 0o755)
+    assert made.inode_count == 1

@@ -10,6 +10,7 @@ import pytest
 
 from hdfsd.base.errors import CorruptData, HdfsdError, StorageError
 from hdfsd.base.ids import NAMENODE_LAYOUT_VERSION, NamespaceInfo, StorageInfo, TxId
+from hdfsd.config.settings.namespace import Limits
 from hdfsd.editlog import ops
 from hdfsd.image.save import save
 from hdfsd.image.sections import ImageHeader
@@ -18,7 +19,7 @@ from hdfsd.io.process.forked_writer import ForkingSnapshotWriter
 from hdfsd.namenode.storage.image_check import checker
 from hdfsd.namenode.storage.name_directories import NameStorage, Retention
 from hdfsd.namespace.apply import apply
-from hdfsd.namespace.state.inode import Limits, Permission
+from hdfsd.namespace.state.inode import Permission
 from hdfsd.namespace.state.tree import Namespace
 from hdfsd.ports.forked_writer import SnapshotLost
 from tests.support.fakes.small_namenode import LivingNameNode, on_virtual_time

@@ -26,8 +26,7 @@ from hdfsd.io.files.disk import RealDisk
 from hdfsd.io.randomness import RealDice
 from hdfsd.namenode.background.loader import load_image, replay_local
 from hdfsd.namenode.edits.local_edits import LocalEdits
-from hdfsd.namenode.state.derived_settings import block_settings, new_namespace
-from hdfsd.namenode.state.state import NameNodeState
+from hdfsd.namenode.state.state import NameNodeState, new_namespace
 from hdfsd.namenode.storage.name_directories import NameStorage
 from hdfsd.namenode.upgrade.offline import StoppedNameNode, repair_directories
 from hdfsd.namenode.upgrade.pending import PendingUpgrade
@@ -136,7 +135,7 @@ class Site:
             storage,
             info=info,
             make_namespace=lambda: new_namespace(chosen, "hdfs", 0),
-            blocks=BlockManager(block_settings(chosen), RealDice(), info),
+            blocks=BlockManager(replace(chosen.blocks), RealDice(), info),
             retry_life_ms=1000,
         )
         if chosen.journal is None:

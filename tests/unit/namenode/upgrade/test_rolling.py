@@ -19,7 +19,7 @@ from hdfsd.base.errors import (
 from hdfsd.editlog import segment
 from hdfsd.editlog.ops import RollingUpgradeFinalizeOp
 from hdfsd.image.load import load
-from hdfsd.namenode.state.derived_settings import new_namespace
+from hdfsd.namenode.state.state import new_namespace
 from hdfsd.namenode.upgrade import rolling_rollback
 from hdfsd.namenode.upgrade.rolling_rollback import MARKER, RollingRollback
 from hdfsd.storage.upgrade_states import CURRENT

@@ -8,9 +8,9 @@ import pytest
 
 from hdfsd.base.errors import IOFault
 from hdfsd.base.ids import InodeId
+from hdfsd.config.settings.namespace import Limits
 from hdfsd.editlog import codec, ops
 from hdfsd.namespace import mutate
-from hdfsd.namespace.state.inode import Limits
 
 LIMIT = 65_535
 PART = "/" + "x" * 7_000

@@ -8,6 +8,7 @@ from typing import Any
 import pytest
 
 from hdfsd.base.errors import AccessControl
+from hdfsd.config.settings.namespace import Limits
 from hdfsd.editlog.ops import (
     ACL_ACCESS,
     ACL_DEFAULT,
@@ -22,7 +23,7 @@ from hdfsd.namespace.checks import permission
 from hdfsd.namespace.checks.permission import CheckedSubtree, Principal, allows, mode_text
 from hdfsd.namespace.mutate.snapshots import allow as allow_snapshot
 from hdfsd.namespace.mutate.snapshots import disallow as disallow_snapshot
-from hdfsd.namespace.state.inode import ROOT, Limits
+from hdfsd.namespace.state.inode import ROOT
 from tests.support.steps import counted, finished
 
 

@@ -7,8 +7,8 @@ from typing import Any
 
 import pytest
 
+from hdfsd.config.settings.namespace import Limits
 from hdfsd.namespace import mutate
-from hdfsd.namespace.state.inode import Limits
 
 PROTECTED = ("/apps/db", "/data", "/empty")
 REMOVALS: list[Callable[..., Any]] = [

@@ -8,11 +8,13 @@ from typing import Any
 import pytest
 
 from hdfsd.base.errors import NotBuilt
+from hdfsd.config.settings.namespace import Limits
+from hdfsd.config.storage_policies import PolicySettings
 from hdfsd.editlog import ops
 from hdfsd.editlog.ops import ACL_ACCESS, ACL_USER, XATTR_USER, AclEntry, XAttr
 from hdfsd.namespace import mutate
 from hdfsd.namespace.mutate.requests import XATTR_CREATE
-from hdfsd.namespace.state.inode import QUOTA_DONT_SET, QUOTA_RESET, Limits
+from hdfsd.namespace.state.inode import QUOTA_DONT_SET, QUOTA_RESET
 
 BOB = AclEntry(ACL_USER, ACL_ACCESS, 7, "bob")
 KEY = XAttr(XATTR_USER, "k", b"v")
@@ -104,13 +106,13 @@ def test_touch(world: Any) -> None:
             "dfs.namenode.xattrs.enabled",
         ),
         (
-            Limits(storage_policies_enabled=False),
+            Limits(policies=PolicySettings(enabled=False)),
             mutate.set_storage_policy,
             ("HOT",),
             "dfs.storage.policy.enabled",
         ),
         (
-            Limits(type_quotas_enabled=False),
+            Limits(policies=PolicySettings(type_quotas_enabled=False)),
             mutate.set_quota,
             (QUOTA_DONT_SET, 5, 1),
             "dfs.quota.by.storage.type.enabled is set to false",
@@ -149,7 +151,7 @@ def test_quotas_are_the_superusers(world: Any, inodes: int, space: int, command:
 def test_policies_for_superusers_only(world: Any) -> None:
     world.mkdir("/d", 0o777)
     world.do(mutate.set_storage_policy, "/d", "COLD", who=world.alice)
-    world.ns.limits = Limits(policies_superuser_only=True)
+    world.ns.limits = Limits(policies=PolicySettings(superuser_only=True))
     assert world.refusal(mutate.set_storage_policy, "/d", "HOT", who=world.alice) == (
         "AccessControlException",
         "Access denied for user alice. Superuser privilege is required for operation"

@@ -16,6 +16,7 @@ from hdfsd.base.errors import (
     RemoteFault,
     Unsupported,
 )
+from hdfsd.config.settings.namespace import Limits
 from hdfsd.editlog import ops
 from hdfsd.editlog.ops import ErasureCodingPolicy
 from hdfsd.erasure.layout import BUILT_IN, Layout
@@ -24,7 +25,7 @@ from hdfsd.namespace.mutate import erasure_coding as changes
 from hdfsd.namespace.mutate.requests import CREATE, SHOULD_REPLICATE
 from hdfsd.namespace.query import status as query
 from hdfsd.namespace.state import attributes, usage
-from hdfsd.namespace.state.inode import ROOT, Limits
+from hdfsd.namespace.state.inode import ROOT
 from hdfsd.namespace.state.retained import EC_DISABLED, EC_ENABLED, EC_REMOVED
 
 DEFAULT, OTHER, SMALL = "RS-6-3-1024k", "RS-3-2-1024k", "RS-3-2-1k"

@@ -148,7 +148,7 @@ def test_the_penultimate_block_must_have_its_replicas(world: Any) -> None:
 
 
 def test_blocks_per_file_are_limited(new_world: Any) -> None:
-    from hdfsd.namespace.state.inode import Limits
+    from hdfsd.config.settings.namespace import Limits
 
     world = new_world(Limits(block_size_min=1, blocks_per_file_max=1))
     world.open("/f")

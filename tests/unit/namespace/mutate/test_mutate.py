@@ -17,6 +17,7 @@ import pytest
 
 from hdfsd.base.errors import RemoteFault
 from hdfsd.base.ids import Block, BlockId, GenStamp
+from hdfsd.config.settings.namespace import Limits
 from hdfsd.editlog import ops
 from hdfsd.editlog.ops import AclEntry, XAttr
 from hdfsd.namespace import mutate
@@ -24,7 +25,6 @@ from hdfsd.namespace.checks.permission import Principal
 from hdfsd.namespace.mutate.attributes import XATTR_PREFIXES
 from hdfsd.namespace.mutate.requests import NewFile
 from hdfsd.namespace.query import status as query
-from hdfsd.namespace.state.inode import Limits
 from hdfsd.namespace.state.storage_policy import HOT_ID
 from hdfsd.wire.messages import hdfs, xattr
 from tests.support.steps import finished

@@ -7,12 +7,12 @@ from typing import Any
 
 import pytest
 
+from hdfsd.config.settings.namespace import Limits
 from hdfsd.editlog import ops
 from hdfsd.editlog.ops import PermissionStatus
 from hdfsd.namespace import mutate
 from hdfsd.namespace.mutate.names import check_path_length
 from hdfsd.namespace.mutate.requests import RequestInfo
-from hdfsd.namespace.state.inode import Limits
 
 RPC = (b"0123456789abcdef", 7)
 

@@ -8,6 +8,7 @@ from typing import Any
 import pytest
 
 from hdfsd.base.errors import IOFault
+from hdfsd.config.storage_policies import PolicySettings
 from hdfsd.editlog.ops import XATTR_USER, XAttr
 from hdfsd.namespace import mutate
 from hdfsd.namespace.mutate.satisfier import satisfy_storage_policy, take_request
@@ -19,7 +20,9 @@ MARK = XAttr(XATTR_USER, "hdfs.sps", None)
 @pytest.fixture
 def files(world: Any) -> list[int]:
     """The ids of /a, /b and /c, in a namespace with a satisfier."""
-    world.ns.limits = replace(world.ns.limits, has_satisfier=True, satisfier_paths_max=3)
+    world.ns.limits = replace(
+        world.ns.limits, policies=PolicySettings(has_satisfier=True, satisfier_paths_max=3)
+    )
     return [world.write(path, 1) for path in ("/a", "/b", "/c")]
 
 

@@ -8,11 +8,11 @@ from typing import Any
 
 import pytest
 
+from hdfsd.config.settings.namespace import Limits
 from hdfsd.editlog import ops
 from hdfsd.namespace import mutate
 from hdfsd.namespace.mutate import snapshots as mutate_snapshots
 from hdfsd.namespace.mutate.requests import RequestInfo
-from hdfsd.namespace.state.inode import Limits
 from hdfsd.namespace.state.snapshot import SNAPSHOT_ID_MAX
 
 RPC = (b"0123456789abcdef", 7)

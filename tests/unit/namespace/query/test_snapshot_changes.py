@@ -8,11 +8,11 @@ from typing import Any
 import pytest
 
 from hdfsd.base.errors import SnapshotFault
+from hdfsd.config.settings.namespace import Limits
 from hdfsd.namespace import mutate
 from hdfsd.namespace.mutate import snapshots as mutate_snapshots
 from hdfsd.namespace.query.snapshot_changes import Child, Pair, Search
 from hdfsd.namespace.query.snapshot_diff import start_comparison
-from hdfsd.namespace.state.inode import Limits
 from tests.support.steps import finished
 
 

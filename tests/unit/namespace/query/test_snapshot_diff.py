@@ -7,11 +7,11 @@ from typing import Any
 import pytest
 
 from hdfsd.base.errors import AccessControl, PathIsNotDirectory, SnapshotFault
+from hdfsd.config.settings.namespace import Limits
 from hdfsd.namespace import mutate
 from hdfsd.namespace.mutate import snapshots as mutate_snapshots
 from hdfsd.namespace.query import snapshot_diff
 from hdfsd.namespace.query.snapshot_diff import Bookmarks, Cursor
-from hdfsd.namespace.state.inode import Limits
 from tests.support.steps import counted, finished
 
 START = Cursor(b"", -1)

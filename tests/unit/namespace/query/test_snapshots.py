@@ -7,11 +7,11 @@ from typing import Any
 import pytest
 
 from hdfsd.base.errors import AccessControl, SnapshotFault, SnapshotReadOnly
+from hdfsd.config.settings.namespace import Limits
 from hdfsd.namespace import mutate
 from hdfsd.namespace.mutate import snapshots as mutate_snapshots
 from hdfsd.namespace.query import snapshots as query_snapshots
 from hdfsd.namespace.query import status as query
-from hdfsd.namespace.state.inode import Limits
 from tests.support.steps import finished
 
 

@@ -9,12 +9,13 @@ import pytest
 
 from hdfsd.base.errors import AccessControl, FileNotFound, ListingStartAfterNotFound, RemoteFault
 from hdfsd.base.ids import InodeId
+from hdfsd.config.settings.namespace import Limits
 from hdfsd.editlog import ops
 from hdfsd.namespace import mutate
 from hdfsd.namespace.apply import apply
 from hdfsd.namespace.mutate.requests import XATTR_CREATE
 from hdfsd.namespace.query import status as query
-from hdfsd.namespace.state.inode import QUOTA_DONT_SET, Limits
+from hdfsd.namespace.state.inode import QUOTA_DONT_SET
 from tests.support.steps import counted, finished
 
 HOUR = 3_600_000

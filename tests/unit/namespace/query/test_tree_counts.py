@@ -8,10 +8,10 @@ from typing import Any
 import pytest
 
 from hdfsd.base.errors import AccessControl
+from hdfsd.config.settings.namespace import Limits
 from hdfsd.namespace import mutate
 from hdfsd.namespace.checks.resolve import resolve
 from hdfsd.namespace.query import tree_counts
-from hdfsd.namespace.state.inode import Limits
 from hdfsd.namespace.state.storage_policy import ARCHIVE, DISK, SSD
 from hdfsd.namespace.state.tree import Namespace
 from tests.support.random_snapshots import Walk

@@ -5,13 +5,14 @@ from __future__ import annotations
 import pytest
 
 from hdfsd.base.ids import TxId
+from hdfsd.config.settings.namespace import Limits
 from hdfsd.editlog import ops
 from hdfsd.image.load import load
 from hdfsd.image.save import save
 from hdfsd.image.sections import ImageHeader
 from hdfsd.namespace.query import status as query
 from hdfsd.namespace.query.zones import list_zones, zone_of_path
-from hdfsd.namespace.state.inode import Limits, Permission
+from hdfsd.namespace.state.inode import Permission
 from hdfsd.namespace.state.tree import Namespace
 from hdfsd.wire.messages import hdfs
 from tests.support.fakes.zones import ADMIN, Tree

@@ -4,11 +4,13 @@ from __future__ import annotations
 
 from typing import Any
 
+from hdfsd.config.settings.namespace import Limits
+from hdfsd.config.storage_policies import PolicySettings
 from hdfsd.editlog import ops
 from hdfsd.namespace import mutate
 from hdfsd.namespace.query import status
 from hdfsd.namespace.state import attributes
-from hdfsd.namespace.state.inode import NO_QUOTAS, ROOT, Limits
+from hdfsd.namespace.state.inode import NO_QUOTAS, ROOT
 from hdfsd.namespace.state.storage_policy import with_policy
 
 
@@ -73,7 +75,9 @@ def test_snapshots_show_and_obey_the_latest_policy(world: Any) -> None:
 
 def test_the_default_policy_applies_where_none_is_set(world: Any) -> None:
     inode_id = world.write("/f", 1)
-    world.ns.limits = Limits(block_size_min=1, default_policy_id=2)
+    world.ns.limits = Limits(block_size_min=1, policies=PolicySettings(default_policy="COLD"))
     assert attributes.placement_policy(world.ns, inode_id).name == "COLD"
-    world.ns.limits = Limits(block_size_min=1, default_policy_id=15)
+    world.ns.limits = Limits(
+        block_size_min=1, policies=PolicySettings(default_policy="LAZY_PERSIST")
+    )
     assert attributes.latest_own_policy(world.ns, world.write("/lazy", 1)) == 15

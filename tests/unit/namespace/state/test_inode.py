@@ -5,7 +5,8 @@ from __future__ import annotations
 import pytest
 
 from hdfsd.config.keys import DEFAULTS
-from hdfsd.namespace.state.inode import DIRECTORY, FILE, SYMLINK, Limits
+from hdfsd.config.settings.namespace import Limits
+from hdfsd.namespace.state.inode import DIRECTORY, FILE, SYMLINK
 from hdfsd.wire.messages import fsimage
 
 
@@ -23,10 +24,10 @@ from hdfsd.wire.messages import fsimage
         ("dfs.namenode.accesstime.precision", Limits().access_time_precision_ms),
         ("dfs.namenode.acls.enabled", Limits().acls_enabled),
         ("dfs.namenode.xattrs.enabled", Limits().xattrs_enabled),
-        ("dfs.storage.policy.enabled", Limits().storage_policies_enabled),
+        ("dfs.storage.policy.enabled", Limits().policies.enabled),
         ("dfs.ls.limit", Limits().list_limit),
         ("dfs.permissions.superusergroup", Limits().supergroup),
-        ("dfs.namenode.lease-hard-limit-sec", Limits().lease_hard_limit_ms // 1000),
+        ("dfs.namenode.lease-hard-limit-sec", Limits().lease.hard_limit_ms // 1000),
     ],
 )
 def test_defaults_are_those_of_hadoop(key: str, value: object) -> None:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import numpy as np
 
 from hdfsd.base.ids import Block, BlockId, GenStamp, InodeId
+from hdfsd.config.settings.namespace import Limits
 from hdfsd.namespace.state import inode_records
 from hdfsd.namespace.state.inode import (
     BATCH_ROWS,
@@ -13,7 +14,6 @@ from hdfsd.namespace.state.inode import (
     FREE,
     ROOT,
     FileLayout,
-    Limits,
     Permission,
     SymlinkRow,
 )

@@ -9,6 +9,7 @@ import pytest
 
 from hdfsd.base.errors import CorruptData
 from hdfsd.base.ids import ROOT_INODE_ID, InodeId
+from hdfsd.config.settings.namespace import Limits
 from hdfsd.editlog.ops import XATTR_USER, XAttr
 from hdfsd.namespace import mutate
 from hdfsd.namespace.state import attributes, usage
@@ -17,7 +18,6 @@ from hdfsd.namespace.state.inode import (
     DirectoryRow,
     FileLayout,
     FileRow,
-    Limits,
     Permission,
     SymlinkRow,
 )

@@ -13,6 +13,7 @@ import pytest
 
 from hdfsd.base.errors import FileNotFound, IOFault, NSQuotaExceeded
 from hdfsd.base.ids import InodeId, TxId
+from hdfsd.config.settings.namespace import Limits
 from hdfsd.editlog import ops
 from hdfsd.image.save import ImageHeader, save
 from hdfsd.namespace.apply import apply, free_next
@@ -20,7 +21,7 @@ from hdfsd.namespace.checks import quota
 from hdfsd.namespace.mutate.names import check_object_limit
 from hdfsd.namespace.query import status as query
 from hdfsd.namespace.state import removal, usage
-from hdfsd.namespace.state.inode import NO_ROW, ROOT, Limits, Permission
+from hdfsd.namespace.state.inode import NO_ROW, ROOT, Permission
 from hdfsd.namespace.state.snapshot_history import Freed
 from hdfsd.namespace.state.tree import Namespace
 from hdfsd.namespace.state.usage import Use

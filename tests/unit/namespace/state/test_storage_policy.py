@@ -1,48 +1,13 @@
-"""storage_policy: Hadoop's policies, and how a directory's xattrs store them."""
+"""storage_policy: how a directory's xattrs store its policy."""
 
 from __future__ import annotations
 
-import pytest
-
 from hdfsd.editlog.ops import XATTR_SYSTEM, XATTR_USER, XAttr
 from hdfsd.namespace.state.storage_policy import (
-    ARCHIVE,
-    DISK,
     POLICY_XATTR,
-    SSD,
-    policy_by_name,
     policy_of_xattrs,
     with_policy,
 )
-
-
-@pytest.mark.parametrize(
-    ("name", "replication", "types"),
-    [
-        ("HOT", 3, (DISK, DISK, DISK)),
-        ("cold", 2, (ARCHIVE, ARCHIVE)),
-        ("WARM", 3, (DISK, ARCHIVE, ARCHIVE)),
-        ("One_SSD", 3, (SSD, DISK, DISK)),
-        ("ONE_SSD", 1, (SSD,)),
-        ("LAZY_PERSIST", 2, (DISK, DISK)),
-        ("HOT", 0, ()),
-    ],
-)
-def test_types_of_replicas(name: str, replication: int, types: tuple[int, ...]) -> None:
-    policy = policy_by_name(name)
-    assert policy is not None
-    assert policy.choose_storage_types(replication) == types
-
-
-def test_unknown_name() -> None:
-    assert policy_by_name("LUKEWARM") is None
-
-
-def test_text_is_that_of_hadoop() -> None:
-    assert str(policy_by_name("HOT")) == (
-        "BlockStoragePolicy{HOT:7, storageTypes=[DISK], creationFallbacks=[],"
-        " replicationFallbacks=[ARCHIVE]}"
-    )
 
 
 def test_policy_in_xattrs() -> None:

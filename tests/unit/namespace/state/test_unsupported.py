@@ -8,10 +8,11 @@ from typing import Any
 import pytest
 
 from hdfsd.base.ids import Block, BlockId, GenStamp
+from hdfsd.config.settings.namespace import Limits
 from hdfsd.editlog import ops
 from hdfsd.editlog.ops import EditOp, XAttr
 from hdfsd.namespace.apply import apply
-from hdfsd.namespace.state.inode import Limits, Permission
+from hdfsd.namespace.state.inode import Permission
 from hdfsd.namespace.state.tree import Namespace
 from hdfsd.namespace.state.unsupported import FEATURES
 from tests.support.sample_ops import OWNER, add_op

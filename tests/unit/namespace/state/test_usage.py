@@ -10,10 +10,17 @@ import pytest
 from hdfsd.namespace import mutate
 from hdfsd.namespace.state import attributes, usage
 from hdfsd.namespace.state.inode import DIRECTORY, FILE, ROOT
-from hdfsd.namespace.state.storage_policy import ARCHIVE, DISK, POLICIES, QUOTA_STORAGE_TYPES, SSD
+from hdfsd.namespace.state.storage_policy import (
+    ARCHIVE,
+    DISK,
+    ORDINAL_OF_TYPE,
+    QUOTA_STORAGE_TYPES,
+    SSD,
+)
 from hdfsd.namespace.state.tree import Namespace
 from hdfsd.namespace.state.usage import Use, add
 from hdfsd.namespace.state.usage_by_type import by_type
+from hdfsd.wire.storage_policies import POLICIES
 from tests.support.usage_from_scratch import check_usage
 
 
@@ -21,7 +28,7 @@ from tests.support.usage_from_scratch import check_usage
 @pytest.mark.parametrize("replication", range(1, 6))
 def test_usage_by_type_matches_the_chosen_storage_types(policy: Any, replication: int) -> None:
     wanted = [0] * 6
-    for storage_type in policy.choose_storage_types(replication):
+    for storage_type in (ORDINAL_OF_TYPE[each] for each in policy.wanted_types(replication)):
         wanted[storage_type] += 10 * (storage_type in QUOTA_STORAGE_TYPES)
     assert list(by_type(policy.policy_id, 10, 10 * replication)) == wanted
 

@@ -7,12 +7,12 @@ import json
 import pytest
 
 from hdfsd.base.errors import AccessControl
+from hdfsd.config.settings.namespace import Limits
 from hdfsd.editlog.ops import XATTR_USER, XAttr
 from hdfsd.namespace import mutate
 from hdfsd.namespace.checks.permission import Principal
 from hdfsd.namespace.mutate import snapshots as mutate_snapshots
 from hdfsd.namespace.query import status as query
-from hdfsd.namespace.state.inode import Limits
 from hdfsd.web.webhdfs.json_status import file_status
 from hdfsd.web.webhdfs.listing_rows import ListingRows
 from tests.unit.namespace.conftest import World
