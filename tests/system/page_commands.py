@@ -1,7 +1,8 @@
 """Adapter. Command blocks and files of a documentation page, as a reader would use them.
 
-A `sh` block is run. A block in another language is a file; its first line is a comment with the
-name. `<!-- not run: REASON -->` or `<!-- needs: hadoop -->` before a block limits where it runs.
+A `sh` block is run. A block in another language is a file, whose first line is a comment with the
+name; a `python` block without a name is a program that is run at its place.
+`<!-- not run: REASON -->` or `<!-- needs: hadoop -->` before a block limits where it runs.
 """
 
 from __future__ import annotations
@@ -10,12 +11,15 @@ import re
 from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
+from textwrap import dedent
 
 ROOT = Path(__file__).resolve().parents[2]
 BLOCK = re.compile(
-    r"^(?:<!-- (?P<mark>not run|needs): [^\n]+ -->\n)?```(?P<language>\w+)\n(?P<text>.*?)^```$",
+    r"^(?: *<!-- (?P<mark>not run|needs): [^\n]+ -->\n)?"
+    r" *```(?P<language>\w*)\n(?P<text>.*?)^ *```$",
     re.MULTILINE | re.DOTALL,
 )
+HEADING = re.compile(r"^#+ (.+)$", re.MULTILINE)
 COMMENT = re.compile(r"(?://|#|<!--) (?P<text>.+?)(?: -->)?\n")
 
 
@@ -25,6 +29,8 @@ class Block:
     text: str
     mark: str
     """`not run`, `needs` or nothing."""
+    section: str
+    """The last heading before the block."""
 
     @property
     def title(self) -> str:
@@ -32,16 +38,25 @@ class Block:
         found = COMMENT.match(self.text)
         return found["text"] if found else ""
 
+    @property
+    def is_program(self) -> bool:
+        return self.language == "python" and not self.title
+
 
 def blocks_of(page: str) -> list[Block]:
     text = (ROOT / page).read_text()
-    return [Block(m["language"], m["text"], m["mark"] or "") for m in BLOCK.finditer(text)]
+    blocks, section, end = [], "", 0
+    for found in BLOCK.finditer(text):
+        *_, section = section, *HEADING.findall(text, end, found.start())
+        blocks.append(Block(found["language"], dedent(found["text"]), found["mark"] or "", section))
+        end = found.end()
+    return blocks
 
 
 def files_of(page: str) -> Iterator[tuple[str, str]]:
     """Name and content of each."""
     for block in blocks_of(page):
-        if block.language != "sh" and block.mark != "not run":
+        if block.language != "sh" and not block.is_program and block.mark != "not run":
             assert block.title, f"{page}: a file without a name: {block.text[:60]}"
             yield block.title, block.text
 
