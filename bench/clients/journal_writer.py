@@ -27,7 +27,7 @@ import uvloop
 
 from hdfsd.base.ids import Address, NamespaceInfo, StorageInfo, TxId
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings.all import QuorumSettings
+from hdfsd.config.settings.namenode import QuorumSettings
 from hdfsd.editlog.codec import encode
 from hdfsd.editlog.ops import MkdirOp, PermissionStatus
 from hdfsd.io.clock import RealClock

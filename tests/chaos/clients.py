@@ -14,7 +14,7 @@ from hdfs_native import Client, WriteOptions
 
 from hdfsd.base.errors import FileAlreadyExists, FileNotFound, HdfsdError, RemoteFault
 from hdfsd.client.proxy import NameNodeProxy
-from hdfsd.config.settings.all import ClientSettings
+from hdfsd.config.settings.client import ClientSettings
 from hdfsd.io.network import TcpNetwork
 from hdfsd.io.randomness import RealDice
 from hdfsd.io.site import current_user, read_configuration

@@ -28,7 +28,7 @@ from hdfsd.client.datanodes import DataNodes
 from hdfsd.client.file_reader import ALL, read_file
 from hdfsd.client.file_writer import FileWriter
 from hdfsd.client.proxy import NameNodeProxy
-from hdfsd.config.settings.all import ClientSettings
+from hdfsd.config.settings.client import ClientSettings
 from hdfsd.io.network import TcpNetwork
 from hdfsd.io.randomness import RealDice
 from hdfsd.io.site import current_user, read_configuration

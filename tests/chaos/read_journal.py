@@ -11,7 +11,7 @@ from pathlib import Path
 
 from hdfsd.base.ids import TxId
 from hdfsd.config.nameservices import local_namenode
-from hdfsd.config.settings.all import NameNodeSettings
+from hdfsd.config.settings.namenode import NameNodeSettings
 from hdfsd.daemons.namenode.name_directories import name_storage
 from hdfsd.daemons.real_ports import RealPorts
 from hdfsd.editlog import files, segment

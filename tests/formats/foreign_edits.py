@@ -11,7 +11,7 @@ import sys
 from collections.abc import Iterator
 
 from hdfsd.base.ids import GenStamp, TxId
-from hdfsd.config.settings.all import NameNodeSettings
+from hdfsd.config.settings.namenode import NameNodeSettings
 from hdfsd.daemons.real_ports import RealPorts
 from hdfsd.editlog import codec, ops
 from hdfsd.io.site import configuration_of, current_user, is_local_host

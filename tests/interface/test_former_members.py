@@ -6,6 +6,7 @@ import pickle
 from dataclasses import FrozenInstanceError, replace
 from importlib import import_module
 from operator import attrgetter
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
@@ -13,6 +14,7 @@ import pytest
 from hdfsd.compat.hooks import read_table
 from hdfsd.compat.members import resolve
 from tests.interface.test_python_names import python
+from tests.support.fakes.small_namenode import settings
 
 ROWS = [line.split("\t") for line in read_table("members").splitlines()]
 
@@ -96,3 +98,22 @@ def test_the_settings_of_daemons_keep_their_former_groups() -> None:
     node = released("base.settings:DataNodeSettings").from_configuration(conf)
     node = replace(node, socket_timeout_ms=5)
     assert released("datanode.peers:TransferSettings").of(node).timeout_ms == 5
+
+
+def test_a_former_parameter_is_still_accepted() -> None:
+    policy, principals = released("rpc.policy:CallPolicy")(), SimpleNamespace(look_up=max, of=min)
+    handler_context = released("namenode.rpc_servers:handler_context")
+    context = handler_context(settings(), None, None, principals, policy=policy)
+    assert (context.state, policy.stages.look_up) == (None, max)
+    assert policy.stages.repeat is not None
+    assert released("image.inodes:InodeUnpacker")(None, None, where="fsimage_1")
+
+
+def test_a_retired_function_is_imported_from_its_former_module() -> None:
+    program = """
+from hdfsd.namespace.retained import BUILT_IN_EC_POLICIES
+from hdfsd.namespace.state.retained import *
+from hdfsd.base.settings import DataNodeSettings
+print(schema_of(BUILT_IN_EC_POLICIES[0]).data_units, DataNodeSettings.__module__)
+"""
+    assert python("-c", program) == "6 hdfsd.config.settings.datanode\n"

@@ -20,7 +20,7 @@ from typing import Any, Protocol, TypeVar
 
 from hdfsd.base.ids import Address, NamespaceInfo, StorageInfo, TxId
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings.all import QuorumSettings
+from hdfsd.config.settings.namenode import QuorumSettings
 from hdfsd.editlog.codec import encode, iter_ops
 from hdfsd.editlog.ops import MkdirOp, PermissionStatus
 from hdfsd.io.clock import RealClock

@@ -21,7 +21,7 @@ import hdfs_native
 from hdfsd.base.errors import HdfsdError, RemoteFault
 from hdfsd.base.ids import Address
 from hdfsd.client.proxy import NameNodeProxy
-from hdfsd.config.settings.all import ClientSettings
+from hdfsd.config.settings.client import ClientSettings
 from hdfsd.io.network import TcpNetwork
 from hdfsd.io.randomness import RealDice
 from hdfsd.io.site import current_user, read_configuration

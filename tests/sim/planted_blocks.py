@@ -39,6 +39,7 @@ from hdfsd.namespace.mutate import leases as mutate_leases
 from hdfsd.namespace.state import inode_records, usage
 from hdfsd.namespace.state.inode import FileRow
 from hdfsd.security.tokens import block_keys
+from hdfsd.storage.directory_sync import sync_directory
 from hdfsd.wire.packets import NOTICE_SEQNO, Ack
 from hdfsd.wire.replica_state import ReplicaState
 
@@ -182,7 +183,7 @@ def sync_no_names_at_hsync(patch: MonkeyPatch) -> None:
 
 def sync_no_parent_directories(patch: MonkeyPatch) -> None:
     def sync_names(self: volume.Volume, replica: Any) -> None:
-        files.sync_directory(self.directory_of(replica.block_id, replica.base_state))
+        sync_directory(self.directory_of(replica.block_id, replica.base_state))
 
     patch.setattr(volume.Volume, "sync_names", sync_names)
 

@@ -22,7 +22,7 @@ from hdfsd.base.errors import (
 from hdfsd.base.ids import NamespaceInfo, TxId
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.nameservices import JournalAddress, SharedDirectory, namenode_ids, namenodes
-from hdfsd.config.settings.all import NameNodeSettings
+from hdfsd.config.settings.namenode import NameNodeSettings
 from hdfsd.config.settings.security import Role
 from hdfsd.daemons.real_ports import RealPorts, journal_reader_login, ports_of
 from hdfsd.editlog import segment

@@ -14,7 +14,7 @@ from pathlib import Path
 from hdfsd.archive.manifest import Manifest
 from hdfsd.archive.sealing import NONCE_BYTES, SALT_BYTES, Seal
 from hdfsd.base.errors import CorruptData, HdfsdError, NotBuilt
-from hdfsd.io.files.disk import sync_directory
+from hdfsd.storage.directory_sync import sync_directory
 
 HEADER, MANIFEST, FORMAT = "hdfsd-backup.json", "manifest.json", 1
 

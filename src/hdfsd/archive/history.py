@@ -59,9 +59,10 @@ def transactions(saved: SavedNamespace, read: Read) -> Iterator[tuple[ops.EditOp
         name = saved.segment_file(first, last)
         data = read(name)
         layout, offset = segment.read_header(data, name)
-        codec.check_layout(layout, name)
-        while not codec.at_clean_end(data, offset):
-            op, txid, offset = codec.next_op(data, offset, layout, name, txid)
+        for op, found in codec.iter_ops(data, layout, offset, name):
+            if found != txid + 1:
+                raise CorruptData(name, offset, f"txid {found} instead of {txid + 1}")
+            txid = found
             yield op, txid
         if txid != last:
             raise CorruptData(name, None, f"it ends with transaction {txid}, not {last}")

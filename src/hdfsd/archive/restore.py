@@ -15,11 +15,13 @@ from hdfsd.archive.restored_files import Files, journal_files, name_files
 from hdfsd.base.errors import HdfsdError
 from hdfsd.base.ids import TxId
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings.all import JournalNodeSettings, NameNodeSettings
+from hdfsd.config.settings.journalnode import JournalNodeSettings
+from hdfsd.config.settings.namenode import NameNodeSettings
 from hdfsd.daemons.service_user import require_service_user
-from hdfsd.io.files.disk import LOCK_NAME, RealDisk, sync_directory
+from hdfsd.io.files.disk import LOCK_NAME, RealDisk
 from hdfsd.io.site import is_local_host
 from hdfsd.kms.settings import KmsSettings
+from hdfsd.storage.directory_sync import sync_directory
 from hdfsd.storage.upgrade_states import CURRENT
 
 Stops = Mapping[SavedNamespace, TxId]

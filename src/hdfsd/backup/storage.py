@@ -6,7 +6,7 @@ They have the layout of a NameNode's, so a NameNode can be started on them.
 from __future__ import annotations
 
 from hdfsd.base.ids import NamespaceInfo
-from hdfsd.config.settings.all import NameNodeSettings
+from hdfsd.config.settings.namenode import NameNodeSettings
 from hdfsd.ports.process import ProcessPorts
 from hdfsd.secondary.signature import check_namespace
 from hdfsd.secondary.storage import CheckpointStorage

@@ -17,9 +17,9 @@ from hdfsd.balancing.nameservice import Nameservice
 from hdfsd.balancing.schedule import Outcome, Schedule, Started
 from hdfsd.balancing.settings import MoveSettings
 from hdfsd.base.errors import DeadlineExceeded, HdfsdError
-from hdfsd.client.datanodes import require_success
 from hdfsd.security.tokens.encoding import to_proto
 from hdfsd.transfer.handshake import STALE_CREDENTIALS
+from hdfsd.transfer.replica_reads import require_success
 from hdfsd.wire.integers import uint64
 from hdfsd.wire.messages import data_transfer
 from hdfsd.wire.packets import Op, Status, operation

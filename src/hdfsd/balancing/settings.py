@@ -6,8 +6,8 @@ from dataclasses import dataclass, replace
 
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.fields import keyed_values, setting
-from hdfsd.config.placement import PlacementPolicy
 from hdfsd.config.settings.client import ClientSettings
+from hdfsd.config.settings.placement import PlacementPolicy
 from hdfsd.config.settings.security import SecuritySettings
 
 

@@ -84,12 +84,6 @@ def is_legacy(block: Block, limit: GenStamp) -> bool:
     return block.gen_stamp < limit
 
 
-def is_striped(block: Block, legacy_limit: GenStamp) -> bool:
-    """Returns whether the block is a group of an erasure-coded file, or a part of one
-    (BlockIdManager.isStripedBlock)."""
-    return block.block_id < 0 and not is_legacy(block, legacy_limit)
-
-
 @dataclass(frozen=True, slots=True)
 class StorageInfo:
     """The namespace that a storage directory belongs to; its text form is sent over HTTP."""

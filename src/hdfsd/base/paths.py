@@ -13,6 +13,8 @@ PATH_DEPTH_MAX = 1000
 RESERVED = "/.reserved"
 RESERVED_INODES = "/.reserved/.inodes"
 RESERVED_RAW = "/.reserved/raw"
+ZONE_XATTR = "hdfs.crypto.encryption.zone"
+"""The raw xattr that marks the root of an encryption zone. It is visible below RESERVED_RAW."""
 SNAPSHOT_DIRECTORY = ".snapshot"
 
 

@@ -16,7 +16,6 @@ from hdfsd.wire.messages import hdfs
 
 STEP_NODES = 200
 """The number of DataNodes in one step, which takes about a millisecond."""
-_States = hdfs.DatanodeInfoProto
 
 
 @dataclass(slots=True)

@@ -16,10 +16,11 @@ from dataclasses import dataclass, field, replace
 from hdfsd.base.errors import DisallowedDatanode
 from hdfsd.base.ids import BlockId, InodeId
 from hdfsd.blocks.blockmap import NO_ROW, BlockMap
-from hdfsd.blocks.datanodes import DEFAULT_RACK, DataNode, DataNodeRegistry, Storage, describe
+from hdfsd.blocks.datanodes import DataNode, DataNodeRegistry, Storage, describe
 from hdfsd.blocks.events import NODE_WAITS, SERVICE_CHANGED
 from hdfsd.blocks.host_lists import HostLists
 from hdfsd.blocks.redundancy import MAINTENANCE, Redundancy, ReplicaCounts
+from hdfsd.blocks.topology.racks import DEFAULT_RACK
 from hdfsd.config.settings.blocks import BlockSettings
 from hdfsd.wire.leaving_progress import LeavingProgress
 from hdfsd.wire.messages import datanode, hdfs

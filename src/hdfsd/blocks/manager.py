@@ -22,12 +22,12 @@ from hdfsd.blocks.cached_blocks import CachedBlocks
 from hdfsd.blocks.datanodes import DataNode, DataNodeRegistry
 from hdfsd.blocks.decommission import Decommission
 from hdfsd.blocks.leases import ReportLeases
-from hdfsd.blocks.manager_parts.edits import BlockEdits, BlockRules
+from hdfsd.blocks.manager_parts.edits import BlockEdits
 from hdfsd.blocks.manager_parts.heartbeats import Heartbeats
 from hdfsd.blocks.manager_parts.late_deletions import LateDeletions
-from hdfsd.blocks.manager_parts.lifecycle import FIRST_DATANODE_MS, BlockLifecycle
+from hdfsd.blocks.manager_parts.lifecycle import BlockLifecycle
 from hdfsd.blocks.manager_parts.locations import BlockLocations
-from hdfsd.blocks.manager_parts.losses import STEP_LOST, Losses
+from hdfsd.blocks.manager_parts.losses import Losses
 from hdfsd.blocks.manager_parts.movable import MovableBlocks
 from hdfsd.blocks.manager_parts.recoveries import BlockRecoveries
 from hdfsd.blocks.manager_parts.reports import ReplicaReports
@@ -44,8 +44,6 @@ from hdfsd.blocks.safemode import SafeMode
 from hdfsd.blocks.slow_datanodes import SlowDataNodes
 from hdfsd.config.settings.blocks import BlockSettings
 from hdfsd.ports.randomness import Dice
-
-__all__ = ["FIRST_DATANODE_MS", "STEP_LOST", "BlockManager", "BlockRules"]
 
 
 class BlockManager:

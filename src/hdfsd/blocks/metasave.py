@@ -10,11 +10,12 @@ from collections.abc import Callable, Generator, Iterable, Sequence
 from hdfsd.base.ids import BlockId, InodeId
 from hdfsd.base.java.formats import bytes_text, date_text, share_text
 from hdfsd.blocks.blockmap import NO_ROW
-from hdfsd.blocks.datanodes import DEFAULT_RACK, DataNode, Storage
+from hdfsd.blocks.datanodes import DataNode, Storage
 from hdfsd.blocks.located import node_info
 from hdfsd.blocks.manager import BlockManager
 from hdfsd.blocks.redundancy import MAINTENANCE, ReplicaCounts
 from hdfsd.blocks.striped.census import Census
+from hdfsd.blocks.topology.racks import DEFAULT_RACK
 from hdfsd.wire.messages import hdfs
 
 STEP_LINES = 1_000

@@ -10,7 +10,7 @@ from hdfsd.bookkeeper.journal_writer import BookKeeperWriter
 from hdfsd.bookkeeper.ledger_client import LedgerClient
 from hdfsd.bookkeeper.ledger_reader import LedgerReader
 from hdfsd.bookkeeper.ledger_store import LedgerStore
-from hdfsd.config.settings.all import BookKeeperSettings
+from hdfsd.config.settings.bookkeeper import BookKeeperSettings
 from hdfsd.ports.clock import Clock
 from hdfsd.ports.randomness import Dice
 from hdfsd.ports.znodes import Znodes

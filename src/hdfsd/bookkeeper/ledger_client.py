@@ -8,7 +8,7 @@ from hdfsd.bookkeeper.bookies import Bookies
 from hdfsd.bookkeeper.entries import Seal
 from hdfsd.bookkeeper.ledger_reader import LedgerReader
 from hdfsd.bookkeeper.ledger_store import LedgerStore
-from hdfsd.config.settings.all import BookKeeperSettings
+from hdfsd.config.settings.bookkeeper import BookKeeperSettings
 from hdfsd.ports.clock import Clock
 
 

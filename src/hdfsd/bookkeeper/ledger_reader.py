@@ -10,7 +10,7 @@ from hdfsd.bookkeeper.bookies import BookieError, Bookies, ignore
 from hdfsd.bookkeeper.entries import NO_ENTRY, Entry, Seal
 from hdfsd.bookkeeper.ledgers import Ledger
 from hdfsd.bookkeeper.quorums import write_set
-from hdfsd.config.settings.all import BookKeeperSettings
+from hdfsd.config.settings.bookkeeper import BookKeeperSettings
 
 SILENT_S = 0.1
 """How long the other bookies may take after the first answer about the last confirmed entry."""

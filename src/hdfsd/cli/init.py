@@ -14,8 +14,8 @@ from hdfsd.base.command_syntax import Source, Syntax
 from hdfsd.base.errors import ConfigError
 from hdfsd.cli.common.argparse_syntax import syntax_of_parser
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.floating_address import ADDRESS_KEY
-from hdfsd.config.lock_settings import ETCD_KEY
+from hdfsd.config.settings.floating_address import ADDRESS_KEY
+from hdfsd.config.settings.locks import ETCD_KEY
 from hdfsd.deploy import keepalived, site_plan
 from hdfsd.deploy.shipped_files import MONITORING, shipped_text
 from hdfsd.deploy.site_plan import SitePlan
@@ -149,13 +149,17 @@ def _plan(options: argparse.Namespace) -> SitePlan:
 def _check_settings(plan: SitePlan, conf: Configuration) -> None:
     """Reads the settings as each daemon will, so that a wrong value fails here and not on five
     hosts. Raises ConfigError or NotBuilt."""
-    from hdfsd.config.settings import all as settings  # Completion must not wait for this import.
+    # Completion must not wait for these imports.
+    from hdfsd.config.settings.datanode import DataNodeSettings
+    from hdfsd.config.settings.failover import FailoverSettings
+    from hdfsd.config.settings.journalnode import JournalNodeSettings
+    from hdfsd.config.settings.namenode import NameNodeSettings
 
     first = conf.with_overrides({"dfs.ha.namenode.id": "nn1"})
-    settings.NameNodeSettings.of_namenode(first, plan.name, "nn1")
-    settings.FailoverSettings.from_configuration(first, lambda _: True)
-    settings.JournalNodeSettings.from_configuration(conf)
-    settings.DataNodeSettings.from_configuration(conf)
+    NameNodeSettings.of_namenode(first, plan.name, "nn1")
+    FailoverSettings.from_configuration(first, lambda _: True)
+    JournalNodeSettings.from_configuration(conf)
+    DataNodeSettings.from_configuration(conf)
 
 
 def _holds(path: Path, text: str) -> bool:

@@ -16,7 +16,7 @@ from dataclasses import dataclass, replace
 from hdfsd.base.errors import HdfsdError, IOFault, NotReplicatedYet
 from hdfsd.client.block_connection import BlockConnection, OutgoingPacket, WriteSetup
 from hdfsd.client.datanodes import DataNodes, name_of
-from hdfsd.client.encryption_keys import NameNode as NameNode
+from hdfsd.client.encryption_keys import NameNode
 from hdfsd.client.local_connection import LocalConnection
 from hdfsd.client.pipeline import (
     RECOVERY_STAGES,

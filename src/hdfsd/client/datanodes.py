@@ -14,7 +14,6 @@ from hdfsd.client.silence.lost_datanodes import LostDataNodes, Spares
 from hdfsd.config.settings.client import DataTransferSettings
 from hdfsd.config.settings.data_port import PER_NODE_MS, DataPortSecurity
 from hdfsd.transfer.handshake import credentials_for
-from hdfsd.transfer.replica_reads import require_success as require_success
 from hdfsd.transfer.short_circuit import ShortCircuit
 from hdfsd.transfer.stream import Stream
 from hdfsd.transfer.watched_socket import Watch

@@ -12,8 +12,9 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from hdfsd.base.errors import HdfsdError, IOFault, Unsupported
-from hdfsd.client.block_writer import NameNode, WritableFile
+from hdfsd.client.block_writer import WritableFile
 from hdfsd.client.datanodes import DataNodes
+from hdfsd.client.encryption_keys import NameNode
 from hdfsd.client.file_reader import FileRanges
 from hdfsd.client.file_writer import FileWriter
 from hdfsd.client.new_file import RPC_FLAGS, NewFile

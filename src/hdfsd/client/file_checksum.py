@@ -14,7 +14,8 @@ from dataclasses import dataclass
 
 from hdfsd.base.errors import IOFault, LinkError, PeerError, RemoteFault
 from hdfsd.client.datanodes import DataNodes, located_again, name_of
-from hdfsd.client.file_reader import reason_of, shown_bytes
+from hdfsd.client.file_reader import shown_bytes
+from hdfsd.client.pipeline import reason_of
 from hdfsd.transfer.handshake import STALE_CREDENTIALS
 from hdfsd.transfer.replica_reads import require_success
 from hdfsd.transfer.stream import Stream

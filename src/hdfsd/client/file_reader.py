@@ -14,6 +14,7 @@ from typing import Any
 
 from hdfsd.base.errors import (
     CannotObtainBlockLength,
+    FileNotFound,
     HdfsdError,
     IOFault,
     LinkError,
@@ -23,14 +24,13 @@ from hdfsd.base.errors import (
     SaslFailed,
 )
 from hdfsd.base.ids import Address
-from hdfsd.client.block_writer import NameNode
 from hdfsd.client.datanodes import DataNodes, located_again, name_of, report_corrupt
-from hdfsd.client.pipeline import reason_of as reason_of
+from hdfsd.client.encryption_keys import NameNode
+from hdfsd.client.pipeline import reason_of
 from hdfsd.client.striped.group_reader import StripedFile
 from hdfsd.security.tokens.block_tokens import token_of
 from hdfsd.transfer.handshake import STALE_CREDENTIALS
-from hdfsd.transfer.replica_reads import BadReplica as BadReplica
-from hdfsd.transfer.replica_reads import replied_pieces
+from hdfsd.transfer.replica_reads import BadReplica, replied_pieces
 from hdfsd.transfer.stream import Stream
 from hdfsd.wire.messages import client_datanode, client_namenode, data_transfer, hdfs
 from hdfsd.wire.packets import Op, operation
@@ -73,6 +73,14 @@ def read_file(
     for block in readable_blocks(call_datanode, datanodes, located):
         if block.offset + block.b.numBytes > span.start:
             yield from BlockReader(namenode, datanodes, path, block, span).read()
+
+
+def locations_in(
+    response: client_namenode.GetBlockLocationsResponseProto, path: str
+) -> hdfs.LocatedBlocksProto:
+    if not response.HasField("locations"):
+        raise FileNotFound(f"File does not exist: {path}")
+    return response.locations
 
 
 def with_last_locations(

@@ -16,8 +16,9 @@ from types import TracebackType
 from typing import Self
 
 from hdfsd.base.errors import HdfsdError, IOFault
-from hdfsd.client.block_writer import BlockWriter, NameNode, WritableFile
+from hdfsd.client.block_writer import BlockWriter, WritableFile
 from hdfsd.client.datanodes import DataNodes, name_of
+from hdfsd.client.encryption_keys import NameNode
 from hdfsd.client.late_start import LateStart
 from hdfsd.client.striped.group_writer import GroupWriter
 from hdfsd.client.striped.write_rules import group_bytes_max

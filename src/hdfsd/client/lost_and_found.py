@@ -13,9 +13,10 @@ from collections import deque
 from collections.abc import Iterator
 
 from hdfsd.base.errors import FileNotFound, HdfsdError, IOFault
-from hdfsd.client.block_writer import NameNode, WritableFile
+from hdfsd.client.block_writer import WritableFile
 from hdfsd.client.datanodes import DataNodes
 from hdfsd.client.encrypted_files import VERSIONS, CipherOf, writer_of
+from hdfsd.client.encryption_keys import NameNode
 from hdfsd.client.file_reader import WHOLE, BlockReader
 from hdfsd.client.file_writer import FileWriter
 from hdfsd.client.striped.group_reader import GroupReader

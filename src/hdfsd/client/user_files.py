@@ -13,7 +13,7 @@ from dataclasses import dataclass, replace
 from functools import partial
 from typing import Any, TypeVar
 
-from hdfsd.base.errors import FileNotFound, RemoteFault, RetryStartFile
+from hdfsd.base.errors import RemoteFault, RetryStartFile
 from hdfsd.base.ids import Address
 from hdfsd.base.tokens import Token
 from hdfsd.client.async_writer import AsyncWriter
@@ -30,7 +30,14 @@ from hdfsd.client.encrypted_files import (
     writer_of,
 )
 from hdfsd.client.file_checksum import FileChecksum, file_checksum
-from hdfsd.client.file_reader import ALL, BlockReader, Span, readable_blocks, with_last_locations
+from hdfsd.client.file_reader import (
+    ALL,
+    BlockReader,
+    Span,
+    locations_in,
+    readable_blocks,
+    with_last_locations,
+)
 from hdfsd.client.new_file import FLAGS, NewFile
 from hdfsd.client.piece_reader import pieces_from
 from hdfsd.client.proxy import NameNodeProxy
@@ -151,11 +158,7 @@ class UserFiles:
         request = client_namenode.GetBlockLocationsRequestProto(
             src=path, offset=offset, length=length
         )
-        response = await self._namenode.call("getBlockLocations", request)
-        if not response.HasField("locations"):
-            raise FileNotFound(f"File does not exist: {path}")
-        located: hdfs.LocatedBlocksProto = response.locations
-        return located
+        return locations_in(await self._namenode.call("getBlockLocations", request), path)
 
     async def checksum(self, path: str) -> FileChecksum | None:
         """Returns the checksum that DataNodes calculate, or None if the file has none. Raises

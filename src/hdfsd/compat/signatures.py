@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import replace
+from functools import partial
 from typing import Any
 
 from hdfsd.compat.hooks import present_name
@@ -37,3 +38,31 @@ def namenode_settings(present: Callable[..., None], self: Any, /, **named: Any) 
         shared = ("replication_min", "replication_max", "committed_allowed")
         named["limits"] = replace(named["limits"], **{one: getattr(blocks, one) for one in shared})
     present(self, **named)
+
+
+def handler_context(
+    present: Callable[..., Any],
+    settings: Any,
+    state: Any,
+    clock: Any,
+    principals: Any,
+    policy: Any = None,
+) -> Any:
+    if policy is not None:
+        from hdfsd.namenode.state.background_work import repeat
+
+        policy.look_up, policy.repeat = principals.look_up, partial(repeat, state)
+    return present(settings, state, clock, principals)
+
+
+def lifecycle(present: Callable[..., None], self: Any, /, policy: Any = None, **named: Any) -> None:
+    present(self, **named)
+    if policy is not None:
+        policy.gate, policy.hold = self.check_state, self.hold
+        policy.wait_for_state = self.wait_for_state
+
+
+def inode_unpacker(
+    present: Callable[..., None], self: Any, namespace: Any, strings: Any, where: str = ""
+) -> None:
+    present(self, namespace, strings)

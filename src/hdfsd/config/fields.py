@@ -223,10 +223,3 @@ def uses_kerberos(conf: Configuration) -> bool:
     if kind != "kerberos":
         raise conf.bad_value(AUTHENTICATION_KEY, "simple or kerberos")
     return True
-
-
-def require_simple_security(conf: Configuration) -> None:
-    """Raises NotBuilt if the configuration asks for Kerberos. Only programs written for earlier
-    releases call this."""
-    if uses_kerberos(conf):
-        raise NotBuilt(f"{AUTHENTICATION_KEY}=kerberos: this program works only without Kerberos")

@@ -15,10 +15,9 @@ from hdfsd.base.errors import ConfigError, LinkError
 from hdfsd.base.ids import Address
 from hdfsd.config.checks.review import Daemon, review
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.lock_settings import SERVERS_KEYS, KubernetesSettings, LockKind
 from hdfsd.config.nameservices import WILDCARDS, SharedDirectory, shared_directory_of
-from hdfsd.config.settings.all import FailoverSettings
-from hdfsd.config.settings.failover import PAGES_KEY, configured_hosts
+from hdfsd.config.settings.failover import PAGES_KEY, FailoverSettings, configured_hosts
+from hdfsd.config.settings.locks import SERVERS_KEYS, KubernetesSettings, LockKind
 from hdfsd.config.settings.security import Role
 from hdfsd.config.web_addresses import url_of
 from hdfsd.daemons.command_lines import FORCE, FORMAT_LOCK, NON_INTERACTIVE, ZKFC

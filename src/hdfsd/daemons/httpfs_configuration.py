@@ -19,7 +19,7 @@ from hdfsd.config.configuration import Configuration
 from hdfsd.config.fields import AUTHENTICATION_KEY, uses_kerberos
 from hdfsd.config.settings.http_authentication import is_kerberos
 from hdfsd.config.settings.security import SecuritySettings, keytab_of
-from hdfsd.io.site import GATEWAY_FILE, generic_options, read_configuration
+from hdfsd.io.site import GATEWAY_FILE, generic_options, read_configuration, with_variables
 from hdfsd.io.small_files import read_small
 from hdfsd.web.server.page_access import ADMINISTRATORS
 
@@ -70,8 +70,7 @@ def httpfs_configuration(arguments: Sequence[str]) -> HttpFsConfiguration:
                 key,
                 "ssl-server.xml" if key.startswith("ssl.") else GATEWAY_FILE,
             )
-            source = f"environment variable {variable}"
-            own = own.with_overrides({key: os.environ[variable]}, source)
+    own = with_variables(own, VARIABLES)
     administrators = own.get_untrimmed("httpfs.http.administrators")
     if administrators:
         own = own.with_overrides({ADMINISTRATORS: administrators}, "httpfs.http.administrators")

@@ -9,7 +9,7 @@ from hdfsd.base import native
 from hdfsd.base.errors import ConfigError
 from hdfsd.config.checks.review import Daemon
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings.all import JournalNodeSettings
+from hdfsd.config.settings.journalnode import JournalNodeSettings
 from hdfsd.config.settings.security import Role
 from hdfsd.daemons.command_lines import SITE
 from hdfsd.daemons.impersonation import impersonation_of

@@ -12,7 +12,7 @@ from hdfsd.base.errors import ConfigError
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.site_encoding import plain_text
 from hdfsd.io.security.credentials import NO_PASSWORD
-from hdfsd.io.site import KMS_FILE, generic_options, read_configuration, resource
+from hdfsd.io.site import KMS_FILE, generic_options, read_configuration, resource, with_variables
 from hdfsd.io.small_files import read_small
 from hdfsd.kms.settings import PASSWORD_FILE_KEY
 from hdfsd.web.kms.acls import PREFIXES, Acls
@@ -42,10 +42,7 @@ def kms_configuration(arguments: Sequence[str]) -> Configuration:
     conf = read_configuration(
         directory, files=options.files, overrides=options.overrides, last=KMS_FILE
     )
-    for variable, key in VARIABLES.items():
-        if variable in os.environ:
-            source = f"environment variable {variable}"
-            conf = conf.with_overrides({key: os.environ[variable]}, source)
+    conf = with_variables(conf, VARIABLES)
     for key, entry in conf.set_keys():
         if key.startswith(PREFIXES):
             log.warning("%s (%s) has no effect: move it to %s", key, entry.place, ACLS_FILE)

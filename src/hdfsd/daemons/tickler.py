@@ -15,13 +15,13 @@ from contextlib import closing, suppress
 from ipaddress import IPv4Address
 
 from hdfsd.base.errors import ConfigError
-from hdfsd.config.floating_address import (
+from hdfsd.config.nameservices import local_namenode, namenodes
+from hdfsd.config.settings.floating_address import (
     ADDRESS_KEY,
     TICKLER_PORT_KEY,
     floating_address,
     tickler_port,
 )
-from hdfsd.config.nameservices import local_namenode, namenodes
 from hdfsd.daemons.command_lines import SITE
 from hdfsd.daemons.readiness import Readiness
 from hdfsd.daemons.run_daemon import run_daemon

@@ -6,8 +6,8 @@ from collections.abc import Mapping, Sequence
 from dataclasses import fields
 
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings.all import DataNodeSettings
 from hdfsd.config.settings.data_port import LimitSettings
+from hdfsd.config.settings.datanode import DataNodeSettings
 from hdfsd.config.settings.outliers import OutlierSettings
 from hdfsd.config.settings.volumes import DiskBalancerSettings
 from hdfsd.datanode.disk_balancer.executor import DiskBalancer

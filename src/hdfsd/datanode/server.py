@@ -16,7 +16,6 @@ from hdfsd.base.errors import (
     one_error,
 )
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.nameservices import NameNodeAddresses
 from hdfsd.config.settings.datanode import DataNodeSettings
 from hdfsd.datanode.admin_commands import Orders
 from hdfsd.datanode.administrators import Administrators
@@ -497,8 +496,3 @@ class DataNodeServer:
             *(one for pool in self._pools for one in pool.store.volumes),
         ):
             volume.close()
-
-
-def served_namenodes(settings: DataNodeSettings) -> tuple[NameNodeAddresses, ...]:
-    """Returns the NameNodes of all nameservices that a DataNode reports to."""
-    return tuple(node for nodes in settings.nameservices.values() for node in nodes)

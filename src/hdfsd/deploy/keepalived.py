@@ -7,8 +7,8 @@ from ipaddress import IPv4Address
 
 from hdfsd.base.errors import ConfigError
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.floating_address import ADDRESS_KEY, floating_address, tickler_port
 from hdfsd.config.nameservices import WILDCARDS, namenodes
+from hdfsd.config.settings.floating_address import ADDRESS_KEY, floating_address, tickler_port
 from hdfsd.config.web_addresses import TlsAddress, bound_to, url_of
 from hdfsd.deploy.site_plan import Commands, SitePlan
 

@@ -11,7 +11,9 @@ from hdfsd.base.ids import Address
 from hdfsd.config.checks.single_writer import check_single_writer
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.nameservices import local_namenode
-from hdfsd.config.settings.all import DataNodeSettings, JournalNodeSettings, NameNodeSettings
+from hdfsd.config.settings.datanode import DataNodeSettings
+from hdfsd.config.settings.journalnode import JournalNodeSettings
+from hdfsd.config.settings.namenode import NameNodeSettings
 from hdfsd.daemons.namenode.bootstrap import FAILED_CONNECT, LOGS_UNAVAILABLE, bootstrap_standby
 from hdfsd.daemons.namenode.format import format_namenode
 from hdfsd.daemons.namenode.name_directories import FormatOptions

@@ -11,7 +11,7 @@ from html import escape
 from hdfsd.base.errors import ConfigError
 from hdfsd.config.client_timeouts import RECOMMENDED
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.lock_settings import LockKind, lock_kind
+from hdfsd.config.settings.locks import LockKind, lock_kind
 from hdfsd.deploy.roles import DATANODE, JOURNALNODE, NAMENODE, WORKERS, ZKFC
 
 DAEMON_UNIT, ZOOKEEPER_UNIT = "hdfsd@.service", "hdfsd-zookeeper@.service"

@@ -18,13 +18,11 @@ from hdfsd.base.errors import (
 )
 from hdfsd.base.ids import Address
 from hdfsd.config.configuration import Configuration
+from hdfsd.config.fields import directories
 from hdfsd.config.nameservices import JournalAddress, NameNodeAddresses, namenode_ids
-from hdfsd.config.settings.all import (
-    DataNodeSettings,
-    FailoverSettings,
-    NameNodeSettings,
-    directories,
-)
+from hdfsd.config.settings.datanode import DataNodeSettings
+from hdfsd.config.settings.failover import FailoverSettings
+from hdfsd.config.settings.namenode import NameNodeSettings
 from hdfsd.config.web_addresses import url_of
 from hdfsd.daemons.namenode.format import new_info
 from hdfsd.daemons.namenode.name_directories import name_storage

@@ -8,7 +8,9 @@ from typing import Any
 
 from hdfsd.base.errors import ConfigError
 from hdfsd.config.fields import fencing_methods
-from hdfsd.config.lock_settings import (
+from hdfsd.config.nameservices import SharedDirectory
+from hdfsd.config.settings.failover import HealthSettings
+from hdfsd.config.settings.locks import (
     ETCD_KEY,
     KUBERNETES_KEY,
     SERVERS_KEYS,
@@ -16,8 +18,6 @@ from hdfsd.config.lock_settings import (
     lease_settings,
     lock_kind,
 )
-from hdfsd.config.nameservices import SharedDirectory
-from hdfsd.config.settings.failover import HealthSettings
 from hdfsd.doctor.description import Cluster, Contact, NameNode, Nameservice
 from hdfsd.doctor.findings import Finding, critical, warning
 from hdfsd.failover.fence_methods import (
@@ -38,8 +38,6 @@ NETWORK_FILE_SYSTEMS = ("nfs", "cifs", "smb", "fuse.", "ceph", "gluster", "lustr
 WITHOUT_SESSION = ("OPENING", "NEUTRAL", "FAILED")
 HOUR_MS = 3_600_000
 FAILOVERS_PER_HOUR_MAX = 3
-SERVING = ("leader", "follower", "observer", "standalone")
-"""The modes of a ZooKeeper server that belongs to a quorum."""
 
 
 def _elected(cluster: Cluster) -> Iterator[Nameservice]:

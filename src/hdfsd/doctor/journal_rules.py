@@ -11,7 +11,7 @@ from hdfsd.config.nameservices import (
     JournalAddress,
     SharedDirectory,
 )
-from hdfsd.config.settings.all import BookKeeperSettings
+from hdfsd.config.settings.bookkeeper import BookKeeperSettings
 from hdfsd.doctor.description import Cluster, Contact, JournalNode, Nameservice, number
 from hdfsd.doctor.findings import Finding, advice, critical, warning
 from hdfsd.quorum.writer_state import MOVED_EPOCH

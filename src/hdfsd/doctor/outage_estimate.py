@@ -14,8 +14,8 @@ from dataclasses import dataclass
 from hdfsd.base.errors import ConfigError
 from hdfsd.config.client_timeouts import RECOMMENDED
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.lock_settings import session_timeout_ms, takeover_silence_ms
 from hdfsd.config.nameservices import namenode_ids, nameservice_ids
+from hdfsd.config.settings.locks import session_timeout_ms, takeover_silence_ms
 from hdfsd.config.silence import pipeline_silence_ms
 
 AFTER_SILENCE_MS = 300

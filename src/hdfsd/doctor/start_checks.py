@@ -11,14 +11,12 @@ from hdfsd.base.errors import ConfigError, NotBuilt
 from hdfsd.config.checks.unusable_values import without_unusable_values
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.nameservices import namenode_ids, nameservice_ids
-from hdfsd.config.settings.all import (
-    ClientSettings,
-    DataNodeSettings,
-    FailoverSettings,
-    JournalNodeSettings,
-    NameNodeSettings,
-)
+from hdfsd.config.settings.client import ClientSettings
+from hdfsd.config.settings.datanode import DataNodeSettings
+from hdfsd.config.settings.failover import FailoverSettings
 from hdfsd.config.settings.http_limits import HttpLimits
+from hdfsd.config.settings.journalnode import JournalNodeSettings
+from hdfsd.config.settings.namenode import NameNodeSettings
 from hdfsd.config.settings.security import SecuritySettings
 from hdfsd.rpc.scheduling.settings import check_server_keys
 from hdfsd.security.kerberos.names import NameRules

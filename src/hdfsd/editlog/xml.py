@@ -8,7 +8,7 @@ its bytes, a rename without options, and the two old quota ops.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 
 from hdfsd.base.ids import TxId
 from hdfsd.editlog.ops import OP_CLASSES, EditOp
@@ -27,14 +27,6 @@ from hdfsd.editlog.xml_fields import (
 from hdfsd.editlog.xml_records import BadXml, OpRecord
 
 _TXID = number("TXID")
-
-
-def render(stream: Iterable[tuple[EditOp, int]], layout_version: int) -> Iterator[str]:
-    """Yields the whole document, with one piece per op. `stream` supplies (op, txid) pairs."""
-    yield document_start(layout_version)
-    for op, txid in stream:
-        yield document_record(op, txid)
-    yield document_end()
 
 
 def document_start(layout_version: int) -> str:

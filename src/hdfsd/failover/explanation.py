@@ -12,9 +12,9 @@ from typing import Any
 
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.fields import fencing_methods, graceful_fence_connect_ms
-from hdfsd.config.lock_settings import LockKind, lock_kind, session_timeout_ms
 from hdfsd.config.nameservices import NameNodeAddresses
 from hdfsd.config.settings.failover import HealthSettings
+from hdfsd.config.settings.locks import LockKind, lock_kind, session_timeout_ms
 from hdfsd.config.web_addresses import url_of
 from hdfsd.failover.active_periods import active_periods
 from hdfsd.failover.causes import OWN_BREADCRUMB, dead_process

@@ -11,7 +11,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from hdfsd.config.lock_settings import LockKind
+from hdfsd.config.settings.locks import LockKind
 from hdfsd.failover.policy import ServiceState
 from hdfsd.failover.takeover.rule import ATTEMPTS
 

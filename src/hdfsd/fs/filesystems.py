@@ -25,7 +25,14 @@ from hdfsd.client.encrypted_files import (
     writer_of,
 )
 from hdfsd.client.file_checksum import FileChecksum, file_checksum
-from hdfsd.client.file_reader import WHOLE, FileRanges, Span, read_file, readable_blocks
+from hdfsd.client.file_reader import (
+    WHOLE,
+    FileRanges,
+    Span,
+    locations_in,
+    read_file,
+    readable_blocks,
+)
 from hdfsd.client.file_writer import FileWriter
 from hdfsd.client.new_file import NewFile
 from hdfsd.client.proxy import NameNodeProxy, namenodes_behind
@@ -257,11 +264,7 @@ class HdfsFileSystem:
 
     def _located(self, path: str) -> hdfs.LocatedBlocksProto:
         request = client_namenode.GetBlockLocationsRequestProto(src=path, offset=0, length=ALL)
-        response = self._call("getBlockLocations", request)
-        if not response.HasField("locations"):
-            raise FileNotFound(f"File does not exist: {path}")
-        located: hdfs.LocatedBlocksProto = response.locations
-        return located
+        return locations_in(self._call("getBlockLocations", request), path)
 
     def write(
         self, path: str, chunks: Iterator[bytes], overwrite: bool, *, lazy_persist: bool = False

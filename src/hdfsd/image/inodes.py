@@ -97,8 +97,7 @@ class InodeUnpacker:
     Raises KeyError, ValueError or OverflowError for invalid values.
     """
 
-    def __init__(self, namespace: Namespace, strings: StringTable, where: str = "") -> None:
-        """Creates an unpacker. `where` is accepted for programs written for earlier releases."""
+    def __init__(self, namespace: Namespace, strings: StringTable) -> None:
         self._namespace = namespace
         self._strings = strings
         self._permissions: dict[int, int] = {}

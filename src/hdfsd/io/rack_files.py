@@ -27,7 +27,7 @@ from hdfsd.config.configuration import Configuration
 from hdfsd.config.fields import is_accepted
 from hdfsd.config.site_encoding import plain_text
 from hdfsd.io.daemon_threads import in_daemon_thread
-from hdfsd.io.small_files import BYTES_MAX, read_small
+from hdfsd.io.small_files import read_small
 
 log = logging.getLogger(__name__)
 
@@ -38,7 +38,6 @@ TIMEOUT_KEY = "hdfsd.topology.script.timeout"
 COUNT_KEY = "net.topology.script.number.args"
 TABLE_MAPPING = "org.apache.hadoop.net.TableMapping"
 SCRIPT_MAPPING = "org.apache.hadoop.net.ScriptBasedMapping"
-TABLE_BYTES_MAX = BYTES_MAX
 DOUBTS_SHOWN = 10
 OUTPUT_BYTES_MAX = 1 << 20
 HOSTS_MAX = 1_000

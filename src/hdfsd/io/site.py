@@ -309,3 +309,12 @@ def _can_bind(address: str) -> bool:
         except OSError:
             return False
     return True
+
+
+def with_variables(conf: Configuration, keys: Mapping[str, str]) -> Configuration:
+    """Overrides keys by environment variables. `keys` has the key of each variable."""
+    for variable, key in keys.items():
+        if variable in os.environ:
+            source = f"environment variable {variable}"
+            conf = conf.with_overrides({key: os.environ[variable]}, source)
+    return conf

@@ -10,7 +10,7 @@ from functools import cache
 
 from hdfsd.base.ids import Address
 from hdfsd.config.nameservices import ArrivesAt
-from hdfsd.config.settings.all import JournalNodeSettings
+from hdfsd.config.settings.journalnode import JournalNodeSettings
 from hdfsd.journal.node import EDIT_CACHE_BYTES, JournalNode
 from hdfsd.journal.peers import Peer
 from hdfsd.journal.service import JournalService

@@ -19,15 +19,8 @@ from hdfsd.minicluster.layout import (
     JOURNAL_KEY,
     NAMESERVICE,
     ClusterDaemon,
-    ClusterOptions,
     ClusterPlan,
-    ids,
-    plan,
-    port_names,
 )
-
-__all__ = ["ClusterDaemon", "ClusterOptions", "ClusterPlan", "ids", "plan", "port_names"]
-"""The names that programs still import under this module's former name, `topology`."""
 
 PROXY_PROVIDER = "org.apache.hadoop.hdfs.server.namenode.ha.ConfiguredFailoverProxyProvider"
 TABLE = "conf/topology.table"

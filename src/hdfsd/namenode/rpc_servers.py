@@ -4,15 +4,12 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Callable, Mapping
-from dataclasses import replace
-from functools import partial
 
 from hdfsd.base.ids import Address
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings.all import NameNodeSettings
+from hdfsd.config.settings.namenode import NameNodeSettings
 from hdfsd.namenode.calls.handler_context import HandlerContext
 from hdfsd.namenode.calls.principals import Lifetimes, Principals, Rights
-from hdfsd.namenode.state.background_work import repeat
 from hdfsd.namenode.state.state import NameNodeState
 from hdfsd.ports.clock import Clock
 from hdfsd.ports.groups import Groups
@@ -49,14 +46,8 @@ def handler_context(
     state: NameNodeState,
     clock: Clock,
     principals: Principals,
-    policy: CallPolicy | None = None,
 ) -> HandlerContext:
-    """Creates what the handlers share. Only programs written for earlier releases pass `policy`,
-    which then gets the stages that these handlers need."""
-    if policy is not None:
-        policy.stages = replace(
-            policy.stages, look_up=principals.look_up, repeat=partial(repeat, state)
-        )
+    """Creates what the handlers share."""
     return HandlerContext(
         state=state,
         clock=clock,

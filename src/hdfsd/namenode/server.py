@@ -10,7 +10,7 @@ from functools import partial
 
 from hdfsd.base.errors import one_error
 from hdfsd.base.ids import Address, NamespaceInfo
-from hdfsd.config.settings.all import NameNodeSettings
+from hdfsd.config.settings.namenode import NameNodeSettings
 from hdfsd.kms.client import key_provider
 from hdfsd.namenode.background.file_keys import KeySource, MakeProvider
 from hdfsd.namenode.background.loader import load_in_steps, load_with_settings, replay_local

@@ -18,7 +18,7 @@ from hdfsd.base.errors import (
     RemoteFault,
 )
 from hdfsd.base.ids import Address, NamespaceInfo, NodeId
-from hdfsd.config.settings.all import QuorumSettings
+from hdfsd.config.settings.namenode import QuorumSettings
 from hdfsd.ports.clock import Clock
 from hdfsd.ports.network import Network
 from hdfsd.ports.randomness import Dice

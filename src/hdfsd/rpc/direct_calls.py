@@ -10,13 +10,11 @@ from __future__ import annotations
 from typing import Any
 
 from hdfsd.base.errors import InvariantBroken, RemoteFault
-from hdfsd.rpc.call import DEFERRED, NO_CALL_ID, DirectCall, fault_of
+from hdfsd.rpc.call import DEFERRED, DirectCall, fault_of
 from hdfsd.rpc.connection import Caller
 from hdfsd.rpc.server import RpcServer
 from hdfsd.wire.messages import Message
 from hdfsd.wire.services import PROTOCOLS
-
-__all__ = ["NO_CALL_ID", "DirectCall", "DirectCalls"]
 
 
 class DirectCalls:

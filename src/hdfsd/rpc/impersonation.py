@@ -9,15 +9,14 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Awaitable, Callable, Collection, Mapping
 
-from hdfsd.base.errors import AuthorizationFailed, IOFault, RemoteFault
+from hdfsd.base.errors import AuthorizationFailed
 from hdfsd.rpc.connection import Caller
-from hdfsd.rpc.service_authorization import ServiceAuthorization
+from hdfsd.rpc.service_authorization import GroupsOf, ServiceAuthorization, look_up_groups
 from hdfsd.security.proxy_users import ProxyUser
 from hdfsd.security.sasl import AuthMethod
 
 ReadRules = Callable[[], Mapping[str, ProxyUser]]
 """A function that reads the rules from the configuration. It raises ConfigError."""
-GroupsOf = Callable[[str], Awaitable[Collection[str]]]
 AddressesOf = Callable[[Collection[str]], Awaitable[Mapping[str, Collection[str]]]]
 """A function that returns the addresses of hosts by name, and leaves out unknown hosts."""
 LOOKUP_PAUSE_S = 10
@@ -76,12 +75,7 @@ class Impersonation:
     async def _authorize_by_groups(
         self, rule: ProxyUser, caller: Caller, groups_of: GroupsOf
     ) -> None:
-        try:
-            groups = await groups_of(caller.user)
-        except RemoteFault:
-            raise
-        except Exception as error:
-            raise IOFault(f"the groups of {caller.user} can't be looked up: {error}") from error
+        groups = await look_up_groups(groups_of, caller)
         if not rule.may_act_for(caller.user, groups):
             raise _refusal(caller)
         await self._authorize_by_host(rule, caller)

@@ -65,13 +65,18 @@ class ServiceAuthorization:
     async def _authorize_by_groups(
         self, rule: ServiceRule, protocol: str, caller: Caller, groups_of: GroupsOf
     ) -> None:
-        try:
-            groups = await groups_of(caller.user)
-        except RemoteFault:
-            raise
-        except Exception as error:
-            raise IOFault(f"the groups of {caller.user} can't be looked up: {error}") from error
+        groups = await look_up_groups(groups_of, caller)
         _check(rule, protocol, caller, groups)
+
+
+async def look_up_groups(groups_of: GroupsOf, caller: Caller) -> Collection[str]:
+    """Returns the groups of a caller. Raises RemoteFault for any failure."""
+    try:
+        return await groups_of(caller.user)
+    except RemoteFault:
+        raise
+    except Exception as error:
+        raise IOFault(f"the groups of {caller.user} can't be looked up: {error}") from error
 
 
 def _check(rule: ServiceRule, protocol: str, caller: Caller, groups: Collection[str]) -> None:

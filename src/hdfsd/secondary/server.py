@@ -12,7 +12,7 @@ from dataclasses import dataclass
 
 from hdfsd.base.errors import HdfsdError, InvariantBroken, LinkError, RemoteFault
 from hdfsd.base.ids import TxId
-from hdfsd.config.settings.all import SecondarySettings
+from hdfsd.config.settings.secondary import SecondarySettings
 from hdfsd.ports.forked_writer import SnapshotWriter
 from hdfsd.ports.http import Handler
 from hdfsd.ports.network import Listener

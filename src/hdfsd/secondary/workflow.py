@@ -30,7 +30,7 @@ from hdfsd.base.errors import (
     NotBuilt,
 )
 from hdfsd.base.ids import StorageInfo, TxId
-from hdfsd.config.settings.all import CheckpointSettings
+from hdfsd.config.settings.namenode import CheckpointSettings
 from hdfsd.editlog import files
 from hdfsd.namenode.storage.name_directories import Retention, StoredImage
 from hdfsd.ports.clock import Clock

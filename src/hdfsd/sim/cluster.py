@@ -15,7 +15,9 @@ from typing import Any
 
 from hdfsd.base.ids import NAMENODE_LAYOUT_VERSION, Address, NamespaceInfo, StorageInfo, TxId
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings.all import FailoverSettings, JournalNodeSettings, NameNodeSettings
+from hdfsd.config.settings.failover import FailoverSettings
+from hdfsd.config.settings.journalnode import JournalNodeSettings
+from hdfsd.config.settings.namenode import NameNodeSettings
 from hdfsd.failover import server as failover_server
 from hdfsd.image.load import load
 from hdfsd.image.save import save

@@ -13,7 +13,7 @@ from dataclasses import dataclass, field
 
 from hdfsd.base.errors import CorruptData, HdfsdError, LinkError, QuorumLost, RemoteFault
 from hdfsd.base.ids import TxId
-from hdfsd.config.settings.all import QuorumSettings
+from hdfsd.config.settings.namenode import QuorumSettings
 from hdfsd.editlog import codec, ops
 from hdfsd.editlog.frames import offset_of
 from hdfsd.ports.journal import Journal

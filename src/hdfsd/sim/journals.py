@@ -14,7 +14,7 @@ from contextlib import suppress
 
 from hdfsd.base.ids import NAMENODE_LAYOUT_VERSION, Address, NamespaceInfo, StorageInfo
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings.all import JournalNodeSettings
+from hdfsd.config.settings.journalnode import JournalNodeSettings
 from hdfsd.journal.node import JournalNode
 from hdfsd.journal.server import JournalNodeServer
 from hdfsd.journal.service import JournalService

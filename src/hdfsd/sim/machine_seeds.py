@@ -14,7 +14,7 @@ from dataclasses import replace
 from itertools import permutations
 
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.lock_settings import SILENCE_KEY
+from hdfsd.config.settings.locks import SILENCE_KEY
 from hdfsd.sim import cluster_seeds
 from hdfsd.sim.checkers import Violation
 from hdfsd.sim.cluster import Layout

@@ -14,7 +14,7 @@ from dataclasses import dataclass
 
 from hdfsd.base.errors import ConnectFailed, HdfsdError, InvariantBroken
 from hdfsd.base.ids import Address, StorageInfo, TxId
-from hdfsd.config.settings.all import CheckpointSettings
+from hdfsd.config.settings.namenode import CheckpointSettings
 from hdfsd.ports.clock import Clock
 from hdfsd.ports.disk import Disk
 from hdfsd.ports.http import HttpClient

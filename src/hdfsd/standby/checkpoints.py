@@ -18,7 +18,7 @@ from dataclasses import dataclass
 from enum import Enum
 
 from hdfsd.base.ids import Address, TxId
-from hdfsd.config.settings.all import CheckpointSettings
+from hdfsd.config.settings.namenode import CheckpointSettings
 
 BACKOFF_DOUBLINGS_MAX = 16
 

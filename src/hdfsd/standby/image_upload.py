@@ -16,7 +16,7 @@ from html import unescape
 from urllib.parse import urlencode
 
 from hdfsd.base.ids import Address, StorageInfo, TxId
-from hdfsd.config.settings.all import CheckpointSettings
+from hdfsd.config.settings.namenode import CheckpointSettings
 from hdfsd.config.web_addresses import url_of
 from hdfsd.ports.clock import Clock
 from hdfsd.ports.disk import Disk

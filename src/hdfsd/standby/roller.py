@@ -8,7 +8,7 @@ from collections.abc import Callable, Sequence
 
 from hdfsd.base.errors import LinkError, RemoteFault
 from hdfsd.base.ids import TxId
-from hdfsd.config.settings.all import TailSettings
+from hdfsd.config.settings.namenode import TailSettings
 from hdfsd.rpc.client import RpcClient
 from hdfsd.wire.messages import namenode
 

@@ -9,7 +9,7 @@ from collections.abc import Awaitable, Callable
 from hdfsd.base.errors import LinkError, QuorumLost, RemoteFault
 from hdfsd.base.ids import TxId
 from hdfsd.base.log_backoff import Absence
-from hdfsd.config.settings.all import TailSettings
+from hdfsd.config.settings.namenode import TailSettings
 from hdfsd.editlog.ops import EditOp
 from hdfsd.ports.clock import Clock
 from hdfsd.ports.journal import JournalReader

@@ -16,7 +16,7 @@ import pytest
 from hdfsd.base.errors import RemoteFault
 from hdfsd.base.ids import Address
 from hdfsd.client.proxy import NameNodeProxy
-from hdfsd.config.settings.all import ClientSettings
+from hdfsd.config.settings.client import ClientSettings
 from hdfsd.io.network import TcpNetwork
 from hdfsd.io.randomness import RealDice
 from hdfsd.io.site import read_configuration

@@ -18,7 +18,7 @@ from hdfsd.bookkeeper.bookies import BookieError, LedgerFenced
 from hdfsd.bookkeeper.entries import NO_ENTRY, Seal
 from hdfsd.bookkeeper.journal import BookKeeperJournal
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings.all import BookKeeperSettings
+from hdfsd.config.settings.bookkeeper import BookKeeperSettings
 from hdfsd.ports.randomness import Dice
 from hdfsd.ports.znodes import Create, Delete, Replace, Step, Znode
 

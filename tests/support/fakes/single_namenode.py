@@ -7,7 +7,7 @@ from typing import Any, TypeVar
 
 from hdfsd.base.ids import Address, TxId
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings.all import NameNodeSettings
+from hdfsd.config.settings.namenode import NameNodeSettings
 from hdfsd.editlog import files
 from hdfsd.image.save import save
 from hdfsd.image.sections import ImageHeader

@@ -15,13 +15,13 @@ from typing import Any, TypeVar
 
 from hdfsd.base.ids import Block, BlockId, GenStamp, NamespaceInfo, StorageInfo, TxId
 from hdfsd.blocks.manager import BlockManager
+from hdfsd.compat.functions import load_image
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings.all import NameNodeSettings
+from hdfsd.config.settings.namenode import NameNodeSettings
 from hdfsd.editlog import codec
 from hdfsd.editlog.ops import EditOp
 from hdfsd.image.save import save
 from hdfsd.image.sections import ImageHeader
-from hdfsd.namenode.background.loader import load_image
 from hdfsd.namenode.background.monitors import Monitors
 from hdfsd.namenode.calls.block_access import BlockAccess
 from hdfsd.namenode.calls.delegation_tokens import DelegationTokens

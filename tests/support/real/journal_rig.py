@@ -8,7 +8,8 @@ from pathlib import Path
 
 from hdfsd.base.ids import Address, NamespaceInfo, StorageInfo, TxId
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings.all import JournalNodeSettings, QuorumSettings
+from hdfsd.config.settings.journalnode import JournalNodeSettings
+from hdfsd.config.settings.namenode import QuorumSettings
 from hdfsd.daemons.journalnode import JournalNodeDaemon
 from hdfsd.daemons.real_ports import RealPorts
 from hdfsd.quorum.channels import JournalChannels

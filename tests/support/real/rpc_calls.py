@@ -2,9 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
-from collections.abc import Coroutine
-from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 from hdfsd.base.errors import HdfsdError
@@ -14,6 +11,7 @@ from hdfsd.io.randomness import RealDice
 from hdfsd.io.site import current_user
 from hdfsd.ports.login import Login
 from hdfsd.rpc.client import RpcClient
+from hdfsd.testing.control import run as in_own_loop
 from hdfsd.wire.messages import Message, client_namenode, ha_service
 from hdfsd.wire.services import CLIENT_PROTOCOL, HA_SERVICE_PROTOCOL
 
@@ -28,12 +26,6 @@ def rpc_client(
     """Returns a client that calls as the given user, or else as the superuser."""
     user = user or (current_user() if login is None else login.user)
     return RpcClient(TcpNetwork(login), address, protocol, user=user, dice=RealDice())
-
-
-def in_own_loop(work: Coroutine[Any, Any, Any]) -> Any:
-    """Runs a coroutine in another thread, since Playwright may have a loop running in this one."""
-    with ThreadPoolExecutor(1) as pool:
-        return pool.submit(asyncio.run, work).result()
 
 
 def call(

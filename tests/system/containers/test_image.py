@@ -14,7 +14,8 @@ import pytest
 import yaml
 
 from hdfsd.config.checks.review import Daemon, review
-from hdfsd.config.settings.all import DataNodeSettings, FailoverSettings
+from hdfsd.config.settings.datanode import DataNodeSettings
+from hdfsd.config.settings.failover import FailoverSettings
 from hdfsd.io.site import read_configuration
 from hdfsd.minicluster.layout import ClusterOptions, port_names, standard_ports
 from tests.support.real.commands import output_of

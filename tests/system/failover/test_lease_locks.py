@@ -13,7 +13,7 @@ import pytest
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes
 
-from hdfsd.config.lock_settings import lease_settings
+from hdfsd.config.settings.locks import lease_settings
 from hdfsd.io.locks.lease_stores import store_of
 from hdfsd.io.locks.zookeeper import ZooKeeperCoordination
 from hdfsd.io.site import configuration_of

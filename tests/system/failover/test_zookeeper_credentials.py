@@ -10,7 +10,7 @@ import pytest
 
 from hdfsd.base.errors import StorageError
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings.all import FailoverSettings
+from hdfsd.config.settings.failover import FailoverSettings
 from hdfsd.io.locks.choose import coordination_of
 from hdfsd.ports.coordination import Coordination
 from tests.conftest import ROOT

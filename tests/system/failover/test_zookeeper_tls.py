@@ -12,7 +12,7 @@ import pytest
 
 from hdfsd.base.errors import ConnectFailed, HdfsdError
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings.all import FailoverSettings
+from hdfsd.config.settings.failover import FailoverSettings
 from hdfsd.daemons import failover
 from hdfsd.io.locks.choose import coordination_of
 from hdfsd.io.locks.zookeeper import ZooKeeperCoordination

@@ -14,7 +14,7 @@ import pytest
 
 from hdfsd.base.errors import ConfigError, ConnectFailed, StorageError
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings.all import FailoverSettings
+from hdfsd.config.settings.failover import FailoverSettings
 from hdfsd.daemons import failover
 from hdfsd.daemons.real_ports import RealPorts
 from hdfsd.io.locks.choose import coordination_of

@@ -10,8 +10,9 @@ from hdfsd.backup.checkpoint_node import CheckpointNode
 from hdfsd.backup.registration import Rejected
 from hdfsd.backup.stream_position import Phase
 from hdfsd.blocks.manager import BlockManager
+from hdfsd.compat.functions import load_image
 from hdfsd.editlog import files
-from hdfsd.namenode.background.loader import load_image, replay_local
+from hdfsd.namenode.background.loader import replay_local
 from hdfsd.namenode.edits.local_edits import LocalEdits
 from hdfsd.namenode.state.state import NameNodeState, new_namespace
 from hdfsd.namenode.storage.name_directories import NameStorage

@@ -10,7 +10,7 @@ from hdfsd.blocks import redundancy
 from hdfsd.blocks.blockmap import CorruptReason
 from hdfsd.blocks.host_lists import HostEntry, HostLists
 from hdfsd.blocks.placement.verdict import shortfall
-from hdfsd.config.placement import PlacementPolicy
+from hdfsd.config.settings.placement import PlacementPolicy
 from hdfsd.wire.messages import hdfs
 from hdfsd.wire.storage_policies import ARCHIVE, COLD, DISK, HOT, ONE_SSD, SSD, WARM
 

@@ -11,7 +11,7 @@ from hdfsd.base.errors import IOFault
 from hdfsd.client.block_writer import BlockWriter, WritableFile
 from hdfsd.client.datanodes import DataNodes
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings.all import ClientSettings
+from hdfsd.config.settings.client import ClientSettings
 from hdfsd.wire.messages import Message, client_namenode, hdfs
 
 ATTEMPTS_MAX = 10

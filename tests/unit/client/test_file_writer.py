@@ -12,7 +12,7 @@ from hdfsd.client.block_writer import WritableFile
 from hdfsd.client.datanodes import DataNodes
 from hdfsd.client.file_writer import FileWriter
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings.all import ClientSettings
+from hdfsd.config.settings.client import ClientSettings
 from hdfsd.wire.messages import Message, client_namenode
 
 TIMEOUT_S = 10

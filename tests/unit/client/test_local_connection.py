@@ -14,7 +14,7 @@ from hdfsd.client.datanodes import DataNodes
 from hdfsd.client.local_connection import LocalConnection
 from hdfsd.client.pipeline import PipelineFailed, Targets
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings.all import ClientSettings
+from hdfsd.config.settings.client import ClientSettings
 from hdfsd.datanode.replicas.block_change import BlockStatus
 from hdfsd.datanode.transfer.local_blocks import LocalBlocks
 from hdfsd.datanode.transfer.peers import Peers

@@ -10,7 +10,7 @@ from hdfsd.base.errors import RetriableError
 from hdfsd.base.ids import Address
 from hdfsd.client.user_sessions import UserSessions
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings.all import ClientSettings
+from hdfsd.config.settings.client import ClientSettings
 from hdfsd.io.network import TcpNetwork
 from hdfsd.io.randomness import RealDice
 from hdfsd.rpc.connection import Caller

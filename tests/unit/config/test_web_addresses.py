@@ -7,7 +7,9 @@ import pytest
 from hdfsd.base.errors import ConfigError
 from hdfsd.base.ids import Address
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings.all import DataNodeSettings, JournalNodeSettings, NameNodeSettings
+from hdfsd.config.settings.datanode import DataNodeSettings
+from hdfsd.config.settings.journalnode import JournalNodeSettings
+from hdfsd.config.settings.namenode import NameNodeSettings
 from hdfsd.config.web_addresses import TlsAddress, bound_to, url_of, web_address, web_addresses
 
 PLAIN, TLS = "dfs.journalnode.http-address", "dfs.journalnode.https-address"

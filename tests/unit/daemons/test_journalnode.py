@@ -10,7 +10,7 @@ import pytest
 from hdfsd.base.errors import ConfigError, StorageError
 from hdfsd.base.ids import Address
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings.all import JournalNodeSettings
+from hdfsd.config.settings.journalnode import JournalNodeSettings
 from hdfsd.daemons import journalnode
 from hdfsd.daemons.journalnode import JournalNodeDaemon
 from hdfsd.daemons.real_ports import RealPorts

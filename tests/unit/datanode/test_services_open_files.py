@@ -12,7 +12,7 @@ from hdfsd.base.ids import Address
 from hdfsd.client.datanodes import DataNodes
 from hdfsd.client.file_reader import read_file
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings.all import ClientSettings
+from hdfsd.config.settings.client import ClientSettings
 from hdfsd.datanode.namenodes.messages import extended_block_message
 from hdfsd.datanode.namenodes.nameservice import Nameservice
 from hdfsd.datanode.services import ClientDatanodeService

@@ -6,7 +6,7 @@ import pytest
 
 from hdfsd.base.errors import ConfigError
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.floating_address import ADDRESS_KEY
+from hdfsd.config.settings.floating_address import ADDRESS_KEY
 from hdfsd.deploy.keepalived import CONF, OPEN_ROUTES_KEY, commands_of, files_of, with_address
 from hdfsd.deploy.site_plan import SitePlan, place, settings_of
 

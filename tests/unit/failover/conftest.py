@@ -21,7 +21,7 @@ from hdfsd.base.errors import (
 )
 from hdfsd.base.ids import Address
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings.all import FailoverSettings
+from hdfsd.config.settings.failover import FailoverSettings
 from hdfsd.failover.calls import RequestSource, ServiceStatus
 from hdfsd.failover.controller import FailoverController
 from hdfsd.failover.policy import ServiceState

@@ -4,7 +4,7 @@ import asyncio
 from typing import Any
 
 from hdfsd.base.errors import PeerError
-from hdfsd.config.settings.all import HealthSettings
+from hdfsd.config.settings.failover import HealthSettings
 from hdfsd.failover.calls import ServiceStatus
 from hdfsd.failover.health import HealthState
 from hdfsd.failover.monitor import HealthMonitor

@@ -8,11 +8,11 @@ import pytest
 
 from hdfsd.base.errors import ConfigError, ConnectFailed, NotBuilt, SnapshotReadOnly
 from hdfsd.base.ids import Address
+from hdfsd.compat.native_files import NativeFiles, fault_of
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.proxy_providers import KEY, PACKAGE, Search
-from hdfsd.config.settings.all import ClientSettings
+from hdfsd.config.settings.client import ClientSettings
 from hdfsd.fs.filesystems import HdfsFileSystem
-from hdfsd.fs.native_files import NativeFiles, fault_of
 
 HA = {
     "dfs.nameservices": "ns",

@@ -31,7 +31,7 @@ class Both:
         table = StringTable(MASK_BITS)
         for number, text in self._strings.entries():
             table.add(number, text)
-        return InodeUnpacker(self.ns, table, "fsimage_9 (INODE)")
+        return InodeUnpacker(self.ns, table)
 
 
 def a_file(ns: Namespace) -> FileRow:

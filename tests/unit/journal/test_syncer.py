@@ -13,7 +13,7 @@ import pytest
 from hdfsd.base.errors import IOFault, NoSuchMethod, RemoteFault
 from hdfsd.base.ids import Address, Epoch, StorageInfo, TxId
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings.all import JournalNodeSettings
+from hdfsd.config.settings.journalnode import JournalNodeSettings
 from hdfsd.daemons.journalnode import JournalNodeDaemon
 from hdfsd.daemons.real_ports import RealPorts
 from hdfsd.editlog import segment

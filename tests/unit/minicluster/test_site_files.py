@@ -8,13 +8,11 @@ from pathlib import Path
 
 from hdfsd.base.ids import Address
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings.all import (
-    ClientSettings,
-    DataNodeSettings,
-    FailoverSettings,
-    JournalNodeSettings,
-    NameNodeSettings,
-)
+from hdfsd.config.settings.client import ClientSettings
+from hdfsd.config.settings.datanode import DataNodeSettings
+from hdfsd.config.settings.failover import FailoverSettings
+from hdfsd.config.settings.journalnode import JournalNodeSettings
+from hdfsd.config.settings.namenode import NameNodeSettings
 from hdfsd.config.web_addresses import TlsAddress
 from hdfsd.minicluster.layout import (
     NAMESERVICE,

@@ -13,7 +13,7 @@ import pytest
 from hdfsd.base.errors import InvariantBroken, IOFault, QuorumLost
 from hdfsd.base.ids import TxId
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings.all import QuorumSettings
+from hdfsd.config.settings.namenode import QuorumSettings
 from hdfsd.ports.journal import EditsChunk
 from tests.support.edit_frames import frame, frames
 from tests.support.real.journal_rig import (

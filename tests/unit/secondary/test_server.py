@@ -9,7 +9,7 @@ from collections.abc import Awaitable, Callable, Iterator
 import pytest
 
 from hdfsd.base.errors import CorruptData
-from hdfsd.config.settings.all import SecondarySettings
+from hdfsd.config.settings.secondary import SecondarySettings
 from hdfsd.secondary import workflow
 from hdfsd.secondary.server import SecondaryNameNode
 from hdfsd.secondary.signature import WrongNameNode

@@ -74,16 +74,6 @@ class BlockStatus:
         construction = self._blocks.open.get(self._blocks.require_row(block_id))
         return None if construction is None else construction.truncate_to
 
-    def unfinished_truncations(self) -> list[InodeId]:
-        """Returns the files with an unfinished truncation whose last block is not being
-        recovered."""
-        return [
-            self._blocks.inode_id(row)
-            for row, construction in self._blocks.open.items()
-            if construction.truncate_to is not None
-            and self._blocks.state(row) == BlockState.UNDER_CONSTRUCTION
-        ]
-
     def is_truncate_copy(self, source: BlockId, of: BlockId) -> bool:
         """Returns whether a block is being made from another one (copy on truncate)."""
         construction = self._blocks.open.get(self._blocks.row(of))

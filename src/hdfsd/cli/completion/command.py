@@ -132,16 +132,6 @@ def syntax_of(command: str) -> Syntax:
     return found
 
 
-def usage_text(module_name: str) -> str:
-    """Returns the usage text of a command's module. Only programs for earlier releases call it."""
-    module = import_module(module_name)
-    if hasattr(module, "usage"):
-        return str(module.usage())
-    commands = getattr(module, "SYNTAX", Syntax()).commands
-    lines = (f"[{syntax.after(name)}]" for name, syntax in commands.items())
-    return "\n".join(lines) or str(getattr(module, "USAGE", ""))
-
-
 def _generic(typed: Sequence[str]) -> list[str]:
     """Returns the generic options among the typed words, which change the configuration."""
     pairs = (pair for pair in pairwise(typed) if pair[0] in GENERIC)

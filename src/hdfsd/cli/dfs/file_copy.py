@@ -12,6 +12,7 @@ from functools import partial
 from google.protobuf.message import DecodeError
 
 from hdfsd.base.errors import HdfsdError
+from hdfsd.base.paths import ZONE_XATTR
 from hdfsd.cli.common.paths_and_commands import Item, PathError
 from hdfsd.cli.dfs.file_attributes import attributes_of
 from hdfsd.fs import local_checksums
@@ -21,7 +22,6 @@ from hdfsd.wire.messages import hdfs, xattr
 COPYING_SUFFIX = "._COPYING_"
 RAW = "/.reserved/raw"
 """The path below which files show the attributes and bytes that encryption zones hide."""
-ZONE_XATTR = "hdfs.crypto.encryption.zone"
 
 
 class Attribute(Enum):

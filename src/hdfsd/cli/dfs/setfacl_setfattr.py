@@ -14,7 +14,7 @@ from hdfsd.client.xattr_texts import decode_xattr_value
 from hdfsd.fs.acl_spec import access_entries
 from hdfsd.wire.messages import xattr
 
-REMOVING, MODIFYING, SETTING = {"b", "k"}, {"m", "x"}, "-set"
+REMOVING, SETTING = {"b", "k"}, "-set"
 ACL_OPERATIONS = {
     "b": "removeAcl",
     "k": "removeDefaultAcl",

@@ -8,7 +8,7 @@ from dataclasses import replace
 
 from hdfsd.base.errors import ConfigError, LinkError, StorageError
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.lock_settings import LeaseSettings, lease_settings
+from hdfsd.config.settings.locks import LeaseSettings, lease_settings
 from hdfsd.doctor.collector import members
 from hdfsd.doctor.description import Contact, Reply, answered
 from hdfsd.io.locks.lease_stores import servers_of, store_of

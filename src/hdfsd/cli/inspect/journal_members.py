@@ -29,8 +29,8 @@ from hdfsd.config.nameservices import (
     namenodes,
     nameservice_ids,
 )
-from hdfsd.config.settings.all import QuorumSettings
 from hdfsd.config.settings.client import ClientSettings
+from hdfsd.config.settings.namenode import QuorumSettings
 from hdfsd.daemons.real_ports import RealPorts, journal_reader_login, ports_of
 from hdfsd.deploy.survey import journal_record
 from hdfsd.quorum.channels import JournalChannels

@@ -12,8 +12,9 @@ from contextlib import contextmanager
 from functools import partial
 
 from hdfsd.base.errors import IOFault
-from hdfsd.client.block_writer import BlockCalls, NameNode, WritableFile
+from hdfsd.client.block_writer import BlockCalls, WritableFile
 from hdfsd.client.datanodes import DataNodes, name_of
+from hdfsd.client.encryption_keys import NameNode
 from hdfsd.client.pipeline import PipelineFailed
 from hdfsd.client.striped.unit_writer import UnitWriter
 from hdfsd.client.striped.units import units_of

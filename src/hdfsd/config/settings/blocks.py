@@ -6,8 +6,8 @@ from dataclasses import dataclass, fields
 
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.fields import default_of, is_set, keyed_values, setting
-from hdfsd.config.placement import PlacementPolicy
 from hdfsd.config.settings.outliers import OutlierSettings
+from hdfsd.config.settings.placement import PlacementPolicy
 from hdfsd.config.silence import SUSPECT_KEY, suspect_after_ms, suspects_early
 
 REPAIR_LIMITS = ("streams_max", "streams_hard_max", "work_multiplier", "decommission_interval_ms")

@@ -18,7 +18,6 @@ from hdfsd.config.fields import (
     keyed_values,
     setting,
 )
-from hdfsd.config.lock_settings import LeaseSettings, lease_settings, takeover_silence_ms
 from hdfsd.config.nameservices import (
     ZOOKEEPER_PORT,
     JournalAddress,
@@ -29,6 +28,7 @@ from hdfsd.config.nameservices import (
     namenode,
     namenode_ids,
 )
+from hdfsd.config.settings.locks import LeaseSettings, lease_settings, takeover_silence_ms
 from hdfsd.config.settings.security import Role, SecuritySettings
 from hdfsd.config.web_addresses import HttpPolicy, http_policy, web_address
 

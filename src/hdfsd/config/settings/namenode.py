@@ -23,7 +23,6 @@ from hdfsd.config.fields import (
     tails_in_progress,
     umask_of,
 )
-from hdfsd.config.lock_settings import takeover_silence_ms
 from hdfsd.config.nameservices import (
     SHARED_EDITS,
     LocalHost,
@@ -41,6 +40,7 @@ from hdfsd.config.settings.bookkeeper import BookKeeperSettings
 from hdfsd.config.settings.caching import CachingSettings
 from hdfsd.config.settings.delegation_tokens import DelegationTokenSettings
 from hdfsd.config.settings.key_provider import KeyProviderSettings
+from hdfsd.config.settings.locks import takeover_silence_ms
 from hdfsd.config.settings.namespace import Limits
 from hdfsd.config.settings.web import WebHdfsSettings
 from hdfsd.config.web_addresses import bound_to, web_addresses

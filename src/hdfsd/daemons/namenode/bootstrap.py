@@ -16,7 +16,7 @@ from hdfsd.base.errors import (
 )
 from hdfsd.base.ids import NAMENODE_LAYOUT_VERSION, NamespaceInfo, TxId
 from hdfsd.config.nameservices import NameNodeAddresses
-from hdfsd.config.settings.all import NameNodeSettings
+from hdfsd.config.settings.namenode import NameNodeSettings
 from hdfsd.config.web_addresses import url_of
 from hdfsd.daemons.namenode.kept_copies import keep_only_copies
 from hdfsd.daemons.namenode.name_directories import FormatOptions, may_destroy, name_storage

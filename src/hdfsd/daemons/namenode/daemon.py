@@ -15,7 +15,7 @@ from hdfsd.config.checks.review import Daemon
 from hdfsd.config.checks.single_writer import check_single_writer
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.nameservices import local_namenode
-from hdfsd.config.settings.all import NameNodeSettings
+from hdfsd.config.settings.namenode import NameNodeSettings
 from hdfsd.config.settings.security import Role
 from hdfsd.daemons.command_lines import NAMENODE_COPIES, NAMENODE_JOBS, NAMENODE_STARTS, SITE
 from hdfsd.daemons.impersonation import service_authorization_of

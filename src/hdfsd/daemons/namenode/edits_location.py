@@ -20,7 +20,7 @@ from hdfsd.config.nameservices import (
     JournalAddress,
     parse_shared_edits,
 )
-from hdfsd.config.settings.all import NameNodeSettings
+from hdfsd.config.settings.namenode import NameNodeSettings
 from hdfsd.namenode.server import NameNodeServer
 from hdfsd.ports.disk import Disk
 from hdfsd.storage.upgrade_states import CURRENT

@@ -10,7 +10,7 @@ from collections.abc import AsyncIterator
 
 from hdfsd.base.errors import ConfigError, StorageError
 from hdfsd.base.ids import NAMENODE_LAYOUT_VERSION, NamespaceInfo, StorageInfo, TxId
-from hdfsd.config.settings.all import NameNodeSettings
+from hdfsd.config.settings.namenode import NameNodeSettings
 from hdfsd.daemons.namenode.kept_copies import keep_only_copies
 from hdfsd.daemons.namenode.name_directories import FormatOptions, may_destroy, name_storage
 from hdfsd.daemons.real_ports import RealPorts

@@ -8,7 +8,7 @@ import logging
 from hdfsd.base.errors import ConfigError
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.fields import required_directories
-from hdfsd.config.settings.all import NameNodeSettings
+from hdfsd.config.settings.namenode import NameNodeSettings
 from hdfsd.daemons.real_ports import RealPorts
 from hdfsd.namenode.storage.name_directories import NameStorage
 from hdfsd.secondary.import_checkpoint import import_checkpoint

@@ -7,7 +7,7 @@ import asyncio
 from hdfsd.base.errors import HdfsdError
 from hdfsd.blocks.safemode import SafeModeStatus
 from hdfsd.config.nameservices import NameNodeAddresses
-from hdfsd.config.settings.all import NameNodeSettings
+from hdfsd.config.settings.namenode import NameNodeSettings
 from hdfsd.config.web_addresses import url_of
 from hdfsd.daemons.readiness import (
     REPORTS_PATIENCE_MS,

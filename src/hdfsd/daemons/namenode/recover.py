@@ -13,7 +13,7 @@ from collections.abc import Sequence
 
 from hdfsd.base.errors import ConfigError, HdfsdError, InvariantBroken
 from hdfsd.base.ids import TxId
-from hdfsd.config.settings.all import NameNodeSettings
+from hdfsd.config.settings.namenode import NameNodeSettings
 from hdfsd.daemons.namenode.kept_copies import back_up
 from hdfsd.daemons.namenode.name_directories import FormatOptions, name_storage
 from hdfsd.daemons.namenode.recovery_sources import segments_from

@@ -12,7 +12,7 @@ from dataclasses import dataclass
 from hdfsd.base.ids import NamespaceInfo, TxId
 from hdfsd.bookkeeper.whole_segments import whole_segments
 from hdfsd.config.nameservices import BookKeeperAddress, SharedDirectory
-from hdfsd.config.settings.all import NameNodeSettings
+from hdfsd.config.settings.namenode import NameNodeSettings
 from hdfsd.daemons.real_ports import RealPorts
 from hdfsd.editlog import files
 from hdfsd.namenode.edits.shared_journal import open_channels, open_ledgers

@@ -22,7 +22,7 @@ from hdfsd.base.errors import (
 )
 from hdfsd.base.ids import Epoch, NamespaceInfo, TxId
 from hdfsd.config.nameservices import LOCAL, SHARED_EDITS, parse_shared_edits
-from hdfsd.config.settings.all import NameNodeSettings
+from hdfsd.config.settings.namenode import NameNodeSettings
 from hdfsd.daemons.namenode.copied_edits import (
     OwnDirectories,
     copy_journal,

@@ -9,7 +9,7 @@ from dataclasses import dataclass, field
 
 from hdfsd.base.errors import ConfigError
 from hdfsd.base.ids import NAMENODE_LAYOUT_VERSION
-from hdfsd.config.settings.all import NameNodeSettings
+from hdfsd.config.settings.namenode import NameNodeSettings
 from hdfsd.daemons.command_lines import CLUSTER_ID, RENAME_RESERVED, UPGRADING
 from hdfsd.daemons.namenode.name_directories import name_storage
 from hdfsd.daemons.real_ports import RealPorts

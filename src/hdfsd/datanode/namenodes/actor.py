@@ -28,8 +28,8 @@ from hdfsd.base.ids import Address, Block, NodeId, TxId
 from hdfsd.base.java.versions import require_version
 from hdfsd.base.log_backoff import Absence
 from hdfsd.config.fields import default_of
-from hdfsd.config.settings.all import DataNodeSettings
 from hdfsd.config.settings.block_tokens import ENABLE_KEY
+from hdfsd.config.settings.datanode import DataNodeSettings
 from hdfsd.datanode.namenodes import messages
 from hdfsd.datanode.namenodes.cache_reporter import CacheReporter
 from hdfsd.datanode.namenodes.contact import Contact

@@ -10,8 +10,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass, field, replace
 
 from hdfsd.base.ids import BlockId
-from hdfsd.datanode.replicas.block_change import BlockChange
-from hdfsd.datanode.replicas.block_change import BlockStatus as BlockStatus
+from hdfsd.datanode.replicas.block_change import BlockChange, BlockStatus
 from hdfsd.datanode.replicas.replica import Replica
 from hdfsd.wire.framing import varint
 

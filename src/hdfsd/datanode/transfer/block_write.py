@@ -34,7 +34,6 @@ from hdfsd.wire.messages import data_transfer, hdfs
 from hdfsd.wire.packets import NOTICE_SEQNO, Op, Stage, Status, ack_message, delimited, operation
 
 log = logging.getLogger(__name__)
-UNKNOWN_SEQNO = NOTICE_SEQNO
 _TRANSFERS = (Stage.TRANSFER_RBW, Stage.TRANSFER_FINALIZED)
 
 

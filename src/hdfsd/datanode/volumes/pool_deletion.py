@@ -10,7 +10,7 @@ from collections.abc import Iterator, Sequence
 
 from hdfsd.base.errors import IllegalArgument, IOFault
 from hdfsd.datanode.replicas import layout
-from hdfsd.datanode.volumes.replica_files import sync_directory
+from hdfsd.storage.directory_sync import sync_directory
 
 log = logging.getLogger(__name__)
 

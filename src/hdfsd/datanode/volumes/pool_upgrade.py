@@ -18,10 +18,10 @@ from dataclasses import dataclass
 from hdfsd.base.errors import RemoteFault, StorageError
 from hdfsd.base.ids import DATANODE_LAYOUT_VERSION, NamespaceInfo
 from hdfsd.datanode.replicas import layout
-from hdfsd.datanode.volumes.replica_files import sync_directory
 from hdfsd.datanode.volumes.trash import Trash
 from hdfsd.datanode.volumes.volume_identity import PoolVersion, mark_pool
 from hdfsd.storage import upgrade_states as upgrade
+from hdfsd.storage.directory_sync import sync_directory
 from hdfsd.storage.upgrade_states import (
     CURRENT,
     FINALIZED_TMP,

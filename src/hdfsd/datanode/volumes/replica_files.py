@@ -20,6 +20,7 @@ from hdfsd.base.ids import BlockId
 from hdfsd.datanode.replicas import layout
 from hdfsd.datanode.replicas.reconcile import BlockFiles
 from hdfsd.datanode.volumes.writeback import start_writeback
+from hdfsd.storage.directory_sync import sync_directory
 from hdfsd.wire.checksum import META_HEADER_BYTES, BytesLike, ChunkChecksum
 
 _VECTORS_MAX = 512
@@ -37,15 +38,6 @@ ErrorHandler = Callable[[OSError], None]
 def ignore_error(error: OSError) -> None:
     """Does nothing. This is the default handler, for files whose errors need no check of a
     volume."""
-
-
-def sync_directory(path: str) -> None:
-    """Makes created and renamed names in a directory durable."""
-    descriptor = os.open(path, os.O_RDONLY | os.O_DIRECTORY)
-    try:
-        os.fsync(descriptor)
-    finally:
-        os.close(descriptor)
 
 
 def write_durably(path: str, data: bytes) -> None:

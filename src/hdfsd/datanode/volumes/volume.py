@@ -24,12 +24,13 @@ from hdfsd.datanode.replicas.scan_cursor import CURSOR, ScanCursor
 from hdfsd.datanode.replicas.space import RAM_DISK, DiskSpace, Reservation, volume_space
 from hdfsd.datanode.replicas.volume_health import may_be_disk_failure
 from hdfsd.datanode.volumes.pool_upgrade import PoolUpgrade, unshare
-from hdfsd.datanode.volumes.replica_files import ReplicaFiles, blocks_in, sync_directory
+from hdfsd.datanode.volumes.replica_files import ReplicaFiles, blocks_in
 from hdfsd.datanode.volumes.replica_loader import load_replica, replicas_in
 from hdfsd.datanode.volumes.restart_markers import take_markers, write_marker
 from hdfsd.datanode.volumes.trash import Trash
 from hdfsd.datanode.volumes.volume_identity import Identity, check_pool, mark_pool
 from hdfsd.ports.disk import DiskLock
+from hdfsd.storage.directory_sync import sync_directory
 from hdfsd.wire.checksum import ChunkChecksum
 from hdfsd.wire.replica_state import ReplicaState
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 
 from hdfsd.base.errors import CorruptData, StorageError
-from hdfsd.config.settings.all import DataDirectory
+from hdfsd.config.settings.datanode import DataDirectory
 from hdfsd.datanode.volumes.store import Store
 from hdfsd.datanode.volumes.volume import LockDirectory, Volume
 

@@ -14,7 +14,7 @@ from collections.abc import Sequence
 
 from hdfsd.base.errors import DiskOutOfSpace, StorageError
 from hdfsd.base.ids import Block
-from hdfsd.config.settings.all import DataDirectory
+from hdfsd.config.settings.datanode import DataDirectory
 from hdfsd.config.settings.space import PlacementSettings
 from hdfsd.datanode.replicas.dataset import StorageUsage
 from hdfsd.datanode.replicas.replica import Replica

@@ -21,6 +21,7 @@ from typing import TypeVar
 from hdfsd.base.errors import StorageError
 from hdfsd.io.files.worker import Worker
 from hdfsd.ports.disk import BytesLike
+from hdfsd.storage.directory_sync import sync_directory
 
 T = TypeVar("T")
 
@@ -307,12 +308,3 @@ def _remove_tree(path: str) -> None:
     except FileNotFoundError:
         return
     sync_directory(os.path.dirname(path))
-
-
-def sync_directory(path: str | os.PathLike[str]) -> None:
-    """Makes the entries of a directory durable."""
-    descriptor = os.open(path or ".", os.O_RDONLY | os.O_DIRECTORY | os.O_CLOEXEC)
-    try:
-        os.fsync(descriptor)
-    finally:
-        os.close(descriptor)

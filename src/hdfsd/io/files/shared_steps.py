@@ -19,6 +19,7 @@ from contextlib import suppress
 from typing import Any, TypeVar, get_args
 
 from hdfsd.ports import shared_files as steps
+from hdfsd.storage.directory_sync import open_directory, sync_directory
 
 T = TypeVar("T")
 
@@ -89,7 +90,7 @@ class StepRunner:
         self._open[step.path] = descriptor = os.open(step.path, flags, 0o644)
         _write_all(descriptor, step.data, 0)
         os.fsync(descriptor)
-        _sync_directory(os.path.dirname(step.path))
+        sync_directory(os.path.dirname(step.path))
 
     def _write(self, step: steps.Write) -> None:
         descriptor = self._open.get(step.path)
@@ -124,7 +125,7 @@ class StepRunner:
         finally:
             os.close(descriptor)
         os.replace(temporary, step.path)
-        _sync_directory(os.path.dirname(step.path))
+        sync_directory(os.path.dirname(step.path))
 
     def _rename(self, step: steps.Rename) -> None:
         self._forget(step.path)
@@ -132,7 +133,7 @@ class StepRunner:
             os.rename(step.path, step.target)
         else:
             _rename_to_new(step.path, step.target)
-        _sync_directory(os.path.dirname(step.target))
+        sync_directory(os.path.dirname(step.target))
 
     def _remove(self, step: steps.Remove) -> None:
         self._forget(step.path)
@@ -143,11 +144,11 @@ class StepRunner:
                 os.unlink(step.path)
         except FileNotFoundError:
             return
-        _sync_directory(os.path.dirname(step.path))
+        sync_directory(os.path.dirname(step.path))
 
 
 def _names(path: str) -> list[str]:
-    descriptor = _open_directory(path)
+    descriptor = open_directory(path)
     try:
         return sorted(os.listdir(descriptor))
     finally:
@@ -155,7 +156,7 @@ def _names(path: str) -> list[str]:
 
 
 def _read(path: str, offset: int, limit: int) -> bytes:
-    directory = _open_directory(os.path.dirname(path))
+    directory = open_directory(os.path.dirname(path))
     try:
         name = os.path.basename(path)
         descriptor = os.open(name, os.O_RDONLY | os.O_CLOEXEC, dir_fd=directory)
@@ -214,18 +215,6 @@ def _write_all(descriptor: int, data: bytes, offset: int) -> None:
     while rest:
         written = os.pwrite(descriptor, rest, offset)
         rest, offset = rest[written:], offset + written
-
-
-def _open_directory(path: str) -> int:
-    return os.open(path or ".", os.O_RDONLY | os.O_DIRECTORY | os.O_CLOEXEC)
-
-
-def _sync_directory(path: str) -> None:
-    descriptor = _open_directory(path)
-    try:
-        os.fsync(descriptor)
-    finally:
-        os.close(descriptor)
 
 
 # -- the process -----------------------------------------------------------------------------

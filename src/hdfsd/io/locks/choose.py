@@ -7,8 +7,8 @@ import ssl
 from pathlib import Path
 
 from hdfsd.base.errors import ConfigError
-from hdfsd.config.lock_settings import ETCD_KEY, KUBERNETES_KEY
 from hdfsd.config.settings.failover import FailoverSettings, ZooKeeperTls
+from hdfsd.config.settings.locks import ETCD_KEY, KUBERNETES_KEY
 from hdfsd.config.settings.tls import KeyFile
 from hdfsd.failover.leases.coordination import LeaseCoordination
 from hdfsd.io.clock import RealClock

@@ -16,7 +16,7 @@ from typing import Any
 
 from hdfsd.base.errors import LinkError, OutcomeUnknown, StorageError
 from hdfsd.base.ids import Address
-from hdfsd.config.lock_settings import ETCD_KEY, PASSWORD_KEY, USER_KEY
+from hdfsd.config.settings.locks import ETCD_KEY, PASSWORD_KEY, USER_KEY
 from hdfsd.io.locks.file import BREADCRUMB_NAME, LOCK_NAME
 from hdfsd.io.locks.json_servers import Answer, JsonServers, expected_format
 from hdfsd.ports.lease_store import Holder, Record, Stored

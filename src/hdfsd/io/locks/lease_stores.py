@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from pathlib import Path
 
 from hdfsd.base.errors import ConfigError
-from hdfsd.config.lock_settings import (
+from hdfsd.config.settings.locks import (
     ACCOUNT_KEY,
     API_SERVERS_KEY,
     PASSWORD_KEY,

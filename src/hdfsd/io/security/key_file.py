@@ -19,9 +19,9 @@ from pathlib import Path
 from typing import TypeVar
 
 from hdfsd.base.errors import IOFault, StorageError
-from hdfsd.io.files.disk import sync_directory
 from hdfsd.kms.keyring import Keyring
 from hdfsd.security.keystores.jceks import BadStore
+from hdfsd.storage.directory_sync import sync_directory
 
 log = logging.getLogger(__name__)
 

@@ -8,7 +8,7 @@ from collections.abc import Callable
 
 from hdfsd.base.errors import StorageError
 from hdfsd.base.ids import TxId
-from hdfsd.config.settings.all import CheckpointSettings
+from hdfsd.config.settings.namenode import CheckpointSettings
 from hdfsd.image.save import save
 from hdfsd.image.sections import ImageHeader
 from hdfsd.namenode.edits.committer import Committer

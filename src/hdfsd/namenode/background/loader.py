@@ -15,8 +15,8 @@ from typing import cast
 from hdfsd.base.errors import CorruptData, StorageError
 from hdfsd.base.ids import NamespaceInfo, TxId
 from hdfsd.blocks.manager import BlockManager
-from hdfsd.config.settings.all import NameNodeSettings
 from hdfsd.config.settings.caching import CachingSettings
+from hdfsd.config.settings.namenode import NameNodeSettings
 from hdfsd.editlog import segment
 from hdfsd.image import load as image_load
 from hdfsd.image.sections import ImageHeader
@@ -39,7 +39,7 @@ def load_with_settings(
     storage: NameStorage,
     info: NamespaceInfo,
 ) -> NameNodeState:
-    """Runs `load_image` for a NameNode with these settings; `user` is its superuser."""
+    """Runs `load_image_in_steps` for a NameNode with these settings; `user` is its superuser."""
     return image_load.result_of(
         load_in_steps(settings, ports, user, storage, info, StartupProgress())
     )
@@ -59,7 +59,7 @@ def load_in_steps(
     if delay_ms := blocks.settings.deletion_delay_ms:
         blocks.lifecycle.deletes_from_ms = ports.clock.now_ms() + delay_ms
         log.info("no replicas are deleted in the next %d seconds", delay_ms // 1000)
-    return _load_image(
+    return load_image_in_steps(
         storage,
         info=info,
         make_namespace=lambda: new_namespace(settings, user, ports.clock.wall_ms()),
@@ -71,34 +71,7 @@ def load_in_steps(
     )
 
 
-def load_image(
-    storage: NameStorage,
-    *,
-    info: NamespaceInfo,
-    make_namespace: Callable[[], Namespace],
-    blocks: BlockManager,
-    retry_life_ms: int,
-) -> NameNodeState:
-    """Loads the newest image whose digest and content are good.
-
-    A bad image is logged and skipped in favour of an older one, as in Hadoop's FSImage.loadFSImage;
-    the edits since the older one are kept for this. Raises StorageError if no image can be read.
-    """
-    return image_load.result_of(
-        _load_image(
-            storage,
-            info=info,
-            make_namespace=make_namespace,
-            blocks=blocks,
-            retry_life_ms=retry_life_ms,
-            caching=None,
-            progress=StartupProgress(),
-            now_ms=lambda: 0,
-        )
-    )
-
-
-def _load_image(
+def load_image_in_steps(
     storage: NameStorage,
     *,
     info: NamespaceInfo,
@@ -109,6 +82,11 @@ def _load_image(
     progress: StartupProgress,
     now_ms: Callable[[], int],
 ) -> Generator[None, None, NameNodeState]:
+    """Loads the newest image whose digest and content are good.
+
+    A bad image is logged and skipped in favour of an older one, as in Hadoop's FSImage.loadFSImage;
+    the edits since the older one are kept for this. Raises StorageError if no image can be read.
+    """
     failures = []
     for image in storage.images():
         namespace = make_namespace()

@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterable
 from hdfsd.base.errors import RemoteFault
 from hdfsd.base.ids import InodeId
 from hdfsd.blocks.events import LEASE_EXPIRED, LEASE_KEPT
-from hdfsd.config.settings.all import NameNodeSettings
+from hdfsd.config.settings.namenode import NameNodeSettings
 from hdfsd.namenode.background.cache_monitor import CacheMonitor
 from hdfsd.namenode.background.datanode_watch import watch_datanodes
 from hdfsd.namenode.background.file_keys import FileKeys, MakeProvider

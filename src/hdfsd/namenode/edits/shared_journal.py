@@ -10,7 +10,7 @@ from hdfsd.bookkeeper.bookie_clients import BookieClients
 from hdfsd.bookkeeper.entries import Seal
 from hdfsd.bookkeeper.journal import BookKeeperJournal
 from hdfsd.config.nameservices import BookKeeperAddress, JournalAddress, SharedDirectory
-from hdfsd.config.settings.all import NameNodeSettings
+from hdfsd.config.settings.namenode import NameNodeSettings
 from hdfsd.editlog.segment import EMPTY_TXNS, empty_frames
 from hdfsd.ports.journal import JournalWriter, LeftJournal
 from hdfsd.ports.process import ProcessPorts

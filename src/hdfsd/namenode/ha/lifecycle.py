@@ -11,7 +11,6 @@ import logging
 from collections import deque
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
-from dataclasses import replace
 from functools import partial
 
 from hdfsd.base.errors import (
@@ -21,8 +20,7 @@ from hdfsd.base.errors import (
     ensure,
 )
 from hdfsd.base.ids import TxId
-from hdfsd.config.settings.all import NameNodeSettings
-from hdfsd.config.settings.namenode import AutoRollSettings
+from hdfsd.config.settings.namenode import AutoRollSettings, NameNodeSettings
 from hdfsd.editlog.ops import EditOp
 from hdfsd.namenode.background.image_saver import Images
 from hdfsd.namenode.background.monitors import Monitors
@@ -55,7 +53,7 @@ from hdfsd.quorum.journal import QuorumJournal
 from hdfsd.quorum.writer_silence import ask_silence
 from hdfsd.rpc.call import Call
 from hdfsd.rpc.client import RpcClient
-from hdfsd.rpc.policy import CallPolicy, HeldCall
+from hdfsd.rpc.policy import HeldCall
 from hdfsd.standby.checkpointer import Checkpointer
 from hdfsd.standby.replay import Edits
 from hdfsd.standby.roller import Roller
@@ -111,15 +109,13 @@ class Lifecycle:
         http: HttpClient,
         snapshots: SnapshotWriter,
         monitors: Monitors,
-        policy: CallPolicy | None = None,
         make_writer: Callable[[], JournalWriter] | None = None,
         subordinates: Subordinates | None = None,
         ha_peers: Sequence[RpcClient] = (),
     ) -> None:
         """`make_journal` opens the shared journal, and is None without HA. `make_writer` opens it
         for the active NameNode, if that differs. `subordinates` get a copy of the edits. `ha_peers`
-        report the states of the other NameNodes; without them no retry is held. Only programs
-        written for earlier releases pass `policy`, which then gets the stages of this class."""
+        report the states of the other NameNodes; without them no retry is held."""
         self._settings = settings
         self._state = state
         self._storage = storage
@@ -205,13 +201,6 @@ class Lifecycle:
             Step.FAIL_WAITING_READS: self._fail_waiting_reads,
             Step.CHECKPOINT: self._start_checkpoints,
         }
-        if policy is not None:
-            policy.stages = replace(
-                policy.stages,
-                check_state=self.check_state,
-                wait_for_state=self.wait_for_state,
-                hold=self.hold,
-            )
 
     # --- lifecycle ---
 

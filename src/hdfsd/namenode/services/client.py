@@ -6,7 +6,7 @@ docs/reference/coverage.md lists it as missing.
 
 from __future__ import annotations
 
-from hdfsd.config.settings.all import ServerDefaults
+from hdfsd.config.settings.namenode import ServerDefaults
 from hdfsd.namenode.background.file_keys import FileKeys
 from hdfsd.namenode.background.image_saver import Images
 from hdfsd.namenode.background.reencrypter import Reencrypter

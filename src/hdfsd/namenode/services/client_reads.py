@@ -6,7 +6,7 @@ from collections.abc import Generator, Iterable, Iterator, Sequence
 
 from hdfsd.base.errors import FileNotFound, IllegalArgument, ObserverRetryOnActive
 from hdfsd.base.ids import Block
-from hdfsd.config.settings.all import ServerDefaults
+from hdfsd.config.settings.namenode import ServerDefaults
 from hdfsd.namenode.calls.handler_context import HandlerContext
 from hdfsd.namenode.state.allowed_calls import HAState
 from hdfsd.namenode.state.background_work import Answer, begin, in_steps

@@ -15,7 +15,7 @@ from dataclasses import dataclass, replace
 from hdfsd.base.errors import CorruptData, HdfsdError, IOFault, StorageError
 from hdfsd.base.ids import NAMENODE_LAYOUT_VERSION, NamespaceInfo
 from hdfsd.config.nameservices import SharedDirectory
-from hdfsd.config.settings.all import NameNodeSettings
+from hdfsd.config.settings.namenode import NameNodeSettings
 from hdfsd.image.save import save
 from hdfsd.image.sections import ImageHeader
 from hdfsd.namenode.background.loader import load_with_settings, replay_local

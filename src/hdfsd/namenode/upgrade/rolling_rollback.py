@@ -13,7 +13,7 @@ from dataclasses import replace
 
 from hdfsd.base.errors import CorruptData, NotBuilt, StorageError
 from hdfsd.base.ids import NAMENODE_LAYOUT_VERSION, BlockId, GenStamp, NamespaceInfo, TxId
-from hdfsd.config.settings.all import NameNodeSettings
+from hdfsd.config.settings.namenode import NameNodeSettings
 from hdfsd.editlog import files
 from hdfsd.editlog.frames import offset_of
 from hdfsd.erasure.layout import UNITS_MAX

@@ -7,7 +7,7 @@ import logging
 from hdfsd.base.ids import NamespaceInfo
 from hdfsd.bookkeeper.upgrade import BookKeeperUpgrade
 from hdfsd.config.nameservices import BookKeeperAddress, SharedDirectory
-from hdfsd.config.settings.all import NameNodeSettings
+from hdfsd.config.settings.namenode import NameNodeSettings
 from hdfsd.namenode.edits.shared_journal import open_channels, open_ledgers
 from hdfsd.namenode.upgrade.directories import UpgradeDirectories
 from hdfsd.ports.disk import Disk

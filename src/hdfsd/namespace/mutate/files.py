@@ -22,7 +22,7 @@ from hdfsd.base.errors import (
     Unsupported,
 )
 from hdfsd.base.ids import Block, BlockId, GenStamp, InodeId
-from hdfsd.config.storage_policies import NO_PROVIDED
+from hdfsd.config.settings.storage_policies import NO_PROVIDED
 from hdfsd.editlog import ops
 from hdfsd.editlog.ops import AclEntry, EditOp, PermissionStatus
 from hdfsd.erasure.layout import UNITS_MAX, group_id

@@ -9,12 +9,13 @@ from hdfsd.base.errors import (
     IOFault,
     UnknownCryptoProtocolVersion,
 )
+from hdfsd.base.paths import ZONE_XATTR
 from hdfsd.editlog import ops
 from hdfsd.editlog.ops import XATTR_RAW, EditOp, XAttr
 from hdfsd.namespace.checks import zones
 from hdfsd.namespace.checks.resolve import Resolved, is_raw_path, require_any, resolve
 from hdfsd.namespace.mutate.requests import NewFile, RequestInfo
-from hdfsd.namespace.state.attributes import ZONE_XATTR, is_zone, zone_of_xattrs
+from hdfsd.namespace.state.attributes import is_zone, zone_of_xattrs
 from hdfsd.namespace.state.inode import DIRECTORY, FILE, NO_ROW
 from hdfsd.namespace.state.tree import Namespace
 from hdfsd.wire.messages import hdfs

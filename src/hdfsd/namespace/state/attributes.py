@@ -6,6 +6,7 @@ from collections.abc import Iterable
 
 from google.protobuf.message import DecodeError
 
+from hdfsd.base.paths import ZONE_XATTR
 from hdfsd.editlog.ops import XATTR_RAW, XATTR_SYSTEM, XAttr
 from hdfsd.erasure.layout import Layout
 from hdfsd.namespace.state.inode import DIRECTORY, FILE, NO_QUOTAS, NO_ROW, ROOT, Quotas
@@ -19,7 +20,6 @@ from hdfsd.namespace.state.tree import Namespace
 from hdfsd.wire.messages import hdfs
 from hdfsd.wire.storage_policies import POLICY_BY_ID, POLICY_BY_NAME, BlockStoragePolicy
 
-ZONE_XATTR = "hdfs.crypto.encryption.zone"
 EC_XATTR = "hdfs.erasurecoding.policy"
 _LENGTH_BYTES = 4
 

@@ -63,12 +63,6 @@ def is_snapshot_cleanup_waiting(ns: Namespace) -> bool:
     return not ns.snapshots.is_clean or any(ns.parents[top] != NO_ROW for top in ns.detached)
 
 
-def finish(ns: Namespace, freed: Freed) -> None:
-    """Does all waiting work at once."""
-    while is_waiting(ns):
-        step(ns, freed)
-
-
 def step(ns: Namespace, freed: Freed, rows_max: int = 0) -> None:
     """Does one step of the waiting work. It frees or rechecks up to `rows_max` rows. The default is
     the configured step, or less when there are snapshots."""

@@ -66,14 +66,6 @@ BUILT_IN_EC_POLICIES = tuple(
 BUILT_IN_EC_NAMES = {policy.policy_id: policy.name for policy in BUILT_IN_EC_POLICIES}
 
 
-def schema_of(policy: EcPolicyRecord) -> ErasureCodingPolicy:
-    """Returns the schema of a policy, also of a built-in one."""
-    layout = policy.layout
-    return policy.schema or ErasureCodingPolicy(
-        layout.codec, layout.data_units, layout.parity_units, layout.cell_bytes, ()
-    )
-
-
 def schema_in(message: hdfs.ErasureCodingPolicyProto) -> ErasureCodingPolicy:
     """Returns the schema in the message of a user-defined policy."""
     schema = message.schema

@@ -16,7 +16,7 @@ from hdfsd.namespace.state import snapshot_copies, usage
 from hdfsd.namespace.state.containing_snapshots import has_child, is_in_snapshot, newest_snapshot
 from hdfsd.namespace.state.effects import BlocksRemoved, Effect, ReplicationChanged
 from hdfsd.namespace.state.inode import DIRECTORY, FILE, NO_ROW
-from hdfsd.namespace.state.snapshot import CURRENT, NO_SNAPSHOT, Snapshot, SnapshottableDirectory
+from hdfsd.namespace.state.snapshot import NO_SNAPSHOT, Snapshot, SnapshottableDirectory
 from hdfsd.namespace.state.tree import Namespace
 
 UNUSED_AT_ONCE = 16
@@ -445,16 +445,3 @@ def _free_copy(ns: Namespace, row: int, copy: int) -> list[int]:
         ns.blocks.total -= len(block_ids)
     snapshot_copies.free(ns, copy)
     return block_ids
-
-
-def newest_snapshot_in(
-    ns: Namespace,
-    directory: int,
-    newest_id: int,
-    row: int,
-    below: int = CURRENT,
-    visited: frozenset[int] = frozenset(),
-) -> int:
-    """Calls `newest_snapshot` and ignores the other arguments. It exists because programs written
-    for earlier releases use this name."""
-    return newest_snapshot(ns, row, below)

@@ -18,8 +18,13 @@ from hdfsd.erasure.layout import Layout
 from hdfsd.namespace.state import attributes
 from hdfsd.namespace.state.inode import COLUMNS_FROM, DIRECTORY, FILE, FREE, NO_ROW
 from hdfsd.namespace.state.tree import Namespace
-from hdfsd.namespace.state.usage_by_type import Decided, add_decided, decide, of_striped, types_of
-from hdfsd.namespace.state.usage_by_type import by_type as by_type
+from hdfsd.namespace.state.usage_by_type import (
+    Decided,
+    add_decided,
+    decide,
+    of_striped,
+    types_of,
+)
 
 
 class Use(NamedTuple):

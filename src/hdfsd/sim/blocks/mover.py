@@ -12,7 +12,6 @@ from contextlib import closing
 
 from hdfsd.base.errors import HdfsdError
 from hdfsd.blocks.striped.spread import striped_policy
-from hdfsd.client.datanodes import require_success
 from hdfsd.client.file_reader import ALL
 from hdfsd.client.striped.units import units_of
 from hdfsd.erasure.layout import layout_of
@@ -20,6 +19,7 @@ from hdfsd.namenode.calls.handler_context import block_of
 from hdfsd.sim.blocks.client import BlockClient
 from hdfsd.sim.blocks.hardware import Hardware
 from hdfsd.sim.blocks.workload import Workload
+from hdfsd.transfer.replica_reads import require_success
 from hdfsd.wire.messages import client_namenode as pb
 from hdfsd.wire.messages import data_transfer, hdfs
 from hdfsd.wire.packets import Op, Status, operation

@@ -23,7 +23,7 @@ from hdfsd.sim.ports.threads import Event, Lock, Pool, Thread, Threads
 from hdfsd.sim.ports.volume_disk import VolumeDisk
 from hdfsd.sim.ports.world import Process
 
-PACKAGES = ("hdfsd.datanode.", "hdfsd.client.", "hdfsd.transfer.")
+PACKAGES = ("hdfsd.datanode.", "hdfsd.client.", "hdfsd.transfer.", "hdfsd.storage.directory_sync")
 NAMES = (
     *("os", "shutil", "socket", "select", "threading", "time", "uuid", "random"),
     *("ThreadPoolExecutor", "wait", "start_writeback", "native"),

@@ -7,7 +7,7 @@ import json
 
 from hdfsd.base.errors import ConfigError
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings.all import NameNodeSettings
+from hdfsd.config.settings.namenode import NameNodeSettings
 from hdfsd.failover.explanation import explanation, timing_of
 from hdfsd.ports.clock import Clock
 from hdfsd.ports.http import HttpRequest, HttpResponse

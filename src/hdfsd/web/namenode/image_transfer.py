@@ -16,7 +16,7 @@ from dataclasses import dataclass
 
 from hdfsd.base.errors import DeadlineExceeded, HdfsdError, LinkError
 from hdfsd.base.ids import TxId
-from hdfsd.config.settings.all import CheckpointSettings
+from hdfsd.config.settings.namenode import CheckpointSettings
 from hdfsd.namenode.background.image_saver import Images
 from hdfsd.namenode.state.allowed_calls import HAState
 from hdfsd.namenode.state.state import NameNodeState

@@ -10,7 +10,7 @@ from hdfsd.base.java.formats import percentage
 from hdfsd.blocks.datanode_totals import DataNodeTotals, totals_of
 from hdfsd.blocks.datanodes import DataNode
 from hdfsd.config.nameservices import JournalAddress
-from hdfsd.config.settings.all import NameNodeSettings
+from hdfsd.config.settings.namenode import NameNodeSettings
 from hdfsd.fsck.corrupt_files import first_corrupt_blocks
 from hdfsd.namenode.page_sources import Watched
 from hdfsd.namenode.state import ec_policies

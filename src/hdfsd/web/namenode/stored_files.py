@@ -10,7 +10,7 @@ from email.utils import formatdate
 
 from hdfsd.base.errors import HdfsdError
 from hdfsd.base.ids import StorageInfo, TxId
-from hdfsd.config.settings.all import CheckpointSettings
+from hdfsd.config.settings.namenode import CheckpointSettings
 from hdfsd.editlog import files
 from hdfsd.namenode.storage.name_directories import NameStorage
 from hdfsd.namenode.upgrade.rollback_images import ROLLBACK

@@ -8,7 +8,7 @@ import pytest
 
 from hdfsd.base.errors import IOFault
 from hdfsd.blocks.rack_copies import copy_to_another_rack
-from hdfsd.config.placement import PlacementPolicy
+from hdfsd.config.settings.placement import PlacementPolicy
 from hdfsd.erasure.layout import BUILT_IN
 from hdfsd.wire.messages import hdfs
 from hdfsd.wire.storage_policies import ALL_SSD, COLD, ONE_SSD, WARM

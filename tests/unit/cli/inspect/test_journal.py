@@ -15,7 +15,8 @@ from hdfsd.base.ids import Address, NamespaceInfo, StorageInfo, TxId
 from hdfsd.cli.inspect.journal import main, parse, sources_of
 from hdfsd.cli.inspect.journal_sources import LiveJournal
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings.all import JournalNodeSettings, QuorumSettings
+from hdfsd.config.settings.journalnode import JournalNodeSettings
+from hdfsd.config.settings.namenode import QuorumSettings
 from hdfsd.daemons.journalnode import JournalNodeDaemon
 from hdfsd.daemons.real_ports import RealPorts
 from hdfsd.editlog import ops

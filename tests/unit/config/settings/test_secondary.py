@@ -7,7 +7,7 @@ import pytest
 from hdfsd.base.errors import ConfigError
 from hdfsd.base.ids import Address
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings.all import SecondarySettings
+from hdfsd.config.settings.secondary import SecondarySettings
 
 ONE = {"fs.defaultFS": "hdfs://nn:8020", "hadoop.tmp.dir": "/t"}
 

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from hdfsd.base.errors import ConfigError, QuorumLost, StorageError
-from hdfsd.config.settings.all import NameNodeSettings
+from hdfsd.config.settings.namenode import NameNodeSettings
 from hdfsd.daemons.namenode import daemon as namenode
 from hdfsd.daemons.namenode.daemon import name_node, serve
 from hdfsd.daemons.real_ports import RealPorts

@@ -10,7 +10,7 @@ import pytest
 from hdfsd.base.errors import ConfigError, CorruptData, QuorumLost, StorageError
 from hdfsd.base.ids import TxId
 from hdfsd.config.nameservices import LOCAL
-from hdfsd.config.settings.all import NameNodeSettings
+from hdfsd.config.settings.namenode import NameNodeSettings
 from hdfsd.daemons.namenode import copied_edits
 from hdfsd.daemons.namenode.edits_location import (
     check_location,

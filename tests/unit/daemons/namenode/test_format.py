@@ -21,7 +21,8 @@ from hdfsd.base.errors import (
 )
 from hdfsd.base.ids import NamespaceInfo, StorageInfo, TxId
 from hdfsd.blocks.manager import BlockManager
-from hdfsd.config.settings.all import NameNodeSettings
+from hdfsd.compat.functions import load_image
+from hdfsd.config.settings.namenode import NameNodeSettings
 from hdfsd.daemons.namenode import bootstrap, copied_edits, name_directories, shared_edits
 from hdfsd.daemons.namenode import format as formatting
 from hdfsd.daemons.namenode.commands import COMMANDS
@@ -33,7 +34,6 @@ from hdfsd.image.save import save
 from hdfsd.image.sections import ImageHeader
 from hdfsd.io.files.disk import RealDisk
 from hdfsd.io.randomness import RealDice
-from hdfsd.namenode.background.loader import load_image
 from hdfsd.namenode.edits.local_edits import LocalEdits
 from hdfsd.namenode.services.namenode import namespace_info
 from hdfsd.namenode.state.allowed_calls import HAState

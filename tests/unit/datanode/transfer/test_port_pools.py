@@ -11,7 +11,7 @@ import pytest
 
 from hdfsd.base.errors import StorageError
 from hdfsd.base.ids import NamespaceInfo
-from hdfsd.config.settings.all import DataDirectory
+from hdfsd.config.settings.datanode import DataDirectory
 from hdfsd.config.settings.volumes import DiskBalancerSettings
 from hdfsd.datanode.disk_balancer.executor import DiskBalancer
 from hdfsd.datanode.transfer.port_pools import PortPool

@@ -17,7 +17,7 @@ import pytest
 
 from hdfsd.base.errors import IOFault, RecoveryInProgress, ReplicaNotFound, StorageError
 from hdfsd.base.ids import Block, BlockId, GenStamp, NamespaceInfo, StorageInfo
-from hdfsd.config.settings.all import DataDirectory
+from hdfsd.config.settings.datanode import DataDirectory
 from hdfsd.datanode.replicas.block_change import BlockStatus
 from hdfsd.datanode.replicas.reread_schedule import PAUSE_MS_MIN
 from hdfsd.datanode.replicas.volume_health import VolumeFailure

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from hdfsd.base.errors import StorageError
-from hdfsd.config.settings.all import DataDirectory
+from hdfsd.config.settings.datanode import DataDirectory
 from hdfsd.datanode.volumes.volume import Volume
 from hdfsd.datanode.volumes.volume_changes import VolumeChanges
 from hdfsd.io.files.disk import RealDisk

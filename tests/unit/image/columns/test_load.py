@@ -23,7 +23,7 @@ def run(*inodes: INODE, count: int | None = None) -> tuple[Namespace, list[int]]
     namespace = Namespace(Limits(), Permission("root", "root", 0), 1)
     data = b"".join(map(delimited, inodes))
     records = Records(data, 0, len(data), "image")
-    unpacker = InodeUnpacker(namespace, strings, "image")
+    unpacker = InodeUnpacker(namespace, strings)
     left = []
     for _ in restore_ordinary(records, count or len(inodes), namespace, unpacker, 20_000):
         left.append(records.take(pb.INodeSection.INode).id if records else 0)

@@ -6,7 +6,7 @@ import pytest
 
 from hdfsd.base.errors import ConfigError
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings.all import FailoverSettings
+from hdfsd.config.settings.failover import FailoverSettings
 from hdfsd.io.locks.choose import coordination_of
 from hdfsd.io.locks.file import FileLockCoordination
 from hdfsd.io.locks.zookeeper import ZooKeeperCoordination

@@ -11,7 +11,8 @@ import pytest
 from hdfsd.base.errors import CorruptData, StorageError
 from hdfsd.base.ids import InodeId, NamespaceInfo, StorageInfo, TxId
 from hdfsd.blocks.manager import BlockManager
-from hdfsd.namenode.background.loader import load_image, replay_local
+from hdfsd.compat.functions import load_image
+from hdfsd.namenode.background.loader import replay_local
 from hdfsd.namenode.edits.local_edits import LocalEdits
 from hdfsd.namenode.state.state import NameNodeState, new_namespace
 from hdfsd.wire.messages import acl

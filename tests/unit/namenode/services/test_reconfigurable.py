@@ -8,7 +8,7 @@ from typing import Any, cast
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.settings.blocks import BlockSettings
 from hdfsd.config.settings.namespace import Limits
-from hdfsd.config.storage_policies import MODE_KEY
+from hdfsd.config.settings.storage_policies import MODE_KEY
 from hdfsd.namenode.services.reconfigurable import reconfigurable
 
 CHANGED = {

@@ -16,7 +16,8 @@ import pytest
 from hdfsd.base.errors import HdfsdError, StorageError
 from hdfsd.base.ids import NamespaceInfo, StorageInfo, TxId
 from hdfsd.blocks.manager import BlockManager
-from hdfsd.config.settings.all import NameNodeSettings
+from hdfsd.compat.functions import load_image
+from hdfsd.config.settings.namenode import NameNodeSettings
 from hdfsd.editlog import codec, files, segment
 from hdfsd.editlog.ops import MkdirOp, PermissionStatus
 from hdfsd.image.save import save
@@ -24,7 +25,7 @@ from hdfsd.image.sections import ImageHeader
 from hdfsd.io.clock import RealClock
 from hdfsd.io.files.disk import RealDisk
 from hdfsd.io.randomness import RealDice
-from hdfsd.namenode.background.loader import load_image, replay_local
+from hdfsd.namenode.background.loader import replay_local
 from hdfsd.namenode.edits.local_edits import LocalEdits
 from hdfsd.namenode.state.state import NameNodeState, new_namespace
 from hdfsd.namenode.storage.name_directories import NameStorage

@@ -14,13 +14,13 @@ from hdfsd.base.errors import (
     IOFault,
     UnknownCryptoProtocolVersion,
 )
+from hdfsd.base.paths import ZONE_XATTR
 from hdfsd.editlog import ops
 from hdfsd.editlog.ops import XATTR_RAW, XAttr
 from hdfsd.namespace import mutate
 from hdfsd.namespace.checks.permission import Principal
 from hdfsd.namespace.checks.zones import KEY_XATTR, key_xattr
 from hdfsd.namespace.mutate.zones import KeyNeeded, create_zone
-from hdfsd.namespace.state.attributes import ZONE_XATTR
 from hdfsd.ports.key_provider import EncryptedKey
 from tests.support.fakes.zones import AES, REQUEST, Tree
 

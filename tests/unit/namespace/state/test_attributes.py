@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from hdfsd.config.settings.namespace import Limits
-from hdfsd.config.storage_policies import PolicySettings
+from hdfsd.config.settings.storage_policies import PolicySettings
 from hdfsd.editlog import ops
 from hdfsd.namespace import mutate
 from hdfsd.namespace.query import status

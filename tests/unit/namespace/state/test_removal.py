@@ -13,6 +13,7 @@ import pytest
 
 from hdfsd.base.errors import FileNotFound, IOFault, NSQuotaExceeded
 from hdfsd.base.ids import InodeId, TxId
+from hdfsd.compat.functions import finish
 from hdfsd.config.settings.namespace import Limits
 from hdfsd.editlog import ops
 from hdfsd.image.save import ImageHeader, save
@@ -220,7 +221,7 @@ def test_the_limit_of_objects_waits_for_what_is_not_free_yet() -> None:
     with pytest.raises(IOFault) as early:
         check_object_limit(ns)
     assert early.value.awaits_removal
-    removal.finish(ns, Freed())
+    finish(ns, Freed())
     check_object_limit(ns)
 
 
@@ -229,7 +230,7 @@ def test_the_directory_above_may_go_too() -> None:
     apply(ns, ops.DeleteOp("/q/big", 2))
     apply(ns, ops.DeleteOp("/q", 3))
     assert list(ns.rows_by_id()) == [ROOT]
-    removal.finish(ns, Freed())
+    finish(ns, Freed())
     assert ns.inode_count == 1
     assert usage.below(ns, ROOT) == Use(0)
 
@@ -250,7 +251,7 @@ def test_a_directory_may_be_moved_to_where_another_quota_counts(shown: bool) -> 
     apply(ns, ops.DeleteOp("/q/moved/new", 2))
     assert ns.detached
     apply(ns, ops.RenameOp("/q/moved", "/p/moved", 3, bytes([ops.RENAME_NONE])))
-    removal.finish(ns, Freed())
+    finish(ns, Freed())
     check_usage(ns)
 
 
@@ -306,14 +307,14 @@ def test_what_was_deleted_in_a_directory_stays_behind_when_that_is_moved() -> No
 def test_deleted_snapshots_disappear_at_once_and_are_freed_later() -> None:
     ns = tree_in_snapshot(10)
     apply(ns, ops.DeleteOp("/q/big", 2))
-    removal.finish(ns, Freed())
+    finish(ns, Freed())
     apply(ns, ops.DeleteSnapshotOp("/q", "s", 3))
     with pytest.raises(FileNotFound):
         value_of(query.content_summary(ns, None, "/q/.snapshot/s"))
     assert ns.inode_count > 2
     apply(ns, ops.DisallowSnapshotOp("/q"))
     apply(ns, ops.DeleteOp("/q", 4))
-    removal.finish(ns, Freed())
+    finish(ns, Freed())
     assert ns.inode_count == 1
     assert not ns.snapshots.versions
 
@@ -329,7 +330,7 @@ def test_a_quota_waits_for_what_may_be_free() -> None:
     with pytest.raises(NSQuotaExceeded) as early:
         quota.verify(ns, directory, Use(10))
     assert early.value.awaits_removal
-    removal.finish(ns, Freed())
+    finish(ns, Freed())
     quota.verify(ns, directory, Use(10))
     with pytest.raises(NSQuotaExceeded, match="file count=23") as final:
         quota.verify(ns, directory, Use(11))

@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from typing import Any
 
-from hdfsd.config.settings.all import SecondarySettings
+from hdfsd.config.settings.secondary import SecondarySettings
 from hdfsd.ports.http import FileBody, HttpRequest, HttpResponse
 from hdfsd.secondary.server import SecondaryNameNode
 from hdfsd.sim.cluster import InlineSnapshots

@@ -7,7 +7,7 @@ import json
 from collections.abc import Sequence
 
 from hdfsd.config.nameservices import NameNodeAddresses
-from hdfsd.config.settings.all import NameNodeSettings
+from hdfsd.config.settings.namenode import NameNodeSettings
 from hdfsd.failover.explanation import NodeReport
 from hdfsd.failover.policy import ServiceState
 from hdfsd.ports.http import HttpRequest

@@ -17,7 +17,7 @@ from hdfsd.base.errors import FileNotFound
 from hdfsd.base.ids import Address
 from hdfsd.client.user_files import UserFiles
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings.all import ClientSettings
+from hdfsd.config.settings.client import ClientSettings
 from hdfsd.config.settings.web import WebHdfsSettings
 from hdfsd.datanode.replicas.activity import Activity
 from hdfsd.datanode.transfer.local_blocks import LocalBlocks

@@ -8,16 +8,16 @@ from typing import Any
 import pytest
 
 from hdfsd.base.ids import Block, BlockId, GenStamp
+from hdfsd.compat.unsupported import FEATURES
 from hdfsd.config.settings.namespace import Limits
 from hdfsd.editlog import ops
 from hdfsd.editlog.ops import EditOp, XAttr
 from hdfsd.namespace.apply import apply
 from hdfsd.namespace.state.inode import Permission
 from hdfsd.namespace.state.tree import Namespace
-from hdfsd.namespace.state.unsupported import FEATURES
 from tests.support.sample_ops import OWNER, add_op
 
-COMPATIBILITY = Path(__file__).resolve().parents[4] / "docs/reference/compatibility.md"
+COMPATIBILITY = Path(__file__).resolve().parents[3] / "docs/reference/compatibility.md"
 GROUP = Block(BlockId(-(2**63) + 16), 0, GenStamp(1002))
 ZONE = XAttr(ops.XATTR_RAW, "hdfs.crypto.encryption.zone", b"key1")
 SECRET = XAttr(ops.XATTR_RAW, "hdfs.crypto.file.encryption.info", b"edek")

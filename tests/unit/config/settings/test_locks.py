@@ -4,7 +4,7 @@ import pytest
 
 from hdfsd.base.errors import ConfigError
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.lock_settings import ETCD_KEY, KUBERNETES_KEY, lease_settings, session_timeout_ms
+from hdfsd.config.settings.locks import ETCD_KEY, KUBERNETES_KEY, lease_settings, session_timeout_ms
 
 
 def test_etcd_replaces_the_file_lock() -> None:

@@ -7,7 +7,9 @@ from typing import Any
 import pytest
 
 from hdfsd.base.errors import ConfigError, NotBuilt
-from hdfsd.config.settings.all import DataNodeSettings, FailoverSettings, NameNodeSettings
+from hdfsd.config.settings.datanode import DataNodeSettings
+from hdfsd.config.settings.failover import FailoverSettings
+from hdfsd.config.settings.namenode import NameNodeSettings
 from tests.support.ha_settings import nowhere, parse
 
 REFUSED: list[tuple[Any, dict[str, str], type[Exception], str]] = [

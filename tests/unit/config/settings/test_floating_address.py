@@ -6,7 +6,7 @@ import pytest
 
 from hdfsd.base.errors import ConfigError
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.floating_address import floating_address, tickler_port
+from hdfsd.config.settings.floating_address import floating_address, tickler_port
 
 
 def conf(key: str, value: str) -> Configuration:

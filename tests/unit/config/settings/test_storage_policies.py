@@ -7,7 +7,12 @@ import pytest
 from hdfsd.base.errors import ConfigError, NotBuilt
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.fields import ACCEPTED_KEY
-from hdfsd.config.storage_policies import MODE_KEY, POLICY_NAMES, SUPERUSER_KEY, PolicySettings
+from hdfsd.config.settings.storage_policies import (
+    MODE_KEY,
+    POLICY_NAMES,
+    SUPERUSER_KEY,
+    PolicySettings,
+)
 from hdfsd.wire.storage_policies import POLICY_BY_NAME
 
 DEFAULT_KEY = "dfs.storage.default.policy"

@@ -7,7 +7,12 @@ import pytest
 from hdfsd.base.errors import ConfigError, NotBuilt
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.fields import ACCEPTED_KEY
-from hdfsd.config.placement import CLASS_KEY, EC_CLASS_KEY, PlacementPolicy, SpacePreference
+from hdfsd.config.settings.placement import (
+    CLASS_KEY,
+    EC_CLASS_KEY,
+    PlacementPolicy,
+    SpacePreference,
+)
 
 PACKAGE = "org.apache.hadoop.hdfs.server.blockmanagement."
 KEYS = {

@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 
 from hdfsd.base.command_syntax import Source
-from hdfsd.cli.completion.command import usage_text
-from hdfsd.cli.completion.usage_forms import (
+from hdfsd.compat.functions import usage_text
+from hdfsd.compat.usage_forms import (
     Argument,
     command_line_of,
     form_of,

@@ -1,0 +1,1 @@
+"""Adapter. The settings of all daemons in one module. Its names are in `members.tsv`."""
