@@ -10,7 +10,7 @@ from typing import Any
 from pytest import MonkeyPatch  # noqa: PT013
 
 from hdfsd.base.errors import CorruptData, ReplicaNotFound
-from hdfsd.blocks import decommission, reconcile, redundancy
+from hdfsd.blocks import decommission, reconcile, removals
 from hdfsd.blocks.blockmap import CorruptReason
 from hdfsd.blocks.datanodes import DataNodeRegistry
 from hdfsd.blocks.manager import BlockManager
@@ -170,7 +170,7 @@ def keep_outdated_replicas_beside_a_leaving_one(patch: MonkeyPatch) -> None:
     def others(original: Any, *arguments: Any, leaving: bool) -> Any:
         return original(*arguments, leaving=False)
 
-    wrap(patch, Redundancy, "_other_confirmed_nodes", others)
+    wrap(patch, removals.Removals, "_other_confirmed_nodes", others)
 
 
 def keep_hadoops_list_of_replicas(patch: MonkeyPatch) -> None:
@@ -212,9 +212,9 @@ def follow_every_delete_hint(patch: MonkeyPatch) -> None:
         hinted = (storage for storage in replicas if storage.node is hint)
         return next(hinted, None) or original(replicas, datanodes, hint, **options)
 
-    wrap(patch, redundancy, "choose_excess_replica", choose)
-    patch.setattr(redundancy, "ensure", lambda *arguments: None)
-    patch.setattr(Redundancy, "_shortfall", lambda self, row, nodes: (0, 0))
+    wrap(patch, removals, "choose_excess_replica", choose)
+    patch.setattr(removals, "ensure", lambda *arguments: None)
+    patch.setattr(Redundancy, "shortfall", lambda self, row, nodes: (0, 0))
 
 
 def grant_more_than_the_site_allows(patch: MonkeyPatch) -> None:

@@ -9,7 +9,7 @@ from pytest import MonkeyPatch  # noqa: PT013
 
 from hdfsd.blocks.manager_parts import recoveries, reports
 from hdfsd.blocks.placement.choice import Placement
-from hdfsd.blocks.redundancy import Redundancy
+from hdfsd.blocks.removals import Removals
 from hdfsd.blocks.striped.census import Census
 from hdfsd.blocks.striped.repairs import GroupRepairs
 from hdfsd.blocks.striped.spread import Spread
@@ -42,15 +42,15 @@ def rebuild_another_index(patch: MonkeyPatch) -> None:
 def delete_any_unit_of_a_group_with_a_second_copy(patch: MonkeyPatch) -> None:
     """HDFS-16420."""
 
-    def choose(original: Any, redundancy: Any, row: int, replication: int) -> None:
-        blocks = redundancy._blocks
+    def choose(original: Any, removals: Any, row: int, replication: int) -> None:
+        blocks = removals._blocks
         first = blocks.unit_rows(blocks.owner(row))[0]
         for storage in blocks.holders(first)[:1] if first != row else ():
-            redundancy.invalidate(storage.node, blocks.block(first))
-        original(redundancy, row, replication)
+            removals.invalidate(storage.node, blocks.block(first))
+        original(removals, row, replication)
 
-    wrap(patch, Redundancy, "_choose_excess", choose)
-    patch.setattr(Redundancy, "_can_replace", lambda *arguments: True)
+    wrap(patch, Removals, "choose_excess", choose)
+    patch.setattr(Removals, "_can_replace", lambda *arguments: True)
 
 
 def blame_the_first_unit_for_a_bad_one(patch: MonkeyPatch) -> None:

@@ -1,5 +1,5 @@
-"""Core. Takes blocks from the queues of blocks.redundancy, the most urgent first, and chooses the
-sources and targets of their copies: in rounds, and for each DataNode that asks for work.
+"""Core. Takes blocks from the queues of blocks.needed_copies, the most urgent first, and chooses
+the sources and targets of their copies: in rounds, and for each DataNode that asks for work.
 
 Behaviour: Hadoop's BlockManager.computeReconstructionWorkForBlocks.
 """
@@ -11,13 +11,14 @@ from functools import partial
 from itertools import chain, islice
 from typing import Protocol
 
-from hdfsd.base.ids import BlockId
-from hdfsd.blocks.blockmap import NO_ROW, BlockMap
+from hdfsd.base.ids import Block, BlockId
+from hdfsd.blocks.blockmap import NO_ROW, BlockMap, BlockState
 from hdfsd.blocks.datanodes import DataNode, DataNodeRegistry, Storage, Transfer
+from hdfsd.blocks.needed_copies import BADLY_DISTRIBUTED, HIGHEST, LOW, VERY_LOW, NeededCopies
 from hdfsd.blocks.pacing.grants import MISSES_MAX, Grant, RepairGrants
-from hdfsd.blocks.pacing.waiting_rows import WaitingRows
 from hdfsd.blocks.placement.choice import Placement
 from hdfsd.blocks.placement.verdict import is_repair
+from hdfsd.blocks.removals import Removals
 from hdfsd.blocks.striped.census import Orders, Urgency
 from hdfsd.blocks.striped.repairs import GroupRepairs
 from hdfsd.config.settings.blocks import BlockSettings
@@ -25,10 +26,6 @@ from hdfsd.ports.randomness import Dice
 from hdfsd.wire.messages import hdfs
 from hdfsd.wire.repair_room import RepairRoom
 
-HIGHEST, VERY_LOW, LOW, BADLY_DISTRIBUTED, MISSING, MISSING_SINGLE = range(6)
-"""The queues of LowRedundancyBlocks. The last one is our own, for missing blocks with a replication
-of 1: their number is queried often."""
-QUEUES = 6
 STEP_COPIES = 25
 """The number of blocks for which targets are chosen in one step."""
 FRUITLESS_REPAIRS_MAX = 100
@@ -40,9 +37,8 @@ class CopyLedger(Orders, Protocol):
 
     groups: GroupRepairs
     grants: RepairGrants
-
-    @property
-    def misplaced_count(self) -> int: ...
+    needed: NeededCopies
+    removals: Removals
 
     def lacking(self, row: int) -> int: ...
 
@@ -52,11 +48,7 @@ class CopyLedger(Orders, Protocol):
         self, row: int, source: DataNode, targets: Sequence[Storage], now_ms: int
     ) -> None: ...
 
-    def make_room(self, row: int) -> None: ...
-
     def requeue_id(self, block_id: BlockId) -> None: ...
-
-    def dequeue(self, block_id: BlockId) -> None: ...
 
 
 class CopyOrders:
@@ -71,7 +63,6 @@ class CopyOrders:
         dice: Dice,
         *,
         ledger: CopyLedger,
-        queues: Sequence[dict[BlockId, int]],
     ) -> None:
         self._settings = settings
         self._blocks = blocks
@@ -79,8 +70,7 @@ class CopyOrders:
         self._placement = placement
         self._dice = dice
         self._ledger = ledger
-        self._needed = queues
-        self.waiting = [WaitingRows() for _ in queues]
+        self._needed = ledger.needed.queues
         self.scheduled_count = 0
         """The number of blocks for which the last round ordered copies."""
 
@@ -108,7 +98,7 @@ class CopyOrders:
                     yield
         self.scheduled_count = scheduled + groups
         # A DataNode whose rack is unresolved is in the default rack only for the time being.
-        if self._ledger.misplaced_count and not self._datanodes.racks.unresolved:
+        if self._ledger.needed.misplaced_count and not self._datanodes.racks.unresolved:
             yield from self._schedule_repairs(budget_max - scheduled, now_ms)
             budget = min(budget_max - groups, FRUITLESS_REPAIRS_MAX)
             moved = yield from self._ledger.groups.schedule(Urgency.MISPLACED, budget, now_ms)
@@ -135,11 +125,25 @@ class CopyOrders:
             for queue in backlog:
                 grant.is_most_urgent = queue == backlog[0]
                 self._ledger.groups.fill(grant, Urgency(queue))
-                found = self.waiting[queue].on(node, grant.room.orders + MISSES_MAX)
+                found = self._ledger.needed.rows[queue].on(node, grant.room.orders + MISSES_MAX)
                 grant.fill(found, partial(self._grant_block, grant))
             grants.ordered(node, grant.count - queued)
             grants.has_backlog = bool(backlog)
         return grant.count
+
+    def take_transfers(
+        self, node: DataNode, used: int = 0, granted: int = 0
+    ) -> list[tuple[Block, Sequence[Storage]]]:
+        """Takes as many copy orders as the node has free streams or was granted, beside `used`
+        ones."""
+        free = max(self._settings.streams_max - node.xmits, granted) - used
+        taken: list[tuple[Block, Sequence[Storage]]] = []
+        while node.transfers and len(taken) < free:
+            transfer = node.transfers.popleft()
+            row = self._blocks.replica_row(transfer.block_id)
+            if row != NO_ROW and self._blocks.state(row) == BlockState.COMPLETE:
+                taken.append((self._blocks.block(row), transfer.targets))
+        return taken
 
     def _grant_block(self, grant: Grant, row: int) -> bool:
         missing = self._ledger.lacking(row) if self._blocks.is_complete(row) else 0
@@ -150,7 +154,7 @@ class CopyOrders:
     def _schedule_block(self, block_id: BlockId, queue: int, now_ms: int) -> bool:
         row = self._blocks.row(block_id)
         if row == NO_ROW or not self._blocks.is_complete(row):
-            self._ledger.dequeue(block_id)
+            self._ledger.needed.discard(block_id)
             return False
         source = self._source(row, queue)
         missing = self._ledger.lacking(row)
@@ -159,7 +163,7 @@ class CopyOrders:
         if self._order_copies(row, source, missing, now_ms):
             return True
         if row in self._blocks.corrupt and not self._ledger.awaited(block_id):
-            self._ledger.make_room(row)
+            self._ledger.removals.make_room(row)
         return False
 
     def _order_copies(

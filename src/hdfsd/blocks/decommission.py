@@ -19,7 +19,8 @@ from hdfsd.blocks.blockmap import NO_ROW, BlockMap
 from hdfsd.blocks.datanodes import DataNode, DataNodeRegistry, Storage, describe
 from hdfsd.blocks.events import NODE_WAITS, SERVICE_CHANGED
 from hdfsd.blocks.host_lists import HostLists
-from hdfsd.blocks.redundancy import MAINTENANCE, Redundancy, ReplicaCounts
+from hdfsd.blocks.redundancy import MAINTENANCE, Redundancy
+from hdfsd.blocks.removals import ReplicaCounts
 from hdfsd.blocks.topology.racks import DEFAULT_RACK
 from hdfsd.config.settings.blocks import BlockSettings
 from hdfsd.wire.leaving_progress import LeavingProgress
@@ -274,8 +275,8 @@ class Decommission:
         not, so it has left service only when no block at all needs copies
         (isNodeHealthyForDecommissionOrMaintenance)."""
         if not node.alive:
-            lacking = self._redundancy.low_redundancy_count - self._redundancy.misplaced_count
-            return not lacking and not self._redundancy.pending_count
+            lacking = self._redundancy.needed.count - self._redundancy.needed.misplaced_count
+            return not lacking and not self._redundancy.pending.count
         return node.has_reported
 
     def _check_block(self, node: DataNode, block_id: BlockId, leaving: Leaving) -> None:

@@ -179,7 +179,7 @@ class BlockManager:
             abandoned = self.decommission.abandoned
             while abandoned:
                 self.losses.storages.append(abandoned.pop())
-        yield from self.redundancy.free_cancelled_deletions()
+        yield from self.redundancy.removals.free_cancelled_deletions()
         yield from self._late_deletions.order_again(now_ms)
         yield from self.lifecycle.run_scan()
         yield from self.redundancy.rescan_after_topology_change()
@@ -194,7 +194,7 @@ class BlockManager:
             yield from self._schedule_copies(now_ms)
 
     def _schedule_copies(self, now_ms: int) -> Iterator[None]:
-        for _ in self.redundancy.schedule(now_ms):
+        for _ in self.redundancy.copies.schedule(now_ms):
             yield
             if not self.lifecycle.sends_commands:
                 return

@@ -13,7 +13,8 @@ from hdfsd.blocks.blockmap import NO_ROW
 from hdfsd.blocks.datanodes import DataNode, Storage
 from hdfsd.blocks.located import node_info
 from hdfsd.blocks.manager import BlockManager
-from hdfsd.blocks.redundancy import MAINTENANCE, ReplicaCounts
+from hdfsd.blocks.redundancy import MAINTENANCE
+from hdfsd.blocks.removals import ReplicaCounts
 from hdfsd.blocks.striped.census import Census
 from hdfsd.blocks.topology.racks import DEFAULT_RACK
 from hdfsd.wire.messages import hdfs
@@ -49,21 +50,21 @@ class MetaSave:
         names, total = self._inode_count, len(blocks.blocks)
         nodes = blocks.datanodes.nodes()
         dead = sum(blocks.datanodes.is_dead(node, now_ms) for node in nodes)
-        missing = redundancy.missing()
+        missing = redundancy.needed.missing()
         self.lines += [
             f"{names} files and directories, {total} blocks = {names + total} total filesystem"
             " objects",
             f"Live Datanodes: {len(nodes) - dead}",
             f"Dead Datanodes: {dead}",
             f"Metasave: Blocks waiting for reconstruction: "
-            f"{redundancy.low_redundancy_count - len(missing)}",
+            f"{redundancy.needed.count - len(missing)}",
         ]
-        yield from self._blocks_of(redundancy.waiting())
+        yield from self._blocks_of(redundancy.needed.waiting())
         self.lines.append(f"Metasave: Blocks currently missing: {len(missing)}")
         yield from self._blocks_of(missing)
         self.lines.append("Mis-replicated blocks that have been postponed:")
-        yield from self._blocks_of(redundancy.postponed())
-        pending = redundancy.copies_on_the_way()
+        yield from self._blocks_of(redundancy.removals.postponed_blocks())
+        pending = redundancy.pending.on_the_way()
         self.lines.append(f"Metasave: Blocks being reconstructed: {len(pending)}")
         for block_id, since_ms, count in pending:
             began = date_text(wall_ms - now_ms + since_ms).split()[3]

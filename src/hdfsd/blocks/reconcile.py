@@ -81,9 +81,9 @@ class Reconciler:
             self.queued_messages.add(storage, block, state)
             return
         if row == NO_ROW:
-            self._redundancy.invalidate(storage.node, block)
+            self._redundancy.removals.invalidate(storage.node, block)
             return
-        if self._redundancy.is_invalidated(storage.node, block):
+        if self._redundancy.removals.is_invalidated(storage.node, block):
             return
         bad = self._corruption(row, block, state)
         if bad is not None and self.standby:
@@ -113,7 +113,7 @@ class Reconciler:
         storage.node.block_arrived(storage.storage_type)
         row = self._blocks.replica_row(block.block_id)
         if row != NO_ROW and self._blocks.gen_stamp(row) == block.gen_stamp:
-            self._redundancy.received(block.block_id, storage)
+            self._redundancy.pending.received(block.block_id, storage)
         self.process_replica(storage, block, ReplicaState.FINALIZED, delete_hint)
 
     def replica_deleted(self, storage: Storage, block: Block) -> None:
@@ -238,7 +238,7 @@ class Reconciler:
             # The right replica was reported since. One with a bad checksum stays marked.
             blocks.unmark_corrupt(row, storage)
         blocks.add_replica(row, storage)
-        self._redundancy.received(blocks.block_id(row), storage)
+        self._redundancy.pending.received(blocks.block_id(row), storage)
         if blocks.state(row) == BlockState.COMMITTED and blocks.has_minimum(row, self._minimum):
             self.complete(owner := blocks.owner(row))
             if owner != row:
@@ -356,7 +356,7 @@ class Reconciler:
                 yield
                 _check_current(storage, scan, registration)
                 budget = STEP_REPLICAS
-        for _ in self._redundancy.requeue_deletions(storage):
+        for _ in self._redundancy.removals.requeue_deletions(storage):
             yield
             _check_current(storage, scan, registration)
         storage.scan = None

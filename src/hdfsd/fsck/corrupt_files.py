@@ -44,7 +44,7 @@ def list_corrupt_blocks(
 ) -> Generator[None, None, Page]:
     """Finds the next missing blocks of the files at and below a path, in steps."""
     redundancy = manager.redundancy
-    if not redundancy.missing_count:
+    if not redundancy.needed.missing_count:
         return Page([], "0" if cookie is None else cookie)
     if not redundancy.populating:
         raise IOFault(
@@ -53,7 +53,7 @@ def list_corrupt_blocks(
     position = _number(cookie)
     found: list[CorruptBlock] = []
     below, cost = search_below(ns, path), 0
-    for block_id in redundancy.missing(position):
+    for block_id in redundancy.needed.missing(position):
         position += 1
         cost += 1
         row = manager.blocks.row(block_id)
@@ -71,7 +71,7 @@ def list_corrupt_blocks(
 
 def first_corrupt_blocks(ns: Namespace, manager: BlockManager) -> list[CorruptBlock]:
     """Returns the first page of missing blocks without yielding to the event loop."""
-    blocks = manager.redundancy.missing(0, ns.limits.corrupt_files_max)
+    blocks = manager.redundancy.needed.missing(0, ns.limits.corrupt_files_max)
     found = [_find(ns, manager, block_id) for block_id in blocks]
     return [block for block in found if block is not None]
 

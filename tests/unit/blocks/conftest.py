@@ -225,6 +225,14 @@ class World:
     def received(self, name, what, **kwargs):
         self.change(name, RECEIVED, what, **kwargs)
 
+    def add_replicas(self, names, what):
+        """Lets these nodes report a replica, and adds those that do not exist yet."""
+        for name in names:
+            if self.manager.datanodes.get(f"uuid-{name}") is None:
+                self.add_node(name)
+        for name in names:
+            self.received(name, what)
+
     def deleted(self, name, what, **kwargs):
         self.change(name, DELETED, what, **kwargs)
 

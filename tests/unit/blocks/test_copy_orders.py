@@ -5,7 +5,6 @@ from __future__ import annotations
 import pytest
 
 from hdfsd.blocks.copy_orders import STEP_COPIES
-from tests.unit.blocks.test_redundancy import spread
 
 
 def test_a_source_has_only_so_many_streams(worlds):
@@ -26,11 +25,11 @@ def test_a_source_has_only_so_many_streams(worlds):
 def test_a_round_is_bounded_and_the_most_endangered_come_first(worlds):
     world = worlds(work_multiplier=1)
     low, high = world.add_block(0), world.add_block(1)
-    spread(world, "ab", low)
-    spread(world, "a", high)
+    world.add_replicas("ab", low)
+    world.add_replicas("a", high)
     world.add_node("c")
-    list(world.manager.redundancy.schedule(world.now_ms))
-    assert world.manager.redundancy.scheduled_count == 2
+    list(world.manager.redundancy.copies.schedule(world.now_ms))
+    assert world.manager.redundancy.copies.scheduled_count == 2
     waiting = world.manager.datanodes.get("uuid-a").transfers
     assert waiting[0].block_id == high.block_id
 

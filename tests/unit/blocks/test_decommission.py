@@ -97,7 +97,7 @@ def test_the_only_replica_is_copied_first_and_is_not_missing(world) -> None:
     world.received("a", block)
     world.manager.decommission.set_lists(lists(excluded=[1]))
     world.tick()
-    assert not world.manager.redundancy.missing_count
+    assert not world.manager.redundancy.needed.missing_count
     assert beat(world, "a") == {"a": [(block.block_id, ["b"])]}
 
 
@@ -169,7 +169,7 @@ def test_blocks_that_are_deleted_during_the_check_are_not_missing(world, monkeyp
     world.manager.edits.remove_blocks([world.FIRST + 1, world.FIRST + 2])
     for _ in steps:
         pass
-    assert world.manager.redundancy.low_redundancy_count == 1
+    assert world.manager.redundancy.needed.count == 1
 
 
 def test_reports_show_the_progress_and_the_time_left(worlds) -> None:

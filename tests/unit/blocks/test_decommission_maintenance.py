@@ -61,7 +61,7 @@ def test_a_datanode_goes_into_maintenance_at_once_if_others_have_its_blocks(worl
     silence(world, "b", "c")
     assert copies(world, "b", "c") == []
     assert world.holders(block) == ["a", "b"]
-    assert not world.manager.redundancy.low_redundancy_count
+    assert not world.manager.redundancy.needed.count
 
 
 def test_its_only_replicas_are_copied_first(worlds) -> None:

@@ -288,5 +288,5 @@ def check_healed(cluster, seed):
     on_disk = {block_id for held in cluster.disks.values() for block_id in held}
     assert on_disk == {what.block_id for what, _ in cluster.kept()}, f"seed {seed}"
     for world in cluster.worlds:
-        assert world.manager.redundancy.low_redundancy_count == 0
+        assert world.manager.redundancy.needed.count == 0
         assert world.manager.reconciler.queued_messages.count == 0

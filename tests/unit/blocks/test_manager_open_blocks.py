@@ -110,7 +110,7 @@ def test_an_append_gets_each_good_datanode_once(worlds: Any) -> None:
     for name in "abc":
         world.received(name, block, storage=1)  # A DataNode chooses its volume itself.
     world.manager.writes.commit_block(block)
-    assert world.manager.redundancy.pending_count == 0
+    assert world.manager.redundancy.pending.count == 0
     report_bad(world, "c", block)
     world.manager.edits.reopen_block(block.block_id)
     assert world.manager.status.expected(block.block_id) == [

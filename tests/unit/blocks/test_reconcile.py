@@ -120,7 +120,7 @@ def test_what_a_full_report_does_not_name_is_lost(world):
     world.full_report("a", blocks[2:], storage=1)
     world.full_report("a", blocks[1:2], storage=0)
     assert [world.holders(what) for what in blocks] == [[], ["a"], ["a"], ["a"]]
-    assert world.manager.redundancy.missing() == [blocks[0].block_id]
+    assert world.manager.redundancy.needed.missing() == [blocks[0].block_id]
 
 
 def test_a_replica_that_moved_between_storages_is_not_lost(world):
@@ -311,7 +311,7 @@ def test_a_standby_never_has_anything_deleted(standby):
     standby.full_report("a", [standby.block(0), standby.block(99, stamp=1000)])
     assert standby.heartbeat("a") == []
     standby.manager.edits.remove_blocks([standby.block(0).block_id])
-    assert standby.manager.redundancy.deletion_count == 0
+    assert standby.manager.redundancy.removals.deletion_count == 0
 
 
 def test_a_full_report_drops_queued_messages_that_it_does_not_renew(standby):

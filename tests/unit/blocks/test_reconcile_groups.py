@@ -30,7 +30,7 @@ def test_empty_units_are_not_awaited_and_reserve_no_space():
     for index in (0, 3, 4):
         world.put(targets[index].node.host, index)
     world.close_group()
-    assert world.manager.redundancy.pending_count == 0
+    assert world.manager.redundancy.pending.count == 0
     assert [storage.node.scheduled for storage in targets] == [0] * 5
 
 

@@ -56,11 +56,11 @@ def test_blocks_are_repaired_in_steps_when_a_second_rack_appears(worlds, monkeyp
     world.add_node("b0")
     for expected in (2, 4):
         world.tick()
-        assert world.manager.redundancy.misplaced_count == expected
+        assert world.manager.redundancy.needed.misplaced_count == expected
     world.settings.work_multiplier = 2
     assert len(settle(world)) == 4
     assert {racks_of(world, block) for block in blocks} == {"aab"}
-    assert world.manager.redundancy.low_redundancy_count == 0
+    assert world.manager.redundancy.needed.count == 0
 
 
 def test_blocks_are_repaired_when_a_node_turns_out_to_be_in_another_rack(worlds):
@@ -98,7 +98,7 @@ def test_upgrade_domains_are_repaired_with_one_copy_and_without_the_loss_of_a_ra
     world = build(worlds, upgrade_domains=3)
     for node in world.manager.datanodes.nodes():
         node.upgrade_domain = node.host[1]
-    world.manager.redundancy._copies._dice._random.seed(seed)
+    world.manager.redundancy.copies._dice._random.seed(seed)
     block = stored(world, "a0 b0 c1")
     assert len(settle(world)) == 1
     assert racks_of(world, block) == "abc"
@@ -239,7 +239,7 @@ def test_a_surplus_replica_that_moves_between_volumes_is_still_removed(worlds, i
     world.received("a0", block, storage=1)
     assert world.commanded_deletions(*NINE) == ([] if is_sent else [block.block_id])
     world.deleted("a0", block, storage=1)
-    assert (world.holders(block), world.manager.redundancy.excess_count) == (["a1", "b0", "b1"], 0)
+    assert (world.holders(block), world.manager.redundancy.excess.count) == (["a1", "b0", "b1"], 0)
 
 
 def test_a_corrupt_replica_stays_corrupt_on_another_volume(worlds):
@@ -292,10 +292,10 @@ def test_every_block_returns_to_its_policy_when_racks_fail_one_by_one(worlds, sp
             manager.losses.remove_node(world.storage(name).node, "its rack has failed")
         list(manager.losses.remove_lost_replicas())
         rarest = {block.block_id for block in blocks if world.counts(block).live == 1}
-        assert manager.redundancy.missing_count == 0
+        assert manager.redundancy.needed.missing_count == 0
         first_round = {block_id for block_id, _ in world.obey(*dead)}
         assert first_round >= rarest or first_round < rarest
-        while manager.redundancy.low_redundancy_count or manager.redundancy.pending_count:
+        while manager.redundancy.needed.count or manager.redundancy.pending.count:
             assert world.obey(*dead)
         spread = min(racks_left, 3 if spreads_racks else 2)
         for block in blocks:

@@ -242,5 +242,5 @@ def test_missing_blocks_are_counted_in_safe_mode_from_the_queue_threshold(worlds
     world.full_report("a", [world.block(0), world.block(1)])
     world.tick()
     assert safe_mode.is_startup
-    assert world.manager.redundancy.missing_count == counted
+    assert world.manager.redundancy.needed.missing_count == counted
     assert not world.manager.lifecycle.sends_commands

@@ -49,7 +49,7 @@ def test_replicas_are_deleted_only_after_the_delay(keys: dict[str, str], delay_s
         joined = blocks.heartbeats.register(registration("d1", 1), "10.0.0.1", clock.now_ms())
         node = blocks.datanodes.get(joined.datanodeID.datanodeUuid)
         assert node is not None
-        blocks.redundancy.invalidate(node, Block(BlockId(1 << 30), 1, GenStamp(1)))
+        blocks.redundancy.removals.invalidate(node, Block(BlockId(1 << 30), 1, GenStamp(1)))
         page, _ = await download(cluster, "/jmx?qry=Hadoop:service=NameNode,name=FSNamesystemState")
         (bean,) = json.loads(page)["beans"]
         assert bean["PendingDeletionBlocks"] == 1
@@ -58,7 +58,7 @@ def test_replicas_are_deleted_only_after_the_delay(keys: dict[str, str], delay_s
         while not blocks.heartbeats.heartbeat(heartbeat, clock.now_ms(), 0)[0]:  # noqa: ASYNC110
             await asyncio.sleep(1)
         assert 0 <= clock.wall_ms() - bean["BlockDeletionStartTime"] < 5_000
-        assert blocks.redundancy.deletion_count == 0
+        assert blocks.redundancy.removals.deletion_count == 0
 
     cluster.play(story)
 

@@ -179,7 +179,7 @@ class BlockEdits:
         not reported yet: otherwise a client that appends right after closing would be given an
         additional node that already has a replica and refuses another one."""
         row = self._blocks.require_row(block_id)
-        holders = [*self._blocks.good_holders(row), *self._redundancy.unreported(block_id)]
+        holders = [*self._blocks.good_holders(row), *self._redundancy.pending.unreported(block_id)]
         self._redundancy.forget(block_id)
         for storage in holders:
             storage.node.invalidate.discard(block_id)
@@ -205,7 +205,7 @@ class BlockEdits:
                         if mark is None
                         else replace(block, gen_stamp=GenStamp(mark.gen_stamp))
                     )
-                    self._redundancy.delete(storage, replica)
+                    self._redundancy.removals.delete(storage, replica)
                 self._redundancy.forget(block.block_id)
                 self._reconciler.queued_messages.take(block.block_id)
             construction = self._blocks.open.get(row)

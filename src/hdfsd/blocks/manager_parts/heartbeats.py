@@ -63,7 +63,7 @@ class Heartbeats:
             self._losses.remove_node(old, f"the DataNode {node.uuid} has taken its address")
         for storage in node.storages.values():
             storage.scan = None
-        self._redundancy.cancel_work(node)
+        self._redundancy.removals.cancel_work(node)
         self._decommission.registered(node)
         self._lifecycle.check_safe_mode(now_ms)
         accepted = datanode.DatanodeRegistrationProto()
@@ -115,15 +115,15 @@ class Heartbeats:
         if recoveries:
             return [located.recovery_command(recoveries, self._pool)]
         commands = []
-        granted, groups = self._redundancy.grant(node, room), self._redundancy.groups
+        granted, groups = self._redundancy.copies.grant(node, room), self._redundancy.groups
         tasks = groups.take_reconstructions(node, granted) if node.reconstructions else []
-        transfers = self._redundancy.take_transfers(node, len(tasks), granted)
+        transfers = self._redundancy.copies.take_transfers(node, len(tasks), granted)
         if transfers:
             commands.append(located.transfer_command(transfers, self._pool))
         if tasks:
             commands.append(reconstruction_command(tasks, self._blocks, self._pool))
         may_delete = self._datanodes.now_ms >= self._lifecycle.deletes_from_ms
-        if may_delete and (deletions := self._redundancy.take_invalidations(node)):
+        if may_delete and (deletions := self._redundancy.removals.take_invalidations(node)):
             commands.append(located.invalidate_command(deletions, self._pool))
         if node.balancer_bandwidth:
             commands.append(located.bandwidth_command(node.balancer_bandwidth))

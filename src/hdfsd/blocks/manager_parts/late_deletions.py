@@ -11,7 +11,8 @@ from collections.abc import Iterator
 from hdfsd.base.ids import BlockId
 from hdfsd.blocks.blockmap import BlockMap
 from hdfsd.blocks.datanodes import Storage
-from hdfsd.blocks.redundancy import STEP_BLOCKS, Redundancy
+from hdfsd.blocks.redundancy import Redundancy
+from hdfsd.blocks.removals import STEP_BLOCKS
 from hdfsd.config.settings.blocks import BlockSettings
 
 TIMEOUT_MS, CHECKS_MAX = 3_600_000, 1_000
@@ -28,7 +29,7 @@ class LateDeletions:
         self._checks_max = max(0, settings.excess_checks_max or 0) or CHECKS_MAX
         self._chosen: deque[tuple[int, BlockId, Storage]] = deque()
         if (settings.excess_timeout_ms, settings.excess_checks_max) != (None, None):
-            redundancy.on_excess = self._chosen.append
+            redundancy.excess.on_added = self._chosen.append
 
     def order_again(self, now_ms: int) -> Iterator[None]:
         """Queues the overdue deletions again, in steps."""
@@ -40,7 +41,7 @@ class LateDeletions:
                 self._chosen.append((now_ms, block_id, storage))
                 if not storage.contents_stale:
                     block = self._blocks.block(self._blocks.replica_row(block_id))
-                    self._redundancy.invalidate(storage.node, block)
+                    self._redundancy.removals.invalidate(storage.node, block)
             seen += 1
             if seen % STEP_BLOCKS == 0:
                 yield

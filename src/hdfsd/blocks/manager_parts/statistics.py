@@ -59,12 +59,12 @@ class ClusterStatistics:
             capacity=sum(info.capacity for info in infos),
             used=sum(info.dfsUsed for info in infos),
             remaining=sum(info.remaining for info in infos),
-            under_replicated=self._redundancy.low_redundancy_count,
+            under_replicated=self._redundancy.needed.count,
             corrupt_blocks=self._blocks.corrupt_count,
-            missing_blocks=self._redundancy.missing_count,
-            missing_repl_one_blocks=self._redundancy.missing_single_count,
+            missing_blocks=self._redundancy.needed.missing_count,
+            missing_repl_one_blocks=self._redundancy.needed.missing_single_count,
             blocks_in_future=self._reconciler.bytes_in_future,
-            pending_deletion_blocks=self._redundancy.deletion_count,
+            pending_deletion_blocks=self._redundancy.removals.deletion_count,
         )
 
     def striped(self) -> BlockCounts:
@@ -81,15 +81,15 @@ class ClusterStatistics:
 
     def replicated(self) -> BlockCounts:
         striped, redundancy = self.striped(), self._redundancy
-        repairable = redundancy.low_redundancy_count - redundancy.missing_count
+        repairable = redundancy.needed.count - redundancy.needed.missing_count
         return BlockCounts(
             total=len(self._blocks) - striped.total,
             low_redundancy=repairable - striped.low_redundancy,
             corrupt=self._blocks.corrupt_count - striped.corrupt,
-            missing=redundancy.missing_count - striped.missing,
-            highest_priority=redundancy.highest_priority_count,
+            missing=redundancy.needed.missing_count - striped.missing,
+            highest_priority=redundancy.needed.highest_priority_count,
             bytes_in_future=self._reconciler.bytes_in_future - striped.bytes_in_future,
-            pending_deletion=redundancy.deletion_count - striped.pending_deletion,
+            pending_deletion=redundancy.removals.deletion_count - striped.pending_deletion,
         )
 
     def datanode_report(self, kind: int, now_ms: int) -> list[hdfs.DatanodeInfoProto]:

@@ -59,17 +59,17 @@ class Survey:
         self._was_in_safe_mode = is_on
 
     def _check_damage(self) -> None:
-        damaged = self._redundancy.missing_count, self._blocks.corrupt_count
+        damaged = self._redundancy.needed.missing_count, self._blocks.corrupt_count
         if damaged != self._damaged:
             kind = events.BLOCKS_DAMAGED if any(damaged) else events.BLOCKS_UNDAMAGED
             self._events.add(kind, *damaged)
         self._damaged = damaged
 
     def _check_copies(self) -> None:
-        count = self._redundancy.low_redundancy_count
+        count = self._redundancy.needed.count
         if count and not self._lacked_copies:
             self._events.add(events.COPIES_NEEDED, count)
             self._lacked_copies = True
-        elif self._lacked_copies and not count and not self._redundancy.pending_copies:
+        elif self._lacked_copies and not count and not self._redundancy.pending.has_orders:
             self._events.add(events.COPIES_DONE)
             self._lacked_copies = False

@@ -45,7 +45,7 @@ def scrub(state: NameNodeState, clock: Clock) -> Generator[None, None, None]:
     storages = (one for node in state.blocks.datanodes.nodes() for one in node.storages.values())
     if all(storage.storage_type != RAM_DISK for storage in storages):
         return
-    for number, block_id in enumerate(state.blocks.redundancy.missing(), start=1):
+    for number, block_id in enumerate(state.blocks.redundancy.needed.missing(), start=1):
         if not state.is_serving:
             return
         if (path := _lost_file(state, block_id)) is not None:

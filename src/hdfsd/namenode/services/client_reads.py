@@ -386,7 +386,7 @@ class ClientReads:
             low_redundancy=counts.low_redundancy,
             corrupt_blocks=counts.corrupt,
             missing_blocks=counts.missing,
-            missing_repl_one_blocks=blocks.redundancy.missing_single_count,
+            missing_repl_one_blocks=blocks.redundancy.needed.missing_single_count,
             blocks_in_future=counts.bytes_in_future,
             pending_deletion_blocks=counts.pending_deletion,
             highest_prio_low_redundancy_blocks=counts.highest_priority,

@@ -128,7 +128,7 @@ class BacklogRun:
         if state is None or state.blocks.decommission.leaving:
             return False
         redundancy = state.blocks.redundancy
-        is_busy = redundancy.low_redundancy_count or redundancy.pending_count
+        is_busy = redundancy.needed.count or redundancy.pending.count
         return not is_busy and not self._checker.unfinished(state)
 
     async def _until(self, what: str, holds: Callable[[], bool]) -> None:

@@ -53,9 +53,9 @@ class ClusterMetrics(SteppedCollector):
             "state",
             {
                 "all": state.namespace.blocks.total,
-                "missing": redundancy.missing_count,
-                "under_replicated": redundancy.low_redundancy_count,
-                "misplaced": redundancy.misplaced_count,
+                "missing": redundancy.needed.missing_count,
+                "under_replicated": redundancy.needed.count,
+                "misplaced": redundancy.needed.misplaced_count,
                 "corrupt": state.blocks.blocks.corrupt_count,
             },
         )

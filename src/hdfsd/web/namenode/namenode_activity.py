@@ -120,8 +120,8 @@ class NameNodeActivity:
             "PendingEditsCount": (
                 state.log.last_txid - state.log.durable_txid if state.log is not None else 0
             ),
-            "SuccessfulReReplications": redundancy.arrived_count,
-            "TimeoutReReplications": redundancy.timed_out_count,
+            "SuccessfulReReplications": redundancy.pending.arrived_count,
+            "TimeoutReReplications": redundancy.pending.timed_out_count,
             "FsImageLoadTime": progress["LoadingFsImage"]["elapsedTime"],
             "SafeModeTime": progress["SafeMode"]["elapsedTime"],
         }

@@ -127,9 +127,11 @@ class NameNodeBeans:
             "CacheCapacity": found.cache_capacity,
             "CacheUsed": found.cache_used,
             "TotalBlocks": state.namespace.blocks.total,
-            "NumberOfMissingBlocks": redundancy.missing_count,
-            "NumberOfMissingBlocksWithReplicationFactorOne": redundancy.missing_single_count,
-            "HighestPriorityLowRedundancyReplicatedBlocks": redundancy.highest_priority_count,
+            "NumberOfMissingBlocks": redundancy.needed.missing_count,
+            "NumberOfMissingBlocksWithReplicationFactorOne": redundancy.needed.missing_single_count,
+            "HighestPriorityLowRedundancyReplicatedBlocks": (
+                redundancy.needed.highest_priority_count
+            ),
             "HighestPriorityLowRedundancyECBlocks": groups.highest_priority,
             "VerifyECWithTopologyResult": self._topology_verdict(),
             **nodes,

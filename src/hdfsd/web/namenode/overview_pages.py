@@ -86,8 +86,8 @@ class HistoryPage:
             capacity_bytes=space.capacity,
             used_bytes=space.used,
             remaining_bytes=space.remaining,
-            missing_blocks=blocks.redundancy.missing_count if is_active else None,
-            under_replicated_blocks=blocks.redundancy.low_redundancy_count if is_active else None,
+            missing_blocks=blocks.redundancy.needed.missing_count if is_active else None,
+            under_replicated_blocks=blocks.redundancy.needed.count if is_active else None,
         )
 
 

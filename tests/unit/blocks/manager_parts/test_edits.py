@@ -47,10 +47,10 @@ def test_reopening_calls_back_what_was_to_be_deleted(world):
     what = world.add_block(replication=1)
     for name in "ab":
         world.received(name, what)
-    assert world.manager.redundancy.deletion_count == 1
+    assert world.manager.redundancy.removals.deletion_count == 1
     world.manager.edits.reopen_block(what.block_id)
-    assert world.manager.redundancy.deletion_count == 0
-    assert world.manager.redundancy.excess_count == 0
+    assert world.manager.redundancy.removals.deletion_count == 0
+    assert world.manager.redundancy.excess.count == 0
 
 
 def test_removed_blocks_are_deleted_everywhere(world):

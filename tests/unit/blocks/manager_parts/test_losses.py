@@ -14,13 +14,13 @@ def test_a_dead_node_loses_its_replicas_and_registers_anew(worlds):
     world.heartbeat("b")
     world.tick(200)
     assert world.holders(what) == ["b"]
-    assert world.manager.redundancy.low_redundancy_count == 1
+    assert world.manager.redundancy.needed.count == 1
     assert world.heartbeat("a")[0].cmdType == Kind.RegisterCommand
     world.register("a")
     world.heartbeat("a")
     world.full_report("a", [what])
     assert world.holders(what) == ["a", "b"]
-    assert world.manager.redundancy.low_redundancy_count == 0
+    assert world.manager.redundancy.needed.count == 0
 
 
 def test_a_node_that_came_back_in_time_keeps_its_replicas(worlds):

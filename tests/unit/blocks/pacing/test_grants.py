@@ -48,7 +48,7 @@ def test_a_datanode_gets_all_its_blocks_without_a_further_round():
         batches.append(batch)
     assert [len(batch) for batch in batches] == [16] * 12 + [8]
     assert sorted(number for batch in batches for number in batch) == list(range(200))
-    assert (world.manager.redundancy.low_redundancy_count, invitation(world)) == (0, None)
+    assert (world.manager.redundancy.needed.count, invitation(world)) == (0, None)
     assert not any(world.manager.redundancy.grants.incoming.values())
 
 

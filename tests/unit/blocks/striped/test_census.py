@@ -32,7 +32,7 @@ def test_a_second_copy_does_not_replace_another_unit():
     world.put("f", 0)
     world.lose("b", "c", "d")
     assert (world.census.live, world.census.is_lost) == (2, True)
-    assert world.manager.redundancy.missing() == [GROUP_ID]
+    assert world.manager.redundancy.needed.missing() == [GROUP_ID]
 
 
 def test_a_short_group_needs_as_many_units_as_it_has_cells():

@@ -49,7 +49,7 @@ def after_a_loss(storage_type: int = RAM_DISK) -> HandlerRig:
         rig.clock.ms += 60_000
         rig.heartbeat("b")
         list(rig.state.blocks.tick(rig.clock.now_ms()))
-    assert rig.state.blocks.redundancy.missing_count == 2
+    assert rig.state.blocks.redundancy.needed.missing_count == 2
     (dead,) = [node for node in rig.state.blocks.datanodes.nodes() if not node.alive]
     dead.storages["a-s0"].storage_type = storage_type
     return rig

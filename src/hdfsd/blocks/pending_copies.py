@@ -1,0 +1,122 @@
+"""Core. The replicas that DataNodes are about to report: copies that the NameNode has ordered, and
+replicas from a client's pipeline (Hadoop's PendingReconstructionBlocks)."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import NamedTuple
+
+from hdfsd.base.ids import BlockId
+from hdfsd.blocks.datanodes import DataNode, Storage
+from hdfsd.blocks.pacing.grants import RepairGrants
+
+
+class _Awaited(NamedTuple):
+    targets: list[Storage]
+    since_ms: int
+    written: bool = False
+    """Whether the replicas were written in the client's pipeline; only their reports are
+    missing."""
+    source: DataNode | None = None
+    """The DataNode that makes the copies ordered last."""
+    is_paced: bool = False
+    """Whether the copies use up the capacity of their targets (blocks.pacing.grants)."""
+
+
+class PendingCopies:
+    def __init__(self, grants: RepairGrants) -> None:
+        self._grants = grants
+        self._pending: dict[BlockId, _Awaited] = {}
+        self.arrived_count = 0
+        """The number of blocks so far whose ordered copies have all arrived."""
+        self.timed_out_count = 0
+        """The number of blocks so far whose ordered copies did not arrive in time."""
+
+    @property
+    def count(self) -> int:
+        return len(self._pending)
+
+    @property
+    def has_orders(self) -> bool:
+        """Whether copies that this NameNode has ordered are still on their way."""
+        return any(not pending.written for pending in self._pending.values())
+
+    def awaited(self, block_id: BlockId) -> Sequence[Storage]:
+        """Returns the storages that are about to report a replica of this block."""
+        pending = self._pending.get(block_id)
+        return pending.targets if pending else ()
+
+    def unreported(self, block_id: BlockId) -> list[Storage]:
+        """Returns the storages that finalized a replica in the writer's pipeline but did not report
+        it yet."""
+        pending = self._pending.get(block_id)
+        return list(pending.targets) if pending is not None and pending.written else []
+
+    def on_the_way(self) -> list[tuple[BlockId, int, int]]:
+        """Returns each block that is being copied, with the start time and the number of copies."""
+        found = self._pending.items()
+        return [(block_id, one.since_ms, len(one.targets)) for block_id, one in found]
+
+    def expect_written(self, block_id: BlockId, targets: list[Storage], now_ms: int) -> None:
+        """Records that a client has written the block to `targets`, which will report it."""
+        self._set(block_id, _Awaited(targets, now_ms, written=True))
+
+    def expect_copies(
+        self, block_id: BlockId, source: DataNode, targets: list[Storage], now_ms: int
+    ) -> None:
+        """Records that copies to `targets` were ordered. They replace earlier targets."""
+        is_paced = self._grants.offers_room(source)
+        self._set(block_id, _Awaited(targets, now_ms, False, source, is_paced))
+
+    def received(self, block_id: BlockId, storage: Storage) -> None:
+        """Call this when a replica has arrived, which is no longer pending then."""
+        pending = self._pending.get(block_id)
+        if pending is None:
+            return
+        left = [t for t in pending.targets if t.node is not storage.node]
+        self.arrived_count += not (left or pending.written)
+        self._set(block_id, pending._replace(targets=left) if left else None)
+
+    def forget(self, block_id: BlockId) -> None:
+        if block_id in self._pending:
+            self._set(block_id, None)
+
+    def cancel_from(self, block_id: BlockId, source: DataNode) -> None:
+        """Stops waiting for the block's copies if `source` was to send them."""
+        pending = self._pending.get(block_id)
+        if pending is not None and pending.source is source:
+            self._set(block_id, None)
+
+    def cancel_node(self, node: DataNode, *, written: bool) -> Iterator[BlockId]:
+        """Stops waiting for the copies from and to the node, and yields each affected block. With
+        `written`, this includes the replicas from clients' pipelines."""
+        for block_id, pending in list(self._pending.items()):
+            if pending.written and not written:
+                continue
+            lost = pending.source is node
+            kept = [t for t in pending.targets if t.node is not node and not lost]
+            if len(kept) < len(pending.targets):
+                self._set(block_id, pending._replace(targets=kept))
+                yield block_id
+
+    def expire(self, limit_ms: int) -> Iterator[BlockId]:
+        """Stops waiting for the blocks that have been pending since `limit_ms`, and yields each."""
+        for block_id in [b for b, pending in self._pending.items() if pending.since_ms <= limit_ms]:
+            self._set(block_id, None)
+            self.timed_out_count += 1
+            yield block_id
+
+    def clear(self) -> None:
+        self._pending.clear()
+        self._grants.incoming.clear()
+
+    def _set(self, block_id: BlockId, pending: _Awaited | None) -> None:
+        """Replaces the awaited replicas of a block, and counts the copies for their targets."""
+        for one, change in ((self._pending.get(block_id), -1), (pending, 1)):
+            if one is not None and one.is_paced:
+                for target in one.targets:
+                    self._grants.incoming[target.node] += change
+        if pending is not None and pending.targets:
+            self._pending[block_id] = pending
+        else:
+            self._pending.pop(block_id, None)
