@@ -1,11 +1,12 @@
-"""Core. Block id -> generation stamp, length, replication, file, state and replicas.
+"""Core. Maps each block id to its generation stamp, length, replication, file, state and replicas.
 
-One row of packed columns per block: about 60 bytes, including replicas (three storages in the row,
-further ones in a side table). Rows are internal to this package. A row is reused after its block is
-removed, so anything that outlives a call must store block ids.
+A block is one row of packed columns and takes about 60 bytes. The row has room for three replicas;
+further ones are in a side table. A row is reused after its block is removed, so anything that
+outlives a call must store block ids.
 
-A block group has a row without replicas, followed by one row for each unit. A unit is a block with
-a replication of 1, whose file, state, generation stamp and length follow from those of its group.
+An erasure-coded block group has a row without replicas, followed by one row for each of its data
+and parity blocks, which are called units. A unit has a replication of 1, and its file, state,
+generation stamp and length follow from those of its group.
 """
 
 from __future__ import annotations
@@ -34,10 +35,10 @@ SEQUENTIAL_END = FIRST_BLOCK_ID + (1 << 40)
 looked up in a dict."""
 NO_ROW = -1
 SAFE = 0x80
-"""The flag in the column of states which says that the block counts as safe. On a unit, it
-says that the unit is not empty and has a good replica."""
+"""A flag in the column of states: the block is complete and has enough replicas to count towards
+leaving safe mode. On a unit it means that the unit is not empty and has a good replica."""
 UNIT = 0x40
-"""The flag in the column of states for the row of a unit."""
+"""A flag in the column of states: the row is a unit."""
 STATE = 0x0F
 
 
@@ -87,7 +88,7 @@ class WrittenReplica:
     state: int = ReplicaState.RBW
     chosen_primary: bool = False
     reported: bool = False
-    """False while the replica is only expected on its DataNode."""
+    """Whether the DataNode has reported the replica; until then it is only expected there."""
     length: int = 0
     """The length in its last report."""
 
@@ -122,13 +123,14 @@ class UnderConstruction:
     copy_of: BlockId | None = None
     """The block from whose first bytes recovery creates this one (copy on truncate)."""
     keeps_source: bool = True
-    """False if no file or snapshot has the block `copy_of`, which is then removed together with
-    this data."""
+    """Whether a file or snapshot still uses the block `copy_of`. If not, that block is removed
+    together with this record."""
 
     def note(self, storage: Storage, gen_stamp: int, state: int, length: int = 0) -> None:
-        """Records a reported replica; only the last report of each node counts
-        (addReplicaIfNotPresent). An RBW report with an older stamp is late and changes nothing: a
-        pipeline has its new stamp before the NameNode learns of its members."""
+        """Records a reported replica, which replaces the node's earlier report
+        (addReplicaIfNotPresent). An RBW report with an older stamp than the recorded one is ignored
+        as delayed, because the DataNodes of a recovered pipeline get the new stamp before the
+        NameNode records it."""
         for replica in self.replicas:
             if replica.storage.node is storage.node:
                 if gen_stamp >= replica.gen_stamp or state != ReplicaState.RBW:
@@ -163,8 +165,8 @@ class UnderConstruction:
 
 @dataclass(slots=True)
 class ReportRules:
-    """The rules that say which replicas of a full report need nothing but their entry in the
-    map."""
+    """The limits within which the native extension may enter replicas of a full report into the map
+    on its own."""
 
     count_max: int
     may_add: bool
@@ -189,7 +191,8 @@ class BlockMap:
         self._replication = array("h")
         self._states = bytearray()
         self._slots = array("i")
-        """WIDTH slots per row: storage index + 1, or 0 for an empty slot; these come last."""
+        """The replicas, in WIDTH slots per row. A slot holds a storage's index + 1, or 0 if it is
+        empty. Empty slots come last in their row."""
         self._extra: dict[int, list[int]] = {}
         self._free: list[int] = []
         self._pages: dict[int, array[int]] = {}
@@ -202,14 +205,14 @@ class BlockMap:
         self._free_groups: dict[int, list[int]] = {}
         """The rows of removed groups, by the number of unit rows that follow them."""
         self._uncounted = 0
-        """The number of rows of units and of removed groups."""
+        """The number of rows that `len` must not count: those of units and of removed groups."""
         self._corrupt_units: dict[int, set[int]] = {}
         """The rows of the units in `corrupt`, by the row of their group."""
         self._corrupt_unit_count = 0
         self.corrupt: dict[int, dict[int, CorruptMark]] = {}
         """The replicas that are known to be corrupt, by row and storage index."""
         self.open: dict[int, UnderConstruction] = {}
-        """The further data of each block that is not complete, by row."""
+        """The construction state of each block that is not complete, by row."""
         self.policy_of_file: Callable[[InodeId], BlockStoragePolicy] = lambda _: HOT
         """The function that finds the storage policy of a file. The NameNode sets it, so that no
         policy is stored per block and a change of a directory's policy needs no walk."""
@@ -238,8 +241,8 @@ class BlockMap:
         return self._others.get(block_id, NO_ROW)
 
     def replica_row(self, block_id: int) -> int:
-        """Works like `row` for the id of a replica, which may be that of a unit. A block with a
-        random id may lie among the ids of a group, so the exact id comes first."""
+        """Works like `row`, but also finds the units of groups. An old block with a random id may
+        lie within a group's range of ids, so an exact match takes precedence."""
         if FIRST_BLOCK_ID <= block_id < SEQUENTIAL_END:
             page = self._pages.get(block_id >> PAGE_BITS)
             return page[block_id & PAGE_MASK] - 1 if page is not None else NO_ROW
@@ -257,8 +260,8 @@ class BlockMap:
         return row
 
     def rows(self) -> Iterator[int]:
-        """Yields the rows of all blocks and groups. Rows may be added (these may be missed) or
-        removed meanwhile."""
+        """Yields the rows of all blocks and groups. The map may change during the iteration, but
+        rows that are added meanwhile may be missed."""
         for row in range(len(self._ids)):
             if self._inodes[row]:
                 yield row
@@ -369,7 +372,8 @@ class BlockMap:
         return self._pages.get(number)
 
     def extended_page(self, number: int, added: int) -> array[int]:
-        """Returns the page for `added` new ids, which the caller sets."""
+        """Returns a page, which is created if necessary, and counts `added` new ids in it. The
+        caller must then enter their rows."""
         page = self._pages.get(number)
         if page is None:
             page = self._pages[number] = array("i", bytes(4 << PAGE_BITS))
@@ -420,7 +424,8 @@ class BlockMap:
         return self.layouts.get(row)
 
     def unit_rows(self, row: int) -> range:
-        """Returns the rows of a group's units by index, and none for any other row."""
+        """Returns the rows of a group's units in order. The range is empty if the row is not a
+        group."""
         layout = self.layouts.get(row)
         return range(row + 1, row + 1 + (layout.units if layout else 0))
 
@@ -432,7 +437,7 @@ class BlockMap:
         return self._states[row] & UNIT != 0
 
     def owner(self, row: int) -> int:
-        """Returns the row of a unit's group, and any other row itself."""
+        """Returns the row of the group if `row` is a unit, and otherwise `row` itself."""
         return row - 1 - unit_index(self._ids[row]) if self._states[row] & UNIT else row
 
     def _remove_units(self, row: int) -> None:
@@ -468,7 +473,7 @@ class BlockMap:
     # --- columns -------------------------------------------------------------------------------
 
     def tables(self) -> tuple[object, ...]:
-        """Returns the tables that the extension works on (native/src/block_map.rs)."""
+        """Returns the tables that the native extension works on (native/src/block_map.rs)."""
         columns = (self._stamps, self._lengths, self._states, self._slots)
         return self._pages, *columns, self._extra, self.corrupt, self.open
 
@@ -492,7 +497,7 @@ class BlockMap:
         return self.policy_of_file(InodeId(self._inodes[row] or self.inode_id(row)))
 
     def replication(self, row: int) -> int:
-        """Returns the expected number of replicas, or of a group's units that are not empty."""
+        """Returns a block's expected number of replicas, or a group's number of non-empty units."""
         return self._replication[row]
 
     def state(self, row: int) -> BlockState:
@@ -557,8 +562,9 @@ class BlockMap:
         return count
 
     def has_minimum(self, row: int, minimum: int) -> bool:
-        """Returns whether a block has `minimum` good replicas. A group, or that of a unit, needs as
-        many different units as it has data units that are not empty."""
+        """Returns whether a block has `minimum` good replicas. For a group or one of its units,
+        returns whether the group is readable: it needs as many different good units as it has
+        non-empty data units."""
         if self._states[row] & UNIT:
             row = self.owner(row)
         elif row not in self.layouts:
@@ -599,9 +605,10 @@ class BlockMap:
     def take_reported(
         self, storage: Storage, data: bytes, start: int, rules: ReportRules
     ) -> tuple[int, int]:
-        """Lets the extension do what `add_replica` does, for the replicas of a full report from a
-        position on. It stops at the first one that is not ordinary (native/src/reports.rs).
-        Returns the position after the replicas that it took, and their number."""
+        """Lets the native extension add the replicas of an encoded full report, from offset `start`
+        on. It stops at the first replica that needs more than `add_replica`
+        (native/src/reports.rs). Returns the offset at which it stopped, and the number of replicas
+        that it took."""
         blocks = self.tables(), self._storages, self._safe_replication
         end, packed, became_safe = native.extension.take_replicas(
             data, start, rules, storage, blocks
@@ -643,8 +650,8 @@ class BlockMap:
         return row in self.corrupt and storage.index in self.corrupt[row]
 
     def is_outdated(self, row: int, storage: Storage) -> bool:
-        """Returns whether the replica was reported with another generation stamp than the block
-        has."""
+        """Returns whether the replica is marked corrupt with a generation stamp other than the
+        block's."""
         mark = self.corrupt_mark(row, storage)
         return mark is not None and mark.gen_stamp != self._stamps[row]
 

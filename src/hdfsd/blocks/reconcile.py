@@ -1,10 +1,10 @@
 """Core. Compares reported replicas with the block map: adds, queues, marks corrupt, deletes.
 
-Behaviour: BlockManager.processReportedBlock and related methods. Enforces P5 on a standby: it
-queues reports that it can't evaluate yet, and never has anything deleted. An active NameNode queues
-replicas with generation stamps that its namespace has not assigned yet: it was started with
-outdated metadata, and would treat newer blocks as deleted
-(BlockManagerSafeMode.checkBlocksWithFutureGS).
+A standby queues reports about edits that it has not applied yet, and never orders a deletion
+(invariant P5). An active NameNode queues replicas "from the future", whose generation stamps it has
+not assigned yet. They mean that it was started with outdated metadata, and it would otherwise
+delete them as orphans. A `row` is a block's row in the block map. Behaviour: Hadoop's
+BlockManager.processReportedBlock and BlockManagerSafeMode.checkBlocksWithFutureGS.
 """
 
 from __future__ import annotations
@@ -34,7 +34,8 @@ from hdfsd.wire.messages import datanode
 from hdfsd.wire.replica_state import ReplicaState
 
 STEP_REPLICAS = 1_000
-"""The number of replicas in one step of a full report, which takes some milliseconds (P7)."""
+"""The number of replicas of a full report that are processed before other calls get a turn. Such a
+step takes some milliseconds (invariant P7)."""
 _WRITING = (ReplicaState.RBW, ReplicaState.RWR)
 
 
@@ -43,7 +44,8 @@ class Reconciler:
     it has not applied yet."""
 
     def __init__(self, minimum: int, blocks: BlockMap, redundancy: Redundancy) -> None:
-        """Takes as `minimum` the number of finalized replicas that complete a committed block."""
+        """`minimum` is the number of finalized replicas that a committed block needs to be
+        complete."""
         self._minimum = minimum
         self._blocks = blocks
         self._redundancy = redundancy
@@ -52,7 +54,8 @@ class Reconciler:
         self.gen_stamp_seen = 0
         """The highest generation stamp of the edits applied."""
         self.block_id_seen = 0
-        """The highest block id of the edits applied, except random ones."""
+        """The highest sequential block id of the edits applied. Hadoop 1's random ids do not
+        count."""
         self.group_id_seen = -(1 << 63)
         """The highest id of a block group in the edits applied."""
         self.legacy_limit = GenStamp(0)
@@ -99,7 +102,8 @@ class Reconciler:
             if state == ReplicaState.FINALIZED:
                 self.store(row, storage, delete_hint)
             elif state == ReplicaState.RWR:
-                # A power failure may have undone its finalization.
+                # The DataNode restarted and found the replica unfinished. It may have been reported
+                # as finalized before a power failure.
                 self.remove_replica(row, storage)
         elif state == ReplicaState.FINALIZED:
             self.store(row, storage, delete_hint)
@@ -161,7 +165,8 @@ class Reconciler:
                         self.process_replica(replica.storage, reported, replica.state)
 
     def take_ready(self) -> list[QueuedMessage]:
-        """Takes the messages that need not wait any more. Call this after `standby` is off."""
+        """Removes and returns the queued messages that can be processed now. Call this after
+        setting `standby` to False."""
         ready = []
         for message in self.queued_messages.take_all():
             row = self._blocks.replica_row(message.block.block_id)
@@ -187,7 +192,8 @@ class Reconciler:
         """Returns whether the replica belongs to an edit that this standby has not applied."""
         if block.gen_stamp > self.gen_stamp_seen:
             return True
-        # The stamp of a new block is logged in a separate edit, before the block.
+        # A new block's stamp is logged in an earlier edit than the block, so a known stamp does not
+        # prove that the block is known. For an unknown block, the id decides.
         if row != NO_ROW or is_legacy(block, self.legacy_limit):
             return False
         if block.block_id < 0:
@@ -210,7 +216,8 @@ class Reconciler:
                 return None
             if block.gen_stamp != stamp:
                 return CorruptReason.GEN_STAMP
-            # The report of the last packet may arrive after the finalized one: ignore RBW.
+            # An RBW report may be delayed until after the block is complete, so it is ignored. RWR
+            # means that the replica really was left unfinished.
             return CorruptReason.STATE if state == ReplicaState.RWR else None
         if state == ReplicaState.RUR and block.gen_stamp >= stamp:
             return None  # DataNodes of earlier versions report this state during a recovery.
@@ -235,7 +242,8 @@ class Reconciler:
             or blocks.is_outdated(row, storage)
             or (mark.reason is CorruptReason.STATE and blocks.is_unit(row))
         ):
-            # The right replica was reported since. One with a bad checksum stays marked.
+            # The DataNode now has the right replica. A mark for a bad checksum is not lifted,
+            # because reports say nothing about checksums.
             blocks.unmark_corrupt(row, storage)
         blocks.add_replica(row, storage)
         self._redundancy.pending.received(blocks.block_id(row), storage)
@@ -246,8 +254,8 @@ class Reconciler:
         self._redundancy.evaluate(row, delete_hint, storage.node)
 
     def _follow_move(self, row: int, storage: Storage) -> None:
-        """Keeps a replica corrupt or surplus that has moved here from another volume of the same
-        DataNode."""
+        """Carries over the corrupt or surplus mark of a replica that has moved to this storage from
+        another volume of the same DataNode."""
         blocks = self._blocks
         for before in blocks.holders(row):
             if before.node is storage.node and before is not storage:
@@ -258,7 +266,7 @@ class Reconciler:
                     blocks.mark_corrupt(row, storage, mark)
 
     def complete(self, row: int) -> None:
-        """Call this when a committed block or group has its minimal replicas."""
+        """Completes a committed block or group. Call this once it has its minimum of replicas."""
         for part in self._blocks.parts(row):
             construction = self._blocks.open[part]
             construction.drop_outdated(self._blocks.gen_stamp(part))
@@ -274,7 +282,8 @@ class Reconciler:
         self._blocks.set_state(row, BlockState.COMPLETE)
 
     def mark_unfinished_units(self, *, is_active: bool) -> None:
-        """Marks the units as corrupt that their writers have left unfinished."""
+        """Marks units of block groups as corrupt if their writers have left them unfinished for too
+        long."""
         for row, storage in self._redundancy.groups.unfinished.take_overdue(is_active=is_active):
             unit = self._blocks.block(row)
             self._redundancy.mark_corrupt(row, storage, unit, CorruptReason.STATE)
@@ -301,11 +310,12 @@ class Reconciler:
     def full_report(
         self, storage: Storage, report: datanode.StorageBlockReportProto
     ) -> Iterator[None]:
-        """Processes all replicas of a storage. Replicas that are in the map but not in the report
-        are removed, and queued messages that it does not renew are dropped. Yields every
-        STEP_REPLICAS. Raises UnregisteredNode when the node has died, registered again or begun
-        another report of the storage since, and IOFault for an invalid report (no replica is
-        removed then)."""
+        """Processes the full report of a storage, and yields every STEP_REPLICAS. Replicas that the
+        map has but the report lacks are removed, and so are the storage's earlier queued messages.
+
+        Raises UnregisteredNode if the node dies, registers again or begins another report of the
+        storage meanwhile. Raises IOFault for an invalid report; no replica is removed then.
+        """
         registration = storage.node.registrations
         scan = storage.scan = RowSet()
         before = storage.rows.copy()
@@ -315,10 +325,11 @@ class Reconciler:
 
         def take_ordinary(data: bytes, start: int) -> tuple[int, int]:
             nonlocal budget
-            # While there are no commands to give, a new replica has no consequences.
+            # The native extension only updates the map. It may add replicas only while a new
+            # replica can't affect any copy or deletion.
             may_add = not (self._redundancy.populating or missing or storage.node.invalidate)
             queued = self.queued_messages.block_ids
-            # The last replica of a step is left to the loop, which then pauses.
+            # The extension leaves the last replica of a step to the loop below, which then yields.
             rules = ReportRules(budget - 1, may_add, self.gen_stamp_seen, queued)
             end, count = self._blocks.take_reported(storage, data, start, rules)
             budget -= count

@@ -40,16 +40,15 @@ log = logging.getLogger(__name__)
 
 @dataclass(frozen=True, slots=True)
 class Span:
-    """Which part of a file to read, and how."""
+    """The offset at which a read starts, and whether it verifies checksums."""
 
     start: int = 0
     verify: bool = True
-    """Whether the DataNodes send checksums, and the data must match them."""
 
 
 WHOLE = Span()
 ALL = (1 << 63) - 1
-"""The length with which getBlockLocations returns every block."""
+"""The length to pass to getBlockLocations in order to get every block."""
 CallDataNode = Callable[..., Any]
 """A function that makes one call of ClientDatanodeProtocol. It takes the address, the method and
 the request, and in a cluster with block tokens also the token to log in with."""
@@ -86,8 +85,9 @@ def locations_in(
 def with_last_locations(
     namenode: NameNode, datanodes: DataNodes, path: str, located: hdfs.LocatedBlocksProto
 ) -> hdfs.LocatedBlocksProto:
-    """Requests the locations again while a block under construction has no locations: after a
-    restart or a failover, its DataNodes may not have reported it yet (DFSInputStream.openInfo)."""
+    """Returns the file's locations, and asks again while its unfinished last block has none. After
+    a restart or a failover, the DataNodes may not have reported that block yet
+    (DFSInputStream.openInfo)."""
     settings = datanodes.settings
     for _ in range(settings.last_block_retries):
         if (
@@ -126,8 +126,9 @@ def shown_bytes(located: hdfs.LocatedBlocksProto, block: hdfs.LocatedBlockProto)
 def _visible_length(
     call_datanode: CallDataNode, datanodes: DataNodes, block: hdfs.LocatedBlockProto
 ) -> int:
-    """Returns the length of a block being written, which only its DataNodes know
-    (DFSInputStream.readBlockLength). Raises IOFault unless it is certain (invariant P11)."""
+    """Asks the DataNodes for the readable length of a block that is being written
+    (DFSInputStream.readBlockLength). Raises IOFault if the length is uncertain, because a guess
+    could hide flushed data (invariant P11)."""
     if not block.locs:
         raise IOFault(f"Could not obtain the last block locations. ({name_of(block.b)})")
     request = client_datanode.GetReplicaVisibleLengthRequestProto(block=block.b)
@@ -187,7 +188,7 @@ class FileRanges:
             yield from reader.read()
             start = part.offset + part.b.numBytes
             if reader.block is not part:
-                # The replicas have moved or the token has expired, which also affects later ranges.
+                # The reader had to fetch new locations or a new token. Later reads reuse them.
                 reader.block.b.numBytes = size
                 self._blocks[index] = reader.block
 
@@ -220,7 +221,8 @@ class BlockReader:
         self._is_refused = False
         """Whether a DataNode has refused the token or the key since the block was located."""
         self._mismatches = 0
-        """The DataNodes of this round whose SASL settings differ, which no waiting cures."""
+        """The number of DataNodes in this round whose SASL settings differ from the client's.
+        Retrying does not help against that."""
 
     @property
     def block(self) -> hdfs.LocatedBlockProto:
@@ -235,7 +237,8 @@ class BlockReader:
         while True:
             self._is_refused, self._mismatches = False, 0
             nodes = self._datanodes.failed_last(self._block.locs)
-            # Once all replicas have failed, each one gets the whole time-out.
+            # In the first round, a silent DataNode is given up early if one of the `spares`
+            # answers. Later rounds have no spares, so each DataNode gets the whole time-out.
             spares = [] if self._reasons else nodes
             for index, node in enumerate(nodes):
                 if self._offset < size:
@@ -257,7 +260,8 @@ class BlockReader:
         )
 
     def _read_files_of(self, node: hdfs.DatanodeInfoProto) -> Iterator[bytes]:
-        """Yields as many bytes as a short-circuit read of this DataNode's replica delivers."""
+        """Reads the replica straight from its files (a short-circuit read), if this DataNode is
+        local and allows it. The caller reads any remaining bytes over the network."""
         if (local := self._datanodes.short_circuit) is not None:
             address = Address(self._datanodes.host_of(node), node.id.xferPort)
             for piece in local.read(address, self._block, self._offset, verify=self._verify):

@@ -1,8 +1,8 @@
-"""Adapter. Writes one file: sends its data in blocks and packets, renews its lease, completes it.
+"""Adapter. Writes one file: sends its data in blocks and packets, renews its lease, and closes it.
 
-As a context manager, a writer renews its lease itself, in threads. Other users call `write`, then
-`complete` or `disconnect`, and meanwhile `keep_alive` and `renew_lease`. Source: Hadoop's
-DFSOutputStream and LeaseRenewer.
+Used as a context manager, a writer starts threads that renew the lease and send heartbeats. Without
+the context, the caller must call `keep_alive` and `renew_lease` regularly, and end with `complete`
+or `disconnect`. Source: Hadoop's DFSOutputStream and LeaseRenewer.
 """
 
 from __future__ import annotations
@@ -28,15 +28,15 @@ from hdfsd.wire.packets import PACKET_HEADER_BYTES_MAX
 
 log = logging.getLogger(__name__)
 LEASE_RENEWAL_MS = 30_000
-"""The interval between renewals. It is half of the soft limit, after which another client may take
-over the file."""
+"""The interval between renewals of the lease. It is half of the lease's soft limit, after which
+another client may take over the file."""
 RENEWALS = LateStart(1.0)
-"""Starts the threads that keep files open."""
+"""Starts a file's renewal threads after one second, so that short writes need no threads."""
 
 
 class FileWriter:
-    """A context manager that closes the file at its end, even if the
-    source of the data has failed."""
+    """The writer of one file. As a context manager it closes the file on exit, even after an
+    exception in the caller's code, unless a write has failed."""
 
     def __init__(self, namenode: NameNode, datanodes: DataNodes, file: WritableFile) -> None:
         self._namenode = namenode
@@ -52,7 +52,7 @@ class FileWriter:
         self._unsent = b""
         """Bytes that do not fill a packet yet."""
         self._packet: bytearray | None = None
-        """The packet that `write_from` is filling, up to `_filled`."""
+        """The packet that `write_from` is filling. Its first `_filled` bytes are valid."""
         self._filled = 0
         self._previous: hdfs.ExtendedBlockProto | None = None
         self._writing: BlockWriter | GroupWriter | None = None
@@ -96,18 +96,19 @@ class FileWriter:
             self.disconnect()
 
     def disconnect(self) -> None:
-        """Closes the connection and leaves the file as it is, which is under construction unless it
-        was completed."""
+        """Closes the connections to DataNodes. A file that was not completed stays open on the
+        NameNode."""
         if self._writing is not None:
             self._writing.disconnect()
 
     def abandon(self) -> None:
-        """Makes the end of the context leave the file open, for a caller that deletes it."""
+        """Leaves the file open when the context exits. Use this if the file is about to be
+        deleted."""
         self._is_abandoned = True
 
     def continue_after(self, last: hdfs.LocatedBlockProto, *, new_block: bool) -> None:
-        """Appends to the last block of the file, which is not full, or starts a new one. An
-        erasure-coded file always gets a new group."""
+        """Prepares an append. Data goes into `last`, the file's partly filled last block, or with
+        `new_block` into a new block. An erasure-coded file always gets a new group."""
         if new_block or self._file.layout is not None:
             self._previous = last.b
             return
@@ -137,7 +138,8 @@ class FileWriter:
 
     @contextmanager
     def _recording_failure(self) -> Iterator[None]:
-        """Records a failed write. The file can't be closed after one, so its lease will expire."""
+        """Records a failed write. The file can't be closed afterwards, so it stays open until its
+        lease expires."""
         try:
             yield
         except BaseException:
@@ -225,13 +227,14 @@ class FileWriter:
             self._send(data)
 
     def end_block(self) -> None:
-        """Sends the rest and finishes the block, but leaves the file open. Raises HdfsdError."""
+        """Sends the buffered data and finishes the block, but leaves the file open. Raises
+        HdfsdError."""
         self._send_rest()
         if self._writing is not None:
             self._end_block()
 
     def complete(self) -> None:
-        """Sends the rest and closes the file. Raises HdfsdError."""
+        """Sends the buffered data and closes the file. Raises HdfsdError."""
         self.end_block()
         request = client_namenode.CompleteRequestProto(
             src=self._file.path,
@@ -249,7 +252,8 @@ class FileWriter:
         )
 
     def _keep_connected(self) -> None:
-        """Sends heartbeats to the DataNodes, however slowly the data arrives."""
+        """Sends heartbeats, so that the DataNodes do not time out while the caller writes
+        nothing."""
         while not self._stopped.wait(self._datanodes.settings.heartbeat_ms / 1000):
             self.keep_alive()
 
@@ -263,8 +267,8 @@ class FileWriter:
             self.renew_lease()
 
     def renew_lease(self) -> None:
-        """Renews the lease. Another thread calls this, and it blocks until a running failover of
-        the NameNodes has ended."""
+        """Renews the lease. During a failover of the NameNodes this blocks, so call it from a
+        thread of its own."""
         request = client_namenode.RenewLeaseRequestProto(clientName=self._datanodes.client_name)
         try:
             self._namenode("renewLease", request)

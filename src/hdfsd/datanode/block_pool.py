@@ -56,8 +56,8 @@ class Shared:
 
 @dataclass(frozen=True, slots=True)
 class _Transfers:
-    """The `dataset.Copier` and `dataset.Reconstructor` of one pool. Its figures are those of the
-    whole DataNode, because every NameNode must see the whole load."""
+    """The `dataset.Copier` and `dataset.Reconstructor` of one pool. Its counts cover the whole
+    DataNode, because every NameNode must see the whole load."""
 
     shared: Shared
     pool: PortPool

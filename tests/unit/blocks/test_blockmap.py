@@ -51,7 +51,7 @@ def test_a_block_is_found_by_its_id_whatever_its_range():
         blocks.require_row(99)
 
 
-def test_the_columns_of_a_row():
+def test_a_row_stores_the_attributes_of_its_block():
     blocks = BlockMap([])
     row = blocks.add(
         InodeId(20000),
@@ -95,7 +95,7 @@ def test_only_a_held_replica_can_be_corrupt():
         blocks.mark_corrupt(add(blocks, 5), storages[0], MARK)
 
 
-def test_states_move_the_counts():
+def test_a_change_of_state_updates_the_counts():
     storages = make_storages()
     blocks = BlockMap(storages, safe_replication=2)
     row = add(blocks, 5, BlockState.UNDER_CONSTRUCTION)
@@ -116,7 +116,7 @@ def test_states_move_the_counts():
     assert (blocks.complete_count, blocks.safe_count) == (0, 0)
 
 
-def test_a_replica_of_a_scan_is_seen_by_it():
+def test_a_replica_added_during_a_full_report_counts_as_reported():
     storages = make_storages()
     blocks = BlockMap(storages)
     rows = [add(blocks, 5), add(blocks, 6)]
@@ -126,7 +126,7 @@ def test_a_replica_of_a_scan_is_seen_by_it():
     assert list(storages[0].scan) == [rows[1]]
 
 
-def test_the_last_word_of_a_node_counts_while_a_block_is_written():
+def test_the_latest_report_of_a_node_counts_while_a_block_is_written():
     storages = make_storages(nodes=2)
     construction = UnderConstruction()
     construction.note(storages[0], 1001, 1)
@@ -148,7 +148,7 @@ def test_the_last_word_of_a_node_counts_while_a_block_is_written():
         max_size=60,
     )
 )
-def test_behaves_like_dictionaries(steps):
+def test_the_map_agrees_with_a_model_made_of_dictionaries(steps):
     storages = make_storages()
     blocks = BlockMap(storages, safe_replication=2)
     model = {}  # id -> [state, {storage: corrupt}]

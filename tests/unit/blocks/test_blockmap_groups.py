@@ -23,7 +23,7 @@ def test_units_follow_their_group_and_are_not_counted():
     assert blocks.replica_row(GROUP_ID + 5) == NO_ROW
 
 
-def test_the_rows_of_a_removed_group_serve_another_of_its_size():
+def test_rows_of_a_removed_group_are_reused_for_a_group_of_equal_size():
     world = Groups()
     blocks, row = world.blocks, world.row
     world.damage("a")

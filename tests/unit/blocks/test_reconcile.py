@@ -74,7 +74,7 @@ def test_replicas_are_checked_against_block_state_stamp_and_length(
     )
 
 
-def test_an_active_has_unknown_replicas_deleted(world):
+def test_an_active_namenode_deletes_unknown_replicas(world):
     world.add_node("a")
     world.manager.edits.update_gen_stamp(world.block(7).gen_stamp)
     world.full_report("a", [world.block(7), (world.block(8), RBW)])
@@ -92,7 +92,7 @@ def test_units_of_an_unknown_block_group_are_deleted(world):
     assert world.deletions(world.heartbeat("a")) == [world.FIRST + 7, *units]
 
 
-def test_orphans_from_the_time_of_random_ids_are_deleted(world):
+def test_unknown_replicas_with_legacy_random_ids_are_deleted(world):
     """A cluster that comes from Hadoop 1 has replicas with negative ids that are no parts."""
     world.add_node("a")
     world.manager.edits.set_legacy_limit(GenStamp(1001))
@@ -102,7 +102,7 @@ def test_orphans_from_the_time_of_random_ids_are_deleted(world):
     assert world.deletions(world.heartbeat("a")) == [old.block_id & (1 << 64) - 1]
 
 
-def test_what_is_about_to_be_deleted_is_not_taken_in_again(world):
+def test_a_replica_queued_for_deletion_is_not_added_again(world):
     what = world.add_block(replication=1)
     for name in "ab":
         world.add_node(name)
@@ -113,7 +113,7 @@ def test_what_is_about_to_be_deleted_is_not_taken_in_again(world):
     assert world.holders(again) == []
 
 
-def test_what_a_full_report_does_not_name_is_lost(world):
+def test_replicas_missing_from_a_full_report_are_removed(world):
     blocks = [world.add_block(number, replication=1) for number in range(4)]
     world.add_node("a", storages=2)
     world.full_report("a", blocks[:2], storage=0)
@@ -132,7 +132,7 @@ def test_a_replica_that_moved_between_storages_is_not_lost(world):
     assert world.holders(what) == ["a"]
 
 
-def test_a_broken_report_loses_nothing(world):
+def test_an_invalid_report_removes_no_replica(world):
     what = world.add_block()
     world.add_node("a")
     world.full_report("a", [what])
@@ -188,7 +188,7 @@ def test_a_long_report_that_is_outdated_is_dropped(world, event):
     assert world.holders(blocks[-1]) == ["a"]
 
 
-def test_a_stamp_mismatch_is_forgiven_by_the_right_stamp_a_checksum_is_not(world):
+def test_a_new_report_clears_a_stamp_mismatch_but_not_a_bad_checksum(world):
     what = world.add_block()
     world.add_node("a")
     world.received("a", world.block(0, stamp=OLDER))
@@ -292,7 +292,7 @@ def test_queued_messages_are_processed_at_failover(standby):
     assert standby.deletions(standby.heartbeat("a")) == [standby.FIRST + 5]
 
 
-def test_a_dead_node_takes_its_messages_along(worlds):
+def test_queued_messages_of_a_dead_node_are_dropped(worlds):
     world = worlds(active=False, heartbeat_recheck_ms=1_000, heartbeat_interval_ms=100)
     world.add_node("a")
     world.received("a", world.block(1, stamp=1002))
@@ -307,7 +307,7 @@ def test_messages_of_a_removed_block_are_dropped(standby):
     assert queued(standby) == 0
 
 
-def test_a_standby_never_has_anything_deleted(standby):
+def test_a_standby_never_orders_a_deletion(standby):
     standby.full_report("a", [standby.block(0), standby.block(99, stamp=1000)])
     assert standby.heartbeat("a") == []
     standby.manager.edits.remove_blocks([standby.block(0).block_id])

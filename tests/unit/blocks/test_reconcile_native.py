@@ -84,7 +84,9 @@ def history(worlds: Any, seed: int) -> list[object]:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", range(20))
-def test_both_ways_agree(worlds: Any, monkeypatch: pytest.MonkeyPatch, seed: int) -> None:
+def test_the_extension_and_python_process_a_report_alike(
+    worlds: Any, monkeypatch: pytest.MonkeyPatch, seed: int
+) -> None:
     monkeypatch.setattr(reconcile, "STEP_REPLICAS", 16)
     with_extension = history(worlds, seed)
     monkeypatch.setattr(native, "AVAILABLE", False)

@@ -148,7 +148,7 @@ def test_known_frame() -> None:
         (ops.ConcatDeleteOp("/x", ("y" * 65000,) * 900, 1), "at most 52428800"),
     ],
 )
-def test_what_does_not_fit_is_refused(op: EditOp, reason: str) -> None:
+def test_values_too_large_for_their_fields_are_refused(op: EditOp, reason: str) -> None:
     with pytest.raises(IllegalArgument, match=reason):
         encode(op, 1)
 
@@ -211,7 +211,7 @@ def test_random_bytes_in_any_layout_are_corrupt_data(data: bytes, layout_version
         (52428800 - 5, "op 1 is cut short: 52428800 bytes are announced, 17 are left"),
     ],
 )
-def test_absurd_lengths(length: int, reason: str) -> None:
+def test_invalid_frame_lengths_are_refused(length: int, reason: str) -> None:
     assert reason in corrupt(struct.pack(">Biq", 24, length, 1) + b"\0\0\0\0").cause
 
 
@@ -228,7 +228,7 @@ def test_absurd_lengths(length: int, reason: str) -> None:
         (frame_of(29, b"\0\1\xff"), "op 1 is malformed"),
     ],
 )
-def test_good_checksums_over_bad_fields(frame: bytes, reason: str) -> None:
+def test_bad_fields_are_refused_despite_a_good_checksum(frame: bytes, reason: str) -> None:
     assert reason in corrupt(frame).cause
 
 
@@ -244,7 +244,7 @@ def test_a_wrong_checksum_is_named_with_both_values() -> None:
 
 
 @pytest.mark.parametrize(("version", "reason"), [(-68, "newer than -67"), (-46, "older than -47")])
-def test_layouts_that_are_not_read(version: int, reason: str) -> None:
+def test_too_old_and_too_new_layouts_are_refused(version: int, reason: str) -> None:
     assert reason in corrupt(encode(SAMPLE, 1), 0, version).cause
     with pytest.raises(CorruptData, match=reason):
         next(iter_ops(encode(SAMPLE, 1), version))
@@ -342,7 +342,7 @@ def test_a_stream_ends_at_its_end_or_at_its_padding(stream: list[EditOp], tail: 
 
 
 @pytest.mark.parametrize("tail", [b"\0", b"\xff\x01", b"\xff\xff\x18", b"\x18\xff"])
-def test_a_tail_that_is_not_padding(tail: bytes) -> None:
+def test_trailing_bytes_other_than_padding_are_refused(tail: bytes) -> None:
     data = encode(SAMPLE, 1) + tail
     stream = iter_ops(data, where="segment")
     assert next(stream) == (SAMPLE, 1)
@@ -358,7 +358,7 @@ def test_data_after_the_last_transaction_is_ignored() -> None:
         list(iter_ops(data, last_txid=3))
 
 
-def test_a_gap_between_transactions() -> None:
+def test_a_gap_between_transactions_is_refused() -> None:
     data = encode(SAMPLE, 1) + encode(SAMPLE, 3)
     stream = iter_ops(data, where="segment")
     next(stream)

@@ -25,7 +25,7 @@ def test_the_xml_of_an_op_omits_only_the_fields_that_hadoop_omits() -> None:
     assert omitted == {("OP_ADD", "xattrs"), ("OP_ADD", "storage_policy_id"), ("OP_MKDIR", "atime")}
 
 
-def test_a_document() -> None:
+def test_a_document_has_a_header_and_one_record_per_op() -> None:
     assert "".join(xml.render([(StartLogSegmentOp(), 7)], -67)) == (
         '<?xml version="1.0" encoding="UTF-8" standalone="yes"?>\n'
         "<EDITS>\n"
@@ -67,5 +67,5 @@ def test_an_unknown_rename_option_is_none_as_in_hadoop() -> None:
         ("\u2028", "\u2028"),
     ],
 )
-def test_characters(text: str, escaped: str) -> None:
+def test_special_characters_are_escaped(text: str, escaped: str) -> None:
     assert xml.escape(text) == escaped

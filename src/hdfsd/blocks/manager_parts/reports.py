@@ -20,7 +20,7 @@ from hdfsd.wire.replica_state import ReplicaState
 
 
 class ReplicaReports:
-    """The messages in which DataNodes and clients report replicas."""
+    """The handler of the messages in which DataNodes and clients report replicas."""
 
     def __init__(
         self,
@@ -44,9 +44,12 @@ class ReplicaReports:
     def process_report(
         self, request: datanode.BlockReportRequestProto, now_ms: int, wall_ms: int
     ) -> Generator[None, None, datanode.DatanodeCommandProto | None]:
-        """Processes a full report, about a thousand blocks per step, one storage after the other;
-        the generator's value is the command of the reply. Raises UnregisteredNode (another
-        namespace, or a new registration since), InvalidReportLease and IOFault (invalid report)."""
+        """Processes a full report, and yields after about every thousand blocks. Returns the
+        command for the reply, if any.
+
+        Raises UnregisteredNode if the DataNode belongs to another namespace or registers again
+        meanwhile, InvalidReportLease for a wrong lease, and IOFault for an invalid report.
+        """
         node = self._datanodes.find_registered(request.registration)
         if node is None:
             return located.register_command()

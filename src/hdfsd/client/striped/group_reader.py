@@ -1,7 +1,8 @@
-"""Adapter. Reads erasure-coded files, and decodes around missing, corrupt and slow units.
+"""Adapter. Reads erasure-coded files, and decodes the data of missing, corrupt and slow units.
 
-A reader holds one stripe in memory and needs no threads. Source: Hadoop's DFSStripedInputStream
-and StripeReader.
+A unit is one data or parity block of a group. A reader holds one stripe in memory and needs no
+threads. Each copy of a unit has a "doubt", a number that rises when it is slow or fails, and the
+copies with the least doubt are read. Source: Hadoop's DFSStripedInputStream and StripeReader.
 """
 
 from __future__ import annotations
@@ -36,8 +37,8 @@ UNIT_ERRORS = (BadReplica, LinkError, PeerError, RemoteFault, SlowUnit)
 
 
 class StripedFile:
-    """The located groups of a file, without one that is being written. Several threads may read
-    any ranges of them."""
+    """An erasure-coded file, except for a group that is still being written. Several threads may
+    read any ranges of it."""
 
     def __init__(self, path: str, located: hdfs.LocatedBlocksProto) -> None:
         self.length: int = located.fileLength
@@ -80,13 +81,13 @@ class GroupReader:
         self._layout = layout
         self._end, self._verify = 0, True
         self._has_spare = False
-        """Whether the stripe that is being read can do without one of the chosen units."""
+        """Whether another unit could replace one of those chosen for the current stripe."""
         self._units = units_of(layout, group)
         self._readers: dict[int, UnitReader] = {}
         self._doubts: dict[tuple[int, str], int] = {}
         self._errors: dict[tuple[int, str], tuple[Unit, HdfsdError]] = {}
-        """The copies that have failed in this round of this stripe. They are the last choice for
-        later stripes, where their bytes may be good."""
+        """The copies that have failed in the current attempt to read a stripe. Later stripes may
+        use them as a last resort, because the damage may be limited to this stripe."""
         self._reasons: dict[int, str] = {}
         self._reported: set[tuple[int, str]] = set()
 
@@ -109,7 +110,7 @@ class GroupReader:
         while (cells := self._round(wanted)) is None:
             errors = [error for _, error in self._errors.values()]
             is_refused = any(isinstance(error, STALE_CREDENTIALS) for error in errors)
-            # No waiting cures SASL settings that differ.
+            # Retrying does not help if the SASL settings of client and DataNodes differ.
             is_hopeless = errors and all(isinstance(error, SaslFailed) for error in errors)
             pause_s = next(renewals_s if is_refused else pauses_s, None)
             if pause_s is None or is_hopeless:

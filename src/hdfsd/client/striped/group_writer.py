@@ -33,8 +33,9 @@ Failure = tuple[UnitWriter, PipelineFailed]
 
 
 class GroupWriter:
-    """The counterpart of a BlockWriter. Methods raise HdfsdError if too many units are lost or the
-    NameNode refuses."""
+    """The writer of one block group, with the methods of a BlockWriter. A unit is the data or
+    parity block that one DataNode stores. Methods raise HdfsdError if too many units are lost or
+    the NameNode refuses a call."""
 
     def __init__(
         self, namenode: NameNode, datanodes: DataNodes, file: WritableFile, packet_bytes: int
@@ -52,12 +53,12 @@ class GroupWriter:
         self._stripe = bytearray()
         self._writers: dict[int, UnitWriter] = {}
         self._lost: dict[int, str] = {}
-        """The reason for each unit that the group lacks."""
+        """The lost units by index, each with the reason for its loss."""
         self._is_broken = False
 
     def create(self, previous: hdfs.ExtendedBlockProto | None) -> None:
-        """Begins the group after `previous`. The group is allocated with its first stripe, which
-        shows whether some data units stay empty and get no replica."""
+        """Begins the group after `previous`. The allocation waits for the first stripe, because a
+        shorter file leaves some data units empty, and those need no replica."""
         self._previous = previous
 
     def send(self, data: BytesLike) -> None:
@@ -73,8 +74,8 @@ class GroupWriter:
 
     @contextmanager
     def _ending_on_error(self) -> Iterator[None]:
-        """Refuses all work after an error. Some units may lack a part of a stripe then, and later
-        data would take its place."""
+        """Refuses all further work after an error. Some units may then lack a part of a stripe, and
+        later data would be written at the wrong offset."""
         if self._is_broken:
             raise IOFault(f"{self._file.path}: an earlier write has failed")
         self._is_broken = True
@@ -107,7 +108,8 @@ class GroupWriter:
         for index in list(self._writers):
             if index in self._writers:
                 self._writers[index].flush(sync=False)
-        # A DataNode that fails now has all its bytes, so its replica needs no new stamp.
+        # A DataNode that fails from here on already has all its bytes, so the group needs no new
+        # generation stamp.
         for step in (UnitWriter.send_last, UnitWriter.wait_for_last):
             for writer, failure in _failures(list(self._writers.values()), step):
                 self._lose(writer, failure)
@@ -126,7 +128,8 @@ class GroupWriter:
             writer.keep_alive()
 
     def disconnect(self) -> None:
-        # The writers refer to this object, and would keep their packets until a garbage collection.
+        # The unit writers refer back to this object. Without breaking that cycle, their packets
+        # would stay in memory until a garbage collection.
         writers, self._writers = self._writers, {}
         for writer in writers.values():
             writer.give_up()
@@ -134,8 +137,8 @@ class GroupWriter:
     # -- start of the group
 
     def _allocate(self) -> None:
-        """Allocates the group and creates its replicas. While DataNodes fail at that, it asks for
-        another group without them, since spare DataNodes can make that one whole."""
+        """Allocates the group and creates its replicas. If DataNodes fail at that, it asks for
+        another group without them, because spare DataNodes may provide all units."""
         attempts = self._datanodes.settings.recoveries_max
         renewals_s = iter(self._datanodes.renewal_delays_s)
         failures = self._begin(group := self._add_group())
@@ -150,8 +153,8 @@ class GroupWriter:
                     self._datanodes.exclude(writer.unit.node)
             else:
                 break
-            # Hadoop's NameNode never abandons a group, and returns it again with new tokens. So
-            # the connections stay open until the reply is known.
+            # Hadoop's NameNode ignores the abandonment of a group and returns the same group with
+            # new tokens. The connections therefore stay open until the reply has arrived.
             self._calls.abandon(group.b)
             if (new := self._add_group()).b.blockId != group.b.blockId:
                 failures = self._begin(group := new)
@@ -195,7 +198,8 @@ class GroupWriter:
     # -- failures
 
     def _spares(self) -> list[hdfs.DatanodeInfoProto]:
-        """Returns the DataNodes of the group, or none if it can't lose another unit."""
+        """Returns the DataNodes whose answers allow giving up a silent DataNode early. The list is
+        empty if the group can't afford to lose another unit."""
         if refusal(self._layout, self._datanodes.settings.lost_units_max, {**self._lost, -1: ""}):
             return []
         return [writer.unit.node for writer in self._writers.copy().values()]
@@ -204,7 +208,8 @@ class GroupWriter:
         self._renew_stamp((writer, failure))
 
     def _renew_stamp(self, failed: Failure | None = None) -> None:
-        """Gives the remaining units a new generation stamp, which outdates the lost ones."""
+        """Gives the remaining units a new generation stamp, so that the lost units count as
+        outdated."""
         while True:
             suspect = None
             if failed is not None:
@@ -220,7 +225,8 @@ class GroupWriter:
         assert self._group is not None
         new = self._calls.new_stamp(self._group)
         stamp = new.b.generationStamp
-        # The suspect comes first: if it fails again, the others need yet another stamp.
+        # The writer that has just failed goes first: if it fails again, all others need yet another
+        # stamp.
         writers = sorted(self._writers.values(), key=lambda writer: writer is not suspect)
         for failed in _failures(writers, partial(UnitWriter.reopen, group=new)):
             return failed

@@ -1,9 +1,9 @@
-"""Driver. The connection to one NameNode: registration, heartbeats, reports, commands.
+"""Driver. The connection to one NameNode: registration, heartbeats, reports and commands.
 
-An actor runs until its NameNode refuses this DataNode, and tries again after other errors. Reports
-are sent one at a time, so that a change made after the snapshot for a full report also arrives
-after it. Commands are executed in order, separately from the heartbeats; block recoveries, which
-wait for other DataNodes, run concurrently with them and with each other. Source: Hadoop's
+An actor runs until its NameNode refuses this DataNode, and retries after other errors. Reports are
+sent one at a time, so that a change that a full report has missed arrives after that report.
+Commands are executed in order by a task of their own, so they do not delay heartbeats. Block
+recoveries wait for other DataNodes, and therefore run in further tasks. Source: Hadoop's
 BPServiceActor.
 """
 
@@ -56,15 +56,16 @@ RETRY_MS_MIN = 100
 RETRY_MS_MAX = 500
 LOST_MACHINE_MS = 3_000
 LOSSY_REPEATS_MIN = 6
-"""The repeated segments that show a bad link. A single interruption causes fewer."""
+"""The number of retransmitted TCP segments from which a link counts as lossy. A single interruption
+causes fewer."""
 CHANGES_MAX = 1_000_000
 """The number of changes that are kept for a NameNode that does not answer. Beyond that, a full
 report is cheaper."""
 ERROR_REPORT_MS = 2_000
 """Deadline of an error report: a DataNode that has to stop waits no longer for it."""
 COMMANDS_MAX = 10_000
-"""The number of commands that may wait for execution. Further commands are dropped, and the
-NameNode repeats those that matter."""
+"""The number of commands that may wait for execution. Further commands are dropped; the NameNode
+repeats copies, deletions and recoveries that were not carried out."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -107,8 +108,8 @@ class NameserviceCallbacks(Protocol):
     def transfers_running(self) -> int: ...
 
     def registered(self, message: datanode.DatanodeRegistrationProto) -> None:
-        """Records that a NameNode has accepted the registration. `message` shows how it sees this
-        DataNode."""
+        """Records that a NameNode has accepted the registration. `message` is the NameNode's reply,
+        with the id under which it lists this DataNode."""
         ...
 
     def ha_state_received(self, node: NodeId, *, claims_active: bool, txid: TxId) -> None:
@@ -190,8 +191,8 @@ class Actor:
         self._corrupt: dict[tuple[str, Block], None] = {}
         self._remote_corrupt: dict[Block, hdfs.DatanodeInfoProto] = {}
         self._accepts_corrupt = True
-        """Whether to report corrupt replicas. It is False from a standby's refusal of such a report
-        until that NameNode is active."""
+        """Whether to report corrupt replicas. After a standby has refused such a report, this is
+        False until that NameNode becomes active."""
 
     @property
     def address(self) -> Address:
@@ -287,9 +288,10 @@ class Actor:
             delay_ms = min(2 * delay_ms, RETRY_MS_MAX)
 
     async def _watch_connection(self) -> None:
-        """Ends the connection to a lost machine. TCP would try it at intervals of up to two
-        minutes, and so find a machine that is back much later than a new connection does. Also
-        lets the pulses tell the NameNode when the link loses many packets."""
+        """Drops the connection if the NameNode's machine stops acknowledging data. TCP retransmits
+        at intervals of up to two minutes, so a new connection notices much sooner when the machine
+        is back. This task also flags a lossy link, which the RPC client then reports to the
+        NameNode."""
         loss = PacketLoss(LOSSY_REPEATS_MIN)
         while True:
             await asyncio.sleep(SAMPLE_S)
@@ -320,7 +322,8 @@ class Actor:
         log.info("registered with %s at %s", self.node, self.address)
 
     def _take_keys(self, exported: hdfs_server.ExportedBlockKeysProto) -> None:
-        """Adds block keys. Those of standbys and observers count too, since they sign tokens."""
+        """Adds the keys for block tokens. Standbys and observers sign tokens too, so their keys are
+        accepted as well."""
         self._keys.merge(self.node, self._pool_id(), exported, now_ms=self._clock.wall_ms())
         if self._keys.required and not exported.isBlockTokenEnabled:
             log.error(
@@ -465,7 +468,8 @@ class Actor:
     async def _report_corrupt(self, registered: datanode.DatanodeRegistrationProto) -> None:
         corrupt = list(self._corrupt)
         if self._pending.changes:
-            # A NameNode ignores the report of a replica whose arrival it has not learned of.
+            # A NameNode ignores a corruption report for a replica that has not been reported to it
+            # yet.
             await self._report_changes(registered)
         storages = {one.storage_id: one for one in self._storages()}
         for storage_id, block in filter(self._corrupt.__contains__, corrupt):
@@ -489,7 +493,8 @@ class Actor:
             self._corrupt.pop((storage_id, block), None)
 
     async def _report_remote_corrupt(self) -> None:
-        """Sends one report, only once: the next reader of the replica finds the damage again."""
+        """Reports one corrupt replica of another DataNode. A failed report is not repeated, because
+        the next reader of that replica finds the damage again."""
         block, node = self._remote_corrupt.popitem()
         request = messages.bad_block_report(self._pool_id(), block, node)
         try:
@@ -533,9 +538,9 @@ class Actor:
     def _storage_report(
         self, storage: StorageUsage, replicas: Sequence[Replica]
     ) -> datanode.StorageBlockReportProto:
-        """Builds the report of one storage, and queues its corrupt replicas again. A full report
-        lists them like good ones, and the NameNode may have restarted, or may not have known their
-        blocks at the first report."""
+        """Builds the report of one storage, and queues new corruption reports for its corrupt
+        replicas. A full report can't mark a replica as corrupt, and the NameNode may have lost the
+        earlier corruption report in a restart, or ignored it because the block was unknown then."""
         for replica in replicas:
             if replica.corrupt:
                 self.replica_corrupt(replica.block, replica.storage_id)

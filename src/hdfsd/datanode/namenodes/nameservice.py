@@ -1,7 +1,8 @@
-"""Driver. One nameservice: its actors, and the commands of its active NameNode.
+"""Driver. A DataNode's side of one nameservice: it passes changes of replicas to the actors, one
+for each NameNode, and executes the commands of the active NameNode.
 
-Invariant P5: block commands are executed only if they come from the NameNode with the newest claim
-to be active at the moment of execution. Source: Hadoop's BPOfferService.
+Invariant P5: a block command is executed only if its sender has the newest claim to be active at
+the moment of execution. Source: Hadoop's BPOfferService.
 """
 
 from __future__ import annotations
@@ -52,10 +53,10 @@ class Nameservice:
         self.activity = activity or Activity()
         self.active_namenode = ActiveNameNode()
         self.balance_bandwidth = 0
-        """The bandwidth in bytes per second that an administrator set last; 0 for the configured
-        value."""
+        """The balancer bandwidth in bytes per second that an administrator set last; 0 means the
+        configured value."""
         self.on_bandwidth: Callable[[int], None] = lambda bytes_per_s: None
-        """A function that gets each such bandwidth, which holds for all block pools."""
+        """A function that gets each new balancer bandwidth, and applies it to all block pools."""
         self.name = ""
         """The id of the nameservice in the site files; "" if they have none."""
         self.socket_failure = ""

@@ -12,8 +12,8 @@ from hdfsd.wire.messages import hdfs
 
 
 class EventLoopListener:
-    """Implements `dataset.ReplicaListener`; created in the event loop. `nameservice` is
-    set before any thread runs."""
+    """A `dataset.ReplicaListener` that any thread may call. Create it in the event loop, and set
+    `nameservice` before any transfer thread starts."""
 
     def __init__(self) -> None:
         self._loop = asyncio.get_running_loop()

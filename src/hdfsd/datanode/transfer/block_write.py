@@ -1,7 +1,7 @@
-"""Adapter. Operation 80, WRITE_BLOCK: setup of the pipeline, transfer, end of the replica.
+"""Adapter. Operation 80, WRITE_BLOCK: sets up the pipeline, receives the block, ends the replica.
 
-Source: docs/reference/protocol.md#writing-blocks; Hadoop's DataXceiver.writeBlock and
-BlockReceiver.
+The "mirror" is the next DataNode of the pipeline. Source:
+docs/reference/protocol.md#writing-blocks; Hadoop's DataXceiver.writeBlock and BlockReceiver.
 """
 
 from __future__ import annotations
@@ -65,7 +65,7 @@ class BlockWrite:
         self._successor: Successor | None = None
         self._interrupted = False
         self._replying = threading.Lock()
-        """A lock that keeps the notice of a restart from overtaking the reply to the request."""
+        """A lock that ensures that a restart notice is sent only after the reply to the request."""
         self._has_replied = self._restarts = False
 
     def run(self) -> None:
@@ -110,7 +110,8 @@ class BlockWrite:
             self._peers.successors.add(self._successor)
 
     def watch_mirror(self, waiting_since_s: Callable[[], float | None]) -> None:
-        """Sets the function that tells since when the next node has owed an answer."""
+        """Sets the function that returns the time at which this node began to wait for the next
+        one."""
         if self._successor is not None:
             self._successor.waiting_since_s = waiting_since_s
 
@@ -139,8 +140,8 @@ class BlockWrite:
             stop_ms=self._peers.settings.stop_writer_ms,
             announce_restart=self._announce_restart if self._answers else None,
         )
-        # The volume policy overrides `storageId`, as in Hadoop, whose NameNode names the first
-        # storage of a type every time.
+        # The request's `storageId` is ignored and the volume policy chooses, as in Hadoop. Hadoop's
+        # NameNode always names the first storage of a type, which would fill a single disk.
         has_type = request.HasField("storageType")
         kind = hdfs.StorageTypeProto.Name(request.storageType) if has_type else ""
         stage, bytes_min = self._stage, request.minBytesRcvd
@@ -174,17 +175,18 @@ class BlockWrite:
         raise IOFault(f"Unsupported stage {stage.name} while receiving block {block}")
 
     def _announce_restart(self) -> None:
-        """Sends what Hadoop's clients take as a request to wait (PipelineAck, OOB_RESTART). Another
-        thread calls this, which is safe because the kernel does not interleave such short messages
-        with others."""
+        """Sends a restart notice (OOB_RESTART), which makes the client wait for this DataNode.
+        Another thread calls this. That is safe because the kernel writes such a short message in
+        one piece."""
         with self._replying, contextlib.suppress(LinkError):
             self._restarts = True
             if self._has_replied:
                 self._stream.send(ack_message(NOTICE_SEQNO, [Status.OOB_RESTART]))
 
     def _restart_status(self) -> int:
-        """Returns the answer to a request that meets a restart. The writer of a new block must go
-        elsewhere: Hadoop's client would abandon the block and then wait to recover it
+        """Returns the status for a request that arrives while this DataNode is restarting. A new
+        block gets a plain error, so that the client picks other nodes. After OOB_RESTART, Hadoop's
+        client would abandon the block and then wait to recover it
         (DataStreamer.handleRestartingDatanode)."""
         is_new = self._stage is Stage.PIPELINE_SETUP_CREATE
         return Status.ERROR if is_new else Status.OOB_RESTART

@@ -35,8 +35,8 @@ class PacketResponder:
         on_forwarded: Callable[[float], None] | None = None,
         signals: Callable[[], int] = int,
     ) -> None:
-        """Starts a responder. With `answers`, packets are acknowledged and the last one finalizes
-        the replica. `signals` returns this node's signals of congestion and slowness."""
+        """Creates a responder. With `answers`, packets are acknowledged and the last one finalizes
+        the replica. `signals` returns the congestion and slowness flags for acknowledgements."""
         self._signals = signals
         self.mirror = mirror
         """The next node; None if there is none, or if its connection failed."""
@@ -50,18 +50,18 @@ class PacketResponder:
         self._on_forwarded = on_forwarded
         self._hop = Hop(is_tail=mirror is None)
         self._owed_since_s = 0.0
-        """Start of the current wait for an acknowledgement from the next node, if any is due."""
+        """The time at which the wait for the next node's acknowledgement began, if one is due."""
         self._sending_since_s: float | None = None
         self._unanswered_since_s: float | None = None
 
     def unanswered_since_s(self) -> float | None:
-        """Returns since when this node has owed an acknowledgement without sending any, or None if
-        it owes none. Any thread may call this."""
+        """Returns the time since which the upstream node has waited for an acknowledgement from
+        this node, or None if none is due. Any thread may call this."""
         return self._unanswered_since_s
 
     def waiting_since_s(self) -> float | None:
-        """Returns since when the next node has kept this one waiting, or None if it does not. Any
-        thread may call this."""
+        """Returns the time since which this node has waited for the next node to accept or
+        acknowledge packets, or None if it is not waiting. Any thread may call this."""
         if self.mirror is None:
             return None
         return self._owed_since_s if self._hop.waiting else self._sending_since_s
@@ -75,7 +75,8 @@ class PacketResponder:
         return self._owed_since_s + self.mirror.receive_limit_s
 
     def can_relay(self) -> bool:
-        """Returns whether packets and acknowledgements need nothing but to be passed on."""
+        """Returns whether the native extension may relay packets and acknowledgements. It can't if
+        a stream is wrapped by SASL, forwarding is timed, or there are flags to signal."""
         return (
             self._answers
             and self._upstream.is_plain
@@ -85,8 +86,9 @@ class PacketResponder:
         )
 
     def relay(self, packet_bytes_max: int) -> Outcome:
-        """Lets the extension make one run, then sends what it could not send and handles the
-        acknowledgements that it has declined. Raises the errors of `receive_acks`."""
+        """Lets the native extension relay small packets for as long as it can. Then sends what the
+        extension could not send, and handles the acknowledgements that it has left. Raises the
+        errors of `receive_acks`."""
         was_owed = bool(self._hop.waiting)
         outcome = relay(
             self._replicas,

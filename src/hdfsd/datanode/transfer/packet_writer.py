@@ -42,11 +42,11 @@ class PacketWriter:
         sent: ChunkChecksum,
         verifies: bool,
     ) -> None:
-        """Starts a writer. `peer` names the sender in error messages, and `sent` is the type of the
-        checksums in the packets. With `verifies`, the data of all packets is checked; without it,
-        only if the stored type of checksum differs."""
+        """Creates a writer. `peer` names the sender in error messages, and `sent` is the type of
+        the checksums in the packets. Packets are verified if `verifies` is set, or if the replica
+        stores another type of checksum."""
         self.seqno = 0
-        """The packet that is being written, or the last one written."""
+        """The sequence number of the packet that is being written, or was written last."""
         self._replicas = replicas
         self._opened = opened
         self._peer = peer
@@ -99,7 +99,7 @@ class PacketWriter:
             written.append(WrittenPacket(packet.seqno, end, packet.last))
         self._write(run)
         if synced is not None and synced.last:
-            # The names become durable when the files move, which is next.
+            # The replica is finalized next, which moves the files and syncs their directory.
             self._opened.files.sync()
         elif synced is not None:
             self._replicas.sync(self._opened)
@@ -133,8 +133,8 @@ class PacketWriter:
         return None
 
     def _before(self, start: int, offset: int) -> bytes:
-        """Reads the bytes of the chunk that are already on disk. They are verified because their
-        checksum is about to change."""
+        """Reads the start of a partly written chunk from disk. It is verified first, because the
+        new checksum of the chunk would otherwise hide any damage."""
         if start == offset:
             return b""
         present = min(self._stored.bytes_per_checksum, self._on_disk - start)

@@ -61,8 +61,9 @@ class WrittenPacket(NamedTuple):
 
 
 class Acknowledgement(NamedTuple):
-    """An acknowledgement to send upstream once `acked` bytes are visible to readers and, with
-    `last`, the replica is finalized. With `end`, the hop ends after it."""
+    """An acknowledgement to send upstream. Before it is sent, the first `acked` bytes must be made
+    visible to readers (-1: no change), and with `last` the replica must be finalized. With `end`,
+    the transfer ends after it."""
 
     seqno: int
     statuses: tuple[int, ...]
@@ -70,7 +71,7 @@ class Acknowledgement(NamedTuple):
     last: bool
     end: bool
     signals: tuple[int, ...] = ()
-    """The signals of the nodes downstream."""
+    """The congestion and slowness flags of the nodes downstream."""
 
 
 @dataclass(slots=True)
@@ -101,15 +102,16 @@ class Hop:
         due = []
         for ack in acks:
             if ack.seqno == NOTICE_SEQNO:
-                # A node downstream restarts or has failed. Its position tells the client which one.
+                # A node downstream restarts or has failed. The client identifies it by the position
+                # of its status in the list.
                 due.append(Acknowledgement(ack.seqno, (SUCCESS, *ack.statuses), -1, False, True))
                 break
             if not self.waiting or self.waiting[0].seqno != ack.seqno:
                 expected = self.waiting[0].seqno if self.waiting else "none"
                 raise PeerError(f"acknowledgement of packet {ack.seqno}, expected {expected}")
             if ack.statuses and ack.statuses[0] == ERROR_CHECKSUM:
-                # This node sent corrupt data: it has to leave the pipeline,
-                # not the node that noticed.
+                # The data was damaged on the way from this node. Failing here makes the client drop
+                # this node, and not the one that noticed.
                 raise PeerError("the next node reported that this node sent corrupt data")
             bad = any(status != SUCCESS for status in ack.statuses)
             statuses = (SUCCESS, *ack.statuses)

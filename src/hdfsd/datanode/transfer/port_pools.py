@@ -37,13 +37,14 @@ class PortPools:
     def __init__(self, first: PortPool) -> None:
         self.all: tuple[PortPool, ...] = (first,)
         self._ready: dict[str, PortPool] = {}
-        """The pools that have been looked up since they became ready, by their ids."""
+        """A cache of the ready pools by id, which `find` fills."""
 
     def add(self, pool: PortPool) -> None:
         self.all = (*self.all, pool)
 
     def remove(self, pool: PortPool) -> None:
-        # `find` reads in the opposite order, so it can add the pool only to the discarded mapping.
+        # The order matters: `find` reads `_ready` before `all`, so a concurrent `find` can put the
+        # removed pool only into the old mapping, which is discarded.
         self.all = tuple(one for one in self.all if one is not pool)
         self._ready = {}
 

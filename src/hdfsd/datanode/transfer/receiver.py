@@ -1,7 +1,7 @@
 """Adapter. Receives one block from a client or another DataNode.
 
-There is one thread per node, which waits for its two neighbours with poll. All packets that one
-system call completed are forwarded to the next node as they are, then written to disk, then
+One thread handles the block. It polls the sender (`upstream`) and the next DataNode of the pipeline
+(`mirror`). All complete packets from one read are forwarded unchanged, then written to disk, then
 acknowledged together. Source: Hadoop's BlockReceiver.
 """
 
@@ -40,18 +40,22 @@ class BlockReceiver:
         signals: Callable[[], int] = int,
         packet_bytes_max: int = PACKET_BYTES_MAX,
     ) -> None:
-        """Prepares the transfer. `mirror` is the next node, and `sent` is the type of the checksums
-        in the packets. `answers` means that a client waits for acknowledgements and for the replica
-        to be finalized. Copies between DataNodes are not acknowledged, and each of their nodes
-        verifies the data. `on_forwarded` is called with the seconds that it took to send packets to
-        the next node. `pace` gets the size of received packets, and may wait before they are
-        handled, but only while `is_paced` returns True."""
+        """Prepares the transfer.
+
+        `sent` is the type of the checksums in the packets. `answers` means that a client waits for
+        acknowledgements; it is False for copies between DataNodes, which every receiver verifies.
+
+        `on_forwarded` gets the seconds that it took to send packets to the next node. `pace` gets
+        the size of received packets and may sleep to limit the rate; `is_paced` returns whether a
+        limit applies. `signals` returns the congestion and slowness flags for acknowledgements.
+        """
         self._pace = pace
         self._is_paced = is_paced
         self._files = opened.files
         self._has_native = native.AVAILABLE and sent == opened.files.checksum
         self._expects_small = False
-        """Whether the latest packet was one of those that the extension handles."""
+        """Whether the latest packet was small and neither a sync nor the last one. The native
+        extension relays such packets faster."""
         self._upstream = upstream
         self._answers = answers
         self._bytes_max = packet_bytes_max
@@ -79,8 +83,8 @@ class BlockReceiver:
 
     def run(self) -> None:
         """Runs until the last packet is handled. Raises LinkError, PeerError, OSError or
-        BadChecksum. A client that waits has been sent an error status for the last two. The caller
-        finalizes copies."""
+        BadChecksum; before an OSError or BadChecksum, a waiting client is sent an error status. A
+        client's replica is finalized here, but a copy must be finalized by the caller."""
         try:
             self._handle_packets()
             while not self._responder.over:
@@ -105,7 +109,8 @@ class BlockReceiver:
         )
 
     def _relay(self) -> None:
-        """Lets the extension make one run, and handles the packets that it has declined."""
+        """Lets the native extension relay small packets for as long as it can, and then handles the
+        packets that it has left."""
         outcome = self._responder.relay(self._bytes_max)
         if outcome.seqno is not None:
             self._writer.seqno = outcome.seqno
@@ -115,7 +120,8 @@ class BlockReceiver:
             self._received_s = time.monotonic()
 
     def _receive_next(self) -> None:
-        """Waits for a neighbour, and handles what it sent."""
+        """Waits for packets from upstream or acknowledgements from the next node, and handles
+        them."""
         mirror = self._responder.mirror
         if mirror is None or not self._answers:
             self._receive_packets()

@@ -22,7 +22,7 @@ COPY_PACKET_BYTES = 256 << 10
 """The packet size for copies to other DataNodes, whose buffers are sized for the packets of
 clients."""
 SHORT_READ_BYTES = 128 << 10
-"""The length up to which copying the data costs less than the further calls around sendfile."""
+"""Up to this length, copying the data is cheaper than the extra system calls of sendfile."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -91,7 +91,7 @@ class BlockSender:
         return info
 
     def reply_and_send(self, stream: ReplicaStream) -> None:
-        """Accepts a request to read, and sends the packets."""
+        """Sends the successful reply to a read request, followed by the packets."""
         reply = data_transfer.BlockOpResponseProto(
             status=Status.SUCCESS, readOpChecksumInfo=self.info()
         )
@@ -112,8 +112,8 @@ class BlockSender:
         )
 
     def _send_at_once(self, stream: ReplicaStream, reply: bytes) -> bool:
-        """Sends the reply, the only packet and the empty last one with one call of the extension.
-        Returns False, with nothing sent, if the files can't be read."""
+        """Sends the reply, a single data packet and the empty last packet with one call of the
+        native extension. Returns False, with nothing sent, if the files can't be read."""
         files, start, count = self._snapshot.files, self.span.start, self.span.length
         crcs_bytes = files.checksum.crcs_bytes(count) if self._with_checksums else 0
         header = packet_header(
@@ -133,8 +133,8 @@ class BlockSender:
         return unsent is not None
 
     def send(self, stream: ReplicaStream) -> None:
-        """Sends all packets and the empty last one. Raises LinkError, OSError, and CorruptData if
-        checksums are missing; the peer then sees a range that ends too early."""
+        """Sends all data packets and the empty last packet. Raises LinkError, OSError, or
+        CorruptData if checksums are missing; the peer then receives fewer bytes than it expects."""
         files, at, seqno = self._snapshot.files, self.span.start, 0
         while at < self.span.end:
             count = min(self._packet_bytes, self.span.end - at)
@@ -160,7 +160,7 @@ class BlockSender:
         if len(crcs) != self.checksum.crcs_bytes(count):
             raise CorruptData(snapshot.files.path, offset, "checksums are missing")
         if snapshot.last_crc and offset + count == snapshot.replica.on_disk:
-            # The writer may have extended the last chunk since the snapshot, and replaced its
-            # checksum.
+            # A writer may have extended the last chunk and replaced its checksum since this read
+            # began, so the checksum from that moment is sent.
             crcs = crcs[: -len(snapshot.last_crc)] + snapshot.last_crc
         return crcs

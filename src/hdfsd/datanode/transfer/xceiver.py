@@ -74,13 +74,13 @@ LISTEN_BACKLOG = 1024
 TRANSFER_DESCRIPTORS = 3
 """The descriptors of one transfer: its connection, its block file and its checksum file."""
 LARGE_BUFFERS_MAX = 16
-"""The number of transfers from which further ones get small buffers."""
+"""Once this many transfers are running, new ones get small buffers."""
 LONG_READ_BYTES = 256 << 10
-"""The length up to which dfs.datanode.drop.cache.behind.reads spares a read."""
+"""Only reads longer than this leave the page cache under dfs.datanode.drop.cache.behind.reads."""
 READ_WAIT_ATTEMPTS = 30
 READ_WAIT_MS = 100
-"""Pause between attempts to read: a reader may know of bytes that have not reached this
-node of the pipeline yet."""
+"""The pause while a read waits for missing bytes. A reader may ask for bytes that have not reached
+this node of the pipeline yet."""
 
 
 OPERATIONS: Mapping[int, str] = {
@@ -150,9 +150,9 @@ class XceiverServer(Copier):
 
     @property
     def transfers_running(self) -> int:
-        # Returns the number of connections plus one, because Hadoop counts the accepting thread
-        # too. A NameNode avoids nodes with more than twice the average load. Without that thread,
-        # it would avoid every busy node of a mostly idle cluster.
+        # Hadoop counts the accepting thread too, hence the added one. It matters because a NameNode
+        # avoids nodes with more than twice the average load: if idle nodes reported 0, it would
+        # avoid every busy node of a mostly idle cluster.
         return len(self._connections.admitted) + 1
 
     @property
@@ -167,7 +167,8 @@ class XceiverServer(Copier):
         storage_ids: Sequence[str],
         pool: PortPool | None = None,
     ) -> None:
-        """Copies a replica of `pool`, which is the first pool by default."""
+        """Starts a thread that copies a replica to `targets`. `pool` defaults to the first block
+        pool."""
         store, peers = pool or self.pools.all[0]
 
         def count(change: int) -> None:
@@ -203,8 +204,9 @@ class XceiverServer(Copier):
     def serve(
         self, sock: socket.socket, stream: ReplicaStream, local: LocalOperations | None = None
     ) -> None:
-        """Handles a connection until it ends. One to the domain socket has `local` operations, and
-        no handshake because its bytes stay on this machine."""
+        """Handles a connection until it ends. `local` is given for connections to the domain
+        socket, which offer short-circuit reads and skip the SASL handshake because they stay on
+        this machine."""
         has_handshake = self._has_handshake and local is None
         is_open = not has_handshake and not self.pools.require_tokens()
         try:
@@ -257,10 +259,13 @@ class Xceiver:
         grants: Grants | None = None,
         pools: PortPools | None = None,
     ) -> None:
-        """Creates the server of one connection. If `on_proven` is given, the peer is restricted
-        until its handshake or its first token has been accepted. The function is called then, and
-        may refuse the connection with an error. Each request replaces `store` and `peers` by those
-        of its block pool, which it finds in `pools`."""
+        """Creates the server of one connection.
+
+        If `on_proven` is given, the peer gets limited time and bytes until it has proven itself by
+        a handshake or a valid token. `on_proven` is called at that moment and may raise an error to
+        refuse the connection. Each request looks up its block pool in `pools`, whose store and
+        peers then replace `store` and `peers`.
+        """
         self._pools = pools or PortPools(PortPool(store, peers))
         self._on_proven = on_proven
         self._local = local or LocalOperations(stream)
@@ -279,9 +284,9 @@ class Xceiver:
         return int((time.monotonic() - since_s) * 1000)
 
     def run(self, *, with_handshake: bool = False, is_open: bool = False) -> None:
-        """Handles operations until one of them or the peer ends the connection. Raises the
-        error, if any, that ended it. If the port `is_open` to everybody, the peer is not
-        restricted, and its first request proves it."""
+        """Handles operations until one of them or the peer ends the connection, and raises any
+        error that ended it. `is_open` means that the port requires neither a handshake nor tokens;
+        the peer then has no limits, and its first request counts as proof."""
         if self._on_proven is not None and not is_open:
             self._pools.wait_for_any(self._stream)
             self._stream.restrict(self._settings.security.handshake_ms)
@@ -305,7 +310,8 @@ class Xceiver:
             self._stream.set_timeouts(self._settings.keepalive_ms, self._settings.write_timeout_ms)
 
     def _run_natively(self) -> None:
-        """Lets the extension serve the next operations, as long as they are ordinary."""
+        """Lets the native extension serve the next reads, until a request needs this class. If the
+        extension returns a read whose final status it has not handled, that status is read here."""
         self._idle_since_s = None
         if self._runs is None or (unconfirmed := self._runs.run()) is None:
             return
@@ -415,7 +421,8 @@ class Xceiver:
             sender.reply_and_send(self._stream)
             activity.read(span.length, local=self._stream.is_local)
             more = self._read_status(snapshot)
-            # The reads of a reconstruction have no client's name.
+            # Reads without a client name come from reconstructions, and are left out of these
+            # timings.
             if request.header.clientName and span.length > SHORT_READ_BYTES:
                 activity.add_duration(READ_OPENINGS, opened_ns - began_ns)
             elif request.header.clientName:
@@ -434,8 +441,9 @@ class Xceiver:
         return True
 
     def _check_reported(self, snapshot: ReplicaSnapshot) -> None:
-        """Verifies a replica for which a client reported a bad checksum: it is corrupt only if the
-        mismatch is on this disk (P8)."""
+        """Verifies a replica for which a client reported a bad checksum. The replica is marked
+        corrupt only if the data on this disk is wrong, since the network may be at fault (invariant
+        P8)."""
         replica = snapshot.replica
         if replica.state is not ReplicaState.FINALIZED:
             return

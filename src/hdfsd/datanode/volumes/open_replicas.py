@@ -1,8 +1,9 @@
 """Adapter. The replicas that are being written, each with one writer and open files.
 
-Transfer threads call this. `replica` has the rules for the states. An operation that needs a
-replica first interrupts its writer and waits for the writer's end. Methods raise RemoteFault if
-a rule forbids the operation, OSError if the disk fails, and CorruptData.
+Transfer threads call this module, and datanode.replicas.replica has the rules for a replica's
+states. An operation that takes over a replica first interrupts its writer and waits until that has
+ended. Methods raise RemoteFault if a rule forbids the operation, OSError if the disk fails, and
+CorruptData if the files are damaged.
 """
 
 from __future__ import annotations
@@ -45,7 +46,7 @@ class Restarting(HdfsdError):
 
 
 class Writer:
-    """The writer of a replica: it can be interrupted, and signals its end."""
+    """A handle on the thread that writes a replica, to interrupt it and to wait for its end."""
 
     def __init__(
         self,
@@ -54,8 +55,8 @@ class Writer:
         stop_ms: int = 60_000,
         announce_restart: Callable[[], None] | None = None,
     ) -> None:
-        """Creates a writer. `announce_restart` makes a client wait for this node; it is None if the
-        sender is another DataNode."""
+        """Creates a writer. `announce_restart` asks the client to wait until this DataNode has
+        restarted; it is None if no client is waiting for acknowledgements."""
         self.announce_restart = announce_restart
         self.stop_ms = stop_ms
         """How long `stop` waits (dfs.datanode.xceiver.stop.timeout.millis)."""
@@ -91,8 +92,8 @@ class OpenReplica:
     reservation: Reservation
     last_crc: bytes = b""
     has_earlier_data: bool = False
-    """Whether the replica is a copy or was reopened. Its data may have been durable before, so the
-    DataNode syncs it at its end although the writer does not ask for that."""
+    """Whether the replica is a copy or was reopened. Its data may already have been durable, so the
+    DataNode syncs it when it is finalized, even if the writer does not ask for that."""
     has_durable_names: bool = False
 
 
@@ -118,8 +119,9 @@ class OpenReplicas:
         self._listener = listener
         self._sync_on_close = sync_on_close
         self._expects_sync = sync_on_close
-        """Whether the last finished replica was synced. Some clients request that for every block,
-        but only with its last packet; the others should not have to wait for the disk."""
+        """Whether the previous replica was synced at its end. Some clients sync every block, but
+        say so only in its last packet. If the previous one was synced, writeback starts early for
+        the next, which shortens its sync; other clients are spared that disk load."""
         self._open: dict[BlockId, OpenReplica] = {}
         self._is_restarting = False
 
@@ -163,8 +165,9 @@ class OpenReplicas:
         storage_type: str,
         prefers_memory: bool = False,
     ) -> OpenReplica:
-        """Creates a replica for a client; `block.num_bytes` is the space that it needs. A replica
-        that should be in memory goes to a disk if there is no room."""
+        """Creates a replica for a client's write (state RBW, "replica being written").
+        `block.num_bytes` is the space to reserve. A replica that prefers memory goes to a disk if
+        memory is full."""
 
         def choose(reservation: Reservation) -> Volume:
             if prefers_memory or storage_type == RAM_DISK:
@@ -285,8 +288,9 @@ class OpenReplicas:
             raise Restarting("this DataNode is restarting")
 
     def _with_durable_stamp(self, opened: OpenReplica) -> OpenReplica:
-        """Syncs the new names of a reopened replica. If a power failure brought the old stamp back,
-        the replica would count as outdated, with all of its earlier data."""
+        """Syncs the directory of a reopened replica, whose meta file has the new generation stamp
+        in its name. If a power failure undid that renaming, the whole replica would count as
+        outdated."""
         try:
             self._sync_names(opened)
         except OSError:
@@ -317,7 +321,7 @@ class OpenReplicas:
             opened = self._add(new, files, writer, reservation)
         opened.last_crc, opened.has_earlier_data = last_crc, True
         files.kept_bytes = new.on_disk
-        # This also replaces an unreported change that has the old stamp.
+        # The notification also replaces any queued report of this replica with the old stamp.
         self._notify(new, BlockStatus.RECEIVING)
         return opened
 
@@ -350,9 +354,10 @@ class OpenReplicas:
     def following(
         self, opened: OpenReplica, lengths: Callable[[], tuple[int, int, bytes]]
     ) -> Iterator[None]:
-        """Replaces `advance` and `acknowledge` for a writer that can't take the lock. `lengths`
-        returns the bytes on disk, the acknowledged bytes and `last_crc`. It is called whenever the
-        replica is looked up, so readers see all bytes that were acknowledged."""
+        """Tracks a replica that the native extension writes, which can't take the lock to call
+        `advance` and `acknowledge`. `lengths` returns the bytes on disk, the acknowledged bytes and
+        `last_crc`. It is called whenever the replica is looked up, so readers see all acknowledged
+        bytes."""
 
         def update() -> None:
             on_disk, acked, last_crc = lengths()
@@ -401,8 +406,8 @@ class OpenReplicas:
         return new
 
     def convert_to_rbw(self, opened: OpenReplica) -> Replica:
-        """Turns a complete copy into a replica under construction: a client whose pipeline lost a
-        node continues to write it."""
+        """Turns a complete copy into a replica being written (RBW), so that a client whose pipeline
+        lost a node can continue to write it."""
         return self._end(opened, ReplicaEvent.CONVERT, sync=True)
 
     def _end(self, opened: OpenReplica, event: ReplicaEvent, *, sync: bool) -> Replica:
@@ -421,9 +426,9 @@ class OpenReplicas:
         return new
 
     def close(self, opened: OpenReplica, *, discard: bool = False) -> None:
-        """Ends the writer; nothing else happens if it has finalized the replica. An incomplete copy
-        is deleted. A client's replica is kept for the recovery of its pipeline, unless its disk
-        failed (`discard`) before any byte of it was acknowledged."""
+        """Ends the write and cleans up a replica that was not finalized. An incomplete copy is
+        deleted. A client's replica is kept for the recovery of its pipeline, unless its disk failed
+        (`discard`) before any byte of it was acknowledged."""
         try:
             self._close(opened, discard=discard)
         except OSError as error:

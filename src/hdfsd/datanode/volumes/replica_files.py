@@ -27,7 +27,7 @@ _VECTORS_MAX = 512
 """The number of buffers per write call, which is below the system's IOV_MAX."""
 _COPY_BYTES = 1 << 20
 WRITEBACK_BYTES = 4 << 20
-"""The size of the steps in which data is written back while a sync is expected."""
+"""When writeback is started early, it is started once per this many bytes."""
 _USUAL_CHECKSUM = ChunkChecksum()
 _USUAL_HEADER = _USUAL_CHECKSUM.meta_header()
 P = ParamSpec("P")
@@ -36,8 +36,8 @@ ErrorHandler = Callable[[OSError], None]
 
 
 def ignore_error(error: OSError) -> None:
-    """Does nothing. This is the default handler, for files whose errors need no check of a
-    volume."""
+    """Does nothing. This is the default `on_error`, for files whose errors should not trigger a
+    disk check."""
 
 
 def write_durably(path: str, data: bytes) -> None:
@@ -116,20 +116,21 @@ class ReplicaFiles:
     is_durable: bool = False
     """Whether nothing has changed since the last sync."""
     kept_bytes: int = 0
-    """The length of the data that must survive a power failure."""
+    """The number of bytes that were synced or existed at opening. A power failure must not damage
+    them."""
     expects_sync: bool = False
     """Whether to start writeback while more data is arriving, so that the sync has little left to
     do."""
     on_error: ErrorHandler = ignore_error
     """A function that gets every OSError of a read, write or sync, so that the disk is checked."""
     on_timed: Callable[[str, float], None] | None = None
-    """A function that gets the name of each such method and its duration in seconds."""
+    """A function that gets the name and the duration in seconds of each read, write or sync."""
     syncs_behind: bool = False
     """Whether to start writeback while data is arriving, even if no sync is expected."""
     drops_behind: bool = False
     """Whether written data leaves the page cache once it has reached the disk."""
     is_native: bool = False
-    """Whether the extension has opened the files, and so also closes them."""
+    """Whether the native extension has opened the files, and so must also close them."""
 
     @classmethod
     def create(cls, path: str, meta_path: str, checksum: ChunkChecksum) -> ReplicaFiles:
@@ -169,8 +170,8 @@ class ReplicaFiles:
 
     @classmethod
     def open_complete(cls, path: str, meta_path: str, length: int) -> ReplicaFiles | None:
-        """Opens files for reading with one call of the extension. Returns None unless they have
-        the usual checksums and at least `length` bytes of data."""
+        """Opens files for reading with one call of the native extension. Returns None unless they
+        have the default type of checksum and at least `length` bytes of data."""
         sizes = length, _USUAL_CHECKSUM.meta_bytes(length)
         found = native.extension.open_replica((path, meta_path), sizes, _USUAL_HEADER)
         return None if found is None else cls(*found, _USUAL_CHECKSUM, path, is_native=True)
@@ -194,8 +195,9 @@ class ReplicaFiles:
         for first in range(0, len(parts), _VECTORS_MAX):
             at += _write_all(self.data, at, list(parts[first : first + _VECTORS_MAX]))
         if self.checksum.chunk_start(offset) < self.kept_bytes:
-            # The checksum of durable bytes is replaced. If the new one reached the disk before its
-            # data, nothing could verify these bytes after a power failure.
+            # This write replaces the checksum of a chunk that holds synced bytes. If the new
+            # checksum reached the disk before its data, those bytes would fail verification after a
+            # power failure.
             os.fdatasync(self.data)
         if len(crcs):
             _write_all(self.meta, self.checksum.crc_offset(offset), [crcs])
@@ -271,7 +273,8 @@ class ReplicaFiles:
         os.ftruncate(self.data, new_length)
 
     def is_pinned(self) -> bool:
-        """Returns whether the block file has the sticky bit, which is Hadoop's mark of a pin."""
+        """Returns whether the replica is pinned to this DataNode, which Hadoop marks with the
+        sticky bit."""
         return bool(os.fstat(self.data).st_mode & stat.S_ISVTX)
 
     @_reports_errors
@@ -281,8 +284,9 @@ class ReplicaFiles:
     def copy_to(
         self, other: ReplicaFiles, length: int, pace: Callable[[int], None] = lambda count: None
     ) -> None:
-        """Copies the first `length` bytes, verified, into new files with the same type of
-        checksum. `pace` gets the size of each piece first."""
+        """Verifies the first `length` bytes and copies them into new files with the same type of
+        checksum. `pace` is called with the size of each piece before it is copied, and may
+        sleep."""
         step = self.checksum.chunk_start(_COPY_BYTES) or self.checksum.bytes_per_checksum
         whole = self.checksum.chunk_start(length)
         for offset in range(0, whole, step):
@@ -318,9 +322,9 @@ class ReplicaFiles:
 def validated_length(path: str, meta_path: str) -> int:
     """Returns the length of the valid data in a replica whose writer died.
 
-    Only the last chunk can be torn, so only that one is verified. Its checksum may be that of an
-    earlier flush within the chunk, whose bytes were acknowledged and must be kept. Hadoop's
-    BlockPoolSlice.validateIntegrityAndSetLength drops the whole chunk then.
+    Only the last chunk can be torn, so only that one is verified. Its stored checksum may stem from
+    an earlier flush and cover just the start of the chunk. Those bytes were acknowledged, so they
+    are kept, whereas Hadoop drops the whole chunk (BlockPoolSlice.validateIntegrityAndSetLength).
     """
     files = ReplicaFiles.open(path, meta_path)
     try:

@@ -1,8 +1,8 @@
 """Driver. WebHDFS of a DataNode: the operations that transfer file contents.
 
-The DataNode is a client of HDFS here: it calls the NameNode as the user of the request, and
-with Kerberos with the request's token, which only the NameNode can verify. Statuses and
-headers are those of Hadoop's WebHdfsHandler.
+The DataNode acts as a client of HDFS here, and calls the NameNode as the user of the request. With
+Kerberos it passes on the request's delegation token, which only the NameNode can verify. Statuses
+and headers are those of Hadoop's WebHdfsHandler.
 """
 
 from __future__ import annotations
@@ -103,7 +103,9 @@ class DataNodeWebHdfs:
 
     async def handle(self, request: HttpRequest) -> HttpResponse:
         """Handles one request."""
-        # A form of any site can send a POST; browsers ask (OPTIONS) before they send a PUT.
+        # Any web site can make a browser send a POST through a form, so POSTs from other sites are
+        # refused. A PUT needs no such check, because browsers first ask for permission with
+        # OPTIONS.
         is_form = request.method == "POST" and is_foreign(request.headers)
         if is_form or is_forged(self._csrf, request):
             return text_with_reason(400, CSRF_REFUSAL)

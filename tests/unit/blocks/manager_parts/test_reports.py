@@ -21,7 +21,7 @@ def test_a_corrupt_replica_that_is_received_anew_counts_again(world):
     assert (len(located.locs), located.corrupt) == (1, False)
 
 
-def test_a_bad_block_that_is_not_held_there_is_ignored(world):
+def test_a_bad_block_report_for_a_node_without_the_replica_is_ignored(world):
     nodes(world, "ab")
     what = world.add_block()
     world.received("a", what)
@@ -36,7 +36,7 @@ def test_a_bad_block_that_is_not_held_there_is_ignored(world):
     assert world.holders(what) == ["a"]
 
 
-def test_leases_guard_full_reports(worlds):
+def test_a_full_report_needs_a_valid_lease(worlds):
     world = worlds(report_leases_max=1)
     nodes(world, "ab")
     what = world.add_block()
@@ -68,7 +68,7 @@ def test_a_report_under_an_expired_lease_is_refused_and_taken_under_a_new_one(wo
     assert world.holders(what) == ["a"]
 
 
-def test_upgrades_are_finalized_once_all_contents_are_known(world):
+def test_the_finalize_command_waits_until_all_storages_have_reported(world):
     world.add_node("a", storages=2, report=False)
     assert world.full_report("a", [], storage=0) is None
     assert world.full_report("a", [], storage=1).cmdType == Kind.FinalizeCommand

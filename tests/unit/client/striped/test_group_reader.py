@@ -44,7 +44,7 @@ def test_positioned_reads(striped: StripedCluster, missing: tuple[int, ...]) -> 
 
 @pytest.mark.parametrize("bad", [(0, 1), (1, 2), (0, 3), (2, 3)])
 @pytest.mark.parametrize("fault", ["corrupt", "dead", "deleted"])
-def test_two_bad_data_units_or_one_and_the_first_parity(
+def test_a_read_survives_two_bad_units(
     striped: StripedCluster, bad: tuple[int, int], fault: str
 ) -> None:
     """Hadoop's reader failed at these (HDFS-16538, HDFS-16544)."""
@@ -80,7 +80,7 @@ def test_one_bad_unit_too_many_ends_the_read_after_the_last_good_stripe(
     assert sorted(striped.reported) == [(0, 0), (1, 1), (4, 4)]
 
 
-def test_units_that_are_corrupt_in_different_stripes_still_help(striped: StripedCluster) -> None:
+def test_a_unit_that_is_corrupt_in_one_stripe_is_used_for_others(striped: StripedCluster) -> None:
     striped.begin(Layout("rs", 3, 2, 1 << 20))
     striped.write(data := random.Random(2).randbytes(9 << 20))
     for index in range(3):
@@ -124,7 +124,7 @@ def test_a_read_ends_although_all_units_are_slow(striped: StripedCluster) -> Non
     assert striped.read(striped.client(slow_unit_ms=1)) == data
 
 
-def test_a_second_copy_of_a_unit_is_no_further_unit(striped: StripedCluster) -> None:
+def test_two_copies_of_a_unit_count_as_one_unit(striped: StripedCluster) -> None:
     striped.write(DATA[:GROUP])
     places = striped.groups[0].places = [(0, 5), (0, 0), (1, 1), (4, 4)]
     assert striped.read() == DATA[:GROUP]

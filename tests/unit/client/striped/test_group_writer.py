@@ -24,7 +24,9 @@ SMALL_PACKETS = {"packet_bytes": 1100, "packets_in_flight_max": 2}
 @pytest.mark.parametrize(
     "layout", [RS_3_2, Layout("xor", 2, 1, CELL), Layout("rs-legacy", 3, 3, CELL)], ids=str
 )
-def test_lengths_around_each_boundary(striped: StripedCluster, layout: Layout) -> None:
+def test_files_of_lengths_around_each_boundary_are_written_correctly(
+    striped: StripedCluster, layout: Layout
+) -> None:
     for edge in (CELL, layout.stripe_bytes, 4 * layout.stripe_bytes):
         for length in (edge - 1, edge, edge + 1):
             striped.begin(layout)
@@ -79,7 +81,7 @@ def test_units_are_given_up_at_the_start_when_the_attempts_are_used_up(
 
 @pytest.mark.parametrize("dead", [(0,), (4,), (1, 2), (2, 3)])
 @pytest.mark.parametrize("length", [2 * STRIPE + 1, GROUP])
-def test_datanodes_die_during_the_write(
+def test_the_write_survives_datanodes_that_die(
     striped: StripedCluster, dead: tuple[int, ...], length: int
 ) -> None:
     relays = [striped.relay(number) for number in dead]
@@ -110,7 +112,7 @@ def test_a_broken_connection_costs_no_unit(striped: StripedCluster) -> None:
     assert len(striped.updates) == 1
 
 
-def test_units_that_a_new_active_does_not_know_keep_their_tokens(striped: StripedCluster) -> None:
+def test_units_unknown_to_a_new_active_namenode_keep_their_tokens(striped: StripedCluster) -> None:
     relay = striped.relay(1)
     with striped.writer(striped.client(**SMALL_PACKETS)) as writer:
         writer.write(DATA[:STRIPE])
@@ -191,7 +193,9 @@ def test_a_group_without_spare_parity_is_warned_about(
 
 
 @pytest.mark.parametrize("written", [0, STRIPE, GROUP - 1])
-def test_fewer_losses_can_be_tolerated(striped: StripedCluster, written: int) -> None:
+def test_a_setting_lowers_the_number_of_tolerated_losses(
+    striped: StripedCluster, written: int
+) -> None:
     """The limit holds at the start of a group, within it and at its end (HDFS-17365)."""
     striped.relay(5).kill()
     relays = [striped.relay(number) for number in (0, 3)]

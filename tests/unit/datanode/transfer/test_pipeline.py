@@ -60,7 +60,7 @@ def test_the_last_node_acknowledges_at_once() -> None:
     ]
 
 
-def test_other_nodes_wait_for_the_next_one() -> None:
+def test_a_middle_node_acknowledges_only_after_the_next_node() -> None:
     hop = Hop(is_tail=False)
     assert (
         hop.written(
@@ -102,7 +102,7 @@ def test_a_local_failure_is_reported_for_the_oldest_packet() -> None:
 
 
 @pytest.mark.parametrize("seqno", [-1, 0, 2])
-def test_acknowledgements_out_of_order(seqno: int) -> None:
+def test_acknowledgements_out_of_order_are_refused(seqno: int) -> None:
     hop = Hop(is_tail=False)
     hop.written([WrittenPacket(1, 512, False)])
     with pytest.raises(PeerError, match=f"of packet {seqno}, expected 1"):

@@ -49,7 +49,7 @@ def test_a_block_is_the_same_on_every_node(lab: Any, size: int, count: int) -> N
     [(0, 1, 0, 512), (600, 100, 512, 1024), (511, 2, 0, 1024), (299_999, 1, 299_520, 300_000)],
 )
 @pytest.mark.parametrize("with_checksums", [True, False])
-def test_ranges_are_whole_chunks(
+def test_a_read_is_extended_to_whole_chunks(
     lab: Any, offset: int, length: int, start: int, end: int, with_checksums: bool
 ) -> None:
     node = lab.start()
@@ -111,7 +111,7 @@ def test_refused_reads_have_a_reason(
     assert any(word in reply.message for word in cause.split("|")), reply.message
 
 
-def test_an_older_stamp_may_be_read(lab: Any) -> None:
+def test_a_read_may_name_an_older_generation_stamp(lab: Any) -> None:
     node = lab.start()
     lab.write([node], lab.block(), DATA)
     assert lab.read(node, lab.block(stamp=1000), 0, 10).data == DATA[:512]
@@ -155,7 +155,7 @@ def test_a_client_may_close_its_side_after_the_last_packet(lab: Any) -> None:
     assert [writing.ack() for _ in range(2)] == [(0, [0, 0, 0]), (1, [0, 0, 0])]
 
 
-def test_tiny_packets_byte_by_byte(lab: Any) -> None:
+def test_tiny_packets_may_arrive_byte_by_byte(lab: Any) -> None:
     nodes = [lab.start() for _ in range(2)]
     writing = lab.Writing(nodes, lab.block())
     header = packet_header(offset=0, seqno=0, data_bytes=20, crcs_bytes=4, last=False)
@@ -167,7 +167,7 @@ def test_tiny_packets_byte_by_byte(lab: Any) -> None:
     assert lab.read(nodes[1], lab.block(), 0, 20).data == DATA[:20]
 
 
-def test_packets_larger_than_the_buffer(lab: Any) -> None:
+def test_packets_may_be_larger_than_the_buffer(lab: Any) -> None:
     nodes, data = [lab.start() for _ in range(2)], DATA * 10
     lab.write(nodes, lab.block(), data, packet_bytes=len(data))
     assert lab.read(nodes[1], lab.block(), 0, len(data)).data == data
@@ -579,7 +579,7 @@ def test_connections_above_the_limit_are_closed(lab: Any) -> None:
         lab.write([node], lab.block(), DATA[:100])
 
 
-def test_silent_connections_take_no_place_from_a_transfer(lab: Any) -> None:
+def test_silent_connections_do_not_count_against_the_transfer_limit(lab: Any) -> None:
     node = lab.start()
     node.server._connections._transfers_max = node.server._connections._unproven_max = 2
     silent = [node.connect() for _ in range(3)]

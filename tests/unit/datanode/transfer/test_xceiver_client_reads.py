@@ -90,7 +90,7 @@ def test_damaged_data_is_read_only_without_checksums(lab: Any) -> None:
     assert reports == ["reportBadBlocks"]
 
 
-def test_the_checksum_of_a_file_is_that_of_its_blocks_checksums(lab: Any) -> None:
+def test_a_file_checksum_is_computed_from_the_block_checksums(lab: Any) -> None:
     located = stored_file(lab, lab.start())
     found = file_checksum(datanodes(), "/f", located)
     assert found is not None
@@ -120,7 +120,7 @@ def test_an_empty_file_has_the_checksum_that_hadoop_gives_it() -> None:
     assert found.value.hex() == "0" * 24 + "70bc8f4b72a86921468bf8e8441dce51"
 
 
-def test_a_checksum_that_no_datanode_gives_names_file_and_cause(lab: Any) -> None:
+def test_a_failed_file_checksum_names_the_file_and_the_cause(lab: Any) -> None:
     node = lab.start()
     located = stored_file(lab, node)
     located.blocks[1].b.generationStamp = 1005

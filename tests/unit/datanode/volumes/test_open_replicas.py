@@ -86,7 +86,7 @@ def test_a_copy_is_durable_before_it_is_reported(lab: Any, synced: list[str]) ->
     assert synced[:3] == [*BOTH_FILES, "subdir0"]
 
 
-def test_the_disk_starts_early_only_after_a_block_that_was_synced(
+def test_writeback_starts_early_only_if_the_previous_block_was_synced(
     lab: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     node = lab.start()

@@ -304,7 +304,7 @@ def test_blocks_are_synced_if_the_client_wants_it(
     play(story)
 
 
-def test_errors(play: Any) -> None:
+def test_invalid_requests_get_an_error_response(play: Any) -> None:
     async def story(world: World) -> None:
         for method, target, status, kind in (
             ("GET", "/f?op=OPEN", 404, "FileNotFoundException"),
@@ -327,7 +327,7 @@ def test_errors(play: Any) -> None:
     play(story)
 
 
-def test_a_client_may_ask_for_the_methods(play: Any) -> None:
+def test_an_options_request_lists_the_allowed_methods(play: Any) -> None:
     async def story(world: World) -> None:
         status, headers, _ = await world.ask("OPTIONS", "/f?op=CREATE")
         assert status == 200
@@ -351,7 +351,7 @@ def test_a_checksum_has_hadoops_form(play: Any) -> None:
 
 
 @pytest.mark.slow
-def test_a_corrupt_replica_is_never_taken_for_the_file(play: Any) -> None:
+def test_corrupt_data_is_never_served(play: Any) -> None:
     async def story(world: World) -> None:
         await world.ask("PUT", "/f?op=CREATE", DATA)
         (path,) = world.node.files("**/blk_1001")
