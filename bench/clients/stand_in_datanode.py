@@ -15,9 +15,10 @@ from collections.abc import Sequence
 
 from bench.servers.many_files import BLOCK_FILE_BYTES, FIRST_BLOCK, FIRST_STAMP
 from hdfsd.base.ids import Address, Block, BlockId, GenStamp, NamespaceInfo, NodeId, TxId
+from hdfsd.config.settings.datanode import ActorSettings
 from hdfsd.daemons.real_ports import RealPorts
 from hdfsd.daemons.run_daemon import run_daemon
-from hdfsd.datanode.namenodes.actor import Actor, ActorSettings
+from hdfsd.datanode.namenodes.actor import Actor
 from hdfsd.datanode.namenodes.messages import DataNodeAddresses
 from hdfsd.datanode.replicas.dataset import StorageUsage
 from hdfsd.datanode.replicas.replica import Replica

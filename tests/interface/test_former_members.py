@@ -117,3 +117,13 @@ from hdfsd.base.settings import DataNodeSettings
 print(schema_of(BUILT_IN_EC_POLICIES[0]).data_units, DataNodeSettings.__module__)
 """
     assert python("-c", program) == "6 hdfsd.config.settings.datanode\n"
+
+
+def test_the_modules_of_every_edit_have_no_hook_for_attributes() -> None:
+    """Python does not optimise accesses to a module that has `__getattr__`."""
+    program = """
+from hdfsd.namespace import apply
+from hdfsd.namespace.state import removal, snapshot_history, usage
+print([one for one in (apply.ops, removal, snapshot_history, usage) if "__getattr__" in vars(one)])
+"""
+    assert python("-c", program) == "[]\n"

@@ -18,6 +18,7 @@ see former names, so hdfsd's own code can't use them.
 
 from __future__ import annotations
 
+import sys
 from functools import wraps
 from importlib import import_module
 from importlib.machinery import PathFinder
@@ -39,6 +40,8 @@ def add_former_names(module: ModuleType, meanings: dict[str, str]) -> None:
         owner: Any = getattr(module, class_name) if class_name else module
         if meaning.startswith("@"):
             wrappers.append((owner, name, meaning[1:]))
+        elif owner is module and (found := _without_import(module, name, meaning)) is not None:
+            setattr(module, name, found)
         elif owner is module:
             moved[name] = meaning
         elif ":" in meaning:
@@ -57,6 +60,22 @@ def resolve(reference: str) -> Any:
     """Returns the object that `module:name` refers to."""
     module, _, name = reference.partition(":")
     return attrgetter(name)(import_module(module))
+
+
+def _without_import(module: ModuleType, name: str, meaning: str) -> object:
+    """Returns a moved object or a stand-in for it, or None if that needs an import.
+
+    This spares most modules a `__getattr__`, which slows down every access to their attributes.
+    """
+    source, _, present = meaning.partition(":")
+    if source != "hdfsd.compat.functions":
+        return vars(sys.modules[source]).get(present) if source in sys.modules else None
+
+    def call(*values: object, **named: object) -> Any:
+        return resolve(meaning)(*values, **named)
+
+    call.__module__, call.__name__, call.__qualname__ = module.__name__, name, name
+    return call
 
 
 def _forward(module: ModuleType, moved: dict[str, str]) -> None:

@@ -6,8 +6,6 @@ from dataclasses import dataclass, fields, replace
 
 from hdfsd.config.fields import setting
 from hdfsd.config.settings.blocks import BlockSettings
-from hdfsd.config.settings.data_port import TransferSettings
-from hdfsd.config.settings.datanode import DataNodeSettings
 from hdfsd.config.settings.namenode import NameNodeSettings
 from hdfsd.config.settings.namespace import Limits
 from hdfsd.namenode.state.state import new_namespace as new_namespace
@@ -32,11 +30,8 @@ def block_settings(settings: NameNodeSettings) -> BlockSettings:
     return replace(settings.blocks)
 
 
-@staticmethod  # type: ignore[misc]
-def transfer_settings(settings: DataNodeSettings) -> TransferSettings:
-    return settings.transfer
-
-
+transfer_settings = staticmethod(lambda own: own.transfer)
+actor_settings = staticmethod(lambda own: own.actor)
 replication = property(_replication)
 default_policy_id = property(lambda own: POLICY_BY_NAME[own.policies.default_policy].policy_id)
 finds_slow_disks = property(

@@ -14,7 +14,7 @@ from hdfsd.base.ids import Address, Block, NodeId
 from hdfsd.config.fields import DAY_MS
 from hdfsd.config.nameservices import NameNodeAddresses
 from hdfsd.config.settings.datanode import DataNodeSettings
-from hdfsd.datanode.namenodes.actor import Actor, ActorSettings
+from hdfsd.datanode.namenodes.actor import Actor
 from hdfsd.datanode.namenodes.lifeline import Lifeline
 from hdfsd.datanode.namenodes.messages import DataNodeAddresses
 from hdfsd.datanode.namenodes.nameservice import Nameservice, Served
@@ -171,7 +171,7 @@ class BlockPool:
             self._client(namenode.for_servers, DATANODE_PROTOCOL),
             self.store,
             self.nameservice,
-            settings=ActorSettings.of(settings),
+            settings=settings.actor,
             activity=activity,
             clock=ports.clock,
             dice=ports.dice,

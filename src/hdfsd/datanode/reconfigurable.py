@@ -40,7 +40,8 @@ def reconfigurable(
 
     def change_intervals(conf: Configuration) -> None:
         settings = DataNodeSettings.from_configuration(conf)
-        heartbeat_ms, report_ms = settings.heartbeat_interval_ms, settings.block_report_interval_ms
+        heartbeat_ms = settings.actor.heartbeat_interval_ms
+        report_ms = settings.actor.block_report_interval_ms
         for served in [pool.nameservice for pool in pools] or [nameservice]:
             for actor in served.actors:
                 actor.change_intervals(heartbeat_ms, report_ms)

@@ -15,7 +15,7 @@ from hdfsd.base.java.hash_map_order import hash_map_order
 from hdfsd.cli.common.paths_and_commands import Command, Item, UsageError
 from hdfsd.cli.common.valued_options import pop_flag, pop_option
 from hdfsd.cli.dfs.file_attributes import attributes_of, typed_xattr_name
-from hdfsd.client.acl_texts import ACCESS, ACTIONS, DEFAULT, AclEntry
+from hdfsd.client.acl_texts import ACCESS, ACTIONS, DEFAULT, AclEntry, acl_entry_text
 from hdfsd.client.xattr_texts import encode_xattr_value, xattr_name
 from hdfsd.fs.acl_spec import whole_acl
 from hdfsd.wire.messages import xattr
@@ -58,19 +58,12 @@ def print_entries(entries: Sequence[AclEntry]) -> None:
     """Prints the entries of one scope, with a comment where the mask takes away permissions."""
     is_extended = len(entries) > 3
     for entry in entries:
-        line = entry_text(entry)
+        line = acl_entry_text(entry)
         if is_extended and (entry.name or entry.type == AclEntry.GROUP):
             effective = entry.permissions & entries[-2].permissions
             if effective != entry.permissions:
                 line += f"\t#effective:{ACTIONS[effective]}"
         print(line)
-
-
-def entry_text(entry: AclEntry) -> str:
-    """Formats an entry, such as `default:user:bruce:rw-`."""
-    scope = "default:" if entry.scope == DEFAULT else ""
-    kind = AclEntry.AclEntryTypeProto.Name(entry.type).lower()
-    return f"{scope}{kind}:{entry.name}:{ACTIONS[entry.permissions]}"
 
 
 class Getfattr(Command):

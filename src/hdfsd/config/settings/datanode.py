@@ -11,6 +11,7 @@ from hdfsd.base.errors import NotBuilt
 from hdfsd.base.ids import Address
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.fields import (
+    default_of,
     directory_mode,
     directory_of,
     keyed_values,
@@ -48,6 +49,31 @@ class DataDirectory:
     reserve: Reserve = NO_RESERVE
 
 
+@dataclass(frozen=True, slots=True)
+class ActorSettings:
+    """The settings of a DataNode's heartbeats and reports to NameNodes."""
+
+    heartbeat_interval_ms: int = setting("dfs.heartbeat.interval")
+    block_report_interval_ms: int = setting("dfs.blockreport.intervalMsec")
+    block_report_delay_ms: int = setting("dfs.blockreport.initialDelay")
+    incremental_report_interval_ms: int = setting("dfs.blockreport.incremental.intervalMsec")
+    """How long changes are collected before they are reported; with 0 they are reported at once."""
+    split_threshold: int = setting("dfs.blockreport.split.threshold")
+    """From this number of replicas on, each storage is reported in a separate call."""
+    rpc_timeout_ms: int = default_of("ipc.client.rpc-timeout.ms")
+    cache_report_interval_ms: int = default_of("dfs.cachereport.intervalMsec")
+    namenode_version_min: str = setting("dfs.datanode.min.supported.namenode.version", unset="")
+
+    @classmethod
+    def from_configuration(cls, conf: Configuration) -> ActorSettings:
+        cache = BlockCacheSettings.from_configuration(conf)
+        return cls(
+            rpc_timeout_ms=rpc_timeout_ms(conf),
+            cache_report_interval_ms=cache.report_interval_ms,
+            **keyed_values(cls, conf),
+        )
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class DataNodeSettings:
     data: Address = setting("dfs.datanode.address")
@@ -60,30 +86,23 @@ class DataNodeSettings:
     """The host name that the DataNode reports, or None for the machine's own name."""
     directories: tuple[DataDirectory, ...]
     directory_mode: int
-    namenode_version_min: str = setting("dfs.datanode.min.supported.namenode.version", unset="")
     placement: PlacementSettings
     failed_volumes_tolerated: int
     """How many volumes may fail. With -1, the DataNode stops only when the last one has failed."""
     nameservices: Mapping[str, tuple[NameNodeAddresses, ...]]
     """The NameNodes to report to, by nameservice."""
-    heartbeat_interval_ms: int = setting("dfs.heartbeat.interval")
+    actor: ActorSettings
     lifeline_interval_ms: int = 9_000
     """How long a heartbeat may be overdue before a lifeline is sent."""
     pulse_ms: int = 0
     """The interval of the signs of life for NameNodes; 0 for none."""
     pipeline_silence_ms: int = 0
-    block_report_interval_ms: int = setting("dfs.blockreport.intervalMsec")
-    block_report_delay_ms: int = setting("dfs.blockreport.initialDelay")
-    block_report_split_threshold: int = setting("dfs.blockreport.split.threshold")
-    incremental_report_interval_ms: int = setting("dfs.blockreport.incremental.intervalMsec")
     transfer: TransferSettings
     writer_hold_ms: int = 0
     """How much longer than by its own, shortened time-out a Java client waits for a slow disk."""
     restart_ms: int = setting("dfs.datanode.restart.replica.expiration")
     hadoop_cache_root: str | None = setting("dfs.datanode.replica.cache.root.dir")
     """Where a DataNode of Hadoop keeps its list of replicas, if not in the volume."""
-    rpc_timeout_ms: int
-    """The timeout of calls to NameNodes."""
     rpc_connect_ms: int
     sync_on_close: bool = setting("dfs.datanode.synconclose")
     """Whether every finished block is written to disk before its writer gets the last answer."""
@@ -122,7 +141,7 @@ class DataNodeSettings:
             nameservices=MappingProxyType({ns: namenodes(conf, ns) for ns in services}),
             transfer=transfer,
             writer_hold_ms=transfer.timeout_ms - conf.get_duration_ms("dfs.client.socket-timeout"),
-            rpc_timeout_ms=rpc_timeout_ms(conf),
+            actor=ActorSettings.from_configuration(conf),
             rpc_connect_ms=own_timeout_ms(conf, "ipc.client.connect.timeout"),
             lifeline_interval_ms=_lifeline_interval_ms(conf),
             pulse_ms=suspect_after_ms(conf) // PULSES_PER_TIMEOUT,

@@ -12,7 +12,6 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
 from typing import Any, Protocol, TypeVar
 
 from hdfsd.base.errors import (
@@ -27,9 +26,8 @@ from hdfsd.base.errors import (
 from hdfsd.base.ids import Address, Block, NodeId, TxId
 from hdfsd.base.java.versions import require_version
 from hdfsd.base.log_backoff import Absence
-from hdfsd.config.fields import default_of
 from hdfsd.config.settings.block_tokens import ENABLE_KEY
-from hdfsd.config.settings.datanode import DataNodeSettings
+from hdfsd.config.settings.datanode import ActorSettings
 from hdfsd.datanode.namenodes import messages
 from hdfsd.datanode.namenodes.cache_reporter import CacheReporter
 from hdfsd.datanode.namenodes.contact import Contact
@@ -66,33 +64,6 @@ ERROR_REPORT_MS = 2_000
 COMMANDS_MAX = 10_000
 """The number of commands that may wait for execution. Further commands are dropped; the NameNode
 repeats copies, deletions and recoveries that were not carried out."""
-
-
-@dataclass(frozen=True, slots=True)
-class ActorSettings:
-    heartbeat_interval_ms: int
-    block_report_interval_ms: int
-    block_report_delay_ms: int
-    incremental_report_interval_ms: int
-    """How long changes are collected before they are reported; with 0 they are reported at once."""
-    split_threshold: int
-    """From this number of replicas on, each storage is reported in a separate call."""
-    rpc_timeout_ms: int = default_of("ipc.client.rpc-timeout.ms")
-    cache_report_interval_ms: int = default_of("dfs.cachereport.intervalMsec")
-    namenode_version_min: str = ""
-
-    @classmethod
-    def of(cls, settings: DataNodeSettings) -> ActorSettings:
-        return cls(
-            heartbeat_interval_ms=settings.heartbeat_interval_ms,
-            block_report_interval_ms=settings.block_report_interval_ms,
-            block_report_delay_ms=settings.block_report_delay_ms,
-            incremental_report_interval_ms=settings.incremental_report_interval_ms,
-            split_threshold=settings.block_report_split_threshold,
-            rpc_timeout_ms=settings.rpc_timeout_ms,
-            cache_report_interval_ms=settings.cache.report_interval_ms,
-            namenode_version_min=settings.namenode_version_min,
-        )
 
 
 class NameserviceCallbacks(Protocol):

@@ -30,7 +30,7 @@ def test_a_datanode() -> None:
     )
     assert settings.placement == PlacementSettings(spare_bytes=1 << 30, block_bytes=128 << 20)
     assert settings.balance_bandwidth == 100 << 20
-    assert settings.heartbeat_interval_ms == 2000
+    assert settings.actor.heartbeat_interval_ms == 2000
     assert settings.scan_period_ms == 0
     assert [node.rpc.host for node in settings.nameservices["ns"]] == ["h1", "h2", "h3"]
 

@@ -20,8 +20,9 @@ from hdfsd.base.errors import (
 )
 from hdfsd.base.ids import Address, Block, BlockId, GenStamp, NamespaceInfo, NodeId
 from hdfsd.config.settings.block_tokens import BlockTokenSettings
+from hdfsd.config.settings.datanode import ActorSettings
 from hdfsd.datanode.namenodes import messages
-from hdfsd.datanode.namenodes.actor import Actor, ActorSettings
+from hdfsd.datanode.namenodes.actor import Actor
 from hdfsd.datanode.namenodes.nameservice import Nameservice
 from hdfsd.datanode.namenodes.recoverer import Recoverer
 from hdfsd.datanode.replicas.block_change import BlockChange, BlockStatus

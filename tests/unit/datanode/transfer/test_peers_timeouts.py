@@ -14,7 +14,6 @@ import pytest
 from hdfsd.base.errors import LinkError
 from hdfsd.base.ids import GenStamp
 from hdfsd.config.settings.datanode import DataNodeSettings
-from hdfsd.datanode.namenodes.actor import ActorSettings
 from hdfsd.datanode.replicas.block_change import BlockStatus
 from hdfsd.datanode.transfer.stream import ReplicaStream
 from hdfsd.datanode.volumes.open_replicas import Writer
@@ -43,7 +42,7 @@ def test_timeouts_are_those_of_hadoop() -> None:
     assert (transfer.keepalive_ms, transfer.ready_ms, transfer.stop_writer_ms) == (0, 3000, 5000)
     assert transfer.extended(transfer.timeout_ms, 2) == 80_000
     assert transfer.extended(0, 2) == 0
-    assert ActorSettings.of(settings).rpc_timeout_ms == 90_000
+    assert settings.actor.rpc_timeout_ms == 90_000
 
 
 class SilentNode:
