@@ -34,6 +34,7 @@ SOAK_SEED ?= $(shell shuf -n 1 -i 1000000-999999999)
 APPS ?= tests/apps
 APPLICATIONS := $(foreach name,pyspark hbase spark flink,$(HADOOP)/apps/$(name)/.complete)
 DIST ?= dist
+SITE ?= build/site
 COMPILED ?= .compiled
 BENCH_VENV ?= .bench
 BENCH_PYTHON := env -u PYTHONPATH $(BENCH_VENV)/bin/python
@@ -47,7 +48,7 @@ export HDFSD_BOOKKEEPER_LIB ?= $(abspath $(HADOOP)/bookkeeper)
 
 .PHONY: help setup lint lint-rust check test test-packages test-sim test-python test-python-cluster \
   test-soak soak sim sim-part sim-blocks sim-journal sim-members sim-machines sim-pairs sim-remember fuzz chaos interop interop-setup apps \
-  compiled test-compiled wheels deb bench bench-check bench-slopes bench-journal $(EXPERIMENTS) demo docs \
+  compiled test-compiled wheels deb bench bench-check bench-slopes bench-journal $(EXPERIMENTS) demo docs site \
   bench-outages bench-repairs bench-failover bench-lock-outages lock clean
 
 help:
@@ -82,10 +83,11 @@ help:
 	@echo "make bench-journal  compare only the JournalNodes, with the same writers"
 	@echo "make bench-NAME     one program of bench/experiments, such as bench-heavy-calls"
 	@echo "make docs     write the generated pages under docs/"
+	@echo "make site     build the manual as a static site in SITE=$(SITE); a broken link fails"
 
 setup: $(READY)
 
-BUILT_FROM := requirements.lock pyproject.toml hatch_build.py $(shell find proto -name '*.proto')
+BUILT_FROM := requirements.lock pyproject.toml src/hdfsd/__init__.py hatch_build.py $(shell find proto -name '*.proto')
 
 $(READY): $(BUILT_FROM) $(wildcard native/Cargo.*) $(shell find native/src -name '*.rs')
 	scripts/make-venv $(VENV)
@@ -328,6 +330,10 @@ demo: $(VENV)/.runtime
 docs: $(READY)
 	$(BIN)/python scripts/coverage.py > docs/reference/coverage.md
 	$(BIN)/python scripts/configuration.py > docs/reference/configuration.md
+	$(BIN)/python scripts/state_machines.py > docs/contributors/state-machines.md
+
+site: $(READY)
+	$(BIN)/python -m sphinx -q --fail-on-warning --fresh-env --conf-dir docs . $(SITE)
 
 lock: $(READY)
 	$(BIN)/python -m pip install -q --disable-pip-version-check uv

@@ -57,7 +57,7 @@ def _run_protoc(root: pathlib.Path, out: pathlib.Path) -> None:
         raise SystemExit(code)
 
 
-def compile_extension(platform: str | None) -> pathlib.Path | None:
+def compile_extension(platform: str | None, version: str) -> pathlib.Path | None:
     """Builds the extension and returns its path, or None if the package has to do without it."""
     wanted = "1" if platform else os.environ.get("HDFSD_NATIVE")
     if wanted == "0":
@@ -69,7 +69,8 @@ def compile_extension(platform: str | None) -> pathlib.Path | None:
         command += ["--target", PLATFORMS[platform]]
         out /= PLATFORMS[platform].partition(".")[0]
     try:
-        subprocess.run(command, cwd=ROOT / "native", check=True)
+        environment = {**os.environ, "HDFSD_VERSION": version}
+        subprocess.run(command, cwd=ROOT / "native", env=environment, check=True)
         return (out / "release/libhdfsd_native.so").resolve(strict=True)
     except (OSError, subprocess.CalledProcessError) as error:
         reason = f"The extension can't be built; it needs Rust 1.85 or newer: {error}"
@@ -79,9 +80,9 @@ def compile_extension(platform: str | None) -> pathlib.Path | None:
         return None
 
 
-def add_extension(build_data: dict, *, editable: bool) -> None:
+def add_extension(build_data: dict, version: str, *, editable: bool) -> None:
     platform = os.environ.get("HDFSD_PLATFORM")
-    library = compile_extension(platform)
+    library = compile_extension(platform, version)
     if editable:
         # Running processes have the old file mapped, so it must not be overwritten.
         (ROOT / "src" / EXTENSION).unlink(missing_ok=True)
@@ -96,7 +97,7 @@ def add_extension(build_data: dict, *, editable: bool) -> None:
 class BuildHook(BuildHookInterface):
     def initialize(self, version: str, build_data: dict) -> None:
         compile_protos()
-        add_extension(build_data, editable=version == "editable")
+        add_extension(build_data, self.metadata.version, editable=version == "editable")
         if version != "editable":
             for path in ROOT.glob("monitoring/*"):
                 build_data["force_include"][str(path)] = f"hdfsd/deploy/share/{path.name}"

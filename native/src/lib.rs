@@ -46,7 +46,8 @@ fn _native(module: &Bound<PyModule>) -> PyResult<()> {
     if std::env::var_os("HDFSD_NATIVE").is_some_and(|value| value == "0") {
         return Err(PyImportError::new_err("HDFSD_NATIVE=0 turns it off"));
     }
-    module.add("VERSION", env!("CARGO_PKG_VERSION"))?;
+    // hatch_build.py passes the version of the package.
+    module.add("VERSION", option_env!("HDFSD_VERSION").unwrap_or(""))?;
     module.add_class::<retry_cache::RetryCache>()?;
     module.add_class::<sending::Replies>()?;
     module.add_class::<sockets::Sockets>()?;

@@ -132,7 +132,7 @@ spec:
           configMap: {name: site}
       initContainers:
         - name: prepare
-          image: hdfsd:0.1.0
+          image: hdfsd:local
           args: [hdfsd, prepare, journalnode]
           env:
             - name: POD_NAME
@@ -145,7 +145,7 @@ spec:
             capabilities: {drop: [ALL]}
       containers:
         - name: journalnode
-          image: hdfsd:0.1.0
+          image: hdfsd:local
           args: [hdfsd, journalnode]
           env:
             - name: POD_NAME
@@ -237,7 +237,7 @@ spec:
           configMap: {name: site}
       initContainers:
         - name: prepare
-          image: hdfsd:0.1.0
+          image: hdfsd:local
           args: [hdfsd, prepare, namenode, zkfc]
           env:
             - name: POD_NAME
@@ -250,7 +250,7 @@ spec:
             capabilities: {drop: [ALL]}
       containers:
         - name: namenode
-          image: hdfsd:0.1.0
+          image: hdfsd:local
           args: [hdfsd, namenode]
           env:
             - name: POD_NAME
@@ -275,7 +275,7 @@ spec:
             timeoutSeconds: 5
             periodSeconds: 5
         - name: zkfc
-          image: hdfsd:0.1.0
+          image: hdfsd:local
           args: [hdfsd, zkfc]
           env:
             - name: POD_NAME
@@ -356,7 +356,7 @@ spec:
           configMap: {name: site}
       containers:
         - name: datanode
-          image: hdfsd:0.1.0
+          image: hdfsd:local
           args: [hdfsd, datanode]
           env:
             - name: POD_NAME

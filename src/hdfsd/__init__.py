@@ -9,6 +9,6 @@ from hdfsd.compat import hooks as _hooks
 
 _hooks.install()
 
-__version__ = "0.1.0"
+__version__ = "0.4.0"
 HADOOP_VERSION = "3.4.1"
 """The version of Hadoop whose protocols, formats and commands this is compatible with."""

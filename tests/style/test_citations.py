@@ -11,6 +11,7 @@ import pytest
 
 ROOT = Path(__file__).resolve().parents[2]
 PAGES = [*sorted(ROOT.glob("*.md")), *sorted((ROOT / "docs").rglob("*.md"))]
+CONTENTS = ROOT / "docs/README.md"
 CODE = [
     path
     for folder in ("src", "tests", "scripts", "bench", "proto")
@@ -89,15 +90,17 @@ def test_pages_cite_what_exists(page: Path) -> None:
     assert list(wrong_in_page(page)) == []
 
 
-def test_every_page_is_one_click_from_the_readme() -> None:
-    readme = ROOT / "README.md"
-    linked = {(ROOT / name).resolve() for name, _ in LINK.findall(readme.read_text()) if name}
-    assert [page.name for page in PAGES if page not in {*linked, readme}] == []
+def test_every_page_is_in_the_table_of_contents() -> None:
+    names = [name for name, _ in LINK.findall(CONTENTS.read_text())]
+    linked = {(CONTENTS.parent / name).resolve() for name in names}
+    assert set(PAGES) - linked == {ROOT / "README.md", CONTENTS}
+    assert "](docs/README.md)" in (ROOT / "README.md").read_text()
 
 
 def test_pages_have_lower_case_names_in_the_folder_of_their_readers() -> None:
     place = re.compile(r"docs/(users|operators|reference|contributors)/[a-z-]+\.md")
     names = [str(page.relative_to(ROOT)) for page in PAGES if page.parent != ROOT]
+    names.remove("docs/README.md")
     assert [name for name in names if not place.fullmatch(name)] == []
 
 

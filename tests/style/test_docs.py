@@ -21,12 +21,25 @@ ROOT = Path(__file__).resolve().parents[2]
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", ["coverage", "configuration"])
-def test_a_generated_page_is_fresh(name: str) -> None:
+@pytest.mark.parametrize(
+    ("name", "page"),
+    [
+        ("coverage", "docs/reference/coverage.md"),
+        ("configuration", "docs/reference/configuration.md"),
+        ("state_machines", "docs/contributors/state-machines.md"),
+    ],
+)
+def test_a_generated_page_is_fresh(name: str, page: str) -> None:
     command = [sys.executable, str(ROOT / f"scripts/{name}.py")]
     made = subprocess.run(command, capture_output=True, text=True, check=True).stdout
-    kept = (ROOT / f"docs/reference/{name}.md").read_text()
-    assert kept == made, f"docs/reference/{name}.md is out of date: make docs"
+    assert (ROOT / page).read_text() == made, f"{page} is out of date: make docs"
+
+
+def test_the_diagram_of_the_packages_has_each_package_once() -> None:
+    page = (ROOT / "docs/contributors/architecture.md").read_text()
+    groups = re.findall(r"</b><br>(.+)\"]", page)
+    drawn = sorted(name for group in groups for name in re.split(", |<br>", group))
+    assert drawn == sorted(path.parent.name for path in ROOT.glob("src/hdfsd/*/__init__.py"))
 
 
 @pytest.fixture(scope="module")
