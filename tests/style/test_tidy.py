@@ -110,6 +110,17 @@ def test_first_word_is_a_grade_and_imports_keep_it() -> None:
     assert not problems(check)
 
 
+def test_each_package_says_which_module_to_read_first() -> None:
+    def check(path: Path) -> Iterator[str]:
+        text = " ".join((ast.get_docstring(ast.parse(path.read_text())) or "").split())
+        named = re.search(r"[Rr]ead `([\w.]+)` first", text)
+        if named is None or not (path.parent / f"{named[1].replace('.', '/')}.py").exists():
+            yield "does not name a module to read first"
+
+    packages = [path for path in MODULES if path.name == "__init__.py" and path.parent != SOURCE]
+    assert not problems(check, packages)
+
+
 def test_cores_and_data_have_their_test_file() -> None:
     def check(path: Path) -> Iterator[str]:
         package = path.parent.relative_to(SOURCE)

@@ -1,1 +1,2 @@
-"""Data. Ids, errors, paths and units: what every package may import."""
+"""Data. Holds the ids, errors, paths and units that every package may import. Read `errors`
+first."""

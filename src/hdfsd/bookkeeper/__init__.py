@@ -1,1 +1,2 @@
-"""Data. The shared journal in Apache BookKeeper: each segment of the edit log is a ledger."""
+"""Data. Keeps the shared journal in Apache BookKeeper, with one ledger for each segment of edits.
+Read `journal_writer` first; `ledger_writer` is the layer below it."""

@@ -1,4 +1,5 @@
-"""Adapter. The command line."""
+"""Adapter. Implements the command `hdfsd`. Read `main` first: it finds the module of each
+subcommand, and imports only that."""
 
 import sys
 

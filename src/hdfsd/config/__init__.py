@@ -1,1 +1,2 @@
-"""Core. Site files, the table of keys, and the settings that are read from them."""
+"""Core. Parses site files, and turns their keys into typed settings. Read `configuration` first.
+`keys.tsv` lists every key with its default."""

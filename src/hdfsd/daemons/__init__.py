@@ -1,1 +1,2 @@
-"""Adapter. Wiring of the daemons: each module connects settings, ports, cores and drivers."""
+"""Adapter. Builds each daemon from its settings, the real ports, cores and drivers. Read
+`run_daemon` first, then `journalnode` for a small example."""

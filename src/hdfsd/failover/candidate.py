@@ -1,7 +1,8 @@
-"""Driver. Runs the elector with a coordination service and executes its effects.
+"""Driver. Carries out the decisions of `failover.elector` at the lock service.
 
-Requests to the service run one at a time, and a request is cancelled when its answer is no longer
-needed. Closing a session is never cancelled, because that releases the lock.
+The service stores the lock, and the breadcrumb, which names the NameNode that was active last.
+Requests run one at a time, and a request is cancelled when its answer is no longer needed. Closing
+a session is never cancelled, because that releases the lock.
 """
 
 from __future__ import annotations
@@ -269,9 +270,10 @@ class Candidate:
         return ElectionEvent(EventKind.LOCK_OTHERS, effect.ticket)
 
     async def _read_breadcrumb(self, effect: ElectionEffect) -> ElectionEvent:
-        # The lock may have been deleted or seized since we got it: two candidates that fence and
-        # write at the same time could leave the wrong breadcrumb. The lock is read last, so that
-        # the breadcrumb's version is outdated if the lock is seized later.
+        # This candidate may have lost the lock since it won it, and must then not overwrite the new
+        # holder's breadcrumb. So the breadcrumb is read first, and the lock is checked after it. If
+        # the lock is lost later still, the write fails because the breadcrumb's version has
+        # changed.
         found = await self._coordination.read_breadcrumb()
         lock = await self._coordination.read_lock()
         if lock is None or not lock.mine:

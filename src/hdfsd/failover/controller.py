@@ -39,7 +39,8 @@ log = logging.getLogger(__name__)
 LOCK_SERVICE_S = 2.0
 """How long a request of an operator waits for the lock service."""
 NOT_WATCHING = frozenset({ElectionState.OUT, ElectionState.PROMOTING, ElectionState.FAILED})
-"""The states of the election that end the watch of the holder's machine."""
+"""In these states, the controller stops checking whether the machine of the lock's holder is
+lost."""
 
 
 class FailoverController:
@@ -70,8 +71,8 @@ class FailoverController:
         """
         self._holder_watch = holder_watch
         self._may_seize = False
-        """Whether the watch has made an attempt since the lock was last to be seized. This limits
-        the rate of requests if they fail."""
+        """Whether the lock may be seized now. Each probe of the holder's machine allows one
+        attempt, so that failing attempts do not flood the lock service."""
         self._transitions = transitions
         self._tasks: asyncio.TaskGroup | None = None
         self._settings = settings
@@ -189,8 +190,8 @@ class FailoverController:
     # The machine of the lock's holder
 
     def _follow_holder(self, turn: ElectionStep) -> None:
-        """Tells the watch who holds the lock. The watch goes on while the lock service is away,
-        because a server of that service may have been lost with the same machine."""
+        """Tells the watch who holds the lock. The watch continues while the lock service is
+        unreachable, because one of its servers may have been on the lost machine too."""
         if self._holder_watch is None:
             return
         if turn.kind is EventKind.LOCK_OTHERS:

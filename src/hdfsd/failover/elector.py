@@ -91,8 +91,8 @@ SESSION_CHANGES = frozenset({EventKind.CONNECTED, EventKind.SUSPENDED, EventKind
 
 
 class ElectionAction(Enum):
-    """The elector's effects. For each effect that is not in UNANSWERED, the driver returns an event
-    with the same ticket."""
+    """What the elector asks its driver to do. Each request has a number, its ticket, which the
+    answering event repeats. Those in UNANSWERED get no answer."""
 
     OPEN = "open a session"
     CLOSE = "end the session"
@@ -258,9 +258,8 @@ TRANSITIONS: Mapping[tuple[ElectionState, EventKind], _Cell] = {
     (_S.STANDBY, _E.CONNECTED): (_S.STANDBY, ()),
     (_S.STANDBY, _E.SUSPENDED): _FORGET,
     (_S.STANDBY, _E.EXPIRED): _REJOIN,
-    # Hadoop contends at once. But if the lock was deleted by hand, the active node is notified at
-    # the same time, and this read gives it the time to take the lock back. If its session has
-    # ended, the read costs one round trip.
+    # Hadoop tries to take the lock at once. Reading it first costs one round trip, and gives a
+    # healthy active NameNode the time to take back a lock that was deleted by hand.
     (_S.STANDBY, _E.LOCK_CHANGED): _LOOK,
     (_S.STANDBY, _E.HOLDER_LOST): (_S.SEIZING, (_A.SEIZE_LOCK,)),
     #
@@ -297,10 +296,9 @@ YIELDING_TRANSITIONS: Mapping[tuple[ElectionState, EventKind], _Cell] = {
     (_S.LOOKING, _E.LOCK_CHANGED): _YIELD,
     (_S.STANDBY, _E.LOCK_CHANGED): _YIELD,
 }
-"""The cells that replace those of TRANSITIONS if the elector yields. Such an elector reads the lock
-before it tries to take it, and waits if the lock is free; but an active node that lost its lock
-tries at once. The format of the lock does not change, so the other candidates need no support for
-this."""
+"""These entries replace those of TRANSITIONS for a candidate with a lower priority. It reads the
+lock first, and waits if the lock is free. Only an active NameNode that has lost its lock still
+tries at once."""
 
 _AFTER_DEMOTION = frozenset(
     {
@@ -314,10 +312,10 @@ _AFTER_DEMOTION = frozenset(
         _S.CLAIMING,
     }
 )
-"""The states in which a NameNode that was made standby has not been made active since."""
+"""In these states, a NameNode that was told to be standby need not be told again."""
 
 _NOT_ACTIVE = frozenset({_S.OUT, _S.STANDBY, _S.RESIGNING, _S.RESTING, _S.FAILED})
-"""The states in which a NameNode that was made active is no longer active, or soon will not be."""
+"""In these states, the NameNode is not active, or is about to step down."""
 
 _EVENT_TEXTS: Mapping[EventKind, str] = {
     _E.JOIN: "the NameNode joins the election",
@@ -336,8 +334,8 @@ _EVENT_TEXTS: Mapping[EventKind, str] = {
     _E.NOT_PROMOTED: "the NameNode did not become active",
     _E.RESIGNED: "the attempt to remove the breadcrumb has ended",
 }
-"""The log's sentence for each event whose value is only a label. The values themselves name the
-steps of a failover in JSON, which programs compare."""
+"""The sentences that the log shows for some events. The events' own values can't be reworded,
+because programs read them in JSON."""
 
 _STATE_TEXTS: Mapping[ElectionState, str] = {
     _S.OUT: "is out of the election",

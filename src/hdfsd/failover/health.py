@@ -66,13 +66,11 @@ RULES: Mapping[Observation, Rule] = {
     Observation.FROZEN: Rule(_H.SERVICE_NOT_RESPONDING, _N.CONNECT, _P.AFTER_DISCONNECT),
     Observation.REFUSED: Rule(_H.SERVICE_NOT_RESPONDING, _N.CONNECT, _P.AFTER_DISCONNECT),
 }
-"""The rule for each observation. Only the last observation counts; earlier ones say nothing about
-the current state."""
+"""The rule for each observation. The health depends only on the latest one."""
 
 
 MUTE = frozenset((Observation.FROZEN, Observation.NO_ANSWER))
-"""The observations of a process that is alive but does not answer. A process that has ended refuses
-connections, and one that has restarted answers."""
+"""The observations of a NameNode whose process exists but does not answer."""
 
 
 @dataclass(frozen=True, slots=True)

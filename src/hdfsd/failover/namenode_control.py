@@ -109,8 +109,9 @@ class NameNodeControl:
     async def _known_not_to_answer(
         self, target: NameNodeAddresses, controller: FormerController
     ) -> str | None:
-        """Returns why the NameNode will not answer, if its machine is lost or its controller
-        reports a reason. That report is stored in `controller`; Hadoop's controllers give none."""
+        """Returns why waiting for the NameNode is pointless: its machine is lost, or its own
+        controller reports a fault. That report is stored in `controller`. Hadoop's controllers give
+        none."""
         if self._is_lost(target):
             return NO_MACHINE
         extensions = self._clients.extensions(target.zkfc)

@@ -1,8 +1,8 @@
 """Core. Decides whether the local NameNode should take part in the election, and why.
 
-The NameNode must be healthy, its HA state must match the election, and it must not be in the hold
-period that follows a request to cede. Source: Hadoop's ZKFailoverController.recheckElectability and
-verifyChangedServiceState.
+The NameNode must be healthy, and in the HA state that the election gave it. After it has ceded,
+which means that it gave way to another NameNode on request, it stays out for a time (the hold).
+Source: Hadoop's ZKFailoverController.recheckElectability and verifyChangedServiceState.
 """
 
 from __future__ import annotations
@@ -113,8 +113,8 @@ class Policy:
         """Handles the state that the NameNode reports. Two unexpected reports in a row mean that an
         operator or a restart has changed it, so it leaves the election for a while."""
         if reported is ServiceState.OBSERVER and self.expected is not ServiceState.OBSERVER:
-            # This includes a NameNode that became an observer before this controller started;
-            # Hadoop would elect it.
+            # An observer is never elected. Hadoop would elect one that became an observer before
+            # its controller started.
             self.expected = reported
             return PolicyDecision(_A.QUIT_FENCED, "it is an observer, which is never elected")
         if self.expected is ServiceState.INITIALIZING:

@@ -1,4 +1,5 @@
-"""Adapter. HDFS as a file system of fsspec; docs/users/fsspec.md describes it."""
+"""Adapter. HDFS as a file system of fsspec; docs/users/fsspec.md describes it. Read `filesystem`
+first."""
 
 from hdfsd.fsspec.filesystem import HdfsdFileSystem
 

@@ -1,1 +1,2 @@
-"""Core. The namespace image: sections to and from bytes."""
+"""Core. Saves the whole namespace as an image in Hadoop's format, and loads it again. Read
+`sections` first for the layout of the file, then `save` and `load`."""

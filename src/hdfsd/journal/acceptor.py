@@ -122,8 +122,8 @@ class Acceptor:
         return _JOURNAL_RESPONSE
 
     def continues(self, head: BatchHead, batch: Append) -> bool:
-        """Returns whether `journal` would accept this batch of valid frames with no other effect
-        than NoteCommitted and its Append (J1, J2)."""
+        """Returns whether a verified batch simply continues the open segment, so that it needs no
+        new promise and no other change of state (J1, J2)."""
         epoch, serial, committed, segment_txid = head
         state = self.state
         return (
@@ -174,11 +174,12 @@ class Acceptor:
         first = TxId(request.txid)
         self.abort_segment(effects)
         self._check_startable(first, request.reqInfo.epoch)
-        # A writer never starts a segment whose recovery could still succeed.
+        # A writer starts a segment only if no recovery can restore it, so a recovery that was
+        # accepted for it earlier is obsolete.
         self.drop_accepted(first, effects)
         effects.append(OpenSegment(first, request.layoutVersion))
         self.state.segments[first] = Segment(first, None, False)
-        # The first transaction may have been durable before the segment was started again.
+        # Starting the segment again empties it, which may remove a durable first transaction.
         self.durable_txid = self.state.highest_txid
         # The writer epoch is persisted after OpenSegment has emptied the file: otherwise a crash in
         # between would attribute another writer's transactions to this epoch.
@@ -215,8 +216,7 @@ class Acceptor:
                     f" {_java_txid(segment.last_txid)}"
                 )
             if request.reqInfo.epoch not in (self.state.writer_epoch, self._accepted_epoch(first)):
-                # The same last txid proves nothing: another writer may have written other
-                # transactions.
+                # This copy may end at the same txid and still hold another writer's transactions.
                 raise self.out_of_sync(
                     f"Trying to finalize in-progress log segment {first} which epoch"
                     f" {request.reqInfo.epoch} has neither written nor recovered on this journal"
@@ -368,8 +368,8 @@ class Acceptor:
         return chosen
 
     def nothing_newer(self, since_txid: TxId) -> bool:
-        """Returns whether `since_txid` directly follows the newest txid. Raises NewerTxnId if it is
-        higher still."""
+        """Returns whether a reader that asks for `since_txid` already has everything. Raises
+        NewerTxnId if the reader is ahead of this journal."""
         highest = self.durable_txid
         if since_txid > highest + 1:
             raise NewerTxnId(
@@ -525,9 +525,8 @@ class Acceptor:
                 f"The log file {self.log_file(existing)} seems to contain valid transactions"
                 f" ; journal id: {self.journal_id}"
             )
-        # This writer has already started the segment, and the first transaction may have been
-        # acknowledged: the request was sent twice, and the serial number that would reveal this was
-        # lost in a restart (J7).
+        # The same writer has started this segment before, so the request is a duplicate that a
+        # restart has hidden. Emptying the segment could lose an acknowledged transaction (J7).
         if existing.last_txid is not None and epoch == self.state.writer_epoch:
             raise self.out_of_sync(
                 f"The log file {self.log_file(existing)} was written in epoch {epoch} already"
@@ -547,10 +546,9 @@ class Acceptor:
             return True
         if current.finalized or self.source_is_us:
             return False
-        # A copy with the same last txid may still have other content: a fenced writer wrote it, and
-        # the next writer started this segment again on other journals. (Hadoop compares only the
-        # lengths; the model in test_recovery shows how that loses transactions.) Copies from the
-        # same epoch have the same content.
+        # Two copies that end at the same txid are surely equal only if the same epoch wrote them.
+        # Otherwise a replaced writer may have written one, and its successor the other. Hadoop
+        # compares only the lengths, which can lose transactions (see test_recovery).
         seen = max(self.state.writer_epoch, self._accepted_epoch(current.first_txid))
         return layout.seen_epoch_of(url) != seen
 

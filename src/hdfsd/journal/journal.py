@@ -48,7 +48,8 @@ TAILING_OFF = (
 )
 
 Waits = Generator[Callable[[], Awaitable[Any]], Any, None]
-"""A generator that rarely has to wait: it yields a function to await, and receives the result."""
+"""Work that usually finishes without waiting, and so needs no task. If it must wait, it yields an
+async function, and is sent that function's result."""
 
 ANSWERS = (Reply, Refuse)
 REPLACING = ("format", "join_journal", "discard_segments")
@@ -69,7 +70,8 @@ class JournalCaller(Protocol):
 
 @dataclass(slots=True)
 class SyncStatus:
-    """The results of the syncer, for /jmx and /metrics."""
+    """What `journal.syncer` has learnt while fetching missed segments from the other JournalNodes
+    (the peers). Metrics show it."""
 
     rounds: int = 0
     segments_synced: int = 0
@@ -79,10 +81,10 @@ class SyncStatus:
     wanted: tuple[Segment, ...] = ()
     """The segments that the last round set out to fetch."""
     settled_txid: TxId = INVALID_TXID
-    """The highest txid that any peer had finalized when all of them last answered. The lag ignores
-    gaps up to it, because they are either in `wanted` or can't be filled."""
+    """The highest txid that a peer had finalized when all peers last answered. Missing segments up
+    to it count as lag only if they are in `wanted`, because no peer has the others."""
     is_first_round: bool = False
-    """Whether the peers have yet to be asked since the start, so that the lag is unknown."""
+    """True until the peers have been asked for the first time. The lag is unknown until then."""
 
 
 class _Waiting:
@@ -167,8 +169,7 @@ class HostedJournal:
 
     @property
     def lag_txns(self) -> int:
-        """The number of transactions that the writer or a peer reports as committed but that are
-        not durable here, including those of earlier segments that were missed."""
+        """The number of transactions that are committed elsewhere but missing here."""
         acceptor = self.acceptor
         # A journal that was just formatted from its peers has no committed txid yet.
         learning = acceptor.state.learn_until or INVALID_TXID
@@ -213,8 +214,9 @@ class HostedJournal:
             caller.after_batch(self._start_work)
 
     def append_now(self, head: BatchHead, batch: Append) -> bool:
-        """Makes a batch of valid frames durable if it is the next batch and that needs no waiting.
-        Otherwise returns False, and the request must be submitted. Raises IOFault."""
+        """Writes and syncs a batch that the caller has verified, if it is the next one and the disk
+        is fast enough. Otherwise returns False, and the caller must use `submit`. Raises
+        IOFault."""
         acceptor, store = self._acceptor, self.store
         if self._working or self._queue or acceptor is None or not acceptor.continues(head, batch):
             return False
@@ -367,7 +369,8 @@ class HostedJournal:
                     elif isinstance(effect, ANSWERS):
                         answers.append((caller, effect))
                     else:
-                        # A new promise or an abort is rare. The earlier appends are synced first.
+                        # This request does more than append, such as promising a new epoch. That is
+                        # rare, so the earlier batches are simply synced first.
                         yield from self._sync(written)
                         yield partial(self.store.execute, effect)
             yield from self._sync(written)

@@ -23,9 +23,9 @@ T = TypeVar("T")
 M = TypeVar("M", bound=Message)
 
 IN_ORDER_MARK = b"\xc0\x3e\x01"
-"""Field 1000 with the varint 1, which Hadoop ignores. It says that requests of one connection are
-executed in the order of their arrival, so a writer may send a request before the previous one is
-answered. Hadoop's JournalNode uses five handlers at once and promises no order."""
+"""These bytes are field 1000 with the value 1, which Hadoop's writer ignores. They tell hdfsd's
+writer that this JournalNode executes requests in order, so that it may send the next one before the
+last is answered."""
 
 
 class JournalService:

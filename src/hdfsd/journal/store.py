@@ -91,7 +91,7 @@ class JournalStore:
         self._offset = 0
         self._size = 0
         self._is_quick = False
-        """Whether the last sync needed no waiting."""
+        """Whether the disk is fast, so that the next sync is tried without a thread."""
         self._committed_file: AppendFile | None = None
 
     @property
@@ -213,11 +213,7 @@ class JournalStore:
 
     async def _make_names_durable(self) -> None:
         """Syncs the directories, because the previous process may have died between a rename and
-        its sync.
-
-        A segment that counts as finalized must stay so, because its accepted recovery was deleted
-        (J6).
-        """
+        its sync. A power failure could otherwise make a finalized segment unfinished again (J6)."""
         for directory in (self.current, f"{self.current}/{layout.PAXOS}"):
             if self._disk.is_dir(directory):
                 await self._disk.sync_dir(directory)
@@ -321,8 +317,8 @@ class JournalStore:
         self._offset += len(data)
 
     def append_now(self, data: bytes) -> bool:
-        """Writes and syncs a batch, if that needs no waiting. Otherwise the caller must `append`
-        the same batch: it may be in the file already."""
+        """Writes and syncs a batch if the disk is fast, and returns whether it did. After False,
+        the batch may be written but is not durable, and the caller must pass it to `append`."""
         file, end = self._file, self._offset + len(data)
         if file is None or end > self._size or not self._is_quick:
             return False

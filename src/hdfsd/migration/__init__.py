@@ -1,1 +1,2 @@
-"""Core. Plans the move of a running Hadoop cluster to hdfsd and back (`hdfsd migrate check`)."""
+"""Core. Plans the move of a running Hadoop cluster to hdfsd and back (`hdfsd migrate check`). Read
+`assessment` first, then `steps`."""

@@ -1,2 +1,3 @@
-"""Data. Interfaces between drivers and the world. Keep this file empty, because the import rules
-also count indirect imports."""
+"""Data. Declares the interfaces between drivers and the world, which `io` and `sim` implement. Read
+`clock` first for a small example. This file must import nothing, because the import rules also
+count indirect imports."""

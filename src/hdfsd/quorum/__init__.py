@@ -1,1 +1,2 @@
-"""Core. The writer's side of the quorum journal (HDFS-3077)."""
+"""Core. Writes and reads the edit log on a majority of JournalNodes (HDFS-3077). Read `writer`
+first. `takeover` shows how a new writer replaces the old one."""

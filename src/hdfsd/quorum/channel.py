@@ -34,11 +34,11 @@ from hdfsd.wire.services import QJOURNAL_PROTOCOL
 log = logging.getLogger(__name__)
 
 IN_ORDER_FIELD = 1000
-"""A field of GetJournalStateResponseProto that Hadoop does not know
-(journal.service.IN_ORDER_MARK)."""
+"""The field of GetJournalStateResponseProto with which hdfsd's JournalNodes announce that they keep
+the order of requests."""
 WINDOW_IN_ORDER = 2
-"""The number of requests in flight: one at the disk and one behind it. Measurements show that more
-only cost more calls."""
+"""The number of requests that may be unanswered: one being synced, and the next. More only add
+calls, because fewer batches are joined."""
 WINDOW_UNORDERED = 1
 JOINED_BYTES_MAX = 1 << 20
 
@@ -123,8 +123,7 @@ class JournalChannel:
         self.out_of_sync = ""
         """Why the journal is out of sync; empty while it is in sync."""
         self.needs_segment = asyncio.Event()
-        """An event that is set while the journal may be unable to accept more of the open
-        segment."""
+        """This event is set when the journal may have missed edits, and so needs a new segment."""
         self.http_url: str | None = None
         """The scheme, host and port of the journal's HTTP server, once an answer has contained
         them."""
@@ -142,7 +141,8 @@ class JournalChannel:
         self._serial = 0
         self._generation = 0
         self._started_generation = 0
-        """The generation of the last segment that the journal started successfully."""
+        """`_generation` counts the segments that the writer has begun, so that a late failure in an
+        earlier one is ignored. This is its value when the journal last confirmed a start."""
         self._batch_head = qjournal.JournalRequestProto()
         """The part of a `journal` request that precedes the fields of a batch."""
         self._info = self._batch_head.reqInfo

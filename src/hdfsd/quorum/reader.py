@@ -123,8 +123,8 @@ class QuorumReader:
             log.warning("the journals hold different transactions from txid %s on", since_txid)
             return None
         if tail.run is None and tail.more_possible:
-            # One journal has more transactions. Its segment may be finalized, and then one copy is
-            # enough.
+            # One journal has more transactions than the others confirm. They may be in a finalized
+            # segment, of which one copy is enough, so the segment files are read.
             return None
         if tail.run is None:
             return EditsChunk(since_txid, 0, b"", NAMENODE_LAYOUT_VERSION)
@@ -176,10 +176,10 @@ class QuorumReader:
 
     async def _from_unfinished(self, source: Source, since_txid: TxId, max_txns: int) -> EditsChunk:
         """Reads an unfinished segment by comparing several copies, because a single copy may come
-        from a fenced writer.
+        from a writer that has been replaced.
 
-        A copy can only be read from its start. So that catching up does not take quadratic time,
-        this reads as far ahead as it has to skip.
+        Each download starts at the beginning of the segment. To keep the total time linear, it also
+        fetches as many further transactions as it has to skip, and keeps them for later calls.
         """
         wanted = max(max_txns, since_txid - source.segment.first_txid)
         reasons: dict[str, str] = {}

@@ -1,6 +1,7 @@
-"""Driver. Makes this process the only writer: a new epoch, then the recovery of the last segment.
+"""Driver. Makes this process the only writer of the journal.
 
-Enforces P2 and P3 with the decisions of quorum.writer_state and quorum.recovery.
+A majority first promises to refuse all earlier epochs (P2). The last segment of the former writer
+is then made equal on a majority, and finalized (P3). `quorum.recovery` chooses the copy.
 """
 
 from __future__ import annotations
@@ -38,7 +39,7 @@ async def new_epoch(
         try:
             return await _new_epoch(channels, successor_of, timeout_ms)
         except QuorumLost as lost:
-            # The former writer may have stored a record since the journals were asked (M2).
+            # The former writer may have changed the set of JournalNodes since they were asked (M2).
             if not any(OUTDATED in reason for reason in lost.reasons.values()):
                 raise
             channels.is_pinned = False
@@ -158,8 +159,8 @@ async def recover_segment(channels: JournalChannels, first_txid: TxId) -> TxId:
     finished = recovery.finalized_on(prepared)
     for method, (build, timeout_ms) in steps.items():
         if len(finished) >= channels.majority:
-            # Every later recovery finds a finalized copy (Q2), so only the other journals have work
-            # to do.
+            # A majority has finalized the segment already, so every later recovery will find it
+            # (Q2). Only the remaining journals need the request, and nothing waits for them.
             channels.notify_others(finished, method, build, timeout_ms)
         else:
             await _ask_majority(channels, method, f"{first}-{last}", build, timeout_ms)

@@ -1,4 +1,5 @@
-"""Driver. The writer of a quorum journal. Enforces P1 and P2 with quorum.writer_state."""
+"""Driver. Writes the edit log to the JournalNodes. A batch of edits counts as committed once a
+majority has acknowledged it (P1). A writer that loses its majority never writes again (P2)."""
 
 from __future__ import annotations
 
@@ -39,8 +40,9 @@ class QuorumWriter:
         self._journals = tuple(channels.by_journal.values())
         self.members = MemberRecord(channels)
         self.may_switch: Callable[[tuple[TxId, TxId], Replies], Awaitable[bool]] | None = None
-        """A function that decides before the next segment whether the target set takes over. It
-        gets the last segment and the replies to its finalization."""
+        """During a change of the JournalNodes, this function decides whether the next segment goes
+        to the new set. It gets the txids of the last segment, and the replies to its
+        finalization."""
         self._finalized: tuple[tuple[TxId, TxId], Replies] | None = None
         self._switched: asyncio.Future[None] | None = None
         self._state: WriterState[Waiter] = WriterState()
@@ -48,7 +50,7 @@ class QuorumWriter:
         self._write_timer: asyncio.TimerHandle | None = None
         self._deadline: Deadline | None = None
         self._deadline_batch: PendingBatch[Waiter] | None = None
-        """The oldest batch when `_deadline` was set."""
+        """The batch whose time `_deadline` limits."""
         self._heartbeat_timer: asyncio.TimerHandle | None = None
         self._rejoin_backoff = RejoinBackoff()
         self.promised_epoch = Epoch(0)
@@ -105,7 +107,8 @@ class QuorumWriter:
             self._switched.set_result(None)
 
     async def store_members(self, record: Membership) -> None:
-        """Stores a record with the same members. A failure ends this writer (M3)."""
+        """Stores a new record of the members without changing who they are. A failure ends this
+        writer (M3)."""
         self._check_not_lost()
         if not self.members.is_settled or record.members != self.members.current.members:
             raise IOFault("the JournalNodes have changed meanwhile")
@@ -220,7 +223,8 @@ class QuorumWriter:
         return any(answer.isFormatted for answer in votes.answers.values())
 
     def _check_configured(self) -> None:
-        """Refuses to format any other set of JournalNodes than the stable members."""
+        """Refuses to format if the site file names other JournalNodes than their own record
+        does."""
         record, configured = self._channels.known.record, self._channels.configured
         if record is not None and (why := record.mismatch(configured, self._channels.journal_id)):
             raise IOFault(

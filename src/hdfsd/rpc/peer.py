@@ -157,8 +157,9 @@ class Peer:
         return self.outbox.transport is None or has_left(self.outbox.transport)
 
     def keep_waiting(self, call: Call) -> None:
-        """Keeps the client from timing out until the call is answered. A client that sends pulses
-        is one of hdfsd's daemons, which needs no such help."""
+        """Keeps Java's client from timing out, by sending it the reply's first bytes one by one
+        until the call is answered. hdfsd's own daemons, which announce `pulse_ms`, need no such
+        help."""
         interval_s = self._server.limits.client_timeout_ms / 1000 / EARLY_BYTES_PER_TIMEOUT
         if interval_s > 0 and not self._core.pulse_ms and self.outbox.transport is not None:
             self._long_calls[call] = self._loop.call_later(
@@ -166,8 +167,8 @@ class Peer:
             )
 
     def _send_early_byte(self, call: Call, received_ns: int) -> None:
-        """Sends a byte of a call's reply in advance. It does not begin a reply while the connection
-        carries other calls, because their replies might not fit into the announced frame."""
+        """Sends one byte of a reply whose length is fixed in advance. No such reply is begun while
+        other calls are under way, because their replies would have to fit into that length."""
         is_alone = received_ns == self.received_ns and self.unanswered == len(self._long_calls)
         if is_alone or self.outbox.early is not None:
             self.outbox.send_early_byte()
@@ -184,7 +185,8 @@ class Peer:
                         "%s has failed, but Java's client can't show why: %s", call, outcome
                     )
                 self.outbox.early.is_due = True
-        # A client that has timed out before may be doing so again at this moment.
+        # A client that has retried once may be timing out again just now. The outcome is then kept
+        # for its next retry.
         may_be_missed = call.retry_count > 0 and not isinstance(outcome, Exception)
         is_delivered = self.outbox.transport is not None and not may_be_missed
         now_ms = server.clock.now_ms()

@@ -43,8 +43,8 @@ from hdfsd.wire.services import (
 log = logging.getLogger(__name__)
 
 DAEMON_GRACE_MS = 60_000
-"""When descriptors run out, a connection of another daemon counts as idle for this much less than
-one of a client: the loss of a health check or of a journal write can cause a failover."""
+"""When file descriptors run out, the connection that has been idle longest is closed. This much is
+taken off the idle time of other daemons, because losing their connections can cause a failover."""
 
 
 class Server(PeerServer, Protocol):
@@ -202,8 +202,8 @@ class ServedConnection(asyncio.Protocol):
     # -- shared runs
 
     def take_call(self, data: bytes, now_ns: int, groups: Groups) -> None:
-        """Adds the received call to the group of calls with which it can share a run. If the data
-        holds anything but one such call, it is served as usual."""
+        """Adds the received call to a group of similar calls from other connections, which the
+        native extension answers together. Any other data is served as usual."""
         server, transport = self._server, self._transport
         if transport is None or transport.is_closing():
             return

@@ -1,1 +1,2 @@
-"""Data. Checkpoints of another NameNode's namespace: the workflow, and the SecondaryNameNode."""
+"""Data. Makes checkpoints for a NameNode without HA, as the SecondaryNameNode does. Read `workflow`
+first."""

@@ -1,1 +1,2 @@
-"""Core. Proxy users, SASL messages and signed cookies."""
+"""Core. Decides who a caller is, with Kerberos names, SASL, tokens and the rules for proxy users.
+Read `sasl` first."""

@@ -1,1 +1,2 @@
-"""Driver. The shared journal in a directory (`file://`), usually on NFS."""
+"""Driver. Keeps the shared journal in a directory (`file://`), usually on NFS. Read `writer`
+first."""

@@ -1,1 +1,2 @@
-"""Driver. Simulates a whole cluster of production drivers on virtual time."""
+"""Driver. Runs the production drivers on virtual time, with faults that a seed decides. Read
+`cluster_seeds` first for one whole run, then `checkers` for what must hold."""

@@ -1,1 +1,2 @@
-"""Core. The work of a standby: tail, replay, checkpoint."""
+"""Core. A standby NameNode follows the edit log, applies it, and saves checkpoints. Read `tailer`
+first."""

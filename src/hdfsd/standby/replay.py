@@ -14,8 +14,8 @@ STEP_TXNS = 500
 """The number of transactions per step. They take a few milliseconds, so that health checks in
 between are not delayed."""
 RUN_PAUSE_TXNS_MAX = 64
-"""The limit for the number of ops that are applied singly after a run. The number doubles after
-each empty run."""
+"""The native extension applies runs of ordinary edits at once (`ApplyRun`). Each time that it
+declines, twice as many edits are applied in Python before it is tried again, up to this number."""
 
 Apply = Callable[[EditOp, TxId], bool | None]
 """A function that applies one op. It returns True to end the step, if the caller has something to
@@ -32,8 +32,8 @@ class Edits(NamedTuple):
 
 
 ApplyRun = Callable[[Edits], tuple[int, int]]
-"""A function that applies some of the first ops at once, or none, and returns the offset after them
-and their number. It leaves every op that is damaged or unusual."""
+"""A function that applies as many of the first edits as it can, and stops before a damaged or
+unusual one. It returns the offset after them, and their number."""
 
 
 def replay(

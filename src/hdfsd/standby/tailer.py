@@ -18,8 +18,8 @@ from hdfsd.standby.replay import Apply, ApplyRun, replay
 log = logging.getLogger(__name__)
 
 STEP_MS = 50
-"""A step ends after this time, however few edits it has applied: an edit takes long if its path is
-deep or if it deletes a tree."""
+"""The longest time for which edits are applied before other tasks get their turn. Counting edits is
+not enough, because one with a deep path or a large deletion takes long."""
 
 
 class Tailer:
@@ -86,12 +86,11 @@ class Tailer:
         return self._apply(op, txid) or self._clock.now_ms() >= self._step_end_ms
 
     async def catch_up(self, *, to_the_last: bool = True) -> int:
-        """Applies all transactions that are durable now; returns how many there were.
+        """Applies all transactions that are durable now, and returns their number.
 
-        With `to_the_last`, it reads until the journal has nothing more. Otherwise it stops after a
-        read that reached the end at that time: under a steady stream of edits there is always
-        something more, and reading a few at a time costs the JournalNodes more than their writer
-        does.
+        With `to_the_last`, it reads until the journal has nothing more. Without it, it stops once a
+        read has reached the end, although new edits may have arrived meanwhile. Reading those a few
+        at a time would load the JournalNodes more than the writer does.
         """
         await self._prepare()
         total = 0

@@ -1,7 +1,6 @@
 """Adapter. An HDFS cluster for tests, and faults to inject into it (docs/reference/testing-api.md).
-
-Names are imported when they are first used, because pytest imports this package in every run.
-"""
+Read `cluster` first. Names are imported when they are first used, because pytest imports this
+package in every run."""
 
 from __future__ import annotations
 

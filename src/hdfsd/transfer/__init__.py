@@ -1,1 +1,2 @@
-"""Data. Connections of the data transfer protocol, as DataNodes and their clients use them."""
+"""Data. Connections of the data transfer protocol, as DataNodes and their clients use them. Read
+`stream` first."""

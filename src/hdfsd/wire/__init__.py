@@ -1,1 +1,2 @@
-"""Data. Messages, frames, packets and method tables: all that two daemons share."""
+"""Data. Defines what two daemons share: messages, frames, packets and the tables of RPC methods.
+Read `services` first for RPC, and `packets` for block data."""

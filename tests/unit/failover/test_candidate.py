@@ -107,7 +107,7 @@ def test_a_promotion_is_waited_for_whatever_happens_to_the_session(world: World)
     world.run(scenario())
 
 
-def test_without_a_lock_service_it_tries_on(world: World) -> None:
+def test_the_candidate_keeps_trying_without_a_lock_service(world: World) -> None:
     async def scenario() -> None:
         one, _ = candidate(world, "nn1")
         world.sessions["nn1"].reachable = False
@@ -122,7 +122,7 @@ def test_without_a_lock_service_it_tries_on(world: World) -> None:
 
 
 @pytest.mark.parametrize("at_ms", range(1, 6))
-def test_an_operation_that_fails_once_is_no_end(world: World, at_ms: int) -> None:
+def test_the_election_continues_after_one_failed_operation(world: World, at_ms: int) -> None:
     async def scenario() -> None:
         one, acts = candidate(world, "nn1")
         await asyncio.sleep(0)
@@ -198,7 +198,7 @@ def test_changes_of_a_closed_session_are_ignored(world: World) -> None:
     world.run(scenario())
 
 
-def test_a_refusal_ends_it_with_its_cause(world: World) -> None:
+def test_a_refusal_ends_the_election_with_its_cause(world: World) -> None:
     async def scenario() -> None:
         one, _ = candidate(world, "nn1")
         await asyncio.sleep(0)

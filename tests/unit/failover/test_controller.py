@@ -130,7 +130,7 @@ def test_no_namenode_becomes_active_before_the_old_active_is_fenced(world: World
     world.run(scenario())
 
 
-def test_an_order_that_had_to_wait_is_not_given_when_the_election_went_on(world: World) -> None:
+def test_a_queued_transition_is_dropped_if_the_election_has_moved_on(world: World) -> None:
     """Simulator seed 2479: another one had fenced the NameNode before the order came (F3)."""
 
     async def scenario() -> None:

@@ -58,7 +58,7 @@ def test_cell(state: ElectionState, kind: EventKind) -> None:
 
 
 @pytest.mark.parametrize(("state", "kind"), TRANSITIONS, ids=lambda cell: cell.name)
-def test_one_that_lets_others_go_first_differs_where_it_finds_the_lock_free(
+def test_a_yielding_elector_differs_only_when_the_lock_is_free(
     state: ElectionState, kind: EventKind
 ) -> None:
     elector = elector_in(state, yields=True)
@@ -68,7 +68,7 @@ def test_one_that_lets_others_go_first_differs_where_it_finds_the_lock_free(
     assert (elector.state, tuple(e.action for e in outcome.effects)) == cell
 
 
-def test_letting_others_go_first_is_never_a_way_to_the_lock_of_its_own() -> None:
+def test_a_yielding_elector_takes_the_lock_by_the_ordinary_steps() -> None:
     assert YIELDING_TRANSITIONS.keys() <= TRANSITIONS.keys()
     reached = {state for state, _ in YIELDING_TRANSITIONS.values()}
     assert reached == {ElectionState.LOOKING, ElectionState.YIELDING}
@@ -183,7 +183,7 @@ def test_joining_again_changes_nothing() -> None:
     assert elector.data == b"me"
 
 
-def test_tickets_of_questions_are_never_used_twice() -> None:
+def test_no_two_requests_have_the_same_ticket() -> None:
     elector = Elector()
     seen = []
     for _ in range(3):

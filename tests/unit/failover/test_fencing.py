@@ -78,7 +78,7 @@ def test_methods_are_tried_in_their_order(world: World, harm: str) -> None:
 
 
 @pytest.mark.parametrize(("harm", "waited_ms"), [("gone", 200), ("frozen", 5000)])
-def test_a_machine_that_is_gone_is_not_waited_for_like_an_answer(
+def test_a_lost_machine_is_given_up_after_the_time_limit_for_connecting(
     world: World, harm: str, waited_ms: int
 ) -> None:
     async def scenario() -> None:
@@ -125,7 +125,7 @@ def test_the_output_of_every_method_is_recorded(world: World) -> None:
     world.run(scenario())
 
 
-def test_where_nothing_needs_to_be_done_no_shell_is_started(world: World) -> None:
+def test_a_method_that_does_nothing_starts_no_shell(world: World) -> None:
     async def scenario() -> None:
         world.namenodes["nn1"].kill()
         attempts: list[FenceAttempt] = []

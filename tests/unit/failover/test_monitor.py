@@ -76,7 +76,7 @@ def test_a_dead_and_a_restarted_namenode_are_reported_soon(world: World) -> None
     world.run(scenario())
 
 
-def test_illness(world: World) -> None:
+def test_an_unhealthy_namenode_is_reported(world: World) -> None:
     async def scenario() -> None:
         watch = Watch(world)
         world.namenodes["nn1"].sick = "no space left"
@@ -90,7 +90,7 @@ def test_illness(world: World) -> None:
     world.run(scenario())
 
 
-def test_a_frozen_one_does_not_answer_in_time(world: World) -> None:
+def test_a_frozen_namenode_misses_the_time_out(world: World) -> None:
     async def scenario() -> None:
         watch = Watch(world)
         await asyncio.sleep(0.3)
@@ -104,7 +104,7 @@ def test_a_frozen_one_does_not_answer_in_time(world: World) -> None:
     world.run(scenario())
 
 
-def test_nonsense_is_no_health(world: World) -> None:
+def test_an_invalid_answer_does_not_count_as_healthy(world: World) -> None:
     async def scenario() -> None:
         watch = Watch(world)
         await asyncio.sleep(0.3)

@@ -60,7 +60,7 @@ def test_a_hold_outweighs_health(health: HealthState) -> None:
     assert made.recheck(10_100).action is ELECTABILITY[health][0]
 
 
-def test_a_hold_ends_when_it_is_said_to() -> None:
+def test_a_hold_ends_on_request() -> None:
     made = policy()
     made.ceded(10_000, 100)
     assert made.hold_ended(200).action is PolicyAction.JOIN
@@ -115,7 +115,7 @@ def test_an_observer_leaves_and_comes_back_as_standby() -> None:
     assert made.recheck(4 + HOLD_AFTER_MISMATCH_MS).action is PolicyAction.JOIN
 
 
-def test_one_that_is_an_observer_when_its_controller_starts_does_not_join() -> None:
+def test_a_namenode_that_is_an_observer_from_the_start_does_not_join() -> None:
     """Hadoop would elect it: its controller ignores states reported before the first election."""
     made = policy()
     made.state_reported(ServiceState.OBSERVER, 0)
@@ -129,7 +129,7 @@ def test_one_that_is_an_observer_when_its_controller_starts_does_not_join() -> N
 
 
 @pytest.mark.parametrize("reported", list(ServiceState))
-def test_one_that_is_not_eligible_never_joins(reported: ServiceState) -> None:
+def test_an_ineligible_namenode_never_joins(reported: ServiceState) -> None:
     made = Policy(eligible=False)
     for now_ms in range(3):
         assert made.state_reported(reported, now_ms).action is not PolicyAction.JOIN

@@ -431,7 +431,7 @@ def test_finalizing_what_was_written() -> None:
     assert journal.describe().endswith("11..12 finalized")
 
 
-def test_finalizing_another_end() -> None:
+def test_finalizing_with_another_last_txid_is_refused() -> None:
     journal, writer = open_journal()
     refused(
         writer.send("finalize_log_segment", startTxId=11, endTxId=13),
@@ -526,7 +526,7 @@ def test_prepare_aborts_and_sets_aside() -> None:
     assert prepared(effects) == "none writer 2"
 
 
-def test_prepare_of_an_accepted_recovery_whose_segment_is_another() -> None:
+def test_prepare_when_the_segment_differs_from_the_accepted_recovery() -> None:
     journal = acceptor(segment(1, 4), accepted=(Accepted(TxId(1), TxId(5), True, Epoch(1)),))
     effects = Writer(journal, 1).send("prepare_recovery", segmentTxId=1)
     assert isinstance(effects[-1], Refuse)
@@ -534,7 +534,9 @@ def test_prepare_of_an_accepted_recovery_whose_segment_is_another() -> None:
 
 
 @pytest.mark.parametrize("ours", [None, segment(1, 3), segment(1, 7), segment(1, None)])
-def test_accepting_another_end_fetches_before_it_persists(ours: Segment | None) -> None:
+def test_a_recovery_with_another_last_txid_is_fetched_before_it_is_persisted(
+    ours: Segment | None,
+) -> None:
     journal = acceptor(*([ours] if ours else []), promised=2)
     effects = accept(Writer(journal, 2), 1, 5)
     if ours is not None and ours.last_txid is None:

@@ -74,7 +74,7 @@ def test_every_method_has_a_handler(tmp_path: Path) -> None:
     assert built == set(PROTOCOLS[INTER_QJOURNAL_PROTOCOL].methods)
 
 
-def test_a_request_to_join_is_valid_only_for_the_surveyed_process(tmp_path: Path) -> None:
+def test_a_request_to_join_is_refused_after_a_restart(tmp_path: Path) -> None:
     a, b, c, d = (Address(name, 1) for name in "abcd")
     record = Membership((a, b, c), epoch=2).begun((a, b, d))
     namespace = namespace_message(NamespaceInfo(StorageInfo(-67, 7, 1234, "CID-a"), "BP"))

@@ -231,7 +231,7 @@ def test_the_queue_is_bounded() -> None:
     play(story)
 
 
-def test_batches_that_were_not_sent_are_dropped_with_the_sync() -> None:
+def test_unsent_batches_are_dropped_when_a_journal_falls_out_of_sync() -> None:
     async def story(rig: Rig) -> None:
         for txid in range(1, 4):
             rig.send(txid, txid)
@@ -273,7 +273,7 @@ def test_a_heartbeat_sends_a_newer_committed_txid_once() -> None:
     play(story)
 
 
-def test_where_segments_are_fetched() -> None:
+def test_segment_urls_use_the_announced_http_address() -> None:
     async def story(rig: Rig) -> None:
         storage = StorageInfo(-67, 1, 2, "CID-a b")
         url = rig.channel.segment_url(TxId(5), storage, in_progress_ok=True)

@@ -187,7 +187,7 @@ def test_rolling_restart_of_the_journals(tmp_path: Path, writes: bool) -> None:
     play(tmp_path, story)
 
 
-def test_a_journal_that_promised_a_later_epoch_is_not_back(tmp_path: Path) -> None:
+def test_a_journal_that_promised_a_later_epoch_does_not_rejoin(tmp_path: Path) -> None:
     async def story(rig: Rig) -> None:
         journal = await rig.writer()
         await write(journal, 1, 1)

@@ -67,7 +67,7 @@ def test_an_answer_is_what_asking_elsewhere_does_not_change() -> None:
         assert not is_answer(error, NONE)
 
 
-def test_of_several_errors_the_one_that_leaves_least_room() -> None:
+def test_the_error_that_restricts_retries_most_decides() -> None:
     standby, gone, busy = StandbyError("x"), OutcomeUnknown("x"), RetriableError("x")
     assert decisive_error([standby, gone], IDEMPOTENT) is standby
     assert decisive_error([standby, busy, gone], IDEMPOTENT) is busy

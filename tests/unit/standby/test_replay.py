@@ -41,7 +41,9 @@ def run(data: bytes, next_txid: int, **more: int) -> tuple[list[int], int]:
 
 
 @given(first=st.integers(1, 9), count=st.integers(0, 12), skip=st.integers(0, 12))
-def test_what_is_applied_already_is_passed_over(first: int, count: int, skip: int) -> None:
+def test_transactions_that_are_applied_already_are_skipped(
+    first: int, count: int, skip: int
+) -> None:
     last = first + count - 1
     applied, _ = run(frames(first, last), first + skip)
     assert applied == list(range(first + skip, last + 1))
@@ -54,7 +56,7 @@ def test_a_missing_transaction_is_named() -> None:
         run(frames(1, 2) + frames(5, 6), 1)
 
 
-def test_the_caller_is_let_in_every_so_many_transactions() -> None:
+def test_replay_pauses_after_a_fixed_number_of_transactions() -> None:
     applied, steps = run(frames(1, 2 * STEP_TXNS + 1), 1)
     assert (len(applied), steps) == (2 * STEP_TXNS + 1, 2)
 

@@ -1,1 +1,1 @@
-"""Core. The decisions about the block groups of erasure-coded files."""
+"""Core. The decisions about the block groups of erasure-coded files. Read `census` first."""

@@ -1,1 +1,1 @@
-"""Core. The racks of DataNodes and clients."""
+"""Core. The racks of DataNodes and clients. Read `racks` first."""

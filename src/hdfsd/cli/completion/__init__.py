@@ -1,1 +1,1 @@
-"""Adapter. `hdfsd completion`: completion for bash and zsh."""
+"""Adapter. `hdfsd completion`: completion for bash and zsh. Read `command` first."""

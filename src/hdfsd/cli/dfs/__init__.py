@@ -1,1 +1,1 @@
-"""Adapter. `hdfsd dfs`: the file system shell."""
+"""Adapter. `hdfsd dfs`: the file system shell. Read `shell` first, which lists the commands."""

@@ -1,1 +1,2 @@
-"""Adapter. `hdfsd dfsadmin`: the administration of NameNodes and DataNodes."""
+"""Adapter. `hdfsd dfsadmin`: the administration of NameNodes and DataNodes. Read `command` first,
+which lists the subcommands."""

@@ -1,1 +1,1 @@
-"""Adapter. Reads and writes the block groups of erasure-coded files."""
+"""Adapter. Reads and writes the block groups of erasure-coded files. Read `group_writer` first."""

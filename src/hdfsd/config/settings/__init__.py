@@ -1,1 +1,2 @@
-"""Data. The typed settings of each daemon and client."""
+"""Data. The typed settings of each daemon and client. Read `journalnode` first for a small
+example."""

@@ -1,1 +1,2 @@
-"""Adapter. The NameNode's wiring and its offline commands, such as `-format`."""
+"""Adapter. The NameNode's wiring and its offline commands, such as `-format`. Read `daemon`
+first."""

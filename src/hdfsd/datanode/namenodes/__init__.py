@@ -1,1 +1,2 @@
-"""Driver. The DataNode's side of its NameNodes: heartbeats, reports and commands."""
+"""Driver. The DataNode's side of its NameNodes: heartbeats, reports and commands. Read `actor`
+first."""

@@ -1,1 +1,1 @@
-"""Core. The states of replicas and the decisions about them."""
+"""Core. The states of replicas and the decisions about them. Read `replica` first."""

@@ -1,1 +1,2 @@
-"""Adapter. Short-circuit reads: clients on this machine get the descriptors of replicas."""
+"""Adapter. Short-circuit reads: clients on this machine get the descriptors of replicas. Read
+`domain_server` first."""

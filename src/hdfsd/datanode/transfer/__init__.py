@@ -1,1 +1,2 @@
-"""Adapter. The data port: threads that read, write and copy blocks."""
+"""Adapter. The data port: threads that read, write and copy blocks. Read `xceiver` first, then
+`block_write`."""

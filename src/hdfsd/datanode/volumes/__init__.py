@@ -1,1 +1,1 @@
-"""Adapter. Replicas on disk, and the checks and upgrades of volumes."""
+"""Adapter. Replicas on disk, and the checks and upgrades of volumes. Read `store` first."""

@@ -1,1 +1,1 @@
-"""Core. One address that follows the active NameNode."""
+"""Core. One address that follows the active NameNode. Read `selector` first."""

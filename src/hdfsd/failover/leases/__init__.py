@@ -1,1 +1,1 @@
-"""Driver. The election's lock as a lease in etcd or Kubernetes."""
+"""Driver. The election's lock as a lease in etcd or Kubernetes. Read `coordination` first."""

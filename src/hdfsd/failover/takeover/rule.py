@@ -51,7 +51,8 @@ class Suspicion:
 
     @property
     def needed_silence_ms(self) -> int:
-        """The silence of the writer that lets the next failed attempt count."""
+        """Returns how long the JournalNodes must have missed the writer for the next failed attempt
+        to count. Only the attempt that would complete the evidence needs any silence."""
         return self.limit_ms if self.failures + 1 >= self._needed else 0
 
     def answered(self) -> None:

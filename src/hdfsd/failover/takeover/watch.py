@@ -53,7 +53,7 @@ class HolderWatch:
         """The NameNode whose machine is watched."""
         self._suspicion = Suspicion(limit_ms, yield_ms)
         self._testimony = Testimony({}, None)
-        """The answers after the last attempt that failed."""
+        """What the JournalNodes said after the last failed attempt to connect."""
         self._holder_changed = asyncio.Event()
         self._is_suspicious = asyncio.Event()
 
@@ -91,8 +91,8 @@ class HolderWatch:
     async def _watch(
         self, configured: Address, suspicion: Suspicion, on_attempt: Callable[[], None]
     ) -> None:
-        """Makes attempts until the lock has another holder. They go to the IP address of the last
-        answer, because the name server may be on the lost machine."""
+        """Keeps connecting to the holder's machine until the lock has another holder. It uses the
+        IP address that answered last, because the name server may be on the lost machine."""
         address = configured
         while suspicion is self._suspicion:
             end_ms = self._clock.now_ms() + suspicion.attempt_ms

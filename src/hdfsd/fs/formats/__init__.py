@@ -1,1 +1,1 @@
-"""Adapter. Readers of Avro files, sequence files and compressed data."""
+"""Adapter. Readers of Avro files, sequence files and compressed data. Read `detect` first."""

@@ -1,1 +1,1 @@
-"""Adapter. The file system behind `webhdfs://` and `swebhdfs://` URIs."""
+"""Adapter. The file system behind `webhdfs://` and `swebhdfs://` URIs. Read `filesystem` first."""

@@ -1,1 +1,1 @@
-"""Adapter. The disk port, and the threads and processes that wait for disks."""
+"""Adapter. The disk port, and the threads and processes that wait for disks. Read `disk` first."""

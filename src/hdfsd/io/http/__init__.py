@@ -1,1 +1,1 @@
-"""Adapter. The HTTP port, as server and as client."""
+"""Adapter. The HTTP port, as server and as client. Read `server_and_client` first."""

@@ -1,1 +1,1 @@
-"""Adapter. The election lock, in ZooKeeper, etcd, Kubernetes or a file."""
+"""Adapter. The election lock, in ZooKeeper, etcd, Kubernetes or a file. Read `choose` first."""

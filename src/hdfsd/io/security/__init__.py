@@ -1,1 +1,1 @@
-"""Adapter. Credentials, TLS contexts and the groups of users."""
+"""Adapter. Credentials, TLS contexts and the groups of users. Read `login` first."""

@@ -1,1 +1,1 @@
-"""Adapter. Sessions with ZooKeeper, and the znodes that hdfsd keeps there."""
+"""Adapter. Sessions with ZooKeeper, and the znodes that hdfsd keeps there. Read `session` first."""

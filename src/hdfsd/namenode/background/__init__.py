@@ -1,1 +1,2 @@
-"""Driver. The NameNode's work that no call starts: loading, monitors and images."""
+"""Driver. The NameNode's work that no call starts: loading, monitors and images. Read `monitors`
+first."""

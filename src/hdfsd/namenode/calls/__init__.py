@@ -1,1 +1,1 @@
-"""Driver. What the handlers of all protocols share."""
+"""Driver. What the handlers of all protocols share. Read `handler_context` first."""

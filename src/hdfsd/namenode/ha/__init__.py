@@ -1,1 +1,2 @@
-"""Driver. The transitions between standby, active and observer."""
+"""Driver. The transitions between standby, active and observer. Read `transition` first, then
+`lifecycle`, which carries out its steps."""

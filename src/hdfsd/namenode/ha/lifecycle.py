@@ -82,12 +82,13 @@ REMEDY = (
     "Keep the other NameNode active. Once the cause is removed, run `hdfs dfsadmin -saveNamespace`"
     " there and `hdfsd namenode -bootstrapStandby` here"
 )
-"""The advice after an unsupported transaction. The journal still contains the transaction, and only
-an image that was saved after it gets past it."""
+"""The advice for a transaction that hdfsd can't apply. A restart would meet it again, unless it
+loads an image that was saved after it."""
 
 
 class _UnsupportedEdit(HdfsdError):
-    """A transaction that was read during the transition to active forbids it."""
+    """The NameNode can't become active, because the journal has a transaction that it can't
+    apply."""
 
 
 class Lifecycle:
@@ -253,11 +254,10 @@ class Lifecycle:
 
     @property
     def not_ready(self) -> str | None:
-        """Why a standby should not become active now; None if it may.
+        """Returns why this standby should not become active now, or None if it may.
 
-        A standby that has just started replays the transactions that it missed. It would
-        have to finish that before it serves, so a controller that has a choice waits while
-        another NameNode is active. One that is still stepping down may fail to, and then stops.
+        A standby that has just started must first replay what it has missed, so its controller lets
+        another NameNode go first. A NameNode that is still stepping down is not ready either.
         """
         if self._is_stepping_down:
             return "The NameNode has not finished its transition to standby"
@@ -279,7 +279,8 @@ class Lifecycle:
             if self._state.ha_state in FOLLOWING and self._state.unfit is None:
                 await self._tasks.end("tail")
                 try:
-                    # The restarted task reaches the same unsupported transaction and handles it.
+                    # The tailing task, which starts again below, meets the same transaction and
+                    # reports it.
                     with suppress(NotBuilt):
                         await self._tailer().catch_up(to_the_last=False)
                 finally:
@@ -296,9 +297,11 @@ class Lifecycle:
         await self._transition(HAState.OBSERVER)
 
     async def _transition(self, wanted: HAState) -> None:
-        """Runs one transition at a time; a failure stops the process with its cause. Raises
-        ServiceFailed if this NameNode was asked not to be active while a request to become active
-        waited: once fenced, it must not become active again (F3)."""
+        """Runs one transition at a time; a failure stops the process with its cause.
+
+        A request to become active raises ServiceFailed if a request to step down has arrived while
+        it waited, because the NameNode may have been fenced meanwhile (F3).
+        """
         if wanted is not HAState.ACTIVE:
             self._deactivations += 1
         deactivations = self._deactivations
@@ -397,8 +400,8 @@ class Lifecycle:
         return self._retries.hold(call) if is_standby and self._state.unfit is None else None
 
     async def _is_writer_silent(self) -> bool:
-        """Returns whether a quorum of the JournalNodes has missed the writer for half of the time
-        after which a standby takes over. A living writer is never silent for that long."""
+        """Returns whether a majority of the JournalNodes has not heard the active NameNode for half
+        of `hdfsd.ha.takeover.silence`, which makes a takeover likely."""
         half_ms = self._settings.takeover_silence_ms // 2
         if not half_ms or not isinstance(self._reader, QuorumJournal):
             return False
@@ -412,7 +415,7 @@ class Lifecycle:
         return self._reads.wait_for(state_id, self._state.applied_txid)
 
     def hold(self, call: HeldCall, outcome: Message | Exception) -> bool:
-        """Lets the committer hold a reply for as long as an edit log is open (P6)."""
+        """Keeps a reply back until the edits that it shows are durable (P6)."""
         return self._committer is not None and self._committer.hold(call, outcome)
 
     # --- steps to active ---

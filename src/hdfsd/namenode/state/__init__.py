@@ -1,1 +1,2 @@
-"""Core. What a NameNode keeps in memory: namespace, blocks and the retry cache."""
+"""Core. What a NameNode keeps in memory: namespace, blocks and the retry cache. Read `state`
+first."""

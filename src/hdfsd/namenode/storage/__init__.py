@@ -1,1 +1,1 @@
-"""Driver. The NameNode's name directories."""
+"""Driver. The NameNode's name directories. Read `name_directories` first."""

@@ -1,1 +1,1 @@
-"""Driver. Upgrades and rollbacks, offline and rolling."""
+"""Driver. Upgrades and rollbacks, offline and rolling. Read `plan` first."""

@@ -1,1 +1,1 @@
-"""Core. Path resolution, and the checks of permissions and quotas."""
+"""Core. Path resolution, and the checks of permissions and quotas. Read `resolve` first."""

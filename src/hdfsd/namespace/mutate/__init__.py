@@ -3,8 +3,7 @@ changes nothing.
 
 Each function takes the namespace, a `RequestInfo` (caller, time, RPC) and the arguments. It returns
 the ops in the order in which they must be applied and logged; an empty list means that there is
-nothing to do. Other packages import the functions from this module; they are defined in its
-submodules `names`, `files`, `leases` and `attributes`.
+nothing to do. Read `names` first.
 """
 
 from hdfsd.namespace.mutate.attributes import (

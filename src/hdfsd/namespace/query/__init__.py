@@ -1,1 +1,1 @@
-"""Core. Answers to requests that change nothing."""
+"""Core. Answers to requests that change nothing. Read `status` first."""

@@ -1,1 +1,1 @@
-"""Core. The tables that hold inodes, leases and snapshots."""
+"""Core. The tables that hold inodes, leases and snapshots. Read `tree` first."""

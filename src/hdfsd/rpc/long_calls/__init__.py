@@ -1,1 +1,2 @@
-"""Driver. Calls that take longer than their client waits (docs/users/clients.md#long-work)."""
+"""Driver. Calls that take longer than their client waits (docs/users/clients.md#long-work). Read
+`joins` first."""

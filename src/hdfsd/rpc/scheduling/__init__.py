@@ -1,1 +1,2 @@
-"""Driver. Fair scheduling of calls between users, and the other limits of an RPC server."""
+"""Driver. Fair scheduling of calls between users, and the other limits of an RPC server. Read
+`scheduler` first."""

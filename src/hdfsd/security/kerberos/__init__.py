@@ -1,1 +1,2 @@
-"""Core. Principals, the user names that they stand for, and the causes of Kerberos errors."""
+"""Core. Principals, the user names that they stand for, and the causes of Kerberos errors. Read
+`names` first."""

@@ -1,1 +1,1 @@
-"""Core. Java's key stores and the names of its cipher suites."""
+"""Core. Java's key stores and the names of its cipher suites. Read `jks` first."""

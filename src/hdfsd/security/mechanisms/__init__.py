@@ -1,1 +1,2 @@
-"""Core. The SASL mechanisms GSSAPI and DIGEST-MD5, for RPC and for the data port."""
+"""Core. The SASL mechanisms GSSAPI and DIGEST-MD5, for RPC and for the data port. Read `levels`
+first."""

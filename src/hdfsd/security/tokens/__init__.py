@@ -1,1 +1,1 @@
-"""Core. Block tokens and delegation tokens, with their keys and files."""
+"""Core. Block tokens and delegation tokens, with their keys and files. Read `delegation` first."""

@@ -1,1 +1,1 @@
-"""Driver. The simulated world of DataNodes, writers and readers."""
+"""Driver. The simulated world of DataNodes, writers and readers. Read `seeds` first."""

@@ -1,1 +1,2 @@
-"""Driver. The ports in the simulator: virtual time, disks, networks and threads."""
+"""Driver. The ports in the simulator: virtual time, disks, networks and threads. Read `world`
+first."""

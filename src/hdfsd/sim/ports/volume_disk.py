@@ -34,7 +34,8 @@ class VolumeDisk(Platter):
         self.on_rename: Callable[[str, str], None] | None = None
         """The function to call with both paths after each rename."""
         self._places: dict[Node, list[Place]] = {}
-        """The places that each node has had, starting with its last durable place."""
+        """For each file or directory, where it was at its last sync, followed by each place to
+        which it has been moved since."""
 
     def check(self, path: str) -> None:
         """Raises OSError for a path on a failed volume."""

@@ -1,1 +1,2 @@
-"""Driver. The pages that every daemon serves, such as `/conf` and `/logLevel`."""
+"""Driver. The pages that every daemon serves, such as `/conf` and `/logLevel`. Read `daemon_pages`
+first."""

@@ -1,1 +1,2 @@
-"""Driver. The pages of all daemons other than the NameNode."""
+"""Driver. The pages of all daemons other than the NameNode. Read `journalnode_pages` first for a
+small example."""

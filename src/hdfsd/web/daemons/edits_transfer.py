@@ -65,8 +65,8 @@ class EditsTransfer:
 
 
 def _foreign(journal: HostedJournal, storage_info: str | None) -> str | None:
-    """Returns why a caller from another namespace is refused, or None if it names our namespace or
-    none."""
+    """Returns the reason for refusing a caller that belongs to another namespace. A caller that
+    does not name its namespace is accepted."""
     if storage_info is None:
         return None
     ours = journal.acceptor.state.storage

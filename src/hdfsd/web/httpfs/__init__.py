@@ -1,1 +1,1 @@
-"""Driver. The HttpFS gateway."""
+"""Driver. The HttpFS gateway. Read `gateway` first."""

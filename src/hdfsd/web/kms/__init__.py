@@ -1,1 +1,1 @@
-"""Driver. The REST API of `hdfsd kms`."""
+"""Driver. The REST API of `hdfsd kms`. Read `api` first."""

@@ -1,1 +1,2 @@
-"""Driver. `/jmx`, `/metrics` and `/prom`, with the beans that all daemons have."""
+"""Driver. `/jmx`, `/metrics` and `/prom`, with the beans that all daemons have. Read `monitoring`
+first."""

@@ -1,1 +1,1 @@
-"""Driver. The NameNode's pages, beans and image transfers."""
+"""Driver. The NameNode's pages, beans and image transfers. Read `routes` first."""

@@ -1,1 +1,1 @@
-"""Driver. Routing, access checks and the helpers that build responses."""
+"""Driver. Routing, access checks and the helpers that build responses. Read `router` first."""

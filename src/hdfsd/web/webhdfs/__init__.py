@@ -1,1 +1,2 @@
-"""Driver. The WebHDFS API of NameNodes, DataNodes and image files."""
+"""Driver. The WebHDFS API of NameNodes, DataNodes and image files. Read `operations` first, then
+`namenode`."""

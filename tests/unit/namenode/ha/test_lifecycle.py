@@ -96,7 +96,7 @@ def test_standby_active_standby_active() -> None:
     on_virtual_time(story)
 
 
-def test_the_other_has_everything_and_answers_the_retries() -> None:
+def test_the_new_active_has_all_edits_and_answers_retries() -> None:
     async def story(first: LivingNameNode, second: LivingNameNode) -> None:
         await first.lifecycle.become_active()
         mkdirs(first, "/a")
@@ -255,7 +255,7 @@ def let_in(life: Lifecycle, name: str) -> bool:
     return True
 
 
-def test_the_gate_is_open_only_while_active() -> None:
+def test_calls_are_accepted_only_while_active() -> None:
     async def story(made: LivingNameNode) -> None:
         life, content = made.lifecycle, made.content
         assert content is not None
@@ -423,7 +423,7 @@ def test_an_observer_follows_and_answers_coordinated_reads() -> None:
 
 
 @pytest.mark.slow
-def test_there_and_back_a_thousand_times_leaves_nothing_behind() -> None:
+def test_a_thousand_transitions_leak_nothing() -> None:
     async def story(made: LivingNameNode) -> None:
         life = made.lifecycle
         await life.start()
@@ -468,7 +468,7 @@ def test_there_is_no_way_between_active_and_observer(first: HAState) -> None:
 
 
 @pytest.mark.parametrize("step", TO_ACTIVE)
-def test_whichever_step_fails_the_gate_stays_shut(step: Step) -> None:
+def test_no_call_is_accepted_after_a_failed_step(step: Step) -> None:
     async def story(made: LivingNameNode) -> None:
         life = made.lifecycle
         await life.start()
@@ -505,7 +505,7 @@ def test_blocks_are_counted_only_when_the_journal_was_read() -> None:
     on_virtual_time(story)
 
 
-def test_without_ha_it_is_active_at_once_and_edits_are_its_own() -> None:
+def test_without_ha_a_namenode_is_active_at_once_with_local_edits() -> None:
     async def story(made: LivingNameNode) -> None:
         life = made.lifecycle
         await life.start()
@@ -547,7 +547,7 @@ def test_a_monitor_that_fails_ends_the_process() -> None:
     on_virtual_time(story)
 
 
-def test_active_blocks_command_and_standby_blocks_do_not() -> None:
+def test_only_the_active_namenode_commands_datanodes() -> None:
     async def story(made: LivingNameNode) -> None:
         blocks = made.state.blocks
         await made.lifecycle.start()
@@ -567,7 +567,7 @@ def mkdir_op(inode_id: int, path: str) -> MkdirOp:
     return MkdirOp(inode_id, path, 1, 1, PermissionStatus("hdfs", "supergroup", 0o755))
 
 
-def test_it_is_ready_when_the_journal_was_read_to_its_end_once() -> None:
+def test_a_standby_is_ready_once_it_has_read_the_whole_journal() -> None:
     async def story(made: LivingNameNode) -> None:
         life, content = made.lifecycle, made.content
         assert content is not None
@@ -638,7 +638,7 @@ def test_the_timeline_says_how_much_was_replayed() -> None:
 
 
 @pytest.mark.parametrize(("ha", "state"), [(True, HAState.OBSERVER), (False, HAState.ACTIVE)])
-def test_it_starts_as_an_observer_where_it_is_set(ha: bool, state: HAState) -> None:
+def test_a_namenode_starts_as_an_observer_if_configured(ha: bool, state: HAState) -> None:
     async def story(made: LivingNameNode) -> None:
         await made.lifecycle.start()
         assert made.state.ha_state is state

@@ -19,7 +19,7 @@ def before(first: Step, second: Step, path: tuple[Step, ...]) -> bool:
     return path.index(first) < path.index(second)
 
 
-def test_order_that_the_promises_ask_for() -> None:
+def test_the_steps_are_in_the_order_that_the_invariants_need() -> None:
     assert before(Step.CLAIM_EPOCH, Step.CATCH_UP, TO_ACTIVE)  # P2, then P4
     assert before(Step.CATCH_UP, Step.OPEN_SEGMENT, TO_ACTIVE)  # P4
     assert before(Step.CLAIM_BLOCKS, Step.SERVE, TO_ACTIVE)  # P5
@@ -29,7 +29,7 @@ def test_order_that_the_promises_ask_for() -> None:
 
 @pytest.mark.parametrize("source", list(HAState))
 @pytest.mark.parametrize("target", list(HAState))
-def test_every_pair_has_a_way_or_is_refused(source: HAState, target: HAState) -> None:
+def test_every_pair_of_states_has_steps_or_is_refused(source: HAState, target: HAState) -> None:
     if (source, target) in TRANSITIONS:
         assert steps(source, target) == TRANSITIONS[source, target]
     else:
