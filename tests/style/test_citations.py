@@ -18,7 +18,7 @@ CODE = [
     for path in sorted((ROOT / folder).rglob("*"))
     if path.suffix in (".py", ".proto", ".java")
     and not {"pb", "data"} & set(path.relative_to(ROOT).parts)
-    and path.name not in ("test_citations.py", "test_docs.py")
+    and path.name not in ("test_citations.py", "test_docs.py", "test_site.py")
 ]
 
 PAGE = re.compile(r"(?<![\w/.-])([\w./-]+\.md\b)((?:,|\s|and\b|#[\w-]+)*)")

@@ -42,7 +42,7 @@ OWN_VARIABLES = ("PYTEST", "HADOOP")
 CURLRC = 'fail-with-body\nsilent\nshow-error\nnoproxy = "*"\n'
 """Makes an HTTP error fail the script."""
 TRAP = """trap 'echo "failed: $BASH_COMMAND"' ERR\n"""
-LANGUAGES = {"sh", "python", "text", "ini", "json", "xml", "yaml"}
+LANGUAGES = {"mermaid", "sh", "python", "text", "ini", "json", "xml", "yaml"}
 """Every block names its language, so that commands can't escape the check."""
 USER = getpass.getuser()
 

@@ -34,8 +34,8 @@ class VolumeDisk(Platter):
         self.on_rename: Callable[[str, str], None] | None = None
         """The function to call with both paths after each rename."""
         self._places: dict[Node, list[Place]] = {}
-        """For each file or directory, where it was at its last sync, followed by each place to
-        which it has been moved since."""
+        """The moves of each file or directory that a power failure may undo: the list begins with
+        the place that is durable, and ends with the present one."""
 
     def check(self, path: str) -> None:
         """Raises OSError for a path on a failed volume."""
