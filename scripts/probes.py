@@ -111,6 +111,9 @@ def _service_class(package: str, protocol: str) -> type[Any]:
         for _, kind in inspect.getmembers(import_module(_module_name(path)), _is_class)
         if kind.__module__.startswith(f"hdfsd.{package}.")
     ]
+    if protocol == wire.CLIENT_PROTOCOL:  # ClientService forwards to one class for each subject.
+        parts = [kind for kind in classes if ".services.client_" in kind.__module__]
+        return type("ClientService", tuple(dict.fromkeys(parts)), {})
     found: type[Any] = max(classes, key=lambda kind: len(handlers_of(protocol, kind)))
     return found
 

@@ -6,8 +6,9 @@ from collections.abc import Callable
 from enum import Enum
 
 from hdfsd.base.errors import StandbyError
-from hdfsd.namenode.state.allowed_calls import Category, category
+from hdfsd.namenode.state.allowed_calls import category
 from hdfsd.wire.messages import hdfs_server
+from hdfsd.wire.methods import Category
 from hdfsd.wire.services import Method
 
 

@@ -24,7 +24,6 @@ from typing import Any, TypeAlias
 from hdfsd.base.errors import InvariantBroken, IOFault, RemoteFault, StandbyError
 from hdfsd.rpc.call import DEFERRED, Call, Deferred, Handler, Result
 from hdfsd.rpc.connection import TOO_LATE
-from hdfsd.rpc.long_calls.early_frame import UNRETRIED_METHODS
 from hdfsd.rpc.long_calls.joins import Job, Joins
 from hdfsd.rpc.policy import CallPolicy
 from hdfsd.rpc.repeats import Repeats
@@ -126,7 +125,7 @@ class Dispatcher:
         """Prepares for work that may outlast the client's time-out."""
         call.is_long = True
         self.joins.begin(call)
-        if (call.method.protocol, call.method.name) in UNRETRIED_METHODS:
+        if call.method.facts.keeps_caller_waiting:
             call.keep_waiting()
 
     def _attempt(self, handler: Handler, message: Message, call: Call, found: object) -> Result:

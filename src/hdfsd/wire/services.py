@@ -1,9 +1,7 @@
-"""Data. The method tables of every RPC protocol: messages, retry class, read-only flags.
+"""Data. The method tables of every RPC protocol.
 
-The messages of a method come from the descriptors of the generated modules. The tables below add
-what the descriptors lack: protocol name, retry class, and what an observer may serve. Source:
-Hadoop's interfaces (docs/reference/protocol.md#method-tables). An RPC is matched by (protocol name,
-method name).
+The messages of a method come from the descriptors of the generated modules, and everything else
+from its row in wire.methods. An RPC is matched by (protocol name, method name).
 """
 
 from __future__ import annotations
@@ -11,15 +9,17 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
-from enum import Enum
 from types import MappingProxyType
+from typing import NamedTuple
 
 from google.protobuf.descriptor import ServiceDescriptor
 from google.protobuf.message_factory import GetMessageClass
 
-from hdfsd.wire import messages
+from hdfsd.wire import messages, methods
 from hdfsd.wire.framing import delimited
 from hdfsd.wire.messages import Message
+from hdfsd.wire.methods import Facts
+from hdfsd.wire.methods import RetryClass as RetryClass
 
 PROTOCOL_VERSION = 1
 """Every HDFS protocol has version 1 on the wire, regardless of its versionID in Java."""
@@ -51,15 +51,7 @@ FATAL_ERROR = 1
 ACT_SHUTDOWN, ACT_CHECKPOINT = 50, 51
 """The replies of NamenodeProtocol to `startCheckpoint`."""
 
-
-class RetryClass(Enum):
-    """Whether a client may repeat a call whose reply it did not receive."""
-
-    IDEMPOTENT = "idempotent"
-    AT_MOST_ONCE = "at-most-once"
-    """The call is safe to send again with the same client id and call id, because the retry cache
-    answers it."""
-    NONE = "none"
+_IDEMPOTENT, _NONE = Facts(), Facts(retry=RetryClass.NONE)
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -82,6 +74,13 @@ class Method:
     """Whether the call is read-only but served only by the active NameNode."""
     request_header: bytes
     """The delimited RequestHeaderProto that goes in front of the parameter."""
+    facts: Facts = _IDEMPOTENT
+    """The method's row in wire.methods."""
+
+    @property
+    def operation(self) -> str:
+        """Hadoop's name for the call in the audit log and in refusals of access."""
+        return (self.facts.audit and self.facts.audit.command) or self.name
 
     def __str__(self) -> str:
         return f"{self.protocol}.{self.name}"
@@ -97,84 +96,51 @@ class ProtocolTable:
     """The methods by their names on the wire, in the order of the service's descriptor."""
 
 
-@dataclass(frozen=True, slots=True)
-class _Facts:
-    """What Hadoop's interfaces add to the descriptors; method names are separated by spaces."""
+class _Declared(NamedTuple):
+    """A protocol's protobuf service and the rows of its methods."""
 
     service: str
-    retry: RetryClass
-    """The retry class of every method that the next two fields do not list."""
-    at_most_once: str = ""
-    idempotent: str = ""
-    coordinated: str = ""
-    active_only: str = ""
-    read_only: str = ""
-    """The read-only methods that are neither coordinated nor active-only."""
+    rows: Mapping[str, Facts] = {}
+    default: Facts = _IDEMPOTENT
+    """The declaration of the methods without a row."""
 
 
-_IDEMPOTENT, _NONE = RetryClass.IDEMPOTENT, RetryClass.NONE
-
-_FACTS: Mapping[str, _Facts] = {
-    HA_SERVICE_PROTOCOL: _Facts("hadoop.common.HAServiceProtocolService", _IDEMPOTENT),
-    ZKFC_PROTOCOL: _Facts("hadoop.common.ZKFCProtocolService", _IDEMPOTENT),
-    PROTOCOL_META_INFO: _Facts("hadoop.common.ProtocolInfoService", _NONE),
-    GENERIC_REFRESH_PROTOCOL: _Facts("hadoop.common.GenericRefreshProtocolService", _IDEMPOTENT),
-    REFRESH_CALL_QUEUE_PROTOCOL: _Facts(
-        "hadoop.common.RefreshCallQueueProtocolService", _IDEMPOTENT
+_DECLARED: Mapping[str, _Declared] = {
+    HA_SERVICE_PROTOCOL: _Declared("hadoop.common.HAServiceProtocolService", methods.HA_SERVICE),
+    ZKFC_PROTOCOL: _Declared("hadoop.common.ZKFCProtocolService"),
+    PROTOCOL_META_INFO: _Declared("hadoop.common.ProtocolInfoService", default=_NONE),
+    GENERIC_REFRESH_PROTOCOL: _Declared(
+        "hadoop.common.GenericRefreshProtocolService", methods.GENERIC_REFRESH
     ),
-    REFRESH_AUTHORIZATION_POLICY_PROTOCOL: _Facts(
-        "hadoop.common.RefreshAuthorizationPolicyProtocolService", _IDEMPOTENT
+    REFRESH_CALL_QUEUE_PROTOCOL: _Declared(
+        "hadoop.common.RefreshCallQueueProtocolService", methods.REFRESH_CALL_QUEUE
     ),
-    REFRESH_USER_MAPPINGS_PROTOCOL: _Facts(
-        "hadoop.common.RefreshUserMappingsProtocolService", _IDEMPOTENT
+    REFRESH_AUTHORIZATION_POLICY_PROTOCOL: _Declared(
+        "hadoop.common.RefreshAuthorizationPolicyProtocolService",
+        methods.REFRESH_AUTHORIZATION_POLICY,
     ),
-    GET_USER_MAPPINGS_PROTOCOL: _Facts("hadoop.common.GetUserMappingsProtocolService", _IDEMPOTENT),
-    CLIENT_DATANODE_PROTOCOL: _Facts("hadoop.hdfs.ClientDatanodeProtocolService", _NONE),
-    CLIENT_PROTOCOL: _Facts(
-        "hadoop.hdfs.ClientNamenodeProtocol",
-        _IDEMPOTENT,
-        at_most_once="""
-            create append concat rename rename2 delete saveNamespace
-            addCacheDirective modifyCacheDirective removeCacheDirective
-            addCachePool modifyCachePool removeCachePool createSymlink updatePipeline
-            createSnapshot renameSnapshot deleteSnapshot setXAttr removeXAttr
-            createEncryptionZone reencryptEncryptionZone
-            setErasureCodingPolicy unsetErasureCodingPolicy addErasureCodingPolicies
-            removeErasureCodingPolicy enableErasureCodingPolicy disableErasureCodingPolicy
-            satisfyStoragePolicy""",
-        coordinated="""
-            getBlockLocations getServerDefaults getStoragePolicy getStoragePolicies
-            getListing getBatchedListing getPreferredBlockSize listCorruptFileBlocks
-            getFileInfo getLocatedFileInfo listCacheDirectives listCachePools
-            getFileLinkInfo getContentSummary getLinkTarget getDataEncryptionKey
-            getSnapshottableDirListing getSnapshotListing getSnapshotDiffReport
-            getSnapshotDiffReportListing isFileClosed getAclStatus getXAttrs listXAttrs
-            checkAccess listEncryptionZones listReencryptionStatus getEZForPath
-            getCurrentEditLogTxid getEditsFromTxid getErasureCodingPolicies
-            getErasureCodingPolicy getErasureCodingCodecs listOpenFiles getEnclosingRoot""",
-        active_only="getQuotaUsage msync",
-        read_only="""
-            getFsStats getFsReplicatedBlockStats getFsECBlockGroupStats getDatanodeReport
-            getDatanodeStorageReport getECTopologyResultForPolicies getHAServiceState
-            getSlowDatanodeReport""",
+    REFRESH_USER_MAPPINGS_PROTOCOL: _Declared(
+        "hadoop.common.RefreshUserMappingsProtocolService", methods.REFRESH_USER_MAPPINGS
     ),
-    RECONFIGURATION_PROTOCOL: _Facts("hadoop.hdfs.ReconfigurationProtocolService", _IDEMPOTENT),
-    ALIAS_MAP_PROTOCOL: _Facts("hadoop.hdfs.AliasMapProtocolService", _IDEMPOTENT),
-    DATANODE_LIFELINE_PROTOCOL: _Facts(
-        "hadoop.hdfs.datanodelifeline.DatanodeLifelineProtocolService", _IDEMPOTENT
+    GET_USER_MAPPINGS_PROTOCOL: _Declared("hadoop.common.GetUserMappingsProtocolService"),
+    CLIENT_DATANODE_PROTOCOL: _Declared("hadoop.hdfs.ClientDatanodeProtocolService", default=_NONE),
+    CLIENT_PROTOCOL: _Declared("hadoop.hdfs.ClientNamenodeProtocol", methods.CLIENT),
+    RECONFIGURATION_PROTOCOL: _Declared(
+        "hadoop.hdfs.ReconfigurationProtocolService", methods.RECONFIGURATION
     ),
-    DATANODE_PROTOCOL: _Facts("hadoop.hdfs.datanode.DatanodeProtocolService", _IDEMPOTENT),
-    INTER_DATANODE_PROTOCOL: _Facts("hadoop.hdfs.InterDatanodeProtocolService", _NONE),
-    JOURNAL_PROTOCOL: _Facts("hadoop.hdfs.JournalProtocolService", _NONE),
-    NAMENODE_PROTOCOL: _Facts(
-        "hadoop.hdfs.namenode.NamenodeProtocolService",
-        _IDEMPOTENT,
-        at_most_once="startCheckpoint endCheckpoint getNextSPSPath",
-        read_only="getBlocks",
+    ALIAS_MAP_PROTOCOL: _Declared("hadoop.hdfs.AliasMapProtocolService"),
+    DATANODE_LIFELINE_PROTOCOL: _Declared(
+        "hadoop.hdfs.datanodelifeline.DatanodeLifelineProtocolService"
     ),
-    INTER_QJOURNAL_PROTOCOL: _Facts("hadoop.hdfs.qjournal.InterQJournalProtocolService", _NONE),
-    QJOURNAL_PROTOCOL: _Facts(
-        "hadoop.hdfs.qjournal.QJournalProtocolService", _NONE, idempotent="discardSegments"
+    DATANODE_PROTOCOL: _Declared("hadoop.hdfs.datanode.DatanodeProtocolService", methods.DATANODE),
+    INTER_DATANODE_PROTOCOL: _Declared("hadoop.hdfs.InterDatanodeProtocolService", default=_NONE),
+    JOURNAL_PROTOCOL: _Declared("hadoop.hdfs.JournalProtocolService", default=_NONE),
+    NAMENODE_PROTOCOL: _Declared("hadoop.hdfs.namenode.NamenodeProtocolService", methods.NAMENODE),
+    INTER_QJOURNAL_PROTOCOL: _Declared(
+        "hadoop.hdfs.qjournal.InterQJournalProtocolService", default=_NONE
+    ),
+    QJOURNAL_PROTOCOL: _Declared(
+        "hadoop.hdfs.qjournal.QJournalProtocolService", methods.QJOURNAL, default=_NONE
     ),
 }
 
@@ -202,36 +168,6 @@ def _request_header(protocol: str, name: str) -> bytes:
         clientProtocolVersion=PROTOCOL_VERSION,
     )
     return delimited(header.SerializeToString())
-
-
-def _retry_of(name: str, facts: _Facts) -> RetryClass:
-    if name in facts.at_most_once.split():
-        return RetryClass.AT_MOST_ONCE
-    if name in facts.idempotent.split():
-        return RetryClass.IDEMPOTENT
-    return facts.retry
-
-
-def _methods(protocol: str, service: ServiceDescriptor, facts: _Facts) -> Iterator[Method]:
-    coordinated = frozenset(facts.coordinated.split())
-    active_only = frozenset(facts.active_only.split())
-    read_only = coordinated | active_only | frozenset(facts.read_only.split())
-    named = read_only.union(facts.at_most_once.split(), facts.idempotent.split())
-    unknown = named - {method.name for method in service.methods}
-    assert not unknown, f"{protocol} has no {sorted(unknown)}"
-    for method in service.methods:
-        yield Method(
-            protocol=protocol,
-            name=method.name,
-            handler=snake_case(method.name),
-            request=GetMessageClass(method.input_type),
-            response=GetMessageClass(method.output_type),
-            retry=_retry_of(method.name, facts),
-            read_only=method.name in read_only,
-            coordinated=method.name in coordinated,
-            active_only=method.name in active_only,
-            request_header=_request_header(protocol, method.name),
-        )
 
 
 _LATER: Mapping[str, Sequence[tuple[str, type[Message], type[Message]]]] = {
@@ -271,8 +207,14 @@ _LATER: Mapping[str, Sequence[tuple[str, type[Message], type[Message]]]] = {
 """Methods that the descriptors of Hadoop 3.4.1 lack: name, request, response."""
 
 
-def _later_methods(protocol: str, facts: _Facts) -> Iterator[Method]:
-    for name, request, response in _LATER.get(protocol, ()):
+def _methods(protocol: str, service: ServiceDescriptor) -> Iterator[Method]:
+    declared = _DECLARED[protocol]
+    described = [
+        (method.name, GetMessageClass(method.input_type), GetMessageClass(method.output_type))
+        for method in service.methods
+    ]
+    for name, request, response in (*described, *_LATER.get(protocol, ())):
+        facts = declared.rows.get(name, declared.default)
         yield Method(
             protocol=protocol,
             name=name,
@@ -280,10 +222,11 @@ def _later_methods(protocol: str, facts: _Facts) -> Iterator[Method]:
             request=request,
             response=response,
             retry=facts.retry,
-            read_only=False,
-            coordinated=False,
-            active_only=False,
+            read_only=facts.read_only,
+            coordinated=facts.coordinated,
+            active_only=facts.active_only,
             request_header=_request_header(protocol, name),
+            facts=facts,
         )
 
 
@@ -296,20 +239,26 @@ class _Tables(Mapping[str, ProtocolTable]):
 
     def __getitem__(self, protocol: str) -> ProtocolTable:
         if protocol not in self._made:
-            facts = _FACTS[protocol]
-            methods = {m.name: m for m in _methods(protocol, self._services[facts.service], facts)}
-            methods.update({m.name: m for m in _later_methods(protocol, facts)})
+            service, rows, _ = _DECLARED[protocol]
+            found = {m.name: m for m in _methods(protocol, self._services[service])}
+            assert rows.keys() <= found.keys(), f"{protocol} has no {rows.keys() - found.keys()}"
             self._made[protocol] = ProtocolTable(
-                protocol, PROTOCOL_VERSION, facts.service, MappingProxyType(methods)
+                protocol, PROTOCOL_VERSION, service, MappingProxyType(found)
             )
         return self._made[protocol]
 
     def __iter__(self) -> Iterator[str]:
-        return iter(_FACTS)
+        return iter(_DECLARED)
 
     def __len__(self) -> int:
-        return len(_FACTS)
+        return len(_DECLARED)
 
 
 PROTOCOLS: Mapping[str, ProtocolTable] = _Tables(_services())
 """The method tables by protocol name, as it appears in RequestHeaderProto."""
+
+
+def declared_methods() -> Iterator[Method]:
+    """Yields the methods that have a row in wire.methods."""
+    for protocol, declared in _DECLARED.items():
+        yield from (PROTOCOLS[protocol].methods[name] for name in declared.rows)

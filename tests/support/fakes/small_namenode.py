@@ -197,6 +197,11 @@ class HandlerRig:
         if active:
             self.activate()
 
+    def serve_with(self, **options: Any) -> None:
+        """Replaces the handlers by ones that have these optional arguments of ClientService."""
+        defaults = self.settings.server_defaults
+        self.client = ClientService(self.context, defaults, self.images, **options)
+
     def activate(self) -> None:
         self.log = FrameLog(self.state.applied_txid)
         self.state.log = self.log

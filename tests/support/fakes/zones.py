@@ -12,7 +12,6 @@ from hdfsd.config.settings.namespace import Limits
 from hdfsd.editlog.ops import EditOp
 from hdfsd.namenode.background.file_keys import FileKeys
 from hdfsd.namenode.background.reencrypter import Reencrypter
-from hdfsd.namenode.services.client import ClientService
 from hdfsd.namespace import mutate
 from hdfsd.namespace.apply import apply
 from hdfsd.namespace.checks.permission import Principal
@@ -95,13 +94,7 @@ class ZoneRig(HandlerRig):
         provider = None if kms is None else lambda: kms
         self.keys = FileKeys(self.state, self.clock, self.settings.zones, provider)
         self.reencrypter = Reencrypter(self.state, self.clock, self.keys)
-        self.client = ClientService(
-            self.context,
-            self.settings.server_defaults,
-            self.images,
-            file_keys=self.keys,
-            reencrypter=self.reencrypter,
-        )
+        self.serve_with(file_keys=self.keys, reencrypter=self.reencrypter)
         self._call_ids = count(100)
         self._tasks: list[asyncio.Task[None]] = []
         if active:

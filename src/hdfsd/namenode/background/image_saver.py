@@ -12,7 +12,7 @@ from hdfsd.config.settings.namenode import CheckpointSettings
 from hdfsd.image.save import save
 from hdfsd.image.sections import ImageHeader
 from hdfsd.namenode.edits.committer import Committer
-from hdfsd.namenode.state.allowed_calls import Category, HAState, refusal
+from hdfsd.namenode.state.allowed_calls import HAState, refusal
 from hdfsd.namenode.state.background_work import run_in_steps
 from hdfsd.namenode.state.state import NameNodeState
 from hdfsd.namenode.state.tasks import Tasks
@@ -23,6 +23,7 @@ from hdfsd.ports.disk import Disk
 from hdfsd.ports.forked_writer import SnapshotWriter
 from hdfsd.standby.image_upload import SavedImage
 from hdfsd.storage.name_version import written_layout
+from hdfsd.wire.methods import Category
 
 log = logging.getLogger(__name__)
 

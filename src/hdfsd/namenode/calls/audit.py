@@ -18,7 +18,6 @@ from hdfsd.namenode.calls.audit_lines import NULL, caller_fields, escaped, is_pl
 from hdfsd.namenode.calls.audit_rules import (
     RULE_MAKERS,
     RULES,
-    RUN_COMMANDS,
     TOKEN_METHODS,
     Entry,
     PathRule,
@@ -34,7 +33,7 @@ from hdfsd.rpc.call import Call, DirectCall, Handler, Result
 from hdfsd.rpc.connection import Caller
 from hdfsd.rpc.runs import NONE_ANSWERED, Answered, Run, RunAudit, RunHandler
 from hdfsd.wire.messages import Message
-from hdfsd.wire.services import CLIENT_PROTOCOL, Method
+from hdfsd.wire.services import CLIENT_PROTOCOL, PROTOCOLS, Method
 
 log = logging.getLogger(AUDIT)
 
@@ -215,7 +214,10 @@ class AuditLog:
         self, handlers: Mapping[tuple[str, str], RunHandler]
     ) -> dict[tuple[str, str], RunHandler]:
         """Returns handlers of runs that let the extension write the lines."""
-        return {key: self._watch_run(RUN_COMMANDS[key[1]], one) for key, one in handlers.items()}
+        return {
+            (protocol, name): self._watch_run(PROTOCOLS[protocol].methods[name].operation, handler)
+            for (protocol, name), handler in handlers.items()
+        }
 
     def run_key(self, method: Method, caller: Caller) -> Hashable:
         """Returns the parts of a caller that its lines show (rpc.policy.Stages)."""

@@ -1,7 +1,8 @@
-"""Core. Which calls the audit log shows, and with which command, paths and permission.
+"""Core. Makes the lines of the audit log from the declarations in wire.methods.
 
-A call is logged when it succeeds and when access is denied. Other errors leave no line. Source:
-the calls of logAuditEvent in Hadoop's FSNamesystem and NameNodeRpcServer.
+A call is logged when it succeeds and when access is denied. Other errors leave no line. Most lines
+follow from the declaration alone; the others have a function here. Source: the calls of
+logAuditEvent in Hadoop's FSNamesystem and NameNodeRpcServer.
 """
 
 from __future__ import annotations
@@ -20,18 +21,21 @@ from hdfsd.namespace.checks.resolve import resolve
 from hdfsd.namespace.state.inode import NO_ROW, QUOTA_DONT_SET, QUOTA_RESET
 from hdfsd.namespace.state.tree import Namespace
 from hdfsd.security.tokens.encoding import parse_identifier, summarize_identifier
-from hdfsd.wire import services
 from hdfsd.wire.integers import int64
 from hdfsd.wire.messages import client_namenode, encryption
+from hdfsd.wire.methods import Audit
+from hdfsd.wire.services import CLIENT_PROTOCOL, Method, declared_methods
 
 Entry: TypeAlias = tuple[bool, str, str | None, str | None, str]
 """The fields `allowed`, `cmd`, `src`, `dst` and `perm`. The paths are not escaped yet."""
 Rule: TypeAlias = Callable[[Any, Any, Namespace], Iterable[Entry]]
 """A function that takes a request, its reply and the namespace after the call. The reply is None if
 access was denied."""
+_Lines: TypeAlias = Callable[[str, Any, Any, Namespace], Iterable[Entry]]
+"""A rule that takes the declared command as its first argument."""
 _Text: TypeAlias = Callable[[Any], str | None]
 
-_src, _path, _root = attrgetter("src"), attrgetter("path"), attrgetter("snapshotRoot")
+_src, _path = attrgetter("src"), attrgetter("path")
 
 
 def permission_at(ns: Namespace, path: str) -> str:
@@ -66,83 +70,78 @@ def _nothing(request: Any) -> None:
     return None
 
 
-def _plain(command: str, source: _Text = _nothing) -> Rule:
-    return lambda request, reply, ns: ((reply is not None, command, source(request), None, NULL),)
-
-
-def _pair(command: str, source: _Text, target: _Text) -> Rule:
-    return lambda request, reply, ns: (
+def _paths(source: _Text, target: _Text = _nothing) -> _Lines:
+    return lambda command, request, reply, ns: (
         (reply is not None, command, source(request), target(request), NULL),
     )
 
 
-def _with_permission(command: str) -> Rule:
-    return PathRule(command, _src, shows_permission=True)
-
-
-def _named_by(command: Callable[[Any], str], source: _Text = _nothing) -> Rule:
-    return lambda request, reply, ns: (
-        (reply is not None, command(request), source(request), None, NULL),
+def _named_by(name: Callable[[Any], str], source: _Text = _nothing) -> _Lines:
+    return lambda command, request, reply, ns: (
+        (reply is not None, name(request), source(request), None, NULL),
     )
 
 
-def _only_denied(command: str, source: _Text = _nothing) -> Rule:
-    return lambda request, reply, ns: (
+def _only_denied(source: _Text) -> _Lines:
+    return lambda command, request, reply, ns: (
         ((False, command, source(request), None, NULL),) if reply is None else ()
     )
 
 
-def _only_if_done(rule: Rule) -> Rule:
-    """Leaves out the calls whose reply is `false`."""
-    return lambda request, reply, ns: (
-        rule(request, reply, ns) if reply is None or reply.result else ()
+def _path_if_denied(source: _Text) -> _Lines:
+    return lambda command, request, reply, ns: (
+        (reply is not None, command, source(request) if reply is None else None, None, NULL),
     )
 
 
 # --- files ---
 
 
-def _delete(request: Any, reply: Any, ns: Namespace) -> Iterable[Entry]:
+def _delete(command: str, request: Any, reply: Any, ns: Namespace) -> Iterable[Entry]:
     # Hadoop logs the deletion of a missing path as not allowed.
-    return ((reply is not None and reply.result, "delete", request.src, None, NULL),)
+    return ((reply is not None and reply.result, command, request.src, None, NULL),)
 
 
 def _before_rename(request: Any, ns: Namespace) -> Rule:
     """Reads the permission first, because the inode may end up at the target or below it."""
     shown = permission_at(ns, request.src)
-    return _only_if_done(
-        lambda request, reply, ns: (
-            (
-                reply is not None,
-                "rename",
-                request.src,
-                request.dst,
-                NULL if reply is None else shown,
-            ),
-        )
-    )
+
+    def rule(request: Any, reply: Any, ns: Namespace) -> Iterator[Entry]:
+        if reply is None:
+            yield False, "rename", request.src, request.dst, NULL
+        elif reply.result:
+            yield True, "rename", request.src, request.dst, shown
+
+    return rule
 
 
-def _rename2(request: Any, reply: Any, ns: Namespace) -> Iterable[Entry]:
+def _set_replication(command: str, request: Any, reply: Any, ns: Namespace) -> Iterator[Entry]:
+    if reply is None or reply.result:
+        yield reply is not None, command, request.src, None, NULL
+
+
+def _rename2(command: str, request: Any, reply: Any, ns: Namespace) -> Iterable[Entry]:
     chosen = ("OVERWRITE", request.overwriteDest), ("TO_TRASH", request.moveToTrash)
     options = ", ".join(name for name, is_set in chosen if is_set) or "NONE"
     shown = NULL if reply is None else permission_at(ns, request.dst)
-    return ((reply is not None, f"rename (options=[{options}])", request.src, request.dst, shown),)
+    return (
+        (reply is not None, f"{command} (options=[{options}])", request.src, request.dst, shown),
+    )
 
 
-def _concat(request: Any, reply: Any, ns: Namespace) -> Iterable[Entry]:
+def _concat(command: str, request: Any, reply: Any, ns: Namespace) -> Iterable[Entry]:
     shown = NULL if reply is None else permission_at(ns, request.trg)
-    return ((reply is not None, "concat", f"[{', '.join(request.srcs)}]", request.trg, shown),)
+    return ((reply is not None, command, f"[{', '.join(request.srcs)}]", request.trg, shown),)
 
 
-def _batched_listing(request: Any, reply: Any, ns: Namespace) -> Iterator[Entry]:
+def _batched_listing(command: str, request: Any, reply: Any, ns: Namespace) -> Iterator[Entry]:
     """Yields the denied paths, and then all paths as allowed, as Hadoop does."""
     parts = () if reply is None else reply.listings
     for part in parts:
         if part.exception.className == AccessControl.java_class:
-            yield False, "listStatus", request.paths[part.parentIdx], None, NULL
+            yield False, command, request.paths[part.parentIdx], None, NULL
     for part in parts:
-        yield True, "listStatus", request.paths[part.parentIdx], None, NULL
+        yield True, command, request.paths[part.parentIdx], None, NULL
 
 
 def _located_command(request: Any) -> str:
@@ -171,17 +170,17 @@ def _snapshot(field: str) -> _Text:
     return path
 
 
-def _create_snapshot(request: Any, reply: Any, ns: Namespace) -> Iterable[Entry]:
+def _create_snapshot(command: str, request: Any, reply: Any, ns: Namespace) -> Iterable[Entry]:
     made = None if reply is None else reply.snapshotPath
-    return ((reply is not None, "createSnapshot", request.snapshotRoot, made, NULL),)
+    return ((reply is not None, command, request.snapshotRoot, made, NULL),)
 
 
 # --- encryption zones ---
 
 
-def _reencrypt(request: Any, reply: Any, ns: Namespace) -> Iterable[Entry]:
+def _reencrypt(command: str, request: Any, reply: Any, ns: Namespace) -> Iterable[Entry]:
     if reply is None:
-        return ((False, "reencryptEncryptionZone", request.zone, None, NULL),)
+        return ((False, command, request.zone, None, NULL),)
     action = "START" if request.action == encryption.START_REENCRYPT else "CANCEL"
     return ((True, f"{action}reencryption", request.zone, None, NULL),)
 
@@ -211,20 +210,20 @@ def _pool_text(info: Any) -> str:
     return "{" + ", ".join(f"{k}:{NULL if v is None else v}" for k, v in values.items()) + "}"
 
 
-def _add_directive(request: Any, reply: Any, ns: Namespace) -> Iterable[Entry]:
+def _add_directive(command: str, request: Any, reply: Any, ns: Namespace) -> Iterable[Entry]:
     if reply is None:
-        return ((False, "addCacheDirective", None, None, NULL),)
+        return ((False, command, None, None, NULL),)
     added, info = ns.retained.cache_directives[reply.id], type(request.info)()
     info.CopyFrom(request.info)
     info.id, info.replication = reply.id, added.replication or 0
     info.expiration.millis, info.expiration.isRelative = added.expiration or 0, False
-    return ((True, "addCacheDirective", _directive_text(info), None, NULL),)
+    return ((True, command, _directive_text(info), None, NULL),)
 
 
-def _add_pool(request: Any, reply: Any, ns: Namespace) -> Iterable[Entry]:
+def _add_pool(command: str, request: Any, reply: Any, ns: Namespace) -> Iterable[Entry]:
     name = request.info.poolName
     if reply is None:
-        return ((False, "addCachePool", name, None, NULL),)
+        return ((False, command, name, None, NULL),)
     added = ns.retained.cache_pools[name]
     info = client_namenode.CachePoolInfoProto(
         poolName=name,
@@ -235,12 +234,12 @@ def _add_pool(request: Any, reply: Any, ns: Namespace) -> Iterable[Entry]:
         defaultReplication=added.default_replication,
         maxRelativeExpiry=added.max_relative_expiry,
     )
-    return ((True, "addCachePool", _pool_text(info), None, NULL),)
+    return ((True, command, _pool_text(info), None, NULL),)
 
 
-def _modify_pool(request: Any, reply: Any, ns: Namespace) -> Iterable[Entry]:
+def _modify_pool(command: str, request: Any, reply: Any, ns: Namespace) -> Iterable[Entry]:
     name, changes = f"{{poolName: {request.info.poolName}}}", _pool_text(request.info)
-    return ((reply is not None, "modifyCachePool", name, None if reply is None else changes, NULL),)
+    return ((reply is not None, command, name, None if reply is None else changes, NULL),)
 
 
 # --- delegation tokens ---
@@ -278,7 +277,7 @@ def _failed_storage_command(request: Any) -> str:
     return f"{verb}RestoreFailedStorage"
 
 
-def _rolling_upgrade(request: Any, reply: Any, ns: Namespace) -> Iterator[Entry]:
+def _rolling_upgrade(command: str, request: Any, reply: Any, ns: Namespace) -> Iterator[Entry]:
     if reply is None or reply.HasField("rollingUpgradeInfo"):
         action = client_namenode.RollingUpgradeActionProto.Name(request.action).lower()
         yield reply is not None, f"{action}RollingUpgrade", None, None, NULL
@@ -297,132 +296,52 @@ def _before_policy_change(command: str, request: Any, ns: Namespace) -> Rule:
     return rule
 
 
-def _add_policies(request: Any, reply: Any, ns: Namespace) -> Iterable[Entry]:
+def _add_policies(command: str, request: Any, reply: Any, ns: Namespace) -> Iterable[Entry]:
     if reply is None:
-        return ((False, "addErasureCodingPolicies", None, None, NULL),)
+        return ((False, command, None, None, NULL),)
     names = ", ".join(completed(each.policy).name for each in reply.responses if each.succeed)
-    return ((True, "addErasureCodingPolicies", f"[{names}]", None, NULL),)
+    return ((True, command, f"[{names}]", None, NULL),)
 
 
-def _remove_policy(request: Any, reply: Any, ns: Namespace) -> Iterable[Entry]:
+def _remove_policy(command: str, request: Any, reply: Any, ns: Namespace) -> Iterable[Entry]:
     name = None if reply is None else request.ecPolicyName
-    return ((reply is not None, "removeErasureCodingPolicy", name, None, NULL),)
+    return ((reply is not None, command, name, None, NULL),)
 
 
-def _with_path_if_denied(command: str, source: _Text) -> Rule:
-    return lambda request, reply, ns: (
-        (reply is not None, command, source(request) if reply is None else None, None, NULL),
-    )
-
-
-def _same_names(names: str, make: Callable[..., Rule], *arguments: _Text) -> dict[str, Rule]:
-    """Makes the rules of methods whose command is their name."""
-    return {name: make(name, *arguments) for name in names.split()}
-
-
-_snapshot_diff = _pair("computeSnapshotDiff", _snapshot("fromSnapshot"), _snapshot("toSnapshot"))
-_CLIENT_RULES: Mapping[str, Rule] = {
-    "getBlockLocations": PathRule("open", _src),
-    "getFileInfo": PathRule("getfileinfo", _src),
-    "getFileLinkInfo": PathRule("getfileinfo", _src),
+_snapshot_diff = _paths(_snapshot("fromSnapshot"), _snapshot("toSnapshot"))
+_IRREGULAR: Mapping[str, _Lines] = {
     "getLocatedFileInfo": _named_by(_located_command, _src),
-    "getListing": PathRule("listStatus", _src),
     "getBatchedListing": _batched_listing,
-    "getContentSummary": PathRule("contentSummary", _path),
-    "getQuotaUsage": PathRule("quotaUsage", _path),
-    "checkAccess": PathRule("checkAccess", _path),
-    **_same_names(
-        "append isFileClosed getAclStatus getXAttrs listXAttrs getErasureCodingPolicy",
-        PathRule,
-        _src,
-    ),
-    **_same_names(
-        """create mkdirs truncate setPermission setOwner setTimes setStoragePolicy
-        unsetStoragePolicy setAcl modifyAclEntries removeAclEntries removeDefaultAcl removeAcl
-        setXAttr removeXAttr getEZForPath setErasureCodingPolicy unsetErasureCodingPolicy
-        createEncryptionZone satisfyStoragePolicy""",
-        _with_permission,
-    ),
-    "setReplication": _only_if_done(_plain("setReplication", _src)),
+    "setReplication": _set_replication,
     "setQuota": _named_by(_quota_command, _path),
     "delete": _delete,
     "rename2": _rename2,
     "concat": _concat,
-    "createSymlink": _pair("createSymlink", attrgetter("link"), attrgetter("target")),
-    **_same_names("allowSnapshot disallowSnapshot", _plain, _root),
     "createSnapshot": _create_snapshot,
-    "renameSnapshot": _pair(
-        "renameSnapshot", _snapshot("snapshotOldName"), _snapshot("snapshotNewName")
-    ),
-    "deleteSnapshot": _plain("deleteSnapshot", _snapshot("snapshotName")),
-    "getSnapshottableDirListing": _plain("listSnapshottableDirectory"),
-    "getSnapshotListing": _plain("ListSnapshot", _root),
+    "renameSnapshot": _paths(_snapshot("snapshotOldName"), _snapshot("snapshotNewName")),
+    "deleteSnapshot": _paths(_snapshot("snapshotName")),
     "getSnapshotDiffReport": _snapshot_diff,
     "getSnapshotDiffReportListing": _snapshot_diff,
     "addCacheDirective": _add_directive,
-    "modifyCacheDirective": _pair(
-        "modifyCacheDirective",
-        lambda request: f"{{id: {request.info.id}}}",
-        lambda request: _directive_text(request.info),
+    "modifyCacheDirective": _paths(
+        lambda request: f"{{id: {request.info.id}}}", lambda request: _directive_text(request.info)
     ),
-    "removeCacheDirective": _plain("removeCacheDirective", lambda request: f"{{id: {request.id}}}"),
-    "listCacheDirectives": _plain(
-        "listCacheDirectives", lambda request: _directive_text(request.filter)
-    ),
+    "removeCacheDirective": _paths(lambda request: f"{{id: {request.id}}}"),
+    "listCacheDirectives": _paths(lambda request: _directive_text(request.filter)),
     "addCachePool": _add_pool,
     "modifyCachePool": _modify_pool,
-    "removeCachePool": _plain(
-        "removeCachePool", lambda request: f"{{poolName: {request.poolName}}}"
-    ),
+    "removeCachePool": _paths(lambda request: f"{{poolName: {request.poolName}}}"),
     "addErasureCodingPolicies": _add_policies,
     "removeErasureCodingPolicy": _remove_policy,
     "setSafeMode": _named_by(_safe_mode_command),
     "restoreFailedStorage": _named_by(_failed_storage_command),
     "rollingUpgrade": _rolling_upgrade,
-    "getDatanodeReport": _plain("datanodeReport"),
-    "getSlowDatanodeReport": _plain("slowDataNodesReport"),
-    "rollEdits": _plain("rollEditLog"),
     "reencryptEncryptionZone": _reencrypt,
-    "listOpenFiles": _with_path_if_denied("listOpenFiles", _path),
-    **_same_names(
-        "listEncryptionZones listReencryptionStatus", _with_path_if_denied, lambda request: "/"
-    ),
-    **_same_names(
-        """listCachePools getDatanodeStorageReport saveNamespace finalizeUpgrade refreshNodes
-        setBalancerBandwidth metaSave getErasureCodingPolicies getErasureCodingCodecs
-        getECTopologyResultForPolicies""",
-        _plain,
-    ),
-    "listCorruptFileBlocks": _only_denied("listCorruptFileBlocks", _path),
-    **_same_names("getCurrentEditLogTxid getEditsFromTxid", _only_denied),
+    "listOpenFiles": _path_if_denied(_path),
+    "listEncryptionZones": _path_if_denied(lambda request: "/"),
+    "listReencryptionStatus": _path_if_denied(lambda request: "/"),
 }
-RULES: Mapping[str, Mapping[str, Rule]] = {
-    services.CLIENT_PROTOCOL: _CLIENT_RULES,
-    services.NAMENODE_PROTOCOL: {
-        "rollEditLog": _plain("rollEditLog"),
-        "getTransactionId": _only_denied("getTransactionID"),
-        **_same_names(
-            """getBlocks getBlockKeys errorReport registerSubordinateNamenode startCheckpoint
-            endCheckpoint getMostRecentCheckpointTxId getEditLogManifest isUpgradeFinalized
-            isRollingUpgrade""",
-            _only_denied,
-        ),
-    },
-    services.HA_SERVICE_PROTOCOL: _same_names(
-        "monitorHealth transitionToActive transitionToStandby transitionToObserver", _only_denied
-    ),
-    services.RECONFIGURATION_PROTOCOL: {
-        "startReconfiguration": _plain("startNamenodeReconfiguration"),
-        "getReconfigurationStatus": _plain("getNamenodeReconfigurationStatus"),
-        "listReconfigurableProperties": _plain("listNamenodeReconfigurableProperties"),
-    },
-    services.REFRESH_AUTHORIZATION_POLICY_PROTOCOL: _same_names("refreshServiceAcl", _plain),
-    services.REFRESH_CALL_QUEUE_PROTOCOL: _same_names("refreshCallQueue", _plain),
-    services.REFRESH_USER_MAPPINGS_PROTOCOL: _same_names(
-        "refreshUserToGroupsMappings refreshSuperUserGroupsConfiguration", _plain
-    ),
-}
-"""The rules by protocol and method."""
+"""The methods of ClientProtocol whose lines need more than the fields of their requests."""
 
 RULE_MAKERS: Mapping[str, Callable[[Any, Namespace], Rule]] = {
     "rename": _before_rename,
@@ -431,13 +350,27 @@ RULE_MAKERS: Mapping[str, Callable[[Any, Namespace], Rule]] = {
         for name in ("enableErasureCodingPolicy", "disableErasureCodingPolicy")
     },
 }
-"""The further methods of ClientProtocol, whose rules depend on the namespace before the call."""
+"""The methods of ClientProtocol whose rules depend on the namespace before the call."""
 
-RUN_COMMANDS: Mapping[str, str] = {
-    "getFileInfo": "getfileinfo",
-    "getListing": "listStatus",
-    "getBlockLocations": "open",
-    "getContentSummary": "contentSummary",
-    **{name: name for name in ("create", "mkdirs", "delete")},
-}
-"""The commands of the methods that the extension answers. It answers only calls that succeed."""
+
+def _rule(method: Method, audit: Audit) -> Rule:
+    source, target = (attrgetter(field) if field else _nothing for field in (audit.src, audit.dst))
+    if method.protocol == CLIENT_PROTOCOL and method.name in _IRREGULAR:
+        return partial(_IRREGULAR[method.name], method.operation)
+    if audit.only_denied:
+        return partial(_only_denied(source), method.operation)
+    if audit.src and not audit.dst:
+        return PathRule(method.operation, source, audit.shows_permission)
+    return partial(_paths(source, target), method.operation)
+
+
+def _rules() -> dict[str, dict[str, Rule]]:
+    rules: dict[str, dict[str, Rule]] = {}
+    for method in declared_methods():
+        if (audit := method.facts.audit) and method.name not in (*RULE_MAKERS, *TOKEN_METHODS):
+            rules.setdefault(method.protocol, {})[method.name] = _rule(method, audit)
+    return rules
+
+
+RULES: Mapping[str, Mapping[str, Rule]] = _rules()
+"""The rules by protocol and method, except for RULE_MAKERS and TOKEN_METHODS."""

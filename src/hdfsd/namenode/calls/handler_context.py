@@ -4,14 +4,14 @@ Enforces P4."""
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from typing import TypeVar, cast
+from typing import Concatenate, ParamSpec, TypeVar, cast
 
 from hdfsd.base.errors import IOFault, RemoteFault, RetriableError, SafeModeFault
 from hdfsd.base.ids import Block, BlockId, GenStamp
 from hdfsd.editlog.ops import EditOp
 from hdfsd.namenode.calls.block_access import BlockAccess
 from hdfsd.namenode.calls.rack_lookups import RackLookups
-from hdfsd.namenode.state.allowed_calls import RULES, Category, refusal
+from hdfsd.namenode.state.allowed_calls import RULES, refusal
 from hdfsd.namenode.state.state import NameNodeState
 from hdfsd.namenode.state.write_replies import Created, unpacked
 from hdfsd.namespace.checks import permission
@@ -22,8 +22,10 @@ from hdfsd.ports.clock import Clock
 from hdfsd.rpc.connection import Caller
 from hdfsd.rpc.server import Call
 from hdfsd.wire.messages import Message, hdfs
+from hdfsd.wire.methods import Category
 
 R = TypeVar("R", bound=Message)
+P = ParamSpec("P")
 
 
 class HandlerContext:
@@ -115,6 +117,17 @@ class HandlerContext:
         """Applies and logs the ops. Replies from now on are held until the ops are durable (P6)."""
         self.state.commit(ops, self.clock.now_ms())
 
+    def change(
+        self,
+        call: Call,
+        decide: Callable[Concatenate[Namespace, RequestInfo, P], Sequence[EditOp]],
+        *arguments: P.args,
+        **options: P.kwargs,
+    ) -> None:
+        """Commits the ops that a function of `namespace.mutate` returns for these arguments."""
+        state, request = self.state, self.request(call)
+        state.commit(decide(state.namespace, request, *arguments, **options), self.clock.now_ms())
+
     def change_once(
         self,
         call: Call,
@@ -124,7 +137,7 @@ class HandlerContext:
         in_safe_mode: str,
         operation: str = "",
     ) -> R:
-        """Carries out an at-most-once call that always has the same answer (P4).
+        """Checks and commits an at-most-once call whose handler has waited for something (P4).
 
         `in_safe_mode` is the beginning of the error in safe mode. `operation` is the call's name in
         Hadoop, if only administrators may make the call.

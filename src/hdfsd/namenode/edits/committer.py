@@ -31,7 +31,6 @@ from hdfsd.ports.clock import Clock
 from hdfsd.ports.journal import JournalWriter
 from hdfsd.rpc.policy import HeldCall
 from hdfsd.wire.messages import Message
-from hdfsd.wire.services import DATANODE_PROTOCOL, HA_SERVICE_PROTOCOL, PROTOCOLS
 
 CONFIRMED_MS = 2_000
 """How long a majority's confirmation that this NameNode is the writer is valid."""
@@ -40,16 +39,6 @@ CONFIRM_MS = 500
 over after a shorter silence."""
 FLUSHES_MAX = 2
 """The number of flushes in progress at once: one that is being synced and one behind it."""
-ANSWERED_AT_ONCE = frozenset(
-    [
-        # With a slow journal, a controller must not take the NameNode for dead.
-        *PROTOCOLS[HA_SERVICE_PROTOCOL].methods.values(),
-        # The reply contains nothing about the namespace, and the DataNode sends
-        # its next report only after it.
-        PROTOCOLS[DATANODE_PROTOCOL].methods["blockReceivedAndDeleted"],
-    ]
-)
-"""Methods whose replies never wait for the journal."""
 
 
 class EditsDirectories(Protocol):
@@ -167,7 +156,7 @@ class Committer:
         this NameNode is confirmed as the writer (P2). Returns False if it can be sent now."""
         if self.durable_txid >= self.last_txid and self.is_confirmed():
             return False
-        if call.method in ANSWERED_AT_ONCE:
+        if not call.method.facts.waits_for_journal:
             return False
         self._held.append((self.last_txid, call, outcome))
         if self._gather_ms:

@@ -33,7 +33,7 @@ from hdfsd.namenode.ha.held_retries import ANSWER_MS, HeldRetries
 from hdfsd.namenode.ha.observer_reads import ObserverReads
 from hdfsd.namenode.ha.takeover_wait import TakeoverWait
 from hdfsd.namenode.ha.transition import Step, StepRecord, TransitionRecord, steps
-from hdfsd.namenode.state.allowed_calls import Category, HAState, check_method, refusal
+from hdfsd.namenode.state.allowed_calls import HAState, check_method, refusal
 from hdfsd.namenode.state.background_work import run_in_steps
 from hdfsd.namenode.state.native_replay import replay_run
 from hdfsd.namenode.state.state import NameNodeState
@@ -60,6 +60,7 @@ from hdfsd.standby.roller import Roller
 from hdfsd.standby.tailer import Tailer
 from hdfsd.storage.name_version import written_layout
 from hdfsd.wire.messages import Message
+from hdfsd.wire.methods import Category
 from hdfsd.wire.services import CLIENT_PROTOCOL, Method
 
 log = logging.getLogger(__name__)

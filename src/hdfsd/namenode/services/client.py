@@ -1,10 +1,15 @@
-"""Driver. ClientProtocol of a NameNode, assembled from the classes with its handlers.
+"""Driver. ClientProtocol of a NameNode, which twelve independent services serve together.
+
+A handler has the name of its method in snake case. It starts after the checks that the method
+declares in wire.methods: the retry cache, the caller's rights and safe mode.
 
 The RPC server answers a method without a handler with UnsupportedOperationException, and
 docs/reference/coverage.md lists it as missing.
 """
 
 from __future__ import annotations
+
+from typing import Any
 
 from hdfsd.config.settings.namenode import ServerDefaults
 from hdfsd.namenode.background.file_keys import FileKeys
@@ -22,28 +27,16 @@ from hdfsd.namenode.services.client_erasure_coding import ClientErasureCoding
 from hdfsd.namenode.services.client_events import ClientEvents
 from hdfsd.namenode.services.client_files import ClientFiles
 from hdfsd.namenode.services.client_names import ClientNames
+from hdfsd.namenode.services.client_reads import ClientReads
 from hdfsd.namenode.services.client_snapshots import ClientSnapshots
 from hdfsd.namenode.services.client_tokens import ClientTokens
 from hdfsd.namenode.services.client_zones import ClientZones
 from hdfsd.namenode.upgrade.pending import PendingUpgrade
 from hdfsd.namenode.upgrade.rolling import RollingUpgrade
-from hdfsd.namespace.query.snapshot_diff import Bookmarks
 
 
-class ClientService(
-    ClientBatchedListing,
-    ClientNames,
-    ClientFiles,
-    ClientSnapshots,
-    ClientAdmin,
-    ClientDataNodes,
-    ClientEvents,
-    ClientTokens,
-    ClientCaching,
-    ClientErasureCoding,
-    ClientZones,
-):
-    """The handlers of org.apache.hadoop.hdfs.protocol.ClientProtocol."""
+class ClientService:
+    """The services of ClientProtocol. Each of their handlers is an attribute of this object."""
 
     def __init__(
         self,
@@ -59,18 +52,27 @@ class ClientService(
         file_keys: FileKeys | None = None,
         reencrypter: Reencrypter | None = None,
     ) -> None:
-        """`upgrade` is what finalizeUpgrade finalizes, or None if no upgrade can be pending. A
-        BackupNode has no rolling upgrades of its own and no events, and needs no `groups_of`: it
-        changes nothing."""
-        self._context = context
-        self._tokens = tokens or DelegationTokens(context)
-        self._defaults = defaults
-        self._images = images
-        self._rolling_upgrade = rolling_upgrade
-        self._upgrade = upgrade
-        self._events = events
-        self._files = files or OperatorFiles()
-        self._groups_of = groups_of
-        self._file_keys = file_keys
-        self._reencrypter = reencrypter
-        self._bookmarks = Bookmarks()
+        """`upgrade` is the upgrade that finalizeUpgrade ends. A BackupNode changes nothing, so it
+        leaves out all optional arguments."""
+        reads = ClientReads(context, defaults)
+        self.services = (
+            reads,
+            ClientBatchedListing(context, reads),
+            ClientNames(context),
+            ClientFiles(context, file_keys),
+            ClientSnapshots(context),
+            ClientAdmin(context, images, upgrade, rolling_upgrade),
+            ClientDataNodes(context, files or OperatorFiles()),
+            ClientEvents(context, events),
+            ClientTokens(tokens or DelegationTokens(context)),
+            ClientCaching(context, groups_of),
+            ClientErasureCoding(context),
+            ClientZones(context, file_keys, reencrypter),
+        )
+
+    def __getattr__(self, name: str) -> Any:
+        """Finds a handler. The RPC server does this once for each method, when it starts."""
+        for service in vars(self).get("services", ()):
+            if hasattr(service, name) and not name.startswith("_"):
+                return getattr(service, name)
+        raise AttributeError(f"ClientProtocol has no handler {name!r}")

@@ -6,12 +6,14 @@ import logging
 
 from hdfsd.base.errors import IOFault
 from hdfsd.namenode.background.image_saver import Images
+from hdfsd.namenode.calls.checks import serves
 from hdfsd.namenode.calls.handler_context import HandlerContext
-from hdfsd.namenode.state.allowed_calls import Category
 from hdfsd.namenode.upgrade.pending import PendingUpgrade
 from hdfsd.namenode.upgrade.rolling import RollingUpgrade
 from hdfsd.rpc.server import Call
 from hdfsd.wire.messages import client_namenode
+from hdfsd.wire.methods import Category
+from hdfsd.wire.services import CLIENT_PROTOCOL
 
 log = logging.getLogger(__name__)
 
@@ -29,13 +31,21 @@ _RESTORE_OPERATIONS = {"true": "enableRestoreFailedStorage", "false": "disableRe
 _CHECK_RESTORE = "checkRestoreFailedStorage"
 
 
+@serves(CLIENT_PROTOCOL)
 class ClientAdmin:
-    """The handlers of administrative calls, named after their methods in wire.services."""
+    """The handlers of administrative calls."""
 
-    _context: HandlerContext
-    _images: Images
-    _upgrade: PendingUpgrade | None
-    _rolling_upgrade: RollingUpgrade | None
+    def __init__(
+        self,
+        context: HandlerContext,
+        images: Images,
+        upgrade: PendingUpgrade | None,
+        rolling_upgrade: RollingUpgrade | None,
+    ) -> None:
+        self._context = context
+        self._images = images
+        self._upgrade = upgrade
+        self._rolling_upgrade = rolling_upgrade
 
     def set_safe_mode(
         self, request: client_namenode.SetSafeModeRequestProto, call: Call
@@ -66,7 +76,6 @@ class ClientAdmin:
     ) -> client_namenode.SaveNamespaceResponseProto:
         """Saves an image. Unlike in Hadoop, safe mode is not required: the image is written from a
         frozen copy of memory."""
-        self._context.require_administrator(call.caller, "saveNamespace")
         within_s, within_txns = request.timeWindow, request.txGap
         if (within_s or within_txns) and self._images.has_recent(
             within_s=within_s, within_txns=within_txns
@@ -78,7 +87,6 @@ class ClientAdmin:
     async def roll_edits(
         self, request: client_namenode.RollEditsRequestProto, call: Call
     ) -> client_namenode.RollEditsResponseProto:
-        self._context.require_administrator(call.caller, "rollEditLog")
         first_txid = await self._images.roll_edits()
         return client_namenode.RollEditsResponseProto(newSegmentTxId=first_txid)
 
@@ -91,7 +99,6 @@ class ClientAdmin:
     async def finalize_upgrade(
         self, request: client_namenode.FinalizeUpgradeRequestProto, call: Call
     ) -> client_namenode.FinalizeUpgradeResponseProto:
-        self._context.require_administrator(call.caller, "finalizeUpgrade")
         if self._upgrade is not None:
             await self._upgrade.finalize()
         return client_namenode.FinalizeUpgradeResponseProto()

@@ -5,15 +5,23 @@ from __future__ import annotations
 from collections.abc import Generator
 
 from hdfsd.base.errors import FileNotFound, ObserverRetryOnActive, RemoteFault
+from hdfsd.namenode.calls.checks import serves
+from hdfsd.namenode.calls.handler_context import HandlerContext
 from hdfsd.namenode.services.client_reads import ClientReads
 from hdfsd.namenode.state.background_work import in_steps
 from hdfsd.namespace.query import batched_listing
 from hdfsd.rpc.server import Call
 from hdfsd.wire.messages import client_namenode
+from hdfsd.wire.services import CLIENT_PROTOCOL
 
 
-class ClientBatchedListing(ClientReads):
+@serves(CLIENT_PROTOCOL)
+class ClientBatchedListing:
     """The handler of getBatchedListing."""
+
+    def __init__(self, context: HandlerContext, reads: ClientReads) -> None:
+        self._context = context
+        self._reads = reads
 
     @in_steps
     def get_batched_listing(
@@ -35,7 +43,7 @@ class ClientBatchedListing(ClientReads):
             start_after = b""
             part = answer.listings.add(parentIdx=at)
             try:
-                listing = yield from self._partial_listing(asked, call)
+                listing = yield from self._reads.partial_listing(asked, call)
                 if listing is None:
                     raise FileNotFound(f"Path {asked.src} does not exist")
             except ObserverRetryOnActive:

@@ -6,6 +6,7 @@ from collections.abc import Awaitable, Callable, Generator
 from typing import NamedTuple
 
 from hdfsd.base.errors import IOFault
+from hdfsd.namenode.calls.checks import serves
 from hdfsd.namenode.calls.handler_context import HandlerContext
 from hdfsd.namenode.state.background_work import Answer, in_steps
 from hdfsd.namenode.state.caching import Caching
@@ -15,6 +16,7 @@ from hdfsd.namespace.query import caching as query_caching
 from hdfsd.rpc.policy import Work
 from hdfsd.rpc.server import Call
 from hdfsd.wire.messages import client_namenode
+from hdfsd.wire.services import CLIENT_PROTOCOL
 
 GroupsOf = Callable[[str], Awaitable[tuple[str, ...]]]
 """A function that returns the groups of a user in the user database, the primary group first. It
@@ -30,11 +32,13 @@ def _measure(caching: Caching, path: str, wall_ms: int) -> Generator[None, None,
     return _Measured(path, (yield from caching.measure(path, wall_ms)))
 
 
+@serves(CLIENT_PROTOCOL)
 class ClientCaching:
-    """The handlers of cache pools and directives, named after their methods in wire.services."""
+    """The handlers of cache pools and directives."""
 
-    _context: HandlerContext
-    _groups_of: GroupsOf | None
+    def __init__(self, context: HandlerContext, groups_of: GroupsOf | None) -> None:
+        self._context = context
+        self._groups_of = groups_of
 
     @property
     def _caching(self) -> Caching:
@@ -45,6 +49,7 @@ class ClientCaching:
     def add_cache_pool(
         self, request: client_namenode.AddCachePoolRequestProto, call: Call
     ) -> Answer[client_namenode.AddCachePoolResponseProto]:
+        """Adds a pool. The lookup of its default group may wait, so the checks follow it."""
         if request.info.HasField("groupName") or not self._context.who(call.caller).is_superuser:
             return self._add_pool(request.info, request.info.groupName, call)
         return self._add_pool_of_caller(request.info, call)
@@ -74,32 +79,17 @@ class ClientCaching:
     def modify_cache_pool(
         self, request: client_namenode.ModifyCachePoolRequestProto, call: Call
     ) -> client_namenode.ModifyCachePoolResponseProto:
-        context, name = self._context, request.info.poolName
-        answer = client_namenode.ModifyCachePoolResponseProto()
-        if (earlier := context.earlier(call, lambda: answer)) is not None:
-            return earlier
-        context.require_administrator(call.caller, "modifyCachePool")
-        context.refuse_in_safe_mode(f"Cannot modify cache pool{name}")
-        namespace = context.state.namespace
-        context.commit(mutate_caching.modify_pool(namespace, context.request(call), request.info))
+        self._context.change(call, mutate_caching.modify_pool, request.info)
         self._caching.changed()
-        return context.remember(call, answer)
+        return client_namenode.ModifyCachePoolResponseProto()
 
     def remove_cache_pool(
         self, request: client_namenode.RemoveCachePoolRequestProto, call: Call
     ) -> client_namenode.RemoveCachePoolResponseProto:
-        context, name = self._context, request.poolName
-        answer = client_namenode.RemoveCachePoolResponseProto()
-        if (earlier := context.earlier(call, lambda: answer)) is not None:
-            return earlier
-        context.require_administrator(call.caller, "removeCachePool")
-        context.refuse_in_safe_mode(f"Cannot modify cache pool{name}")
-        context.commit(
-            mutate_caching.remove_pool(context.state.namespace, context.request(call), name)
-        )
-        self._caching.statistics.forget_pool(name)
+        self._context.change(call, mutate_caching.remove_pool, request.poolName)
+        self._caching.statistics.forget_pool(request.poolName)
         self._caching.changed()
-        return context.remember(call, answer)
+        return client_namenode.RemoveCachePoolResponseProto()
 
     @in_steps
     def list_cache_pools(
@@ -121,72 +111,52 @@ class ClientCaching:
         self, request: client_namenode.AddCacheDirectiveRequestProto, call: Call
     ) -> client_namenode.AddCacheDirectiveResponseProto | Work:
         context, info = self._context, request.info
-        earlier: client_namenode.AddCacheDirectiveResponseProto | None = context.earlier(call)
-        if earlier is not None:
-            return earlier
-        context.refuse_in_safe_mode("Cannot add cache directive")
         length = self._length_at(info.path, call)
         if not isinstance(length, int):
             return length
         statistics, retained = self._caching.statistics, context.state.namespace.retained
         number = retained.next_directive_id
-        context.commit(
-            mutate_caching.add_directive(
-                context.state.namespace,
-                context.request(call),
-                info,
-                Demand(length, statistics.of_pool(info.pool).bytes_needed),
-                force=bool(request.cacheFlags & FORCE),
-            )
+        context.change(
+            call,
+            mutate_caching.add_directive,
+            info,
+            Demand(length, statistics.of_pool(info.pool).bytes_needed),
+            force=bool(request.cacheFlags & FORCE),
         )
         statistics.replace(None, retained.cache_directives[number], length)
         self._caching.changed()
-        return context.remember(call, client_namenode.AddCacheDirectiveResponseProto(id=number))
+        return client_namenode.AddCacheDirectiveResponseProto(id=number)
 
     def modify_cache_directive(
         self, request: client_namenode.ModifyCacheDirectiveRequestProto, call: Call
     ) -> client_namenode.ModifyCacheDirectiveResponseProto | Work:
         context, info = self._context, request.info
-        answer = client_namenode.ModifyCacheDirectiveResponseProto()
-        if (earlier := context.earlier(call, lambda: answer)) is not None:
-            return earlier
-        context.refuse_in_safe_mode("Cannot add cache directive")
         namespace = context.state.namespace
         before = mutate_caching.directive_of_request(namespace, info)
         length = self._length_at(info.path or before.path or "", call)
         if not isinstance(length, int):
             return length
         statistics = self._caching.statistics
-        context.commit(
-            mutate_caching.modify_directive(
-                namespace,
-                context.request(call),
-                info,
-                Demand(length, statistics.of_pool(info.pool).bytes_needed),
-                force=bool(request.cacheFlags & FORCE),
-            )
+        context.change(
+            call,
+            mutate_caching.modify_directive,
+            info,
+            Demand(length, statistics.of_pool(info.pool).bytes_needed),
+            force=bool(request.cacheFlags & FORCE),
         )
         after = namespace.retained.cache_directives[before.directive_id]
         statistics.replace(before, after, length)
         self._caching.changed()
-        return context.remember(call, answer)
+        return client_namenode.ModifyCacheDirectiveResponseProto()
 
     def remove_cache_directive(
         self, request: client_namenode.RemoveCacheDirectiveRequestProto, call: Call
     ) -> client_namenode.RemoveCacheDirectiveResponseProto:
-        context = self._context
-        answer = client_namenode.RemoveCacheDirectiveResponseProto()
-        if (earlier := context.earlier(call, lambda: answer)) is not None:
-            return earlier
-        context.refuse_in_safe_mode("Cannot remove cache directives")
-        namespace = context.state.namespace
-        before = namespace.retained.cache_directives.get(request.id)
-        context.commit(
-            mutate_caching.remove_directive(namespace, context.request(call), request.id)
-        )
+        before = self._context.state.namespace.retained.cache_directives.get(request.id)
+        self._context.change(call, mutate_caching.remove_directive, request.id)
         self._caching.statistics.replace(before, None)
         self._caching.changed()
-        return context.remember(call, answer)
+        return client_namenode.RemoveCacheDirectiveResponseProto()
 
     @in_steps
     def list_cache_directives(

@@ -10,13 +10,15 @@ from hdfsd.base.errors import ConfigError, IllegalArgument, IOFault
 from hdfsd.blocks import located
 from hdfsd.blocks.metasave import MetaSave
 from hdfsd.fsck.corrupt_files import list_corrupt_blocks
+from hdfsd.namenode.calls.checks import serves
 from hdfsd.namenode.calls.handler_context import HandlerContext
 from hdfsd.namenode.calls.operator_files import OperatorFiles
-from hdfsd.namenode.state.allowed_calls import Category
 from hdfsd.namenode.state.background_work import in_steps, run_in_steps
 from hdfsd.namespace.state.former_paths import last_path
 from hdfsd.rpc.server import Call
 from hdfsd.wire.messages import client_namenode
+from hdfsd.wire.methods import Category
+from hdfsd.wire.services import CLIENT_PROTOCOL
 
 log = logging.getLogger(__name__)
 
@@ -24,16 +26,17 @@ BANDWIDTH_MAX = 1 << 40
 """The largest bandwidth that Hadoop accepts, from NameNodeRpcServer.setBalancerBandwidth."""
 
 
+@serves(CLIENT_PROTOCOL)
 class ClientDataNodes:
-    """The handlers of calls about DataNodes, named after their methods in wire.services."""
+    """The handlers of calls about DataNodes."""
 
-    _context: HandlerContext
-    _files: OperatorFiles
+    def __init__(self, context: HandlerContext, files: OperatorFiles) -> None:
+        self._context = context
+        self._files = files
 
     async def refresh_nodes(
         self, request: client_namenode.RefreshNodesRequestProto, call: Call
     ) -> client_namenode.RefreshNodesResponseProto:
-        self._context.require_administrator(call.caller, "refreshNodes")
         files, racks = self._files, self._context.racks
         try:
             lists, source = await asyncio.to_thread(
@@ -79,7 +82,6 @@ class ClientDataNodes:
     ) -> Generator[None, None, client_namenode.ListCorruptFileBlocksResponseProto]:
         """Lists one path for each missing block."""
         context = self._context
-        context.require_superuser(call.caller, "listCorruptFileBlocks")
         page = yield from list_corrupt_blocks(
             context.state.namespace,
             context.state.blocks,
@@ -95,7 +97,6 @@ class ClientDataNodes:
         self, request: client_namenode.MetaSaveRequestProto, call: Call
     ) -> client_namenode.MetaSaveResponseProto:
         context = self._context
-        context.require_administrator(call.caller, "metaSave")
         context.require_category(Category.READ)
         if "/" in request.filename or request.filename in ("", ".", ".."):
             raise IllegalArgument(

@@ -5,6 +5,7 @@ from __future__ import annotations
 from hdfsd.base.errors import HadoopIllegalArgument
 from hdfsd.erasure.layout import Layout
 from hdfsd.erasure.policies import CODERS, REPLICATION, completed
+from hdfsd.namenode.calls.checks import serves
 from hdfsd.namenode.calls.handler_context import HandlerContext
 from hdfsd.namenode.state import ec_policies
 from hdfsd.namespace.mutate import erasure_coding as mutate_erasure_coding
@@ -12,16 +13,19 @@ from hdfsd.namespace.query import status as query
 from hdfsd.namespace.state.retained import ec_policy_name, schema_in
 from hdfsd.rpc.server import Call
 from hdfsd.wire.messages import erasure_coding
+from hdfsd.wire.services import CLIENT_PROTOCOL
 
 _REPLICATION_LAYOUT = Layout(REPLICATION, 1, 2, 1 << 20)
 """The units with which Hadoop checks the topology for the policy `replication`."""
 _Added = erasure_coding.AddErasureCodingPoliciesResponseProto
 
 
+@serves(CLIENT_PROTOCOL)
 class ClientErasureCoding:
-    """The handlers of erasure coding policies, named after their methods in wire.services."""
+    """The handlers of erasure coding policies."""
 
-    _context: HandlerContext
+    def __init__(self, context: HandlerContext) -> None:
+        self._context = context
 
     def get_erasure_coding_policies(
         self, request: erasure_coding.GetErasureCodingPoliciesRequestProto, call: Call
@@ -51,7 +55,6 @@ class ClientErasureCoding:
     def get_ec_topology_result_for_policies(
         self, request: erasure_coding.GetECTopologyResultForPoliciesRequestProto, call: Call
     ) -> erasure_coding.GetECTopologyResultForPoliciesResponseProto:
-        self._context.require_superuser(call.caller, "getECTopologyResultForPolicies")
         state = self._context.state
         layouts = dict(map(self._named_layout, request.policies)) or ec_policies.enabled(state)
         result = ec_policies.verdict(state, layouts)
@@ -69,9 +72,7 @@ class ClientErasureCoding:
     ) -> _Added:
         """Adds each policy that is acceptable. A NameNode that knows the call only from the journal
         repeats it, which is harmless, and adds the policies whose edits were lost."""
-        context = self._context
-        context.require_administrator(call.caller, "addErasureCodingPolicies")
-        earlier = context.earlier(call, lambda: self._add_policies(request, call))
+        earlier = self._context.earlier(call, lambda: self._add_policies(request, call))
         return self._add_policies(request, call) if earlier is None else earlier
 
     def _add_policies(
@@ -96,38 +97,20 @@ class ClientErasureCoding:
     def remove_erasure_coding_policy(
         self, request: erasure_coding.RemoveErasureCodingPolicyRequestProto, call: Call
     ) -> erasure_coding.RemoveErasureCodingPolicyResponseProto:
-        name = request.ecPolicyName
-        return self._context.change_once(
-            call,
-            erasure_coding.RemoveErasureCodingPolicyResponseProto(),
-            lambda ns, info: mutate_erasure_coding.remove(ns, info, name),
-            in_safe_mode=f"Cannot remove erasure coding policy {name}",
-            operation="removeErasureCodingPolicy",
-        )
+        self._context.change(call, mutate_erasure_coding.remove, request.ecPolicyName)
+        return erasure_coding.RemoveErasureCodingPolicyResponseProto()
 
     def enable_erasure_coding_policy(
         self, request: erasure_coding.EnableErasureCodingPolicyRequestProto, call: Call
     ) -> erasure_coding.EnableErasureCodingPolicyResponseProto:
-        name = request.ecPolicyName
-        return self._context.change_once(
-            call,
-            erasure_coding.EnableErasureCodingPolicyResponseProto(),
-            lambda ns, info: mutate_erasure_coding.enable(ns, info, name),
-            in_safe_mode=f"Cannot enable erasure coding policy {name}",
-            operation="enableErasureCodingPolicy",
-        )
+        self._context.change(call, mutate_erasure_coding.enable, request.ecPolicyName)
+        return erasure_coding.EnableErasureCodingPolicyResponseProto()
 
     def disable_erasure_coding_policy(
         self, request: erasure_coding.DisableErasureCodingPolicyRequestProto, call: Call
     ) -> erasure_coding.DisableErasureCodingPolicyResponseProto:
-        name = request.ecPolicyName
-        return self._context.change_once(
-            call,
-            erasure_coding.DisableErasureCodingPolicyResponseProto(),
-            lambda ns, info: mutate_erasure_coding.disable(ns, info, name),
-            in_safe_mode=f"Cannot disable erasure coding policy {name}",
-            operation="disableErasureCodingPolicy",
-        )
+        self._context.change(call, mutate_erasure_coding.disable, request.ecPolicyName)
+        return erasure_coding.DisableErasureCodingPolicyResponseProto()
 
     def set_erasure_coding_policy(
         self, request: erasure_coding.SetErasureCodingPolicyRequestProto, call: Call
@@ -135,20 +118,11 @@ class ClientErasureCoding:
         path, name = request.src, request.ecPolicyName
         if not request.HasField("ecPolicyName"):
             name = self._context.state.namespace.limits.default_ec_policy
-        return self._context.change_once(
-            call,
-            erasure_coding.SetErasureCodingPolicyResponseProto(),
-            lambda ns, info: mutate_erasure_coding.set_policy(ns, info, path, name),
-            in_safe_mode=f"Cannot set erasure coding policy on {path}",
-        )
+        self._context.change(call, mutate_erasure_coding.set_policy, path, name)
+        return erasure_coding.SetErasureCodingPolicyResponseProto()
 
     def unset_erasure_coding_policy(
         self, request: erasure_coding.UnsetErasureCodingPolicyRequestProto, call: Call
     ) -> erasure_coding.UnsetErasureCodingPolicyResponseProto:
-        path = request.src
-        return self._context.change_once(
-            call,
-            erasure_coding.UnsetErasureCodingPolicyResponseProto(),
-            lambda ns, info: mutate_erasure_coding.unset_policy(ns, info, path),
-            in_safe_mode=f"Cannot unset erasure coding policy on {path}",
-        )
+        self._context.change(call, mutate_erasure_coding.unset_policy, request.src)
+        return erasure_coding.UnsetErasureCodingPolicyResponseProto()

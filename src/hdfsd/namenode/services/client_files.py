@@ -15,9 +15,9 @@ from hdfsd.base.errors import IOFault, NotReplicatedYet, RetriableError, Unregis
 from hdfsd.base.ids import Block, InodeId
 from hdfsd.editlog import ops
 from hdfsd.namenode.background.file_keys import FileKeys
+from hdfsd.namenode.calls.checks import serves, with_checks
 from hdfsd.namenode.calls.event_log import LEASE_OPS, log_events, note_lease_recovery
 from hdfsd.namenode.calls.handler_context import HandlerContext, block_of
-from hdfsd.namenode.state.allowed_calls import Category
 from hdfsd.namenode.state.background_work import repeat
 from hdfsd.namenode.state.write_replies import NO_OFFSET, appended, located
 from hdfsd.namespace import mutate
@@ -27,6 +27,8 @@ from hdfsd.namespace.state.attributes import policy_or_default
 from hdfsd.rpc.server import Call
 from hdfsd.security.tokens.block_tokens import AccessMode
 from hdfsd.wire.messages import client_namenode, hdfs
+from hdfsd.wire.methods import Category
+from hdfsd.wire.services import CLIENT_PROTOCOL
 
 COMPLETE_WAIT_MS = 100
 """How long `complete` waits for replicas. After that the reply is false, and the client repeats the
@@ -40,11 +42,13 @@ T = TypeVar("T")
 _Pipeline = client_namenode.GetAdditionalDatanodeResponseProto
 
 
+@serves(CLIENT_PROTOCOL)
 class ClientFiles:
-    """The handlers that write files, named after their methods in wire.services."""
+    """The handlers that write files."""
 
-    _context: HandlerContext
-    _file_keys: FileKeys | None
+    def __init__(self, context: HandlerContext, file_keys: FileKeys | None) -> None:
+        self._context = context
+        self._file_keys = file_keys
 
     # --- opening ---
 
@@ -66,7 +70,7 @@ class ClientFiles:
 
         def attempt(_: object) -> client_namenode.CreateResponseProto:
             context.require_category(Category.WRITE)
-            return self._try_create(request, call)
+            return with_checks(call.method, ClientFiles._try_create)(self, request, call)
 
         while True:
             context.require_category(Category.WRITE)
@@ -80,10 +84,6 @@ class ClientFiles:
         self, request: client_namenode.CreateRequestProto, call: Call
     ) -> client_namenode.CreateResponseProto:
         context, path = self._context, request.src
-        earlier: client_namenode.CreateResponseProto | None = context.earlier(call)
-        if earlier is not None:
-            return earlier
-        context.refuse_in_safe_mode(f"Cannot create file{path}")
         who = context.request(call)
         # Positional arguments: keyword arguments take twice as long.
         new = mutate.NewFile(
@@ -106,7 +106,7 @@ class ClientFiles:
         plan = self._carry_out(lambda: mutate.create(namespace, who, new, blocks.status))
         answer = client_namenode.CreateResponseProto()
         query.status_by_id(namespace, cast(ops.AddOp, plan.ops[-1]).inode_id, answer.fs)
-        return context.remember(call, answer)
+        return answer
 
     def append(
         self, request: client_namenode.AppendRequestProto, call: Call
@@ -145,7 +145,6 @@ class ClientFiles:
         self, request: client_namenode.TruncateRequestProto, call: Call
     ) -> client_namenode.TruncateResponseProto:
         context = self._context
-        context.refuse_in_safe_mode(f"Cannot truncate for {request.src}")
         who = context.request(call)
         client = (request.clientName, call.caller.address)
         namespace, blocks = context.state.namespace, context.state.blocks
@@ -160,12 +159,8 @@ class ClientFiles:
     def concat(
         self, request: client_namenode.ConcatRequestProto, call: Call
     ) -> client_namenode.ConcatResponseProto:
-        return self._context.change_once(
-            call,
-            client_namenode.ConcatResponseProto(),
-            lambda ns, info: mutate.concat(ns, info, request.trg, list(request.srcs)),
-            in_safe_mode=f"Cannot concat {request.trg}",
-        )
+        self._context.change(call, mutate.concat, request.trg, list(request.srcs))
+        return client_namenode.ConcatResponseProto()
 
     def _carry_out(self, make_plan: Callable[[], mutate.EditPlan]) -> mutate.EditPlan:
         """Commits the edits of a plan, starts the recovery that it requires, and raises its
@@ -207,9 +202,8 @@ class ClientFiles:
         try:
             return self._try_add_block(request, call)
         except NotReplicatedYet:
-            return self._once_reported(
-                lambda: self._try_add_block(request, call), ADD_BLOCK_WAIT_MS
-            )
+            attempt = with_checks(call.method, ClientFiles._try_add_block)
+            return self._once_reported(lambda: attempt(self, request, call), ADD_BLOCK_WAIT_MS)
 
     async def _once_reported(
         self, attempt: Callable[[], T], wait_ms: int, poll_ms: int = REPORT_POLL_MS
@@ -231,7 +225,6 @@ class ClientFiles:
         self, request: client_namenode.AddBlockRequestProto, call: Call
     ) -> client_namenode.AddBlockResponseProto:
         context = self._context
-        context.refuse_in_safe_mode(f"Cannot add block to {request.src}")
         state = context.state
         previous = self._own_block(request.previous) if request.HasField("previous") else None
         new = mutate.add_block(
@@ -271,15 +264,8 @@ class ClientFiles:
         context = self._context
         block = self._own_block(request.b)
         context.refuse_in_safe_mode(f"Cannot abandon block {block} for file{request.src}")
-        context.commit(
-            mutate.abandon_block(
-                context.state.namespace,
-                context.request(call),
-                request.src,
-                request.holder,
-                block,
-                _file_id(request.fileId),
-            )
+        context.change(
+            call, mutate.abandon_block, request.src, request.holder, block, _file_id(request.fileId)
         )
         return client_namenode.AbandonBlockResponseProto()
 
@@ -346,10 +332,9 @@ class ClientFiles:
     async def _complete_soon(
         self, request: client_namenode.CompleteRequestProto, call: Call
     ) -> client_namenode.CompleteResponseProto:
+        attempt = with_checks(call.method, ClientFiles._try_complete)
         try:
-            return await self._once_reported(
-                lambda: self._try_complete(request, call), COMPLETE_WAIT_MS
-            )
+            return await self._once_reported(lambda: attempt(self, request, call), COMPLETE_WAIT_MS)
         except NotReplicatedYet as error:
             # Java's close() fails if it gets false later than ipc.client.rpc-timeout.ms after its
             # first attempt, as it would after any failover. A client that has repeated the call
@@ -362,7 +347,6 @@ class ClientFiles:
         self, request: client_namenode.CompleteRequestProto, call: Call
     ) -> client_namenode.CompleteResponseProto:
         context = self._context
-        context.refuse_in_safe_mode(f"Cannot complete file {request.src}")
         state = context.state
         last = self._own_block(request.last) if request.HasField("last") else None
         file = mutate.complete_check(
@@ -388,17 +372,13 @@ class ClientFiles:
     def fsync(
         self, request: client_namenode.FsyncRequestProto, call: Call
     ) -> client_namenode.FsyncResponseProto:
-        context = self._context
-        context.refuse_in_safe_mode(f"Cannot fsync file {request.src}")
-        context.commit(
-            mutate.fsync(
-                context.state.namespace,
-                context.request(call),
-                request.src,
-                request.client,
-                request.lastBlockLength,
-                _file_id(request.fileId),
-            )
+        self._context.change(
+            call,
+            mutate.fsync,
+            request.src,
+            request.client,
+            request.lastBlockLength,
+            _file_id(request.fileId),
         )
         return client_namenode.FsyncResponseProto()
 
@@ -432,24 +412,12 @@ class ClientFiles:
         self, request: client_namenode.UpdatePipelineRequestProto, call: Call
     ) -> client_namenode.UpdatePipelineResponseProto:
         context = self._context
-        answer = client_namenode.UpdatePipelineResponseProto()
-        if (earlier := context.earlier(call, lambda: answer)) is not None:
-            return earlier
-        context.refuse_in_safe_mode("Pipeline not updated")
-        state = context.state
         old, new = self._own_block(request.oldBlock), self._own_block(request.newBlock)
-        ops = mutate.update_pipeline(
-            state.namespace,
-            context.request(call),
-            request.clientName,
-            self._owner_of(old),
-            old,
-            new,
-        )
-        context.commit(ops)
+        owner = self._owner_of(old)
+        context.change(call, mutate.update_pipeline, request.clientName, owner, old, new)
         uuids = [node.datanodeUuid for node in request.newNodes]
-        state.blocks.writes.set_pipeline(new.block_id, uuids, list(request.storageIDs))
-        return context.remember(call, answer)
+        context.state.blocks.writes.set_pipeline(new.block_id, uuids, list(request.storageIDs))
+        return client_namenode.UpdatePipelineResponseProto()
 
     # --- leases ---
 
@@ -457,7 +425,6 @@ class ClientFiles:
         self, request: client_namenode.RenewLeaseRequestProto, call: Call
     ) -> client_namenode.RenewLeaseResponseProto:
         context = self._context
-        context.refuse_in_safe_mode(f"Cannot renew lease for {request.clientName}")
         context.state.namespace.leases.renew(request.clientName, context.clock.now_ms())
         return client_namenode.RenewLeaseResponseProto()
 
@@ -465,7 +432,6 @@ class ClientFiles:
         self, request: client_namenode.RecoverLeaseRequestProto, call: Call
     ) -> client_namenode.RecoverLeaseResponseProto:
         context = self._context
-        context.refuse_in_safe_mode(f"Cannot recover the lease of {request.src}")
         who = context.request(call)
         client = (request.clientName, call.caller.address)
         namespace, blocks = context.state.namespace, context.state.blocks

@@ -7,6 +7,7 @@ from collections.abc import Generator, Iterable, Iterator, Sequence
 from hdfsd.base.errors import FileNotFound, IllegalArgument, ObserverRetryOnActive
 from hdfsd.base.ids import Block
 from hdfsd.config.settings.namenode import ServerDefaults
+from hdfsd.namenode.calls.checks import serves
 from hdfsd.namenode.calls.handler_context import HandlerContext
 from hdfsd.namenode.state.allowed_calls import HAState
 from hdfsd.namenode.state.background_work import Answer, begin, in_steps
@@ -15,6 +16,7 @@ from hdfsd.namespace.query import status as query
 from hdfsd.namespace.state.attributes import default_policy, policy_or_default
 from hdfsd.rpc.server import Call
 from hdfsd.wire.messages import acl, client_namenode, ha_service, hdfs, xattr
+from hdfsd.wire.services import CLIENT_PROTOCOL
 from hdfsd.wire.storage_policies import POLICIES, BlockStoragePolicy
 
 CHECKSUM_TYPES = {
@@ -35,11 +37,13 @@ HA_STATES = {
 }
 
 
+@serves(CLIENT_PROTOCOL)
 class ClientReads:
-    """The handlers that only read, named after their methods in wire.services."""
+    """The handlers that only read."""
 
-    _context: HandlerContext
-    _defaults: ServerDefaults
+    def __init__(self, context: HandlerContext, defaults: ServerDefaults) -> None:
+        self._context = context
+        self._defaults = defaults
 
     # --- files and directories ---
 
@@ -104,10 +108,10 @@ class ClientReads:
     def _get_located_listing(
         self, request: client_namenode.GetListingRequestProto, call: Call
     ) -> Generator[None, None, client_namenode.GetListingResponseProto]:
-        listing = yield from self._partial_listing(request, call)
+        listing = yield from self.partial_listing(request, call)
         return client_namenode.GetListingResponseProto(dirList=listing)
 
-    def _partial_listing(
+    def partial_listing(
         self, request: client_namenode.GetListingRequestProto, call: Call
     ) -> Generator[None, None, hdfs.DirectoryListingProto | None]:
         """Returns the next part of a listing, or None if the path does not exist."""
@@ -200,7 +204,6 @@ class ClientReads:
     def list_open_files(
         self, request: client_namenode.ListOpenFilesRequestProto, call: Call
     ) -> Generator[None, None, client_namenode.ListOpenFilesResponseProto]:
-        self._context.require_superuser(call.caller, "listOpenFiles")
         namespace = self._context.state.namespace
         response = client_namenode.ListOpenFilesResponseProto(hasMore=False)
         response.types.extend(request.types)
@@ -408,7 +411,6 @@ class ClientReads:
     def get_datanode_report(
         self, request: client_namenode.GetDatanodeReportRequestProto, call: Call
     ) -> client_namenode.GetDatanodeReportResponseProto:
-        self._context.require_superuser(call.caller, "datanodeReport")
         context = self._context
         report = context.state.blocks.statistics.datanode_report(
             request.type, context.clock.now_ms()
@@ -418,7 +420,6 @@ class ClientReads:
     def get_datanode_storage_report(
         self, request: client_namenode.GetDatanodeStorageReportRequestProto, call: Call
     ) -> client_namenode.GetDatanodeStorageReportResponseProto:
-        self._context.require_superuser(call.caller, "getDatanodeStorageReport")
         context = self._context
         report = context.state.blocks.statistics.datanode_storage_report(
             request.type, context.clock.now_ms()

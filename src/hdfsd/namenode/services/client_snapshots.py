@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Generator
 
+from hdfsd.namenode.calls.checks import serves
 from hdfsd.namenode.calls.handler_context import HandlerContext
 from hdfsd.namenode.state.background_work import in_steps
 from hdfsd.namenode.state.write_replies import snapshot_created
@@ -13,48 +14,33 @@ from hdfsd.namespace.query import snapshots as query_snapshots
 from hdfsd.namespace.query.snapshot_diff import Bookmarks, Cursor
 from hdfsd.rpc.server import Call
 from hdfsd.wire.messages import client_namenode
+from hdfsd.wire.services import CLIENT_PROTOCOL
 
 
+@serves(CLIENT_PROTOCOL)
 class ClientSnapshots:
-    """The handlers of snapshot calls, named after their methods in wire.services."""
+    """The handlers of snapshot calls."""
 
-    _context: HandlerContext
-    _bookmarks: Bookmarks
+    def __init__(self, context: HandlerContext) -> None:
+        self._context = context
+        self._bookmarks = Bookmarks()
 
     def allow_snapshot(
         self, request: client_namenode.AllowSnapshotRequestProto, call: Call
     ) -> client_namenode.AllowSnapshotResponseProto:
-        context = self._context
-        context.require_superuser(call.caller, "allowSnapshot")
-        context.refuse_in_safe_mode(f"Cannot allow snapshot for {request.snapshotRoot}")
-        context.commit(
-            mutate_snapshots.allow(
-                context.state.namespace, context.request(call), request.snapshotRoot
-            )
-        )
+        self._context.change(call, mutate_snapshots.allow, request.snapshotRoot)
         return client_namenode.AllowSnapshotResponseProto()
 
     def disallow_snapshot(
         self, request: client_namenode.DisallowSnapshotRequestProto, call: Call
     ) -> client_namenode.DisallowSnapshotResponseProto:
-        context = self._context
-        context.require_superuser(call.caller, "disallowSnapshot")
-        context.refuse_in_safe_mode(f"Cannot disallow snapshot for {request.snapshotRoot}")
-        context.commit(
-            mutate_snapshots.disallow(
-                context.state.namespace, context.request(call), request.snapshotRoot
-            )
-        )
+        self._context.change(call, mutate_snapshots.disallow, request.snapshotRoot)
         return client_namenode.DisallowSnapshotResponseProto()
 
     def create_snapshot(
         self, request: client_namenode.CreateSnapshotRequestProto, call: Call
     ) -> client_namenode.CreateSnapshotResponseProto:
         context = self._context
-        earlier: client_namenode.CreateSnapshotResponseProto | None = context.earlier(call)
-        if earlier is not None:
-            return earlier
-        context.refuse_in_safe_mode(f"Cannot create snapshot for {request.snapshotRoot}")
         ops = mutate_snapshots.create(
             context.state.namespace,
             context.request(call),
@@ -62,29 +48,22 @@ class ClientSnapshots:
             request.snapshotName,
         )
         context.commit(ops)
-        return context.remember(call, snapshot_created(ops[-1]))
+        return snapshot_created(ops[-1])
 
     def delete_snapshot(
         self, request: client_namenode.DeleteSnapshotRequestProto, call: Call
     ) -> client_namenode.DeleteSnapshotResponseProto:
-        root, name = request.snapshotRoot, request.snapshotName
-        return self._context.change_once(
-            call,
-            client_namenode.DeleteSnapshotResponseProto(),
-            lambda ns, info: mutate_snapshots.delete(ns, info, root, name),
-            in_safe_mode=f"Cannot delete snapshot for {root}",
+        self._context.change(
+            call, mutate_snapshots.delete, request.snapshotRoot, request.snapshotName
         )
+        return client_namenode.DeleteSnapshotResponseProto()
 
     def rename_snapshot(
         self, request: client_namenode.RenameSnapshotRequestProto, call: Call
     ) -> client_namenode.RenameSnapshotResponseProto:
         root, old, new = request.snapshotRoot, request.snapshotOldName, request.snapshotNewName
-        return self._context.change_once(
-            call,
-            client_namenode.RenameSnapshotResponseProto(),
-            lambda ns, info: mutate_snapshots.rename(ns, info, root, old, new),
-            in_safe_mode=f"Cannot rename snapshot for {root}",
-        )
+        self._context.change(call, mutate_snapshots.rename, root, old, new)
+        return client_namenode.RenameSnapshotResponseProto()
 
     def get_snapshottable_dir_listing(
         self, request: client_namenode.GetSnapshottableDirListingRequestProto, call: Call

@@ -9,7 +9,10 @@ from hdfsd.wire.messages import security
 
 
 class ClientTokens:
-    _tokens: DelegationTokens
+    """The handlers of delegation tokens. `DelegationTokens` makes all of their checks."""
+
+    def __init__(self, tokens: DelegationTokens) -> None:
+        self._tokens = tokens
 
     def get_delegation_token(
         self, request: security.GetDelegationTokenRequestProto, call: Call

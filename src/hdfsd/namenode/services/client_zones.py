@@ -9,34 +9,37 @@ from __future__ import annotations
 from hdfsd.base.errors import IOFault
 from hdfsd.namenode.background.file_keys import FileKeys
 from hdfsd.namenode.background.reencrypter import Reencrypter
+from hdfsd.namenode.calls.checks import serves
 from hdfsd.namenode.calls.handler_context import HandlerContext
-from hdfsd.namenode.state.allowed_calls import Category
 from hdfsd.namespace.mutate import reencryption
 from hdfsd.namespace.mutate.zones import create_zone
 from hdfsd.namespace.query import zones as query
 from hdfsd.rpc.server import Call
 from hdfsd.wire.messages import client_namenode, encryption
+from hdfsd.wire.methods import Category
+from hdfsd.wire.services import CLIENT_PROTOCOL
 
 REPLY_ENTRIES = 100
 """The length of listings at a NameNode that has no keys to manage, such as a BackupNode."""
 NO_REENCRYPTION = "No key provider configured, re-encryption operation is rejected"
 
 
+@serves(CLIENT_PROTOCOL)
 class ClientZones:
-    """The handlers of encryption zones, named after their methods in wire.services."""
+    """The handlers of encryption zones."""
 
-    _context: HandlerContext
-    _file_keys: FileKeys | None
-    _reencrypter: Reencrypter | None
+    def __init__(
+        self, context: HandlerContext, file_keys: FileKeys | None, reencrypter: Reencrypter | None
+    ) -> None:
+        self._context = context
+        self._file_keys = file_keys
+        self._reencrypter = reencrypter
 
     async def create_encryption_zone(
         self, request: encryption.CreateEncryptionZoneRequestProto, call: Call
     ) -> encryption.CreateEncryptionZoneResponseProto:
         context, path, name = self._context, request.src, request.keyName
         answer = encryption.CreateEncryptionZoneResponseProto()
-        if (earlier := context.earlier(call, lambda: answer)) is not None:
-            return earlier
-        context.require_superuser(call.caller, "createEncryptionZone")
         keys = self._keys_or_refuse(
             f"Can't create an encryption zone for {path} since no key provider is available."
         )
@@ -61,9 +64,6 @@ class ClientZones:
     ) -> encryption.ReencryptEncryptionZoneResponseProto:
         context, path = self._context, request.zone
         answer = encryption.ReencryptEncryptionZoneResponseProto()
-        if (earlier := context.earlier(call, lambda: answer)) is not None:
-            return earlier
-        context.require_superuser(call.caller, "reencryptEncryptionZone")
         context.require_category(Category.WRITE)
         starts = request.action == encryption.START_REENCRYPT
         refusal = (
@@ -128,7 +128,6 @@ class ClientZones:
     def list_encryption_zones(
         self, request: encryption.ListEncryptionZonesRequestProto, call: Call
     ) -> encryption.ListEncryptionZonesResponseProto:
-        self._context.require_superuser(call.caller, "listEncryptionZones")
         keys = self._file_keys
         count = REPLY_ENTRIES if keys is None else keys.settings.zones_per_reply
         return query.list_zones(self._context.state.namespace, request.id, count)
@@ -136,7 +135,6 @@ class ClientZones:
     def list_reencryption_status(
         self, request: encryption.ListReencryptionStatusRequestProto, call: Call
     ) -> encryption.ListReencryptionStatusResponseProto:
-        self._context.require_superuser(call.caller, "listReencryptionStatus")
         keys = self._file_keys
         count = REPLY_ENTRIES if keys is None else keys.settings.statuses_per_reply
         processed = None if self._reencrypter is None else self._reencrypter.zone_id

@@ -13,6 +13,7 @@ from hdfsd.base.errors import IOFault, StandbyError
 from hdfsd.base.ids import Block, GenStamp
 from hdfsd.blocks.events import RECOVERY_DONE
 from hdfsd.namenode.calls.admission import Admission
+from hdfsd.namenode.calls.checks import serves
 from hdfsd.namenode.calls.event_log import log_events
 from hdfsd.namenode.calls.handler_context import HandlerContext, block_of
 from hdfsd.namenode.services.namenode import HEARTBEAT_STATES, namespace_info
@@ -25,11 +26,13 @@ from hdfsd.rpc.server import Call
 from hdfsd.security.tokens.block_keys import no_keys
 from hdfsd.wire.messages import datanode, datanode_lifeline, hdfs, hdfs_server
 from hdfsd.wire.repair_room import invite
+from hdfsd.wire.services import DATANODE_PROTOCOL
 from hdfsd.wire.stop_notice import STOP_NOTICE
 
 log = logging.getLogger(__name__)
 
 
+@serves(DATANODE_PROTOCOL)
 class DatanodeService:
     """The handlers of DatanodeProtocol."""
 
@@ -199,7 +202,6 @@ class DatanodeService:
         context, blocks = self._context, self._state.blocks
         namespace = self._state.namespace
         answer = datanode.CommitBlockSynchronizationResponseProto()
-        context.refuse_in_safe_mode("Cannot commitBlockSynchronization while in safe mode")
         reported = block_of(request.block)
         stored = blocks.status.stored(reported.block_id)
         if stored is None:

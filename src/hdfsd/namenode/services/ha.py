@@ -4,14 +4,17 @@ from __future__ import annotations
 
 from hdfsd.base.errors import AccessControl, HealthCheckFailed, ServiceFailed
 from hdfsd.namenode.background.monitors import Monitors
+from hdfsd.namenode.calls.checks import serves
 from hdfsd.namenode.calls.handler_context import HandlerContext
 from hdfsd.namenode.ha.lifecycle import Lifecycle
 from hdfsd.namenode.services.client_reads import HA_STATES
 from hdfsd.namenode.state.allowed_calls import HAState
 from hdfsd.rpc.server import Call
 from hdfsd.wire.messages import ha_service
+from hdfsd.wire.services import HA_SERVICE_PROTOCOL
 
 
+@serves(HA_SERVICE_PROTOCOL)
 class HaService:
     """The handlers of org.apache.hadoop.ha.HAServiceProtocol. Only superusers may call them, as in
     Hadoop."""
@@ -34,7 +37,6 @@ class HaService:
     def monitor_health(
         self, request: ha_service.MonitorHealthRequestProto, call: Call
     ) -> ha_service.MonitorHealthResponseProto:
-        self._context.require_superuser(call.caller, "monitorHealth")
         if self._monitors.unhealthy is not None:
             raise HealthCheckFailed(
                 f"The NameNode has no resources available: {self._monitors.unhealthy}"
@@ -46,7 +48,6 @@ class HaService:
     def get_service_status(
         self, request: ha_service.GetServiceStatusRequestProto, call: Call
     ) -> ha_service.GetServiceStatusResponseProto:
-        self._context.require_superuser(call.caller, "getServiceStatus")
         state = self._context.state.ha_state
         reason = self._not_ready(state)
         return ha_service.GetServiceStatusResponseProto(
@@ -71,7 +72,6 @@ class HaService:
     async def transition_to_active(
         self, request: ha_service.TransitionToActiveRequestProto, call: Call
     ) -> ha_service.TransitionToActiveResponseProto:
-        self._context.require_superuser(call.caller, "transitionToActive")
         self._check_source(request.reqInfo.reqSource, call)
         state = self._context.state
         if not self._active_in_safemode and state.blocks.safe_mode.active:
@@ -82,7 +82,6 @@ class HaService:
     async def transition_to_standby(
         self, request: ha_service.TransitionToStandbyRequestProto, call: Call
     ) -> ha_service.TransitionToStandbyResponseProto:
-        self._context.require_superuser(call.caller, "transitionToStandby")
         source = request.reqInfo.reqSource
         self._check_source(source, call)
         observing = self._context.state.ha_state is HAState.OBSERVER
@@ -95,7 +94,6 @@ class HaService:
     async def transition_to_observer(
         self, request: ha_service.TransitionToObserverRequestProto, call: Call
     ) -> ha_service.TransitionToObserverResponseProto:
-        self._context.require_superuser(call.caller, "transitionToObserver")
         self._check_source(request.reqInfo.reqSource, call)
         await self._lifecycle.become_observer()
         return ha_service.TransitionToObserverResponseProto()

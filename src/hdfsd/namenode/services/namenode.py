@@ -9,6 +9,7 @@ from collections.abc import Generator
 from hdfsd.base.errors import IllegalArgument, StandbyError
 from hdfsd.base.ids import InodeId, NamespaceInfo, TxId
 from hdfsd.namenode.background.image_saver import Images
+from hdfsd.namenode.calls.checks import serves
 from hdfsd.namenode.calls.handler_context import HandlerContext
 from hdfsd.namenode.edits.backup_nodes import Subordinates, describe
 from hdfsd.namenode.state.allowed_calls import HAState
@@ -22,7 +23,7 @@ from hdfsd.rpc.server import Call
 from hdfsd.security.tokens.block_keys import no_keys
 from hdfsd.wire.integers import int64
 from hdfsd.wire.messages import hdfs_server, namenode
-from hdfsd.wire.services import ACT_CHECKPOINT, ACT_SHUTDOWN, FATAL_ERROR
+from hdfsd.wire.services import ACT_CHECKPOINT, ACT_SHUTDOWN, FATAL_ERROR, NAMENODE_PROTOCOL
 from hdfsd.wire.storage_info import BUILD_VERSION, SOFTWARE_VERSION, storage_message
 
 log = logging.getLogger(__name__)
@@ -56,6 +57,7 @@ def namespace_info(info: NamespaceInfo, state: HAState) -> hdfs_server.Namespace
     )
 
 
+@serves(NAMENODE_PROTOCOL)
 class PeerService:
     """The handlers of org.apache.hadoop.hdfs.server.protocol.NamenodeProtocol."""
 
@@ -76,14 +78,12 @@ class PeerService:
     def version_request(
         self, request: hdfs_server.VersionRequestProto, call: Call
     ) -> hdfs_server.VersionResponseProto:
-        self._context.require_superuser(call.caller, "versionRequest")
         state = self._context.state
         return hdfs_server.VersionResponseProto(info=namespace_info(state.info, state.ha_state))
 
     def get_transaction_id(
         self, request: namenode.GetTransactionIdRequestProto, call: Call
     ) -> namenode.GetTransactionIdResponseProto:
-        self._context.require_superuser(call.caller, "getTransactionID")
         state = self._context.state
         # During a roll, the edit log is ahead by the ops that end and start segments.
         written_txid = state.log.last_txid if state.log is not None else 0
@@ -93,7 +93,6 @@ class PeerService:
     def get_most_recent_checkpoint_tx_id(
         self, request: namenode.GetMostRecentCheckpointTxIdRequestProto, call: Call
     ) -> namenode.GetMostRecentCheckpointTxIdResponseProto:
-        self._context.require_superuser(call.caller, "getMostRecentCheckpointTxId")
         txid = self._storage.newest_image_txid() or TxId(0)
         return namenode.GetMostRecentCheckpointTxIdResponseProto(txId=txid)
 
@@ -102,7 +101,6 @@ class PeerService:
     ) -> namenode.GetMostRecentNameNodeFileTxIdResponseProto:
         """Returns the newest txid in the names of one kind of file. Hadoop 3.5 asks for the
         rollback image when it bootstraps a standby in an upgrade."""
-        self._context.require_superuser(call.caller, "getMostRecentNameNodeFileTxId")
         kind = request.nameNodeFile
         if kind in IMAGE_FILES:
             txids = [image.txid for image in self._storage.images(IMAGE_FILES[kind])]
@@ -121,7 +119,6 @@ class PeerService:
     async def roll_edit_log(
         self, request: namenode.RollEditLogRequestProto, call: Call
     ) -> namenode.RollEditLogResponseProto:
-        self._context.require_superuser(call.caller, "rollEditLog")
         return namenode.RollEditLogResponseProto(signature=await self._roll())
 
     async def _roll(self) -> hdfs_server.CheckpointSignatureProto:
@@ -138,7 +135,6 @@ class PeerService:
         self, request: namenode.GetEditLogManifestRequestProto, call: Call
     ) -> namenode.GetEditLogManifestResponseProto:
         """Returns the finalized segments in the local directories."""
-        self._context.require_superuser(call.caller, "getEditLogManifest")
         if not self._storage.edits_dirs:
             raise StandbyError("this NameNode has no local edits: every edits directory has failed")
         logs = []
@@ -158,7 +154,6 @@ class PeerService:
     def is_upgrade_finalized(
         self, request: namenode.IsUpgradeFinalizedRequestProto, call: Call
     ) -> namenode.IsUpgradeFinalizedResponseProto:
-        self._context.require_superuser(call.caller, "isUpgradeFinalized")
         return namenode.IsUpgradeFinalizedResponseProto(
             isUpgradeFinalized=self._context.state.upgrade_finalized
         )
@@ -166,7 +161,6 @@ class PeerService:
     def is_rolling_upgrade(
         self, request: namenode.IsRollingUpgradeRequestProto, call: Call
     ) -> namenode.IsRollingUpgradeResponseProto:
-        self._context.require_superuser(call.caller, "isRollingUpgrade")
         retained = self._context.state.namespace.retained
         return namenode.IsRollingUpgradeResponseProto(
             isRollingUpgrade=retained.rolling_upgrade_start_ms is not None
@@ -178,8 +172,6 @@ class PeerService:
     ) -> Generator[None, None, namenode.GetBlocksResponseProto]:
         """Lists blocks of a DataNode for a balancer."""
         context = self._context
-        context.require_superuser(call.caller, "getBlocks")
-        context.refuse_in_safe_mode("Cannot execute getBlocks")
         ns, interval_ms = context.state.namespace, int64(request.timeInterval)
         since_ms = context.clock.wall_ms() - interval_ms
 
@@ -194,7 +186,6 @@ class PeerService:
     ) -> namenode.GetBlockKeysResponseProto:
         """Returns the keys with which a balancer signs its tokens. Hadoop's tools need the
         field without block tokens too."""
-        self._context.require_superuser(call.caller, "getBlockKeys")
         access = self._context.block_access
         return namenode.GetBlockKeysResponseProto(keys=access.exported() if access else no_keys())
 
@@ -203,7 +194,6 @@ class PeerService:
     ) -> namenode.GetNextSPSPathResponseProto:
         """Returns the id of the next inode whose storage policy is to be satisfied, if any."""
         context = self._context
-        context.require_superuser(call.caller, "getNextSPSPath")
         earlier: namenode.GetNextSPSPathResponseProto | None = context.earlier(call)
         if earlier is not None:
             return earlier
@@ -214,7 +204,6 @@ class PeerService:
     async def error_report(
         self, request: namenode.ErrorReportRequestProto, call: Call
     ) -> namenode.ErrorReportResponseProto:
-        self._context.require_superuser(call.caller, "errorReport")
         self._subordinates.verify(request.registration)
         log.info("Error report from %s: %s", describe(request.registration), request.msg)
         if request.errorCode == FATAL_ERROR:
@@ -226,14 +215,12 @@ class PeerService:
     def register_subordinate_namenode(
         self, request: namenode.RegisterRequestProto, call: Call
     ) -> namenode.RegisterResponseProto:
-        self._context.require_superuser(call.caller, "registerSubordinateNamenode")
         own = self._subordinates.register(request.registration)
         return namenode.RegisterResponseProto(registration=own)
 
     async def start_checkpoint(
         self, request: namenode.StartCheckpointRequestProto, call: Call
     ) -> namenode.StartCheckpointResponseProto:
-        self._context.require_superuser(call.caller, "startCheckpoint")
         self._subordinates.verify(request.registration)
         answer: namenode.StartCheckpointResponseProto | None = self._context.earlier(call)
         if answer is not None:
@@ -256,6 +243,5 @@ class PeerService:
     def end_checkpoint(
         self, request: namenode.EndCheckpointRequestProto, call: Call
     ) -> namenode.EndCheckpointResponseProto:
-        self._context.require_superuser(call.caller, "endCheckpoint")
         self._subordinates.end_checkpoint(request.registration, request.signature)
         return namenode.EndCheckpointResponseProto()

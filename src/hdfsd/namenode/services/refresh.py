@@ -10,6 +10,7 @@ from collections.abc import Callable, Sequence
 from hdfsd.base.errors import AuthorizationFailed, ConfigError, IOFault
 from hdfsd.base.ids import Address
 from hdfsd.config.configuration import Configuration
+from hdfsd.namenode.calls.checks import serves
 from hdfsd.namenode.calls.handler_context import HandlerContext
 from hdfsd.namenode.calls.refresh_access import Require, everybody
 from hdfsd.namenode.ha.lifecycle import Lifecycle
@@ -25,10 +26,12 @@ from hdfsd.wire.messages import (
     refresh_authorization_policy,
     refresh_call_queue,
 )
+from hdfsd.wire.services import GENERIC_REFRESH_PROTOCOL
 
 log = logging.getLogger(__name__)
 
 
+@serves(GENERIC_REFRESH_PROTOCOL)
 class RefreshService:
     """The handler of org.apache.hadoop.ipc.GenericRefreshProtocol, for superusers only."""
 
@@ -41,7 +44,6 @@ class RefreshService:
     async def refresh(
         self, request: generic_refresh.GenericRefreshRequestProto, call: Call
     ) -> generic_refresh.GenericRefreshResponseCollectionProto:
-        self._context.require_superuser(call.caller, "refresh")
         if request.identifier == JOURNAL_MEMBERS:
             return await answer_extension_call(
                 request, JOURNAL_MEMBERS, lambda: self._change_journal(list(request.args))

@@ -1,7 +1,6 @@
 """Core. Which calls a NameNode accepts in which HA state. Enforces P2, P4.
 
-The category of each method is the one that Hadoop's FSNamesystem and NameNodeRpcServer check
-(`checkOperation`). Client methods that are not listed are READ if they only read, otherwise WRITE.
+The category of each method is declared in wire.methods.
 """
 
 from __future__ import annotations
@@ -11,11 +10,8 @@ from enum import Enum
 from functools import partial
 
 from hdfsd.base.errors import StandbyError
-from hdfsd.wire.services import (
-    CLIENT_PROTOCOL,
-    NAMENODE_PROTOCOL,
-    Method,
-)
+from hdfsd.wire.methods import Category
+from hdfsd.wire.services import Method
 
 
 class HAState(Enum):
@@ -27,67 +23,9 @@ class HAState(Enum):
     OBSERVER = "observer"
 
 
-class Category(Enum):
-    UNCHECKED = "UNCHECKED"
-    READ = "READ"
-    WRITE = "WRITE"
-    CHECKPOINT = "CHECKPOINT"
-    JOURNAL = "JOURNAL"
-
-
-UNCHECKED_CLIENT_METHODS = frozenset(
-    {
-        "finalizeUpgrade",
-        "getDatanodeReport",
-        "getDatanodeStorageReport",
-        "getECTopologyResultForPolicies",
-        "getFsECBlockGroupStats",
-        "getFsReplicatedBlockStats",
-        "getFsStats",
-        "getHAServiceState",
-        "getSlowDatanodeReport",
-        "metaSave",
-        "refreshNodes",
-        "restoreFailedStorage",
-        "saveNamespace",
-        "setBalancerBandwidth",
-        "setSafeMode",
-        "upgradeStatus",
-    }
-)
-
-NAMENODE_METHODS: Mapping[str, Category] = {
-    "endCheckpoint": Category.CHECKPOINT,
-    "errorReport": Category.UNCHECKED,
-    "getBlockKeys": Category.READ,
-    "getBlocks": Category.READ,
-    "getEditLogManifest": Category.READ,
-    "getMostRecentCheckpointTxId": Category.UNCHECKED,
-    "getMostRecentNameNodeFileTxId": Category.UNCHECKED,
-    "getTransactionId": Category.UNCHECKED,
-    "isRollingUpgrade": Category.UNCHECKED,
-    "isUpgradeFinalized": Category.UNCHECKED,
-    "registerSubordinateNamenode": Category.CHECKPOINT,
-    "rollEditLog": Category.JOURNAL,
-    "startCheckpoint": Category.CHECKPOINT,
-    "versionRequest": Category.UNCHECKED,
-}
-
-
 def category(method: Method) -> Category:
-    """Returns the operation category of one method; administrative protocols are never checked."""
-    if method.protocol == CLIENT_PROTOCOL:
-        if method.name in UNCHECKED_CLIENT_METHODS:
-            return Category.UNCHECKED
-        if method.name == "rollEdits":
-            return Category.JOURNAL
-        if method.name == "msync":
-            # This is a read, but only the active NameNode knows how far writes have got.
-            return Category.WRITE
-        return Category.READ if method.read_only else Category.WRITE
-    if method.protocol == NAMENODE_PROTOCOL:
-        return NAMENODE_METHODS.get(method.name, Category.WRITE)
-    return Category.UNCHECKED
+    """Returns the category that Hadoop's `checkOperation` gives a method."""
+    return method.facts.category
 
 
 RULES: Mapping[HAState, frozenset[Category]] = {

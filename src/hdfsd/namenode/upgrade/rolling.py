@@ -21,7 +21,7 @@ from hdfsd.editlog.ops import (
 )
 from hdfsd.namenode.background.image_saver import Images
 from hdfsd.namenode.calls.handler_context import HandlerContext
-from hdfsd.namenode.state.allowed_calls import Category, HAState
+from hdfsd.namenode.state.allowed_calls import HAState
 from hdfsd.namenode.state.state import NameNodeState
 from hdfsd.namenode.state.tasks import Tasks
 from hdfsd.namenode.storage.name_directories import NameStorage, StoredImage
@@ -33,6 +33,7 @@ from hdfsd.standby.checkpointer import Checkpointer
 from hdfsd.standby.image_upload import ROLLBACK_IMAGE, SavedImage
 from hdfsd.storage.name_version import in_current_layout, require_upgradable, written_layout
 from hdfsd.wire.messages import client_namenode, hdfs
+from hdfsd.wire.methods import Category
 
 log = logging.getLogger(__name__)
 

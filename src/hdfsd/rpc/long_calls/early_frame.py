@@ -13,23 +13,8 @@ mismatch" and closes the connection, so errors complete the frame only if nothin
 from __future__ import annotations
 
 from hdfsd.base.errors import PeerError
-from hdfsd.wire import services
 from hdfsd.wire.framing import LENGTH, read_delimited, varint
 
-UNRETRIED_METHODS = frozenset(
-    {
-        (services.CLIENT_PROTOCOL, "finalizeUpgrade"),
-        (services.CLIENT_PROTOCOL, "metaSave"),
-        (services.CLIENT_PROTOCOL, "refreshNodes"),
-        (services.CLIENT_PROTOCOL, "saveNamespace"),
-        (services.DATANODE_PROTOCOL, "blockReport"),
-        (services.GENERIC_REFRESH_PROTOCOL, "refresh"),
-        (services.NAMENODE_PROTOCOL, "rollEditLog"),
-        (services.NAMENODE_PROTOCOL, "startCheckpoint"),
-    }
-)
-"""The long methods that Hadoop calls with the clients' time-out and without retries. They address
-one NameNode, so waiting for them delays no failover, and their replies are small."""
 EARLY_BYTES = 1 << 15
 """The first padding, which lasts for more than four hours at two bytes a second."""
 HEADER_ROOM_BYTES = 1 << 13

@@ -16,28 +16,11 @@ from hdfsd.rpc.policy import Counted
 from hdfsd.web.metrics.beans import Attributes, Bean
 from hdfsd.web.metrics.interval_means import IntervalMeans
 from hdfsd.web.namenode.namesystem_beans import NAME
+from hdfsd.wire.methods import CLIENT
 
 FILE_OPS: Mapping[str, Sequence[str]] = {
-    "AddBlockOps": ("addBlock",),
-    "AllowSnapshotOps": ("allowSnapshot",),
-    "CreateFileOps": ("create",),
-    "CreateSnapshotOps": ("createSnapshot",),
-    "CreateSymlinkOps": ("createSymlink",),
-    "DeleteFileOps": ("delete",),
-    "DeleteSnapshotOps": ("deleteSnapshot",),
-    "DisallowSnapshotOps": ("disallowSnapshot",),
-    "FileInfoOps": ("getFileInfo", "getFileLinkInfo", "getLocatedFileInfo"),
-    "FilesAppended": ("append",),
-    "FilesRenamed": ("rename", "rename2"),
-    "FilesTruncated": ("truncate",),
-    "GetAdditionalDatanodeOps": ("getAdditionalDatanode",),
-    "GetBlockLocations": ("getBlockLocations",),
-    "GetLinkTargetOps": ("getLinkTarget",),
-    "GetListingOps": ("getListing", "getBatchedListing"),
-    "ListSnapshotOps": ("getSnapshotListing",),
-    "ListSnapshottableDirOps": ("getSnapshottableDirListing",),
-    "RenameSnapshotOps": ("renameSnapshot",),
-    "SnapshotDiffReportOps": ("getSnapshotDiffReport", "getSnapshotDiffReportListing"),
+    metric: [name for name, facts in CLIENT.items() if facts.metric == metric]
+    for metric in sorted({facts.metric for facts in CLIENT.values() if facts.metric})
 }
 """The attributes that TotalFileOps sums up, each with its methods."""
 COUNTERS = frozenset(

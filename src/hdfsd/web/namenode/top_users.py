@@ -9,6 +9,7 @@ from datetime import UTC, datetime
 from typing import Any
 
 from hdfsd.rpc.call_counts import STEP_COUNTS, CallCounts
+from hdfsd.wire.services import declared_methods
 
 WINDOWS_MS = (60_000, 300_000, 1_500_000)
 """The default of dfs.namenode.top.windows.minutes."""
@@ -16,41 +17,11 @@ USERS_MAX = 10
 """The default of dfs.namenode.top.num.users."""
 ANY_OP = "*"
 OP_TYPES: Mapping[str, str] = {
-    "getBlockLocations": "open",
-    "getFileInfo": "getfileinfo",
-    "getFileLinkInfo": "getfileinfo",
-    "getListing": "listStatus",
-    "getBatchedListing": "listStatus",
-    "getContentSummary": "contentSummary",
-    "getQuotaUsage": "quotaUsage",
-    "rename": "rename",
-    "rename2": "rename",
-    "getDatanodeReport": "datanodeReport",
-    "getSlowDatanodeReport": "slowDataNodesReport",
-    "rollEdits": "rollEditLog",
-    "rollEditLog": "rollEditLog",
-    "getSnapshottableDirListing": "listSnapshottableDirectory",
-    "getSnapshotListing": "ListSnapshot",
-    "getSnapshotDiffReport": "computeSnapshotDiff",
-    "getSnapshotDiffReportListing": "computeSnapshotDiff",
-    **{
-        name: name
-        for name in (
-            *("create", "append", "mkdirs", "delete", "concat", "truncate", "createSymlink"),
-            *("setPermission", "setOwner", "setTimes", "setReplication", "setStoragePolicy"),
-            *("unsetStoragePolicy", "satisfyStoragePolicy", "isFileClosed", "checkAccess"),
-            *("setAcl", "getAclStatus", "modifyAclEntries", "removeAclEntries", "removeAcl"),
-            *("removeDefaultAcl", "setXAttr", "getXAttrs", "listXAttrs", "removeXAttr"),
-            *("allowSnapshot", "disallowSnapshot", "createSnapshot", "renameSnapshot"),
-            *("deleteSnapshot", "addCacheDirective", "modifyCacheDirective", "addCachePool"),
-            *("removeCacheDirective", "listCacheDirectives", "modifyCachePool", "listCachePools"),
-            *("removeCachePool", "listOpenFiles", "listCorruptFileBlocks", "metaSave"),
-            *("getDatanodeStorageReport", "saveNamespace", "finalizeUpgrade", "refreshNodes"),
-            "setBalancerBandwidth",
-        )
-    },
+    method.name: method.operation
+    for method in declared_methods()
+    if method.facts.audit is not None and method.facts.audit.is_ranked
 }
-"""The methods that Hadoop writes to its audit log, by their names there."""
+"""The ranked methods, each with its name in the audit log."""
 
 
 def top_users(

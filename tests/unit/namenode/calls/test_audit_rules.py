@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from hdfsd.namenode.calls.audit_rules import RULE_MAKERS, RULES, RUN_COMMANDS, permission_at
+from hdfsd.namenode.calls.audit_rules import RULE_MAKERS, RULES, permission_at
+from hdfsd.namenode.calls.native_calls import run_handlers
 from hdfsd.wire.messages import acl, encryption
 from hdfsd.wire.messages import client_namenode as c
 from hdfsd.wire.services import CLIENT_PROTOCOL, PROTOCOLS
@@ -31,10 +32,10 @@ def test_every_rule_reads_its_request_and_logs_a_denial(rig: HandlerRig) -> None
 
 
 def test_runs_have_the_commands_of_single_calls(rig: HandlerRig) -> None:
-    for name, command in RUN_COMMANDS.items():
-        request = PROTOCOLS[CLIENT_PROTOCOL].methods[name].request()
-        (entry,) = RULES[CLIENT_PROTOCOL][name](request, None, rig.state.namespace)
-        assert entry[1] == command
+    for protocol, name in run_handlers(rig.context):
+        method = PROTOCOLS[protocol].methods[name]
+        (entry,) = RULES[protocol][name](method.request(), None, rig.state.namespace)
+        assert entry[1] == method.operation
 
 
 @pytest.mark.parametrize("target", ["/b", "/c"])

@@ -5,23 +5,25 @@ from __future__ import annotations
 import pytest
 
 from hdfsd.base.errors import StandbyError
-from hdfsd.namenode.state.allowed_calls import Category, HAState, category, gate_for
+from hdfsd.namenode.state.allowed_calls import HAState, category, gate_for
 from hdfsd.rpc.server import handlers_of
+from hdfsd.wire.methods import Category
 from hdfsd.wire.services import CLIENT_PROTOCOL, PROTOCOLS
 from tests.support.fakes.small_namenode import HandlerRig
 
 METHODS = PROTOCOLS[CLIENT_PROTOCOL].methods
 
 
-def test_every_handler_is_a_method_of_the_protocol() -> None:
-    service = HandlerRig().client
-    public = {name for name in dir(service) if not name.startswith("_")}
-    handlers = {
-        method.handler
-        for name, method in METHODS.items()
-        if name in handlers_of(CLIENT_PROTOCOL, service)
-    }
-    assert public == handlers
+def test_every_method_has_its_handler_in_exactly_one_service() -> None:
+    client = HandlerRig().client
+    public = [name for one in client.services for name in dir(one) if not name.startswith("_")]
+    public.remove("partial_listing")
+    assert sorted(public) == sorted(method.handler for method in METHODS.values())
+    assert handlers_of(CLIENT_PROTOCOL, client).keys() == METHODS.keys()
+
+
+def test_private_names_of_the_services_are_not_forwarded() -> None:
+    assert not hasattr(HandlerRig().client, "_context")
 
 
 @pytest.mark.parametrize(

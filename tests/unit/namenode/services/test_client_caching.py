@@ -174,7 +174,7 @@ def test_a_pool_gets_the_defaults_of_its_creator(rig: CachingRig) -> None:
     async def groups_of(user: str) -> tuple[str, ...]:
         return "first", "second"
 
-    rig.client._groups_of = groups_of
+    rig.serve_with(groups_of=groups_of)
     asyncio.run(rig.does("add_cache_pool", request))
     (entry,) = rig.pools().entries
     info = entry.info

@@ -45,7 +45,7 @@ def test_the_lists_of_datanodes_are_read_again() -> None:
         assert isinstance(lists, HostLists)
         return lists
 
-    rig.client._files = OperatorFiles(read)
+    rig.serve_with(files=OperatorFiles(read))
     answer_of(rig, "refresh_nodes", c.RefreshNodesRequestProto())
     request = c.GetDatanodeReportRequestProto(type=c.DECOMMISSIONING)
     assert len(rig.ask("get_datanode_report", request).di) == 1
@@ -59,7 +59,7 @@ def test_a_refresh_fails_instead_of_shutting_down_a_datanode_that_may_be_listed(
     rig = HandlerRig()
     rig.add_nodes("a", "b")
     lists = HostLists([HostEntry("10.0.0.1")], unresolved_included=["b"])
-    rig.client._files = OperatorFiles(lambda: lists)
+    rig.serve_with(files=OperatorFiles(lambda: lists))
     with pytest.raises(IOFault, match=r"still apply: the DataNode 10.0.0.2:\d+ would be shut down"):
         answer_of(rig, "refresh_nodes", c.RefreshNodesRequestProto())
     assert not any(node.disallowed for node in rig.state.blocks.datanodes.nodes())
@@ -100,7 +100,7 @@ def test_metasave_writes_to_the_log_directory() -> None:
     rig = HandlerRig()
     rig.add_nodes("a")
     written: dict[str, Sequence[str]] = {}
-    rig.client._files = OperatorFiles(write_report=written.__setitem__)
+    rig.serve_with(files=OperatorFiles(write_report=written.__setitem__))
     answer_of(rig, "meta_save", c.MetaSaveRequestProto(filename="m.txt"))
     assert written["m.txt"][0] == "1 files and directories, 0 blocks = 1 total filesystem objects"
     with pytest.raises(IllegalArgument, match="log directory"):
@@ -132,6 +132,6 @@ def test_metasave_names_files_that_only_snapshots_have() -> None:
     files.snapshot("/d", "s")
     files.delete("/d/f")
     written: list[str] = []
-    files.rig.client._files = OperatorFiles(write_report=lambda _, lines: written.extend(lines))
+    files.rig.serve_with(files=OperatorFiles(write_report=lambda _, lines: written.extend(lines)))
     answer_of(files.rig, "meta_save", c.MetaSaveRequestProto(filename="x"))
     assert any(line.startswith("/d/f: blk_") for line in written)

@@ -3,7 +3,8 @@
 import pytest
 
 from hdfsd.base.errors import StandbyError
-from hdfsd.namenode.state.allowed_calls import Category, HAState, category, gate_for
+from hdfsd.namenode.state.allowed_calls import HAState, category, gate_for
+from hdfsd.wire.methods import Category
 from hdfsd.wire.services import (
     CLIENT_PROTOCOL,
     DATANODE_PROTOCOL,

@@ -9,12 +9,10 @@ from hdfsd.rpc.connection import ClientConnection, Response, failure_frame, succ
 from hdfsd.rpc.long_calls.early_frame import (
     EARLY_BYTES,
     MESSAGE_ROOM_BYTES,
-    UNRETRIED_METHODS,
     WAITING_BYTES_MAX,
     EarlyFrame,
 )
 from hdfsd.wire.messages import client_namenode
-from hdfsd.wire.services import PROTOCOLS
 
 Saved = client_namenode.SaveNamespaceResponseProto
 SUCCESS = b"\x10\x00"
@@ -27,10 +25,6 @@ def replies(data: bytes) -> list[Response]:
     events = ClientConnection(b"").receive(data)
     assert all(isinstance(event, Response) for event in events), events
     return events  # type: ignore[return-value]
-
-
-def test_all_listed_methods_exist() -> None:
-    assert all(name in PROTOCOLS[protocol].methods for protocol, name in UNRETRIED_METHODS)
 
 
 @pytest.mark.parametrize("count", [1, 4, 7, 100, 2 * EARLY_BYTES])

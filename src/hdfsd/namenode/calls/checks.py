@@ -1,0 +1,81 @@
+"""Driver. Puts the checks that a method declares (wire.methods) around its handler. Enforces P4.
+
+The order is Hadoop's, and it decides which error a caller gets:
+
+1. A call that was executed before gets its earlier reply from the retry cache.
+2. A caller without the required rights is refused.
+3. Safe mode refuses the call.
+4. The handler runs, and the retry cache keeps its reply.
+
+Anything may change while a handler waits. A handler that returns an awaitable must therefore make
+its change through `with_checks` or `HandlerContext.change_once`, which also keep the reply.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from functools import partial, wraps
+from typing import Any, Protocol, TypeVar, cast
+
+from hdfsd.namenode.calls.handler_context import HandlerContext
+from hdfsd.rpc.call import Call
+from hdfsd.wire.messages import Message
+from hdfsd.wire.methods import Access
+from hdfsd.wire.services import PROTOCOLS, Method
+
+_REQUIRE = {
+    Access.SUPERUSER: HandlerContext.require_superuser,
+    Access.ADMINISTRATOR: HandlerContext.require_administrator,
+}
+
+
+class _Service(Protocol):
+    _context: HandlerContext
+
+
+S = TypeVar("S", bound=_Service)
+H = TypeVar("H", bound=Callable[..., Any])
+
+
+def serves(protocol: str) -> Callable[[type[S]], type[S]]:
+    """Decorates a class whose methods are handlers of a protocol, and adds their checks."""
+
+    def decorate(service: type[S]) -> type[S]:
+        for method in PROTOCOLS[protocol].methods.values():
+            if (handler := vars(service).get(method.handler)) is not None:
+                setattr(service, method.handler, with_checks(method, handler))
+        return service
+
+    return decorate
+
+
+def with_checks(method: Method, handler: H) -> H:
+    """Adds the checks of a method to a function of a service, a request and a call."""
+    facts, response = method.facts, method.response
+    is_cached, require, refusal = facts.is_cached, _REQUIRE.get(facts.access), facts.safe_mode
+    if not (is_cached or require or refusal):
+        return handler
+    fields = list(response.DESCRIPTOR.fields_by_name)
+    has_result = fields == ["result"]
+    # The journal records only that a call has succeeded, unless its edits contain the reply.
+    success: Callable[[], Message] | None = None
+    if has_result or not fields:
+        success = partial(response, **dict.fromkeys(fields, True))
+
+    @wraps(handler)
+    def checked(service: _Service, request: Message, call: Call) -> Any:
+        context = service._context
+        if is_cached and (earlier := context.earlier(call, success)) is not None:
+            return earlier
+        if require is not None:
+            require(context, call.caller, method.operation)
+        if refusal and context.state.blocks.safe_mode.active:
+            context.refuse_in_safe_mode(refusal.format(request))
+        reply: Any = handler(service, request, call)
+        # A call whose result is false has changed nothing, so its retry is executed again.
+        is_done = is_cached and type(reply) is response
+        if is_done and (not has_result or reply.result):
+            context.remember(call, reply)
+        return reply
+
+    return cast(H, checked)
