@@ -2,7 +2,7 @@
 
 Three JournalNodes of each kind run all the time, and each figure is measured on one kind directly
 after the other. Both kinds serve two writers: hdfsd's quorum journal and Hadoop's
-QuorumJournalManager. A full run writes its table into docs/reference/benchmarks.md.
+QuorumJournalManager.
 """
 
 from __future__ import annotations
@@ -26,8 +26,6 @@ from bench.report.journal_rows import (
     BATCHES,
     DETAILS,
     DISTURBANCES,
-    PAGE_DETAILS,
-    PAGE_ROWS,
     ROWS,
     WRITERS,
     rate_key,
@@ -211,20 +209,12 @@ def _journal(writer: str, *, slow: bool) -> str:
     return f"{writer}-slow" if slow else writer
 
 
-def page_parts(theirs: Figures, ours: Figures, measured_with: str) -> dict[str, str]:
-    table = comparison(PAGE_ROWS, theirs, ours, PAGE_DETAILS)
-    return {"journal": pages.paragraphs([table, measured_with])}
-
-
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
-    parser.add_argument("--quick", action="store_true", help="one short round, nothing written")
+    parser.add_argument("--quick", action="store_true", help="one short round")
     parser.add_argument("--rounds", type=int)
-    parser.add_argument("--output", type=Path, help="write the table here instead of into the page")
+    parser.add_argument("--output", type=Path, help="also write the table into this file")
     options = parser.parse_args()
-    output = options.output or (None if options.quick else pages.BENCHMARKS)
-    if pages.is_page(output):
-        pages.require_plain_installation(output)
     lib = hadoop.jars()
     if lib is None:
         raise SystemExit("Hadoop's jars or java are missing: make bench-journal gets the jars")
@@ -242,10 +232,8 @@ def main() -> int:
     print(f"\n{monotonic() - began:.0f} s; the segment had {mode.segment_bytes >> 20} MiB\n")
     report = pages.paragraphs([comparison(ROWS, theirs, ours, DETAILS), facts()])
     print(report)
-    if pages.is_page(output):
-        pages.update(output, page_parts(theirs, ours, facts()))
-    elif output is not None:
-        output.write_text(f"{report}\n")
+    if options.output is not None:
+        options.output.write_text(f"{report}\n")
     return 0
 
 

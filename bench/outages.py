@@ -1,7 +1,7 @@
 """Adapter. `make bench-outages`: measures how long applications stand still when a machine fails.
 
-A run without options writes its table into docs/reference/benchmarks.md. It needs root, for network
-namespaces, and the programs of `make test-packages`.
+A run without options writes the main lines of its table into docs/reference/benchmarks.md. It needs
+root, for network namespaces, and the programs of `make test-packages`.
 """
 
 from __future__ import annotations
@@ -21,7 +21,15 @@ from bench.report import outage_table, pages
 from bench.report.machine_facts import facts
 from tests.interop.hadoop import HADOOP, HDFSD
 from tests.interop.outages.applications import CLIENTS, JAVA, NATIVE, OURS, OURS_OLD, WEBHDFS
-from tests.interop.outages.causes import CAUSES, LIMIT_S, Cause, Trial, steadiness, trial
+from tests.interop.outages.causes import (
+    CAUSES,
+    LIMIT_S,
+    Cause,
+    Observation,
+    Trial,
+    steadiness,
+    trial,
+)
 from tests.interop.outages.init_site import ETCD, ZOOKEEPER, InitSite
 
 PART = "outages"
@@ -31,7 +39,12 @@ USUAL_CLIENTS = (JAVA, OURS, OURS_OLD)
 STEADY_PACE = 5.0
 """Applications pause longer during the long run, so that they can verify all their files."""
 WITH_RETURN = ("active-power", "active-freeze", "active-reboot")
-"""The causes whose repair is in the table even if nothing happens during it."""
+"""The causes whose repair is printed even if nothing happens during it."""
+PAGE_CAUSES = (
+    *("active-power", "datanode-power", "active-reboot", "slow-disk", "packet-loss"),
+    *("namenode-killed", "namenode-frozen", "both-killed", "graceful"),
+)
+"""The causes that the page shows. The others are only printed."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -107,6 +120,23 @@ def lines_of(run: Run, result: Trial) -> list[str]:
     return lines
 
 
+def page_lines(run: Run, result: Trial) -> list[str]:
+    """Returns the lines for the page: those of Java's client, and for one cause those of the other
+    clients too. A repair appears only if it has caused a failover or a failed call."""
+    if run.name not in PAGE_CAUSES:
+        return []
+    clients = (JAVA, OURS, NATIVE, WEBHDFS) if run.name == "active-power" else (JAVA,)
+
+    def shown(seen: Observation) -> Observation:
+        return replace(seen, rows={name: own for name, own in seen.rows.items() if name in clients})
+
+    lines = list(outage_table.lines_of(run.cause.text, run.side, shown(result.fault)))
+    repair = shown(result.repair)
+    if repair.takeovers_s or any(map(repair.failed_calls, repair.rows)):
+        lines += outage_table.lines_of("… and recovers", run.side, repair)
+    return lines
+
+
 def parse_options(arguments: Sequence[str]) -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     add = parser.add_argument
@@ -144,9 +174,9 @@ def main(arguments: Sequence[str]) -> int:
     lines: dict[str, list[str]] = {run.name: [] for run in runs}
     print(outage_table.HEAD, flush=True)
     for run, result in measure(runs, options):
-        lines[run.name] += (new := lines_of(run, result))
+        lines[run.name] += page_lines(run, result)
         progress = f"{monotonic() - began_s:.0f} s, load {os.getloadavg()[0]:.1f}"
-        print(*new, *result.problems, f"({progress})", sep="\n", flush=True)
+        print(*lines_of(run, result), *result.problems, f"({progress})", sep="\n", flush=True)
         is_unsteady = run.name == "steady" and result.fault.takeovers_s
         has_failed |= run.side == "hdfsd" and bool(result.problems or is_unsteady)
     if not arguments:

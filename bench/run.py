@@ -23,6 +23,7 @@ from bench.report.rows import (
     ALL_ROWS,
     BALANCER_DETAILS,
     BALANCER_ROWS,
+    BRIEF_DETAILS,
     CLUSTER_ROWS,
     CONNECTION_ROWS,
     COSTS,
@@ -167,9 +168,9 @@ def page_parts(theirs: Figures, ours: Figures, measured_with: str) -> dict[str, 
     rounds = len(ours.values.get("start", ()))
     return {
         "bench-facts": f"{measured_with}\nRounds: {rounds}.",
-        "secure": comparison(SECURE_ROWS, theirs, ours, JAVA_DETAILS),
-        "short-circuit": comparison(SHORT_CIRCUIT_ROWS, theirs, ours, JAVA_DETAILS),
-        "erasure-coding": comparison(ERASURE_ROWS, theirs, ours, JAVA_DETAILS),
+        "secure": comparison(SECURE_ROWS, theirs, ours, BRIEF_DETAILS),
+        "short-circuit": comparison(SHORT_CIRCUIT_ROWS, theirs, ours, BRIEF_DETAILS),
+        "erasure-coding": comparison(ERASURE_ROWS, theirs, ours, BRIEF_DETAILS),
         "cluster": comparison((*CLUSTER_ROWS, *BALANCER_ROWS), theirs, ours, {}),
     }
 

@@ -1,7 +1,7 @@
 """Adapter. `make bench-slopes`: how costs grow with files, calls, connections and DataNodes.
 
 A run of both sides with the default numbers of files writes the tables of its parts into
-docs/reference/scale.md. The tables about calls in flight and NNThroughputBenchmark are only
+docs/reference/scale.md. The tables about calls, connections and NNThroughputBenchmark are only
 printed.
 """
 
@@ -59,8 +59,8 @@ DATANODE_COLUMNS = {
     "replica_memory": "more memory per million blocks, MiB",
 }
 PAGE_TABLES = {
-    "files": ("files", "datanodes", "projection", "federation"),
-    "calls": ("connections",),
+    "files": ("files", "datanodes", "federation"),
+    "calls": (),
     "nnthroughput": (),
 }
 """The tables that each part writes into the page."""
@@ -90,28 +90,9 @@ def _shown(value: float | None) -> str:
     return "–" if value is None else "≈ 0" if value <= 0 else number(value)
 
 
-def projection(files: Figures, count: int, nodes: Figures) -> str:
-    """Extends the figures of `count` files, and the costs of DataNodes, to a large cluster."""
-    found = {key: values[0] for key, values in (files.values | nodes.values).items()}
-    factor, replicas = PROJECTED_FILES / count, PROJECTED_FILES * many_datanodes.REPLICAS
-    heartbeats = many_datanodes.NODES / HEARTBEAT_S
-    lines = (
-        ("heartbeats", found["heartbeat_us"] * heartbeats / 1e4, "% of a core"),
-        ("full reports of all DataNodes", found["replica_bytes"] * replicas / 1e9, "GB"),
-        ("first reports after a start", found["replica_us"] * replicas / 60e6, "minutes of CPU"),
-        ("memory of files and blocks", found["memory"] * factor / 1024, "GiB"),
-        ("memory of replicas", found["replica_memory"] * PROJECTED_FILES / 1e6 / 1024, "GiB"),
-        ("image load", found["load"] * factor / 60, "minutes"),
-        ("image save", found["save"] * factor / 60, "minutes"),
-    )
-    return markdown(
-        ["each NameNode of hdfsd", "computed"],
-        ([title, f"{_shown(value)} {unit}"] for title, value, unit in lines),
-    )
-
-
 def federation(files: Figures, count: int, nodes: Figures) -> str:
-    """Extends the same figures to several nameservices on shared DataNodes, with the arithmetic."""
+    """Extends the figures of `count` files, and the costs of DataNodes, to several nameservices on
+    shared DataNodes. The table shows the arithmetic."""
     found = {key: values[0] for key, values in (files.values | nodes.values).items()}
     shown = {key: _shown(value) for key, value in found.items()}
     factor, millions = PROJECTED_FILES // count, PROJECTED_FILES // 1_000_000
@@ -177,7 +158,6 @@ def against_files(kinds: Kinds, counts: Sequence[int]) -> dict[str, str]:
     if HdfsdSide in kinds and REPORTED_FILES in counts:
         largest, ours = max(counts), HdfsdSide.name
         measured = files.cells[f"{largest:,}"][ours]
-        tables["projection"] = projection(measured, largest, nodes.cells[reporting][ours])
         tables["federation"] = federation(measured, largest, nodes.cells[reporting][ours])
     return tables
 

@@ -27,10 +27,3 @@ ROWS = (
     Row("memory_big", "the same with five journals, after the recovery", "MiB"),
 )
 DETAILS = {"p99_ms": "p99 of a write, ms", "cpu_us": "JournalNodes' CPU, µs a transaction"}
-
-PAGE_KEYS = (
-    *("hdfsd_64", "hdfsd_64_stopped", "hdfsd_64_slowed", "hdfsd_1", "hadoop_64", "hadoop_1"),
-    *("recovery", "restart", "memory"),
-)
-PAGE_ROWS = tuple(row for row in ROWS if row.key in PAGE_KEYS)
-PAGE_DETAILS = {"p99_ms": DETAILS["p99_ms"]}

@@ -73,6 +73,8 @@ JAVA_DETAILS = OPERATION_COSTS | {
     "client_us": "client's CPU, µs each",
     "jit_percent": "JIT, % of all CPU time",
 }
+BRIEF_DETAILS = {name: JAVA_DETAILS[name] for name in ("daemons_us", "jit_percent")}
+"""The columns of the page's smaller tables."""
 
 BALANCER_ROWS = (
     Row("balancer", "`balancer`: 1 GiB to an empty DataNode at 100 MiB/s, from start to end", "s"),

@@ -6,7 +6,8 @@ import pytest
 
 from bench import outages
 from bench.report.outage_table import lines_of
-from tests.interop.outages.causes import CAUSES, Observation
+from tests.interop.outages.applications import JAVA, OURS, OURS_OLD
+from tests.interop.outages.causes import CAUSES, Observation, Trial
 from tests.interop.outages.pauses import BROKEN, FAILED, OK, Call, is_calm, rows_of
 
 FAULT_S, END_S = 10.0, 30.0
@@ -49,6 +50,26 @@ def test_a_worker_is_calm_after_some_seconds_of_quick_calls(calls: list[Call], c
     assert is_calm(calls, END_S - 3, END_S) == calm
 
 
+@pytest.mark.parametrize(
+    ("cause", "takeovers_in_repair_s", "clients"),
+    [
+        ("active-power", [], ["Java", "hdfsd"]),
+        ("slow-disk", [], ["Java"]),
+        ("slow-disk", [2.0], ["Java", "Java"]),
+        ("flapping", [2.0], []),
+    ],
+)
+def test_the_page_shows_the_java_client_and_repairs_that_had_an_effect(
+    cause: str, takeovers_in_repair_s: list[float], clients: list[str]
+) -> None:
+    calm = rows_of([worker("read", (10, 12, OK))], FAULT_S, END_S)
+    rows = dict.fromkeys((JAVA, OURS, OURS_OLD), calm)
+    result = Trial(Observation([1.0], rows), Observation(takeovers_in_repair_s, rows))
+    lines = outages.page_lines(outages.Run(cause, CAUSES[cause], "hdfsd", list(rows)), result)
+    assert [line.split("|")[4].strip() for line in lines] == clients
+
+
 def test_the_whole_table_has_every_cause() -> None:
     runs = outages.chosen_runs(outages.parse_options([]))
     assert {run.name for run in runs if run.side == "hdfsd"} == set(CAUSES)
+    assert set(outages.PAGE_CAUSES) <= set(CAUSES)

@@ -12,7 +12,7 @@ from types import ModuleType
 
 import pytest
 
-from bench import journal, outages, run, slopes
+from bench import outages, run, slopes
 from bench.report import baseline, pages
 from bench.report.figures import Figures, comparison
 from bench.report.machine_facts import ROOT
@@ -147,15 +147,6 @@ def test_a_regression_is_a_lower_ratio_not_a_slower_machine() -> None:
     ]
 
 
-def test_the_projection_extends_the_measurements_to_100_million_files() -> None:
-    files = figures(memory=2048, load=18, save=12)
-    nodes = figures(heartbeat_us=240, replica_bytes=10, replica_us=0.6, replica_memory=20.48)
-    assert re.findall(r"\| (\d.*) \|", slopes.projection(files, 10_000_000, nodes)) == [
-        *("8.00 % of a core", "3.00 GB", "3.00 minutes of CPU"),
-        *("20.0 GiB", "2.00 GiB", "3.00 minutes", "2.00 minutes"),
-    ]
-
-
 def test_the_federation_has_a_billion_files() -> None:
     files = figures(memory=2048, load=18)
     nodes = figures(heartbeat_us=240, replica_bytes=10, replica_us=0.6, replica_memory=20.48)
@@ -183,7 +174,6 @@ def test_each_generated_part_of_the_pages_has_exactly_one_writer(tmp_path: Path)
         pages.BENCHMARKS: [
             *run.java_parts(FULL, *both, ""),
             *run.page_parts(*both, ""),
-            *journal.page_parts(*both, ""),
             outages.PART,
             repair_round.PART,
         ],
@@ -194,7 +184,7 @@ def test_each_generated_part_of_the_pages_has_exactly_one_writer(tmp_path: Path)
         pages.update(Path(shutil.copy(page, tmp_path)), dict.fromkeys(names, "table"))
 
 
-@pytest.mark.parametrize("program", [run, journal, slopes])
+@pytest.mark.parametrize("program", [run, slopes])
 def test_a_development_environment_may_not_write_the_pages(
     program: ModuleType, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -2,6 +2,9 @@
 
 The cluster has Kerberos, a zone, erasure coding, racks, storage types, snapshots and quotas. In the
 end it restarts from its disks, and then from a backup. Both times it must equal the client's model.
+
+The operator repeats the tasks of operator_tasks.py for 30 % of CHAOS, at least once. A task counts
+only if it has done some work. `make chaos` with JOURNAL or PLANT skips this test.
 """
 
 from __future__ import annotations

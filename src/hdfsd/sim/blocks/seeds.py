@@ -3,10 +3,20 @@
 The faults are in sim.blocks.faults, the clients in sim.blocks.workload, and the checks in
 sim.blocks.file_model and sim.blocks.checks. After all faults are repaired, every recovery and
 decommission must end without a further request, every block must have its replicas, and every file
-is read. Some seeds have racks, storage types and a mover (sim.blocks.hardware, sim.blocks.mover);
-there every block must also return to its racks and types. In some seeds all files are erasure-coded
-(sim.blocks.striped_writer, sim.blocks.group_checks). A few seeds have a backlog of repairs instead
-(sim.blocks.backlog).
+is read.
+
+Each seed draws the following features, and the constants named `..._CHANCE` give their shares:
+
+- block tokens whose keys last seconds, and readers that also try forged tokens;
+- racks, storage types and a mover (sim.blocks.hardware, sim.blocks.mover), with which every block
+  must also return to its racks and types;
+- erasure coding of all files (sim.blocks.striped_writer, sim.blocks.group_checks);
+- writers that delete open files;
+- NameNodes that suspect silent DataNodes (sim.blocks.suspicion_checks);
+- clients that leave silent servers before their time-outs.
+
+A few seeds have a backlog of repairs instead (sim.blocks.backlog). Hard links are not simulated,
+and therefore neither are upgrades.
 """
 
 from __future__ import annotations
