@@ -5,9 +5,9 @@ The word PYTEST_DONT_REWRITE keeps pytest from warning if this package was impor
 has found its plugin.
 """
 
-from hdfsd.compat import hooks as _hooks
+from hdfsd import compat
 
-_hooks.install()
+compat.install()
 
 __version__ = "0.4.0"
 HADOOP_VERSION = "3.4.1"

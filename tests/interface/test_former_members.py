@@ -11,7 +11,7 @@ from typing import Any
 
 import pytest
 
-from hdfsd.compat.hooks import read_table
+from hdfsd.compat import read_table
 from hdfsd.compat.members import resolve
 from tests.interface.test_python_names import python
 from tests.support.fakes.small_namenode import settings
@@ -69,7 +69,7 @@ def test_present_names_load_no_retired_code() -> None:
 import hdfsd.cli.dfs.shell, hdfsd.daemons.namenode.daemon, hdfsd.daemons.datanode, sys
 print(*sorted(name for name in sys.modules if name.startswith("hdfsd.compat.")))
 """
-    assert python("-c", program) == "hdfsd.compat.hooks hdfsd.compat.members\n"
+    assert python("-c", program) == "hdfsd.compat.members\n"
 
 
 def test_settings_that_have_moved_into_a_group_keep_their_flat_names() -> None:

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from hdfsd.compat.hooks import present_name, read_table
+from hdfsd.compat import present_name, read_table
 
 REMOVED = {"hdfsd.io.dataclass_cache", "hdfsd.io.http_front"}
 
@@ -82,7 +82,7 @@ def test_the_source_uses_only_present_names() -> None:
 import hdfsd, importlib, pkgutil
 for module in pkgutil.walk_packages(hdfsd.__path__, "hdfsd."):
     importlib.import_module(module.name)
-print(len(hdfsd.compat.hooks._table))
+print(len(hdfsd.compat._table))
 """
     assert python("-c", program) == "0\n"
 

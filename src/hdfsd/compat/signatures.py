@@ -7,7 +7,7 @@ from dataclasses import replace
 from functools import partial
 from typing import Any
 
-from hdfsd.compat.hooks import present_name
+from hdfsd.compat import present_name
 
 
 def logger_name(present: Callable[[str], str], name: str) -> str:

@@ -8,7 +8,7 @@ import re
 import pytest
 
 from hdfsd.blocks.manager import BlockManager
-from hdfsd.compat.hooks import read_table
+from hdfsd.compat import read_table
 from hdfsd.sim.blocks.seeds import run_seed
 from hdfsd.wire.messages import datanode
 from tests.unit.blocks.manager_parts.arrange import Kind

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import math
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from enum import Enum, auto
 
 from hdfsd.base.errors import ConfigError
@@ -13,7 +13,6 @@ from hdfsd.config.fields import (
     default_of,
     is_accepted,
     keyed_values,
-    own_timeout_ms,
     setting,
     uses_kerberos,
 )
@@ -200,58 +199,3 @@ class ErasureSettings:
         if not math.isfinite(settings.xmits_weight):
             raise conf.bad_value("dfs.datanode.ec.reconstruction.xmits.weight", "a finite number")
         return settings
-
-
-@dataclass(frozen=True, slots=True)
-class TransferSettings:
-    """The settings of the data port. A timeout of 0 ms means no limit."""
-
-    timeout_ms: int
-    """How long a peer may be silent (dfs.client.socket-timeout)."""
-    write_timeout_ms: int = setting("dfs.datanode.socket.write.timeout")
-    keepalive_ms: int = setting("dfs.datanode.socket.reuse.keepalive")
-    """How long a connection may be idle between two operations. With 0, it is closed after the
-    first operation."""
-    transfers_max: int = setting("dfs.datanode.max.transfer.threads")
-    use_hostname: bool = setting("dfs.datanode.use.datanode.hostname")
-    ready_ms: int = setting("dfs.datanode.bp-ready.timeout")
-    """How long operations of clients wait, after a start, until a NameNode has been reached."""
-    stop_writer_ms: int = setting("dfs.datanode.xceiver.stop.timeout.millis")
-    """How long an operation waits for the writer that it interrupts to end."""
-    per_node_ms: int = PER_NODE_MS
-    security: DataPortSecurity = field(default_factory=DataPortSecurity)
-    pins_blocks: bool = setting("dfs.datanode.block-pinning.enabled")
-    """Whether replicas on a writer's favored nodes are kept from being moved away."""
-    remote_lazy_persist: bool = setting("dfs.datanode.non.local.lazy.persist")
-    """Whether a client on another machine may ask for a replica in memory."""
-    packet_bytes_max: int = setting("dfs.data.transfer.max.packet.size", least=2 << 20)
-    signals_slowness: bool = setting("dfs.pipeline.slownode")
-    congestion_load: float | None = None
-    """The load average for each core above which writers are told to slow down, if they are."""
-    syncs_behind: bool = setting("dfs.datanode.sync.behind.writes")
-    drops_written_pages: bool = setting("dfs.datanode.drop.cache.behind.writes")
-    drops_read_pages: bool = setting("dfs.datanode.drop.cache.behind.reads")
-    erasure: ErasureSettings = field(default_factory=ErasureSettings)
-
-    @classmethod
-    def from_configuration(cls, conf: Configuration) -> TransferSettings:
-        return cls(
-            timeout_ms=own_timeout_ms(conf, "dfs.client.socket-timeout"),
-            security=DataPortSecurity.of_datanode(conf),
-            congestion_load=_congestion_load(conf),
-            erasure=ErasureSettings.from_configuration(conf),
-            **keyed_values(cls, conf),
-        )
-
-    def extended(self, timeout_ms: int, nodes: int) -> int:
-        """Returns the timeout for a pipeline of `nodes` nodes."""
-        return timeout_ms + self.per_node_ms * nodes if timeout_ms else 0
-
-
-def _congestion_load(conf: Configuration) -> float | None:
-    if not conf.value("dfs.pipeline.ecn"):
-        return None
-    key = "dfs.pipeline.congestion.ratio"
-    if not (ratio := conf.get_float(key)) > 0:
-        raise conf.bad_value(key, "a number above 0")
-    return ratio

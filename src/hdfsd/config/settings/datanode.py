@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from types import MappingProxyType
 
 from hdfsd.base.errors import NotBuilt
@@ -23,9 +23,11 @@ from hdfsd.config.nameservices import NameNodeAddresses, namenodes, nameservice_
 from hdfsd.config.settings.block_tokens import BlockTokenSettings
 from hdfsd.config.settings.caching import BlockCacheSettings
 from hdfsd.config.settings.data_port import (
+    PER_NODE_MS,
+    DataPortSecurity,
     DomainSocketSettings,
+    ErasureSettings,
     LimitSettings,
-    TransferSettings,
 )
 from hdfsd.config.settings.outliers import OutlierSettings
 from hdfsd.config.settings.space import NO_RESERVE, PlacementSettings, Reserve
@@ -47,6 +49,52 @@ class DataDirectory:
     path: str
     storage_type: str
     reserve: Reserve = NO_RESERVE
+
+
+@dataclass(frozen=True, slots=True)
+class TransferSettings:
+    """The settings of the data port. A timeout of 0 ms means no limit."""
+
+    timeout_ms: int
+    """How long a peer may be silent (dfs.client.socket-timeout)."""
+    write_timeout_ms: int = setting("dfs.datanode.socket.write.timeout")
+    keepalive_ms: int = setting("dfs.datanode.socket.reuse.keepalive")
+    """How long a connection may be idle between two operations. With 0, it is closed after the
+    first operation."""
+    transfers_max: int = setting("dfs.datanode.max.transfer.threads")
+    use_hostname: bool = setting("dfs.datanode.use.datanode.hostname")
+    ready_ms: int = setting("dfs.datanode.bp-ready.timeout")
+    """How long operations of clients wait, after a start, until a NameNode has been reached."""
+    stop_writer_ms: int = setting("dfs.datanode.xceiver.stop.timeout.millis")
+    """How long an operation waits for the writer that it interrupts to end."""
+    per_node_ms: int = PER_NODE_MS
+    security: DataPortSecurity = field(default_factory=DataPortSecurity)
+    pins_blocks: bool = setting("dfs.datanode.block-pinning.enabled")
+    """Whether replicas on a writer's favored nodes are kept from being moved away."""
+    remote_lazy_persist: bool = setting("dfs.datanode.non.local.lazy.persist")
+    """Whether a client on another machine may ask for a replica in memory."""
+    packet_bytes_max: int = setting("dfs.data.transfer.max.packet.size", least=2 << 20)
+    signals_slowness: bool = setting("dfs.pipeline.slownode")
+    congestion_load: float | None = None
+    """The load average for each core above which writers are told to slow down, if they are."""
+    syncs_behind: bool = setting("dfs.datanode.sync.behind.writes")
+    drops_written_pages: bool = setting("dfs.datanode.drop.cache.behind.writes")
+    drops_read_pages: bool = setting("dfs.datanode.drop.cache.behind.reads")
+    erasure: ErasureSettings = field(default_factory=ErasureSettings)
+
+    @classmethod
+    def from_configuration(cls, conf: Configuration) -> TransferSettings:
+        return cls(
+            timeout_ms=own_timeout_ms(conf, "dfs.client.socket-timeout"),
+            security=DataPortSecurity.of_datanode(conf),
+            congestion_load=_congestion_load(conf),
+            erasure=ErasureSettings.from_configuration(conf),
+            **keyed_values(cls, conf),
+        )
+
+    def extended(self, timeout_ms: int, nodes: int) -> int:
+        """Returns the timeout for a pipeline of `nodes` nodes."""
+        return timeout_ms + self.per_node_ms * nodes if timeout_ms else 0
 
 
 @dataclass(frozen=True, slots=True)
@@ -167,6 +215,15 @@ def _lifeline_interval_ms(conf: Configuration) -> int:
     heartbeat_ms: int = conf.value("dfs.heartbeat.interval")
     interval_ms = conf.get_duration_ms("dfs.datanode.lifeline.interval.seconds", "s", 0)
     return interval_ms if interval_ms > heartbeat_ms else max(1, 3 * heartbeat_ms)
+
+
+def _congestion_load(conf: Configuration) -> float | None:
+    if not conf.value("dfs.pipeline.ecn"):
+        return None
+    key = "dfs.pipeline.congestion.ratio"
+    if not (ratio := conf.get_float(key)) > 0:
+        raise conf.bad_value(key, "a number above 0")
+    return ratio
 
 
 def _data_directories(conf: Configuration) -> tuple[DataDirectory, ...]:

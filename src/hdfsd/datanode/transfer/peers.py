@@ -11,9 +11,7 @@ from dataclasses import dataclass, field
 from hdfsd.base.errors import HdfsdError, RemoteFault
 from hdfsd.base.ids import Address, Block
 from hdfsd.base.tokens import Token
-from hdfsd.config.settings.data_port import (
-    TransferSettings,
-)
+from hdfsd.config.settings.datanode import TransferSettings
 from hdfsd.datanode.replicas.activity import Activity
 from hdfsd.datanode.replicas.latency_watch import LatencyWatch
 from hdfsd.datanode.transfer.limits import Limits
