@@ -314,8 +314,9 @@ class BlockMap:
     def add_complete(
         self, ids: bytes, stamps: bytes, lengths: bytes, inodes: bytes, replications: bytes
     ) -> None:
-        """Works like `add_rows`, but reuses free rows first and also fills the pages. The ids must
-        be new, ascending and within the sequential range."""
+        """Adds many complete blocks, given as columns. Unlike `add_rows`, it reuses free rows, and
+        updates the index from ids to rows. The ids must be new, ascending and within the sequential
+        range."""
         id_of, stamp_of, length_of, inode_of = (
             array("q", c) for c in (ids, stamps, lengths, inodes)
         )
@@ -430,7 +431,8 @@ class BlockMap:
         return range(row + 1, row + 1 + (layout.units if layout else 0))
 
     def parts(self, row: int) -> Sequence[int]:
-        """Returns the rows that have the replicas: the units of a group, or the row itself."""
+        """Returns the rows under which a block's locations are recorded: its own row, or for a
+        block group the rows of its units."""
         return self.unit_rows(row) if row in self.layouts else (row,)
 
     def is_unit(self, row: int) -> bool:

@@ -130,7 +130,8 @@ class Reconciler:
         storage.deleted_replicas.discard(block.block_id)
         if row != NO_ROW:
             self.remove_replica(row, storage)
-            # A surplus replica may have moved to this storage while its deletion was queued.
+            # The NameNode may have ordered this deletion while the replica was on another disk of
+            # the same DataNode. Its record of that disk is removed too.
             for index in list(self._redundancy.excess_storages(block.block_id)):
                 for other in storage.node.storages.values():
                     if other.index == index:

@@ -400,8 +400,8 @@ class ElectionStep:
 
 
 class Elector:
-    """The election as seen by one NameNode's controller. With `yields`, it gives others time to
-    take a free lock."""
+    """The election as seen by one NameNode's controller. With `yields`, the controller waits before
+    it takes a free lock, so that another NameNode can become active first."""
 
     def __init__(self, *, yields: bool = False) -> None:
         self.state = ElectionState.OUT

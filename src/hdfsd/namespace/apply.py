@@ -60,7 +60,8 @@ def apply(namespace: Namespace, op: EditOp, now_ms: int = 0) -> Sequence[Effect]
 
 
 def free_next(namespace: Namespace) -> Sequence[Effect]:
-    """Frees the next removed inodes (`removal`). Call it while `removal.is_waiting`."""
+    """Frees one batch of deleted inodes, because a large deletion is finished in steps. Call it
+    while `removal.is_waiting`."""
     freed = Freed()
     removal.step(namespace, freed)
     return freed.effects(namespace)

@@ -69,8 +69,9 @@ class BlockWrite:
         self._has_replied = self._restarts = False
 
     def run(self) -> None:
-        """Receives the block. Raises LinkError, BadChecksum, PeerError, RemoteFault or OSError. A
-        client has then been sent an error status, unless the connection or the protocol failed."""
+        """Receives the block. Raises LinkError, BadChecksum, PeerError, RemoteFault or OSError.
+        Before it raises, it reports the error to a waiting client if the connection still allows
+        that."""
         try:
             if self._stage is Stage.PIPELINE_CLOSE_RECOVERY:
                 self._close_recovered()

@@ -90,6 +90,8 @@ class PacketResponder:
         extension could not send, and handles the acknowledgements that it has left. Raises the
         errors of `receive_acks`."""
         was_owed = bool(self._hop.waiting)
+        if not was_owed:  # A run is short, unless the disk stalls while it writes a new packet.
+            self._unanswered_since_s = time.monotonic()
         outcome = relay(
             self._replicas,
             self._opened,

@@ -26,10 +26,12 @@ OwedSince = Callable[[], float | None]
 
 
 def is_from_java_client(request: data_transfer.OpWriteBlockProto) -> bool:
-    """Returns whether this DataNode is the first of a pipeline that Java's client has set up.
+    """Returns whether this DataNode is the first of a pipeline of Java's client, or of hdfsd's,
+    which names itself in the same way.
 
-    A DataNode would take a heartbeat that it has not asked for as an error. Other clients leave
-    the first node out of `pipelineSize`, so their requests do not show a node's position.
+    Only the first may send heartbeats, because a DataNode would take them as an error. Some other
+    clients leave the first node out of `pipelineSize`, so their requests do not show a node's
+    position.
     """
     is_first = request.pipelineSize == len(request.targets) + 1
     return is_first and request.header.clientName.startswith("DFSClient_")

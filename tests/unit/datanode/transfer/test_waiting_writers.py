@@ -6,14 +6,16 @@ import asyncio
 import threading
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager, suppress
+from time import monotonic
 from typing import Any
 
 import pytest
 
-from hdfsd.datanode.transfer import waiting_writers
+from hdfsd.datanode.transfer import packet_responder, waiting_writers
 from hdfsd.datanode.volumes.open_replicas import OpenReplicas
 from hdfsd.wire.messages import data_transfer, hdfs
 from hdfsd.wire.packets import HEARTBEAT_SEQNO, Status
+from tests.support.waiting import wait_for
 
 PATIENT_MS = 120_000
 FINE = [Status.SUCCESS] * 3
@@ -62,6 +64,45 @@ def test_javas_client_gets_heartbeats_until_a_slow_sync_is_done(
         while (ack := writing.ack())[0] == HEARTBEAT_SEQNO:
             pass
         assert ack == (0, FINE)
+
+
+@pytest.mark.usefixtures("extension")
+def test_heartbeats_are_also_sent_while_the_extension_is_stalled(
+    lab: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    node, relay = lab.start(timeout_ms=PATIENT_MS), packet_responder.relay
+    released = threading.Event()
+
+    def stalled(*arguments: Any, **options: Any) -> Any:
+        released.wait(PATIENT_MS / 1000)
+        return relay(*arguments, **options)
+
+    monkeypatch.setattr(packet_responder, "relay", stalled)
+    monkeypatch.setattr(waiting_writers, "INTERVAL_S", 0.01)
+    with watching([node], PATIENT_MS):
+        writing = lab.Writing([node], lab.block(), client="DFSClient_1")
+        writing.stream.set_timeouts(PATIENT_MS, PATIENT_MS)
+        writing.send(0, bytes(512))
+        while writing.ack()[0] == HEARTBEAT_SEQNO:
+            pass
+        writing.send(512, bytes(512))
+        assert [writing.ack()[0] for _ in range(3)] == [HEARTBEAT_SEQNO] * 3
+        released.set()
+
+
+def test_a_writer_is_held_only_for_the_extension(lab: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+    node, request = lab.start(), data_transfer.OpWriteBlockProto(pipelineSize=1)
+    request.header.clientName = "DFSClient_1"
+    overdue, waiting, sent = object(), object(), []
+    monkeypatch.setattr(waiting_writers, "_send_heartbeat", lambda stream, _: sent.append(stream))
+    monkeypatch.setattr(waiting_writers, "INTERVAL_S", 0.01)
+    with (
+        node.peers.writers.serving(overdue, request, lambda: monotonic() - 601),
+        node.peers.writers.serving(waiting, request, lambda: monotonic() - 1),
+        watching([node], 600_000),
+    ):
+        wait_for("two rounds of heartbeats", lambda: len(sent) >= 2)
+    assert set(sent) == {waiting}
 
 
 @pytest.mark.parametrize(
