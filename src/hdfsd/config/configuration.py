@@ -18,7 +18,7 @@ from typing import Any, TypeVar
 from hdfsd.base.errors import ConfigError
 from hdfsd.base.ids import Address
 from hdfsd.base.units import parse_duration_ms, parse_size_bytes
-from hdfsd.config.keys import DEFAULTS, DEPRECATED, KEYS
+from hdfsd.config.keys import DEFAULTS, DEPRECATED, KEYS, is_secret
 from hdfsd.config.site_xml import FindIncluded, no_files, properties_of
 
 SUBSTITUTION_DEPTH_MAX = 20
@@ -27,6 +27,8 @@ side."""
 SUBSTITUTED_MAX = 1 << 18
 """The most characters that the variables of one value may stand for. Without a limit, nested
 variables could grow exponentially."""
+HIDDEN = "<redacted>"
+"""What pages and messages show in place of a secret, as in Hadoop."""
 _Value = TypeVar("_Value")
 _VARIABLE = re.compile(r"\$\{([^}$ ]+)\}")
 _PLAIN_DEFAULTS = {
@@ -247,8 +249,9 @@ class Configuration:
             substituted += len(value)
             if len(tails) > SUBSTITUTION_DEPTH_MAX:
                 raise ConfigError(
-                    f"{key}={original!r}: more than {SUBSTITUTION_DEPTH_MAX} substitutions inside"
-                    " each other; look for keys whose values refer to each other"
+                    f"{key}={self._quoted(key, original)}: more than {SUBSTITUTION_DEPTH_MAX}"
+                    " substitutions inside each other; look for keys whose values refer to each"
+                    " other"
                 )
             if substituted > SUBSTITUTED_MAX:
                 raise ConfigError(
@@ -348,9 +351,21 @@ class Configuration:
 
     def _bad(self, key: str, text: str, wanted: str) -> ConfigError:
         name = self._find(key)[0]
-        error = BadValue(f"{name}={text!r} ({self.place(key)}): write {wanted}")
+        error = BadValue(f"{name}={self._quoted(key, text)} ({self.place(key)}): write {wanted}")
         error.key = name
         return error
+
+    def _quoted(self, key: str, text: str) -> str:
+        return HIDDEN if any(map(is_secret, self.parts_of(key))) else repr(text)
+
+    def parts_of(self, key: str) -> set[str]:
+        """Returns the key and the names of all variables from which its value is made."""
+        found, pending = {key}, [key]
+        while pending:
+            names = set(_VARIABLE.findall(self.get_raw(pending.pop()) or "")) - found
+            found |= names
+            pending += names
+        return found
 
     def _default(self, key: str, default: _Value | None, wanted: str) -> _Value:
         if default is not None:

@@ -9,6 +9,7 @@ from typing import NamedTuple
 
 PORT_NUMBER = "[port_number]"
 """The part of a key's name that stands for the port of an RPC server."""
+_SECRET = " secret"
 
 
 class Effect(StrEnum):
@@ -71,6 +72,8 @@ class Key(NamedTuple):
     default: str
     """The default value, which is empty if the key has none."""
     note: str
+    is_secret: bool = False
+    """Whether the value is a password or the like, which no page or message may show."""
 
 
 def keys_of(table: str) -> Mapping[str, Key]:
@@ -84,8 +87,8 @@ def _lines(table: str) -> list[str]:
 
 def _row(line: str) -> tuple[str, Key]:
     key, meaning, default, note, *_ = f"{line}\t\t".split("\t")
-    effect, _, kind = meaning.partition(" ")
-    return key, Key(Effect(effect), kind, default, note)
+    effect, _, kind = meaning.removesuffix(_SECRET).partition(" ")
+    return key, Key(Effect(effect), kind, default, note, meaning.endswith(_SECRET))
 
 
 def _read_sections() -> dict[str, str]:
@@ -111,3 +114,14 @@ DEPRECATED: Mapping[str, str] = MappingProxyType(
     {line.split()[0]: line.split()[1] for line in _lines(_sections.pop("deprecated"))}
 )
 """The present name of each former name. Setting or reading either has the same effect."""
+
+
+def is_secret(name: str) -> bool:
+    """Returns whether a key holds a secret, also with a suffix such as that of a nameservice. A key
+    that the table lacks does so if its name ends like a password's."""
+    key = DEPRECATED.get(name, name)
+    if key not in KEYS and key.lower().endswith(("password", "secret", "digestpw")):
+        return True
+    while key and key not in KEYS:
+        key = key.rpartition(".")[0]
+    return bool(key) and KEYS[key].is_secret

@@ -25,7 +25,7 @@ from hdfsd.base.errors import (
     StandbyError,
 )
 from hdfsd.base.ids import Address
-from hdfsd.config.configuration import Configuration, SetProperty
+from hdfsd.config.configuration import HIDDEN, Configuration, SetProperty
 from hdfsd.config.web_addresses import TlsAddress, url_of, web_address
 from hdfsd.doctor.description import Contact, DataNodeRow, Page, Reply, answered
 from hdfsd.failover.calls import RpcClients, ServiceStatus
@@ -46,7 +46,6 @@ PAGE_BYTES_MAX = 1 << 26
 HTTP_OK = 200
 NOT_SET = ("default", "core-default.xml", "hdfs-default.xml")
 """The sources of values that nobody has set."""
-HIDDEN = "<redacted>"
 
 
 class _NotOk(HdfsdError):

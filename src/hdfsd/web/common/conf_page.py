@@ -2,8 +2,7 @@
 
 Names and formats are those of Hadoop's ConfServlet: XML, or JSON if the request accepts it; `name`
 selects one key. Links in pages can't set a header, so they may add `format=json` or `format=xml`.
-The values of keys that match `hadoop.security.sensitive-config-keys`, and the password of ledgers,
-are hidden.
+Secrets are hidden (web.server.hidden_values).
 """
 
 from __future__ import annotations
@@ -14,12 +13,11 @@ from collections.abc import Iterator
 from typing import Any
 from xml.sax.saxutils import escape
 
-from hdfsd.config.configuration import Configuration
+from hdfsd.config.configuration import HIDDEN, Configuration
 from hdfsd.ports.http import HttpRequest, HttpResponse
 from hdfsd.web.server import text_responses as answers
 from hdfsd.web.server.hidden_values import hidden_key_test
 
-HIDDEN = "<redacted>"
 STEP_KEYS = 100
 JSON = {"Content-Type": "application/json; charset=utf-8"}
 XML = {"Content-Type": "text/xml; charset=utf-8"}
