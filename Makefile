@@ -140,6 +140,7 @@ test-packages: $(KUBERNETES)/bin/kube-apiserver
 	  /usr/sbin/krb5kdc krb5-kdc "tests of secure mode" \
 	  /usr/sbin/kadmin.local krb5-admin-server "tests of secure mode" \
 	  kinit krb5-user "tests of secure mode" \
+	  /usr/sbin/slapd slapd "tests of groups and logins from LDAP" \
 	  faketime faketime "a test of clock skew" \
 	  zsh zsh "a test of its completion" \
 	  promtool prometheus "a test of the alert rules" \
