@@ -1,8 +1,12 @@
-"""Core. Applies edit ops to the tree, by a table over op classes: the only way the tree changes.
+"""Core. Applies edit ops to the tree. The tree changes in no other way.
 
-The active NameNode, standbys and the replay at startup all use it. Changes that the block map needs
-are returned as effects. The only check is that the op fits the tree
+The active NameNode, standbys and the replay at startup all call `apply`, which finds the function
+for an op in `_APPLIERS`. Changes that the block map needs are returned as effects. Permissions and
+limits are not checked here, only that the op fits the tree
 (FSEditLogLoader.applyEditLogOpInternal).
+
+A row is the index of an inode in the columns of the namespace. Before an inode changes,
+`history.record_modification` saves its state for the snapshots that contain it.
 """
 
 from __future__ import annotations
@@ -60,15 +64,16 @@ def apply(namespace: Namespace, op: EditOp, now_ms: int = 0) -> Sequence[Effect]
 
 
 def free_next(namespace: Namespace) -> Sequence[Effect]:
-    """Frees one batch of deleted inodes, because a large deletion is finished in steps. Call it
-    while `removal.is_waiting`."""
+    """Frees the next batch of deleted inodes. Large trees are freed in batches, so the caller
+    repeats this while `removal.is_waiting` is true."""
     freed = Freed()
     removal.step(namespace, freed)
     return freed.effects(namespace)
 
 
 def is_settled(namespace: Namespace) -> bool:
-    """Returns whether no stepwise work is in progress that edits have to take into account."""
+    """Returns whether no walk of the tree is paused and no deleted inodes wait to be freed. Edits
+    need no bookkeeping for either then."""
     return not namespace.watches and not removal.is_waiting(namespace)
 
 
@@ -120,8 +125,8 @@ def _id(ns: Namespace, row: int) -> InodeId:
 
 
 def _inode_id(ns: Namespace, wanted: int) -> int:
-    """Returns the id for a new inode. Logs from before inode ids contain 0, which gets the next
-    free id."""
+    """Returns the id for a new inode. Old logs have 0 instead of an id, and their inodes get the
+    next free one."""
     return wanted or ns.last_inode_id + 1
 
 
@@ -173,8 +178,8 @@ def _add(ns: Namespace, op: ops.AddOp, now_ms: int) -> Sequence[Effect]:
 
 
 def _reopen_by_add(ns: Namespace, op: ops.AddOp, row: int, now_ms: int) -> Sequence[Effect]:
-    """Opens a file for append as old logs do: before OP_APPEND existed, they had a second OP_ADD
-    with the file's blocks."""
+    """Reopens a file for an append. Before OP_APPEND existed, Hadoop logged an append as a second
+    OP_ADD with the file's blocks."""
     if ns.kinds[row] != FILE:
         raise _mismatch(op, f"{op.path} exists and is not a file")
     history.record_modification(ns, row)
@@ -319,8 +324,8 @@ def _added(ns: Namespace, row: int, blocks: tuple[Block, ...], is_last_open: boo
 def _update_blocks(
     ns: Namespace, op: EditOp, row: int, new: tuple[Block, ...], *, closing: bool
 ) -> Sequence[Effect]:
-    """Replaces a file's list of blocks as FSEditLogLoader.updateBlocks does: the last block may be
-    missing, new blocks may follow, and the others may have a new length or generation stamp."""
+    """Replaces a file's list of blocks (FSEditLogLoader.updateBlocks). The new list may drop the
+    last block, add blocks at the end, and change lengths and generation stamps."""
     old = ns.blocks.of(row)
     common = min(len(old), len(new))
     if any(old[at].block_id != new[at].block_id for at in range(common)):
@@ -443,7 +448,8 @@ def _cut(ns: Namespace, op: ops.TruncateOp, row: int, last: Block, less: int) ->
     if in_place:
         return (BlockReopened(_id(ns, row), last, cut_to),)
     copy = replace(op.truncate_block, num_bytes=cut_to)
-    # If no snapshot has the old block, it was copied because an upgrade can still be rolled back.
+    # `is_held` says whether a snapshot has the old block. If none has, the copy is made only so
+    # that a pending upgrade can be rolled back.
     is_held = history.snapshot_block_count(ns, row) == ns.blocks.count(row)
     ns.blocks.replace_last(row, copy)
     ns.blocks.total += is_held
@@ -632,8 +638,8 @@ def _same_xattr(first: ops.XAttr, second: ops.XAttr) -> bool:
 
 
 def _finish_block(ns: Namespace, block_id: BlockId, recovered: Block | None) -> Sequence[Effect]:
-    """Applies the recovery of a deleted file's block. A standby may not have reached that file yet
-    in a large tree that it frees in steps."""
+    """Applies the recovery of a block whose file was deleted but is kept by a snapshot. A standby
+    may still be freeing the deleted tree in batches, so it first frees up to that file."""
     effects: list[Effect] = []
     while block_id not in ns.snapshots.unfinished_blocks and ns.detached:
         effects += free_next(ns)
@@ -739,10 +745,10 @@ def _create_snapshot(ns: Namespace, op: ops.CreateSnapshotOp, now_ms: int) -> Se
 
 
 _DELETED_IN_ORDER = re.compile(r"#\d+$")
-"""Matches the suffix that Snapshot.generateDeletedSnapshotName adds. With
-dfs.namenode.snapshot.deletion.ordered, Hadoop renames a deleted snapshot as long as there are older
-ones, and logs a second deletion under the new name once it is the oldest. hdfsd has removed the
-snapshot at the first deletion."""
+"""The suffix of a deleted snapshot's name (Snapshot.generateDeletedSnapshotName). With
+dfs.namenode.snapshot.deletion.ordered, Hadoop only renames a deleted snapshot while older snapshots
+exist, and later logs a second deletion under the new name. hdfsd removes the snapshot at the first
+deletion and ignores the second."""
 
 
 def _delete_snapshot(ns: Namespace, op: ops.DeleteSnapshotOp, now_ms: int) -> Sequence[Effect]:

@@ -117,7 +117,7 @@ def test_overwriting_removes_the_old_file(world: Any) -> None:
     world.check_counts()
 
 
-def test_deleting_a_tree_gives_all_its_blocks_and_leases_back(world: Any) -> None:
+def test_deleting_a_tree_frees_all_its_blocks_and_leases(world: Any) -> None:
     world.write("/d/one", 10)
     world.write("/d/sub/two", 128, 20)
     world.open("/d/sub/open")
@@ -230,7 +230,7 @@ def test_old_rename_into_a_directory_and_onto_itself(world: Any) -> None:
     assert world.ns.lookup("/d/f") > 0
 
 
-def test_counters(world: Any) -> None:
+def test_ops_set_the_generation_stamps_and_the_last_block_ids(world: Any) -> None:
     for op in (
         ops.SetGenstampV1Op(1500),
         ops.SetGenstampV2Op(2500),

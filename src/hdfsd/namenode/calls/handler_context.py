@@ -41,8 +41,8 @@ class HandlerContext:
         ha: bool,
         has_short_client_timeout: bool = False,
     ) -> None:
-        """`principal_of` finds users in a cache, which namenode.calls.principals has filled before
-        the call."""
+        """`principal_of` returns a user with its groups. It does not block, because
+        namenode.calls.principals looks the groups up before a call is dispatched."""
         self.state = state
         self.clock = clock
         self._principal_of = principal_of
@@ -60,16 +60,15 @@ class HandlerContext:
         return self._principal_of(caller.user)
 
     def require_superuser(self, caller: Caller, operation: str) -> None:
-        """Raises AccessControl unless the caller is a superuser; `operation` is Hadoop's name for
-        it in the message. This is for calls that change nothing and for calls of other daemons,
-        which everyone may make if permissions are disabled."""
+        """Raises AccessControl unless the caller is a superuser or permissions are disabled.
+        `operation` is Hadoop's name for the call, which the message shows."""
         who = self.who(caller)
         if not who.is_unrestricted:
             permission.check_superuser(who, operation)
 
     def require_administrator(self, caller: Caller, operation: str) -> None:
-        """Works like `require_superuser`, but also if permissions are disabled, because these calls
-        can lose data."""
+        """Raises AccessControl unless the caller is a superuser, even if permissions are disabled.
+        This protects the calls that can lose data."""
         permission.check_superuser(self.who(caller), operation)
 
     def request(self, call: Call) -> RequestInfo:
@@ -93,8 +92,8 @@ class HandlerContext:
             raise self.safe_mode_fault(what, ends_by_itself=safe_mode.is_startup)
 
     def safe_mode_fault(self, what: str, *, ends_by_itself: bool) -> RemoteFault:
-        """Returns the error for a call in safe mode. Clients retry it if the NameNode is active
-        with HA and leaves safe mode by itself."""
+        """Returns the error for a call in safe mode. An active NameNode with HA that will leave
+        safe mode by itself returns an error that clients retry."""
         safe_mode = self.state.blocks.safe_mode
         text = (
             f"{what}. Name node is in safe mode.\n{safe_mode.message(self.clock.now_ms())}"
@@ -137,10 +136,10 @@ class HandlerContext:
         in_safe_mode: str,
         operation: str = "",
     ) -> R:
-        """Checks and commits an at-most-once call whose handler has waited for something (P4).
+        """Checks and commits an at-most-once call whose handler may have waited for something (P4).
 
-        `in_safe_mode` is the beginning of the error in safe mode. `operation` is the call's name in
-        Hadoop, if only administrators may make the call.
+        `answer` is the reply, and `in_safe_mode` is the beginning of the error in safe mode. If
+        `operation` is set, only administrators may make the call, and their refusal uses that name.
         """
         if (earlier := self.earlier(call, lambda: answer)) is not None:
             return earlier
@@ -159,9 +158,8 @@ class HandlerContext:
         """Returns the reply to this call if it was executed before, here or on the previous active
         NameNode.
 
-        `rebuild` makes the reply to a call that is known from the journal only; it is
-        None for calls whose edits contain the reply. Raises IOFault if a call of
-        another method had these ids.
+        For most calls, the journal records only that they succeeded. `rebuild` makes the reply to
+        such a call. Raises IOFault if a call of another method had the same ids.
         """
         entry = self.state.retry.find(call.client_id, call.call_id, self.clock.now_ms())
         if entry is None:

@@ -1,15 +1,17 @@
 """Driver. Group commit: replies are sent once their transaction is durable. Enforces P1, P2, P6.
 
 A flush writes all buffered operations to the local edits directories and the shared journal in
-parallel, and then releases the replies that were held for them. The next flush may start before it
-ends, so that calls are executed while the disks are busy. Flushes end in order. Callbacks start and
-end them; the task of `run` takes over only for what must wait: a roll, a pause, a failure. While
-there are many writers, a flush waits briefly for more of them (namenode.edits.gathering).
+parallel, and then releases the replies that were held for them. A second flush may start before the
+first has ended, so that calls are executed while the disks are busy. Flushes end in order. While
+many clients write, a flush waits briefly to include more of them (namenode.edits.gathering).
+
+Normally the callback `_advance` starts and ends flushes, without a task. The coroutine `run` takes
+over for everything else: rolling the log, closing it, and handling pauses and failures.
 
 If the quorum or the epoch is lost, `run` raises the cause and the process ends: a NameNode that may
-no longer be the writer must not answer any call. After the process was paused (SIGSTOP, a frozen
-machine), another NameNode may be active. So if no majority has confirmed this one as the writer for
-CONFIRMED_MS, replies wait until one does.
+no longer be the writer must not answer any call. Another NameNode may also have become active while
+this process was paused (SIGSTOP, a frozen machine). So replies are sent only if a majority of the
+journals has confirmed this NameNode as the writer within the last CONFIRMED_MS.
 """
 
 from __future__ import annotations
@@ -35,8 +37,8 @@ from hdfsd.wire.messages import Message
 CONFIRMED_MS = 2_000
 """How long a majority's confirmation that this NameNode is the writer is valid."""
 CONFIRM_MS = 500
-"""How often an idle writer asks for that confirmation. Both times are shorter if a standby takes
-over after a shorter silence."""
+"""How often an idle NameNode asks for that confirmation. If a standby may take over sooner than
+CONFIRMED_MS, both times shrink in proportion."""
 FLUSHES_MAX = 2
 """The number of flushes in progress at once: one that is being synced and one behind it."""
 
@@ -92,15 +94,16 @@ class Committer:
         layout_version: Callable[[], int] = lambda: NAMENODE_LAYOUT_VERSION,
         takeover_silence_ms: int = 0,
     ) -> None:
-        """If `local_sync_delay_ms` is above 0, replies wait for the shared journal alone, and the
-        local copy is synced that much later. `gather_ms` is the longest time that an idle journal
-        waits for further writers. `layout_version` returns the layout of the next segment. A
-        confirmation ends before a standby may take over, which is after `takeover_silence_ms`."""
+        """If `local_sync_delay_ms` is above 0, replies wait only for the shared journal, and the
+        local copy is synced that much later. `gather_ms` is the longest time that a flush waits for
+        the edits of further clients. `layout_version` returns the layout of the next segment.
+        `takeover_silence_ms` is the time after which a standby may replace a silent NameNode; no
+        confirmation is valid for longer."""
         self._valid_ms = min(takeover_silence_ms or CONFIRMED_MS, CONFIRMED_MS)
         self._gather_ms = gather_ms
         self._gathering = Gathering()
         self._is_gathering = False
-        """Whether the next flush waits for further writers."""
+        """Whether the next flush waits for the edits of further clients."""
         self._gather_timer: asyncio.TimerHandle | None = None
         self._layout_version = layout_version
         self._local_sync_delay_ms = local_sync_delay_ms
@@ -125,7 +128,7 @@ class Committer:
         self._on_segment = on_segment
         self._clock = clock
         self._confirmed_ms = 0
-        """The time at or after which a majority last confirmed this NameNode as its writer."""
+        """The time when the last successful flush or request for confirmation began."""
         self.op_bytes_max: int = getattr(shared, "op_bytes_max", codec.OP_BYTES_MAX)
         """The largest op that can be made durable."""
         self.segment_first_txid = TxId(0)
@@ -138,8 +141,9 @@ class Committer:
     # --- called by handlers, synchronously ---
 
     def append(self, frames: bytes, count: int = 1) -> TxId:
-        """Buffers `count` encoded ops and returns the txid of the last. The caller has applied them
-        and encoded them for the next txids; `op_bytes_max` limits each op, not their sum."""
+        """Buffers `count` encoded ops and returns the txid of the last one. The caller must have
+        applied the ops and numbered them from `last_txid + 1`. `op_bytes_max` limits each op, not
+        their sum."""
         if not self._buffer:
             self._loop.call_soon(self._advance)
         self._buffer.append(frames, self.last_txid + 1, count)
@@ -148,7 +152,8 @@ class Committer:
         return txid
 
     def log(self, op: EditOp) -> TxId:
-        """Encodes and appends an op that needs no `apply`: the start or end of a segment."""
+        """Encodes and buffers an op that does not change the namespace: the start or end of a
+        segment."""
         return self.append(codec.encode(op, self.last_txid + 1))
 
     def hold(self, call: HeldCall, outcome: Message | Exception) -> bool:
@@ -190,8 +195,8 @@ class Committer:
         )
 
     def end_segment(self) -> TxId:
-        """Ends the open segment with the operations logged so far; returns its last txid. `run`
-        closes it and starts the next one, to which all later operations belong."""
+        """Ends the open segment after the ops logged so far, and returns its last txid. Later ops
+        belong to the next segment. `run` finalizes the old segment and starts the new one."""
         last_txid = self.log(EndLogSegmentOp())
         self._start_flush()
         self._next_first_txid = self.log(StartLogSegmentOp())
@@ -266,7 +271,7 @@ class Committer:
 
     async def close(self) -> None:
         """Makes `run` flush the buffer, end the segment and return. Nothing may be logged after
-        this call. Raises what `run` raises."""
+        this call. An error of `run` is raised here too."""
         self._closing = self._loop.create_future()
         self._wake_run()
         await self._closing
@@ -294,8 +299,8 @@ class Committer:
             waiter.set_result(first_txid)
 
     async def _start_segment(self, first_txid: TxId) -> None:
-        """Returns when the segment was started in all places and its first transaction is
-        durable."""
+        """Starts a segment locally and in the shared journal, and waits until its first transaction
+        is durable."""
         layout_version = self._layout_version()
         starts = [self._local.start_segment(first_txid, layout_version)]
         if self._shared is not None:
@@ -345,7 +350,8 @@ class Committer:
         return self._gathering.is_complete(self.last_txid - self._flushed_txid())
 
     def _gather(self) -> None:
-        """Waits for further writers. The time limit begins when no flush is in progress."""
+        """Delays the next flush for the edits of further clients. The time limit of that delay
+        starts only when no flush is in progress."""
         self._is_gathering = True
         if not self._flushes and self._gather_timer is None:
             self._gather_timer = self._loop.call_later(self._gather_ms / 1000, self._give_up)

@@ -63,8 +63,8 @@ class ClientAdmin:
             client_namenode.SAFEMODE_LEAVE,
             client_namenode.SAFEMODE_FORCE_EXIT,
         ):
-            # The next scan of the blocks covers all of them, in steps (P7): this
-            # call does not wait for it.
+            # Leaving safe mode requires a scan of all blocks. That scan runs later in steps, and
+            # this call does not wait for it (P7).
             forced = request.action == client_namenode.SAFEMODE_FORCE_EXIT
             blocks.lifecycle.leave_safe_mode(now_ms, force=forced)
             if blocks.safe_mode.active:
@@ -122,7 +122,7 @@ class ClientAdmin:
     def restore_failed_storage(
         self, request: client_namenode.RestoreFailedStorageRequestProto, call: Call
     ) -> client_namenode.RestoreFailedStorageResponseProto:
-        """Returns whether failed name directories are tried again."""
+        """Sets or reads whether failed name directories are tried again."""
         self._context.require_administrator(
             call.caller, _RESTORE_OPERATIONS.get(request.arg, _CHECK_RESTORE)
         )

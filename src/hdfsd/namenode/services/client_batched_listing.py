@@ -27,9 +27,9 @@ class ClientBatchedListing:
     def get_batched_listing(
         self, request: client_namenode.GetBatchedListingRequestProto, call: Call
     ) -> Generator[None, None, client_namenode.GetBatchedListingResponseProto]:
-        """Lists several directories. A reply ends after dfs.ls.limit entries, or with the first
-        directory that it contains only in part. The error of one path does not concern the
-        others."""
+        """Lists several directories. A reply ends after dfs.ls.limit entries, or after a directory
+        that did not fit completely. An error for one path is returned with that path, and the
+        listing continues."""
         limits, paths = self._context.state.namespace.limits, request.paths
         index, start_after = batched_listing.position(
             paths, request.startAfter, limits.batched_paths_max

@@ -176,14 +176,15 @@ class ClientCaching:
     # --- statistics ---
 
     def _up_to_date(self) -> Generator[None, None, None]:
-        """Scans the directives if they have changed, so that a list shows what they need now."""
+        """Scans the directives if they have changed, so that a listing shows current statistics."""
         state = self._context.state
         if not self._caching.is_scanned:
             yield from self._caching.scan(self._context.clock.wall_ms(), assigns=state.is_active)
 
     def _length_at(self, path: str, call: Call) -> int | Work:
-        """Returns the bytes that a directive for the path would cache, or the work that counts them
-        first."""
+        """Returns the number of bytes that a directive for the path would cache. For a large tree,
+        returns the work that counts them; the handler then runs again with the count in
+        `call.found`."""
         if isinstance(call.found, _Measured) and call.found.path == path:
             return call.found.length
         work = _measure(self._caching, path, self._context.clock.wall_ms())

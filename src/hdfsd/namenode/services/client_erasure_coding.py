@@ -16,7 +16,8 @@ from hdfsd.wire.messages import erasure_coding
 from hdfsd.wire.services import CLIENT_PROTOCOL
 
 _REPLICATION_LAYOUT = Layout(REPLICATION, 1, 2, 1 << 20)
-"""The units with which Hadoop checks the topology for the policy `replication`."""
+"""The layout that Hadoop assumes for the policy `replication` when it checks whether the cluster
+has enough DataNodes and racks."""
 _Added = erasure_coding.AddErasureCodingPoliciesResponseProto
 
 
@@ -70,8 +71,9 @@ class ClientErasureCoding:
     def add_erasure_coding_policies(
         self, request: erasure_coding.AddErasureCodingPoliciesRequestProto, call: Call
     ) -> _Added:
-        """Adds each policy that is acceptable. A NameNode that knows the call only from the journal
-        repeats it, which is harmless, and adds the policies whose edits were lost."""
+        """Adds the valid policies, and reports an error for each of the others. After a failover, a
+        retry is executed again, because the journal may have only some of its edits. Adding a
+        policy twice is harmless."""
         earlier = self._context.earlier(call, lambda: self._add_policies(request, call))
         return self._add_policies(request, call) if earlier is None else earlier
 

@@ -1,8 +1,10 @@
 """Driver. ClientProtocol, calls that write files: create, blocks, pipelines, leases.
 
-`namespace.mutate` decides what is allowed; the `blocks` package chooses DataNodes and
-counts replicas. The handlers call both in an order in which nothing is changed before
-everything is known to be allowed.
+`namespace.mutate` decides what is allowed, and the `blocks` package chooses DataNodes and counts
+replicas. A handler changes neither of them before all of its checks have passed.
+
+A handler that has to wait tries again afterwards through `with_checks`, because safe mode and the
+retry cache may have changed meanwhile.
 """
 
 from __future__ import annotations
@@ -63,8 +65,8 @@ class ClientFiles:
     async def _create_with_key(
         self, request: client_namenode.CreateRequestProto, call: Call, key_name: str
     ) -> client_namenode.CreateResponseProto:
-        """Waits for the KMS and makes the whole call again: the path may be in another zone by
-        then, and a retry may have created the file."""
+        """Fetches keys from the KMS and then tries the whole call again. By then the path may be in
+        another zone, or a retry of the call may have created the file."""
         assert self._file_keys is not None, "only an active NameNode creates files"
         context = self._context
 
@@ -85,7 +87,7 @@ class ClientFiles:
     ) -> client_namenode.CreateResponseProto:
         context, path = self._context, request.src
         who = context.request(call)
-        # Positional arguments: keyword arguments take twice as long.
+        # The arguments are positional, because keyword arguments take twice as long.
         new = mutate.NewFile(
             path,
             request.masked.perm,
@@ -135,7 +137,8 @@ class ClientFiles:
         context = self._context
         answer = located(remembered, context.state.blocks, request.src)
         if answer.block.locs and (access := context.block_access) is not None:
-            # A repeated call is checked here, because the retry cache does not know its user.
+            # The retry cache does not record users, so the caller's right to a block token is
+            # checked for a repeated call too.
             owner = self._owner_of(block_of(answer.block.b))
             access.require_writer(context.who(call.caller), owner, request.clientName)
             access.allow(answer.block, call.caller.user, AccessMode.WRITE)
@@ -163,11 +166,8 @@ class ClientFiles:
         return client_namenode.ConcatResponseProto()
 
     def _carry_out(self, make_plan: Callable[[], mutate.EditPlan]) -> mutate.EditPlan:
-        """Commits the edits of a plan, starts the recovery that it requires, and raises its
-        failure.
-
-        A plan may only release an expired lease; then another plan is made.
-        """
+        """Commits the edits of a plan, starts its block recovery, and raises its failure. If the
+        plan only releases an expired lease, this continues with a new plan."""
         context = self._context
         while True:
             plan = make_plan()
@@ -197,8 +197,8 @@ class ClientFiles:
     def add_block(
         self, request: client_namenode.AddBlockRequestProto, call: Call
     ) -> client_namenode.AddBlockResponseProto | Awaitable[client_namenode.AddBlockResponseProto]:
-        """Adds a block. If the last block but one has no reported replica, the call waits for a
-        report, and is refused only if none arrives in time."""
+        """Adds a block to a file. If the penultimate block has no reported replica, the call waits
+        for a DataNode's report, and is refused only if none arrives in time."""
         try:
             return self._try_add_block(request, call)
         except NotReplicatedYet:
@@ -208,8 +208,8 @@ class ClientFiles:
     async def _once_reported(
         self, attempt: Callable[[], T], wait_ms: int, poll_ms: int = REPORT_POLL_MS
     ) -> T:
-        """Retries while the report of a DataNode may be on its way: a DataNode sends it only after
-        the reply to its previous call. Raises NotReplicatedYet if none has arrived in time."""
+        """Repeats `attempt` while it raises NotReplicatedYet, for at most `wait_ms`. Reports of
+        replicas can be late, because a DataNode waits for the reply to its previous report."""
         loop = asyncio.get_running_loop()
         end_s = loop.time() + wait_ms / 1000
         while True:
@@ -272,9 +272,9 @@ class ClientFiles:
     def get_additional_datanode(
         self, request: client_namenode.GetAdditionalDatanodeRequestProto, call: Call
     ) -> _Pipeline | Awaitable[_Pipeline]:
-        """Adds DataNodes to a pipeline. If the only other DataNode is restarting or has just fallen
-        silent, the reply may wait for it. By default, Hadoop's client gives up when it gets no
-        replacement, which would end its writes in a cluster of three."""
+        """Chooses replacements for the failed DataNodes of a pipeline. If the only candidate is
+        restarting or has just fallen silent, the reply may wait for it. By default, Hadoop's client
+        gives up when it gets no replacement, which would end its writes in a cluster of three."""
         try:
             return self._try_additional_datanode(request, call)
         except NotReplicatedYet:
@@ -336,9 +336,10 @@ class ClientFiles:
         try:
             return await self._once_reported(lambda: attempt(self, request, call), COMPLETE_WAIT_MS)
         except NotReplicatedYet as error:
-            # Java's close() fails if it gets false later than ipc.client.rpc-timeout.ms after its
-            # first attempt, as it would after any failover. A client that has repeated the call
-            # has a retry policy, and that obeys a RetriableException.
+            # Java's close() fails if the result is false and more than ipc.client.rpc-timeout.ms
+            # has passed since its first attempt. With a short time-out, that happens after every
+            # failover. A RetriableException makes the client try again instead; its retry count
+            # shows that it retries calls.
             if call.retry_count > 0 and self._context.has_short_client_timeout:
                 raise RetriableError(str(error)) from error
             return client_namenode.CompleteResponseProto(result=False)
@@ -404,7 +405,8 @@ class ClientFiles:
         renewed = Block(block.block_id, block.num_bytes, state.namespace.gen_stamp)
         located = state.blocks.locations.renewed_block(renewed, NO_OFFSET)
         if (access := context.block_access) is not None:
-            # The new pipeline may have DataNodes that this NameNode does not expect yet.
+            # The token is valid for any storage, because the client has not named the DataNodes of
+            # its new pipeline yet.
             access.allow(located, call.caller.user, AccessMode.WRITE, any_storage=True)
         return client_namenode.UpdateBlockForPipelineResponseProto(block=located)
 
@@ -479,5 +481,6 @@ def _file_id(field: int) -> InodeId | None:
 
 
 def _writer(request: client_namenode.AddBlockRequestProto, call: Call) -> str | None:
-    """Returns the host near which the first replica belongs, or None if that does not matter."""
+    """Returns the address of the client, near which the first replica is placed, or None if the
+    client has asked to ignore its location."""
     return None if client_namenode.IGNORE_CLIENT_LOCALITY in request.flags else call.caller.address

@@ -25,7 +25,7 @@ CHECKSUM_TYPES = {
     "CRC32C": hdfs.CHECKSUM_CRC32C,
 }
 FS_ACTION_BITS = 7
-"""AclEntryProto.FsActionProto is the rwx bits themselves: READ 4, WRITE 2, EXECUTE 1."""
+"""The mask of a requested access. FsActionProto uses the rwx bits: READ 4, WRITE 2, EXECUTE 1."""
 LONG_MAX = (1 << 63) - 1
 BLOCKS_PER_STEP = 1000
 """The number of blocks that are located without yielding to the event loop."""
@@ -73,7 +73,8 @@ class ClientReads:
         who = context.who(call.caller)
         status = query.file_status(context.state.namespace, who, request.src)
         if status is not None and status.fileType == hdfs.HdfsFileStatusProto.IS_FILE:
-            # A token opens the file, so it needs the permission that getBlockLocations needs.
+            # A block token lets the caller read the data, so the caller needs read permission,
+            # which `located_file` checks.
             signs = request.needBlockToken and context.block_access is not None
             if signs:
                 query.located_file(context.state.namespace, who, request.src, 0)
@@ -156,7 +157,7 @@ class ClientReads:
         self, request: client_namenode.GetQuotaUsageRequestProto, call: Call
     ) -> Generator[None, None, client_namenode.GetQuotaUsageResponseProto]:
         context = self._context
-        # Inodes that were just deleted must not count any more.
+        # Recently deleted inodes count in the usage until they are checked against snapshots.
         yield from context.state.free_snapshot_states()
         usage = yield from query.quota_usage(
             context.state.namespace, context.who(call.caller), request.path
@@ -254,7 +255,7 @@ class ClientReads:
     def _add_tokens(
         self, located: hdfs.LocatedBlocksProto, call: Call
     ) -> Generator[None, None, None]:
-        """Lets the caller read the blocks. Listings get no tokens, as in Hadoop, because they need
+        """Adds a read token to each block. Listings get no tokens, as in Hadoop, because they need
         no permission to read the files."""
         if (access := self._context.block_access) is not None:
             blocks = _all_blocks(located)
@@ -269,7 +270,9 @@ class ClientReads:
         found: query.LocatedFile,
         located: hdfs.LocatedBlocksProto,
     ) -> None:
-        """Refuses an answer that the caller could not use, and records the access."""
+        """Refuses a reply with unlocated blocks on an observer and in safe mode, where their
+        replicas may not be reported yet. Otherwise updates the file's access time if that is
+        due."""
         context = self._context
         state = context.state
         if not _all_located(located):
@@ -280,8 +283,9 @@ class ClientReads:
                 )
         last = located.lastBlock
         if found.blocks and not (located.isLastBlockComplete or last.locs or last.b.numBytes):
-            # Hadoop's client takes a block without locations and bytes as empty, although its
-            # DataNodes may only be late. With a length, it asks again and then fails (P11).
+            # Hadoop's client would take this block for empty and silently read a short file,
+            # although its DataNodes may only be late. If the block has a length, the client asks
+            # again, and fails if no location appears (P11).
             last.b.numBytes = 1
         if found.atime_due and state.is_active and not state.blocks.safe_mode.active:
             context.commit(mutate.touch(state.namespace, context.clock.wall_ms(), found.inode_id))
@@ -345,7 +349,8 @@ class ClientReads:
         length: int,
         call: Call,
     ) -> None:
-        """Fills in the requested blocks, and the last block as in Hadoop's replies."""
+        """Fills a reply with the blocks of a range. The file's last block is always added in a
+        field of its own, as in Hadoop."""
         blocks, reader = self._context.state.blocks, call.caller.address
         answer.fileLength = found.length
         if found.encryption is not None:
@@ -518,8 +523,8 @@ def _all_located(located: hdfs.LocatedBlocksProto) -> bool:
 
 
 def _overlapping(blocks: Sequence[Block], offset: int, length: int) -> Iterator[tuple[Block, int]]:
-    """Yields the blocks of [offset, offset + length), each with its offset. That is at least the
-    block that holds `offset`, or no block if the file ends before it
+    """Yields the blocks that overlap a range of bytes, each with its offset in the file. Even an
+    empty range gets the block that holds `offset`, unless the file ends before it
     (BlockManager.createLocatedBlockList)."""
     index = start = 0
     if blocks[0].num_bytes:

@@ -20,7 +20,7 @@ from hdfsd.wire.methods import Category
 from hdfsd.wire.services import CLIENT_PROTOCOL
 
 REPLY_ENTRIES = 100
-"""The length of listings at a NameNode that has no keys to manage, such as a BackupNode."""
+"""The number of entries in a reply of a node without settings for zones, such as a BackupNode."""
 NO_REENCRYPTION = "No key provider configured, re-encryption operation is rejected"
 
 
@@ -49,7 +49,8 @@ class ClientZones:
         if metadata is None:
             raise IOFault(f"Key {name} doesn't exist.")
         context.require_category(Category.WRITE)
-        keys.discard(name)  # The stock may belong to a deleted key of the same name.
+        # The file keys in stock may belong to a deleted zone key of the same name.
+        keys.discard(name)
         await keys.fill(name)
         context.require_category(Category.WRITE)
         return context.change_once(
@@ -88,8 +89,9 @@ class ClientZones:
         return answer
 
     async def _newest_version(self, keys: FileKeys, path: str, call: Call) -> str:
-        """Returns the current version of a zone's key, and discards older keys for new files. The
-        version is read from a new encrypted key, as a NameNode may not read the zone's key."""
+        """Returns the current version of a zone's key, and discards the stock of keys for new
+        files, which may be older. A NameNode may not read the zone's key, so the version is taken
+        from a newly generated file key."""
         context = self._context
 
         def key_name() -> str:

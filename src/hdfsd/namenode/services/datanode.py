@@ -96,7 +96,7 @@ class DatanodeService:
         if self._state.is_serving:
             commands.extend(self._state.caching.commands(uuid, self._clock.now_ms()))
         if (access := self._context.block_access) is not None:
-            # Keys come first, because a DataNode needs them for the other commands.
+            # The commands with block keys come first, because the other commands need those keys.
             commands[:0] = access.commands(request.registration)
         upgrade = self._rolling_upgrade()
         self._listen(request.registration, call)
@@ -107,8 +107,8 @@ class DatanodeService:
                 # DataNodes obey the active NameNode with the highest txid (P5).
                 txid=max(0, self._state.applied_txid),
             ),
-            # Old DataNodes know only the first field, which is absent once
-            # the upgrade is finalized.
+            # Old DataNodes read only `rollingUpgradeStatus`, and expect it to be absent once the
+            # upgrade is finalized.
             rollingUpgradeStatus=None if upgrade is None or upgrade.finalized else upgrade,
             rollingUpgradeStatusV2=upgrade,
             fullBlockReportLeaseId=lease,
@@ -130,8 +130,8 @@ class DatanodeService:
         )
 
     def _listen(self, registration: datanode.DatanodeRegistrationProto, call: Call) -> None:
-        """Watches the connection, whose end shows that the DataNode has stopped, and whose silence
-        that it may be lost."""
+        """Watches the connection of a DataNode. If it closes, the DataNode has stopped. If it falls
+        silent, the DataNode's machine may be lost."""
         uuid, link = registration.datanodeID.datanodeUuid, call.connection
         self._state.blocks.heartbeats.connected(uuid, link)
         if isinstance(link, Peer) and isinstance(link.connection, ServedConnection):
@@ -190,7 +190,8 @@ class DatanodeService:
             not self._state.blocks.reports.report_bad_blocks(request.blocks)
             and not self._state.is_active
         ):
-            # The DataNode keeps a refused report until this NameNode is active.
+            # A standby may not know the block yet. The error makes the DataNode keep the report and
+            # send it again.
             raise StandbyError("The edits of the reported block have not been applied yet")
         return datanode.ReportBadBlocksResponseProto()
 
@@ -216,10 +217,12 @@ class DatanodeService:
         else:
             written = tuple(one.block for one in unfinished.values() if one.inode_id == inode_id)
         if inode_id is None or not (is_open or written):
-            # A second primary of the same recovery comes too late.
+            # The file is closed already, for example because another DataNode has led the same
+            # recovery and reported first.
             return answer
         if written and blocks.status.is_truncate_copy(reported.block_id, written[0].block_id):
-            # The DataNode names the block that it copied from.
+            # After a truncation by copy, the DataNode reports the original block, but the recovery
+            # belongs to the copy.
             stored = written[0]
         recovery_id = blocks.status.recovery_id(stored.block_id)
         if recovery_id != request.newGenStamp:
@@ -260,8 +263,8 @@ class DatanodeService:
 def _without_finalization(
     command: datanode.DatanodeCommandProto | None,
 ) -> datanode.DatanodeCommandProto | None:
-    """Drops a command to finalize the upgrade: a DataNode that has finalized could not be rolled
-    back with the NameNode."""
+    """Returns the command, or None if it would finalize an upgrade. A DataNode that has finalized
+    can't be rolled back with the NameNode."""
     finalizes = (
         command is not None and command.cmdType == datanode.DatanodeCommandProto.FinalizeCommand
     )

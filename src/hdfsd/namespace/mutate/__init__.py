@@ -3,7 +3,8 @@ changes nothing.
 
 Each function takes the namespace, a `RequestInfo` (caller, time, RPC) and the arguments. It returns
 the ops in the order in which they must be applied and logged; an empty list means that there is
-nothing to do. Read `names` first.
+nothing to do. Callers import a new function from its module, so it needs no line here. Read `names`
+first.
 """
 
 from hdfsd.namespace.mutate.attributes import (

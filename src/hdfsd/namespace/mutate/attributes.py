@@ -49,7 +49,7 @@ from hdfsd.wire.storage_policies import POLICY_BY_ID
 _UNREADABLE_BY_SUPERUSER = "hdfs.unreadable.by.superuser"
 _NO_DEFAULT_ACL = "Invalid ACL: only directories may have a default ACL."
 XATTR_PREFIXES = ("user", "trusted", "security", "system", "raw")
-"""Prefixes of names in messages, by namespace ordinal."""
+"""The prefixes of xattr names, indexed by `XAttr.namespace`."""
 
 
 def _owned(ns: Namespace, request: RequestInfo, path: str) -> Resolved:
@@ -124,8 +124,8 @@ def set_times(
 
 
 def touch(ns: Namespace, now_ms: int, inode_id: InodeId) -> list[EditOp]:
-    """Sets the access time after a read (`atime_due`). Returns no op when the file is gone, or
-    when its path is too long for an edit: the read must succeed all the same."""
+    """Returns the op that sets the access time after a read. The read must not fail, so there is no
+    op if the file is gone or its path is too long for an edit."""
     row = ns.row_of(inode_id)
     if row < 0:
         return []
@@ -208,7 +208,8 @@ def _quota_change(
 ) -> list[EditOp]:
     old = attributes.quotas_of(ns, row)
     if space_quota == QUOTA_DONT_SET:
-        # Hadoop does this for the quota of one storage type too (FSDirAttrOp.unprotectedSetQuota).
+        # Hadoop takes the total space quota even if the call is about one storage type
+        # (FSDirAttrOp.unprotectedSetQuota).
         space_quota = old.space
     if kind is not None:
         if row in ns.quotas and old.types[kind] == space_quota:
@@ -378,7 +379,8 @@ def check_xattrs_enabled(ns: Namespace) -> None:
 
 
 def _xattr_target(ns: Namespace, request: RequestInfo, path: str, attribute: XAttr) -> Resolved:
-    """Resolves the path and makes the checks of FSDirXAttrOp.checkXAttrChangeAccess."""
+    """Resolves a path, and checks that the caller may change this xattr of it
+    (FSDirXAttrOp.checkXAttrChangeAccess)."""
     at = resolve(ns, request.who, path)
     if attribute.namespace == XATTR_USER and at.row >= 0 and request.who.permissions_enabled:
         sticky = ns.permissions[ns.perms[at.row]].mode & STICKY

@@ -1,5 +1,5 @@
-"""Core. Builds the edit ops that write files (FSDirWriteFileOp, FSDirAppendOp, FSDirTruncateOp,
-...)."""
+"""Core. Builds the edit ops that create, write, append to, truncate and concatenate files
+(FSDirWriteFileOp, FSDirAppendOp, FSDirTruncateOp, FSDirConcatOp)."""
 
 from __future__ import annotations
 
@@ -75,8 +75,8 @@ from hdfsd.wire.storage_policies import POLICY_BY_NAME, BlockStoragePolicy
 
 
 def create(ns: Namespace, request: RequestInfo, new: NewFile, blocks: BlockStates) -> EditPlan:
-    """Plans the creation of a file. The last op's `inode_id` is the id of the new file, which the
-    status in the reply needs. Raises `zones.KeyNeeded` for a file in an encryption zone."""
+    """Plans the creation of a file. The last op of the plan has the new file's inode id. Raises
+    `zones.KeyNeeded` if the file is in an encryption zone and no key for it is in stock."""
     check_path_length(new.path, "create")
     _refuse_reserved(new.path)
     if new.ec_policy and new.flags & SHOULD_REPLICATE:
@@ -307,9 +307,8 @@ def add_block(
     inode_id: InodeId | None,
     blocks: BlockStates,
 ) -> NewBlock:
-    """Plans the namespace part of addBlock: the ops that allocate an id and a generation stamp and
-    add the block. The caller has checked the block pool id; it chooses targets from `file`, then
-    applies the ops."""
+    """Returns the ops that allocate a block and add it to a file. The caller must choose DataNodes
+    for the block before it commits the ops."""
     check_object_limit(ns)
     file = check_lease(ns, path, client_name, inode_id, request.who)
     last = file.blocks[-1] if file.blocks else None
@@ -346,8 +345,9 @@ def _named(block: Block | None) -> str:
 
 
 def _check_progress(file: OpenFile, blocks: BlockStates, committed_allowed: int) -> None:
-    """Raises NotReplicatedYet if the newest block that must be finished lacks replicas
-    (FSNamesystem.checkFileProgress without `checkall`)."""
+    """Raises NotReplicatedYet if the writer is too far ahead of its DataNodes. Only the last
+    `committed_allowed + 1` blocks may lack their minimum of replicas
+    (FSNamesystem.checkFileProgress)."""
     behind = len(file.blocks) - committed_allowed - 2
     if behind >= 0 and not (
         blocks.is_complete(file.blocks[behind].block_id)
@@ -390,8 +390,8 @@ def _new_block(
 
 
 def _next_group_id(ns: Namespace, blocks: BlockStates) -> int:
-    """Returns the first free range of ids after the last group. Blocks from before Hadoop 2 have
-    random ids, which may lie in it."""
+    """Returns the id for a new block group: the start of the next range of unused ids. Blocks from
+    before Hadoop 2 have random ids, so each id of the range is checked."""
     first = group_id(ns.last_striped_block_id) + UNITS_MAX
     while any(blocks.stored(BlockId(first + index)) for index in range(UNITS_MAX)):
         first += UNITS_MAX
@@ -422,9 +422,9 @@ def complete_check(
     inode_id: InodeId | None,
     who: Principal | None = None,
 ) -> OpenFile | None:
-    """Returns the open file for a `complete` call, or None when the file is already closed with
-    this last block (a retry); the RPC then answers true. Otherwise the caller commits `last` in the
-    block map, checks that all blocks have their minimum of replicas, and calls `close`."""
+    """Returns the open file of a `complete` call, or None if the call is a retry and the file is
+    already closed with this last block. The caller then checks the replicas of an open file, and
+    calls `close`."""
     try:
         return check_lease(ns, path, client_name, inode_id, who)
     except LeaseExpired:
@@ -453,8 +453,8 @@ def fsync(
     last_block_length: int,
     inode_id: InodeId | None,
 ) -> list[EditOp]:
-    """Returns the op that makes a file's blocks durable. If `last_block_length` is -1 or 0, the
-    logged length of the last block does not change."""
+    """Returns the op that logs a file's list of blocks. If `last_block_length` is positive, it
+    becomes the logged length of the last block."""
     file = check_lease(ns, path, client_name, inode_id, request.who)
     blocks = file.blocks
     if last_block_length > 0 and blocks:
@@ -463,7 +463,7 @@ def fsync(
 
 
 def next_gen_stamp(ns: Namespace) -> list[EditOp]:
-    """Returns the op for updateBlockForPipeline. Once it is applied, the new stamp is
+    """Returns the op that allocates a generation stamp. Once it is applied, the new stamp is
     `ns.gen_stamp`."""
     return [ops.SetGenstampV2Op(ns.gen_stamp + 1)]
 
@@ -588,9 +588,9 @@ def truncate(
     *,
     copies: bool = False,
 ) -> EditPlan:
-    """Plans a truncation. `result` is false while block recovery has to cut the last block, and the
-    client must wait. With `copies`, the old block stays as it is, because an upgrade can still be
-    rolled back."""
+    """Plans a truncation. The plan's `result` is false if the client must wait for DataNodes to cut
+    the last block. With `copies`, they cut a copy and leave the old block unchanged, so that a
+    pending upgrade can be rolled back."""
     if new_length < 0:
         raise HadoopIllegalArgument(f"Cannot truncate to a negative file size: {new_length}.")
     at = resolve(ns, request.who, path)
@@ -624,9 +624,9 @@ def truncate(
 
 
 def _cut_on(ns: Namespace, row: int, last: Block, cut_to: int, blocks: BlockStates) -> EditPlan:
-    """Handles a repeated truncation, from a client that missed the reply or did not wait. If the
-    NameNode that started the recovery is gone, the recovery is started again. (Hadoop answers
-    AlreadyBeingCreatedException, and the file stays open until its lease expires: HDFS-16381.)"""
+    """Plans the retry of a truncation that is not finished. If no recovery is cutting the block, as
+    after a failover, a new recovery starts. Hadoop refuses such a retry, and the file stays open
+    until its lease expires (HDFS-16381)."""
     if blocks.is_under_recovery(last.block_id):
         return EditPlan(result=False)
     recovery_id = GenStamp(ns.gen_stamp + 1)
@@ -650,7 +650,7 @@ def _truncation(
     recovered = last
     made: list[EditOp] = [ops.SetGenstampV2Op(recovery_id)]
     if copies or history.is_block_in_snapshot(ns, row, kept - 1):
-        # The old block is still needed, so a copy replaces it (FSDirTruncateOp).
+        # A snapshot or a rollback needs the old block, so a shorter copy replaces it.
         cut = recovered = Block(BlockId(ns.last_block_id + 1), length, recovery_id)
         made.insert(0, ops.AllocateBlockIdOp(cut.block_id))
     made.append(ops.TruncateOp(path, client[0], client[1], new_length, request.now_ms, cut))

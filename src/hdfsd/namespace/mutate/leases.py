@@ -86,11 +86,13 @@ def refuse_to(why: str, path: str, client: Client, because: str) -> AlreadyBeing
 
 
 def release(ns: Namespace, now_ms: int, row: int, new_holder: str, blocks: BlockStates) -> EditPlan:
-    """Closes the file (`result` is true), or recovers its last block under a new lease of
-    `new_holder` (internalReleaseLease)."""
+    """Plans the end of a writer's lease (internalReleaseLease). If the blocks allow it, the file is
+    closed and `result` is true. Otherwise the lease goes to `new_holder`, and the last block is
+    recovered."""
     found = ns.blocks.of(row)
     path = path_for_edit(ns, row)
-    # A writer commits its last block with the first `complete`, but only the close logs its length.
+    # The block map may know a newer length of the last block than the namespace: a `complete` that
+    # can't close the file yet stores the length there, and logs nothing.
     found = (*found[:-1], *(blocks.stored(last.block_id) or last for last in found[-1:]))
     incomplete = [b for b in found if not blocks.is_complete(b.block_id)]
     if not incomplete:
@@ -150,8 +152,9 @@ def repeat_recovery(ns: Namespace, now_ms: int, inode_id: InodeId, blocks: Block
 
 
 def recover_unfinished(ns: Namespace, block_id: BlockId, blocks: BlockStates) -> EditPlan:
-    """Starts the recovery of a block whose file was deleted while it was written, or logs the block
-    if its writer had finished it. The plan is empty in the same cases as in `repeat_recovery`."""
+    """Plans the recovery of a block whose file was deleted while it was written, and which a
+    snapshot keeps. A complete block needs only an edit with its length. The plan is empty while a
+    recovery is running, and while no DataNode can lead one."""
     unfinished = ns.snapshots.unfinished_blocks.get(block_id)
     if unfinished is None:
         return EditPlan()

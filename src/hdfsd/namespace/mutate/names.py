@@ -58,7 +58,7 @@ def check_path_length(path: str, call: str) -> None:
 
 
 def check_component(ns: Namespace, name: bytes, parent_path: str) -> None:
-    """Checks length and reserved names. `parent_path` is for the error message."""
+    """Refuses a name that is too long or reserved. `parent_path` is only for the message."""
     limit = ns.limits.component_length_max
     if limit and len(name) > limit:
         raise MaxComponentLength(
@@ -111,7 +111,7 @@ def parent_of(path: str) -> str:
 
 
 class Modes(NamedTuple):
-    """Mode bits of a new inode: as the client masked them, and before its umask (HDFS-6962)."""
+    """The mode of a new inode with and without the client's umask (HDFS-6962)."""
 
     masked: int
     unmasked: int | None = None
@@ -123,7 +123,8 @@ class Modes(NamedTuple):
 
 
 class Inherited(NamedTuple):
-    """Permission and ACL of a new inode. `stored` is what its own children inherit from."""
+    """The permission and the ACL of a new inode. `logical` is the whole ACL, for the edit. `stored`
+    leaves out the entries that the mode holds, and is what children inherit from."""
 
     status: PermissionStatus
     logical: tuple[AclEntry, ...]
@@ -153,7 +154,7 @@ def inherit(
 
 
 class MissingDirectories(NamedTuple):
-    """Ops that create the directories, and the ACL that an inode in the last one inherits from."""
+    """The ops that create missing directories, and the ACL of the innermost directory."""
 
     ops: list[EditOp]
     acl: tuple[AclEntry, ...]
@@ -209,8 +210,7 @@ def mkdirs(
     create_parent: bool,
     unmasked_mode: int | None = None,
 ) -> list[EditOp]:
-    """Returns one op per missing directory, and no op when the directory exists (the RPC answers
-    true then too)."""
+    """Returns one op for each missing directory of the path, and no op if the path exists."""
     check_path_length(path, "mkdirs")
     at = resolve(ns, request.who, path, creating=True)
     if at.row >= 0:
@@ -242,9 +242,11 @@ def create_symlink(ns: Namespace, request: RequestInfo, target: str, link: str) 
 def delete(
     ns: Namespace, request: RequestInfo, path: str, recursive: bool
 ) -> list[EditOp] | SubtreeCheck | None:
-    """Returns the op that deletes a path, or None for a missing path and for the root; the RPC then
-    answers false. For a large tree, returns a check whose result must be in the next request
-    (`RequestInfo.cleared`)."""
+    """Returns the op that deletes a path, or None for a missing path and for the root.
+
+    The permissions of a large tree can't be checked at once, so the result is then a SubtreeCheck.
+    The caller runs that check in steps, and calls again with its result in `request.cleared`.
+    """
     if path == paths.RESERVED:
         raise invalid_path(path)
     at = resolve(ns, request.who, path, follow=False)
@@ -296,8 +298,8 @@ def _refuse_nesting(ns: Namespace, src: Resolved, dst: Resolved) -> None:
 
 
 def _into_directory(ns: Namespace, src: Resolved, dst: Resolved) -> Resolved:
-    """Returns the real destination: a directory as destination means a name inside it
-    (FSDirRenameOp.dstForRenameTo)."""
+    """Returns the new path of the source. If `dst` is a directory, the source moves into it and
+    keeps its name (FSDirRenameOp.dstForRenameTo)."""
     if dst.row < 0 or ns.kinds[dst.row] != DIRECTORY:
         return dst
     path = f"{dst.path.rstrip('/')}/{src.name.decode()}"
@@ -307,9 +309,9 @@ def _into_directory(ns: Namespace, src: Resolved, dst: Resolved) -> Resolved:
 def _check_rename_permission(
     ns: Namespace, request: RequestInfo, src: Resolved, dst: Resolved, *, to_trash: bool = False
 ) -> SubtreeCheck | None:
-    """Checks the permissions of a rename, and returns any check that must first run in steps. With
-    `to_trash` the caller needs the permission to delete the tree, because the NameNode will delete
-    it from the trash."""
+    """Checks the permissions of a rename. With `to_trash`, the caller must also be allowed to
+    delete the whole tree, because the NameNode will delete it from the trash. For a large tree, the
+    result is a check that must run in steps first."""
     who = request.who
     protected.check(ns, src)
     if src.row >= 0:
@@ -323,7 +325,7 @@ def _check_rename_permission(
     elif src.directory >= 0:
         permission.check(ns, who, src.directory, WRITE)
     if dst.row != ROOT:
-        # `resolve` has not checked the directory into which the old rename moves the source.
+        # `rename_old` may move the source into a directory, which `resolve` has not checked.
         permission.check(ns, who, dst.ancestor, EXECUTE)
         permission.check(ns, who, dst.ancestor, WRITE)
     return None
@@ -416,8 +418,8 @@ def rename(
     overwrite: bool,
     to_trash: bool = False,
 ) -> list[EditOp] | SubtreeCheck:
-    """Returns the ops for ClientProtocol.rename2. With `to_trash` it may return a check, as
-    `delete` does."""
+    """Returns the ops for ClientProtocol.rename2. With `to_trash`, a large tree needs a
+    SubtreeCheck first, as described at `delete`."""
     check_path_length(dst, "rename")
     source = resolve(ns, request.who, src, follow=False)
     target = resolve(ns, request.who, dst, creating=True, follow=False)

@@ -1,4 +1,4 @@
-"""Data. Arguments and results of `mutate`, apart from ops and errors."""
+"""Data. The arguments and results of the functions in `namespace.mutate`."""
 
 from __future__ import annotations
 
@@ -19,7 +19,8 @@ XATTR_CREATE, XATTR_REPLACE = 1, 2
 
 
 class RequestInfo(NamedTuple):
-    """The caller, the time, and the RPC (the op contains the key of the retry cache)."""
+    """The caller, the time and the ids of a call. Ops store `client_id` and `call_id`, so that
+    another NameNode can recognise a retry of the call."""
 
     who: Principal
     now_ms: int
@@ -29,11 +30,13 @@ class RequestInfo(NamedTuple):
     lease_ms: int = 0
     """Monotonic time for leases: a clock that is set forward must not expire them."""
     cleared: object = None
-    """Result of a permission check in steps, when the call is repeated (`mutate.delete`)."""
+    """The result of the permission check of a large tree, which `delete` or `rename` has asked for
+    in an earlier attempt of this call."""
 
 
 class BlockStates(Protocol):
-    """What some decisions need from the block map (implemented by the service)."""
+    """The questions about blocks that the namespace can't answer. The block manager implements
+    them."""
 
     def is_complete(self, block_id: BlockId) -> bool: ...
     def is_committed(self, block_id: BlockId) -> bool: ...
@@ -80,7 +83,8 @@ class OpenFile(NamedTuple):
 
 
 class Recovery(NamedTuple):
-    """Block recovery to start after `ops` are applied. Its id is a new generation stamp."""
+    """A block recovery to start after the ops of its plan are applied. Its id is a new generation
+    stamp."""
 
     inode_id: InodeId
     block: Block
@@ -90,11 +94,11 @@ class Recovery(NamedTuple):
 
 
 class EditPlan(NamedTuple):
-    """Ops to apply and log, then a `recovery` to start, then a `failure` to raise; all are
-    optional.
+    """The steps that the caller must take in this order: commit `ops`, start `recovery`, and raise
+    `failure`. Each step is optional.
 
-    With `again`, the caller must call the same function again after applying the ops (an expired
-    lease was released).
+    `again` means that the ops only release an expired lease, and that the caller must then ask for
+    a new plan. `result` is the reply of a call that returns a boolean.
     """
 
     ops: Sequence[EditOp] = ()
@@ -105,9 +109,8 @@ class EditPlan(NamedTuple):
 
 
 class NewFile(NamedTuple):
-    """Arguments of ClientProtocol.create. `mode` is the masked mode of the request; `flags` the
-    bits of CreateFlagProto: 1 CREATE, 2 OVERWRITE, 4 APPEND, 0x10 LAZY_PERSIST, 0x20 NEW_BLOCK,
-    0x80 SHOULD_REPLICATE."""
+    """The arguments of ClientProtocol.create. `mode` has the client's umask applied, and `flags`
+    has the bits of CreateFlagProto."""
 
     path: str
     mode: int
@@ -123,8 +126,8 @@ class NewFile(NamedTuple):
     crypto_versions: Sequence[int] = ()
     """The values of CryptoProtocolVersionProto that the client supports."""
     take_key: Callable[[str], EncryptedKey | None] | None = None
-    """A function that returns an unused key for a file in a zone with this key name, if it has
-    one."""
+    """A function that takes the name of a zone's key and returns an unused key for a new file, or
+    None if none is in stock."""
 
 
 class NewBlock(NamedTuple):

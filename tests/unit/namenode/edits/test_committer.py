@@ -255,7 +255,7 @@ def test_several_ops_appended_at_once_become_durable_together() -> None:
     scenario(run)
 
 
-def test_nothing_pending_nothing_held() -> None:
+def test_no_reply_is_held_when_all_edits_are_durable() -> None:
     async def run(committer: Committer, local: Local, shared: Shared) -> None:
         assert not committer.hold(Replier(), ANSWER)
 
@@ -277,7 +277,7 @@ def test_an_error_is_held_like_an_answer() -> None:
     scenario(run)
 
 
-def test_a_roll_splits_between_its_two_ops_whatever_arrives_meanwhile() -> None:
+def test_edits_logged_during_a_roll_go_into_the_next_segment() -> None:
     async def run(committer: Committer, local: Local, shared: Shared) -> None:
         committer.log(op("/old"))
         await turns()
@@ -329,7 +329,7 @@ async def committer_settles(committer: Committer, shared: Shared) -> None:
 
 
 @pytest.mark.parametrize("turn", range(8))
-def test_it_can_be_ended_in_any_turn_of_its_opening(turn: int) -> None:
+def test_open_can_be_cancelled_at_any_point(turn: int) -> None:
     """A coroutine that is never awaited would cause a warning, which is an error here."""
 
     async def play() -> None:
@@ -383,7 +383,7 @@ class SlowLocal(Local):
 
 
 @pytest.mark.parametrize("delay_ms", [0, 100])
-def test_a_reply_needs_the_local_write_and_without_a_delay_its_sync(delay_ms: int) -> None:
+def test_a_reply_waits_for_the_local_sync_unless_that_is_delayed(delay_ms: int) -> None:
     async def play() -> None:
         local = SlowLocal()
         shared: Any = Shared()
@@ -485,13 +485,13 @@ def stopped_for_a_while(superseded: bool) -> tuple[list[Any], int, BaseException
     return asyncio.run(play())
 
 
-def test_after_a_stop_answers_wait_for_the_journals_word() -> None:
+def test_after_a_pause_replies_wait_for_a_confirmation() -> None:
     got, confirmed, _ = stopped_for_a_while(superseded=False)
     assert got == [ANSWER]
     assert confirmed == 1
 
 
-def test_after_a_stop_a_replaced_writer_sends_no_reply_and_ends() -> None:
+def test_after_a_pause_a_replaced_writer_sends_no_reply_and_ends() -> None:
     got, _, ended = stopped_for_a_while(superseded=True)
     assert got == []
     assert isinstance(ended, QuorumLost)
@@ -513,7 +513,7 @@ def test_close_finishes_a_roll_that_was_asked_for_before() -> None:
     asyncio.run(play())
 
 
-def test_close_tells_of_a_lost_quorum() -> None:
+def test_close_raises_if_the_quorum_is_lost() -> None:
     async def play() -> None:
         shared = Shared()
         committer = Committer(local=Local(), shared=shared, clock=ManualClock())  # type: ignore[arg-type]

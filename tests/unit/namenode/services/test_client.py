@@ -42,7 +42,7 @@ def test_essential_client_methods_have_a_handler(name: str) -> None:
 
 
 @pytest.mark.parametrize("name", METHODS)
-def test_a_standby_lets_in_what_does_not_touch_the_namespace(name: str) -> None:
+def test_a_standby_accepts_only_unchecked_methods(name: str) -> None:
     method = METHODS[name]
     gate = gate_for(HAState.STANDBY, allow_stale_reads=False)
     assert gate is not None

@@ -59,7 +59,7 @@ def test_only_force_exit_accepts_the_loss_of_newer_blocks(
     assert not safe_mode(rig, FORCE)
 
 
-def test_leaving_leaves_the_look_at_every_block_to_the_next_tick() -> None:
+def test_leaving_safe_mode_defers_the_scan_of_all_blocks() -> None:
     """P7: scanning a million blocks takes seconds."""
     rig, looked = HandlerRig(), []
     blocks = rig.state.blocks
@@ -78,7 +78,7 @@ def test_leaving_leaves_the_look_at_every_block_to_the_next_tick() -> None:
     assert looked == ["every block"]
 
 
-def test_anybody_may_ask_but_only_superusers_may_change() -> None:
+def test_anyone_may_read_safe_mode_but_only_superusers_change_it() -> None:
     rig = HandlerRig()
     assert not safe_mode(rig, GET, "eve")
     for action, operation in (
@@ -92,7 +92,7 @@ def test_anybody_may_ask_but_only_superusers_may_change() -> None:
 
 
 @pytest.mark.parametrize("action", [GET, ENTER, LEAVE])
-def test_a_standby_is_asked_by_its_address_but_not_for_its_nameservice(action: int) -> None:
+def test_a_standby_serves_set_safe_mode_unless_checked_is_set(action: int) -> None:
     """Clients of a nameservice set `checked`: only the active may answer."""
     rig = HandlerRig(active=False)
     rig.state.ha_state = HAState.STANDBY
@@ -128,7 +128,7 @@ def answer_of(rig: HandlerRig, name: str, request: Any, user: str = "hdfs") -> A
 
 
 @pytest.mark.parametrize(("name", "request_", "operation"), CALLS)
-def test_superusers_only(name: str, request_: Any, operation: str) -> None:
+def test_administrative_calls_need_a_superuser(name: str, request_: Any, operation: str) -> None:
     rig = HandlerRig()
     with pytest.raises(AccessControl, match=operation):
         answer_of(rig, name, request_, "eve")
@@ -173,5 +173,5 @@ def test_restoring_failed_storage_is_switched_on_and_off() -> None:
         assert answer.result is result
 
 
-def test_no_upgrade_is_ever_going_on() -> None:
+def test_without_an_upgrade_the_status_is_finalized() -> None:
     assert HandlerRig().ask("upgrade_status", c.UpgradeStatusRequestProto()).upgradeFinalized

@@ -57,7 +57,7 @@ def test_pages_contain_each_entry_once(limit: int, *, located: bool) -> None:
     assert found == [(0, "1"), (0, "2"), (0, "3"), (1, ""), (3, "1")]
 
 
-def test_an_error_of_one_path_leaves_the_others() -> None:
+def test_an_error_for_one_path_does_not_stop_the_listing() -> None:
     rig = tree(1000)
     rig.ask(
         "mkdirs", c.MkdirsRequestProto(src="/secret", masked={"perm": 0o700}, createParent=True)

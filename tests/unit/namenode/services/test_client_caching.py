@@ -148,7 +148,7 @@ def test_a_heartbeat_brings_the_commands_outside_of_safe_mode(rig: CachingRig) -
     assert list(command.blkIdCmd.blockIds) == [block.block_id]
 
 
-def test_the_next_active_asks_only_for_what_is_missing() -> None:
+def test_after_a_failover_only_uncached_blocks_are_requested() -> None:
     first, standby = CachingRig(), CachingRig(active=False)
     for namenode in (first, standby):
         namenode.add_nodes("d1")
@@ -195,7 +195,7 @@ def test_only_superusers_change_pools(rig: CachingRig) -> None:
         rig.does("remove_cache_pool", c.RemoveCachePoolRequestProto(poolName="p"), "ann")
 
 
-def test_the_mode_of_a_pool_says_who_uses_it(rig: CachingRig) -> None:
+def test_the_mode_of_a_pool_decides_who_may_use_it(rig: CachingRig) -> None:
     rig.add_pool("p", ownerName="ann", groupName="bob-group", mode=0o740)
     number = rig.add("/x", user="ann")
     with pytest.raises(AccessControl) as refused:
@@ -213,7 +213,7 @@ def test_the_mode_of_a_pool_says_who_uses_it(rig: CachingRig) -> None:
     assert entry.info == c.CachePoolInfoProto(poolName="p")
 
 
-def test_the_limit_of_a_pool_counts_until_it_is_forced(rig: CachingRig) -> None:
+def test_the_limit_of_a_pool_applies_unless_the_call_is_forced(rig: CachingRig) -> None:
     rig.write("/d/a", 60, "d1")
     rig.write("/d/b", 30, "d1")
     rig.add_pool("p", limit=100)

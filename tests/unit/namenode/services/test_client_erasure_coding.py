@@ -72,7 +72,7 @@ def test_a_file_in_a_zone_has_its_key_and_its_policy_also_after_a_failover() -> 
     play(story)
 
 
-def test_there_is_no_satisfier() -> None:
+def test_satisfy_storage_policy_is_refused_by_default() -> None:
     rig = HandlerRig()
     with pytest.raises(UnsupportedAction, match="has been disabled by admin"):
         rig.ask("satisfy_storage_policy", client_namenode.SatisfyStoragePolicyRequestProto(src="/"))

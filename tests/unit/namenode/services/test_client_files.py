@@ -236,7 +236,7 @@ def test_blocks_of_another_pool_are_refused(name: str) -> None:
 # --- create ---
 
 
-def test_create_answers_the_status_and_its_retry_the_same() -> None:
+def test_create_and_its_retry_return_the_same_status() -> None:
     rig = HandlerRig()
     answer = rig.ask("create", create_request("/f"), call_id=1)
     assert (answer.fs.block_replication, answer.fs.blocksize) == (3, 128)
@@ -289,7 +289,7 @@ def test_a_clock_that_is_set_forward_expires_no_lease() -> None:
 # --- blocks ---
 
 
-def test_a_block_is_offered_where_datanodes_are() -> None:
+def test_a_new_block_is_located_on_registered_datanodes() -> None:
     rig = opened()
     located = rig.ask("add_block", add_request("/f")).block
     assert sorted(node.id.hostName for node in located.locs) == ["d1", "d2", "d3"]
@@ -428,7 +428,7 @@ def test_a_new_block_that_waits_for_a_report_gets_the_space_of_deleted_files() -
     asyncio.run(story())
 
 
-def test_a_previous_block_of_another_stamp_allocates_nothing() -> None:
+def test_add_block_refuses_a_previous_block_with_a_wrong_generation_stamp() -> None:
     rig = opened()
     first = add(rig)
     before = rig.dump()
@@ -545,7 +545,7 @@ def test_a_repeated_complete_is_never_false_if_clients_have_a_short_timeout() ->
     assert not asyncio.run(ask(1, {}))
 
 
-def test_a_complete_that_waits_ends_when_the_namenode_steps_back() -> None:
+def test_a_waiting_complete_fails_when_the_namenode_becomes_standby() -> None:
     async def story() -> None:
         rig = opened()
         last = Block(*_fields(add(rig), 77))
@@ -576,7 +576,7 @@ def test_fsync_makes_a_length_durable() -> None:
 # --- pipelines ---
 
 
-def test_a_pipeline_goes_on_under_a_newer_stamp() -> None:
+def test_a_pipeline_continues_with_a_newer_generation_stamp() -> None:
     rig = opened()
     block = add(rig)
     renewed = rig.ask(
@@ -682,7 +682,7 @@ def test_append_to_a_new_block_leaves_the_last_one_closed() -> None:
     assert added.b.blockId != last.block_id
 
 
-def test_what_is_not_there_is_not_appended_to() -> None:
+def test_append_to_a_missing_file_is_refused() -> None:
     rig = opened()
     before = rig.dump()
     with pytest.raises(FileNotFound):
@@ -792,7 +792,7 @@ def test_an_append_during_a_recovery_gets_a_retriable_error() -> None:
         rig.ask("append", c.AppendRequestProto(src="/f", clientName="c3"), call_id=50)
 
 
-def test_bad_blocks_of_a_client_are_marked() -> None:
+def test_replicas_that_a_client_reports_are_marked_corrupt() -> None:
     rig = opened()
     last = write(rig, 60)
     assert last is not None

@@ -178,7 +178,7 @@ def test_a_closed_log_refuses_and_nothing_changes(name: str) -> None:
 
 
 @pytest.mark.parametrize("name", REQUESTS)
-def test_done_once_logged_and_replayed_alike(name: str) -> None:
+def test_a_standby_that_replays_a_change_has_the_same_state(name: str) -> None:
     rig, (request, _) = furnished(), REQUESTS[name]
     logged = len(rig.log.frames)
     answer = rig.ask(name, request, call_id=3)
@@ -205,7 +205,7 @@ def test_a_retry_is_answered_here_and_after_a_failover(name: str) -> None:
 
 
 @pytest.mark.parametrize("name", ["rename", "rename2", "delete", "remove_x_attr"])
-def test_another_call_is_no_retry(name: str) -> None:
+def test_a_call_with_a_new_id_is_executed_again(name: str) -> None:
     rig, (request, _) = furnished(), REQUESTS[name]
     first = rig.ask(name, request, call_id=3)
     try:
@@ -214,7 +214,7 @@ def test_another_call_is_no_retry(name: str) -> None:
         pass
 
 
-def test_a_refused_call_is_no_answer_for_its_retry() -> None:
+def test_a_refusal_is_not_kept_in_the_retry_cache() -> None:
     rig = furnished()
     request = c.DeleteRequestProto(src="/d", recursive=False)
     with pytest.raises(PathIsNotEmptyDirectory):
@@ -224,7 +224,7 @@ def test_a_refused_call_is_no_answer_for_its_retry() -> None:
     assert rig.ask("delete", request, call_id=3).result
 
 
-def test_false_is_not_logged() -> None:
+def test_a_call_whose_result_is_false_logs_no_edit() -> None:
     rig = furnished()
     before = rig.dump()
     assert not rig.ask("delete", c.DeleteRequestProto(src="/no", recursive=True)).result
@@ -235,7 +235,7 @@ def test_false_is_not_logged() -> None:
     assert rig.dump() == before
 
 
-def test_set_times_leaves_out_what_is_minus_one() -> None:
+def test_set_times_keeps_a_time_that_is_given_as_minus_one() -> None:
     rig = furnished()
 
     def times() -> tuple[int, int]:
@@ -252,7 +252,7 @@ def test_set_times_leaves_out_what_is_minus_one() -> None:
     assert (times(), len(rig.log.frames)) == ((5, 6), logged)
 
 
-def test_owner_and_group_are_set_apart() -> None:
+def test_owner_and_group_can_be_set_separately() -> None:
     rig = furnished()
     rig.ask("set_owner", c.SetOwnerRequestProto(src="/d/file", groupname="ops"))
     rig.ask("set_owner", c.SetOwnerRequestProto(src="/d/file", username="bob"))
@@ -291,7 +291,9 @@ def test_quotas_by_storage_type_leave_the_other_quotas() -> None:
         ),
     ],
 )
-def test_what_is_not_there_has_no_attributes(name: str, request_of: Callable[[str], Any]) -> None:
+def test_attributes_of_a_missing_path_cannot_be_set(
+    name: str, request_of: Callable[[str], Any]
+) -> None:
     rig = furnished()
     before = rig.dump()
     with pytest.raises(FileNotFound):
@@ -299,8 +301,7 @@ def test_what_is_not_there_has_no_attributes(name: str, request_of: Callable[[st
     assert rig.dump() == before
 
 
-def test_symbolic_links_are_as_hadoops() -> None:
-    """Refused, because the namespace's configuration does not allow them."""
+def test_creating_a_symbolic_link_is_refused() -> None:
     rig = furnished()
     before = rig.dump()
     with pytest.raises((RemoteFault, UnresolvedPath, IOFault)):

@@ -99,7 +99,7 @@ def locations(rig: HandlerRig, path: str, offset: int = 0, length: int = HUGE, *
         (1000, 1, []),
     ],
 )
-def test_which_blocks_a_range_is_answered_with(
+def test_a_range_gets_the_blocks_that_overlap_it(
     offset: int, length: int, offsets: list[int]
 ) -> None:
     rig = with_nodes()
@@ -118,7 +118,7 @@ def test_which_blocks_a_range_is_answered_with(
 @pytest.mark.parametrize(
     ("offset", "length"), [(0, HUGE), (0, 900), (250, 10), (250, 300), (850, HUGE), (1000, 1)]
 )
-def test_many_blocks_are_answered_with_as_few(
+def test_locating_blocks_in_steps_gives_the_same_reply(
     monkeypatch: pytest.MonkeyPatch, offset: int, length: int
 ) -> None:
     rig = with_nodes()
@@ -160,7 +160,7 @@ def test_negative_ranges_are_refused(offset: int, length: int) -> None:
     ("lengths", "offsets", "size", "last_offset"),
     [((0,), [0], 0, 0), ((100, 0), [0, 100], 100, 100), ((100, 40), [0, 100], 100, 100)],
 )
-def test_a_file_that_is_written_shows_its_open_block_apart(
+def test_an_open_file_has_its_last_block_in_a_separate_field(
     lengths: tuple[int, ...], offsets: list[int], size: int, last_offset: int
 ) -> None:
     rig = with_nodes()
@@ -255,7 +255,7 @@ def test_only_an_active_out_of_safe_mode_moves_the_access_time(
     assert [type(op) for op in ops] == ([TimesOp] if logged else [])
 
 
-def test_reading_asks_for_the_right_to_read() -> None:
+def test_block_locations_need_read_permission() -> None:
     rig = with_nodes()
     make_file(rig, "/f", 10)
     request = c.SetPermissionRequestProto(src="/f", permission=acl.FsPermissionProto(perm=0o600))
@@ -316,7 +316,7 @@ def test_directories_are_listed_without_locations_and_files_as_themselves() -> N
     assert not listing(rig, "/no").HasField("dirList")
 
 
-def test_status_of_files_directories_and_nothing() -> None:
+def test_status_of_files_directories_and_missing_paths() -> None:
     rig = with_nodes()
     make_file(rig, "/d/f", 10)
 
@@ -334,7 +334,7 @@ def test_status_of_files_directories_and_nothing() -> None:
     assert not missing.HasField("fs")
 
 
-def test_a_file_is_closed_or_not_or_not_there() -> None:
+def test_is_file_closed_for_closed_open_and_missing_files() -> None:
     rig = with_nodes()
     make_file(rig, "/open", 10, close=False)
     make_file(rig, "/closed", 10)
@@ -347,7 +347,7 @@ def test_a_file_is_closed_or_not_or_not_there() -> None:
         rig.ask("is_file_closed", c.IsFileClosedRequestProto(src="/no"))
 
 
-def test_sums_quotas_and_sizes() -> None:
+def test_content_summary_quota_usage_and_block_size() -> None:
     rig = with_nodes()
     make_file(rig, "/d/f", 100, 10)
     asked = rig.ask("get_content_summary", c.GetContentSummaryRequestProto(path="/d"))
@@ -450,7 +450,7 @@ def test_datanode_reports_are_for_superusers(kind: int, names: list[str]) -> Non
             rig.ask(name, request, user="eve")
 
 
-def test_attributes() -> None:
+def test_xattrs_and_acls_can_be_read() -> None:
     rig = with_nodes()
     make_file(rig, "/f", 10)
     attribute = xattr.XAttrProto(namespace=xattr.XAttrProto.USER, name="color", value=b"red")
@@ -474,7 +474,7 @@ def test_storage_policies() -> None:
     assert list(policy.storagePolicy.creationPolicy.storageTypes) == [hdfs.DISK]
 
 
-def test_what_hdfsd_does_not_have_is_never_there() -> None:
+def test_a_plain_file_has_no_erasure_coding_policy_and_no_zone() -> None:
     rig = with_nodes()
     make_file(rig, "/f", 10)
     ask = rig.ask
@@ -538,7 +538,7 @@ def test_server_defaults_are_those_of_the_configuration() -> None:
         (HAState.OBSERVER, ha_service.OBSERVER),
     ],
 )
-def test_the_state_and_its_transaction(state: HAState, told: int) -> None:
+def test_the_ha_state_and_the_current_txid_can_be_read(state: HAState, told: int) -> None:
     rig = HandlerRig()
     rig.state.ha_state = state
     rig.state.applied_txid = TxId(7)

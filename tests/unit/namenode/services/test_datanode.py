@@ -146,7 +146,7 @@ def test_the_reply_to_a_heartbeat_has_the_state_of_a_rolling_upgrade():
         assert reply.HasField("rollingUpgradeStatus") is not finalized
 
 
-def test_the_end_of_its_connection_tells_of_a_datanode_until_its_next_heartbeat(state, service):
+def test_a_datanode_is_disconnected_when_its_latest_connection_ends(state, service):
     reg = register(service)
     node = state.blocks.datanodes.get("uuid")
     first, second = FakeCall(), FakeCall()
@@ -161,7 +161,7 @@ def test_the_end_of_its_connection_tells_of_a_datanode_until_its_next_heartbeat(
     assert node.connected
 
 
-def test_a_namenode_without_a_transaction_says_zero(state, service):
+def test_a_namenode_without_transactions_reports_txid_zero(state, service):
     state.applied_txid = -1
     reply = service.send_heartbeat(heartbeat(register(service)), CALL)
     assert reply.haStatus.txid == 0
@@ -267,7 +267,7 @@ def test_incremental_reports_reach_the_map(state, service):
         service.block_received_and_deleted(request, CALL)
 
 
-def test_a_fatal_error_ends_a_node(state, service):
+def test_a_fatal_error_report_marks_the_datanode_dead(state, service):
     reg = register(service)
     for code, alive in ((0, True), (1, True), (3, False)):
         request = datanode.ErrorReportRequestProto(registartion=reg, errorCode=code, msg="disk")

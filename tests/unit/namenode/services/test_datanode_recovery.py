@@ -103,7 +103,7 @@ def snapshot_of(rig: HandlerRig) -> None:
     rig.ask("create_snapshot", request, call_id=50)
 
 
-def test_a_recovery_counts_once_for_a_file_that_only_a_snapshot_shows() -> None:
+def test_the_recovery_of_a_deleted_file_in_a_snapshot_is_applied_once() -> None:
     rig, block = recovering(synced=10)
     snapshot_of(rig)
     rig.ask("delete", c.DeleteRequestProto(src="/f", recursive=False), call_id=51)
@@ -201,7 +201,7 @@ def taken_recovery(rig: HandlerRig) -> hdfs_server.RecoveringBlockProto:
     raise AssertionError("no DataNode gets the recovery")
 
 
-def test_a_file_that_stays_open_is_written_on_where_the_replicas_agreed() -> None:
+def test_a_file_that_stays_open_continues_at_the_recovered_length() -> None:
     rig, block = recovering()
     report(rig, agreed(rig, block, closeFile=False))
     assert isinstance(rig.log.ops()[-1], UpdateBlocksOp)
@@ -223,7 +223,7 @@ def test_a_block_without_replicas_is_dropped() -> None:
     assert rig.dump() == before
 
 
-def test_another_recovery_is_not_ended() -> None:
+def test_the_result_of_a_superseded_recovery_is_refused() -> None:
     rig, block = recovering()
     old = agreed(rig, block)
     blocks = rig.state.blocks

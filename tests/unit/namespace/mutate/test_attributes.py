@@ -39,7 +39,7 @@ KEY = XAttr(XATTR_USER, "k", b"v")
         (mutate.set_xattr, (KEY, XATTR_CREATE), ops.SetXAttrOp("/f", (KEY,))),
     ],
 )
-def test_op_or_nothing(
+def test_a_setter_returns_its_op_or_none_if_nothing_changes(
     world: Any, function: Callable[..., list[ops.EditOp]], args: Any, op: ops.EditOp | None
 ) -> None:
     world.write("/f", 10)
@@ -58,7 +58,7 @@ def test_acl_ops_carry_the_whole_acl(world: Any) -> None:
     assert world.ns.acls == {}
 
 
-def test_removed_xattr(world: Any) -> None:
+def test_remove_xattr_matches_the_name_and_ignores_the_value(world: Any) -> None:
     world.write("/f", 1)
     world.do(mutate.set_xattr, "/f", KEY, XATTR_CREATE)
     other = XAttr(XATTR_USER, "k", None)
@@ -125,7 +125,7 @@ def test_touch(world: Any) -> None:
         ),
     ],
 )
-def test_what_is_switched_off_says_by_which_key(
+def test_the_error_of_a_disabled_feature_names_its_key(
     new_world: Any, limits: Limits, function: Callable[..., Any], args: Any, key: str
 ) -> None:
     world = new_world(limits)
@@ -142,7 +142,7 @@ def test_what_is_switched_off_says_by_which_key(
         (QUOTA_DONT_SET, 5, "setSpaceQuota"),
     ],
 )
-def test_quotas_are_the_superusers(world: Any, inodes: int, space: int, command: str) -> None:
+def test_only_superusers_set_quotas(world: Any, inodes: int, space: int, command: str) -> None:
     assert world.refusal(mutate.set_quota, "/", inodes, space, who=world.alice)[1] == (
         f"Access denied for user alice. Superuser privilege is required for operation {command}"
     )

@@ -115,7 +115,7 @@ def test_a_repeated_request_for_a_block_that_was_written_is_refused(world: Any) 
     )
 
 
-def test_append_on_a_block_boundary_goes_on_without_previous(world: Any) -> None:
+def test_an_append_at_a_block_boundary_needs_no_previous_block(world: Any) -> None:
     inode_id = world.write("/f", 128)
     world.do(mutate.append, "/f", ("c1", "h"), False, world.blocks)
     new = mutate.add_block(world.ns, world.request(), "/f", "c1", None, inode_id, world.blocks)
@@ -313,7 +313,7 @@ def test_a_truncation_is_recovered_again_after_a_failover(world: Any) -> None:
         ),
     ],
 )
-def test_concat_refuses(world: Any, sources: list[str], text: str) -> None:
+def test_concat_refuses_invalid_arguments(world: Any, sources: list[str], text: str) -> None:
     for path in ("/d/t", "/d/a", "/other"):
         world.write(path, 10)
     world.write("/d/empty")

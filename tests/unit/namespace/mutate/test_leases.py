@@ -48,7 +48,7 @@ def open_with(world: Any, *states: str) -> InodeId:
         (("committed",), False, 3, "recovering"),
     ],
 )
-def test_release(
+def test_release_closes_the_file_or_recovers_its_last_block(
     world: Any, states: tuple[str, ...], replicated: bool, locations: int, outcome: str
 ) -> None:
     inode_id = open_with(world, *states)
@@ -81,7 +81,9 @@ def test_release(
         (("written", "complete", "written"), "but file is already closed"),
     ],
 )
-def test_release_refused(world: Any, states: tuple[str, ...], why: str) -> None:
+def test_release_is_refused_for_blocks_that_cannot_be_recovered(
+    world: Any, states: tuple[str, ...], why: str
+) -> None:
     inode_id = open_with(world, *states)
     world.blocks.replicated = False
     with pytest.raises(RemoteFault, match=why):
@@ -150,7 +152,7 @@ def test_a_lease_past_its_soft_limit_is_recovered(world: Any) -> None:
     assert world.ns.leases.holder_of(inode_id) == "c1"
 
 
-def test_an_append_to_a_file_left_behind_closes_it_and_goes_on(world: Any) -> None:
+def test_an_append_closes_a_file_with_an_expired_lease_and_continues(world: Any) -> None:
     open_with(world, "complete")
     world.now_ms += MINUTE + 1
     client = ("c2", "h2")
@@ -162,7 +164,7 @@ def test_an_append_to_a_file_left_behind_closes_it_and_goes_on(world: Any) -> No
     assert isinstance(plan.ops[0], ops.AppendOp)
 
 
-def test_a_create_of_a_file_left_behind_closes_it_and_fails(world: Any) -> None:
+def test_a_create_closes_a_file_with_an_expired_lease_and_fails(world: Any) -> None:
     open_with(world, "complete")
     world.now_ms += MINUTE + 1
     plan = take(world)
@@ -202,7 +204,7 @@ def test_commit_block_synchronization(
     world.check_counts()
 
 
-def test_commit_block_synchronization_of_what_is_no_more(world: Any) -> None:
+def test_commit_block_synchronization_of_a_closed_missing_or_other_file(world: Any) -> None:
     closed = world.write("/closed", 1)
     block = world.ns.blocks_of(closed)[0]
 

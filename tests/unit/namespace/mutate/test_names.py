@@ -33,7 +33,7 @@ def test_mkdirs_makes_each_missing_directory(world: Any) -> None:
     assert world.ns.last_inode_id == 16386
 
 
-def test_what_is_made_changes_nothing_before_it_is_applied(world: Any) -> None:
+def test_building_ops_does_not_change_the_namespace(world: Any) -> None:
     world.write("/d/f", 10)
     before = world.dump()
     mutate.mkdirs(world.ns, world.request(), "/x/y", 0o755, True)
@@ -65,7 +65,7 @@ def test_rename_options(world: Any, overwrite: bool, to_trash: bool, options: by
     assert made == [ops.RenameOp("/d", "/e", 5000, options, *RPC)]
 
 
-def test_old_rename_and_delete_carry_the_call(world: Any) -> None:
+def test_the_ops_of_old_rename_and_delete_have_the_ids_of_the_call(world: Any) -> None:
     world.mkdir("/d")
     world.mkdir("/into")
     hdfs = RequestInfo(world.hdfs, 5000, *RPC)

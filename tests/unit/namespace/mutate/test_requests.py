@@ -16,10 +16,10 @@ def test_bits_of_flags() -> None:
         assert getattr(requests, name) == bit
 
 
-def test_a_request_of_our_own_carries_no_call() -> None:
+def test_an_internal_request_has_no_call_ids() -> None:
     request = RequestInfo(Principal("hdfs"), 1)
     assert (request.client_id, request.call_id) == (NO_CLIENT_ID, NO_CALL_ID)
 
 
-def test_an_empty_plan_is_a_plain_yes() -> None:
+def test_an_empty_plan_succeeds_without_steps() -> None:
     assert EditPlan() == ((), None, None, False, True)
