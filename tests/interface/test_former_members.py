@@ -13,8 +13,9 @@ import pytest
 
 from hdfsd.compat import read_table
 from hdfsd.compat.members import resolve
+from hdfsd.wire.messages import client_namenode
 from tests.interface.test_python_names import python
-from tests.support.fakes.small_namenode import settings
+from tests.support.fakes.small_namenode import HandlerRig, call, settings
 
 ROWS = [line.split("\t") for line in read_table("members").splitlines()]
 
@@ -31,7 +32,7 @@ def test_every_line_of_the_table_leads_to_something() -> None:
         if former == "*":
             import_module(meaning)
         else:
-            attrgetter(former)(import_module(module))
+            attrgetter(former.removesuffix(".*"))(import_module(module))
         if ":" in meaning:
             resolve(meaning.removeprefix("@"))
 
@@ -127,3 +128,16 @@ from hdfsd.namespace.state import removal, snapshot_history, usage
 print([one for one in (apply.ops, removal, snapshot_history, usage) if "__getattr__" in vars(one)])
 """
     assert python("-c", program) == "[]\n"
+
+
+def test_a_subclass_of_the_client_service_can_call_the_handler_that_it_overrides() -> None:
+    service, rig = released("namenode.client_service:ClientService"), HandlerRig()
+
+    class Hiding(service):  # type: ignore[misc, valid-type]
+        def get_file_info(self, request: Any, call: Any) -> Any:
+            return super().get_file_info(type(request)(src="/missing"), call)
+
+    hiding = Hiding(rig.context, rig.settings.server_defaults, rig.images)
+    root = client_namenode.GetFileInfoRequestProto(src="/")
+    assert not hiding.get_file_info(root, call()).HasField("fs")
+    assert service.get_file_info(hiding, root, call()).HasField("fs")

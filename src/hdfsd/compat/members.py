@@ -9,6 +9,7 @@ and what the former name means now.
     Class.name      other.attribute     The member is this attribute of the instance. A renamed
                                         field is also accepted by the constructor.
     Class.name      module:function     The function or property serves as the member.
+    Class.*         module:names        These methods come from the instance's `__getattr__`.
     [Class.]name    @module:function    Calls go to the function, whose first argument is the
                                         present callable. This keeps a former signature.
 
@@ -40,6 +41,9 @@ def add_former_names(module: ModuleType, meanings: dict[str, str]) -> None:
         owner: Any = getattr(module, class_name) if class_name else module
         if meaning.startswith("@"):
             wrappers.append((owner, name, meaning[1:]))
+        elif name == "*" and owner is not module:
+            for method in resolve(meaning):
+                setattr(owner, method, _Forwarded(method))
         elif owner is module and (found := _without_import(module, name, meaning)) is not None:
             setattr(module, name, found)
         elif owner is module:
@@ -121,6 +125,19 @@ class _Borrowed:
     def __set__(self, instance: object, value: object) -> None:
         setattr(self._cls, self._name, resolve(self._reference))
         setattr(instance, self._name, value)
+
+
+class _Forwarded:
+    """Shows a method in the class too, where subclasses and wrappers look for it."""
+
+    def __init__(self, name: str) -> None:
+        self._name = name
+
+    def __get__(self, instance: Any, owner: type | None = None) -> Any:
+        return self._call if instance is None else instance.__getattr__(self._name)
+
+    def _call(self, instance: object, *values: object, **named: object) -> Any:
+        return self.__get__(instance)(*values, **named)
 
 
 def formerly(**present_names: str) -> Callable[[Any], Any]:

@@ -1,2 +1,2 @@
 """Data. Defines what two daemons share: messages, frames, packets and the tables of RPC methods.
-Read `services` first for RPC, and `packets` for block data."""
+Read `methods` first for RPC, and `packets` for block data."""

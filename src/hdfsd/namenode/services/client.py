@@ -33,6 +33,9 @@ from hdfsd.namenode.services.client_tokens import ClientTokens
 from hdfsd.namenode.services.client_zones import ClientZones
 from hdfsd.namenode.upgrade.pending import PendingUpgrade
 from hdfsd.namenode.upgrade.rolling import RollingUpgrade
+from hdfsd.wire.services import CLIENT_PROTOCOL, PROTOCOLS
+
+HANDLERS = frozenset(method.handler for method in PROTOCOLS[CLIENT_PROTOCOL].methods.values())
 
 
 class ClientService:
@@ -72,7 +75,7 @@ class ClientService:
 
     def __getattr__(self, name: str) -> Any:
         """Finds a handler. The RPC server does this once for each method, when it starts."""
-        for service in vars(self).get("services", ()):
-            if hasattr(service, name) and not name.startswith("_"):
+        for service in self.services if name in HANDLERS else ():
+            if hasattr(service, name):
                 return getattr(service, name)
         raise AttributeError(f"ClientProtocol has no handler {name!r}")
