@@ -17,6 +17,7 @@ from hdfsd.io.site import impersonation_rules, look_up_hosts
 from hdfsd.io.small_files import read_small
 from hdfsd.ports.login import KerberosContext
 from hdfsd.rpc.impersonation import Impersonation
+from hdfsd.security.signed_cookie import Secrets
 from hdfsd.security.spnego import SERVICE
 from hdfsd.web.server.access_rules import RULES, Access, Rules, listed_rule
 from hdfsd.web.server.guard import HttpGuard
@@ -36,9 +37,10 @@ def http_guard(
     login: RealLogin,
     rules: Rules = RULES,
     impersonation: Impersonation | None = None,
+    secrets: Secrets | None = None,
 ) -> HttpGuard:
     """Returns the guard of a server. `conf` names the administrators, and also the proxy users
-    unless `impersonation` is given. Raises ConfigError."""
+    unless `impersonation` is given. `secrets` replace the secret file. Raises ConfigError."""
     groups_of = groups_for(conf).of
     for path in sorted(settings.open_paths):
         if listed_rule(rules, path) not in (None, Access.OPEN, Access.INSTRUMENTATION):
@@ -48,7 +50,7 @@ def http_guard(
         rules,
         login=login,
         accept=_acceptor(settings, login),
-        secret=_secret(settings.secret_file) or login.random(SECRET_BYTES),
+        secret=secrets or _secret(settings.secret_file) or login.random(SECRET_BYTES),
         clock=RealClock(),
         is_administrator=PageAccess(conf, groups_of).lists,
         impersonation=impersonation

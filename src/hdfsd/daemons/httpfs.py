@@ -16,6 +16,7 @@ from hdfsd.config.checks.review import Daemon
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.settings.client import ClientSettings
 from hdfsd.config.settings.httpfs import HttpFsSettings, check_namenode
+from hdfsd.config.settings.shared_logins import OF_HTTPFS
 from hdfsd.config.settings.web import CrossOriginSettings
 from hdfsd.config.web_addresses import TlsAddress, WebServer, url_of
 from hdfsd.daemons.command_lines import SITE
@@ -30,17 +31,17 @@ from hdfsd.daemons.real_ports import RealPorts, ports_with_conf_page
 from hdfsd.daemons.run_daemon import run_daemon
 from hdfsd.daemons.service_manager import report_status
 from hdfsd.daemons.settings_check import check_settings
+from hdfsd.daemons.shared_logins import Logins
 from hdfsd.io.process.process_figures import this_process
 from hdfsd.io.security.groups import groups_for
 from hdfsd.io.security.login import service_login
 from hdfsd.io.site import impersonation_rules, look_up_hosts
-from hdfsd.ports.login import Login
 from hdfsd.ports.network import login_on
 from hdfsd.rpc.connection import Caller
 from hdfsd.rpc.impersonation import Impersonation
 from hdfsd.security.proxy_users import HTTPFS_PREFIX
 from hdfsd.security.signed_cookie import CookieSigner
-from hdfsd.security.tokens.delegation import MemoryIssuer, TokenLifetimes
+from hdfsd.security.tokens.delegation import TokenLifetimes
 from hdfsd.security.tokens.encoding import SWEBHDFS_KIND, WEBHDFS_KIND
 from hdfsd.web.httpfs.callers import HttpFsCallers
 from hdfsd.web.httpfs.contents import HttpFsContents
@@ -105,16 +106,29 @@ def _impersonation(own: Configuration) -> Impersonation:
     )
 
 
-def _issuer(settings: HttpFsSettings, login: Login) -> MemoryIssuer:
+def _logins(own: Configuration, settings: HttpFsSettings) -> Logins:
     kind = SWEBHDFS_KIND if isinstance(settings.http, TlsAddress) else WEBHDFS_KIND
     lifetimes = TokenLifetimes(
         settings.token_key_update_ms, settings.token_lifetime_ms, settings.token_renewal_ms
     )
-    return MemoryIssuer(kind, lifetimes, login.random)
+    return Logins(own, OF_HTTPFS, kind, lifetimes)
 
 
-async def serve(settings: HttpFsSettings, found: HttpFsConfiguration, ports: RealPorts) -> None:
+async def serve(
+    settings: HttpFsSettings,
+    found: HttpFsConfiguration,
+    ports: RealPorts,
+    logins: Logins | None = None,
+) -> None:
     """Runs the gateway until it is cancelled; then running requests get time to end."""
+    logins = logins or _logins(found.own, settings)
+    async with logins.kept_current():
+        await _serve(settings, found, ports, logins)
+
+
+async def _serve(
+    settings: HttpFsSettings, found: HttpFsConfiguration, ports: RealPorts, logins: Logins
+) -> None:
     cluster = Cluster(found.cluster, ports)
     groups = groups_for(found.own)
 
@@ -123,15 +137,16 @@ async def serve(settings: HttpFsSettings, found: HttpFsConfiguration, ports: Rea
 
     login = login_on(ports.network) if ports.is_secure else None
     # With Kerberos, the guard signs the cookies, and this signer is not used.
-    secret = cookie_secret(found) if login is None else login.random(SECRET_BYTES)
+    secret = logins.cookie_secrets or (
+        cookie_secret(found) if login is None else login.random(SECRET_BYTES)
+    )
     signer = CookieSigner(secret, validity_ms=settings.cookie_ms, domain=settings.cookie_domain)
     impersonation = _impersonation(found.own)
     statistics = HttpFsStatistics(ports.clock, os.environ)
     namenodes = UserConnections(cluster.connect)
     tokens = None
     if login is not None:
-        issuer = _issuer(settings, login)
-        tokens = TokenOperations(issuer, login.short_name, impersonation, ports.clock)
+        tokens = TokenOperations(logins.issuer, login.short_name, impersonation, ports.clock)
     gateway = HttpFs(
         mode=settings.access_mode,
         callers=HttpFsCallers(signer, impersonation, ports.clock),
@@ -176,6 +191,7 @@ def main(arguments: Sequence[str]) -> int:
     check_settings(found.own, Daemon.HTTPFS)
     settings = HttpFsSettings.from_configuration(found.own)
     check_namenode(found.own, found.cluster.get("fs.defaultFS") or "")
+    logins = _logins(found.own, settings)
     ports = ports_with_conf_page(
         found.own,
         (settings.http,),
@@ -183,5 +199,6 @@ def main(arguments: Sequence[str]) -> int:
         shutdown_ms=settings.shutdown_ms,
         login=service_login(security_of(found, settings.http.host)),
         impersonation=_impersonation(found.own),
+        cookie_secrets=logins.cookie_secrets,
     )
-    return run_daemon(lambda: serve(settings, found, ports), "HttpFS")
+    return run_daemon(lambda: serve(settings, found, ports, logins), "HttpFS")

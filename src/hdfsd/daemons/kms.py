@@ -13,6 +13,7 @@ from hdfsd.config.fields import uses_kerberos
 from hdfsd.config.settings.http_authentication import HttpAuthentication
 from hdfsd.config.settings.http_limits import HttpLimits
 from hdfsd.config.settings.security import KRB5_CONF_KEY, SecuritySettings
+from hdfsd.config.settings.shared_logins import OF_KMS
 from hdfsd.config.web_addresses import TlsAddress, WebServer, url_of
 from hdfsd.daemons.command_lines import SITE
 from hdfsd.daemons.http_guard import http_guard
@@ -20,6 +21,7 @@ from hdfsd.daemons.kms_configuration import ACLS_FILE, AclFile, kms_configuratio
 from hdfsd.daemons.run_daemon import run_daemon
 from hdfsd.daemons.service_manager import report_status
 from hdfsd.daemons.settings_check import check_settings
+from hdfsd.daemons.shared_logins import Logins
 from hdfsd.io.clock import RealClock
 from hdfsd.io.http.server_and_client import RealHttpServer
 from hdfsd.io.process.diagnostics import RealDiagnostics
@@ -33,7 +35,7 @@ from hdfsd.kms.keyring import Keyring
 from hdfsd.kms.settings import PREFIX, TYPE_KEY, KmsSettings
 from hdfsd.ports.http import Handler, HttpRequest, HttpResponse
 from hdfsd.rpc.impersonation import Impersonation
-from hdfsd.security.tokens.delegation import MemoryIssuer, TokenLifetimes
+from hdfsd.security.tokens.delegation import TokenLifetimes
 from hdfsd.security.tokens.encoding import KMS_KIND
 from hdfsd.web.common.daemon_pages import DaemonPages
 from hdfsd.web.kms.api import ROOT, KmsApi, with_token_to_cancel
@@ -54,9 +56,10 @@ KMS_RULES = {**RULES, f"{ROOT}/*": Access.USER_OR_TOKEN}
 SHUTDOWN_MS = 10_000
 
 
-def handler_of(conf: Configuration, settings: KmsSettings) -> Handler:
+def handler_of(conf: Configuration, settings: KmsSettings, logins: Logins | None = None) -> Handler:
     """Opens the files of the KMS, and returns the handler of its address. Raises ConfigError or
     StorageError."""
+    logins = logins or _logins(conf, settings)
     clock, groups_of, login = RealClock(), groups_for(conf).of, _login(conf, settings)
     impersonation = Impersonation(
         lambda: impersonation_rules(conf, PROXY_PREFIX), groups_of, look_up_hosts
@@ -64,21 +67,17 @@ def handler_of(conf: Configuration, settings: KmsSettings) -> Handler:
     guard = None
     if settings.kerberos:
         authentication = HttpAuthentication.with_prefix(conf, PREFIX)
-        guard = http_guard(conf, authentication, login, KMS_RULES, impersonation)
+        guard = http_guard(
+            conf, authentication, login, KMS_RULES, impersonation, logins.cookie_secrets
+        )
     acls = AclFile(conf)
     if settings.checks_keys and not acls.current().opens_keys:
         log.warning("nobody may use any key: set default.key.acl.* or key.acl.* in %s", ACLS_FILE)
-    lifetimes = TokenLifetimes(
-        settings.token_key_update_ms,
-        settings.token_max_lifetime_ms,
-        settings.token_renew_interval_ms,
-    )
-    issuer = MemoryIssuer(KMS_KIND, lifetimes, login.random)
     api = KmsApi(
         settings,
         store=KeyFile(settings.store_path, Keyring(settings.store_uri, store_password(conf))),
         acls=acls.current,
-        tokens=TokenOperations(issuer, login.short_name, impersonation, clock),
+        tokens=TokenOperations(logins.issuer, login.short_name, impersonation, clock),
         groups_of=groups_of,
         random=login.random,
         clock=clock,
@@ -99,6 +98,15 @@ def handler_of(conf: Configuration, settings: KmsSettings) -> Handler:
         return await guarded(with_token_to_cancel(request))
 
     return handle
+
+
+def _logins(conf: Configuration, settings: KmsSettings) -> Logins:
+    lifetimes = TokenLifetimes(
+        settings.token_key_update_ms,
+        settings.token_max_lifetime_ms,
+        settings.token_renew_interval_ms,
+    )
+    return Logins(conf, OF_KMS, KMS_KIND, lifetimes)
 
 
 def _login(conf: Configuration, settings: KmsSettings) -> RealLogin:
@@ -126,14 +134,17 @@ async def serve(conf: Configuration, settings: KmsSettings) -> None:
     """Runs the KMS until it is cancelled; then running requests get time to end."""
     tls = server_tls(conf, WebServer.GATEWAY) if isinstance(settings.http, TlsAddress) else None
     server = RealHttpServer(tls, HttpLimits.from_configuration(conf), SHUTDOWN_MS)
-    listener = await server.serve(settings.http, handler_of(conf, settings))
-    try:
-        url = f"{url_of(listener.address)}/kms"
-        log.info("the KMS serves the keys in %s at %s", settings.store_path, url)
-        report_status(f"serving at {url}", is_ready=True)
-        await asyncio.Event().wait()
-    finally:
-        await listener.close()
+    logins = _logins(conf, settings)
+    handler = handler_of(conf, settings, logins)
+    async with logins.kept_current():
+        listener = await server.serve(settings.http, handler)
+        try:
+            url = f"{url_of(listener.address)}/kms"
+            log.info("the KMS serves the keys in %s at %s", settings.store_path, url)
+            report_status(f"serving at {url}", is_ready=True)
+            await asyncio.Event().wait()
+        finally:
+            await listener.close()
 
 
 def main(arguments: Sequence[str]) -> int:

@@ -32,6 +32,7 @@ from hdfsd.ports.randomness import Dice
 from hdfsd.ports.shared_files import SharedFiles
 from hdfsd.ports.znodes import Znodes
 from hdfsd.rpc.impersonation import Impersonation
+from hdfsd.security.signed_cookie import Secrets
 from hdfsd.web.common.daemon_pages import DaemonPages, HttpServerWithDaemonPages
 from hdfsd.web.server.access_rules import DATANODE_RULES, RULES
 
@@ -96,6 +97,7 @@ def ports_with_conf_page(
     shutdown_ms: int = 0,
     login: RealLogin | None = None,
     impersonation: Impersonation | None = None,
+    cookie_secrets: Secrets | None = None,
 ) -> RealPorts:
     """Returns the ports of a daemon whose web pages show its configuration, logs and stacks. Reads
     the certificates if one of the web `addresses` needs them. Running HTTP requests get
@@ -114,7 +116,7 @@ def ports_with_conf_page(
         keytab = login.settings.keytab
         settings = HttpAuthentication.of_daemon(conf, server, keytab.path if keytab else None)
         rules = DATANODE_RULES if server is WebServer.DATANODE else RULES
-        guard = http_guard(conf, settings, login, rules, impersonation)
+        guard = http_guard(conf, settings, login, rules, impersonation, cookie_secrets)
     return RealPorts(
         disk=disk or RealDisk(),
         network=TcpNetwork(login),

@@ -10,6 +10,7 @@ import base64
 import hashlib
 import hmac
 import re
+from collections.abc import Callable, Sequence
 from typing import NamedTuple
 
 NAME = "hadoop.auth"
@@ -21,6 +22,8 @@ _TOKEN = re.compile(
     r"u=(?P<user>[^&]+)&p=(?P<principal>[^&]+)&t=(?P<type>[^&]+)"
     r"(?:&i=(?P<idle_ms>[0-9]{1,18}))?&e=(?P<expires_ms>[0-9]{1,18})"
 )
+Secrets = Callable[[], Sequence[bytes]]
+"""A source of secrets that change. The first one signs new cookies, and all are accepted."""
 
 
 class Names(NamedTuple):
@@ -42,10 +45,15 @@ class CookieSigner:
     """The signer and verifier of cookies. All servers behind one address need the same secret."""
 
     def __init__(
-        self, secret: bytes, *, validity_ms: int, domain: str | None = None, kind: str = TYPE
+        self,
+        secret: bytes | Secrets,
+        *,
+        validity_ms: int,
+        domain: str | None = None,
+        kind: str = TYPE,
     ) -> None:
         """Creates a signer that accepts only cookies of this `kind` of authentication."""
-        self._secret = secret
+        self._secrets: Secrets = (lambda: [secret]) if isinstance(secret, bytes) else secret
         self._validity_ms = validity_ms
         self._domain = f"; Domain={domain}" if domain else ""
         self._kind = kind
@@ -54,7 +62,8 @@ class CookieSigner:
         """Returns the value of the Set-Cookie header for names that pass `fits_in_cookie`. Clients
         send a `secure` cookie only through TLS."""
         token = f"u={user}&p={principal or user}&t={self._kind}&e={wall_ms + self._validity_ms}"
-        return f'{NAME}="{token}{_SIGNATURE}{self._sign(token)}"{self._attributes(secure)}'
+        signature = _sign(self._secrets()[0], token)
+        return f'{NAME}="{token}{_SIGNATURE}{signature}"{self._attributes(secure)}'
 
     @property
     def no_cookie(self) -> str:
@@ -77,10 +86,11 @@ class CookieSigner:
             return None
         if min(int(ms) for ms in parsed.group("idle_ms", "expires_ms") if ms) <= wall_ms:
             return None
-        expected = self._sign(token)
-        is_ours = hmac.compare_digest(expected.encode(), signature.encode("utf-8", "replace"))
+        given = signature.encode("utf-8", "replace")
+        is_ours = any(hmac.compare_digest(_sign(s, token).encode(), given) for s in self._secrets())
         return Names(parsed["user"], parsed["principal"]) if is_ours else None
 
-    def _sign(self, token: str) -> str:
-        data = token.encode("utf-8", "surrogatepass")
-        return base64.b64encode(hmac.digest(self._secret, data, hashlib.sha256)).decode()
+
+def _sign(secret: bytes, token: str) -> str:
+    data = token.encode("utf-8", "surrogatepass")
+    return base64.b64encode(hmac.digest(secret, data, hashlib.sha256)).decode()

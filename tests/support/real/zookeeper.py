@@ -39,10 +39,18 @@ def jaas_section(name: str, keytab: Path, principal: str) -> str:
 class ZooKeeper(Process):
     """A server on loopback with its data in `directory`; `command` runs ZooKeeperServerMain."""
 
-    def __init__(self, command: Sequence[str], directory: Path, port: int | None = None) -> None:
+    def __init__(
+        self,
+        command: Sequence[str],
+        directory: Path,
+        port: int | None = None,
+        lines: Sequence[str] = (),
+    ) -> None:
         self.port = port or free_ports(1)[0]
         self.quorum = f"{HOST}:{self.port}"
-        conf = write_zoo_cfg(directory, f"clientPort={self.port}", f"clientPortAddress={HOST}")
+        conf = write_zoo_cfg(
+            directory, f"clientPort={self.port}", f"clientPortAddress={HOST}", *lines
+        )
         super().__init__([*command, conf], directory / "zookeeper.log")
 
     def wait_until_serving(self) -> None:

@@ -20,6 +20,7 @@ from hdfsd.config.keys import DEPRECATED, HADOOP_KEYS, KEYS, PORT_NUMBER, Effect
 from hdfsd.config.settings.http_authentication import ANONYMOUS_KEYS, FILTERS, TYPE_KEY
 
 _KERBEROS = "hadoop.security.authentication=kerberos"
+_SIGNER_KEY = "hadoop.http.authentication.signer.secret.provider"
 SIMILARITY_MIN = 0.9
 """The similarity above which an unknown key counts as a misspelt known one (difflib's ratio)."""
 MISSPELT_MAX = 20
@@ -117,7 +118,6 @@ started with them, and in such a cluster any client can claim to be any user."""
 _SAME_AS_DEFAULT: Mapping[str, frozenset[str]] = MappingProxyType(
     {
         "dfs.namenode.corrupt.block.delete.immediately.enabled": frozenset({"false"}),
-        "hadoop.kms.authentication.signer.secret.provider": frozenset({"file"}),
         # These ask the operating system for a user's groups, as hdfsd does.
         "hadoop.security.group.mapping": frozenset(
             {
@@ -178,7 +178,9 @@ def review(conf: Configuration, daemon: Daemon) -> Review:
             continue
         if _is_misplaced(name, entry):
             misplaced.append(f"{name} ({entry.place})")
-        if known.effect is Effect.MISSING and _concerns(key, daemon):
+        if key == _SIGNER_KEY and daemon not in (Daemon.HTTPFS, Daemon.KMS) and value != "random":
+            missing[f"{name} ({entry.place})"] = "only HttpFS and the KMS share cookies that way"
+        elif known.effect is Effect.MISSING and _concerns(key, daemon):
             missing[f"{name} ({entry.place})"] = known.note
         elif daemon in GUARDED.get(key, {Daemon.NAMENODE}):
             is_lacking = known.effect is Effect.GUARD

@@ -221,7 +221,7 @@ def _election_yield_ms(conf: Configuration) -> int:
 
 
 def _zookeeper(conf: Configuration, host: str) -> ZooKeeperSettings | None:
-    quorum = _quorum(conf)
+    quorum = zookeeper_quorum(conf, "ha.zookeeper.quorum")
     if quorum is None:
         return None
     parent = conf.get_path("ha.zookeeper.parent-znode") or ""
@@ -239,9 +239,8 @@ def _zookeeper(conf: Configuration, host: str) -> ZooKeeperSettings | None:
     )
 
 
-def _quorum(conf: Configuration) -> str | None:
+def zookeeper_quorum(conf: Configuration, key: str) -> str | None:
     """Reads `host:port,…[/chroot]`, and removes blanks, line breaks and empty parts."""
-    key = "ha.zookeeper.quorum"
     text = conf.get(key)
     if text is None:
         return None

@@ -1,18 +1,21 @@
-"""Adapter. Znodes of a BookKeeper journal in a real ZooKeeper (ports.znodes)."""
+"""Adapter. Znodes in a real ZooKeeper (ports.znodes)."""
 
 from __future__ import annotations
 
 import asyncio
 import logging
+import ssl
 from collections.abc import Awaitable, Callable, Sequence
 from typing import Any, TypeVar
 
 from kazoo import exceptions as zk
-from kazoo.client import TransactionRequest
+from kazoo.client import KazooClient, TransactionRequest
+from kazoo.security import ACL, Id
 
-from hdfsd.base.errors import ConnectFailed, LinkError, OutcomeUnknown
+from hdfsd.base.errors import ConnectFailed, LinkError, OutcomeUnknown, StorageError
 from hdfsd.io.zookeeper.sasl import ZooKeeperLogin
 from hdfsd.io.zookeeper.session import ZooKeeperSession, committed, to_future
+from hdfsd.ports.znode_acl import ZnodeAclEntry
 from hdfsd.ports.znodes import Create, Replace, Step, Znode
 
 log = logging.getLogger(__name__)
@@ -37,13 +40,19 @@ class ZooKeeperZnodes(ZooKeeperSession):
         session_timeout_ms: int,
         patience_ms: int,
         login: ZooKeeperLogin | None = None,
+        tls: ssl.SSLContext | None = None,
+        acl: Sequence[ZnodeAclEntry] = (),
+        advice: str = "",
     ) -> None:
-        """Creates a client whose calls wait at most `patience_ms` for an answer."""
+        """Creates a client whose calls wait at most `patience_ms` for an answer. New znodes get the
+        `acl`, or are open to all. `advice` replaces that about `ha.zookeeper.*` in refusals."""
         super().__init__(
-            quorum, session_timeout_ms=session_timeout_ms, kazoo_log=KAZOO_LOG, login=login
+            quorum, session_timeout_ms=session_timeout_ms, kazoo_log=KAZOO_LOG, login=login, tls=tls
         )
         self._patience_ms = patience_ms
         self._opening = asyncio.Lock()
+        self._acl = [ACL(entry.permissions, Id(entry.scheme, entry.identity)) for entry in acl]
+        self._advice = advice
 
     async def get(self, path: str) -> Znode | None:
         found = await self._latest("get_async", path)
@@ -87,6 +96,22 @@ class ZooKeeperZnodes(ZooKeeperSession):
         except TimeoutError:
             raise OutcomeUnknown(self._silent()) from None
         return True
+
+    def _new_client(self) -> KazooClient:
+        client = super()._new_client()
+        client.default_acl = self._acl or None
+        return client
+
+    async def _translated(
+        self, answer: asyncio.Future[Any], path: str, right: str = "r", last: bool = True
+    ) -> Any:
+        try:
+            return await super()._translated(answer, path, right, last)
+        except StorageError as error:
+            if not self._advice:
+                raise
+            cause = type(error.__cause__).__name__
+            raise StorageError(f"ZooKeeper refuses {path} ({cause}): {self._advice}") from error
 
     async def _open(self) -> None:
         async with self._opening:

@@ -1,7 +1,7 @@
 """Driver. HttpFS: WebHDFS at one address, for clients that can't reach the DataNodes.
 
-Apart from the tokens that it issues, it keeps nothing that a following request needs, so several
-gateways can serve one address. Source: Hadoop's HttpFSServer.
+It keeps nothing that a following request needs, except for tokens that are not in ZooKeeper, so
+several gateways can serve one address. Source: Hadoop's HttpFSServer.
 """
 
 from __future__ import annotations
@@ -120,7 +120,7 @@ class HttpFs:
             caller = await self._tokens.caller(request)
         except RemoteFault as error:
             return token_refusal(error)
-        about_token = self._tokens.answer(request, caller)
+        about_token = await self._tokens.answer(request, caller)
         return about_token or await self._answer(request, verb, caller.user)
 
     async def _answer(self, request: HttpRequest, verb: str, user: str) -> HttpResponse:

@@ -94,7 +94,8 @@ class KmsApi(Collector):
             log.warning("a request from %s was refused: %r", request.peer, error.message)
             return refusal(error)
         try:
-            return self._tokens.answer(request, caller) or await self._answer(request, caller)
+            about_token = await self._tokens.answer(request, caller)
+            return about_token or await self._answer(request, caller)
         except RemoteFault as error:
             is_denied = isinstance(error, DENIALS)
             self._calls["unauthorized" if is_denied else "invalid"] += 1

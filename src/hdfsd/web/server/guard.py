@@ -20,7 +20,7 @@ from hdfsd.rpc.caller import Caller
 from hdfsd.rpc.impersonation import Impersonation
 from hdfsd.rpc.protocol_principals import daemon_principal
 from hdfsd.security.sasl import AuthMethod, Identity
-from hdfsd.security.signed_cookie import CookieSigner, fits_in_cookie
+from hdfsd.security.signed_cookie import CookieSigner, Secrets, fits_in_cookie
 from hdfsd.security.spnego import NEGOTIATE, negotiate_header, negotiate_token
 from hdfsd.web.server.access_rules import UNKNOWN, Access, Rules, listed_rule
 from hdfsd.web.server.frame_headers import ALWAYS
@@ -53,7 +53,7 @@ class HttpGuard:
         *,
         login: Login,
         accept: Callable[[], KerberosContext],
-        secret: bytes,
+        secret: bytes | Secrets,
         clock: Clock,
         is_administrator: Callable[[Caller], Awaitable[bool]],
         impersonation: Impersonation,

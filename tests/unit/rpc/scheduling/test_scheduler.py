@@ -3,9 +3,8 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import AsyncIterator, Awaitable, Callable
+from collections.abc import AsyncIterator, Awaitable
 from contextlib import asynccontextmanager
-from functools import wraps
 from typing import Any
 
 import pytest
@@ -25,6 +24,7 @@ from hdfsd.rpc.server import RpcServer
 from hdfsd.web.metrics.rpc_beans import RpcBeans
 from hdfsd.wire.messages import client_namenode, ha_service, refresh_call_queue
 from hdfsd.wire.services import CLIENT_PROTOCOL, HA_SERVICE_PROTOCOL, PROTOCOLS
+from tests.support.event_loop import in_loop
 from tests.support.fakes.clocks import ManualClock
 from tests.support.fakes.recording_transport import OneAddress, RecordingTransport
 
@@ -103,10 +103,6 @@ async def running(keys: dict[str, str], stages: Stages | None = None) -> AsyncIt
         yield world
     finally:
         await world.server.stop()
-
-
-def in_loop(test: Callable[..., Awaitable[None]]) -> Callable[..., None]:
-    return wraps(test)(lambda **arguments: asyncio.run(test(**arguments)))  # type: ignore[arg-type]
 
 
 @pytest.mark.parametrize("keys", [FAIR, {}], ids=["fair", "no queue"])

@@ -1,0 +1,144 @@
+"""Adapter. Connects a KMS or HttpFS server to the tokens and cookies that it shares with others."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import os
+import re
+import secrets
+from collections.abc import AsyncIterator, Awaitable, Callable
+from contextlib import asynccontextmanager
+from dataclasses import replace
+
+from hdfsd.base.errors import LinkError, StorageError
+from hdfsd.config.configuration import Configuration
+from hdfsd.config.settings.security import KRB5_CONF_KEY, SecuritySettings
+from hdfsd.config.settings.shared_logins import SharedLogins, Switches
+from hdfsd.config.settings.tls import KeyFile
+from hdfsd.io.clock import RealClock
+from hdfsd.io.java_properties import java_properties
+from hdfsd.io.security.credentials import secret
+from hdfsd.io.security.login import service_login
+from hdfsd.io.security.tls_stores import trusting_context
+from hdfsd.ports.znode_acl import parse_acl
+from hdfsd.ports.znodes import Znodes
+from hdfsd.security.signed_cookie import Secrets
+from hdfsd.security.tokens.delegation import SCAN_INTERVAL_MS, MemoryIssuer, TokenLifetimes
+from hdfsd.web.server.shared_issuer import SharedIssuer
+from hdfsd.web.server.shared_secrets import SharedSecrets
+
+log = logging.getLogger(__name__)
+
+RETRY_MS = 2000
+POLL_MS = 60_000
+"""The longest time between two reads of the secrets, whose znode an operator may delete."""
+
+
+class Logins:
+    """The issuer of a server's tokens, and the secrets of its cookies if they are in ZooKeeper."""
+
+    def __init__(
+        self, conf: Configuration, keys: Switches, kind: str, lifetimes: TokenLifetimes
+    ) -> None:
+        """Reads the service's settings. Raises ConfigError or NotBuilt."""
+        random = secrets.token_bytes
+        self.issuer: MemoryIssuer | SharedIssuer = MemoryIssuer(kind, lifetimes, random)
+        self.cookie_secrets: Secrets | None = None
+        self._shared_secrets: SharedSecrets | None = None
+        self._znodes: Znodes | None = None
+        self._clock = RealClock()
+        if (shared := SharedLogins.of_service(conf, keys)) is None:
+            return
+        self._znodes = znodes = _znodes(conf, shared)
+        if shared.tokens_path is not None:
+            self.issuer = SharedIssuer(znodes, shared.tokens_path, kind, lifetimes, random)
+        if shared.secret_path is not None:
+            self._shared_secrets = SharedSecrets(
+                znodes, shared.secret_path, shared.secret_ms, random
+            )
+            self.cookie_secrets = self._shared_secrets.accepted
+
+    @asynccontextmanager
+    async def kept_current(self) -> AsyncIterator[None]:
+        """Maintains the znodes while the block runs. Raises StorageError if ZooKeeper refuses this
+        server. A ZooKeeper that is down only causes a warning, because tickets work without it."""
+        tasks = []
+        try:
+            try:
+                await self._refresh_secrets()
+                if isinstance(self.issuer, SharedIssuer):
+                    await self.issuer.prepare()
+            except LinkError as error:
+                log.warning("shared tokens and cookies fail until ZooKeeper answers: %s", error)
+            if self._znodes is not None:
+                jobs = (self._refresh_secrets, self._remove_expired)
+                tasks = [asyncio.create_task(_repeat(job)) for job in jobs]
+            yield
+        finally:
+            for task in tasks:
+                task.cancel()
+            await asyncio.gather(*tasks, return_exceptions=True)
+            if self._znodes is not None:
+                await self._znodes.close()
+
+    async def _refresh_secrets(self) -> int:
+        if self._shared_secrets is None:
+            return POLL_MS
+        change_ms = await self._shared_secrets.refresh(self._clock.wall_ms())
+        return min(POLL_MS, change_ms - self._clock.wall_ms())
+
+    async def _remove_expired(self) -> int:
+        if isinstance(self.issuer, SharedIssuer):
+            await self.issuer.remove_expired(self._clock.wall_ms())
+        return SCAN_INTERVAL_MS
+
+
+async def _repeat(job: Callable[[], Awaitable[int]]) -> None:
+    """Runs a job for ever. It returns the milliseconds until it is due again."""
+    while True:
+        try:
+            pause_ms = await job()
+        except (LinkError, StorageError) as error:
+            log.warning("the shared tokens and cookies can't be maintained: %s", error)
+            pause_ms = RETRY_MS if isinstance(error, LinkError) else POLL_MS
+        await asyncio.sleep(pause_ms / 1000)
+
+
+def _znodes(conf: Configuration, shared: SharedLogins) -> Znodes:
+    # The imports are local because a single server needs no kazoo.
+    from hdfsd.io.zookeeper.sasl import ZooKeeperLogin, login_for
+    from hdfsd.io.zookeeper.znodes import ZooKeeperZnodes
+
+    own = SecuritySettings(krb5_conf=conf.value(KRB5_CONF_KEY))
+    if shared.keytab is None:
+        log.warning(
+            "whoever reaches ZooKeeper can forge tokens or cookies: set %s=sasl", shared.auth_key
+        )
+        login, acl = login_for(os.environ, ("HADOOP_OPTS",), own), "world:anyone:cdrwa"
+    else:
+        own = replace(own, kerberos=True, keytab=shared.keytab)
+        service_login(own)
+        properties = dict(java_properties(os.environ))
+        if shared.server_principal is not None:
+            properties["zookeeper.server.principal"] = shared.server_principal
+        login = ZooKeeperLogin(own, properties, is_required=True)
+        acl = f"sasl:{re.split('[/@]', shared.keytab.principal)[0]}:cdrwa"
+    tls = None
+    if shared.truststore is not None:
+        keystore = None if shared.keystore is None else _with_password(conf, shared.keystore)
+        tls = trusting_context(_with_password(conf, shared.truststore), keystore)
+    return ZooKeeperZnodes(
+        shared.quorum,
+        session_timeout_ms=shared.session_ms,
+        patience_ms=shared.patience_ms,
+        login=login,
+        tls=tls,
+        acl=parse_acl(acl),
+        advice=f"compare {shared.auth_key} and its principal with the ACL of that znode",
+    )
+
+
+def _with_password(conf: Configuration, store: KeyFile) -> KeyFile:
+    found = secret(f"{store.key}.password", store.password, dict(conf.set_values()), os.environ)
+    return replace(store, password=found)

@@ -1,0 +1,36 @@
+"""A KMS whose tokens are in ZooKeeper: its ZooKeeper comes and goes."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+from hdfsd.config.settings.shared_logins import OF_KMS
+from tests.support.real.kms import Kms
+from tests.support.real.ports import HOST, free_ports
+from tests.support.real.zookeeper import ZooKeeper
+
+pytestmark = [pytest.mark.system, pytest.mark.zookeeper]
+
+TOKENS = OF_KMS.tokens.removesuffix("enable")
+
+
+@pytest.mark.soak
+def test_only_tokens_fail_without_zookeeper(zookeeper_command: list[str], tmp_path: Path) -> None:
+    port, get = free_ports(1)[0], "?op=GETDELEGATIONTOKEN&user.name=ann"
+    site = {
+        OF_KMS.tokens: "true",
+        f"{TOKENS}zkConnectionString": f"{HOST}:{port}",
+        f"{TOKENS}zkAuthType": "none",
+        f"{TOKENS}zkConnectionTimeout": "2000",
+    }
+    with Kms(tmp_path / "kms", site) as kms:
+        assert "whoever reaches ZooKeeper can forge" in kms.process.output()
+        assert (kms.ask("GET", get)[0], kms.ask("GET", "keys/names?user.name=ann")[0]) == (500, 200)
+        with ZooKeeper(zookeeper_command, tmp_path / "zk", port):
+            reply = kms.process.wait_for("a token", lambda: kms.ask("GET", get)[1].get("Token"))
+        use = f"keys/names?delegation={reply['urlString']}"
+        assert kms.ask("GET", use)[0] == 500
+        with ZooKeeper(zookeeper_command, tmp_path / "zk", port):
+            kms.process.wait_for("the token to work", lambda: kms.ask("GET", use)[0] == 200)
