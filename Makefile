@@ -33,6 +33,7 @@ MINUTES ?= 45
 SOAK_SEED ?= $(shell shuf -n 1 -i 1000000-999999999)
 APPS ?= tests/apps
 APPLICATIONS := $(foreach name,pyspark hbase spark flink,$(HADOOP)/apps/$(name)/.complete)
+OTHER_JARS := $(HADOOP)/router/.complete $(HADOOP)/newest/.complete
 DIST ?= dist
 SITE ?= build/site
 COMPILED ?= .compiled
@@ -157,7 +158,7 @@ test-sim: $(READY)
 sim-remember: $(READY)
 	HDFSD_REMEMBER_SEEDS=1 $(PYTEST) -n auto --timeout 3000 -m "not soak" -k is_found tests/sim
 
-test-soak: test-packages interop-setup $(HADOOP)/router/.complete
+test-soak: test-packages interop-setup $(OTHER_JARS)
 	@scripts/need /usr/sbin/debootstrap debootstrap "tests of the container image" \
 	  ganesha.nfsd nfs-ganesha "tests of NFS" mount.nfs nfs-common "tests of NFS" \
 	  /usr/lib/$$(uname -m)-linux-gnu/ganesha/libfsalvfs.so nfs-ganesha-vfs "tests of NFS" \
@@ -166,7 +167,7 @@ test-soak: test-packages interop-setup $(HADOOP)/router/.complete
 	$(PYTEST) -n $(INTEROP_WORKERS) $(SPREAD) --timeout 3000 -m soak $(call marked,soak)
 
 # The downloads come first, so that they do not use up the time of the campaigns.
-soak: test-packages interop-setup $(HADOOP)/router/.complete $(APPLICATIONS)
+soak: test-packages interop-setup $(OTHER_JARS) $(APPLICATIONS)
 	$(BIN)/python -m tests.soak.run --minutes $(MINUTES) --seed $(SOAK_SEED) --make $(MAKE)
 
 sim: $(READY)
@@ -265,9 +266,9 @@ $(HADOOP)/bookkeeper/.complete: tests/interop/bookkeeper-pom.xml
 	  -DoutputDirectory=$(abspath $(HADOOP)/bookkeeper)
 	@touch $@
 
-# The tests find this directory beside that of Hadoop's jars.
-$(HADOOP)/router/.complete: tests/interop/router-pom.xml
-	scripts/need mvn maven "the download of Apache Hadoop's router"
+# The tests find these directories beside that of Hadoop's jars.
+$(OTHER_JARS): $(HADOOP)/%/.complete: tests/interop/%-pom.xml
+	scripts/need mvn maven "the download of Apache Hadoop's router and newest release"
 	rm -rf $(@D)
 	mvn -q -B -f $< dependency:copy-dependencies -DoutputDirectory=$(abspath $(@D))
 	@touch $@

@@ -146,8 +146,10 @@ class Hadoop:
     """The programs of one Hadoop installation, with their files below `root`. As a context manager,
     it kills all processes at the end."""
 
-    def __init__(self, lib: Path, root: Path) -> None:
+    def __init__(self, lib: Path, root: Path, *, compiles_with: Path | None = None) -> None:
+        """`compiles_with` names the jars for compiling java/, if `lib` lacks some of them."""
         self.lib, self.root = lib, root
+        self._compiles_with = compiles_with or lib
         self.daemons = Processes(root / "logs")
         self.class_path: list[Path] = []
         """Further entries of the class path."""
@@ -170,7 +172,7 @@ class Hadoop:
         if not logging.exists():
             logging = self.root / "log4j.properties"
             logging.write_text(LOG4J)
-        programs = "" if "." in main_class else f":{compiled_programs(self.lib)}"
+        programs = "" if "." in main_class else f":{compiled_programs(self._compiles_with)}"
         programs += "".join(f":{entry}" for entry in self.class_path)
         return [
             *("java", f"-Xmx{heap}", *JVM, *QUICK_START, *options),

@@ -52,12 +52,15 @@ class Balancer:
         self._recent = recent
         self._avoided: set[tuple[GroupId, GroupId]] = set()
         self.idle_iterations = 0
+        self.last_plan = Plan(0, ())
+        self.is_moving = False
         self._listing_due_ms = 0.0
 
     def iterate(self, show_progress: Callable[[int], None]) -> Result:
         """Runs one iteration, and often calls `show_progress` with the bytes that are still to
         move. Raises HdfsdError."""
         view, planned = self._next_plan()
+        self.last_plan = planned
         if not planned.bytes_left:
             return Result(ExitStatus.SUCCESS)
         log.info("Need to move %s to make the cluster balanced.", bytes_text(planned.bytes_left))
@@ -66,7 +69,11 @@ class Balancer:
         if not planned.transfers:
             return Result(ExitStatus.NO_MOVE_BLOCK, planned.bytes_left)
         blocks_before = self.engine.moved_blocks
-        self._carry_out(view, planned, show_progress)
+        self.is_moving = True
+        try:
+            self._carry_out(view, planned, show_progress)
+        finally:
+            self.is_moving = False
         has_moved = self.engine.moved_blocks > blocks_before
         self.idle_iterations = 0 if has_moved else self.idle_iterations + 1
         if not has_moved and (staying := self.engine.schedule.recently_moved):

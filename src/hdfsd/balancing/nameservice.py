@@ -35,6 +35,7 @@ from hdfsd.config.configuration import Configuration
 from hdfsd.config.nameservices import namenode
 from hdfsd.config.settings.block_tokens import BlockTokenSettings
 from hdfsd.config.settings.client import ClientSettings
+from hdfsd.config.settings.token_signing import TokenSigning
 from hdfsd.fs.filesystems import HdfsFileSystem
 from hdfsd.fs.namenode_calls import ask_daemon, namenode_proxy
 from hdfsd.fs.runners import ThreadRunner
@@ -81,6 +82,7 @@ class Nameservice:
 
     def __init__(self, conf: Configuration, settings: ClientSettings, authority: str) -> None:
         self._settings = settings
+        signing = TokenSigning.from_configuration(conf)
         self._runner = ThreadRunner()
         self.files = HdfsFileSystem(conf, settings, authority, runner=self._runner)
         self.datanodes = self.files.datanodes
@@ -88,7 +90,7 @@ class Nameservice:
         self._active = self._proxy(self.files.namenodes)
         self._standby: NameNodeProxy | None = None
         self._fetching_keys = threading.Lock()
-        self._keys = DataNodeKeys(BlockTokenSettings())
+        self._keys = DataNodeKeys(BlockTokenSettings(signing=signing))
         self._keys_due_s = 0.0
 
     def _proxy(self, addresses: list[Address]) -> NameNodeProxy:

@@ -27,15 +27,26 @@ class Goal:
     included: frozenset[str] = frozenset()
     excluded: frozenset[str] = frozenset()
     sources: frozenset[str] = frozenset()
+    excluded_sources: frozenset[str] = frozenset()
+    targets: frozenset[str] = frozenset()
+    excluded_targets: frozenset[str] = frozenset()
+    over_utilized_max: int | None = None
+    """The number of groups above the threshold that give in one iteration, the fullest first."""
 
     def takes_part(self, group: Group) -> bool:
-        names = names_of(group.node)
-        is_included = not self.included or not names.isdisjoint(self.included)
         is_movable = group.storage_type in MOVABLE_TYPES and group.capacity > 0
-        return is_movable and is_included and names.isdisjoint(self.excluded)
+        return is_movable and _is_chosen(group, self.included, self.excluded)
 
     def may_give(self, group: Group) -> bool:
-        return not self.sources or not names_of(group.node).isdisjoint(self.sources)
+        return _is_chosen(group, self.sources, self.excluded_sources)
+
+    def may_take(self, group: Group) -> bool:
+        return _is_chosen(group, self.targets, self.excluded_targets)
+
+
+def _is_chosen(group: Group, included: frozenset[str], excluded: frozenset[str]) -> bool:
+    names = names_of(group.node)
+    return (not included or not names.isdisjoint(included)) and names.isdisjoint(excluded)
 
 
 def names_of(node: hdfs.DatanodeInfoProto) -> set[str]:
@@ -56,6 +67,9 @@ class Plan:
     bytes_left: int
     """The bytes beyond the threshold. The cluster is balanced if there are none."""
     transfers: Sequence[Transfer]
+    over_utilized: int = 0
+    """The number of groups above the threshold that may give."""
+    under_utilized: int = 0
 
 
 @dataclass(slots=True)
@@ -80,14 +94,15 @@ def plan(
     above = [s for s in shares if s.offset_percent > 0 and not s.beyond_bytes]
     under = [s for s in shares if s.offset_percent <= 0 and s.beyond_bytes]
     below = [s for s in shares if s.offset_percent <= 0 and not s.beyond_bytes]
+    giving = over[: goal.over_utilized_max]
     transfers = [
         transfer
-        for sources, targets in ((over, under), (over, below), (above, under))
+        for sources, targets in ((giving, under), (giving, below), (above, under))
         for within_racks in (True, False)
         for transfer in _paired(sources, targets, within_racks, avoided)
     ]
     bytes_left = max(sum(share.beyond_bytes for share in side) for side in (over, under))
-    return Plan(bytes_left, transfers)
+    return Plan(bytes_left, transfers, len(giving), len(under))
 
 
 def _shares(groups: Iterable[Group], goal: Goal, group_bytes_max: int) -> Iterator[_Share]:
@@ -98,7 +113,7 @@ def _shares(groups: Iterable[Group], goal: Goal, group_bytes_max: int) -> Iterat
         average = 100 * sum(one.used for one in alike) / sum(one.capacity for one in alike)
         for group in alike:
             offset = group.percent - average
-            if offset > 0 and not goal.may_give(group):
+            if not (goal.may_give(group) if offset > 0 else goal.may_take(group)):
                 continue
             beyond = max(0, int((abs(offset) - goal.threshold_percent) * group.capacity / 100))
             amount = min(int(abs(offset) * group.capacity / 100), group_bytes_max)

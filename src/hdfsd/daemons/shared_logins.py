@@ -16,6 +16,7 @@ from hdfsd.config.configuration import Configuration
 from hdfsd.config.settings.security import KRB5_CONF_KEY, SecuritySettings
 from hdfsd.config.settings.shared_logins import SharedLogins, Switches
 from hdfsd.config.settings.tls import KeyFile
+from hdfsd.config.settings.token_signing import TokenSigning
 from hdfsd.io.clock import RealClock
 from hdfsd.io.java_properties import java_properties
 from hdfsd.io.security.credentials import secret
@@ -42,8 +43,8 @@ class Logins:
         self, conf: Configuration, keys: Switches, kind: str, lifetimes: TokenLifetimes
     ) -> None:
         """Reads the service's settings. Raises ConfigError or NotBuilt."""
-        random = secrets.token_bytes
-        self.issuer: MemoryIssuer | SharedIssuer = MemoryIssuer(kind, lifetimes, random)
+        random, signing = secrets.token_bytes, TokenSigning.from_configuration(conf)
+        self.issuer: MemoryIssuer | SharedIssuer = MemoryIssuer(kind, lifetimes, random, signing)
         self.cookie_secrets: Secrets | None = None
         self._shared_secrets: SharedSecrets | None = None
         self._znodes: Znodes | None = None
@@ -52,7 +53,7 @@ class Logins:
             return
         self._znodes = znodes = _znodes(conf, shared)
         if shared.tokens_path is not None:
-            self.issuer = SharedIssuer(znodes, shared.tokens_path, kind, lifetimes, random)
+            self.issuer = SharedIssuer(znodes, shared.tokens_path, kind, lifetimes, random, signing)
         if shared.secret_path is not None:
             self._shared_secrets = SharedSecrets(
                 znodes, shared.secret_path, shared.secret_ms, random

@@ -75,6 +75,19 @@ def image_not_taken(cluster: Cluster) -> Iterator[Finding]:
                 )
 
 
+def image_dropped(cluster: Cluster) -> Iterator[Finding]:
+    """Reports images that fail their check. It follows the upload, so the sender logs success."""
+    for node in cluster.namenodes():
+        if dropped := node.own_bean("Checkpoints").get("LastDropped"):
+            yield warning(
+                node.at,
+                f"it has deleted the new image of transaction {dropped['TxId']}, which it can't"
+                f" load, so its edits are not purged: {dropped['Cause']}",
+                "check the version and the dfs.image.* settings of the daemon that saves images,"
+                " and this NameNode's disks",
+            )
+
+
 def secondary_unreachable(cluster: Cluster) -> Iterator[Finding]:
     for service in cluster.nameservices:
         for daemon in service.others:
@@ -146,6 +159,7 @@ RULES = (
     secondary_fails,
     secondary_unreachable,
     image_not_taken,
+    image_dropped,
     backup_not_in_sync,
 )
 PASSING = (backup_behind, backup_not_in_sync, secondary_unreachable)

@@ -527,7 +527,7 @@ class FileSystems:
     def _make(self, scheme: str, authority: str) -> AnyFileSystem:
         uri = f"{scheme}://{authority}"
         if scheme == "file":
-            return LocalFileSystem()
+            return LocalFileSystem(verifies=self.conf.value("fs.file.checksum.verify"))
         if scheme == "viewfs":
             table = MountTable.of_authority(self.conf, authority)
             return ViewFileSystem(authority, table, self._mounted, client_login(self.conf).user)

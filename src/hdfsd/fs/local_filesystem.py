@@ -26,8 +26,9 @@ class LocalFileSystem:
 
     uri = "file:///"
 
-    def __init__(self) -> None:
+    def __init__(self, *, verifies: bool = True) -> None:
         self.home = os.getcwd()
+        self._verifies = verifies
 
     def close(self) -> None:
         """Does nothing, because no file stays open."""
@@ -60,7 +61,7 @@ class LocalFileSystem:
         return [self.status(os.path.join(path, name)) for name in sorted(names)]
 
     def read(self, path: str, span: Span = WHOLE) -> Iterator[bytes]:
-        if span.verify and os.path.exists(local_checksums.checksum_path(path)):
+        if self._verifies and span.verify and os.path.exists(local_checksums.checksum_path(path)):
             yield from local_checksums.read(path, span.start)
             return
         with open(path, "rb") as source:

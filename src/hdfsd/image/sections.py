@@ -7,6 +7,7 @@ Reading checks every length against the data; errors name the file, the section 
 
 from __future__ import annotations
 
+import io
 import struct
 import zlib
 from array import array
@@ -24,6 +25,7 @@ MAGIC = b"HDFSIMG1"
 ONDISK_VERSION = 1
 OLDEST_LAYOUT_VERSION = OLDEST_IMAGE_LAYOUT_VERSION
 CHUNK_BYTES = 1 << 20
+_COMPRESSED_CHUNK_BYTES = 1 << 16
 SECTION_BYTES_MAX = 1 << 36
 """Maximum size of a decompressed section: an absurd size must not exhaust the memory."""
 
@@ -241,20 +243,39 @@ class ImageReader:
         offset, length = self.sections.get(name, (len(MAGIC), 0))
         if not self.codec or not length:
             return Records(self.data, offset, offset + length, f"{self.where} ({name})")
-        raw = self._decompress(name, offset, length)
+        whole = io.BytesIO()  # Unlike `join`, it does not need the memory twice.
+        for chunk in self.decompressed(name):
+            whole.write(chunk)
+            if whole.tell() > SECTION_BYTES_MAX:
+                raise CorruptData(f"{self.where} ({name})", offset, "the section is too large")
+        raw = whole.getvalue()
         return Records(raw, 0, len(raw), f"{self.where} ({name}, decompressed)")
 
-    def _decompress(self, name: str, offset: int, length: int) -> bytes:
-        inflater = zlib.decompressobj(ZLIB_WINDOW[self.codec])
+    def decompressed(self, name: str) -> Iterator[bytes]:
+        """Yields a compressed section in chunks of limited size. Raises CorruptData.
+
+        A section may consist of several streams: Hadoop 3.5 compresses each sub-section by itself.
+        """
         where = f"{self.where} ({name})"
-        try:
-            raw = inflater.decompress(self.data[offset : offset + length], SECTION_BYTES_MAX)
-        except zlib.error as error:
-            raise CorruptData(where, offset, f"can't be decompressed: {error}") from error
-        if not inflater.eof or inflater.unused_data:
-            cause = "continues after its end" if inflater.unused_data else "is cut short"
-            raise CorruptData(where, offset, f"the compressed section {cause}")
-        return raw
+        start, length = self.sections[name]
+        at, end = start, start + length
+        while at < end:
+            inflater, stream_start = zlib.decompressobj(ZLIB_WINDOW[self.codec]), at
+            while not inflater.eof:
+                given = self.data[at : min(at + _COMPRESSED_CHUNK_BYTES, end)]
+                try:
+                    chunk = inflater.decompress(given, CHUNK_BYTES)
+                except zlib.error as error:
+                    cause = f"can't be decompressed: {error}"
+                    raise CorruptData(where, stream_start, cause) from error
+                if not (given or chunk or inflater.eof):
+                    cause = "is cut short"
+                    if stream_start > start:
+                        cause = "continues after its end with an incomplete stream"
+                    raise CorruptData(where, stream_start, f"the compressed section {cause}")
+                left = inflater.unused_data if inflater.eof else inflater.unconsumed_tail
+                at += len(given) - len(left)
+                yield chunk
 
     def messages(self, name: str) -> Iterator[Message]:
         """Yields every record of a section as a message, and checks the counts in head messages."""

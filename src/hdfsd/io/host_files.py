@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import logging
+import queue
+import threading
 from collections.abc import Sequence
 from errno import EFBIG
 
@@ -25,6 +27,7 @@ from hdfsd.io.small_files import read_small
 
 log = logging.getLogger(__name__)
 
+TIMEOUT_KEY = "dfs.hosts.timeout"
 COMBINED = ".CombinedHostFileManager"
 """The end of the name of Hadoop's class that reads all lists from one JSON file."""
 
@@ -103,10 +106,32 @@ def _text_of(conf: Configuration, key: str) -> str:
     if not path:
         return ""
     try:
-        return plain_text(read_small(path), "replace")
+        return plain_text(_read_in_time(path, conf.value(TIMEOUT_KEY)), "replace")
+    except queue.Empty:
+        raise ConfigError(f"{key}={path}: the file was not read within {TIMEOUT_KEY}") from None
     except OSError as error:
         hint = "" if error.errno == EFBIG else "; write an empty file if there is nothing to list"
         raise ConfigError(f"{key}={path}: {error.strerror}{hint}") from error
+
+
+def _read_in_time(path: str, timeout_ms: int) -> bytes:
+    """Reads a file that may be on a hanging mount. Raises OSError, or queue.Empty after a positive
+    `timeout_ms`."""
+    if timeout_ms <= 0:
+        return read_small(path)
+    outcomes: queue.SimpleQueue[bytes | OSError] = queue.SimpleQueue()
+
+    def read() -> None:
+        try:
+            outcomes.put(read_small(path))
+        except OSError as error:
+            outcomes.put(error)
+
+    threading.Thread(target=read, name="read hosts", daemon=True).start()
+    outcome = outcomes.get(timeout=timeout_ms / 1000)
+    if isinstance(outcome, OSError):
+        raise outcome
+    return outcome
 
 
 def _resolved(key: str, word: str, default_port: int) -> tuple[str, HostEntry | None]:

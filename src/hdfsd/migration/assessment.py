@@ -44,6 +44,10 @@ def different_settings(conf: Configuration, services: Sequence[Nameservice]) -> 
     with suppress(ConfigError):  # `refused_settings` has the value that can't be read.
         for found in (review(conf, daemon) for daemon in _DAEMONS):
             texts += (f"hdfsd ignores {text}{_why_ignored(text)}" for text in found.ignored)
+            texts += (
+                f"hdfsd does not know {text} and ignores it: check what your Hadoop does with it"
+                for text in found.unknown
+            )
             texts += (f"hdfsd runs without the protection of {text}" for text in found.accepted)
             texts += (
                 f"hdfsd obeys {text}, which Hadoop ignores in that file" for text in found.misplaced

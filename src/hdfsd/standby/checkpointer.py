@@ -1,8 +1,8 @@
 """Driver. Saves a standby's namespace and uploads the image to its peers (StandbyCheckpointer).
 
 `standby.checkpoints` decides when to save and which peers to offer the image. A forked child writes
-the image; it is uploaded to all peers at once (standby.image_upload), so that a slow or dead peer
-does not delay the others.
+the image; by default it is uploaded to all peers at once (standby.image_upload), so that a slow or
+dead peer does not delay the others.
 """
 
 from __future__ import annotations

@@ -141,13 +141,13 @@ class Checkpoints:
 
     def offers(self, now_ms: int) -> list[Receiver]:
         """Returns the peers that should be offered their `wanted_txid` now."""
-        return [
-            receiver
-            for receiver in self.receivers.values()
-            if receiver.wanted_txid is not None
-            and receiver.sending_txid is None
-            and now_ms >= receiver.retry_ms
-        ]
+        idle = [one for one in self.receivers.values() if one.sending_txid is None]
+        due = [one for one in idle if one.wanted_txid is not None and now_ms >= one.retry_ms]
+        if self._settings.uploads_in_parallel:
+            return due
+        # A peer that keeps failing must not take every turn.
+        due.sort(key=lambda one: one.failures)
+        return due[:1] if len(idle) == len(self.receivers) else []
 
     def began(self, receiver: Receiver) -> None:
         assert receiver.sending_txid is None, "one upload to a peer at a time"

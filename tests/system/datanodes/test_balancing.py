@@ -2,22 +2,27 @@
 
 from __future__ import annotations
 
+import json
 import random
 import signal
 import subprocess
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
+from http.client import HTTPConnection
 from pathlib import Path
 from typing import Any
 
 import pytest
 
+from hdfsd.config.settings.token_signing import ALGORITHM_KEY
 from hdfsd.testing import Cluster
 from tests.support.real.commands import output_of, run_hdfsd
 from tests.support.real.mini_cluster import PATIENT
+from tests.support.real.ports import HOST, free_ports
 from tests.support.real.processes import Processes
 from tests.support.real.small_volumes import BY_POOL, small_volumes
 from tests.support.waiting import PATIENCE_S, wait_for
+from tests.system.witnesses import record_of
 
 pytestmark = pytest.mark.system
 
@@ -161,6 +166,50 @@ def test_pinned_replicas_stay(tmp_path: Path) -> None:
         assert places(cluster, "/pinned").count(first) == BLOCKS
 
 
+def test_lists_of_targets_and_the_web_server(
+    tmp_path: Path, processes: Processes, page: Any
+) -> None:
+    signing = {"dfs.block.access.token.enable": "true", ALGORITHM_KEY: "HmacSHA256"}
+    with uneven_cluster(tmp_path, signing) as cluster:
+        empty = str(record_of(cluster).plan.find("dn3").address("data"))
+        assert "No block can be moved" in said(cluster, *BALANCE, "--plan", "-excludeTarget", empty)
+        (port,) = free_ports(1)
+        words = (*BALANCE, "-asService", "-target", empty, "-limitOverUtilizedNum", "1")
+        service = processes.hdfsd("balancer", *words, *web_server(port), env=cluster.env)
+        service.wait_for("a round", lambda: BALANCED in service.output())
+        moved = replicas(cluster, "dn3")
+        assert moved >= 10
+
+        found = beans_at(port)
+        assert found["BytesMovedInCurrentRun"] == moved * BLOCK_BYTES
+        assert (found["IterateRunning"], found["BytesLeftToMove"]) == (0, 0)
+        assert f'hdfsd_balancer_bytes_left{{pool="{found["tag.BlockPoolID"]}"}} 0' in text_at(
+            port, "/metrics"
+        )
+        page.goto(f"http://{HOST}:{port}/")
+        page.get_by_text(found["tag.BlockPoolID"]).wait_for()
+        second = run(cluster, *BALANCE, *web_server(port))
+        assert (second.returncode, str(port).encode() in second.stderr) == (255, True)
+        service.signal(signal.SIGTERM)
+        assert service.wait() == 128 + signal.SIGTERM
+
+
+def web_server(port: int) -> tuple[str, ...]:
+    return "-Ddfs.balancer.httpserver.enabled=true", f"-Ddfs.balancer.http-address={HOST}:{port}"
+
+
+def text_at(port: int, path: str) -> str:
+    with closing(HTTPConnection(HOST, port, timeout=PATIENCE_S)) as connection:
+        connection.request("GET", path)
+        return connection.getresponse().read().decode()
+
+
+def beans_at(port: int) -> dict[str, Any]:
+    """Returns the balancer's figures of the only block pool."""
+    (bean,) = json.loads(text_at(port, "/jmx?qry=Hadoop:service=Balancer,name=Balancer-*"))["beans"]
+    return dict(bean)
+
+
 @pytest.mark.soak
 @pytest.mark.usefixtures("kerberos")
 def test_a_service_with_a_keytab_in_secure_mode(tmp_path: Path, processes: Processes) -> None:
@@ -175,8 +224,14 @@ def test_a_service_with_a_keytab_in_secure_mode(tmp_path: Path, processes: Proce
         }
         words = (*BALANCE, "-asService", *(f"-D{key}={value}" for key, value in keys.items()))
         without_ticket = {**cluster.env, "KRB5CCNAME": f"FILE:{tmp_path}/none"}
-        service = processes.hdfsd("balancer", *words, env=without_ticket)
+        (port,) = free_ports(1)
+        web = (*web_server(port), "-Ddfs.http.policy=HTTP_ONLY")
+        service = processes.hdfsd("balancer", *words, *web, env=without_ticket)
         service.wait_for("two rounds", lambda: service.output().count(BALANCED) >= 2)
+        assert "Authentication required" in text_at(port, "/metrics")
+        curl = ["curl", "-sS", "--negotiate", "-u:", f"http://localhost:{port}/metrics"]
+        shown = subprocess.run(curl, env=cluster.env, capture_output=True, check=False)
+        assert "hdfsd_balancer_bytes_moved" in output_of(shown)
         service.signal(signal.SIGTERM)
         assert service.wait() == 128 + signal.SIGTERM
         assert replicas(cluster, "dn3") >= 10

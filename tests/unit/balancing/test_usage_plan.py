@@ -45,6 +45,22 @@ def test_lists_of_hosts() -> None:
     assert pairs(plan(groups, Goal(sources=frozenset({"b"})), 1000)) == [("b", "c", 300)]
 
 
+def test_lists_of_sources_and_targets_leave_the_average_alone() -> None:
+    groups = [group("a", 900), group("b", 800), group("c", 200), group("d", 100)]
+    a, c, d = map(frozenset, "acd")
+    assert pairs(plan(groups, Goal(excluded_sources=a), 1000)) == [("b", "d", 300)]
+    for goal in (Goal(targets=c), Goal(excluded_targets=d)):
+        assert pairs(plan(groups, goal, 1000)) == [("a", "c", 300)]
+
+
+def test_only_the_fullest_give_if_their_number_is_limited() -> None:
+    groups = [group("a", 800), group("b", 900), group("c", 200), group("d", 100)]
+    planned = plan(groups, Goal(over_utilized_max=1), 1000)
+    assert (planned.bytes_left, pairs(planned)) == (500, [("b", "d", 400)])
+    assert (planned.over_utilized, planned.under_utilized) == (1, 2)
+    assert pairs(plan(groups, Goal(over_utilized_max=0), 1000)) == []
+
+
 def test_a_block_that_would_swap_the_roles_stays() -> None:
     assert evens_out(move(1, group("a", 300), group("b"), size=299))
     assert not evens_out(move(1, group("a", 300), group("b"), size=300))

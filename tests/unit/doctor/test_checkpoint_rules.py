@@ -64,6 +64,10 @@ CASES: Mapping[str, Case] = {
         ),
         "node1:9870 did not accept its images 4 times",
     ),
+    "image-dropped": (
+        namenode_says(HEALTHY, "=Checkpoints", LastDropped={"TxId": 9, "Cause": "no such codec"}),
+        "image of transaction 9, which it can't load, so its edits are not purged: no such codec",
+    ),
     "secondary-unreachable": (
         service_with(
             ALONE,

@@ -56,6 +56,7 @@ METRICS: Mapping[str, str] = {
     "`hdfsd_namenode_checkpoint_transactions_since`": "checkpoint-old",
     "`hdfsd_namenode_checkpoint_saves_failed_total`": "checkpoint-fails",
     "`hdfsd_namenode_checkpoint_upload_failures`": "image-not-taken",
+    "`hdfsd_namenode_checkpoint_dropped`": "image-dropped",
     "`hdfsd_namenode_backup_following`": "backup-behind",
     "`hdfsd_namenode_backup_queued_bytes`": "backup-behind",
     "`hdfsd_backup_in_sync`": "backup-not-in-sync",

@@ -41,3 +41,11 @@ def test_they_belong_to_their_file(home: Path, capsys: pytest.CaptureFixture[str
     assert main(["-get", "-f", "-crc", "f", "h"]) == 0
     assert main(["-rm", "h"]) == 0
     assert names(home) == ["f"]
+
+
+def test_a_key_turns_the_check_off(home: Path) -> None:
+    assert main(["-get", "-crc", "f", "g"]) == 0
+    (home / "g").write_bytes(b"changed")
+    assert main(["-cp", "g", "h"]) == 1
+    assert main(["-D", "fs.file.checksum.verify=false", "-cp", "g", "h"]) == 0
+    assert (home / "h").read_bytes() == b"changed"

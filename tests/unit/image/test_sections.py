@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import random
 import struct
 import zlib
 from collections.abc import Iterable
@@ -229,13 +230,23 @@ def test_damaged_compressed_sections(damage: object, reason: str) -> None:
     summary.sections.add(name="STRING_TABLE", offset=8, length=len(body))
     error = corrupt(with_summary(body, summary))
     assert reason in error.cause
-    assert error.offset == 8
+    assert error.offset == (8 + len(body) - 1 if "continues" in reason else 8)
+
+
+@pytest.mark.parametrize("codec", sections.ZLIB_WINDOW)
+def test_a_section_of_several_compressed_streams(codec: str) -> None:
+    parts = [b"", random.Random(1).randbytes(200_000), bytes(3 << 20), b"", b"last"]
+    body = b"".join(zlib.compress(part, wbits=sections.ZLIB_WINDOW[codec]) for part in parts)
+    summary = pb.FileSummary(ondiskVersion=1, layoutVersion=2**32 - 67, codec=codec)
+    summary.sections.add(name="INODE", offset=8, length=len(body))
+    reader = ImageReader(with_summary(body, summary), "image")
+    assert reader.records("INODE").data == b"".join(parts)
 
 
 def test_a_bomb_stops_at_the_limit(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(sections, "SECTION_BYTES_MAX", 1000)
     data = image(DEFAULT_CODEC, STRING_TABLE=[bytes(100_000)])
-    assert "is cut short" in corrupt(data).cause
+    assert "is too large" in corrupt(data).cause
 
 
 def test_snapshot_diffs_follow_their_counts() -> None:

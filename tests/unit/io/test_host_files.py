@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import socket
+import threading
 from pathlib import Path
 
 import pytest
@@ -132,3 +133,20 @@ def test_a_name_that_is_lost_never_changes_a_live_datanode(
     assert "'dn1'" in objection
     assert former.objection_to(read(), [("::2", 5)]) is None
     assert former.objection_to(lists_in(tmp_path, hosts="::2"), [("10.0.0.1", 5)]) is None
+
+
+def test_a_list_on_a_hanging_mount(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    (tmp_path / "hosts").write_text("dn1")
+
+    def read(name: str, timeout: str) -> int:
+        values = {"dfs.hosts": str(tmp_path / name), "dfs.hosts.timeout": timeout}
+        return len(read_host_lists(Configuration.parse([], values)).included)
+
+    assert read("hosts", "600s") == 1
+    with pytest.raises(ConfigError, match="No such file"):
+        read("none", "600s")
+    released = threading.Event()
+    monkeypatch.setattr("hdfsd.io.host_files.read_small", lambda _: released.wait())
+    with pytest.raises(ConfigError, match=r"not read within dfs\.hosts\.timeout"):
+        read("hosts", "10")
+    released.set()

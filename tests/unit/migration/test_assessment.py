@@ -29,6 +29,18 @@ def test_warnings_are_differences() -> None:
     assert tailing.startswith("dfs.ha.tail-edits.in-progress")
 
 
+def test_settings_of_a_newer_hadoop_are_differences() -> None:
+    keys = {
+        "hadoop.security.sasl.mechanism": "SCRAM-SHA-256",
+        "dfs.namenode.feature.of.tomorrow": "true",
+        "hadoop.security.secret-manager.key-generator.algorithm": "HmacSHA256",
+        "fs.gs.project.id": "project",
+        "yarn.acl.enable": "true",
+    }
+    texts = assessment.different_settings(settings(**keys), [])
+    assert [sum(key in text for text in texts) for key in keys] == [1, 1, 0, 0, 0]
+
+
 def test_contents() -> None:
     assert [*assessment.refused_contents(Survey(-67))] == []
     assert [*assessment.different_contents(Survey(-67))] == []

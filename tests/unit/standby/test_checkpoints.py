@@ -163,3 +163,13 @@ def test_no_answer_without_an_upload() -> None:
     made.began(receiver)
     with pytest.raises(AssertionError):
         made.began(receiver)
+
+
+def test_serial_uploads_take_turns_even_if_a_peer_fails() -> None:
+    made = plan(uploads_in_parallel=False)
+    made.saved(TxId(7), 0)
+    (first,) = made.offers(0)
+    made.began(first)
+    assert offered(made, 0) == []
+    made.ended(first, Outcome.UNREACHABLE, "", 0)
+    assert offered(made, HOUR) == [("nn3", 7)]

@@ -134,7 +134,7 @@ class BlockLocations:
         least = _AVOIDED_DISTANCE if is_avoided else 0
         if not least and self._settings.avoid_slow_for_read and node in self._datanodes.slow_nodes:
             least = _SLOW_DISTANCE
-        if not reader:
+        if not reader or self._settings.read_order_is_random:
             return least + 4
         if reader in (node.ip, node.host):
             return least

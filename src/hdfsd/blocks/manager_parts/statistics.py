@@ -33,6 +33,8 @@ class BlockCounts(NamedTuple):
     highest_priority: int
     bytes_in_future: int
     pending_deletion: int
+    misplaced: int = 0
+    """The number of those that are in too few racks or upgrade domains."""
 
 
 class ClusterStatistics:
@@ -77,6 +79,7 @@ class ClusterStatistics:
             highest_priority=len(groups.queues[Urgency.HIGHEST]),
             bytes_in_future=0 if reconciler.standby else reconciler.queued_messages.unit_bytes,
             pending_deletion=sum(node.invalidate.unit_count for node in self._datanodes.nodes()),
+            misplaced=len(groups.queues[Urgency.MISPLACED]),
         )
 
     def replicated(self) -> BlockCounts:
@@ -90,6 +93,7 @@ class ClusterStatistics:
             highest_priority=redundancy.needed.highest_priority_count,
             bytes_in_future=self._reconciler.bytes_in_future - striped.bytes_in_future,
             pending_deletion=redundancy.removals.deletion_count - striped.pending_deletion,
+            misplaced=redundancy.needed.misplaced_count - striped.misplaced,
         )
 
     def datanode_report(self, kind: int, now_ms: int) -> list[hdfs.DatanodeInfoProto]:
@@ -100,7 +104,9 @@ class ClusterStatistics:
         return found
 
     def _described(self, node: DataNode) -> hdfs.DatanodeInfoProto:
-        info, leaving = located.node_info(node), self._decommission.leaving.get(node)
+        info, leaving = hdfs.DatanodeInfoProto(), self._decommission.leaving.get(node)
+        info.CopyFrom(located.node_info(node))
+        info.softwareVersion = node.software_version  # Located blocks are shorter without it.
         return leaving.progress.added_to(info) if leaving and leaving.blocks else info
 
     def datanode_storage_report(

@@ -10,7 +10,7 @@ import math
 import sys
 import time
 from collections.abc import Sequence
-from contextlib import ExitStack, closing
+from contextlib import AbstractContextManager, ExitStack, closing, nullcontext
 from dataclasses import dataclass
 from functools import partial
 
@@ -44,6 +44,11 @@ PROGRESS_MS = 10_000
 UNREPORTED_MS_MIN = 30_000
 """The least time for which a move may be missing in the DataNodes' reports."""
 BALANCED = "The cluster is balanced. Exiting..."
+HOST_LISTS = (
+    ("-include", "-exclude"),
+    ("-source", "-excludeSource"),
+    ("-target", "-excludeTarget"),
+)
 
 
 def _hosts_option(name: str, description: str) -> Option:
@@ -67,6 +72,14 @@ SYNTAX = Syntax(
     _hosts_option("-include", "balance only these DataNodes, separated by commas"),
     _hosts_option("-exclude", "leave these DataNodes out"),
     _hosts_option("-source", "move blocks only away from these DataNodes"),
+    _hosts_option("-excludeSource", "move no blocks away from these DataNodes"),
+    _hosts_option("-target", "move blocks only to these DataNodes"),
+    _hosts_option("-excludeTarget", "move no blocks to these DataNodes"),
+    Option(
+        "-limitOverUtilizedNum",
+        Argument("<count>"),
+        description="in each iteration, relieve only so many of the DataNodes that are too full",
+    ),
     Option("-blockpools", Argument("<ids>"), description="balance only these block pools"),
     Option(
         "-idleiterations",
@@ -115,7 +128,8 @@ def main(arguments: Sequence[str]) -> int:
         if request.plans_only:
             return run_tool(command.show_plan).code
         work = command.serve if request.as_service else command.balance
-        return run_tool(work, lambda time_ms: f"Balancing took {took_text(time_ms)}").code
+        with command.web_server():
+            return run_tool(work, lambda time_ms: f"Balancing took {took_text(time_ms)}").code
     except ConfigError as error:
         print(f"hdfsd balancer: {error}", file=sys.stderr)
         return WRONG_USE
@@ -136,19 +150,27 @@ def parse(words: Sequence[str]) -> Request:
 
     if (policy := value("-policy", "datanode").lower()) not in ("datanode", "blockpool"):
         raise ConfigError(f"Illegal policy name: {value('-policy', '')}")
-    included, excluded, sources = (
-        _hosts(option, given.get(option)) for option in ("-include", "-exclude", "-source")
-    )
-    if included and excluded:
-        raise ConfigError("-exclude and -include options cannot be specified together.")
+    hosts = {option: _hosts(option, given.get(option)) for pair in HOST_LISTS for option in pair}
+    for including, excluding in HOST_LISTS:
+        if hosts[including] and hosts[excluding]:
+            raise ConfigError(f"{excluding} and {including} options cannot be specified together.")
+    over_utilized_max = None
+    if "-limitOverUtilizedNum" in given:
+        over_utilized_max = _whole("-limitOverUtilizedNum", value("-limitOverUtilizedNum", ""))
+        if over_utilized_max < 0:
+            raise ConfigError("limitOverUtilizedNum must be non-negative")
     if "--plan" in given and "-asService" in given:
         raise ConfigError("--plan and -asService can't be used together")
     goal = Goal(
         threshold_percent=_threshold(value("-threshold", "10")),
         by_pool=policy == "blockpool",
-        included=included,
-        excluded=excluded,
-        sources=sources,
+        included=hosts["-include"],
+        excluded=hosts["-exclude"],
+        sources=hosts["-source"],
+        excluded_sources=hosts["-excludeSource"],
+        targets=hosts["-target"],
+        excluded_targets=hosts["-excludeTarget"],
+        over_utilized_max=over_utilized_max,
     )
     options = Options(
         goal=goal,
@@ -190,7 +212,7 @@ def _hosts(option: str, values: list[str] | None) -> frozenset[str]:
             raise ConfigError(
                 f"{option} needs hosts that are separated by commas, or -f and a file"
             )
-    if not (hosts := frozenset(words_of(text.lower()))) and option != "-exclude":
+    if not (hosts := frozenset(words_of(text.lower()))) and not option.startswith("-exclude"):
         raise ConfigError(f"{option} {' '.join(values)}: the list is empty")
     return hosts
 
@@ -204,9 +226,19 @@ class _Command:
         self._moves = MoveSettings.of_balancer(conf)
         self._client = balancer_client(conf)
         self._authorities = authorities(conf, self._client)
-        if self._client.security.keytab is not None:
-            service_login(self._client.security)
+        security = self._client.security
+        self._login = None if security.keytab is None else service_login(security)
         self._began_ms = self._shown_ms = now_ms()
+        self._balancers: dict[str, Balancer] = {}
+        """The balancers of the last round, by block pool. The web server's thread reads them."""
+
+    def web_server(self) -> AbstractContextManager[None]:
+        """Serves the balancer's pages if the settings ask for them. Raises ConfigError."""
+        if not self._conf.value("dfs.balancer.httpserver.enabled"):
+            return nullcontext()
+        from hdfsd.cli.common.balancer_web import serving_pages  # It takes long to load.
+
+        return serving_pages(self._conf, self._login, lambda: self._balancers)
 
     def _connect(self, stack: ExitStack) -> list[Nameservice]:
         """Returns the nameservices to balance. Raises ConfigError if the command line names block
@@ -224,7 +256,14 @@ class _Command:
                 )
             found = [one for one in found if one.pool_id in pools]
         goal = self._goal
-        lists = {"-include": goal.included, "-source": goal.sources, "-exclude": goal.excluded}
+        lists = {
+            "-include": goal.included,
+            "-source": goal.sources,
+            "-exclude": goal.excluded,
+            "-excludeSource": goal.excluded_sources,
+            "-target": goal.targets,
+            "-excludeTarget": goal.excluded_targets,
+        }
         groups = [group for one in found for group in one.view().groups.values()]
         live = {name for group in groups for name in names_of(group.node)}
         for option, hosts in lists.items():
@@ -232,7 +271,7 @@ class _Command:
                 text = (
                     f"{option}: no live DataNode in service is named {', '.join(sorted(unknown))}"
                 )
-                if unknown == hosts and option != "-exclude":
+                if unknown == hosts and not option.startswith("-exclude"):
                     raise ConfigError(text)
                 log.warning("%s", text)
         return found
@@ -286,6 +325,7 @@ class _Command:
                 engine = Engine(nameservice, self._moves)
                 recent = RecentMoves(window_ms) if self._goal.by_pool else shared
                 balancers.append(Balancer(engine, self._settings, self._request.options, recent))
+            self._balancers = {one.engine.nameservice.pool_id: one for one in balancers}
             self._began_ms = self._shown_ms = now_ms()
             number = 0
             while (status := self._iterate(balancers, number)) is ExitStatus.IN_PROGRESS:

@@ -28,9 +28,12 @@ from hdfsd.wire.services import CLIENT_DATANODE_PROTOCOL, RECONFIGURATION_PROTOC
 
 HELP = """start: the daemon reads its configuration again and applies what can change while it runs.
 \tstatus: shows what has changed. properties: shows the keys that can change.
-\t`livenodes` stands for all DataNodes that are alive."""
+\t`livenodes` stands for all DataNodes that are alive,
+	and `decomnodes` for those that are being decommissioned."""
 PROTOCOLS = {"namenode": RECONFIGURATION_PROTOCOL, "datanode": CLIENT_DATANODE_PROTOCOL}
 LIVE_NODES = "livenodes"
+GROUPS = {LIVE_NODES: client_namenode.LIVE, "decomnodes": client_namenode.DECOMMISSIONING}
+"""The kind of report that lists the DataNodes for each word in the place of an address."""
 
 
 def run(filesystems: FileSystems, words: Sequence[str]) -> int | None:
@@ -39,12 +42,12 @@ def run(filesystems: FileSystems, words: Sequence[str]) -> int | None:
     if work is None:
         print(f"Unknown operation: {operation}", file=sys.stderr)
         return FAILED
-    if address != LIVE_NODES or operation == "properties":
+    if address not in GROUPS or operation == "properties":
         return _run_one(filesystems, kind, address, work)
     if kind != "datanode":
         print("Only datanode type supports reconfiguration in bulk.", file=sys.stderr)
         return 1
-    nodes = _live_nodes(filesystems)
+    nodes = _nodes_of(filesystems, address)
     failed = sum(bool(_run_one(filesystems, kind, node, work)) for node in nodes)
     what = "Starting of reconfiguration task"
     if operation == "status":
@@ -59,8 +62,8 @@ def report(filesystems: FileSystems, words: Sequence[str]) -> object:
     if operation not in ("status", "properties") or kind not in PROTOCOLS:
         raise UsageError("--json is valid only with status or properties")
     nodes = [address]
-    if address == LIVE_NODES:
-        nodes = _live_nodes(filesystems)
+    if address in GROUPS:
+        nodes = _nodes_of(filesystems, address)
     found = []
     for node in nodes:
         row: dict[str, object] = {"node": node}
@@ -91,8 +94,8 @@ def _run_one(filesystems: FileSystems, kind: str, address: str, work: _Work) -> 
     return None
 
 
-def _live_nodes(filesystems: FileSystems) -> list[str]:
-    request = client_namenode.GetDatanodeReportRequestProto(type=client_namenode.LIVE)
+def _nodes_of(filesystems: FileSystems, group: str) -> list[str]:
+    request = client_namenode.GetDatanodeReportRequestProto(type=GROUPS[group])
     nodes = default_hdfs(filesystems).call_active("getDatanodeReport", request).di
     return [f"{node.id.ipAddr}:{node.id.ipcPort}" for node in nodes]
 
@@ -180,7 +183,7 @@ _OPERATIONS: dict[str, _Work] = {
 
 SYNTAX = Syntax(
     one_of(PROTOCOLS, "<{}>"),
-    Argument(f"<host:ipc_port|{LIVE_NODES}>", (LIVE_NODES,)),
+    Argument(f"<host:ipc_port|{LIVE_NODES}>", tuple(GROUPS)),
     one_of(_OPERATIONS, "<{}>"),
 )
 COMMANDS: Mapping[str, Command] = {

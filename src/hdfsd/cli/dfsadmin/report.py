@@ -168,6 +168,8 @@ def _figures(ask: Ask) -> Iterator[str]:
 
 
 def _last_figures(stats: Any) -> Iterator[str]:
+    if stats.badly_distributed_blocks:  # Hadoop 3.5 also prints a 0, and 3.4 has no such line.
+        yield f"\tBadly Distributed Blocks: {stats.badly_distributed_blocks}"
     if stats.HasField("highest_prio_low_redundancy_blocks"):
         yield (
             "\tLow redundancy blocks with highest priority to recover: "
@@ -236,6 +238,7 @@ def _node_json(node: hdfs.DatanodeInfoProto) -> Mapping[str, object]:
         "ipcAddress": f"{node.id.ipAddr}:{node.id.ipcPort}",
         "hostName": node.id.hostName,
         "uuid": node.id.datanodeUuid,
+        "softwareVersion": node.softwareVersion or None,
         "rack": node.location,
         "state": _States.AdminState.Name(node.adminState),
         "capacity": node.capacity,

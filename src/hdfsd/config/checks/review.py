@@ -30,6 +30,7 @@ _FAMILIES = (
     "dfs.datanode.du.reserved.",
     "dfs.ha.namenodes.",
     "fs.azure.",
+    "fs.gs.",
     "fs.s3a.",
     "fs.viewfs.mounttable.",
     "hadoop.kms.proxyuser.",
@@ -42,6 +43,7 @@ _FAMILIES = (
 _OWN_NAMESPACES = ("dfs.", "fs.", "ha.", "hadoop.", "hdfsd.", "httpfs.", "io.", "ipc.", "net.")
 """The prefixes of Hadoop's and hdfsd's keys. An unknown key without one belongs to another
 program."""
+_OF_HDFS = ("dfs.", "ha.", "hadoop.http.", "hadoop.rpc.", "hadoop.security.", "ipc.")
 
 
 class Daemon(StrEnum):
@@ -158,6 +160,8 @@ class Review:
     """The keys that are set in core-site.xml, where Hadoop ignores them."""
     misspelt: tuple[str, ...] = ()
     """The misspelt keys, each with a suggestion."""
+    unknown: tuple[str, ...] = ()
+    """The unknown keys that look like those of HDFS. They may come from a newer Hadoop."""
 
 
 def review(conf: Configuration, daemon: Daemon) -> Review:
@@ -216,6 +220,7 @@ def review(conf: Configuration, daemon: Daemon) -> Review:
         ignored=tuple(missing),
         misplaced=tuple(misplaced),
         misspelt=misspelt,
+        unknown=tuple(f"{name} ({at})" for name, at in unknown if name.startswith(_OF_HDFS)),
     )
 
 
@@ -227,20 +232,24 @@ def _is_secure(conf: Configuration) -> bool:
 
 def _names_of_nodes(conf: Configuration) -> frozenset[str]:
     """Returns the ids of nameservices and NameNodes, which may be suffixes of keys."""
-    services = conf.get_list("dfs.nameservices")
-    nodes = [conf.get_list(f"dfs.ha.namenodes.{service}") for service in services]
-    return frozenset(services).union(*nodes)
+    prefix = "dfs.ha.namenodes."
+    lists = [name for name, _ in conf.set_keys() if name.startswith(prefix)]
+    services = [*conf.get_list("dfs.nameservices"), *(name.removeprefix(prefix) for name in lists)]
+    return frozenset(services).union(*map(conf.get_list, lists))
 
 
 def _documented(name: str, nodes: frozenset[str]) -> str | None:
     """Returns the name without the suffixes of a nameservice and NameNode, or None if that key is
-    unknown."""
-    key, dot, last = name.rpartition(".")
-    while dot and last in nodes:
-        name = key
-        key, dot, last = name.rpartition(".")
-    name = _without_port(name)
-    return name if name in KEYS or name.startswith(_FAMILIES) else None
+    unknown. An id may contain dots, and may equal the last word of a key."""
+
+    def shorter(key: str) -> list[str]:
+        return sorted(key.removesuffix(f".{node}") for node in nodes if key.endswith(f".{node}"))
+
+    stems = shorter(name)
+    for key in map(_without_port, (name, *stems, *(key for one in stems for key in shorter(one)))):
+        if key in KEYS:
+            return key
+    return name if name.startswith(_FAMILIES) else None
 
 
 def _without_port(name: str) -> str:

@@ -47,7 +47,7 @@ def check_single_writer(
         _check_journal_hosts(conf, nameservice, node_id, is_local)
         _check_identity(conf, nameservice, node_id, is_local)
     else:
-        _check_single(conf, nameservice, node_id)
+        _check_single(conf, nameservice, node_id, is_local)
 
 
 def _check_member(conf: Configuration, nameservice: str, node_id: str) -> None:
@@ -141,7 +141,7 @@ def _check_identity(
             )
 
 
-def _check_single(conf: Configuration, nameservice: str, node_id: str) -> None:
+def _check_single(conf: Configuration, nameservice: str, node_id: str, is_local: LocalHost) -> None:
     """Checks a NameNode that is the only one in the configuration and would start as active."""
     own_key = f"{NAMENODES}.{nameservice}" if nameservice else NAMENODES
     journal = journal_of(conf, nameservice, node_id)
@@ -156,7 +156,7 @@ def _check_single(conf: Configuration, nameservice: str, node_id: str) -> None:
             " not set: if there is another one, both could be active: write the ids of all"
             f" NameNodes and set {SHARED_EDITS}, or remove {own_key} for a NameNode without HA"
         )
-    for key, value in _signs_of_ha(conf, nameservice):
+    for key, value in _signs_of_ha(conf, nameservice, is_local):
         raise ConfigError(
             f"{own_key} is not set, but {key}={value!r} is: this NameNode would be active beside"
             f" others: {_remedy(conf, nameservice)}, or remove {key} for a NameNode without HA"
@@ -176,20 +176,41 @@ def _remedy(conf: Configuration, nameservice: str) -> str:
     return f"write {NAMENODES}.{nameservice}=nn1,nn2"
 
 
-def _signs_of_ha(conf: Configuration, nameservice: str) -> Iterator[tuple[str, str]]:
+def _signs_of_ha(
+    conf: Configuration, nameservice: str, is_local: LocalHost
+) -> Iterator[tuple[str, str]]:
     """Yields the settings for HA that do not apply to this nameservice."""
     services = nameservice_ids(conf)
     for key, value in _set_here(conf):
-        if key.startswith(f"{NAMENODES}.") and key.removeprefix(f"{NAMENODES}.") not in services:
-            yield key, value
+        if key.startswith(f"{NAMENODES}."):
+            service = key.removeprefix(f"{NAMENODES}.")
+            if service not in services and not _is_leftover(conf, service, is_local):
+                yield key, value
         if key.startswith(f"{RPC_ADDRESS}."):
             owner = key.removeprefix(f"{RPC_ADDRESS}.")
             service, dot, _ = owner.rpartition(".")
-            if dot and nameservice in ("", service) and owner not in services:
+            is_meant = dot and nameservice in ("", service) and owner not in services
+            if is_meant and not _is_leftover(conf, service, is_local):
                 yield key, value
     journal = conf.scoped(nameservice, "").get(SHARED_EDITS)
     if journal is not None:
         yield SHARED_EDITS, journal
+
+
+def _is_leftover(conf: Configuration, service: str, is_local: LocalHost) -> bool:
+    """Returns whether the list of an unused nameservice gives this NameNode no partner: it has at
+    most one NameNode, or all of them are on other machines and clients don't use them."""
+    if conf.source(f"{NAMENODES}.{service}") == "default":
+        return False
+    prefix = f"{RPC_ADDRESS}.{service}."
+    addressed = {key.removeprefix(prefix) for key, _ in _set_here(conf) if key.startswith(prefix)}
+    ids = addressed.union(conf.get_list(f"{NAMENODES}.{service}"))
+    if len(ids) <= 1:
+        return True
+    if ids != addressed or (conf.get("fs.defaultFS") or "").rstrip("/") == f"hdfs://{service}":
+        return False
+    addresses = (conf.get_address(f"{prefix}{node_id}", 0) for node_id in ids)
+    return all(address is not None and not is_local(address.host) for address in addresses)
 
 
 def _set_here(conf: Configuration) -> Iterator[tuple[str, str]]:

@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from hdfsd.base.errors import ConfigError
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.fields import AUTHENTICATION_KEY, is_accepted, uses_kerberos
+from hdfsd.config.settings.token_signing import TokenSigning
 
 ENABLE_KEY = "dfs.block.access.token.enable"
 _ENCRYPT_KEY = "dfs.encrypt.data.transfer"
@@ -26,6 +27,7 @@ class BlockTokenSettings:
     encrypts_transfers: bool = False
     """Whether clients get data encryption keys."""
     encryption_algorithm: str | None = None
+    signing: TokenSigning = TokenSigning()  # noqa: RUF009 (it is frozen)
 
     @classmethod
     def from_configuration(cls, conf: Configuration) -> BlockTokenSettings:
@@ -42,8 +44,9 @@ class BlockTokenSettings:
                 f"{_ENCRYPT_KEY}=true needs {ENABLE_KEY}=true, because the keys for the encryption"
                 " are derived from those of block tokens"
             )
+        signing = TokenSigning.from_configuration(conf)
         if not enabled:
-            return cls()
+            return cls(signing=signing)  # A NameNode may send keys all the same.
         return cls(
             enabled=True,
             key_update_interval_ms=_time_ms(conf, "dfs.block.access.key.update.interval"),
@@ -51,6 +54,7 @@ class BlockTokenSettings:
             protobuf=conf.value("dfs.block.access.token.protobuf.enable"),
             encrypts_transfers=encrypts,
             encryption_algorithm=conf.value("dfs.encrypt.data.transfer.algorithm"),
+            signing=signing,
         )
 
 

@@ -56,6 +56,7 @@ class BlockSettings:
     avoid_slow_for_read: bool = setting("dfs.namenode.avoid.read.slow.datanode")
     read_considers_load: bool = setting("dfs.namenode.read.considerLoad")
     read_considers_storage_type: bool = setting("dfs.namenode.read.considerStorageType")
+    read_order_is_random: bool = setting("dfs.namenode.random.node.order.enabled")
     avoid_stale_for_write: bool = setting("dfs.namenode.avoid.write.stale.datanode")
     suspect_after_ms: int = default_of(SUSPECT_KEY)
     """The silence after which a DataNode is suspected. With 0, none is."""

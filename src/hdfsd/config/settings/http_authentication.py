@@ -32,6 +32,7 @@ _PRINCIPAL_KEYS = (
     "dfs.namenode.kerberos.internal.spnego.principal",
     "dfs.journalnode.kerberos.internal.spnego.principal",
     "dfs.secondary.namenode.kerberos.internal.spnego.principal",
+    "dfs.balancer.kerberos.internal.spnego.principal",
 )
 _COOKIE_MS = 36_000_000
 

@@ -63,6 +63,9 @@ class CheckpointSettings:
     extra_segments_retained: int = setting("dfs.namenode.max.extra.edits.segments.retained")
     on_standby: bool = setting("dfs.ha.standby.checkpoints")
     restore_directories: bool = setting("dfs.namenode.name.dir.restore")
+    uploads_in_parallel: bool = setting(
+        "dfs.namenode.checkpoint.parallel.upload.enabled", unset=True
+    )
     codec: str
     """Hadoop's class that compresses images; "" means no compression."""
     transfer_timeout_ms: int = setting("dfs.image.transfer.timeout")
@@ -246,6 +249,9 @@ class ZoneSettings:
     """The fraction of `stock_max` below which more keys are fetched."""
     stock_life_ms: int = setting("hadoop.security.kms.client.encrypted.key.cache.expiry", least=1)
     warm_up_delay_ms: int = setting("dfs.namenode.edekcacheloader.initial.delay.ms", least=0)
+    warm_up_retries_max: int | None = setting(
+        "dfs.namenode.edekcacheloader.max-retries", least=0, unset=None
+    )
     warm_up_retry_ms: int = setting("dfs.namenode.edekcacheloader.interval.ms", least=1)
     batch_files: int = setting("dfs.namenode.reencrypt.batch.size", least=1)
     reencrypt_retry_ms: int = setting("dfs.namenode.reencrypt.sleep.interval", least=1)

@@ -126,8 +126,12 @@ class FileKeys:
         names = dict.fromkeys(ns.zones[row].keyName for row in current_zones(ns))
         if names:
             await asyncio.sleep(self.settings.warm_up_delay_ms / 1000)
+        retries = 0
         for name in names:
-            while not await self._is_answered(name):  # noqa: ASYNC110 - the KMS sends no event
+            while not await self._is_answered(name):
+                if retries == self.settings.warm_up_retries_max:
+                    return  # The first new file of each zone fetches its keys.
+                retries += 1
                 await asyncio.sleep(self.settings.warm_up_retry_ms / 1000)
 
     async def _is_answered(self, name: str) -> bool:

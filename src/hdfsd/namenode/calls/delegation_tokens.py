@@ -10,6 +10,7 @@ from collections import deque
 from hdfsd.base.errors import InvalidToken, IOFault, RetriableError
 from hdfsd.base.tokens import DelegationTokenIdentifier, Token
 from hdfsd.config.settings.delegation_tokens import DelegationTokenSettings
+from hdfsd.config.settings.token_signing import TokenSigning
 from hdfsd.editlog import ops
 from hdfsd.namenode.calls.handler_context import HandlerContext
 from hdfsd.ports.login import Login
@@ -34,12 +35,13 @@ class DelegationTokens:
         """Creates the issuer, which issues tokens only if it has both settings and a login."""
         self._context = context
         self._login = None if settings is None else login
-        lifetimes = TokenLifetimes()
+        lifetimes, signing = TokenLifetimes(), TokenSigning()
         if settings is not None:
+            signing = settings.signing
             lifetimes = TokenLifetimes(
                 settings.key_update_ms, settings.max_lifetime_ms, settings.renew_interval_ms
             )
-        self._rules = TokenRules(context.state.namespace.retained, lifetimes, HDFS_KIND)
+        self._rules = TokenRules(context.state.namespace.retained, lifetimes, HDFS_KIND, signing)
         self._cancelled: deque[tuple[int, DelegationTokenIdentifier]] = deque()
         """The cancelled tokens whose edits may not be durable yet, each after its txid."""
 

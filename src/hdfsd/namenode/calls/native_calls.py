@@ -14,6 +14,7 @@ from functools import partial
 
 from hdfsd.base import native
 from hdfsd.base.errors import NSQuotaExceeded
+from hdfsd.config.settings.token_signing import SHA1
 from hdfsd.namenode.calls.handler_context import HandlerContext
 from hdfsd.namenode.state.allowed_calls import HAState
 from hdfsd.namenode.state.write_replies import packed
@@ -105,6 +106,8 @@ def _get_block_locations(context: HandlerContext, run: Run) -> Answered:
     atime_min_ms = context.clock.wall_ms() - precision_ms if records_access else None
     access, caller = context.block_access, run.caller
     tokens = None if access is None else access.read_template(caller.user)
+    if tokens is not None and tokens.key.digest != SHA1:
+        return NONE_ANSWERED
     return native.extension.get_block_locations(
         run, _reading(context, run), state.blocks.locations, caller.address, atime_min_ms, tokens
     )

@@ -398,6 +398,7 @@ class ClientReads:
             blocks_in_future=counts.bytes_in_future,
             pending_deletion_blocks=counts.pending_deletion,
             highest_prio_low_redundancy_blocks=counts.highest_priority,
+            badly_distributed_blocks=counts.misplaced,
         )
 
     def get_fs_ec_block_group_stats(
@@ -411,6 +412,7 @@ class ClientReads:
             blocks_in_future=counts.bytes_in_future,
             pending_deletion_blocks=counts.pending_deletion,
             highest_prio_low_redundancy_blocks=counts.highest_priority,
+            badly_distributed_blocks=counts.misplaced,
         )
 
     def get_datanode_report(

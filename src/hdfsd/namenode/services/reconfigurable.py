@@ -14,6 +14,9 @@ from hdfsd.namenode.calls.handler_context import HandlerContext
 from hdfsd.namenode.state.state import NameNodeState
 from hdfsd.rpc.reconfiguration import Apply, Reconfiguration, ReconfigurationHandlers
 
+ITEMS_KEY = "dfs.namenode.fs-limits.max-directory-items"
+ITEMS_MAX = 6_400_000
+"""Hadoop's upper limit for that key, beyond which it could not load the directory from an image."""
 BLOCK_KEYS = {
     "dfs.block.invalidate.limit": "invalidate_limit",
     "dfs.heartbeat.interval": "heartbeat_interval_ms",
@@ -41,6 +44,7 @@ def reconfigurable(state: NameNodeState) -> Mapping[str, Apply]:
     keys: dict[str, Apply] = {
         key: partial(_take_over, state, name) for key, name in BLOCK_KEYS.items()
     }
+    keys[ITEMS_KEY] = partial(_limit_directories, state)
     keys[MODE_KEY] = partial(_switch_satisfier, state)
     return keys | {"fs.protected.directories": partial(_protect, state)}
 
@@ -56,6 +60,13 @@ def _switch_satisfier(state: NameNodeState, conf: Configuration) -> None:
     limits = state.namespace.limits
     policies = replace(limits.policies, has_satisfier=has_satisfier(conf))
     state.namespace.limits = replace(limits, policies=policies)
+
+
+def _limit_directories(state: NameNodeState, conf: Configuration) -> None:
+    items_max: int = conf.value(ITEMS_KEY)
+    if not 1 <= items_max <= ITEMS_MAX:
+        raise conf.bad_value(ITEMS_KEY, f"a number from 1 to {ITEMS_MAX}")
+    state.namespace.limits = replace(state.namespace.limits, directory_items_max=items_max)
 
 
 def _protect(state: NameNodeState, conf: Configuration) -> None:

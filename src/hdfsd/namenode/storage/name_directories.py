@@ -64,6 +64,12 @@ def make_directory(disk: Disk, path: str, mode: int) -> None:
         disk.set_mode(path, mode)
 
 
+@dataclass(frozen=True, slots=True)
+class DroppedImage:
+    txid: TxId
+    cause: str
+
+
 class NameStorage:
     """All name directories as one. Paths are those of the configuration, without `current`."""
 
@@ -100,6 +106,8 @@ class NameStorage:
         """The images that `drop_unloadable` has not checked yet."""
         self.last_loaded: TxId | None = None
         """The newest image that is known to load. It stays while newer ones can't be checked."""
+        self.last_dropped: DroppedImage | None = None
+        """The last image that was accepted, and then deleted because it could not be loaded."""
         self._has_warned_unchecked = False
         """Whether a warning was logged since checks became impossible."""
         self._kept: IncomingImage | None = None
@@ -466,6 +474,7 @@ class NameStorage:
                     await self._check_loadable(image.path, txid)
             except HdfsdError as error:
                 log.error("image %d can't be loaded, so older ones are kept: %s", txid, error)
+                self.last_dropped = DroppedImage(txid, str(error))
                 await self._drop_image(files.image_name(txid))
             self.unchecked.remove(txid)
 

@@ -16,6 +16,7 @@ from typing import Protocol
 from hdfsd.base.errors import InvalidEncryptionKey, InvalidToken
 from hdfsd.base.tokens import Token
 from hdfsd.config.settings.block_tokens import ENABLE_KEY, BlockTokenSettings
+from hdfsd.config.settings.token_signing import ALGORITHM_KEY, SHA1
 from hdfsd.security.tokens.block_tokens import (
     KIND,
     AccessMode,
@@ -28,8 +29,6 @@ from hdfsd.security.tokens.block_tokens import (
 from hdfsd.wire.integers import int32, int64, uint32
 from hdfsd.wire.messages import hdfs, hdfs_server, security
 
-KEY_BYTES = 32
-"""The length of a new key. Hadoop makes keys of 8 bytes, and accepts any length."""
 NONCE_BYTES = 8
 _KEY_IDS = 2**31 - 1
 
@@ -42,16 +41,17 @@ class BlockKey:
     key_id: int
     expiry_ms: int
     secret: bytes = field(repr=False)
+    digest: str = SHA1
 
     def mac(self, data: bytes) -> bytes:
         # `hmac.digest` would release the GIL, and a hand-over costs more than this short hash.
-        return hmac.new(self.secret, data, "sha1").digest()
+        return hmac.new(self.secret, data, self.digest).digest()
 
 
 @dataclass(frozen=True, slots=True)
 class Template:
     """Tokens that differ only by their block. The extension reads these fields by name
-    (native/src/block_tokens.rs)."""
+    (native/src/block_tokens.rs), and signs only with SHA-1."""
 
     key: BlockKey
     head: bytes
@@ -183,7 +183,8 @@ class NameNodeKeys:
     def _new_key(self, expiry_ms: int) -> BlockKey:
         self._serial += 1
         key_id = self._ids[self._serial % len(self._ids)]
-        return BlockKey(key_id, expiry_ms, self._random(KEY_BYTES))
+        signing = self.settings.signing
+        return BlockKey(key_id, expiry_ms, self._random(signing.key_bytes), signing.digest)
 
 
 class KeyChecks(Protocol):
@@ -244,8 +245,9 @@ class DataNodeKeys:
         """Adds the keys from a registration's reply or a command, and drops expired keys."""
         if exported.isBlockTokenEnabled:
             self.required = True
-            current = _key_of(exported.currentKey)
-            received = (current, *map(_key_of, exported.allKeys))
+            digest = self._settings.signing.digest
+            current = _key_of(exported.currentKey, digest)
+            received = (current, *(_key_of(one, digest) for one in exported.allKeys))
             kept = {name: key for name, key in self._keys.items() if key.expiry_ms >= now_ms}
             self._keys = kept | {(pool_id, key.key_id): key for key in received if key.secret}
             others = {node: one for node, one in self._signers.items() if node != namenode}
@@ -291,8 +293,10 @@ class DataNodeKeys:
             return
         content, password = self.verify(token.identifier, now_ms=now_ms)
         if not hmac.compare_digest(password, token.password):
+            hint = f": {ALGORITHM_KEY} must be the same on NameNodes and DataNodes"
             raise InvalidToken(
                 f"Block token with {content} doesn't have the correct token password"
+                + (hint if len(token.password) not in (0, len(password)) else "")
             )
         check_rights(content, block, mode, now_ms=now_ms)
         _check_storages(
@@ -348,5 +352,5 @@ def _key_message(key: BlockKey) -> hdfs_server.BlockKeyProto:
     )
 
 
-def _key_of(message: hdfs_server.BlockKeyProto) -> BlockKey:
-    return BlockKey(int32(message.keyId), message.expiryDate, message.keyBytes)
+def _key_of(message: hdfs_server.BlockKeyProto, digest: str) -> BlockKey:
+    return BlockKey(int32(message.keyId), message.expiryDate, message.keyBytes, digest)

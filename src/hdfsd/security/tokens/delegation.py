@@ -16,6 +16,7 @@ from datetime import datetime, timedelta
 
 from hdfsd.base.errors import AccessControl, IllegalArgument, InvalidToken
 from hdfsd.base.tokens import DelegationKey, DelegationTokenIdentifier, Token
+from hdfsd.config.settings.token_signing import TokenSigning
 from hdfsd.security.sasl import TokenOwner
 from hdfsd.security.tokens.encoding import (
     describe_identifier,
@@ -27,8 +28,6 @@ from hdfsd.security.tokens.encoding import (
 DAY_MS = 86_400_000
 SCAN_INTERVAL_MS = 3_600_000
 """The time between two searches for expired tokens."""
-KEY_BYTES = 32
-"""The length of a new master key. Hadoop makes keys of 8 bytes, but loads those of any length."""
 RECENT_KEYS = 8
 """The number of keys that are kept even if no token uses them. Hadoop's NameNode may log a token
 after the key that replaces the token's own."""
@@ -92,6 +91,7 @@ class TokenRules:
     state: DelegationState
     lifetimes: TokenLifetimes
     kind: str
+    signing: TokenSigning = TokenSigning()  # noqa: RUF009 (it is frozen)
 
     def due_key(self, now_ms: int, random: Callable[[int], bytes]) -> DelegationKey | None:
         """Returns the next master key if the current one would not outlive a new token."""
@@ -100,7 +100,7 @@ class TokenRules:
         if current is not None and current.key and current.expiry_date >= last_token_ends:
             return None
         expiry = _after(last_token_ends, self.lifetimes.key_update_ms)
-        return DelegationKey(state.delegation_key_id + 1, expiry, random(KEY_BYTES))
+        return DelegationKey(state.delegation_key_id + 1, expiry, random(self.signing.key_bytes))
 
     def next_token(
         self, owner: str, renewer: str, real_user: str, now_ms: int
@@ -208,7 +208,7 @@ class TokenRules:
         master = self.state.delegation_keys.get(token.master_key_id)
         if master is None or not master.key:
             return None
-        return hmac.digest(master.key, write_identifier(token), "sha1")
+        return hmac.digest(master.key, write_identifier(token), self.signing.digest)
 
     def _named(self, token: DelegationTokenIdentifier) -> str:
         return f"({self.kind} {describe_identifier(token)})"
@@ -219,10 +219,14 @@ class MemoryIssuer:
     tokens are removed when a token is issued."""
 
     def __init__(
-        self, kind: str, lifetimes: TokenLifetimes, random: Callable[[int], bytes]
+        self,
+        kind: str,
+        lifetimes: TokenLifetimes,
+        random: Callable[[int], bytes],
+        signing: TokenSigning | None = None,
     ) -> None:
         self.state = DelegationState()
-        self._rules = TokenRules(self.state, lifetimes, kind)
+        self._rules = TokenRules(self.state, lifetimes, kind, signing or TokenSigning())
         self._random = random
         self._next_scan_ms = 0
 

@@ -64,9 +64,17 @@ class CheckpointPages(Collector):
             "LastFailure": made.failure if made is not None else "",
             "Receivers": [_receiver_row(row) for row in self._receivers()],
             "LastReceived": _received_row(transfer.last_received if transfer else None),
+            "LastDropped": self._dropped_row(),
             "UploadsRefused": {str(status): count for status, count in refused.items()},
             "UploadsBroken": broken,
         }
+
+    def _dropped_row(self) -> dict[str, Any] | None:
+        """Describes the last image that could not be loaded, until a newer one has been loaded."""
+        dropped, loaded = self._storage.last_dropped, self._storage.last_loaded
+        if dropped is None or (loaded is not None and loaded >= dropped.txid):
+            return None
+        return {"TxId": dropped.txid, "Cause": dropped.cause}
 
     def _failed_uploads(self) -> tuple[Mapping[int, int], int]:
         """Returns the numbers of refused uploads by status, and the number of interrupted
@@ -93,6 +101,11 @@ class CheckpointPages(Collector):
             f"{name}_transactions_since",
             "Transactions after the newest image",
             value=hadoops[SINCE_LAST],
+        )
+        yield GaugeMetricFamily(
+            f"{name}_dropped",
+            "1 if the newest image was deleted because it could not be loaded",
+            value=int(self._dropped_row() is not None),
         )
         if made is not None:
             if made.last_save is not None:

@@ -30,6 +30,7 @@ POLICY = (
 )
 OWN_HOST, ALL_HOSTS = "'self'", "*"
 OVERVIEWS: Mapping[str, str] = {
+    "balancer.html": "Balancer",
     "checkpointnode.html": "CheckpointNode",
     "datanode.html": "DataNode",
     "httpfs.html": "HttpFS",

@@ -14,6 +14,7 @@ from typing import TypeVar
 
 from hdfsd.base.errors import StorageError
 from hdfsd.base.tokens import Token
+from hdfsd.config.settings.token_signing import TokenSigning
 from hdfsd.ports.znodes import Create, Delete, Replace, Znode, Znodes
 from hdfsd.security.sasl import TokenOwner
 from hdfsd.security.tokens import znode_formats as formats
@@ -34,12 +35,14 @@ class SharedIssuer:
         kind: str,
         lifetimes: TokenLifetimes,
         random: Callable[[int], bytes],
+        signing: TokenSigning | None = None,
     ) -> None:
         self._znodes = znodes
         self._root = root
         self._kind = kind
         self._lifetimes = lifetimes
         self._random = random
+        self._signing = signing or TokenSigning()
         self._counting = asyncio.Lock()
 
     async def issue(
@@ -105,7 +108,7 @@ class SharedIssuer:
         state, path = DelegationState(), self._key_path(key_id)
         if (znode := await self._znodes.get(path)) is not None:
             state.add_key(parsed(path, znode, formats.parse_key))
-        return TokenRules(state, self._lifetimes, self._kind)
+        return TokenRules(state, self._lifetimes, self._kind, self._signing)
 
     async def _with_current_key(self, now_ms: int) -> TokenRules:
         """Returns rules with the newest key of any server, or with a new key if that is too old."""

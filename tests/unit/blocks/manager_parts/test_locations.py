@@ -86,6 +86,12 @@ def test_faster_types_come_first_only_among_equally_near_replicas(worlds):
     assert native_order(world, "b") == "bca"
 
 
+def test_a_random_order_ignores_where_the_reader_is(worlds):
+    world = worlds(read_order_is_random=True)
+    nodes(world, "abc")
+    assert {order[0] for order in orders(world, "a")} == set("abc")
+
+
 def test_lower_loads_come_first_only_among_equally_near_replicas(worlds):
     world = worlds(read_considers_load=True)
     nodes(world, "abc")

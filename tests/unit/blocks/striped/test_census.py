@@ -54,13 +54,13 @@ def test_groups_and_replicated_blocks_are_counted_apart():
     world.received("a", single)
     world.damage("a")
     world.damage("b")
-    assert world.figures == (1, 1, 1, 0, 1, 0, 0)
-    assert world.manager.statistics.replicated() == (1, 1, 0, 0, 1, 0, 0)
+    assert world.figures == (1, 1, 1, 0, 1, 0, 0, 0)
+    assert world.manager.statistics.replicated() == (1, 1, 0, 0, 1, 0, 0, 0)
     total = world.manager.statistics.fs_stats()
     assert (total.under_replicated, total.corrupt_blocks) == (2, 1)
     world.manager.edits.remove_blocks([GROUP_ID, single.block_id])
-    assert world.figures == (0, 0, 0, 0, 0, 0, 5)
-    assert world.manager.statistics.replicated() == (0, 0, 0, 0, 0, 0, 1)
+    assert world.figures == (0, 0, 0, 0, 0, 0, 5, 0)
+    assert world.manager.statistics.replicated() == (0, 0, 0, 0, 0, 0, 1, 0)
 
 
 def test_metasave_lists_a_lost_group_with_its_units():

@@ -22,6 +22,10 @@ def test_options_in_any_case_and_hosts_from_a_file(tmp_path: Path) -> None:
     )
     assert (request.options.idle_iterations_max, request.as_service) == (-1, True)
     assert request.overrides == {"dfs.balancer.getBlocks.hot-time-interval": "7"}
+    words = "-excludeSource a -target b -limitOverUtilizedNum 2"
+    assert parse(words.split()).options.goal == Goal(
+        excluded_sources=frozenset("a"), targets=frozenset("b"), over_utilized_max=2
+    )
 
 
 @pytest.mark.parametrize(
@@ -32,6 +36,9 @@ def test_options_in_any_case_and_hosts_from_a_file(tmp_path: Path) -> None:
         ("-threshold", "-threshold needs a value"),
         ("-policy rack", "Illegal policy name: rack"),
         ("-include a -exclude b", "cannot be specified together"),
+        ("-source a -excludeSource b", "-excludeSource and -source options cannot"),
+        ("-target a -excludeTarget b", "-excludeTarget and -target options cannot"),
+        ("-limitOverUtilizedNum -1", "must be non-negative"),
         ("-exclude a b", "separated by commas"),
         ("-source -f", "-f and a file"),
         ("-include ,", "the list is empty"),

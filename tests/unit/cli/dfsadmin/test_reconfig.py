@@ -87,6 +87,15 @@ def test_all_live_datanodes(calls: DaemonCalls, capsys: Capture) -> None:
     ]
 
 
+def test_datanodes_that_are_being_decommissioned(calls: DaemonCalls, capsys: Capture) -> None:
+    calls.answers["getDatanodeReport"] = client_namenode.GetDatanodeReportResponseProto(
+        di=[node(2)]
+    )
+    assert main([*ONE, "-reconfig", "datanode", "decomnodes", "start"]) == 0
+    assert "on node [127.0.0.1:9102]" in capsys.readouterr().out
+    assert "type: DECOMMISSIONING" in str(calls.asked)
+
+
 def test_wrong_use(calls: DaemonCalls, capsys: Capture) -> None:
     assert main(["-reconfig", "datanode", AT, "stop"]) == 255
     assert main(["-reconfig", "router", AT, "start"]) == 1

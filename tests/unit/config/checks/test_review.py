@@ -143,3 +143,22 @@ def test_keys_of_hdfs_in_core_site() -> None:
         found = [text for text in warnings if "move them to" in text]
         assert len(found) == count
         assert all(text.endswith(": dfs.replication (conf/core-site.xml:2)") for text in found)
+
+
+@pytest.mark.parametrize("service", ["prod.example.org", "dir", "enabled", "class", "nn1"])
+@pytest.mark.parametrize("is_listed", [True, False])
+def test_the_name_of_a_nameservice_makes_no_key_unknown(service: str, is_listed: bool) -> None:
+    guard = "dfs.namenode.inode.attributes.provider.class"
+    values = {
+        "dfs.nameservices": service if is_listed else "",
+        f"dfs.ha.namenodes.{service}": "nn1,host.example",
+        f"dfs.namenode.rpc-address.{service}.nn1": "h1:8020",
+        f"dfs.namenode.rpc-address.{service}.host.example": "h2:8020",
+        f"dfs.namenode.shared.edits.dir.{service}": "/edits",
+        f"dfs.ha.automatic-failover.enabled.{service}": "true",
+        "dfs.namenode.name.dir": "/name",
+        "dfs.permissions.enabled": "true",
+        guard: GUARDS[guard],
+    }
+    found = review(Configuration.parse([], values), Daemon.NAMENODE)
+    assert (found.warnings, found.unknown, len(found.refusals)) == ((), (), 1)

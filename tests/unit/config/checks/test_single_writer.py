@@ -34,7 +34,19 @@ def without(values: dict[str, str], *keys: str) -> dict[str, str]:
 
 ONE = without(PAIR, "dfs.namenode.rpc-address.ns.nn2") | {"dfs.ha.namenodes.ns": "nn1"}
 NO_IDS = without(PAIR, "dfs.ha.namenodes.ns")
+REMOTE = without(PAIR, "dfs.nameservices") | {"dfs.namenode.rpc-address.ns.nn1": "h3:8020"}
 REFUSED = {
+    "a list that has this machine": (ALONE | without(PAIR, "dfs.nameservices"), "h1", ["beside"]),
+    "a list that clients use": (
+        REMOTE | {"fs.defaultFS": "hdfs://ns", "dfs.namenode.rpc-address": "h1:8020"},
+        "h1",
+        ["beside"],
+    ),
+    "one id, but two addresses": (
+        ALONE | without(PAIR, "dfs.nameservices") | {"dfs.ha.namenodes.ns": "nn1"},
+        "h1",
+        ["beside"],
+    ),
     "no shared edits": (PAIR, "h1", [f"{EDITS} is not set for nn1", "write qjournal://"]),
     "a misspelt key": (
         PAIR | {"dfs.namenode.shared.edit.dir": JOURNAL},
@@ -162,6 +174,9 @@ ACCEPTED = {
     "each machine's file has its own value": PAIR | {f"{EDITS}.ns.nn1": JOURNAL},
     "a shared directory": PAIR | {EDITS: "file:///nas/edits"},
     "no HA": ALONE,
+    "a leftover list of one NameNode": ALONE | without(ONE, "dfs.nameservices"),
+    "a leftover empty list": ALONE | {"dfs.ha.namenodes.former": ""},
+    "the list of another cluster": ALONE | REMOTE,
     "one id and a journal": HA | {"dfs.ha.namenodes.ns": "nn1"},
     "an id behind an address that no machine has": HA | {"dfs.ha.namenode.id": "nn2"},
     "no HA beside a nameservice with HA": {

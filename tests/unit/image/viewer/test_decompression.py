@@ -10,7 +10,6 @@ import pytest
 from hdfsd.base.errors import CorruptData
 from hdfsd.image import sections
 from hdfsd.image.sections import DEFAULT_CODEC, ImageReader
-from hdfsd.image.viewer import decompression
 from hdfsd.image.viewer.decompression import plain
 from tests.support.image_records import records
 
@@ -19,7 +18,7 @@ GOLDEN = Path(__file__).resolve().parents[3] / "golden/data"
 
 @pytest.mark.parametrize("chunk", [1, 50, 1 << 20])
 def test_the_records_stay(chunk: int, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(decompression, "CHUNK_BYTES", chunk)
+    monkeypatch.setattr(sections, "CHUNK_BYTES", chunk)
     compressed = (GOLDEN / "fsimage_compressed").read_bytes()
     made = b"".join(plain(ImageReader(compressed, "image")))
     assert ImageReader(made, "plain").codec == ""

@@ -11,10 +11,11 @@ from hdfsd.base.errors import (
     UnknownCryptoProtocolVersion,
 )
 from hdfsd.config.settings.namespace import Limits
+from hdfsd.config.settings.token_signing import ALGORITHM_KEY
 from hdfsd.namenode.ha.observer_reads import ObserverReads
 from hdfsd.namenode.state.allowed_calls import HAState
 from hdfsd.rpc.connection import Response
-from hdfsd.wire.messages import Message, acl
+from hdfsd.wire.messages import Message, acl, rpc_header
 from hdfsd.wire.messages import client_namenode as c
 from tests.support.fakes.served_namenode import ServedNameNode, frame_of
 from tests.support.fakes.small_namenode import block_of, extended
@@ -132,6 +133,30 @@ def test_the_extension_signs_the_block_tokens_that_python_signs(
     assert located[0] == located[1]
     assert len(located[1].blocks[0].blockToken.password) == 20
     assert node.answered_natively["getBlockLocations"] == 1
+
+
+def test_the_extension_leaves_other_token_algorithms_to_python() -> None:
+    keys = {"dfs.block.access.token.enable": "true", ALGORITHM_KEY: "HmacSHA256"}
+    node = ServedNameNode(extension=True, **keys)
+    write_one_block(node, "/f")
+    request = c.GetBlockLocationsRequestProto(src="/f", offset=0, length=9)
+    (reply,) = ask(node, "getBlockLocations", request)
+    located = c.GetBlockLocationsResponseProto.FromString(reply.payload).locations
+    assert len(located.blocks[0].blockToken.password) == 32
+
+
+def test_an_authorization_header_is_accepted() -> None:
+    """Only authorization plug-ins read it, and a NameNode with one does not start."""
+    node, plain = ServedNameNode(extension=True), frame_of("mkdirs", MKDIRS.SerializeToString(), 1)
+    body_start = 5 + plain[4]
+    added = rpc_header.RpcRequestHeaderProto(authorizationHeader=b"Bearer x")
+    header = plain[5:body_start] + added.SerializePartialToString()
+    body = bytes([len(header)]) + header + plain[body_start:]
+
+    async def play() -> list[Response]:
+        return node.send(await node.connect(), [len(body).to_bytes(4) + body])
+
+    assert [reply.fault for reply in asyncio.run(play())] == [None]
 
 
 def test_the_extension_leaves_encryption_zones_to_python() -> None:

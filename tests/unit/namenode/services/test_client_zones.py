@@ -66,6 +66,21 @@ def test_keys_are_fetched_ahead_and_a_dead_kms_stops_only_new_files_in_zones() -
     play(story)
 
 
+def test_the_first_keys_are_asked_for_only_so_often() -> None:
+    async def story(rig: ZoneRig, kms: SimKeyProvider) -> None:
+        await rig.zone("/z")
+        await rig.step_down()
+        other = ZoneRig(kms, active=False, **{"dfs.namenode.edekcacheloader.max-retries": "2"})
+        rig.replay_into(other)
+        kms.calls, kms.failure = 0, lambda: KmsUnreachable("no answer")
+        other.activate()
+        await asyncio.sleep(60)
+        assert kms.calls == 3
+        await other.step_down()
+
+    play(story)
+
+
 def test_a_create_that_waited_checks_everything_again() -> None:
     async def story(rig: ZoneRig, kms: SimKeyProvider) -> None:
         await rig.zone("/z")

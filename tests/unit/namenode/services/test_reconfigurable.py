@@ -5,11 +5,14 @@ from __future__ import annotations
 from types import SimpleNamespace
 from typing import Any, cast
 
+import pytest
+
+from hdfsd.base.errors import ConfigError
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.settings.blocks import BlockSettings
 from hdfsd.config.settings.namespace import Limits
 from hdfsd.config.settings.storage_policies import MODE_KEY
-from hdfsd.namenode.services.reconfigurable import reconfigurable
+from hdfsd.namenode.services.reconfigurable import ITEMS_KEY, reconfigurable
 
 CHANGED = {
     "dfs.block.invalidate.limit": ("7", "invalidate_limit", 7),
@@ -27,7 +30,7 @@ def test_each_key_changes_its_setting() -> None:
         blocks=SimpleNamespace(settings=BlockSettings()), namespace=SimpleNamespace(limits=Limits())
     )
     keys = reconfigurable(cast(Any, state))
-    assert set(keys) == {*CHANGED, "fs.protected.directories", MODE_KEY}
+    assert set(keys) == {*CHANGED, "fs.protected.directories", MODE_KEY, ITEMS_KEY}
     for key, (text, field, expected) in CHANGED.items():
         keys[key](Configuration.parse([], {key: text}))
         assert getattr(state.blocks.settings, field) == expected, key
@@ -36,6 +39,10 @@ def test_each_key_changes_its_setting() -> None:
     key = "fs.protected.directories"
     keys[key](Configuration.parse([], {key: "/a,/b"}))
     assert state.namespace.limits.protected_directories == ("/a", "/b")
+    keys[ITEMS_KEY](Configuration.parse([], {ITEMS_KEY: "5"}))
+    with pytest.raises(ConfigError, match="from 1 to 6400000"):
+        keys[ITEMS_KEY](Configuration.parse([], {ITEMS_KEY: "0"}))
+    assert state.namespace.limits.directory_items_max == 5
 
 
 def test_a_limit_of_repairs_counts_as_the_sites_own_only_while_its_key_is_set() -> None:

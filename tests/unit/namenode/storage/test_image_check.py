@@ -22,6 +22,7 @@ from hdfsd.namespace.apply import apply
 from hdfsd.namespace.state.inode import Permission
 from hdfsd.namespace.state.tree import Namespace
 from hdfsd.ports.forked_writer import SnapshotLost
+from hdfsd.web.namenode.checkpoint_metrics import CheckpointPages
 from tests.support.fakes.small_namenode import LivingNameNode, on_virtual_time
 
 INFO = NamespaceInfo(StorageInfo(NAMENODE_LAYOUT_VERSION, 77, 5, "CID-1"), "BP-1")
@@ -101,6 +102,16 @@ def test_one_that_is_looked_at_later_goes_then(
     asyncio.run(story())
     assert (storage.unchecked, names(tmp_path)) == ([], LEFT)
     assert "image 9 can't be loaded, so older ones are kept" in caplog.text
+    pages = CheckpointPages(
+        applied_txid=lambda: 9,
+        storage=storage,
+        checkpointer=lambda: None,
+        transfer=None,
+        disk=RealDisk(),
+    )
+    assert pages.bean()["LastDropped"]["TxId"] == 9
+    storage.last_loaded = TxId(10)
+    assert pages.bean()["LastDropped"] is None
 
 
 def test_no_image_is_purged_before_a_newer_one_was_loaded() -> None:

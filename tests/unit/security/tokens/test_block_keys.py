@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import hmac
 import random
 from dataclasses import replace
 from typing import Any
@@ -11,6 +12,7 @@ import pytest
 from hdfsd.base.errors import InvalidEncryptionKey, InvalidToken
 from hdfsd.base.tokens import Token
 from hdfsd.config.settings.block_tokens import BlockTokenSettings
+from hdfsd.config.settings.token_signing import TokenSigning
 from hdfsd.security.tokens.block_keys import DataNodeKeys, NameNodeKeys, key_ids, no_keys
 from hdfsd.security.tokens.block_tokens import AccessMode, BlockTokenIdentifier
 from hdfsd.wire.messages import hdfs
@@ -154,3 +156,16 @@ def test_tokens_are_required_if_the_datanode_or_any_namenode_has_them_on() -> No
 def test_no_repr_shows_a_key() -> None:
     signer = namenode().signer("BP")
     assert repr(signer.key.secret) not in repr(signer)
+
+
+def test_another_algorithm_must_be_set_on_both_sides() -> None:
+    settings = replace(SETTINGS, signing=TokenSigning("sha512", 64))
+    signing = namenode(settings=settings)
+    signed = token(signing)
+    assert signed.password == hmac.digest(signing.current.secret, signed.identifier, "sha512")
+    assert len(signing.current.secret) == 64
+    alike = DataNodeKeys(settings)
+    alike.merge("nn", "BP", signing.exported(), now_ms=NOW)
+    alike.check_access(signed, BLOCK, READ, now_ms=NOW)
+    with pytest.raises(InvalidToken, match=r"key-generator\.algorithm must be the same"):
+        datanode(signing).check_access(signed, BLOCK, READ, now_ms=NOW)
