@@ -19,7 +19,7 @@ from hdfsd.base.errors import ConfigError
 from hdfsd.base.ids import Address
 from hdfsd.base.units import parse_duration_ms, parse_size_bytes
 from hdfsd.config.keys import DEFAULTS, DEPRECATED, KEYS, is_secret
-from hdfsd.config.site_xml import FindIncluded, no_files, properties_of
+from hdfsd.config.site_xml import FindIncluded, Property, no_files, properties_of
 
 SUBSTITUTION_DEPTH_MAX = 20
 """How deeply variables may be nested. Hadoop's MAX_SUBST also counts variables that stand side by
@@ -65,7 +65,7 @@ class SetProperty:
 class Configuration:
     """All properties of one process. Immutable: `with_overrides` and `scoped` make new ones."""
 
-    __slots__ = ("_entries", "_environment", "_properties", "_scopes", "directory")
+    __slots__ = ("_entries", "_environment", "_properties", "_scopes", "directory", "passed_over")
 
     def __init__(
         self,
@@ -78,6 +78,9 @@ class Configuration:
     ) -> None:
         self.directory = directory
         """The directory of the site files, and of other files that they name."""
+        self.passed_over: Sequence[Property] = ()
+        """The properties of the files that set nothing, or that their own file sets otherwise too.
+        Only the result of `parse` has them."""
         self._entries = entries
         self._environment = environment or {}
         self._properties = properties or {}
@@ -99,8 +102,10 @@ class Configuration:
         process, `find` reads included files. Raises ConfigError with file, line and cause."""
         entries: dict[str, SetProperty] = {}
         finals: set[str] = set()
+        read: list[Property] = []
         for name, text in texts:
-            for found in properties_of(name, text, find):
+            for found in properties_of(name, text, find, with_empty=True):
+                read.append(found)
                 key = DEPRECATED.get(found.key, found.key)
                 if found.value is not None and key not in finals:
                     entries[key] = SetProperty(found.value, found.final, found.source, found.line)
@@ -108,7 +113,14 @@ class Configuration:
                     finals.add(key)
         known = {"user.name": user_name, "java.io.tmpdir": "/tmp", **(properties or {})}
         conf = cls(entries, environment=environment, properties=known, directory=directory)
-        return conf.with_overrides(overrides or {}, "-D")
+        conf = conf.with_overrides(overrides or {}, "-D")
+        conf.passed_over = [found for found in read if _is_passed_over(found, entries)]
+        return conf
+
+    def with_entries(self, entries: Mapping[str, SetProperty]) -> Configuration:
+        """Returns a copy with the properties of a further file, except for those that are final."""
+        added = {key: entry for key, entry in entries.items() if not self.is_final(key)}
+        return self._copy({**self._entries, **added}, self._scopes)
 
     def with_overrides(self, overrides: Mapping[str, str], source: str = "set") -> Configuration:
         """Returns a copy with these values on top. They replace even `final` values
@@ -373,6 +385,13 @@ class Configuration:
         if self._find(key)[1] is not None:
             raise self._bad(key, "", wanted)
         raise ConfigError(f"{key} is not set: write {wanted}")
+
+
+def _is_passed_over(found: Property, entries: Mapping[str, SetProperty]) -> bool:
+    entry = entries.get(DEPRECATED.get(found.key, found.key))
+    if entry is None or found.value is None:
+        return entry is None
+    return entry.source == found.source and entry.value != found.value
 
 
 def _address(conf: Configuration, key: str) -> Address:

@@ -45,6 +45,8 @@ class Property:
     final: bool
     source: str
     line: int
+    is_misspelt: bool = False
+    """Whether the property has no value because it has elements that Hadoop does not know."""
 
 
 def no_files(_href: str, _name: str) -> None:
@@ -52,10 +54,16 @@ def no_files(_href: str, _name: str) -> None:
 
 
 def properties_of(
-    name: str, content: str | bytes, find: FindIncluded = no_files, above: tuple[str, ...] = ()
+    name: str,
+    content: str | bytes,
+    find: FindIncluded = no_files,
+    above: tuple[str, ...] = (),
+    *,
+    with_empty: bool = False,
 ) -> list[Property]:
     """Returns the properties in the order of the file, with those of included files in their place.
-    `above`: the files that include this one. Raises ConfigError with file, line and cause."""
+    `above`: the files that include this one. `with_empty` adds the properties that set nothing.
+    Raises ConfigError with file, line and cause."""
     if len(content) > SITE_FILE_BYTES_MAX:
         raise ConfigError(f"{name}: larger than {SITE_FILE_BYTES_MAX} bytes: no configuration file")
     text = decoded(name, content) if isinstance(content, bytes) else content
@@ -78,7 +86,7 @@ def properties_of(
         raise ConfigError(
             f"{name}:{reader.top_line}: the top element is <{reader.top}>, not <configuration>"
         )
-    return reader.found
+    return [one for one in reader.found if with_empty or one.final or one.value is not None]
 
 
 @dataclass(slots=True)
@@ -104,6 +112,7 @@ class _Reader:
         self._parts: dict[str, str] | None = None
         """The parts of the property that is being read."""
         self._value_line = 0
+        self._has_unknown_part = False
         self._text: list[str] = []
         self._includes: list[_Include] = []
         """The open include elements."""
@@ -115,7 +124,7 @@ class _Reader:
         if tag == "property":
             own = {_local(name): value for name, value in attributes.items()}
             self._parts = {part: own[part] for part in _PARTS if part in own}
-            self._value_line = self.line()
+            self._value_line, self._has_unknown_part = self.line(), False
         elif tag in _PARTS:
             self._text.clear()
             if tag == "value":
@@ -124,6 +133,10 @@ class _Reader:
             self._includes.append(self._include(attributes.get("href")))
         elif tag == "fallback" and self._includes:
             self._includes[-1].has_fallback = True
+        elif tag not in ("description", "source", "tag"):
+            self._has_unknown_part = True
+            if tag.lower() == "name":
+                self._text.clear()
 
     def data(self, text: str) -> None:
         self._text.append(text)
@@ -136,6 +149,9 @@ class _Reader:
             self._end_part(tag, "".join(self._text))
         elif tag == "include":
             self._end_include()
+        elif tag.lower() == "name" and not self._is_ignored():
+            key = "".join(self._text).strip()
+            self.found.append(Property(key, None, False, self._name, self.line(), is_misspelt=True))
 
     def close(self) -> None:
         """Does nothing, but the parser requires this method."""
@@ -156,11 +172,12 @@ class _Reader:
         final = parts.get("final", "").strip() == "true"
         value = parts.get("value")
         key = parts.get("name", "").strip()
-        if (value is None and not (final and key)) or self._is_ignored():
+        if (value is None and not key) or self._is_ignored():
             return
         if not key:
             raise self._error("this <property> has a <value> and no <name>", self._value_line)
-        self.found.append(Property(key, value, final, self._name, self._value_line))
+        is_misspelt = value is None and self._has_unknown_part
+        self.found.append(Property(key, value, final, self._name, self._value_line, is_misspelt))
 
     def _include(self, href: str | None) -> _Include:
         if href is None or self._is_ignored():
@@ -174,7 +191,7 @@ class _Reader:
             above = (*self._above, self._name)
             if name in above:
                 raise self._error(f"xi:include of {href!r}: the file includes itself")
-            self.found += properties_of(name, content, self._find, above)
+            self.found += properties_of(name, content, self._find, above, with_empty=True)
         return _Include(href, self.line(), included is not None)
 
     def _end_include(self) -> None:

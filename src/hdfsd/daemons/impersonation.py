@@ -7,9 +7,17 @@ from collections.abc import Mapping, Sequence
 from functools import partial
 
 from hdfsd.config.configuration import Configuration
+from hdfsd.daemons.access_review import doubts_about_policy
 from hdfsd.io.security.groups import groups_for
-from hdfsd.io.site import impersonation_rules, listed_addresses, look_up_hosts, policy_of
+from hdfsd.io.site import (
+    configuration_of,
+    impersonation_rules,
+    listed_addresses,
+    look_up_hosts,
+    policy_of,
+)
 from hdfsd.rpc.impersonation import Impersonation
+from hdfsd.rpc.list_review import AUTHORIZATION_KEY
 from hdfsd.rpc.service_authorization import ServiceAuthorization
 from hdfsd.rpc.service_policy import ServiceRule, service_rules
 
@@ -31,12 +39,22 @@ def service_authorization_of(
     conf: Configuration, arguments: Sequence[str]
 ) -> ServiceAuthorization | None:
     """Returns the service-level authorization, or None if it is off. Raises ConfigError."""
-    if not conf.get_bool("hadoop.security.authorization"):
+    if not conf.get_bool(AUTHORIZATION_KEY):
+        _report_doubts(conf)
         return None
-    return ServiceAuthorization(lambda: _service_rules(policy_of(arguments)))
+    return ServiceAuthorization(lambda: _service_rules(arguments))
 
 
-def _service_rules(conf: Configuration) -> Mapping[str, ServiceRule]:
+def _report_doubts(site: Configuration) -> None:
+    for doubt in doubts_about_policy(site):
+        log.warning("%s", doubt)
+
+
+def _service_rules(arguments: Sequence[str]) -> Mapping[str, ServiceRule]:
+    conf = policy_of(arguments)
+    # The daemon keeps checking calls, even if the site files have turned that off since its start.
+    site = configuration_of(arguments, anywhere=True)[0]
+    _report_doubts(site.with_overrides({AUTHORIZATION_KEY: "true"}))
     if not any(key.startswith("security.") for key, _ in conf.set_keys()):
         log.warning(
             "hadoop.security.authorization is true, but there are no rules: write them to"

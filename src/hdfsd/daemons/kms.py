@@ -17,7 +17,7 @@ from hdfsd.config.settings.shared_logins import OF_KMS
 from hdfsd.config.web_addresses import TlsAddress, WebServer, url_of
 from hdfsd.daemons.command_lines import SITE
 from hdfsd.daemons.http_guard import http_guard
-from hdfsd.daemons.kms_configuration import ACLS_FILE, AclFile, kms_configuration, store_password
+from hdfsd.daemons.kms_configuration import AclFile, kms_configuration, store_password
 from hdfsd.daemons.run_daemon import run_daemon
 from hdfsd.daemons.service_manager import report_status
 from hdfsd.daemons.settings_check import check_settings
@@ -38,6 +38,7 @@ from hdfsd.rpc.impersonation import Impersonation
 from hdfsd.security.tokens.delegation import TokenLifetimes
 from hdfsd.security.tokens.encoding import KMS_KIND
 from hdfsd.web.common.daemon_pages import DaemonPages
+from hdfsd.web.kms.acls import ACLS_FILE
 from hdfsd.web.kms.api import ROOT, KmsApi, with_token_to_cancel
 from hdfsd.web.metrics.common_beans import CommonBeans
 from hdfsd.web.metrics.monitoring import monitoring_routes

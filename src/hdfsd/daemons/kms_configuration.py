@@ -15,12 +15,11 @@ from hdfsd.io.security.credentials import NO_PASSWORD
 from hdfsd.io.site import KMS_FILE, generic_options, read_configuration, resource, with_variables
 from hdfsd.io.small_files import read_small
 from hdfsd.kms.settings import PASSWORD_FILE_KEY
-from hdfsd.web.kms.acls import PREFIXES, Acls
+from hdfsd.web.kms.acls import ACLS_FILE, Acls, acl_doubts, misplaced_rules
 from hdfsd.web.server.page_access import ADMINISTRATORS
 
 log = logging.getLogger(__name__)
 
-ACLS_FILE = "kms-acls.xml"
 PASSWORD_VARIABLE = "HADOOP_KEYSTORE_PASSWORD"
 VARIABLES: Mapping[str, str] = MappingProxyType(
     {
@@ -43,9 +42,8 @@ def kms_configuration(arguments: Sequence[str]) -> Configuration:
         directory, files=options.files, overrides=options.overrides, last=KMS_FILE
     )
     conf = with_variables(conf, VARIABLES)
-    for key, entry in conf.set_keys():
-        if key.startswith(PREFIXES):
-            log.warning("%s (%s) has no effect: move it to %s", key, entry.place, ACLS_FILE)
+    for doubt in misplaced_rules(conf):
+        log.warning("%s", doubt)
     key = "hadoop.kms.http.administrators"
     return conf.with_overrides({ADMINISTRATORS: conf.get_untrimmed(key) or ""}, key)
 
@@ -92,10 +90,9 @@ class AclFile:
         found = resource(self._conf, ACLS_FILE)
         if found is None:
             return None
-        acls = Acls.from_configuration(found)
-        for key in acls.unknown:
-            log.warning("%s (%s) is no rule of the KMS, and has no effect", key, found.place(key))
-        return acls
+        for doubt in acl_doubts(found):
+            log.warning("%s", doubt)
+        return Acls.from_configuration(found)
 
     def _look(self) -> tuple[int, ...] | None:
         try:

@@ -10,6 +10,7 @@ from hdfsd.config.checks.review import Daemon, review
 from hdfsd.config.checks.unusable_values import without_unusable_values
 from hdfsd.config.configuration import Configuration
 from hdfsd.io.process.recent_errors import keep_recent_errors
+from hdfsd.rpc.list_review import site_doubts
 from hdfsd.rpc.scheduling.settings import check_server_keys
 
 log = logging.getLogger(__name__)
@@ -30,7 +31,7 @@ def check_settings(conf: Configuration, daemon: Daemon) -> None:
     """Warns about settings without effect. Raises NotBuilt for protections that are missing."""
     keep_recent_errors()  # These warnings are the first ones on the daemon's page.
     found = review(conf, daemon)
-    for warning in found.warnings:
+    for warning in (*found.warnings, *site_doubts(conf)):
         log.warning("%s", warning)
     if found.refusals:
         raise NotBuilt("\n".join(found.refusals))

@@ -305,6 +305,8 @@ class Machine:
     """How much memory a process may lock here; None if there is no limit."""
     keytabs: Mapping[str, str] = field(default_factory=dict)
     """The error of each daemon of this machine that could not log in with its keytab."""
+    doubtful_rules: Sequence[str] = ()
+    """The doubts about the rules of access in this machine's files."""
 
 
 @dataclass(frozen=True, slots=True)

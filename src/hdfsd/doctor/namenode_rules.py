@@ -222,6 +222,11 @@ def safe_mode(cluster: Cluster) -> Iterator[Finding]:
 def _way_out_of_safe_mode(text: str) -> str:
     if "esources are low" in text:
         return "free space on the NameNode's disks, then run `hdfsd dfsadmin -safemode leave`"
+    if "generation stamps in future" in text:
+        return (
+            "restore newer metadata if there is any. `-safemode leave` has no effect now; `hdfsd"
+            " dfsadmin -safemode forceExit` ends safe mode, and deletes the newer blocks"
+        )
     if "manually" in text:
         return "when the maintenance is over, run `hdfsd dfsadmin -safemode leave`"
     if "additional" in text:

@@ -1,4 +1,4 @@
-"""Core. Faults of secure mode: failed authentications, and keytabs of this machine's daemons."""
+"""Core. Faults of security: failed authentications, and this machine's keytabs and access rules."""
 
 from __future__ import annotations
 
@@ -47,8 +47,18 @@ def keytab_unusable(cluster: Cluster) -> Iterator[Finding]:
         yield critical(daemon, f"it can't start: {_without_cure(error, cause)}", cause.cure)
 
 
+def doubtful_access_rule(cluster: Cluster) -> Iterator[Finding]:
+    for doubt in cluster.machine.doubtful_rules:
+        yield warning(
+            "access rules",
+            doubt,
+            "correct the file. The KMS reads it by itself, and NameNodes after `hdfsd dfsadmin"
+            " -refreshServiceAcl`; other daemons need a restart",
+        )
+
+
 def _without_cure(text: str, cause: Cause) -> str:
     return text.replace(f": {cause.cure}", "").removesuffix(f"; {cause.cure}")
 
 
-RULES = (keytab_unusable, authentication_failed)
+RULES = (keytab_unusable, authentication_failed, doubtful_access_rule)

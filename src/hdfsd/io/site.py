@@ -239,9 +239,12 @@ def configuration_of(
 def policy_of(arguments: Sequence[str]) -> Configuration:
     """Reads the configuration for a command line, including the file of service-level
     authorization."""
+    return configuration_of(arguments, anywhere=True, last=policy_file())[0]
+
+
+def policy_file() -> str:
     name = java_properties(os.environ).get("hadoop.policy.file")
-    last = name or os.environ.get("HADOOP_POLICYFILE") or POLICY_FILE
-    return configuration_of(arguments, anywhere=True, last=last)[0]
+    return name or os.environ.get("HADOOP_POLICYFILE") or POLICY_FILE
 
 
 def impersonation_rules(conf: Configuration, prefix: str = PREFIX) -> Mapping[str, ProxyUser]:

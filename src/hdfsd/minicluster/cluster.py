@@ -34,7 +34,7 @@ from hdfsd.minicluster.realm import PACKAGES, program
 from hdfsd.minicluster.record import ClusterRecord, RunMode, take_lock
 from hdfsd.minicluster.reservations import PortReservations
 from hdfsd.minicluster.secure_site import SUPERUSER, USERS
-from hdfsd.minicluster.site_files import is_layout_key, site_files
+from hdfsd.minicluster.site_files import USERS_FILES, is_layout_key, site_files
 
 log = logging.getLogger(__name__)
 
@@ -188,7 +188,8 @@ def _write_files(record: ClusterRecord, configured: ClusterPlan) -> None:
             os.makedirs(name, mode=0o700, exist_ok=True)
         for path, text in site_files(configured, current_user()):
             os.makedirs(os.path.dirname(path), exist_ok=True)
-            Path(path).write_text(text, "utf-8")
+            if os.path.basename(path) not in USERS_FILES or not os.path.lexists(path):
+                Path(path).write_text(text, "utf-8")
         if configured.options.secure:
             create_keys(configured)
     except OSError as error:

@@ -24,6 +24,8 @@ from hdfsd.minicluster.layout import (
 
 PROXY_PROVIDER = "org.apache.hadoop.hdfs.server.namenode.ha.ConfiguredFailoverProxyProvider"
 TABLE = "conf/topology.table"
+USERS_FILES = ("kms-acls.xml", "hadoop-policy.xml")
+"""The files that are written only once, because writing them again would undo the user's rules."""
 _LAYOUT_KEY = re.compile(
     r"fs\.defaultFS|hadoop\.tmp\.dir|dfs\.(internal\.)?nameservice.*|dfs\.datanode\.hostname"
     r"|ha\.zookeeper\.(quorum|parent-znode)|dfs\.ha\.(namenode|zkfc\.port|automatic|fencing).*"

@@ -36,6 +36,8 @@ FORMS = (
     (re.compile(r"(?<=\.Trash/root/)\d{12}"), "TIME"),
     # Hadoop also logs the error that it prints.
     (re.compile(r"(?m)^.* WARN \S+: Failed to initialize filesystem .*\n"), ""),
+    # hdfsd adds the cure to some errors.
+    (re.compile(r"(?m)^hdfsd: (a mount table is no|run `hdfsd mover) .*\n"), ""),
     # Except for these two operations, Hadoop names only what remains after the internal directory.
     (re.compile(r"(operation (?!rename |delete )\w+ not permitted on path) .*"), r"\1 PATH"),
 )

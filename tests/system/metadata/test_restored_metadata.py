@@ -98,6 +98,8 @@ def safe_mode(cluster: MiniCluster, word: str) -> list[str]:
     wait_for("a standby", lambda: cluster.in_state("standby"))
     done = cluster.hdfsd("dfsadmin", "-safemode", word)
     assert done.returncode == 0, done.stderr.decode()
+    if word == "leave":
+        assert (b"forceExit" in done.stderr) == (b"is ON" in done.stdout)
     return [line.split(" in ")[0] for line in done.stdout.decode().splitlines()]
 
 

@@ -58,7 +58,9 @@ def test_a_token_serves_through_a_failover_and_a_restart_until_it_is_cancelled(
     assert secure.fs.info("/user/alice/mine")["owner"] == "alice"
 
     output_of(run_hdfsd("fetchdt", "--cancel", str(path), env=holder))
-    assert "can't be found in cache" in refusal(holder, "dfs", "-ls", "/")
+    said = refusal(holder, "dfs", "-ls", "/")
+    assert "can't be found in cache" in said
+    assert "`hdfsd fetchdt FILE`" in said
 
 
 def test_other_commands_and_fsspec_need_no_ticket(secure: Cluster, tmp_path: Path) -> None:

@@ -107,6 +107,8 @@ def test_the_fault_is_recognised(rule: str) -> None:
     [
         ("Resources are low on NN.", "free space"),
         ("It was turned on manually.", "-safemode leave"),
+        ("It was turned on manually. … blocks with generation stamps in future.", "forceExit"),
+        ("… needs additional 5 blocks … blocks with generation stamps in future.", "forceExit"),
         ("The reported blocks 0 needs additional 5 blocks", "start the DataNodes"),
         ("Safe mode will be turned off automatically in 9 seconds.", "wait"),
     ],

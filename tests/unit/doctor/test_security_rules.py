@@ -35,6 +35,10 @@ CASES: Mapping[str, Case] = {
         failing(told("Clock skew too great"), "status", "datanodes", "page"),
         "nn1, nn2: can't log in: the clocks of the client, the server and the KDC differ too much",
     ),
+    "doubtful-access-rule": (
+        replace(HEALTHY, machine=replace(HEALTHY.machine, doubtful_rules=["k is no rule"])),
+        "k is no rule",
+    ),
     "keytab-unusable": (
         replace(HEALTHY, machine=replace(HEALTHY.machine, keytabs=KEYTABS)),
         "NameNode nn1: it can't start: can't log in: the host name differs",

@@ -9,6 +9,7 @@ import sys
 from collections.abc import Mapping, Sequence
 
 from hdfsd.base.command_syntax import PATH, Argument, Option, Syntax
+from hdfsd.base.errors import RemoteFault
 from hdfsd.cli.common.admin_helper import REFUSED, HelperCommand, run_tool
 from hdfsd.cli.common.daemon_calls import default_hdfs
 from hdfsd.cli.common.paths_and_commands import UsageError, absolute
@@ -113,7 +114,16 @@ def run_satisfy(filesystems: FileSystems, values: Mapping[str, str]) -> None:
     text = values[TARGET.name]
     filesystem, path = _hdfs_of(filesystems, text, "satisfyStoragePolicy")
     request = client_namenode.SatisfyStoragePolicyRequestProto(src=path)
-    filesystem.call_active("satisfyStoragePolicy", request)
+    try:
+        filesystem.call_active("satisfyStoragePolicy", request)
+    except RemoteFault as error:
+        if "satisfier feature has been disabled" in error.message:
+            error.add_note(
+                "hdfsd: run `hdfsd mover -p PATH` instead, or set"
+                " dfs.storage.policy.satisfier.mode=external on the NameNodes, restart them, and"
+                " run `hdfsd sps`"
+            )
+        raise
     print(f"Scheduled blocks to move based on the current storage policy on {text}")
 
 

@@ -57,9 +57,15 @@ def default_hdfs(filesystems: FileSystems) -> HdfsFileSystem:
 def must_be_hdfs(filesystem: AnyFileSystem) -> HdfsFileSystem:
     """Returns the file system if it is HDFS, or raises UsageError (AdminHelper.checkAndGetDFS)."""
     if not isinstance(filesystem, HdfsFileSystem):
+        cure = ""
+        if filesystem.uri.startswith("viewfs:"):
+            cure = (
+                "\nhdfsd: a mount table is no cluster: name one with -fs hdfs://NAMESERVICE, and"
+                " write paths as they are there"
+            )
         raise UsageError(
             f"FileSystem {filesystem.uri} is not an HDFS file system. The fs class is:"
-            f" org.apache.hadoop.{JAVA_CLASSES[filesystem.uri.partition(':')[0]]}"
+            f" org.apache.hadoop.{JAVA_CLASSES[filesystem.uri.partition(':')[0]]}{cure}"
         )
     return filesystem
 

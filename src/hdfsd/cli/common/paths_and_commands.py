@@ -465,9 +465,9 @@ class Command:
 
 def message_of(error: Exception) -> str:
     """Returns the text that FsShell prints for an exception: the first line of its message, without
-    its class."""
+    its class. hdfsd's own notes on a daemon's error follow in further lines."""
     if isinstance(error, RemoteFault):
-        return error.message.split("\n", 1)[0]
+        return "\n".join([error.message.split("\n", 1)[0], *getattr(error, "__notes__", ())])
     if isinstance(error, OSError):
         reason = error.strerror or str(error)
         return f"{error.filename}: {reason}" if error.filename else reason

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
@@ -60,6 +61,12 @@ class Refresh:
             return f"{self.name} successful"
 
         ask_each(default_hdfs(filesystems), ask, failed=f"{self.name} failed")
+        if self.protocol == REFRESH_AUTHORIZATION_POLICY_PROTOCOL:
+            # The reply has no room for the NameNodes' doubts, so this machine's files are checked.
+            from hdfsd.daemons.access_review import doubts_about_policy
+
+            for doubt in doubts_about_policy(filesystems.conf):
+                print(f"hdfsd: {doubt}", file=sys.stderr)
 
 
 REFRESHES: Mapping[str, Refresh] = {

@@ -23,6 +23,9 @@ HELP = """Safe mode maintenance command.
 \tIt is entered automatically at the start, and left when enough blocks have been reported. Safe
 \tmode that was entered by hand must be left by hand. forceExit also leaves it where that deletes
 \tblocks which are newer than the NameNode's metadata."""
+STAYS_ON = """\
+hdfsd: safe mode stays on, because DataNodes have blocks that are newer than the metadata. Restore\
+ newer metadata, or give these blocks up with -safemode forceExit"""
 WAIT_S = 5
 _WAIT = "wait"
 _WORDS = {
@@ -57,6 +60,8 @@ def run(filesystems: FileSystems, words: Sequence[str]) -> None:
             continue
         where = f" in {java_address(address, named=True)}" if filesystem.is_logical else ""
         print(f"Safe mode is {'ON' if is_on else 'OFF'}{where}", flush=True)
+        if is_on and word == "leave":
+            print(STAYS_ON, file=sys.stderr)
     raise_all(failures)
 
 

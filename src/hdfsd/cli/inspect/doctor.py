@@ -22,6 +22,7 @@ from hdfsd.cli.inspect.doctor_leases import ask_lease_servers
 from hdfsd.cli.inspect.doctor_machine import this_machine
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.nameservices import BookKeeperAddress
+from hdfsd.daemons.access_review import all_doubts
 from hdfsd.daemons.real_ports import RealPorts, journal_reader_login, ports_of
 from hdfsd.doctor.collector import Collector, members
 from hdfsd.doctor.description import Cluster, Machine
@@ -111,11 +112,13 @@ def main(arguments: Sequence[str]) -> int:
     except HdfsdError as error:
         print(f"hdfsd doctor: {error}", file=sys.stderr)
         return UNKNOWN
+    doubts = all_doubts(conf)
     if options.offline:
-        cluster = Cluster(conf, asked=False, nameservices=members(conf))
+        machine = Machine(doubtful_rules=doubts)
+        cluster = Cluster(conf, asked=False, nameservices=members(conf), machine=machine)
         findings = diagnose(cluster, options.ignored)
     else:
-        machine = this_machine(conf, options.timeout_s)
+        machine = replace(this_machine(conf, options.timeout_s), doubtful_rules=doubts)
         cluster, findings = uvloop.run(examine(conf, machine, options))
     print(
         json.dumps(as_json(cluster, findings), indent=2)

@@ -33,6 +33,11 @@ RECENT_KEYS = 8
 after the key that replaces the token's own."""
 NAME_BYTES_MAX = 800
 """The limit for each name in a new token, whose identifier must fit into a DIGEST-MD5 response."""
+_CURE = (
+    "get a new token after kinit, as with `hdfsd fetchdt FILE`, or unset HADOOP_TOKEN_FILE_LOCATION"
+    " to use the ticket"
+)
+"""What follows Hadoop's words in the refusal of a token."""
 _DATE_MAX = (1 << 63) - 1
 
 
@@ -131,11 +136,14 @@ class TokenRules:
         expiry, password = self.state.expiry_of(token), self._password(token)
         real_user = printable(token.real_user)
         if expiry is None or password is None or not token.owner:
-            raise InvalidToken(f"Token for real user: {real_user}, can't be found in cache")
+            raise InvalidToken(
+                f"Token for real user: {real_user}, can't be found in cache. It was cancelled, has"
+                f" expired, or is another server's: {_CURE}"
+            )
         if expiry < now_ms:
             raise InvalidToken(
                 f"Token {real_user} has expired, current time: {_date(now_ms)}"
-                f" expected renewal time: {_date(expiry)}"
+                f" expected renewal time: {_date(expiry)}. To go on, {_CURE}"
             )
         is_proxied = token.real_user not in ("", token.owner)
         return TokenOwner(password, token.owner, token.real_user if is_proxied else None)

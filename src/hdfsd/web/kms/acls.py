@@ -6,14 +6,16 @@ rule restricts it, and a key is closed to everybody unless a rule opens it.
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass
 from enum import StrEnum
 
 from hdfsd.config.configuration import Configuration
 from hdfsd.rpc.caller import Caller
+from hdfsd.rpc.list_review import list_doubts, passed_over, unknown_key
 from hdfsd.rpc.service_policy import AccessList
 
+ACLS_FILE = "kms-acls.xml"
 ALLOWED, BLOCKED = "hadoop.kms.acl.", "hadoop.kms.blacklist."
 OF_KEY, DEFAULT, WHITELIST = "key.acl.", "default.key.acl.", "whitelist.key.acl."
 PREFIXES = (ALLOWED, BLOCKED, OF_KEY, DEFAULT, WHITELIST)
@@ -78,6 +80,41 @@ class Acls:
         has_rules = any(own + kind in self.lists for kind in (*Use, ALL))
         keys = [WHITELIST + use, *((own + use, own + ALL) if has_rules else (DEFAULT + use,))]
         return any(self.lists[key].includes(caller, groups) for key in keys if key in self.lists)
+
+
+def acl_doubts(file: Configuration) -> Iterator[str]:
+    """Yields a sentence for each rule that probably does not mean what it says. Raises
+    ConfigError."""
+    for key, entry in file.set_keys():
+        name = key.removeprefix(OF_KEY).rpartition(".")[0]
+        if not _is_rule(key):
+            yield unknown_key(key, entry.place, _rules_like(key))
+            continue
+        if key.startswith(OF_KEY) and (name != name.lower() or name != name.strip() or "*" in name):
+            yield (
+                f"{key} ({entry.place}) applies only to a key whose attribute key.acl.name is"
+                f" exactly {name!r}: otherwise write the key's whole name, in lower case"
+            )
+        yield from list_doubts(file, key)
+    yield from passed_over(file)
+
+
+def misplaced_rules(site: Configuration) -> Iterator[str]:
+    """Yields a sentence for each rule that stands in a site file."""
+    for key, entry in site.set_keys():
+        if key.startswith(PREFIXES):
+            yield f"{key} ({entry.place}) has no effect: move it to {ACLS_FILE}"
+
+
+def _rules_like(key: str) -> list[str]:
+    """Returns the rules for operations and all keys, and those for the key that this one names."""
+    name = ".".join(key.lower().split(".")[2:-1]) if key.lower().startswith("key") else ""
+    own = f"{OF_KEY}{name or 'KEY'}."
+    return [
+        *(start + right for start in (ALLOWED, BLOCKED) for right in Right),
+        *(start + use for start in (DEFAULT, WHITELIST, own) for use in Use),
+        own + ALL,
+    ]
 
 
 def _is_rule(key: str) -> bool:

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from hdfsd.base.errors import ConnectFailed, FileNotFound, HadoopIllegalArgument
+from hdfsd.base.errors import ConnectFailed, FileNotFound, HadoopIllegalArgument, UnsupportedAction
 from hdfsd.cli.admin.storage_policies import COMMANDS, main
 from hdfsd.wire.messages import client_namenode, hdfs
 from tests.support.fakes.daemon_calls import ONE, DaemonCalls, daemon_calls
@@ -125,3 +125,10 @@ def test_misuse(
 def test_every_needed_option_is_in_the_usage() -> None:
     for command in COMMANDS.values():
         assert list(command.needed) == list(command.syntax.options)
+
+
+def test_a_satisfier_that_is_off_is_explained(calls: DaemonCalls, capsys: Capture) -> None:
+    off = UnsupportedAction("storage policy satisfier feature has been disabled by admin.")
+    calls.answers["satisfyStoragePolicy"] = [off]
+    assert main([*ONE, "-satisfyStoragePolicy", *PATH]) == 2
+    assert "dfs.storage.policy.satisfier.mode=external" in capsys.readouterr().err

@@ -95,3 +95,9 @@ def test_other_words_show_the_usage(monkeypatch: pytest.MonkeyPatch, capsys: Cap
         assert main([*CLUSTER, "-safemode", *words]) == status
         assert capsys.readouterr().err == usage
     assert nodes.asked == []
+
+
+def test_a_mount_table_is_refused_with_the_cure(capsys: Capture) -> None:
+    link = "-Dfs.viewfs.mounttable.t.link./a=hdfs://127.0.0.1:8020/a"
+    assert main([link, "-fs", "viewfs://t/", "-safemode", "get"]) == 255
+    assert "name one with -fs hdfs://NAMESERVICE" in capsys.readouterr().err

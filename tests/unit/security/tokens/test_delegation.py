@@ -51,7 +51,9 @@ def test_a_token_names_its_owner_and_proxy(
 
 def test_renewals_extend_a_token_up_to_its_last_date(issuer: MemoryIssuer, token: Token) -> None:
     issuer.verify(token, 1000)
-    with pytest.raises(InvalidToken, match=r"has expired, current time: 1970-01-01 00:00:01,001"):
+    with pytest.raises(
+        InvalidToken, match=r"has expired, current time: 1970-01-01 00:00:01,001.*kinit"
+    ):
         issuer.verify(token, 1001)
     assert issuer.renew(token, "yarn", 900) == 1900
     assert issuer.renew(token, "yarn", 1800) == 2500

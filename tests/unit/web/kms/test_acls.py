@@ -1,8 +1,10 @@
 from __future__ import annotations
 
+import pytest
+
 from hdfsd.config.configuration import Configuration
 from hdfsd.rpc.caller import Caller
-from hdfsd.web.kms.acls import Acls, Right, Use
+from hdfsd.web.kms.acls import Acls, Right, Use, acl_doubts
 
 USERS = ("alice", "bob", "carol")
 GROUPS = {"carol": ("ops",)}
@@ -61,3 +63,20 @@ def test_keys_that_are_no_rules_are_reported_and_grant_nothing() -> None:
     acls = acls_of(dict.fromkeys(keys, "*"))
     assert acls.unknown == keys
     assert users_of(acls, "k", Use.READ) == []
+
+
+@pytest.mark.parametrize(
+    ("key", "doubt"),
+    [
+        ("hadoop.kms.blacklist.get", "did you mean hadoop.kms.blacklist.GET?"),
+        ("hadoop.kms.blaklist.DECRYPT_EEK", "did you mean hadoop.kms.blacklist.DECRYPT_EEK?"),
+        ("key.acls.sales.READ", "did you mean key.acl.sales.READ?"),
+        ("key.acl.sales.DECRYPT", "did you mean key.acl.sales.DECRYPT_EEK?"),
+        ("default.key.acl.ALL", "is no rule"),
+        ("key.acl.Sales.READ", "key.acl.name is exactly 'Sales'"),
+        ("key.acl.sales*.READ", "write the key's whole name"),
+    ],
+)
+def test_a_rule_that_misses_its_aim_is_reported(key: str, doubt: str) -> None:
+    (found,) = acl_doubts(Configuration.parse([], {key: "bob", "key.acl.a.b.ALL": "ann ops"}))
+    assert doubt in found
