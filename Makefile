@@ -32,7 +32,7 @@ SEED ?= 1
 MINUTES ?= 45
 SOAK_SEED ?= $(shell shuf -n 1 -i 1000000-999999999)
 APPS ?= tests/apps
-APPLICATIONS := $(foreach name,pyspark hbase spark flink,$(HADOOP)/apps/$(name)/.complete)
+APPLICATIONS := $(foreach name,pyspark hbase spark flink hive iceberg,$(HADOOP)/apps/$(name)/.complete)
 OTHER_JARS := $(HADOOP)/router/.complete $(HADOOP)/newest/.complete
 DIST ?= dist
 SITE ?= build/site
@@ -72,7 +72,7 @@ help:
 	@echo "                  (PAIRS=kinds: without repeats on other journals)"
 	@echo "make fuzz     FUZZ=$(FUZZ) seconds each of coverage-guided fuzzing: edits, journals, credentials"
 	@echo "make chaos    CHAOS=$(CHAOS) seconds of faults in a real cluster, chosen by SEED=$(SEED)"
-	@echo "make apps     HBase, Spark and Flink while daemons are killed (downloads them, needs Java)"
+	@echo "make apps     HBase, Spark, Flink, YARN, Hive and Iceberg while daemons are killed (downloads them)"
 	@echo "make test-python    tests without the native extension (all: HDFSD_NATIVE=0 make test)"
 	@echo "make lint-rust      format and lint of the code in Rust"
 	@echo "make wheels   wheels with the extension for x86-64 and ARM, in dist/ (docs/contributors/native.md)"
@@ -213,7 +213,7 @@ interop: interop-setup
 
 # One application runs at a time. APPS=tests/apps/test_flink.py chooses one.
 apps: $(READY) $(HADOOP)/lib/.complete $(APPLICATIONS)
-	scripts/need javac default-jdk-headless "the programs for HBase and Flink"
+	scripts/need javac default-jdk-headless "the programs for the applications"
 	scripts/need ss iproute2 "the list of listening sockets"
 	HDFSD_APPS=$(abspath $(HADOOP)/apps) $(PYTEST) -n 0 -m apps $(APPS)
 

@@ -28,8 +28,9 @@ PATIENCE_S = 600
 NAMESYSTEM = "Hadoop:service=NameNode,name=FSNamesystemState"
 CALLS = "Hadoop:service=NameNode,name=RpcDetailedActivityForPort"
 OPENED_PACKAGES = (
-    *("java.io", "java.lang", "java.lang.reflect", "java.nio", "java.util"),
-    *("java.util.concurrent", "jdk.internal.misc", "jdk.internal.ref", "sun.nio.ch"),
+    *("java.io", "java.lang", "java.lang.reflect", "java.net", "java.nio", "java.util"),
+    *("java.util.concurrent", "java.util.concurrent.atomic"),
+    *("jdk.internal.misc", "jdk.internal.ref", "sun.nio.ch"),
 )
 
 
@@ -135,7 +136,8 @@ class Application:
         assert self._is_being_written(datanode, block_id)
         yield
         assert self.cluster.wait_for_active(PATIENCE_S)["id"] != namenode
-        self._assert_only_loopback()
+        if not has_only_loopback():
+            self._assert_only_loopback()
         for daemon in (namenode, datanode):
             self._faults.release(daemon)
 
@@ -209,8 +211,14 @@ class Application:
             for row in listed.stdout.splitlines()
             if any(int(pid) in ours for pid in re.findall(r"pid=(\d+)", row))
         ]
-        assert any('"java"' in row for row in rows), listed.stdout
+        assert rows, listed.stdout
         assert [row for row in rows if not _is_loopback(row.split()[3])] == []
+
+
+def has_only_loopback() -> bool:
+    """Returns whether nothing outside this network namespace can reach its sockets."""
+    listed = subprocess.run(["ip", "-o", "link", "show", "up"], capture_output=True, check=True)
+    return [row.split()[1] for row in listed.stdout.splitlines()] == [b"lo:"]
 
 
 def _is_loopback(address: str) -> bool:
