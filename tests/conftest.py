@@ -17,6 +17,7 @@ from hdfsd.base import native
 from hdfsd.minicluster.realm import PACKAGES as KERBEROS_PACKAGES
 from hdfsd.minicluster.realm import Realm
 from hdfsd.testing import Cluster
+from tests.support.real.directory import Directory, running_directory
 from tests.support.real.kdc import running_realm
 from tests.support.real.lease_servers import KUBERNETES_BIN
 from tests.support.real.mini_cluster import PATIENT, MiniCluster, StartCluster, clusters
@@ -180,6 +181,17 @@ def realm(kerberos: None, tmp_path_factory: pytest.TempPathFactory) -> Iterator[
     """A KDC for the tests of a module."""
     with running_realm(tmp_path_factory.mktemp("kdc")) as running:
         yield running
+
+
+@pytest.fixture(scope="module")
+def ldap(
+    need_program: Callable[[str, str], str], tmp_path_factory: pytest.TempPathFactory
+) -> Iterator[Directory]:
+    """An LDAP directory for the tests of a module."""
+    with running_directory(
+        need_program("slapd", "slapd"), tmp_path_factory.mktemp("ldap")
+    ) as found:
+        yield found
 
 
 def _zookeeper_class_path() -> str | None:

@@ -29,7 +29,7 @@ COMMANDS = (
     *("version", "secondarynamenode", "httpfs", "fs", "fsck", "groups", "storagepolicies"),
     *("debug", "jmxget", "daemonlog", "cacheadmin", "doctor", "oiv", "classpath", "envvars"),
     *("completion", "kms", "init", "prepare", "fetchdt", "kerbname", "key", "ec", "crypto"),
-    *("diskbalancer", "balancer", "mover", "sps", "migrate"),
+    *("diskbalancer", "balancer", "mover", "sps", "migrate", "credential"),
 )
 USAGES = (
     *((command, "--help") for command in COMMANDS),

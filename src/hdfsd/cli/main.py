@@ -52,6 +52,7 @@ COMMANDS: dict[str, tuple[str, str]] = {
     "fetchdt": ("hdfsd.cli.admin.fetchdt", "fetch, renew, cancel and print delegation tokens"),
     "kerbname": ("hdfsd.cli.admin.kerbname", "show the user names of Kerberos principals"),
     "key": ("hdfsd.cli.admin.key", "create, roll and delete the keys of encryption zones"),
+    "credential": ("hdfsd.cli.admin.credential", "keep passwords in a credential store"),
     "storagepolicies": (
         "hdfsd.cli.admin.storage_policies",
         "show and set the kinds of storage that files are kept on",

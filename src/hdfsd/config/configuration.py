@@ -205,6 +205,10 @@ class Configuration:
         ConfigError."""
         return _READERS[KEYS[key].type](self, key)
 
+    def java_property(self, name: str) -> str | None:
+        """Returns a system property that HADOOP_OPTS would give a Java process."""
+        return self._properties.get(name)
+
     def require(self, key: str, remedy: str) -> str:
         """Returns the value of a key that must be set. Raises ConfigError with the remedy."""
         value = self.get(key)

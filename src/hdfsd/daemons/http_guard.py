@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import logging
+import os
 from collections.abc import Callable
 from functools import partial
 
@@ -10,17 +11,20 @@ from hdfsd.base.errors import ConfigError, KerberosFailed
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.settings.http_authentication import HttpAuthentication
 from hdfsd.config.settings.security import Keytab
+from hdfsd.config.settings.web_logins import SingleSignOn, WebLogins
 from hdfsd.io.clock import RealClock
-from hdfsd.io.security.groups import groups_for
+from hdfsd.io.security.group_mapping import cached_groups
 from hdfsd.io.security.login import RealLogin, require_readable
 from hdfsd.io.site import impersonation_rules, look_up_hosts
 from hdfsd.io.small_files import read_small
 from hdfsd.ports.login import KerberosContext
 from hdfsd.rpc.impersonation import Impersonation
-from hdfsd.security.signed_cookie import Secrets
+from hdfsd.security.signed_cookie import CookieSigner, Secrets
 from hdfsd.security.spnego import SERVICE
 from hdfsd.web.server.access_rules import RULES, Access, Rules, listed_rule
 from hdfsd.web.server.guard import HttpGuard
+from hdfsd.web.server.login_guard import LoginGuard
+from hdfsd.web.server.logins import Logins, PasswordLogins, ShortName, SignOnLogins
 from hdfsd.web.server.page_access import PageAccess
 
 log = logging.getLogger(__name__)
@@ -41,7 +45,7 @@ def http_guard(
 ) -> HttpGuard:
     """Returns the guard of a server. `conf` names the administrators, and also the proxy users
     unless `impersonation` is given. `secrets` replace the secret file. Raises ConfigError."""
-    groups_of = groups_for(conf).of
+    groups_of = cached_groups(conf).of
     for path in sorted(settings.open_paths):
         if listed_rule(rules, path) not in (None, Access.OPEN, Access.INSTRUMENTATION):
             log.warning("%s stays protected: the endpoint whitelist opens only status pages", path)
@@ -55,7 +59,34 @@ def http_guard(
         is_administrator=PageAccess(conf, groups_of).lists,
         impersonation=impersonation
         or Impersonation(lambda: impersonation_rules(conf), groups_of, look_up_hosts),
+        logins=_logins(conf, settings.logins, login.short_name) if settings.logins else None,
     )
+
+
+def login_guard(
+    conf: Configuration, settings: HttpAuthentication, rules: Rules, secrets: Secrets | None = None
+) -> LoginGuard:
+    """Returns the guard of a server that has logins, but no Kerberos. Raises ConfigError."""
+    assert settings.logins is not None
+    log.warning(
+        "web logins are checked, but without Kerberos, RPC and the DataNodes' WebHDFS still believe"
+        " every user name: let only trusted machines reach their ports"
+    )
+    signer = CookieSigner(
+        secrets or _secret(settings.secret_file) or os.urandom(SECRET_BYTES),
+        validity_ms=settings.cookie_ms,
+        domain=settings.cookie_domain,
+    )
+    logins = _logins(conf, settings.logins, None)
+    return LoginGuard(settings, rules, logins=logins, signer=signer, clock=RealClock())
+
+
+def _logins(conf: Configuration, settings: WebLogins, short_name: ShortName | None) -> Logins:
+    if isinstance(settings, SingleSignOn):
+        return SignOnLogins(settings, short_name)
+    from hdfsd.io.security.ldap_users import LdapPasswords
+
+    return PasswordLogins(settings, LdapPasswords(settings.connection, conf).accepts, short_name)
 
 
 def _acceptor(settings: HttpAuthentication, login: RealLogin) -> Callable[[], KerberosContext]:

@@ -18,6 +18,7 @@ from hdfsd.config.settings.client import ClientSettings
 from hdfsd.config.settings.httpfs import HttpFsSettings, check_namenode
 from hdfsd.config.settings.shared_logins import OF_HTTPFS
 from hdfsd.config.settings.web import CrossOriginSettings
+from hdfsd.config.settings.web_logins import works_without_kerberos
 from hdfsd.config.web_addresses import TlsAddress, WebServer, url_of
 from hdfsd.daemons.command_lines import SITE
 from hdfsd.daemons.httpfs_configuration import (
@@ -33,7 +34,7 @@ from hdfsd.daemons.service_manager import report_status
 from hdfsd.daemons.settings_check import check_settings
 from hdfsd.daemons.shared_logins import Logins
 from hdfsd.io.process.process_figures import this_process
-from hdfsd.io.security.groups import groups_for
+from hdfsd.io.security.group_mapping import cached_groups
 from hdfsd.io.security.login import service_login
 from hdfsd.io.site import impersonation_rules, look_up_hosts
 from hdfsd.ports.network import login_on
@@ -102,7 +103,7 @@ class Cluster:
 
 def _impersonation(own: Configuration) -> Impersonation:
     return Impersonation(
-        lambda: impersonation_rules(own, HTTPFS_PREFIX), groups_for(own).of, look_up_hosts
+        lambda: impersonation_rules(own, HTTPFS_PREFIX), cached_groups(own).of, look_up_hosts
     )
 
 
@@ -130,15 +131,16 @@ async def _serve(
     settings: HttpFsSettings, found: HttpFsConfiguration, ports: RealPorts, logins: Logins
 ) -> None:
     cluster = Cluster(found.cluster, ports)
-    groups = groups_for(found.own)
+    groups = cached_groups(found.own)
 
     async def is_administrator(user: str) -> bool:
         return settings.admin_group in await groups.of(user)
 
     login = login_on(ports.network) if ports.is_secure else None
-    # With Kerberos, the guard signs the cookies, and this signer is not used.
+    # A guard signs the cookies itself, and then this signer is not used.
+    has_guard = login is not None or works_without_kerberos(found.own)
     secret = logins.cookie_secrets or (
-        cookie_secret(found) if login is None else login.random(SECRET_BYTES)
+        os.urandom(SECRET_BYTES) if has_guard else cookie_secret(found)
     )
     signer = CookieSigner(secret, validity_ms=settings.cookie_ms, domain=settings.cookie_domain)
     impersonation = _impersonation(found.own)

@@ -19,6 +19,7 @@ from hdfsd.config.configuration import Configuration
 from hdfsd.config.fields import AUTHENTICATION_KEY, uses_kerberos
 from hdfsd.config.settings.http_authentication import is_kerberos
 from hdfsd.config.settings.security import SecuritySettings, keytab_of
+from hdfsd.config.settings.web_logins import works_without_kerberos
 from hdfsd.io.site import GATEWAY_FILE, generic_options, read_configuration, with_variables
 from hdfsd.io.small_files import read_small
 from hdfsd.web.server.page_access import ADMINISTRATORS
@@ -79,9 +80,10 @@ def httpfs_configuration(arguments: Sequence[str]) -> HttpFsConfiguration:
     directory = directory or os.environ.get("HADOOP_CONF_DIR")
     if is_kerberos(own, LOGIN_KEY):
         own, cluster = _with_kerberos(own), _with_kerberos(cluster)
-        if directory is not None and own.source(SECRET_KEY) == "default":
-            secret_file = {SECRET_KEY: os.path.join(directory, SECRET_FILE)}
-            own = own.with_overrides(secret_file, "the default of HttpFS")
+    has_guard = is_kerberos(own, LOGIN_KEY) or works_without_kerberos(own)
+    if has_guard and directory is not None and own.source(SECRET_KEY) == "default":
+        secret_file = {SECRET_KEY: os.path.join(directory, SECRET_FILE)}
+        own = own.with_overrides(secret_file, "the default of HttpFS")
     return HttpFsConfiguration(own, cluster, directory, options.rest)
 
 

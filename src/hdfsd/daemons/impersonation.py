@@ -8,7 +8,7 @@ from functools import partial
 
 from hdfsd.config.configuration import Configuration
 from hdfsd.daemons.access_review import doubts_about_policy
-from hdfsd.io.security.groups import groups_for
+from hdfsd.io.security.group_mapping import cached_groups
 from hdfsd.io.site import (
     configuration_of,
     impersonation_rules,
@@ -29,7 +29,7 @@ def impersonation_of(conf: Configuration, arguments: Sequence[str]) -> Impersona
     the command line. Raises ConfigError."""
     return Impersonation(
         lambda: impersonation_rules(conf),
-        groups_for(conf).of,
+        cached_groups(conf).of,
         look_up_hosts,
         service_authorization_of(conf, arguments),
     )

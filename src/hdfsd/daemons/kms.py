@@ -26,7 +26,7 @@ from hdfsd.io.clock import RealClock
 from hdfsd.io.http.server_and_client import RealHttpServer
 from hdfsd.io.process.diagnostics import RealDiagnostics
 from hdfsd.io.process.process_figures import this_process
-from hdfsd.io.security.groups import groups_for
+from hdfsd.io.security.group_mapping import cached_groups
 from hdfsd.io.security.key_file import KeyFile
 from hdfsd.io.security.login import RealLogin
 from hdfsd.io.security.web_tls import server_tls
@@ -61,7 +61,8 @@ def handler_of(conf: Configuration, settings: KmsSettings, logins: Logins | None
     """Opens the files of the KMS, and returns the handler of its address. Raises ConfigError or
     StorageError."""
     logins = logins or _logins(conf, settings)
-    clock, groups_of, login = RealClock(), groups_for(conf).of, _login(conf, settings)
+    clock, login = RealClock(), _login(conf, settings)
+    groups_of = cached_groups(conf, is_needed=True).of
     impersonation = Impersonation(
         lambda: impersonation_rules(conf, PROXY_PREFIX), groups_of, look_up_hosts
     )

@@ -11,8 +11,9 @@ from hdfsd.config.configuration import Configuration
 from hdfsd.config.settings.http_authentication import HttpAuthentication
 from hdfsd.config.settings.http_limits import HttpLimits
 from hdfsd.config.settings.security import Role, SecuritySettings
+from hdfsd.config.settings.web_logins import works_without_kerberos
 from hdfsd.config.web_addresses import TlsAddress, WebServer
-from hdfsd.daemons.http_guard import http_guard
+from hdfsd.daemons.http_guard import http_guard, login_guard
 from hdfsd.io.clock import RealClock
 from hdfsd.io.files.disk import RealDisk
 from hdfsd.io.files.shared_files import RealSharedFiles
@@ -20,7 +21,7 @@ from hdfsd.io.http.server_and_client import RealHttpClient, RealHttpServer
 from hdfsd.io.network import TcpNetwork
 from hdfsd.io.process.diagnostics import RealDiagnostics
 from hdfsd.io.randomness import RealDice
-from hdfsd.io.security.groups import groups_for
+from hdfsd.io.security.group_mapping import cached_groups
 from hdfsd.io.security.login import RealLogin, client_login, keytab_login
 from hdfsd.io.security.web_tls import ClientTls, server_tls
 from hdfsd.io.site import current_user
@@ -35,6 +36,8 @@ from hdfsd.rpc.impersonation import Impersonation
 from hdfsd.security.signed_cookie import Secrets
 from hdfsd.web.common.daemon_pages import DaemonPages, HttpServerWithDaemonPages
 from hdfsd.web.server.access_rules import DATANODE_RULES, RULES
+from hdfsd.web.server.guard import HttpGuard
+from hdfsd.web.server.login_guard import LoginGuard
 
 
 @dataclass(frozen=True, slots=True)
@@ -109,14 +112,17 @@ def ports_with_conf_page(
         own = server_tls(conf, server)
     if own is not None and isinstance(addresses[0], TlsAddress):
         trusted.context("")  # The other daemons need TLS too, so a bad trust store must fail now.
-    pages = DaemonPages(conf, RealDiagnostics(), groups_for(conf).of)
+    pages = DaemonPages(conf, RealDiagnostics(), cached_groups(conf).of)
     http = RealHttpServer(own, HttpLimits.from_configuration(conf), shutdown_ms)
-    guard = None
+    guard: HttpGuard | LoginGuard | None = None
+    rules = DATANODE_RULES if server is WebServer.DATANODE else RULES
     if login.settings.kerberos:
         keytab = login.settings.keytab
         settings = HttpAuthentication.of_daemon(conf, server, keytab.path if keytab else None)
-        rules = DATANODE_RULES if server is WebServer.DATANODE else RULES
         guard = http_guard(conf, settings, login, rules, impersonation, cookie_secrets)
+    elif works_without_kerberos(conf):
+        settings = HttpAuthentication.of_daemon(conf, server, None)
+        guard = login_guard(conf, settings, rules, cookie_secrets)
     return RealPorts(
         disk=disk or RealDisk(),
         network=TcpNetwork(login),

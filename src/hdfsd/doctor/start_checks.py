@@ -10,15 +10,19 @@ from functools import partial
 from hdfsd.base.errors import ConfigError, NotBuilt
 from hdfsd.config.checks.unusable_values import without_unusable_values
 from hdfsd.config.configuration import Configuration
+from hdfsd.config.fields import uses_kerberos
 from hdfsd.config.nameservices import namenode_ids, nameservice_ids
 from hdfsd.config.settings.client import ClientSettings
 from hdfsd.config.settings.datanode import DataNodeSettings
 from hdfsd.config.settings.failover import FailoverSettings
+from hdfsd.config.settings.groups import GroupMapping
 from hdfsd.config.settings.http_limits import HttpLimits
 from hdfsd.config.settings.journalnode import JournalNodeSettings
 from hdfsd.config.settings.namenode import NameNodeSettings
 from hdfsd.config.settings.security import SecuritySettings
+from hdfsd.config.settings.web_logins import SingleSignOn, logins_of, works_without_kerberos
 from hdfsd.rpc.scheduling.settings import check_server_keys
+from hdfsd.security.directory.sign_on import SignOnTokens
 from hdfsd.security.kerberos.names import NameRules
 
 Reader = Callable[[Configuration], object]
@@ -69,12 +73,19 @@ def _readers(conf: Configuration, is_complete: bool) -> Iterator[Reader]:
     if is_complete or conf.source("dfs.journalnode.edits.dir") != "default":
         yield JournalNodeSettings.from_configuration
     yield from (check_server_keys, HttpLimits.from_configuration, _read_security)
+    yield from (GroupMapping.from_configuration, _read_logins)
 
 
 def _read_controller(service: str, node: str, conf: Configuration) -> None:
     if conf.scoped(service, node).get_bool("dfs.ha.automatic-failover.enabled"):
         own = conf.with_overrides({"dfs.nameservice.id": service, "dfs.ha.namenode.id": node})
         FailoverSettings.from_configuration(own, lambda _: True)
+
+
+def _read_logins(conf: Configuration) -> None:
+    if uses_kerberos(conf) or works_without_kerberos(conf):
+        if isinstance(logins := logins_of(conf), SingleSignOn):
+            SignOnTokens(logins)
 
 
 def _read_security(conf: Configuration) -> None:

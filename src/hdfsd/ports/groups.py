@@ -1,8 +1,18 @@
-"""Data. The groups of a user, according to this machine."""
+"""Data. The groups of a user, according to this machine or a directory, and the limits of
+their caches."""
 
 from __future__ import annotations
 
 from typing import Protocol
+
+USERS_MAX = 10_000
+"""The number of cached users, which limits the memory that invented names can take. Beyond it, the
+entry with the oldest answer is removed."""
+LOOKUP_TIMEOUT_S = 20.0
+"""The wait for a user who is not cached. It is well below a client's own timeout, so that the
+client gets the reason."""
+EXPIRY_LIFETIMES = 10
+"""An entry expires after this many lifetimes without a new answer (Groups.expireAfterWrite)."""
 
 
 class Groups(Protocol):

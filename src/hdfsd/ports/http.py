@@ -49,9 +49,9 @@ class Proof:
     """The credentials of a request in secure mode. A request for an open page has none of them."""
 
     principal: str = ""
-    """The principal that a ticket or a signed cookie has proved."""
+    """The principal that a ticket or a signed cookie has proved; "" after another kind of login."""
     user: str = ""
-    """The short name of that principal."""
+    """The short name of that principal, or the user of the other login."""
     token: str = field(default="", repr=False)
     """The delegation token that replaces a ticket. The handler must verify it."""
 

@@ -7,6 +7,7 @@ share a secret accept each other's cookies.
 from __future__ import annotations
 
 import base64
+import copy
 import hashlib
 import hmac
 import re
@@ -57,6 +58,12 @@ class CookieSigner:
         self._validity_ms = validity_ms
         self._domain = f"; Domain={domain}" if domain else ""
         self._kind = kind
+
+    def of_kind(self, kind: str) -> CookieSigner:
+        """Returns a signer with the same secret for the cookies of another kind of login."""
+        other = copy.copy(self)
+        other._kind = kind
+        return other
 
     def cookie(self, user: str, wall_ms: int, principal: str = "", *, secure: bool = False) -> str:
         """Returns the value of the Set-Cookie header for names that pass `fits_in_cookie`. Clients

@@ -17,7 +17,9 @@ from types import MappingProxyType
 from hdfsd.config.configuration import Configuration, SetProperty
 from hdfsd.config.fields import ACCEPTED_KEY, is_accepted, unprotected, uses_kerberos
 from hdfsd.config.keys import DEPRECATED, HADOOP_KEYS, KEYS, PORT_NUMBER, Effect
-from hdfsd.config.settings.http_authentication import ANONYMOUS_KEYS, FILTERS, TYPE_KEY
+from hdfsd.config.settings.groups import LDAP, MAPPING_KEY, PROVIDER_PREFIX, foreign_mappings
+from hdfsd.config.settings.http_authentication import ANONYMOUS_KEYS, FILTERS
+from hdfsd.config.settings.web_logins import TYPE_KEY, works_without_kerberos
 
 _KERBEROS = "hadoop.security.authentication=kerberos"
 _SIGNER_KEY = "hadoop.http.authentication.signer.secret.provider"
@@ -36,6 +38,8 @@ _FAMILIES = (
     "hadoop.kms.proxyuser.",
     "hadoop.proxyuser.",
     "hadoop.security.crypto.codec.classes.",
+    f"{LDAP}bind.users.",
+    PROVIDER_PREFIX,
     "httpfs.proxyuser.",
     "security.",
 )
@@ -95,6 +99,7 @@ PROTECTIONS: Mapping[str, str] = MappingProxyType(
         **dict.fromkeys(ANONYMOUS_KEYS, "web pages would answer requests without a user name"),
         "hadoop.rpc.protection": "calls would cross the network unsigned and unencrypted",
         "hadoop.security.authentication": "a client could claim to be any user",
+        MAPPING_KEY: "users would have the groups that this machine knows instead",
         "httpfs.hadoop.authentication.type": "`hdfsd httpfs` could not prove who it is",
         "net.topology.script.file.name": "all replicas of a block could be in one rack",
         "net.topology.table.file.name": "all replicas of a block could be in one rack",
@@ -197,8 +202,12 @@ def review(conf: Configuration, daemon: Daemon) -> Review:
                 missing[f"{name} ({entry.place})"] = consequence
             elif is_lacking:
                 refusals.append(unprotected(conf, name, consequence))
-            elif key in _ONLY_WITH_KERBEROS and not uses_kerberos(conf):
+            elif key in _ONLY_WITH_KERBEROS and not _can_authenticate(conf, key):
                 refusals.append(unprotected(conf, name, consequence, f"needs {_KERBEROS}"))
+    if daemon in GUARDED[MAPPING_KEY]:
+        consequence = f"{PROTECTIONS[MAPPING_KEY]}, because hdfsd can't load Java classes"
+        lacking = (key for key in foreign_mappings(conf) if not is_accepted(conf, key))
+        refusals += (unprotected(conf, key, consequence) for key in lacking)
     warnings = []
     if accepted:
         warnings.append(
@@ -222,6 +231,11 @@ def review(conf: Configuration, daemon: Daemon) -> Review:
         misspelt=misspelt,
         unknown=tuple(f"{name} ({at})" for name, at in unknown if name.startswith(_OF_HDFS)),
     )
+
+
+def _can_authenticate(conf: Configuration, key: str) -> bool:
+    is_of_web = key in (TYPE_KEY, *ANONYMOUS_KEYS)
+    return uses_kerberos(conf) or (is_of_web and works_without_kerberos(conf))
 
 
 def _is_secure(conf: Configuration) -> bool:

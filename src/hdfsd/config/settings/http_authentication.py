@@ -1,4 +1,4 @@
-"""Data. How the HTTP server of a daemon authenticates its callers in secure mode."""
+"""Data. How the HTTP server of a daemon authenticates its callers."""
 
 from __future__ import annotations
 
@@ -6,9 +6,9 @@ from dataclasses import dataclass
 
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.fields import is_accepted
+from hdfsd.config.settings.web_logins import WebLogins, handlers_of, logins_of
 from hdfsd.config.web_addresses import WebServer
 
-TYPE_KEY = "hadoop.http.authentication.type"
 ANY_PRINCIPAL = "*"
 PROXY_FILTERS = frozenset(
     {
@@ -55,6 +55,8 @@ class HttpAuthentication:
     """The type in the cookie, which is `kerberos-dt` at servers that issue their own tokens."""
     cookie_ms: int = _COOKIE_MS
     cookie_domain: str | None = None
+    logins: WebLogins | None = None
+    """The logins for callers without a ticket."""
 
     @classmethod
     def of_daemon(
@@ -64,7 +66,7 @@ class HttpAuthentication:
         filters = FILTERS.intersection(conf.get_list("hadoop.http.filter.initializers"))
         # Hadoop's DataNode is the only daemon that adds no filter by itself.
         is_datanode = server is WebServer.DATANODE
-        wants_tickets = is_kerberos(conf, TYPE_KEY) or not all(
+        wants_tickets = bool(handlers_of(conf)) or not all(
             conf.get_bool(key, True) or is_accepted(conf, key) for key in ANONYMOUS_KEYS
         )
         chosen = [conf.get_path(key) for key in _KEYTAB_KEYS if _is_set(conf, key)]
@@ -84,6 +86,7 @@ class HttpAuthentication:
             cookie_kind="kerberos-dt" if server is WebServer.GATEWAY else "kerberos",
             cookie_ms=conf.value("hadoop.http.authentication.token.validity"),
             cookie_domain=conf.value("hadoop.http.authentication.cookie.domain"),
+            logins=logins_of(conf),
         )
 
     @classmethod

@@ -5,6 +5,7 @@ from __future__ import annotations
 import logging
 import socket
 from collections.abc import Mapping
+from functools import partial
 
 from hdfsd.backup.checkpoint_node import CheckpointNode
 from hdfsd.backup.missing_edits import ImageNeeded
@@ -24,10 +25,11 @@ from hdfsd.io.process.forked_writer import ForkingSnapshotWriter
 from hdfsd.io.process.loop_watch import LoopWatch
 from hdfsd.io.process.malloc_tuning import return_large_blocks
 from hdfsd.io.process.process_figures import this_process
-from hdfsd.io.security.groups import UnixGroups
+from hdfsd.io.security.group_mapping import uncached_groups
 from hdfsd.io.security.login import daemon_login
 from hdfsd.io.site import is_local_host
 from hdfsd.namenode.edits.backup_nodes import REFUSED_WITH_HA
+from hdfsd.ports.groups import Groups
 from hdfsd.ports.http import Handler
 from hdfsd.ports.network import login_on
 from hdfsd.ports.stalls import Stall, Stalls
@@ -60,7 +62,9 @@ def run_copy(role: Role, conf: Configuration, user: str, impersonation: Imperson
     settings = BackupSettings.from_configuration(conf, nameservice, host)
     require_service_user(conf, (*settings.own.name_dirs, *settings.own.edits_dirs))
     check_settings(conf, Daemon.NAMENODE)
-    serve = _serve_backup if role is Role.BACKUP else _serve_checkpoints
+    serve = _serve_checkpoints
+    if role is Role.BACKUP:
+        serve = partial(_serve_backup, uncached_groups(conf, settings.own.group_lookups_max))
     login = daemon_login(conf, security.Role.NAMENODE, settings.rpc_bind.host)
     user = login.user if login.settings.kerberos else user
     ports = ports_with_conf_page(conf, (settings.http_bind, settings.https_bind), login=login)
@@ -71,7 +75,7 @@ def run_copy(role: Role, conf: Configuration, user: str, impersonation: Imperson
 
 
 async def _serve_backup(
-    settings: BackupSettings, ports: RealPorts, user: str, policy: CallPolicy
+    groups: Groups, settings: BackupSettings, ports: RealPorts, user: str, policy: CallPolicy
 ) -> None:
     return_large_blocks(COLUMN_BYTES)
     own = settings.own
@@ -108,7 +112,7 @@ async def _serve_backup(
                 settings,
                 ports,
                 user=user,
-                groups=UnixGroups(own.group_overrides, own.group_lookups_max),
+                groups=groups,
                 snapshots=ForkingSnapshotWriter(),
                 make_handler=make_handler,
                 policy=policy,

@@ -48,6 +48,7 @@ from hdfsd.io.process.loop_watch import LoopWatch
 from hdfsd.io.process.malloc_tuning import return_large_blocks
 from hdfsd.io.process.process_figures import this_process
 from hdfsd.io.randomness import RealDice
+from hdfsd.io.security.group_mapping import uncached_groups
 from hdfsd.io.security.groups import UnixGroups
 from hdfsd.io.security.login import daemon_login
 from hdfsd.io.site import (
@@ -156,12 +157,19 @@ def name_node(
             },
         ).handle
 
+    groups = (
+        UnixGroups(settings.group_overrides, settings.group_lookups_max)
+        if conf is None
+        else uncached_groups(
+            conf.scoped(settings.nameservice, settings.node_id), settings.group_lookups_max
+        )
+    )
     progress = StartupProgress()
     return NameNodeServer(
         settings,
         ports,
         user=user,
-        groups=UnixGroups(settings.group_overrides, settings.group_lookups_max),
+        groups=groups,
         snapshots=ForkingSnapshotWriter(),
         make_handler=make_handler,
         policy=policy,

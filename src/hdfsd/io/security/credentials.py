@@ -3,17 +3,20 @@
 Source: Hadoop Configuration.getPassword, AbstractJavaKeyStoreProvider, ZKUtil.
 As in Hadoop, providers are asked before the configuration. Of Hadoop's providers, hdfsd supports
 Java key stores in local files (`localjceks://file/…`, `jceks://file/…`), which `hadoop credential`
-writes.
+and `hdfsd credential` write.
 """
 
 from __future__ import annotations
 
 import os
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
 from pathlib import Path
 
 from hdfsd.base import uris
 from hdfsd.base.errors import ConfigError
+from hdfsd.config.configuration import Configuration
+from hdfsd.config.settings.ldap import Password
 from hdfsd.config.site_encoding import plain_text
 from hdfsd.io.small_files import read_small
 from hdfsd.security.keystores import jceks
@@ -52,29 +55,59 @@ def secret(
     return clear_text
 
 
+def password_of(password: Password, conf: Configuration) -> str:
+    """Returns a password from the first of its places that has one, or "". Raises ConfigError."""
+    for alias in password.aliases:
+        if found := secret(alias, "", *places_of(conf)):
+            return found
+    return password.clear_text or (resolved(f"@{password.file}") if password.file else "")
+
+
+def places_of(conf: Configuration) -> tuple[Mapping[str, str], Mapping[str, str]]:
+    """Returns the `configuration` and `environment` that the functions of this module take."""
+    directory = {} if conf.directory is None else {"HADOOP_CONF_DIR": conf.directory}
+    keys = {key: conf.get(key) or "" for key in (PROVIDERS_KEY, PASSWORD_FILE_KEY)}
+    return keys, {**os.environ, **directory}
+
+
 def _asked(
     provider: str, key: str, configuration: Mapping[str, str], environment: Mapping[str, str]
 ) -> str | None:
-    location = uris.parse(provider)
-    if location.scheme not in SCHEMES or location.authority != "file":
+    if not is_local(provider):
         raise ConfigError(
             f"{PROVIDERS_KEY}: hdfsd can't open {provider}, where {key} may be: copy it to a store"
-            f" in a local file (`hadoop credential create {key} -provider localjceks://file/PATH`)"
+            f" in a local file (`hdfsd credential create {key} -provider localjceks://file/PATH`)"
             " and name that, or set the key itself and leave the provider out for this daemon"
         )
-    if "${" in provider:
-        # No file has an unexpanded variable in its path, and a missing store would silently count
-        # as empty.
-        raise ConfigError(f"{PROVIDERS_KEY}: {provider}: the ${{…}} has no value: write the path")
-    path = Path(uris.file_path(provider))
     try:
-        content = read_small(path)
+        content = read_small(path_of(provider))
     except FileNotFoundError:
         return None  # As in Hadoop, a missing store is an empty one.
     except OSError as error:
         raise ConfigError(f"{provider}: can't be read: {error.strerror}") from error
+    with explained(provider):
+        return jceks.secret(content, store_password(configuration, environment), key)
+
+
+def is_local(provider: str) -> bool:
+    location = uris.parse(provider)
+    return location.scheme in SCHEMES and location.authority in ("file", "file@")
+
+
+def path_of(provider: str) -> Path:
+    """Returns the file of a local store. Raises ConfigError."""
+    if "${" in provider:
+        # No file has an unexpanded variable in its path, and a missing store would silently count
+        # as empty.
+        raise ConfigError(f"{PROVIDERS_KEY}: {provider}: the ${{…}} has no value: write the path")
+    return Path(uris.file_path(provider))
+
+
+@contextmanager
+def explained(provider: str) -> Iterator[None]:
+    """Turns BadStore into a ConfigError that says where the store's password is set."""
     try:
-        return jceks.secret(content, _password(configuration, environment), key)
+        yield
     except jceks.BadStore as error:
         raise ConfigError(
             f"{provider}: {error}. Set its password in {PASSWORD_VARIABLE} or in the file"
@@ -82,7 +115,7 @@ def _asked(
         ) from error
 
 
-def _password(configuration: Mapping[str, str], environment: Mapping[str, str]) -> str:
+def store_password(configuration: Mapping[str, str], environment: Mapping[str, str]) -> str:
     if PASSWORD_VARIABLE in environment:
         return environment[PASSWORD_VARIABLE]
     name = configuration.get(PASSWORD_FILE_KEY)

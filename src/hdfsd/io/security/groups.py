@@ -9,7 +9,8 @@ import grp
 import os
 import pwd
 import threading
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
+from typing import TypeVar
 
 from hdfsd.config.configuration import Configuration
 
@@ -18,6 +19,7 @@ GROUPS_MAX = 65_536
 LOOKUPS_MAX = 3
 """The number of concurrent lookups in daemons that have no setting for it."""
 _LIBC = ctypes.CDLL(None)
+T = TypeVar("T")
 
 
 class UnixGroups:
@@ -34,11 +36,11 @@ class UnixGroups:
         if user in self._static:
             return self._static[user]
         async with self._free:
-            return await _in_thread(user)
+            return await in_daemon_thread(lambda: _ask(user))
 
 
 def groups_for(conf: Configuration) -> UnixGroups:
-    """Creates the group mapping of a daemon that does not cache groups."""
+    """Creates the mapping with the groups of this machine and the fixed ones."""
     return UnixGroups(conf.get("hadoop.user.group.static.mapping.overrides") or "", LOOKUPS_MAX)
 
 
@@ -52,13 +54,13 @@ def parse_overrides(text: str) -> Mapping[str, tuple[str, ...]]:
     return table
 
 
-def _in_thread(user: str) -> asyncio.Future[tuple[str, ...]]:
-    """Looks up a user's groups in a daemon thread, which does not delay the exit: the database may
+def in_daemon_thread(ask: Callable[[], T]) -> asyncio.Future[T]:
+    """Asks a user database in a daemon thread, which does not delay the exit: the database may
     never answer."""
     loop = asyncio.get_running_loop()
-    future: asyncio.Future[tuple[str, ...]] = loop.create_future()
+    future: asyncio.Future[T] = loop.create_future()
 
-    def settle(found: tuple[str, ...] | Exception) -> None:
+    def settle(found: T | Exception) -> None:
         if future.done():
             return
         if isinstance(found, Exception):
@@ -67,9 +69,9 @@ def _in_thread(user: str) -> asyncio.Future[tuple[str, ...]]:
             future.set_result(found)
 
     def run() -> None:
-        found: tuple[str, ...] | Exception
+        found: T | Exception
         try:
-            found = _ask(user)
+            found = ask()
         except Exception as error:  # noqa: BLE001 - raised where the future is awaited
             found = error
         try:

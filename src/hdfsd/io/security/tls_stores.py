@@ -241,7 +241,9 @@ def _validity(store: KeyFile, certificate: bytes) -> tuple[datetime, datetime]:
 
 
 def _name(store: KeyFile) -> str:
-    return f"{store.key}.location={store.path}"
+    """Returns the setting that names a store. The keys of stores for LDAP lack `.location`."""
+    is_of_ldap = ".ldap." in store.key or store.key.startswith("javax.")
+    return f"{store.key}{'' if is_of_ldap else '.location'}={store.path}"
 
 
 def _read(store: KeyFile) -> bytes:

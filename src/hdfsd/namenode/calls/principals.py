@@ -20,19 +20,10 @@ from dataclasses import dataclass, replace
 from hdfsd.base.errors import IOFault, RetriableError
 from hdfsd.namespace.checks.permission import Principal
 from hdfsd.ports.clock import Clock
-from hdfsd.ports.groups import Groups
+from hdfsd.ports.groups import EXPIRY_LIFETIMES, LOOKUP_TIMEOUT_S, USERS_MAX, Groups
 from hdfsd.rpc.connection import Caller
 
 log = logging.getLogger(__name__)
-
-USERS_MAX = 10_000
-"""The number of cached users, which limits the memory that invented names can take. Beyond it, the
-entry with the oldest answer is removed."""
-LOOKUP_TIMEOUT_S = 20.0
-"""The wait for a user who is not cached. It is well below a client's own timeout, so that the
-client gets the reason."""
-EXPIRY_LIFETIMES = 10
-"""An entry expires after this many lifetimes without a new answer (Groups.expireAfterWrite)."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -95,7 +86,7 @@ class Principals:
             return self._superuser
         raise RetriableError(
             f"The groups of {user} are not known: the user database of the NameNode's machine has"
-            f" not answered within {LOOKUP_TIMEOUT_S:g} s"
+            f" not answered within {LOOKUP_TIMEOUT_S:g} s, or has failed (see its log)"
         )
 
     def look_up(self, caller: Caller) -> Awaitable[None] | None:

@@ -57,8 +57,9 @@ class _Class:
 
 
 def secret(content: bytes, password: str, alias: str) -> str | None:
-    """Returns the secret with the name `alias`, or None. Raises BadStore."""
-    entry = entries(content, password).get(alias)
+    """Returns the secret with the name `alias`, or None. Java stores every alias in lower case.
+    Raises BadStore."""
+    entry = entries(content, password).get(alias.lower())
     return None if entry is None else key_of(opened(entry, password)).decode("utf-8")
 
 

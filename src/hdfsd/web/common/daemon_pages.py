@@ -18,6 +18,7 @@ from hdfsd.web.common.log_level_page import LOG_LEVEL, LogLevelPage
 from hdfsd.web.common.log_pages import LOGS, LogPages
 from hdfsd.web.server.frame_headers import FrameHeaders
 from hdfsd.web.server.guard import HttpGuard
+from hdfsd.web.server.login_guard import LoginGuard
 from hdfsd.web.server.page_access import PageAccess
 from hdfsd.web.server.router import Route, Router
 from hdfsd.web.server.text_responses import TEXT, text, text_with_reason
@@ -102,10 +103,10 @@ async def _profile(request: HttpRequest) -> HttpResponse:
 
 
 class HttpServerWithDaemonPages(HttpServer):
-    """An HTTP server that adds these pages to every address, and in secure mode its guard."""
+    """An HTTP server that adds these pages to every address, and its guard if it has one."""
 
     def __init__(
-        self, server: HttpServer, pages: DaemonPages, guard: HttpGuard | None = None
+        self, server: HttpServer, pages: DaemonPages, guard: HttpGuard | LoginGuard | None = None
     ) -> None:
         self._guard = guard
         self._server = server

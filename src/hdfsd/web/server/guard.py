@@ -24,6 +24,7 @@ from hdfsd.security.signed_cookie import CookieSigner, Secrets, fits_in_cookie
 from hdfsd.security.spnego import NEGOTIATE, negotiate_header, negotiate_token
 from hdfsd.web.server.access_rules import UNKNOWN, Access, Rules, listed_rule
 from hdfsd.web.server.frame_headers import ALWAYS
+from hdfsd.web.server.logins import Logins
 from hdfsd.web.server.page_access import ADMINISTRATORS
 from hdfsd.web.server.proven_callers import kerberos_caller, token_text
 from hdfsd.web.server.text_responses import OPTIONS, TEXT, text_with_reason
@@ -57,6 +58,7 @@ class HttpGuard:
         clock: Clock,
         is_administrator: Callable[[Caller], Awaitable[bool]],
         impersonation: Impersonation,
+        logins: Logins | None = None,
     ) -> None:
         """Creates the guard. `accept` returns a new context with the server's `HTTP/` keys, and
         `secret` signs the cookies."""
@@ -73,6 +75,7 @@ class HttpGuard:
         self._clock = clock
         self._is_administrator = is_administrator
         self._impersonation = impersonation
+        self._logins = logins
 
     def around(self, handler: Handler) -> Handler:
         """Returns a handler that passes the allowed requests to `handler`, each with its proof."""
@@ -89,7 +92,13 @@ class HttpGuard:
                 )
                 return _refusal(error)
             if proof is None:
-                return CHALLENGE
+                if self._logins is None:
+                    return CHALLENGE
+                outcome = await self._logins.log_in(request, self._signer, self._clock.wall_ms())
+                if isinstance(outcome, HttpResponse):
+                    return outcome
+                # This proof has no principal, so that no such user can pass for a daemon.
+                proof, headers = Proof(user=outcome.user), dict(outcome.headers)
             response = await self._answer(replace(request, proof=proof), access, handler)
             # Clients check the server's token in errors and redirects too.
             return replace(response, headers={**response.headers, **headers})
@@ -165,13 +174,15 @@ class HttpGuard:
         caller = Caller(request.proof.user, None, request.peer)
         if self._settings.obeys_doas:
             caller = kerberos_caller(request)
-        caller = replace(caller, identity=Identity(AuthMethod.KERBEROS, principal))
-        if login.principal and daemon_principal(login.settings, roles, caller, login.principal):
-            return
+        name = principal or request.proof.user
+        caller = replace(caller, identity=Identity(AuthMethod.KERBEROS, name))
+        if principal and login.principal:
+            if daemon_principal(login.settings, roles, caller, login.principal):
+                return
         is_download = access is Access.IMAGE and request.method in ("GET", "HEAD")
         if access is not Access.ADMINISTRATOR and not is_download:
             keys = ", ".join(role.principal_key for role in roles)
-            raise AccessControl(f"Only daemons may use this path: {principal} is none of {keys}")
+            raise AccessControl(f"Only daemons may use this path: {name} is none of {keys}")
         if (waiting := self._impersonation.authorize(caller)) is not None:
             await waiting
         if not await self._is_administrator(caller):

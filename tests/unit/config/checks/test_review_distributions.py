@@ -113,7 +113,7 @@ PLUG_INS = {
     ".RangerHdfsAuthorizer",
     "dfs.namenode.authorization.provider.class": "org.apache.sentry.hdfs"
     ".SentryAuthorizationProvider",
-    "hadoop.security.group.mapping": "org.apache.hadoop.security.LdapGroupsMapping",
+    "hadoop.security.group.mapping": "com.example.GroupsMapping",
     "hadoop.security.impersonation.provider.class": "com.example.Impersonation",
     "hadoop.security.saslproperties.resolver.class": "org.apache.hadoop.security"
     ".WhitelistBasedResolver",

@@ -49,7 +49,10 @@ def test_the_keytab_of_the_first_key_that_is_set_or_else_the_daemons_own() -> No
 
 @pytest.mark.parametrize(
     ("key", "value"),
-    [(f"{PREFIX}type", "ldap"), ("dfs.web.authentication.kerberos.principal", "jn/a@R")],
+    [
+        (f"{PREFIX}type", "com.example.Handler"),
+        ("dfs.web.authentication.kerberos.principal", "jn/a@R"),
+    ],
 )
 def test_values_that_can_not_work(key: str, value: str) -> None:
     with pytest.raises(ConfigError, match=key):

@@ -67,7 +67,7 @@ def test_a_provider_that_cannot_be_opened_is_named_with_a_way_out(provider: str)
         asked(provider)
     told = str(caught.value)
     assert provider in told
-    assert f"hadoop credential create {AUTH} -provider localjceks://file/PATH" in told
+    assert f"hdfsd credential create {AUTH} -provider localjceks://file/PATH" in told
 
 
 def test_a_store_is_never_named_like_a_variable() -> None:

@@ -1,0 +1,176 @@
+"""Adapter. `hdfsd credential`: manages the passwords in a credential store, with the output of
+`hadoop credential` (CredentialShell)."""
+
+from __future__ import annotations
+
+import getpass
+import hmac
+import sys
+from collections.abc import Callable, Mapping, Sequence
+
+from hdfsd.base.command_syntax import Argument, Option, Syntax, help_table
+from hdfsd.base.errors import ConfigError
+from hdfsd.cli.common.generic_usage import GENERIC
+from hdfsd.io.prompt import confirm
+from hdfsd.io.security.credential_store import CredentialStore
+from hdfsd.io.security.credentials import PASSWORD_FILE_KEY, PASSWORD_VARIABLE, PROVIDERS_KEY
+from hdfsd.io.site import configuration_of
+
+ALIAS = Argument("<alias>")
+VALUE = Option(
+    "-value",
+    Argument("<alias-value>"),
+    alias="-v",
+    spelling="-value",
+    description="the password (default: from the terminal, or a line of standard input)",
+)
+SHARED = (
+    Option(
+        "-provider",
+        Argument("<provider-path>"),
+        description=f"the store, such as localjceks://file/PATH (default: {PROVIDERS_KEY})",
+    ),
+    Option("-strict", description="fails if the store has no password of its own"),
+    Option("-help"),
+)
+SYNTAX = Syntax(
+    commands={
+        "create": Syntax(
+            ALIAS, VALUE, *SHARED, description="Stores a password, usually under its key's name."
+        ),
+        "delete": Syntax(
+            ALIAS,
+            Option("-f", alias="-force", spelling="-f", description="does not ask first"),
+            *SHARED,
+            description="Removes a password.",
+        ),
+        "list": Syntax(*SHARED, description="Lists the names of the passwords."),
+        "check": Syntax(
+            ALIAS, VALUE, *SHARED, description="Compares a password with the stored one."
+        ),
+    },
+    generic=GENERIC.values(),
+)
+HELP = ("-help", "-h", "--help")
+Options = Mapping[str, str]
+
+
+def usage(command: str | None = None) -> str:
+    """Returns the help of one subcommand, or else of all."""
+    if command is not None:
+        syntax = SYNTAX.commands[command]
+        return f"{syntax.after(command)}:\n\n{syntax.description}\n{syntax.help_table()}"
+    lines = "\n".join(f"   [{one.after(name)}]" for name, one in SYNTAX.commands.items())
+    table = help_table({name: one.description for name, one in SYNTAX.commands.items()})
+    return f"Usage: hdfsd credential [generic options]\n   [-help]\n{lines}\n\n{table}"
+
+
+def main(arguments: Sequence[str]) -> int:
+    """Returns 0 or 1. Raises ConfigError."""
+    conf, words = configuration_of(arguments)
+    command = next((word for word in words if word in SYNTAX.commands), None)
+    if command is None:
+        is_asked = any(word in HELP for word in words)
+        print(usage(), file=sys.stdout if is_asked else sys.stderr)
+        return int(not is_asked)
+    alias, options = _parsed(command, words)
+    if "-help" in options:
+        print(usage(command))
+        return 0
+    providers = options.get("-provider") or conf.get(PROVIDERS_KEY)
+    if not providers:
+        raise ConfigError(f"no store is named: write -provider, or set {PROVIDERS_KEY}")
+    store = CredentialStore(providers.split(",")[0].strip(), conf)
+    if store.has_default_password:
+        advice = f"set {PASSWORD_VARIABLE}, or name a file with one in {PASSWORD_FILE_KEY}"
+        if "-strict" in options:
+            raise ConfigError(f"the store has no password of its own: {advice}")
+        if command == "create":
+            print(f"WARNING: only its file mode protects the store: {advice}", file=sys.stderr)
+    return _COMMANDS[command](store, alias, options)
+
+
+def _parsed(command: str, words: list[str]) -> tuple[str, Options]:
+    """Returns the alias and the options, which may also precede the subcommand. No message repeats
+    a word, because it may be a password. Raises ConfigError."""
+    syntax, options, others = SYNTAX.commands[command], {}, []
+    for option, values, word in syntax.scan(words):
+        if not option and word in HELP:
+            options["-help"] = ""
+        elif not option:
+            others.append(word)
+        elif len(values) < len(syntax.options[option].values):
+            raise ConfigError(f"{option} needs a value")
+        else:
+            options[option] = "".join(values)
+    is_valid = others[:1] == [command] and len(others) == 1 + syntax.least
+    if "-help" not in options and (not is_valid or others[-1][:1] in ("", "-")):
+        raise ConfigError(f"write {syntax.after(command)}")
+    return "".join(others[1:]), options
+
+
+def _password(options: Options, *, twice: bool) -> str:
+    if "-value" in options:
+        return options["-value"]
+    if not sys.stdin.isatty():
+        return sys.stdin.readline().rstrip("\r\n")
+    try:
+        while True:
+            password = getpass.getpass("Enter alias password: ")
+            if not twice or password == getpass.getpass("Enter alias password again: "):
+                return password
+            print("Passwords don't match. Try again.", file=sys.stderr)
+    except EOFError:
+        raise ConfigError("no password was entered") from None
+
+
+def _create(store: CredentialStore, alias: str, options: Options) -> int:
+    try:
+        store.create(alias, _password(options, twice=True))
+    except ConfigError:
+        print(f"Credential {alias} has NOT been created.")
+        raise
+    print(f"{alias} has been successfully created.\nProvider {store.uri} was updated.")
+    return 0
+
+
+def _delete(store: CredentialStore, alias: str, options: Options) -> int:
+    if "-f" not in options and not confirm(
+        f"You are about to DELETE the credential {alias} from CredentialProvider {store.uri}."
+        " Continue? "
+    ):
+        print("Nothing has been deleted.")
+        return 1
+    print(f"Deleting credential: {alias} from CredentialProvider: {store.uri}")
+    try:
+        store.delete(alias)
+    except ConfigError:
+        print(f"Credential {alias} has NOT been deleted.")
+        raise
+    print(f"Credential {alias} has been successfully deleted.\nProvider {store.uri} was updated.")
+    return 0
+
+
+def _list(store: CredentialStore, alias: str, options: Options) -> int:
+    aliases = store.aliases()
+    print(f"Listing aliases for CredentialProvider: {store.uri}", *aliases, sep="\n")
+    return 0
+
+
+def _check(store: CredentialStore, alias: str, options: Options) -> int:
+    """As in Hadoop, only the output says whether the password matches."""
+    print(f"Checking aliases for CredentialProvider: {store.uri}")
+    given, stored = _password(options, twice=False), store.password(alias)
+    matches = stored is not None and hmac.compare_digest(
+        stored.encode(), given.encode("utf-8", "surrogateescape")
+    )
+    print(f"Password match {'success' if matches else 'failed'} for {alias}.")
+    return 0
+
+
+_COMMANDS: Mapping[str, Callable[[CredentialStore, str, Options], int]] = {
+    "create": _create,
+    "delete": _delete,
+    "list": _list,
+    "check": _check,
+}

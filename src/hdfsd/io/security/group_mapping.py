@@ -1,0 +1,91 @@
+"""Adapter. Builds the mapping from users to groups that hadoop.security.group.mapping names."""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Mapping, Sequence
+
+from hdfsd.base.errors import ConfigError
+from hdfsd.config.configuration import Configuration
+from hdfsd.config.settings.groups import GroupMapping, Kind, asks_only_machine
+from hdfsd.io.clock import RealClock
+from hdfsd.io.security.group_cache import CachedGroups
+from hdfsd.io.security.groups import LOOKUPS_MAX, UnixGroups, groups_for, parse_overrides
+from hdfsd.ports.groups import Groups
+
+log = logging.getLogger(__name__)
+
+
+class CompositeGroups:
+    """The implementation of ports.groups.Groups that asks several others in turn."""
+
+    def __init__(
+        self, static: Mapping[str, tuple[str, ...]], sources: Sequence[Groups], *, is_combined: bool
+    ) -> None:
+        self._static = static
+        self._sources = sources
+        self._is_combined = is_combined
+
+    async def of(self, user: str) -> tuple[str, ...]:
+        """As in Hadoop, a source that fails is skipped, so that local users outlast an outage of
+        the directory. Raises its OSError if no other source knows the user."""
+        if user in self._static:
+            return self._static[user]
+        found: dict[str, None] = {}
+        failure = None
+        for source in self._sources:
+            try:
+                found |= dict.fromkeys(await source.of(user))
+            except OSError as error:
+                failure = error
+            if found and not self._is_combined:
+                break
+        if failure is not None:
+            if not found:
+                raise failure
+            log.warning("the groups of %s may be incomplete: %s", user, failure)
+        return tuple(found)
+
+
+def uncached_groups(conf: Configuration, threads_max: int = LOOKUPS_MAX) -> Groups:
+    """Returns the mapping of a daemon that has a cache of its own. Raises ConfigError."""
+    mapping: GroupMapping = GroupMapping.from_configuration(conf)
+    sources: list[Groups] = []
+    for source in mapping.sources:
+        if isinstance(source, Kind):
+            sources.append(UnixGroups("", threads_max))
+        else:
+            from hdfsd.io.security.ldap_users import LdapGroups
+
+            sources.append(LdapGroups(source, conf, threads_max))
+    static = parse_overrides(conf.get("hadoop.user.group.static.mapping.overrides") or "")
+    return CompositeGroups(static, sources, is_combined=mapping.is_combined)
+
+
+def cached_groups(conf: Configuration, *, is_needed: bool = False) -> Groups:
+    """Returns the mapping of any other daemon. Only the groups of this machine are not cached.
+
+    Raises ConfigError only if the mapping `is_needed`. The other daemons rarely look groups up,
+    and their machines may lack the directory's password, so they report that at each lookup.
+    """
+    if asks_only_machine(conf):
+        return groups_for(conf)
+    try:
+        return CachedGroups(
+            uncached_groups(conf),
+            RealClock(),
+            known_ms=conf.value("hadoop.security.groups.cache.secs"),
+            unknown_ms=conf.value("hadoop.security.groups.negative-cache.secs"),
+        )
+    except ConfigError as error:
+        if is_needed:
+            raise
+        return _Unusable(str(error))
+
+
+class _Unusable:
+    def __init__(self, reason: str) -> None:
+        self._reason = reason
+
+    async def of(self, user: str) -> tuple[str, ...]:
+        raise OSError(self._reason)

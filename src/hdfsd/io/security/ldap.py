@@ -1,0 +1,165 @@
+"""Adapter. Connections to an LDAP directory, through ldap3. They block, so threads use them."""
+
+from __future__ import annotations
+
+import logging
+import math
+import ssl
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager, suppress
+from typing import Any
+
+from hdfsd.config.configuration import Configuration
+from hdfsd.config.settings.ldap import LdapConnection, LdapServer, Store
+from hdfsd.config.settings.tls import TLS_VERSIONS, ClientTlsSettings, KeyFile
+from hdfsd.io.security.credentials import password_of
+from hdfsd.io.security.tls_stores import client_context
+from hdfsd.security.directory.group_search import Entry
+
+log = logging.getLogger(__name__)
+
+SUCCESS, SIZE_LIMIT_EXCEEDED = 0, 4
+REFUSALS = frozenset({19, 32, 34, 48, 49, 50, 53})
+"""The results with which directories refuse an account: a wrong password, or a name that is
+unknown, malformed or locked (RFC 4511, appendix A)."""
+PAGED_RESULTS = "1.2.840.113556.1.4.319"
+PAGE_ENTRIES = 500
+"""The size of a page. Active Directory returns at most 1,000 entries for one request."""
+
+
+class LdapFailed(OSError):
+    """The directory has not answered, or has answered with an error."""
+
+
+class AccountRefused(LdapFailed):
+    """The directory has refused a name and password."""
+
+
+class Session:
+    """A connection after its login."""
+
+    def __init__(self, connection: Any, server: LdapServer, search_ms: int) -> None:
+        self._connection = connection
+        self._server = server
+        self._search_s = math.ceil(search_ms / 1000)
+
+    def search(self, base: str, wanted: str, attributes: Sequence[str]) -> list[Entry]:
+        """Returns the matching entries below `base`. Referrals are not followed."""
+        base = ",".join(filter(None, (base, self._server.root)))
+        connection, cookie = self._connection, None
+        entries: list[Entry] = []
+        while True:
+            connection.search(
+                base,
+                wanted,
+                attributes=list(attributes),
+                time_limit=self._search_s,
+                paged_size=PAGE_ENTRIES,
+                paged_cookie=cookie,
+            )
+            result = connection.result
+            if result["result"] == SIZE_LIMIT_EXCEEDED:
+                log.warning("%s has returned only a part of the entries in %r", self._server, base)
+            elif result["result"] != SUCCESS:
+                raise LdapFailed(f"the search in {base!r} failed: {_described(result)}")
+            entries += (_entry(one) for one in connection.response if "raw_attributes" in one)
+            cookie = (
+                result.get("controls", {}).get(PAGED_RESULTS, {}).get("value", {}).get("cookie")
+            )
+            if not cookie:
+                return entries
+
+
+def _entry(found: Any) -> Entry:
+    attributes = {
+        name.lower(): [value.decode("utf-8", "replace") for value in values or ()]
+        for name, values in found["raw_attributes"].items()
+    }
+    return Entry(found["dn"], attributes)
+
+
+def _described(result: Any) -> str:
+    return f"{result['description']} {result['message']}".strip("\0 \n")
+
+
+class LdapClient:
+    def __init__(self, settings: LdapConnection, conf: Configuration) -> None:
+        """Reads the key stores, whose passwords may be in the credential stores of `conf`. Raises
+        ConfigError."""
+        self._settings = settings
+        self._context = None
+        if settings.starts_tls or any(server.uses_tls for server in settings.servers):
+            tls = ClientTlsSettings(
+                truststore=_opened(settings.truststore, conf),
+                keystore=_opened(settings.keystore, conf),
+                verifier="DEFAULT" if settings.checks_host_name else "ALLOW_ALL",
+                versions=TLS_VERSIONS,
+                reload_ms=0,
+            )
+            self._context = client_context(tls)
+
+    @contextmanager
+    def session(
+        self, server: LdapServer, name: str, password: str, search_ms: int = 0
+    ) -> Iterator[Session]:
+        """Connects and logs in; without a name or password, the session is anonymous. Raises
+        AccountRefused or LdapFailed, also for the searches."""
+        import ldap3
+
+        settings = self._settings
+        is_named = bool(name and password)
+        connection = None
+        try:
+            connection = ldap3.Connection(
+                ldap3.Server(
+                    server.host,
+                    server.port,
+                    use_ssl=server.uses_tls,
+                    tls=self._context and _tls_with(self._context, server.host),
+                    get_info=ldap3.NONE,
+                    connect_timeout=settings.connect_ms / 1000,
+                ),
+                user=name if is_named else None,
+                # ldap3 would normalise a password that is text. Java sends it unchanged.
+                password=password.encode() if is_named else None,
+                receive_timeout=math.ceil(settings.read_ms / 1000),
+                auto_referrals=False,
+                auto_escape=False,
+                check_names=False,
+                read_only=True,
+            )
+            connection.open(read_server_info=False)
+            if settings.starts_tls and not connection.start_tls(read_server_info=False):
+                raise LdapFailed("the server does not offer StartTLS")
+            if not connection.bind(read_server_info=False):
+                failure = AccountRefused if connection.result["result"] in REFUSALS else LdapFailed
+                raise failure(f"the login of {name!r} failed: {_described(connection.result)}")
+            yield Session(connection, server, search_ms)
+        except AccountRefused as error:
+            raise AccountRefused(f"{server}: {error}") from None
+        except (OSError, ldap3.core.exceptions.LDAPException) as error:
+            raise LdapFailed(f"{server}: {error}") from error
+        finally:
+            if connection is not None and (socket := connection.socket) is not None:
+                with suppress(OSError, ldap3.core.exceptions.LDAPException):
+                    connection.unbind()
+                socket.close()  # ldap3 leaves the socket of a failed connection open.
+
+
+def _opened(store: Store | None, conf: Configuration) -> KeyFile | None:
+    if store is None:
+        return None
+    return KeyFile(store.key, store.path, password_of(store.password, conf))
+
+
+def _tls_with(context: ssl.SSLContext, host: str) -> Any:
+    """Returns ldap3's settings of TLS, changed to use a context. By itself, ldap3 reads only PEM
+    files and verifies nothing."""
+    import ldap3
+
+    def wrap_socket(connection: Any, do_handshake: bool = True) -> None:
+        connection.socket = context.wrap_socket(connection.socket, server_hostname=host)
+
+    tls = ldap3.Tls(validate=ssl.CERT_REQUIRED)
+    tls.wrap_socket = wrap_socket
+    return tls

@@ -1,0 +1,110 @@
+"""Adapter. Asks the servers of an LDAP directory for a user's groups, or to check a password."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import threading
+from functools import partial
+
+from hdfsd.config.configuration import Configuration
+from hdfsd.config.settings.groups import BindUser, LdapGroupSettings
+from hdfsd.config.settings.ldap import LdapConnection
+from hdfsd.io.security.credentials import password_of
+from hdfsd.io.security.groups import in_daemon_thread
+from hdfsd.io.security.ldap import AccountRefused, LdapClient, LdapFailed
+from hdfsd.security.directory.group_search import groups_of
+
+log = logging.getLogger(__name__)
+
+CHECKS_MAX = 16
+"""The number of passwords that are checked at the same time."""
+
+
+class LdapGroups:
+    """The implementation of ports.groups.Groups with a directory. All lookups use one server and
+    one account until these fail."""
+
+    def __init__(self, settings: LdapGroupSettings, conf: Configuration, threads_max: int) -> None:
+        """Reads the passwords and key stores, but does not connect yet. Raises ConfigError."""
+        self._settings = settings
+        self._client = LdapClient(settings.connection, conf)
+        self._accounts = [_account_of(user, conf) for user in settings.bind_users]
+        for name, password in self._accounts:
+            if name and not password:
+                log.warning("the LDAP account %s has no password, so searches are anonymous", name)
+        self._free = asyncio.Semaphore(threads_max)
+        self._lock = threading.Lock()
+        # These two count the changes, so that simultaneous failures cause only one change.
+        self._server = self._account = 0
+        self._failures = 0
+        """The failures in a row of the present server."""
+
+    async def of(self, user: str) -> tuple[str, ...]:
+        async with self._free:
+            return await in_daemon_thread(partial(self._look_up, user))
+
+    def _look_up(self, user: str) -> tuple[str, ...]:
+        settings, servers = self._settings, self._settings.connection.servers
+        reasons: dict[str, None] = {}
+        for _ in range(settings.attempts):
+            server, account = self._server, self._account
+            name, password = self._accounts[account % len(self._accounts)]
+            try:
+                with self._client.session(
+                    servers[server % len(servers)], name, password, settings.search_ms
+                ) as session:
+                    groups = groups_of(user, settings.search, session.search)
+            except LdapFailed as error:
+                reasons[str(error)] = None
+                self._note_failure(error, server, account)
+            else:
+                self._failures = 0
+                if reasons:
+                    log.warning("a lookup of groups had to be repeated: %s", "; ".join(reasons))
+                return groups
+        raise LdapFailed("; ".join(reasons))
+
+    def _note_failure(self, error: LdapFailed, server: int, account: int) -> None:
+        with self._lock:
+            if isinstance(error, AccountRefused):
+                self._account = max(self._account, account + 1)
+            elif server == self._server:
+                self._failures += 1
+                if self._failures >= self._settings.attempts_per_server:
+                    self._server, self._failures = server + 1, 0
+
+
+def _account_of(user: BindUser, conf: Configuration) -> tuple[str, str]:
+    return user.name, password_of(user.password, conf)
+
+
+class LdapPasswords:
+    """The check of users' passwords. It begins with the server that answered last."""
+
+    def __init__(self, settings: LdapConnection, conf: Configuration) -> None:
+        """Reads the trust store, but does not connect yet. Raises ConfigError."""
+        self._client = LdapClient(settings, conf)
+        self._servers = settings.servers
+        self._free = asyncio.Semaphore(CHECKS_MAX)
+
+    async def accepts(self, name: str, password: str) -> bool:
+        """Returns whether the directory accepts an account. Raises OSError if no server answers."""
+        if not name or not password:
+            return False  # The session would be anonymous, and succeed.
+        async with self._free:
+            return await in_daemon_thread(partial(self._accepts, name, password))
+
+    def _accepts(self, name: str, password: str) -> bool:
+        reasons, servers = [], self._servers
+        for index, server in enumerate(servers):
+            try:
+                with self._client.session(server, name, password):
+                    return True
+            except AccountRefused as error:
+                log.info("%s", error)
+                return False
+            except LdapFailed as error:
+                reasons.append(str(error))
+                self._servers = servers[index + 1 :] + servers[: index + 1]
+        raise LdapFailed("; ".join(reasons))

@@ -1,0 +1,2 @@
+"""Core. Users from a directory: the searches for their groups, and the checks of their logins. Read
+`group_search` first."""

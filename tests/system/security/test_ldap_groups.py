@@ -1,0 +1,173 @@
+"""Groups from Debian's slapd. tests/interop/security/test_directory.py asks Hadoop the same."""
+
+from __future__ import annotations
+
+import asyncio
+import socket
+from collections.abc import Callable, Mapping
+from pathlib import Path
+
+import pytest
+
+from hdfsd.base.errors import ConfigError
+from hdfsd.config.configuration import Configuration
+from hdfsd.io.security.group_mapping import cached_groups, uncached_groups
+from tests.support.real.commands import output_of, run_hdfsd
+from tests.support.real.directory import (
+    ASKED,
+    BASE,
+    CLASSES,
+    MANY,
+    MAPPINGS,
+    READER,
+    READER_PASSWORD,
+    ROOTS_GROUPS,
+    Directory,
+    running_directory,
+)
+from tests.support.real.mini_cluster import SMALL, StartCluster
+from tests.support.real.ports import HOST, free_ports
+
+pytestmark = pytest.mark.system
+
+ALICES = {"Analysts", "ops"}
+PROVIDERS = "hadoop.security.credential.provider.path"
+
+
+def groups_of(keys: Mapping[str, str], user: str = "alice") -> set[str]:
+    return set(asyncio.run(uncached_groups(Configuration.parse([], keys)).of(user)))
+
+
+def stored(directory: Path, alias: str) -> dict[str, str]:
+    provider = f"localjceks://file{directory}/ldap.jceks"
+    words = ("credential", "create", alias, "-provider", provider)
+    output_of(run_hdfsd(*words, stdin=f"{READER_PASSWORD}\n".encode()))
+    return {PROVIDERS: provider}
+
+
+@pytest.mark.parametrize("name", MAPPINGS)
+def test_each_mapping_finds_its_groups(ldap: Directory, name: str) -> None:
+    changes, expected = MAPPINGS[name]
+    found = {user: groups_of(ldap.group_keys(changes), user) for user in ASKED}
+    assert {user: groups for user, groups in found.items() if groups} == expected
+
+
+def test_groups_beyond_the_size_limit_come_in_pages(ldap: Directory) -> None:
+    assert len(groups_of(ldap.group_keys(), "dave")) == MANY
+
+
+def test_bases_are_relative_to_the_name_in_the_url(ldap: Directory) -> None:
+    changes = {".ldap.url": f"{ldap.url}/{BASE}", ".ldap.base": "", ".ldap.userbase": "ou=people"}
+    assert groups_of(ldap.group_keys(changes)) == ALICES
+
+
+def test_the_password_may_be_in_a_file_or_a_store(ldap: Directory, tmp_path: Path) -> None:
+    (tmp_path / "password").write_text(f"{READER_PASSWORD}\n")
+    in_file = {".ldap.bind.password": "", ".ldap.bind.password.file": str(tmp_path / "password")}
+    assert groups_of(ldap.group_keys(in_file)) == ALICES
+    wrong = {".ldap.bind.password": "outdated"}
+    aliased = ldap.group_keys(wrong | {".ldap.bind.password.alias": "Reader"})
+    assert groups_of(aliased | stored(tmp_path, "Reader")) == ALICES
+    with pytest.raises(OSError, match="invalidCredentials") as refused:
+        groups_of(ldap.group_keys(wrong))
+    assert "outdated" not in str(refused.value)
+
+
+def test_the_next_account_replaces_a_refused_one(ldap: Directory) -> None:
+    accounts = {".ldap.bind.users": "old,new"}
+    for alias, password in (("old", "outdated"), ("new", READER_PASSWORD)):
+        accounts[f".ldap.bind.users.{alias}.bind.user"] = READER
+        accounts[f".ldap.bind.users.{alias}.bind.password"] = password
+    assert groups_of(ldap.group_keys(accounts | {".ldap.bind.password": ""})) == ALICES
+
+
+def test_the_next_server_replaces_dead_and_silent_ones(ldap: Directory) -> None:
+    with socket.create_server((HOST, 0)) as silent:
+        ports = (free_ports(1)[0], silent.getsockname()[1], ldap.port)
+        changes = {
+            ".ldap.url": ",".join(f"ldap://{HOST}:{port}" for port in ports),
+            ".ldap.read.timeout.ms": "2000",
+            ".ldap.num.attempts": "9",
+            ".ldap.num.attempts.before.failover": "1",
+        }
+        assert groups_of(ldap.group_keys(changes)) == ALICES
+
+
+def test_a_failure_is_not_taken_for_a_user_without_groups(ldap: Directory) -> None:
+    with pytest.raises(OSError, match="the search in 'dc=no' failed: noSuchObject"):
+        groups_of(ldap.group_keys({".ldap.base": "dc=no"}))
+    composite = ldap.group_keys(
+        {
+            "": f"{CLASSES}CompositeGroupsMapping",
+            ".providers": "ad,machine",
+            ".provider.ad": f"{CLASSES}LdapGroupsMapping",
+            ".provider.ad.ldap.url": f"ldap://{HOST}:{free_ports(1)[0]}",
+            ".provider.machine": f"{CLASSES}JniBasedUnixGroupsMapping",
+        }
+    )
+    assert groups_of(composite, "root") == ROOTS_GROUPS
+    with pytest.raises(OSError, match="refused"):
+        groups_of(composite, "nobody-at-all")
+
+
+def test_tls_verifies_the_server(ldap: Directory) -> None:
+    trust = {".ldap.ssl.truststore": str(ldap.root / "authority.pem")}
+    assert groups_of(ldap.group_keys(trust | {".ldap.url": ldap.tls_url})) == ALICES
+    forced = {".ldap.url": ldap.tls_url.replace("ldaps", "ldap"), ".ldap.ssl": "true"}
+    assert groups_of(ldap.group_keys(trust | forced)) == ALICES
+    with pytest.raises(OSError, match="CERTIFICATE_VERIFY_FAILED"):
+        groups_of(ldap.group_keys({".ldap.url": ldap.tls_url}))
+    with pytest.raises(OSError, match="Hostname mismatch"):
+        groups_of(ldap.group_keys(trust | {".ldap.url": ldap.tls_url.replace(HOST, "localhost")}))
+
+
+def test_a_client_certificate_is_presented(
+    need_program: Callable[[str, str], str], tmp_path: Path
+) -> None:
+    with running_directory(need_program("slapd", "slapd"), tmp_path, needs_certificate=True) as own:
+        tls = {".ldap.url": own.tls_url, ".ldap.ssl.truststore": str(tmp_path / "authority.pem")}
+        with pytest.raises(OSError, match=own.tls_url):
+            groups_of(own.group_keys(tls))
+        tls[".ldap.ssl.keystore"] = str(tmp_path / "client.p12")
+        assert groups_of(own.group_keys(tls | {".ldap.ssl.keystore.password": "client"})) == ALICES
+
+
+def test_a_missing_password_file_stops_only_daemons_that_need_groups(ldap: Directory) -> None:
+    changes = {".ldap.bind.password": "", ".ldap.bind.password.file": "/no/such/file"}
+    conf = Configuration.parse([], ldap.group_keys(changes))
+    with pytest.raises(ConfigError, match="/no/such/file"):
+        cached_groups(conf, is_needed=True)
+    groups = cached_groups(conf)
+    with pytest.raises(OSError, match="/no/such/file"):
+        asyncio.run(groups.of("alice"))
+
+
+def test_a_cluster_grants_access_by_groups_also_while_the_directory_hangs(
+    ldap: Directory, start_own_cluster: StartCluster, tmp_path: Path
+) -> None:
+    keys = ldap.group_keys({".ldap.bind.password": ""})
+    keys |= stored(tmp_path, "hadoop.security.group.mapping.ldap.bind.password")
+    keys["hadoop.security.groups.cache.secs"] = "3600"
+    cluster = start_own_cluster(*SMALL, keys=keys)
+    assert "alice : Analysts ops\n" in cluster.must("groups", "alice")
+    cluster.must("dfs", "-mkdir", "/ops")
+    cluster.must("dfs", "-chgrp", "ops", "/ops")
+    cluster.must("dfs", "-chmod", "770", "/ops")
+    alice = cluster.acting_as("alice")
+    alice.must("dfs", "-touchz", "/ops/first")
+    assert "Permission denied" in cluster.acting_as("carol").run("dfs", "-ls", "/ops").stderr
+    ldap.process.freeze()
+    try:
+        words = ("--config", cluster.conf_dir, "dfs", "-touchz", "/ops/bobs")
+        bob = cluster.processes.hdfsd("bob", *words, env=cluster.env("bob"))
+        bob.wait_for("bob's lookup", lambda: has_unread_request(ldap.port))
+        alice.must("dfs", "-touchz", "/ops/second")
+        assert bob.poll() is None
+    finally:
+        ldap.process.thaw()
+    assert bob.wait() == 0
+
+
+def has_unread_request(port: int) -> bool:
+    rows = (line.split() for line in Path("/proc/net/tcp").read_text().splitlines()[1:])
+    return any(row[1].endswith(f":{port:04X}") and int(row[4][9:], 16) for row in rows)

@@ -1,0 +1,55 @@
+"""Logins by password, with a stand-in for Active Directory."""
+
+from __future__ import annotations
+
+import asyncio
+import base64
+from typing import Any
+
+from hdfsd.config.settings.ldap import LdapConnection
+from hdfsd.config.settings.web_logins import PasswordLogin
+from hdfsd.ports.http import HttpRequest
+from hdfsd.security.signed_cookie import CookieSigner
+from hdfsd.web.server.logins import PasswordLogins
+
+SIGNER = CookieSigner(b"secret", validity_ms=1000)
+NOTHING: Any = None
+
+
+async def accepts(name: str, password: str) -> bool:
+    if password == "outage":
+        raise OSError("down")
+    return "@" in name and password == "right"
+
+
+def log_in(login: str, cookie: str = "", rules: Any = None, op: str = "OPEN", **more: Any) -> Any:
+    connection = LdapConnection(servers=(), connect_ms=1, read_ms=1)
+    settings = PasswordLogin(connection=connection, base=None, domain="x.com", **more)
+    headers = {"cookie": cookie}
+    if login:
+        headers["authorization"] = f"Basic {base64.b64encode(login.encode()).decode()}"
+    request = HttpRequest("GET", "/", {"op": op}, headers, NOTHING)
+    return asyncio.run(PasswordLogins(settings, accepts, rules).log_in(request, SIGNER, 0))
+
+
+def test_only_the_own_domain_is_removed_and_only_without_rules() -> None:
+    users = [log_in(f"{name}:right").user for name in ("a", "a@X.COM", "a@y.com")]
+    assert users == ["a", "a", "a@y.com"]
+    assert log_in("hdfs:right", rules=lambda name: f"ad-{name[:4]}").user == "ad-hdfs"
+
+
+def test_a_cookie_outlasts_an_outage_but_counts_only_for_its_user() -> None:
+    cookie = log_in("a:right").headers["Set-Cookie"]
+    assert log_in("a:outage", cookie).user == log_in("", cookie).user == "a"
+    assert log_in("b:outage", cookie).status == 503
+    assert log_in("b:wrong", cookie).status == 403
+
+
+def test_the_cookie_of_a_mere_name_is_no_login() -> None:
+    assert log_in("", SIGNER.cookie("a", 0)).status == 401
+
+
+def test_tokens_may_be_kept_for_kerberos() -> None:
+    assert log_in("a:right", op="getDelegationToken").user == "a"
+    assert log_in("a:right", op="getDelegationToken", gets_tokens=False).status == 401
+    assert log_in("a:right", gets_tokens=False).user == "a"
