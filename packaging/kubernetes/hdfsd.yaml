@@ -125,6 +125,7 @@ spec:
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname
           whenUnsatisfiable: DoNotSchedule
+          nodeTaintsPolicy: Honor
           labelSelector:
             matchLabels: {app: journalnode}
       volumes:
@@ -166,7 +167,7 @@ spec:
             timeoutSeconds: 5
             failureThreshold: 6
           readinessProbe:
-            httpGet: {path: "/jmx?qry=none:*", port: 8480}
+            httpGet: {path: /isReady, port: 8480}
             timeoutSeconds: 5
             periodSeconds: 5
 ---
@@ -230,6 +231,7 @@ spec:
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname
           whenUnsatisfiable: DoNotSchedule
+          nodeTaintsPolicy: Honor
           labelSelector:
             matchLabels: {app: namenode}
       volumes:
@@ -271,7 +273,7 @@ spec:
             timeoutSeconds: 5
             failureThreshold: 6
           readinessProbe:
-            httpGet: {path: "/jmx?qry=none:*", port: 9870}
+            httpGet: {path: /isReady, port: 9870}
             timeoutSeconds: 5
             periodSeconds: 5
         - name: zkfc
@@ -296,8 +298,7 @@ spec:
             timeoutSeconds: 5
             failureThreshold: 6
           readinessProbe:
-            exec:
-              command: [bash, -c, "curl -fs --noproxy '*' 127.0.0.1:8018/metrics | grep '^hdfsd_failover_in_election 1'"]
+            httpGet: {path: /isReady, port: 8018}
             timeoutSeconds: 5
             periodSeconds: 5
 ---
@@ -349,6 +350,7 @@ spec:
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname
           whenUnsatisfiable: DoNotSchedule
+          nodeTaintsPolicy: Honor
           labelSelector:
             matchLabels: {app: datanode}
       volumes:
@@ -377,6 +379,6 @@ spec:
             timeoutSeconds: 5
             failureThreshold: 6
           readinessProbe:
-            httpGet: {path: "/jmx?qry=none:*", port: 9864}
+            httpGet: {path: /isReady, port: 9864}
             timeoutSeconds: 5
             periodSeconds: 5

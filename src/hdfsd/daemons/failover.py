@@ -50,6 +50,7 @@ from hdfsd.rpc.impersonation import Impersonation
 from hdfsd.web.daemons.controller_pages import ControllerPages
 from hdfsd.web.metrics.common_beans import CommonBeans
 from hdfsd.web.metrics.jmx_client import read_transitions
+from hdfsd.web.server.response_cache import RecentAnswer
 
 log = logging.getLogger(__name__)
 
@@ -223,9 +224,13 @@ async def serve(
         return ControllerPages(controller, ports.clock, place, common).handle
 
     def on_started(controller: FailoverController) -> None:
+        refusals = RecentAnswer(controller.lock_refusal, ports.clock, fresh_ms=10_000)
+
         async def readiness() -> Readiness:
+            health, election = controller.health, controller.election
+            refusal = await refusals.get() if election is ElectionState.STANDBY else ""
             return controller_readiness(
-                controller.health, controller.election, stays_out=controller.stays_out
+                health, election, stays_out=controller.stays_out, refusal=refusal
             )
 
         service_manager().probe = readiness

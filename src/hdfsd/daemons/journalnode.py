@@ -2,18 +2,20 @@
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Sequence
 from functools import partial
 
 from hdfsd.base import native
 from hdfsd.base.errors import ConfigError
+from hdfsd.base.ids import Address
 from hdfsd.config.checks.review import Daemon
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.settings.journalnode import JournalNodeSettings
 from hdfsd.config.settings.security import Role
 from hdfsd.daemons.command_lines import SITE
 from hdfsd.daemons.impersonation import impersonation_of
-from hdfsd.daemons.readiness import Readiness, journalnode_readiness
+from hdfsd.daemons.readiness import Absence, Readiness, journalnode_readiness
 from hdfsd.daemons.real_ports import RealPorts, ports_with_conf_page
 from hdfsd.daemons.run_daemon import run_daemon
 from hdfsd.daemons.service_manager import service_manager
@@ -30,11 +32,16 @@ from hdfsd.rpc.impersonation import Impersonation
 from hdfsd.rpc.policy import CallPolicy, Stages
 from hdfsd.web.daemons.journalnode_pages import JournalNodePages
 from hdfsd.web.metrics.common_beans import CommonBeans
+from hdfsd.web.server.response_cache import RecentAnswer
 from hdfsd.wire.services import QJOURNAL_PROTOCOL
 
 USAGE = f"""\
 Usage: hdfsd journalnode {SITE}
 Runs a JournalNode; its data go to dfs.journalnode.edits.dir."""
+
+PEER_S = 2
+WRITER_GONE_MS = 3000
+"""The silence after which a journal counts as having no writer. A running one is heard sooner."""
 
 
 class JournalNodeDaemon(JournalNodeServer):
@@ -59,6 +66,8 @@ class JournalNodeDaemon(JournalNodeServer):
             user=ports.user,
             policy=policy,
         )
+        self._joined: set[str] = set()
+        self._absences = RecentAnswer(self._find_absences, ports.clock)
         if native.AVAILABLE:
             answer = partial(answer_single_batch, self.node)
             policy.stages = Stages(runs={(QJOURNAL_PROTOCOL, "journal"): answer})
@@ -69,7 +78,47 @@ class JournalNodeDaemon(JournalNodeServer):
         return journalnode_readiness(
             {name: journal.failure for name, journal in journals.items()},
             is_learning=any(state.learn_until is not None for state in states),
+            absences=await self._absences.get(),
         )
+
+    async def _find_absences(self) -> dict[str, Absence]:
+        """Checks the journals that this JournalNode has not taken part in since its start."""
+        found = {}
+        for one in self._settings.journals:
+            journal = self.node.journal(name := one.journal_id)
+            state = journal.acceptor.state
+            if journal.acceptor.open_first is not None and state.learn_until is None:
+                self._joined.add(name)
+            if name in self._joined or (state.place is not None and not state.place.is_voter):
+                continue
+            nodes = one.nodes if state.place is None else state.place.record.members
+            is_listed = state.place is not None or self._is_listed(nodes)
+            if state.storage is not None:
+                absence = Absence.BEHIND if is_listed else Absence.UNLISTED
+            elif is_listed or len(self._settings.journals) == 1:
+                absence = Absence.UNFORMATTED
+            else:
+                continue  # In a federation, other JournalNodes may have this journal.
+            if any(await asyncio.gather(*(self._hears_writer(node, name) for node in nodes))):
+                found[name] = absence
+        return found
+
+    def _is_listed(self, nodes: Sequence[Address]) -> bool:
+        port = self._settings.rpc.port
+        return any(node.port == port and self._is_own_rpc_host(node.host) for node in nodes)
+
+    async def _hears_writer(self, node: Address, journal_id: str) -> bool:
+        if self._is_listed([node]):
+            return False
+        peer = self._peer(node, journal_id)
+        try:
+            async with asyncio.timeout(PEER_S):
+                silent_ms = await peer.writer_silent_ms()
+        except TimeoutError:
+            return False
+        finally:
+            await peer.close()
+        return silent_ms is not None and silent_ms < WRITER_GONE_MS
 
 
 async def serve(

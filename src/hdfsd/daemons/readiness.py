@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass
+from enum import Enum
 
 from hdfsd.datanode.namenodes.contact import Contact
 from hdfsd.failover.elector import ElectionState
@@ -23,6 +24,8 @@ SETTLED = frozenset({ElectionState.ACTIVE, ElectionState.STANDBY})
 class Readiness:
     is_ready: bool
     status: str
+    awaits_operator: bool = False
+    """Whether waiting can't make the daemon ready. systemd then counts it as started anyway."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -48,18 +51,35 @@ def namenode_readiness(state: str, obstacle: str | None, wait: SafeModeWait | No
     return Readiness(not expects_end, f"{state}: {wait.message}")
 
 
-def journalnode_readiness(failures: Mapping[str, str], *, is_learning: bool) -> Readiness:
-    """A JournalNode that is learning is ready, because only an active NameNode ends that state."""
+class Absence(Enum):
+    """The reasons for which a running writer of a journal does not count on this JournalNode."""
+
+    UNFORMATTED = "is not formatted here: stop this JournalNode, and run `hdfsd prepare`"
+    UNLISTED = "has no JournalNode with this host's address"
+    BEHIND = "waits for the active NameNode to include this JournalNode in a new segment"
+
+
+def journalnode_readiness(
+    failures: Mapping[str, str], *, is_learning: bool, absences: Mapping[str, Absence] | None = None
+) -> Readiness:
+    """`absences` has the journals that are being written without this JournalNode. A journal
+    without a writer does not count, because only an active NameNode can bring a JournalNode up to
+    date."""
     for name, failure in failures.items():
         if failure:
             return Readiness(False, f"journal {name} can't be opened: {failure}")
+    for name, absence in (absences or {}).items():
+        return Readiness(False, f"journal {name} {absence.value}", absence is not Absence.BEHIND)
     return Readiness(True, "catching up, without a vote yet" if is_learning else "serving")
 
 
 def controller_readiness(
-    health: HealthState, election: ElectionState, *, stays_out: bool
+    health: HealthState, election: ElectionState, *, stays_out: bool, refusal: str = ""
 ) -> Readiness:
-    """`stays_out` says that the controller must not take part, such as that of an observer."""
+    """`stays_out` says that the controller must not take part, such as that of an observer.
+    `refusal` says why it could not take the lock."""
+    if refusal:
+        return Readiness(False, f"it could not take the lock: {refusal}")
     if health is not HealthState.SERVICE_HEALTHY:
         return Readiness(False, f"waiting for its NameNode, which is {health.value}")
     return Readiness(election in SETTLED or stays_out, election.value)

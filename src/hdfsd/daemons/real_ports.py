@@ -14,6 +14,7 @@ from hdfsd.config.settings.security import Role, SecuritySettings
 from hdfsd.config.settings.web_logins import works_without_kerberos
 from hdfsd.config.web_addresses import TlsAddress, WebServer
 from hdfsd.daemons.http_guard import http_guard, login_guard
+from hdfsd.daemons.service_manager import readiness_now
 from hdfsd.io.clock import RealClock
 from hdfsd.io.files.disk import RealDisk
 from hdfsd.io.files.shared_files import RealSharedFiles
@@ -112,7 +113,7 @@ def ports_with_conf_page(
         own = server_tls(conf, server)
     if own is not None and isinstance(addresses[0], TlsAddress):
         trusted.context("")  # The other daemons need TLS too, so a bad trust store must fail now.
-    pages = DaemonPages(conf, RealDiagnostics(), cached_groups(conf).of)
+    pages = DaemonPages(conf, RealDiagnostics(), cached_groups(conf).of, readiness_now)
     http = RealHttpServer(own, HttpLimits.from_configuration(conf), shutdown_ms)
     guard: HttpGuard | LoginGuard | None = None
     rules = DATANODE_RULES if server is WebServer.DATANODE else RULES

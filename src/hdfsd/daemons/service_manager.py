@@ -66,7 +66,8 @@ class ServiceManager:
             status = " ".join(found.status.split())[:STATUS_CHARACTERS_MAX]
             if status != self._status and self._send(f"STATUS={status}"):
                 self._status = status
-            if found.is_ready and not self.is_ready and self._send("READY=1"):
+            has_started = found.is_ready or found.awaits_operator
+            if has_started and not self.is_ready and self._send("READY=1"):
                 self.is_ready = True
                 log.info("ready: %s", status)
             await asyncio.sleep(1 if self.is_ready else POLL_S)
@@ -113,6 +114,11 @@ MANAGER: ContextVar[ServiceManager] = ContextVar("service manager")
 def service_manager() -> ServiceManager:
     """Returns the daemon's manager, or a silent one if the daemon runs inside another program."""
     return MANAGER.get(None) or ServiceManager({})
+
+
+async def readiness_now() -> tuple[bool, str]:
+    found = await service_manager().probe()
+    return found.is_ready, found.status
 
 
 def report_status(status: str, *, is_ready: bool) -> None:

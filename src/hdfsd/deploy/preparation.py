@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import socket
 from collections.abc import Awaitable, Callable, Sequence
 from functools import partial
 
@@ -21,7 +22,7 @@ from hdfsd.daemons.real_ports import RealPorts
 from hdfsd.deploy import survey
 from hdfsd.deploy.roles import DATANODE, JOURNALNODE, NAMENODE, ZKFC
 from hdfsd.deploy.steps import Action, Content, Step, Unknown, journalnode_step, namenode_step
-from hdfsd.io.site import arrives_at, is_local_host
+from hdfsd.io.site import addresses_of, arrives_at, is_local_host
 from hdfsd.journal.node import JournalNode
 from hdfsd.journal.peers import Peer
 from hdfsd.journal.syncer import JournalSyncer, SyncOptions
@@ -31,6 +32,8 @@ RETRY_S = 5.0
 """The pause after a bootstrap that failed, which prints many lines."""
 REMINDER_MS = 30_000
 """The time after which the command repeats what it is waiting for."""
+UNKNOWN_NAME_MS = 60_000
+"""The wait for a JournalNode's name that is unknown, and may as well be that of a lost host."""
 DONE = {Action.NOTHING: "nothing to do", Action.FORMAT: "formatted", Action.COPY: "copied"}
 
 
@@ -132,6 +135,9 @@ class Preparation:
                 if any(arrives_at(host, settings.rpc_bind.host) for host in hosts):
                     return Step(Action.REFUSE, why)
                 return Step(Action.NOTHING, f"this JournalNode is not a member, and {why}")
+        if not own and content is Content.EMPTY:
+            if late := await self._late_name(settings, nodes, journal_id):
+                return Step(Action.WAIT, f"the name {late}, which may be this host's, to lead here")
         if not own:
             return Step(Action.NOTHING, f"journal {journal_id} is on other JournalNodes")
         answers = await asyncio.gather(
@@ -145,6 +151,26 @@ class Preparation:
         if step.action is Action.COPY and not await self._copy_journal(settings, journal_id, peers):
             return Step(Action.WAIT, "the other JournalNodes to agree on the journal")
         return step
+
+    async def _late_name(
+        self, settings: JournalNodeSettings, nodes: Sequence[Address], journal_id: str
+    ) -> str | None:
+        """Returns a JournalNode's name that may soon lead to this host, if there is a journal to
+        copy. The name of a new pod is unknown at first, or has the former pod's address."""
+        waited_ms = self._ports.clock.now_ms() - (self._deadline_ms - self._timeout_ms)
+        own_label = socket.gethostname().partition(".")[0].lower()
+        late = [
+            node.host
+            for node in nodes
+            if node.port == settings.rpc.port
+            and not is_local_host(node.host)
+            and (
+                node.host.partition(".")[0].lower() == own_label
+                or (waited_ms < UNKNOWN_NAME_MS and not addresses_of(node.host))
+            )
+        ]
+        asked = (survey.journal_content(node, journal_id, self._ports) for node in nodes)
+        return late[0] if late and Content.DATA in await asyncio.gather(*asked) else None
 
     async def _copy_journal(
         self, settings: JournalNodeSettings, journal_id: str, peers: Sequence[Address]

@@ -256,6 +256,12 @@ def lock_unreadable(cluster: Cluster) -> Iterator[Finding]:
                 f"it can't read the lock of the election: {error}",
                 "repair what the message names; until then no NameNode takes over",
             )
+        elif refusal := explained.get("lock", {}).get("refusal"):
+            yield critical(
+                f"failover controller of {node.name}",
+                f"it could not take the lock of the election: {refusal}",
+                f"repair what the message names; until then {node.name} can't take over",
+            )
 
 
 def failover_failed(cluster: Cluster) -> Iterator[Finding]:

@@ -25,7 +25,13 @@ from hdfsd.failover.elector import (
     EventKind,
     EventResult,
 )
-from hdfsd.ports.coordination import Coordination, LockView, SeizableLock, SessionState
+from hdfsd.ports.coordination import (
+    Coordination,
+    LockView,
+    RehearsingLock,
+    SeizableLock,
+    SessionState,
+)
 
 log = logging.getLogger(__name__)
 
@@ -169,6 +175,11 @@ class Candidate:
     async def lock_holder(self) -> LockView | None:
         """Returns the current holder of the lock. Raises LinkError."""
         return await self._coordination.read_lock()
+
+    async def rehearse(self) -> None:
+        """Raises HdfsdError if the lock service would refuse the writes of a takeover."""
+        if isinstance(self._coordination, RehearsingLock):
+            await self._coordination.rehearse()
 
     def _handle(self, event: ElectionEvent) -> None:
         # Otherwise the election is ending.

@@ -293,7 +293,11 @@ class FailoverController:
 
     async def explain(self) -> dict[str, Any]:
         """Returns the state of this controller and its recent failovers, as JSON."""
-        lock, takeover = await asyncio.gather(self._explain_lock(), self._explain_takeover())
+        lock, takeover, refusal = await asyncio.gather(
+            self._explain_lock(), self._explain_takeover(), self.lock_refusal()
+        )
+        if refusal:
+            lock["refusal"] = refusal
         history = self._history
         return {
             "namenode": {
@@ -322,6 +326,20 @@ class FailoverController:
             "fencing_methods": self._control.fencing_methods,
             **history.timeline.as_json(),
         }
+
+    async def lock_refusal(self) -> str:
+        """Returns why this standby could not take the lock if it became free, or "" if it could. A
+        lock service may answer reads and renewals, and still refuse writes."""
+        if self.election is not ElectionState.STANDBY:
+            return ""
+        try:
+            async with asyncio.timeout(LOCK_SERVICE_S):
+                await self._candidate.rehearse()
+        except TimeoutError:
+            return f"the lock service did not answer a write in {LOCK_SERVICE_S:g} s"
+        except HdfsdError as error:
+            return str(error)
+        return ""
 
     async def _explain_takeover(self) -> dict[str, Any] | None:
         return None if self._holder_watch is None else await self._holder_watch.explain()

@@ -29,7 +29,7 @@ class NodeView:
     """The name of the election state; `UNKNOWN` if the controller can't report it, "" if it is
     down."""
     obstacle: str = ""
-    """Why the controller keeps the NameNode out of the election; "" if it does not."""
+    """Why the controller can't win the election; "" if it can."""
     seizes_after_ms: int | None = None
     """The silence after which the controller would take the lock from a lost machine; None if it
     would wait for the session."""
@@ -113,12 +113,13 @@ def obstacle_of(node: NodeView) -> str:
         return "its controller does not answer"
     if node.controller not in WAITING:
         return node.obstacle or f"its controller is {node.controller}"
-    return ""
+    return node.obstacle
 
 
 def obstacle_in_controller(controller: Mapping[str, Any]) -> str:
-    """Returns why a controller stays out of the election, from its own explanation; "" if it does
-    not."""
+    """Returns why a controller can't win the election, from its own explanation; "" if it can."""
+    if refusal := controller.get("lock", {}).get("refusal"):
+        return f"its controller could not take the lock: {refusal}"
     if not controller or controller["election"]["state"] != "OUT":
         return ""
     if not controller.get("eligible", True):

@@ -254,7 +254,7 @@ def impersonation_rules(conf: Configuration, prefix: str = PREFIX) -> Mapping[st
 
 def listed_addresses(key: str, host: str) -> set[str]:
     """Returns the addresses of a host that a key names, and logs a warning if there are none."""
-    found = _addresses_of(host)
+    found = addresses_of(host)
     if not found:
         log.warning("%s: %s can't be resolved", key, host)
     return found
@@ -279,7 +279,7 @@ def current_user() -> str:
 
 def is_local_host(host: str) -> bool:
     """Returns whether a host name or address belongs to this machine, by trying to bind it."""
-    return any(_can_bind(address) for address in sorted(_addresses_of(host)))
+    return any(_can_bind(address) for address in sorted(addresses_of(host)))
 
 
 def arrives_at(host: str, bound: str) -> bool:
@@ -290,10 +290,10 @@ def arrives_at(host: str, bound: str) -> bool:
     """
     if bound in WILDCARDS:
         return is_local_host(host)
-    return host == bound or not _addresses_of(host).isdisjoint(_addresses_of(bound))
+    return host == bound or not addresses_of(host).isdisjoint(addresses_of(bound))
 
 
-def _addresses_of(host: str) -> set[str]:
+def addresses_of(host: str) -> set[str]:
     """Returns the addresses of a host; none if its name is unknown."""
     try:
         return {str(info[4][0]) for info in socket.getaddrinfo(host, None)}

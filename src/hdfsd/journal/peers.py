@@ -15,7 +15,7 @@ from hdfsd.ports.http import HttpClient
 from hdfsd.ports.network import Network
 from hdfsd.ports.randomness import Dice
 from hdfsd.rpc.client import RpcClient
-from hdfsd.storage.journal_members import record_in
+from hdfsd.storage.journal_members import WRITER_SILENCE, details_in, record_in
 from hdfsd.wire.integers import int64
 from hdfsd.wire.messages import Message, qjournal
 from hdfsd.wire.services import INTER_QJOURNAL_PROTOCOL, QJOURNAL_PROTOCOL
@@ -86,6 +86,16 @@ class Peer:
         return PeerIdentity(
             storage, Epoch(state.lastPromisedEpoch), view.highest_txid, record_in(state)
         )
+
+    async def writer_silent_ms(self) -> int | None:
+        """Returns how long the peer has not heard a writer. Returns None if it does not answer, is
+        not formatted, or is Hadoop's, which does not say."""
+        try:
+            reply = await self._ask("isFormatted", qjournal.IsFormattedRequestProto)
+        except HdfsdError:
+            return None
+        millis = details_in(reply).get(WRITER_SILENCE)
+        return millis if reply.isFormatted and isinstance(millis, int) else None
 
     def segment_url(self, view: PeerView, segment: Segment, storage: StorageInfo) -> str:
         return self._get_journal(view.http_url, segment.first_txid, storage)

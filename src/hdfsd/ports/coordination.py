@@ -84,6 +84,16 @@ class Coordination(Protocol):
 
 
 @runtime_checkable
+class RehearsingLock(Protocol):
+    """The method with which a Coordination finds out whether it could take a free lock."""
+
+    async def rehearse(self) -> None:
+        """Sends a write that the service checks like those of a takeover, but that changes nothing.
+        Raises the error that a takeover would meet."""
+        ...
+
+
+@runtime_checkable
 class SeizableLock(Protocol):
     """The methods with which a Coordination on several machines replaces a lost holder."""
 

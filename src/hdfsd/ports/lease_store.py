@@ -66,6 +66,10 @@ class LeaseStore(Protocol):
         """Gives the lock in `old` its full duration again. Returns None if that came too late."""
         ...
 
+    async def rehearse(self) -> None:
+        """Raises the error that `swap` would raise now, without changing anything."""
+        ...
+
     async def wait_for_change(self, old: Stored) -> None:
         """Returns when the content may differ from `old`. A change can go unreported."""
         ...

@@ -5,6 +5,7 @@ They listen on one address only: on loopback, or in the network namespace that `
 
 from __future__ import annotations
 
+import json
 import os
 import shutil
 import subprocess
@@ -93,6 +94,13 @@ class Etcd(Servers):
 
     def control(self, *words: str) -> str:
         return output_of(self._control(*words))
+
+    def raise_alarm(self) -> None:
+        """Raises NOSPACE, as a member does whose database is full."""
+        member = int(self.control("member", "list").partition(",")[0], 16)
+        alarm = json.dumps({"action": "ACTIVATE", "alarm": "NOSPACE", "memberID": str(member)})
+        url = f"{self.urls[0]}/v3/maintenance/alarm"
+        output_of(self.run("curl", "-fsS", "--noproxy", "*", "-d", alarm, url))
 
     def leader(self) -> Process:
         rows = [line.split(", ") for line in self.control("endpoint", "status").splitlines()]

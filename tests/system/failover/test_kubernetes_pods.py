@@ -7,6 +7,7 @@ files and readiness probes are those of the manifests; only the directories are 
 from __future__ import annotations
 
 import json
+import shutil
 import subprocess
 from collections.abc import Iterator
 from pathlib import Path
@@ -14,8 +15,8 @@ from typing import Any
 
 import pytest
 
-from tests.support.real.commands import HDFSD
-from tests.support.real.lease_servers import Etcd, Kubernetes
+from tests.support.real.commands import HDFSD, output_of
+from tests.support.real.lease_servers import KUBERNETES_BIN, Etcd, Kubernetes
 from tests.support.real.processes import Process
 from tests.system.machines import Machines
 
@@ -71,9 +72,9 @@ class Pods:
                 self.run(pod, container["name"], *container["args"][1:])
         for pod in pods:
             for container in spec["containers"]:
-                self._until_ready(pod, container)
+                self.until_ready(pod, container)
 
-    def _until_ready(self, pod: str, container: Any) -> None:
+    def until_ready(self, pod: str, container: Any) -> None:
         for kind in ("startupProbe", "livenessProbe", "readinessProbe"):
             if get := container[kind].get("httpGet"):
                 url = f"http://{self.machines.hosts[pod]}:{get['port']}{get['path']}"
@@ -117,6 +118,52 @@ def test_the_pods_form_a_cluster_that_survives_the_loss_of_its_active_pod(pods: 
     pods.machines.processes.kill(f"{active}.zkfc", f"{active}.namenode")
     assert "namenode-0.namenode" in pods.dfs("-cat", "/hosts")
     assert pods.holder() != active
+
+
+def test_a_journalnode_with_a_new_volume_waits_for_its_name(pods: Pods) -> None:
+    pods.start("journalnode")
+    pods.start("namenode")
+    pod, hosts = "journalnode-2", pods.root / "hosts"
+    pods.machines.processes.kill(f"{pod}.journalnode")
+    shutil.rmtree(pods.root / pod / "journal")
+    names = hosts.read_text()
+    hosts.write_text(names.replace(f"{pod}.", "other."))
+    prepare = pods.run(pod, "prepare", "prepare", "journalnode")
+    prepare.wait_for_output(f"waiting for the name {pod}.")
+    hosts.write_text(names)
+    assert prepare.wait() == 0
+    assert "journalnode: copied" in prepare.output()
+    pods.run(pod, "journalnode", "journalnode")
+    pods.until_ready(pod, pods.specs["journalnode"]["containers"][0])
+
+
+def test_the_pods_are_placed_on_two_workers_beside_a_control_plane(pods: Pods) -> None:
+    api, room = pods.api, {"cpu": "64", "memory": "256Gi", "pods": "100"}
+    common = [f"--kubeconfig={api.kubeconfig}", "--leader-elect=false", "--secure-port=0"]
+    controllers = "--controllers=statefulset,serviceaccount,persistentvolume-binder"
+    for program, *words in (["kube-controller-manager", controllers], ["kube-scheduler"]):
+        pods.machines.spawn(program, "api", [str(KUBERNETES_BIN / program), *common, *words])
+    volume = {"capacity": {"storage": "1Ti"}, "accessModes": ["ReadWriteOnce"]}
+    items = [
+        {"kind": "PersistentVolume", "metadata": {"name": pod}}
+        | {"spec": {**volume, "hostPath": {"path": "/unused"}}}
+        for pod in PODS
+    ] + [
+        {"kind": "Node", "metadata": {"name": name, "labels": {"kubernetes.io/hostname": name}}}
+        | {"status": {"capacity": room, "allocatable": room}}
+        for name in ("control", "worker1", "worker2")
+    ]
+    listed = {"apiVersion": "v1", "kind": "List"}
+    listed["items"] = [{"apiVersion": "v1", **item} for item in items]
+    output_of(api.kubectl("create", "-f-", stdin=json.dumps(listed).encode()))
+    api.control("taint", "node", "control", "node-role.kubernetes.io/control-plane:NoSchedule")
+    api.control("taint", "node", "--all", "node.kubernetes.io/not-ready-")
+
+    def nodes() -> list[str]:
+        return api.control("get", "pods", "-ojsonpath={.items[*].spec.nodeName}").split()
+
+    pods.machines.processes.wait_for("a node for each pod", lambda: len(nodes()) == len(PODS))
+    assert set(nodes()) == {"worker1", "worker2"}
 
 
 def report(pods: Pods) -> str:

@@ -3,19 +3,31 @@
 from __future__ import annotations
 
 import asyncio
+import json
 import sys
 from collections.abc import Awaitable, Callable, Iterator
+from contextlib import contextmanager
+from pathlib import Path
 
 import pytest
+from kazoo.client import KazooClient
+from kazoo.security import OPEN_ACL_UNSAFE, make_acl
 
-from hdfsd.base.errors import ConnectFailed, LinkError, OutcomeUnknown, StorageError
+from hdfsd.base.errors import ConnectFailed, HdfsdError, LinkError, OutcomeUnknown, StorageError
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.settings.failover import FailoverSettings
 from hdfsd.io.locks.choose import coordination_of
-from hdfsd.ports.coordination import Coordination, LockView, SeizableLock, SessionState
+from hdfsd.ports.coordination import (
+    Coordination,
+    LockView,
+    RehearsingLock,
+    SeizableLock,
+    SessionState,
+)
+from tests.support.real.commands import output_of
 from tests.support.real.deployments import write_keys
-from tests.support.real.lease_servers import Etcd, Kubernetes
-from tests.support.real.processes import Processes
+from tests.support.real.lease_servers import KUBERNETES_BIN, MANIFESTS, Etcd, Kubernetes
+from tests.support.real.processes import PATIENCE_S, Processes
 
 pytestmark = [pytest.mark.system, pytest.mark.zookeeper]
 
@@ -112,6 +124,61 @@ def test_one_session_holds_the_lock_until_it_unlocks_or_closes(service: Keys) ->
             await two.read_lock()
 
     play(keys_of(service, "holders"), story)
+
+
+@contextmanager
+def refusing_writes(keys: Keys, etcd: Callable[[], Etcd]) -> Iterator[None]:
+    """Makes the service refuse a takeover, in a way that is typical for it."""
+    if directory := keys.get("hdfsd.ha.lock.dir"):
+        Path(directory).rename(f"{directory}.away")
+        yield
+        Path(f"{directory}.away").rename(directory)
+    elif quorum := keys.get("ha.zookeeper.quorum"):
+        client, znode = KazooClient(quorum), f"/hadoop-ha/{keys['dfs.nameservices']}"
+        client.start(PATIENCE_S)
+        client.set_acls(znode, [make_acl("world", "anyone", read=True, admin=True)])
+        yield
+        client.set_acls(znode, OPEN_ACL_UNSAFE)
+        client.stop()
+        client.close()
+    elif "hdfsd.ha.etcd.endpoints" in keys:
+        etcd().raise_alarm()
+        yield
+        etcd().control("alarm", "disarm")
+    else:
+        config = f"--kubeconfig={keys['hdfsd.ha.kubernetes.service-account.dir']}/kubeconfig"
+        kubectl = [KUBERNETES_BIN / "kubectl", config, f"--cache-dir={etcd().root}/cache"]
+        patch = json.dumps([{"op": "replace", "path": "/rules/0/verbs", "value": ["get", "watch"]}])
+        output_of(etcd().run(*kubectl, "patch", "role", "election", "--type=json", "-p", patch))
+        yield
+        output_of(etcd().run(*kubectl, "apply", "-f", MANIFESTS))
+
+
+def test_a_rehearsal_changes_nothing_and_meets_the_refusals_of_a_takeover(
+    service: Keys, request: pytest.FixtureRequest
+) -> None:
+    async def until(lock: RehearsingLock, *, is_refused: bool) -> None:
+        """Repeats the rehearsal, because Kubernetes applies a new role a moment later."""
+        async with asyncio.timeout(PATIENCE_S):
+            while True:
+                (outcome,) = await asyncio.gather(lock.rehearse(), return_exceptions=True)
+                if isinstance(outcome, HdfsdError) if is_refused else outcome is None:
+                    return
+                await asyncio.sleep(0.05)
+
+    async def story(one: Coordination, two: Coordination) -> None:
+        assert isinstance(two, RehearsingLock)
+        assert await one.try_lock(b"one")
+        await two.rehearse()
+        await one.write_breadcrumb(b"one", None)
+        before = await two.read_lock(), await two.read_breadcrumb()
+        await two.rehearse()
+        assert (await two.read_lock(), await two.read_breadcrumb()) == before
+        with refusing_writes(keys, lambda: request.getfixturevalue("etcd")):
+            await until(two, is_refused=True)
+        await until(two, is_refused=False)
+
+    play(keys := keys_of(service, "rehearsals"), story)
 
 
 def test_exactly_one_of_two_simultaneous_attempts_wins(service: Keys) -> None:

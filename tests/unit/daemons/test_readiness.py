@@ -57,6 +57,15 @@ def test_a_controller_is_ready_with_a_healthy_namenode_and_a_place_in_the_electi
     assert readiness.controller_readiness(healthy, ElectionState.OUT, stays_out=True).is_ready
 
 
+@pytest.mark.parametrize("absence", readiness.Absence)
+def test_a_journalnode_that_the_writer_does_without_is_not_ready(
+    absence: readiness.Absence,
+) -> None:
+    found = readiness.journalnode_readiness({}, is_learning=False, absences={"ns": absence})
+    assert not found.is_ready
+    assert found.awaits_operator is (absence is not readiness.Absence.BEHIND)
+
+
 def test_a_journalnode_is_ready_unless_a_journal_is_damaged() -> None:
     assert readiness.journalnode_readiness({}, is_learning=False).is_ready
     assert readiness.journalnode_readiness({"ns": ""}, is_learning=True).is_ready

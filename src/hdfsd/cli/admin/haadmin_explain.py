@@ -46,6 +46,8 @@ def _node_lines(node: dict[str, Any]) -> list[str]:
     held_by = f"held by {lock['holder']}" if lock.get("holder") else "free"
     holder = lock.get("error") or f"that the lock is {held_by}"
     lines.append(f"    sees {holder}")
+    if lock.get("refusal"):
+        lines.append(f"    COULD NOT take the lock: {lock['refusal']}")
     lines += [f"    {line}" for line in _evidence_lines(controller.get("takeover"))]
     if controller["hold_ms"]:
         lines.append(f"    stays out of the election for {controller['hold_ms']} ms more")

@@ -122,6 +122,9 @@ class LeaseCoordination:
         await self._change(session, lambda: self._observer.seized(session.name, holder, data))
         return self._observer.is_held_by(session.name)
 
+    async def rehearse(self) -> None:
+        await self._store.rehearse()
+
     async def read_lock(self, on_change: Callable[[], None] | None = None) -> LockView | None:
         session = await self._look()
         if on_change is not None:

@@ -22,6 +22,7 @@ from hdfsd.io.locks.json_servers import Answer, JsonServers, expected_format
 from hdfsd.ports.lease_store import Holder, Record, Stored
 
 _STALE_TOKEN = ("invalid auth token", "revision of auth store is old")
+_NO_SPACE = "database space exceeded"
 _REMEDIES = {
     "authentication failed": f"check {USER_KEY} and {PASSWORD_KEY}",
     "user name is empty": f"set {USER_KEY} and {PASSWORD_KEY}",
@@ -102,6 +103,14 @@ class EtcdStore:
                 raise OutcomeUnknown(f"{answer.server}: {answer.message}")
             return old if int(body["result"].get("TTL", 0)) > 0 else None
 
+    async def rehearse(self) -> None:
+        # The condition is never true, so the history does not grow. etcd still checks the rights
+        # and the space that the writes would need.
+        keys = (self._record_key, self._lock_key)
+        never = {"key": self._lock_key, "target": "MOD", "result": "LESS", "mod_revision": 0}
+        writes = [{"request_put": {"key": key}} for key in keys]
+        await self._call("kv/txn", {"compare": [never], "success": writes})
+
     async def wait_for_change(self, old: Stored) -> None:
         def is_change(line: Mapping[str, Any]) -> bool:
             result = line.get("result")
@@ -124,9 +133,14 @@ class EtcdStore:
             if not answer.is_ok and any(text in answer.message for text in _STALE_TOKEN):
                 self._headers = {}
                 answer = await self._call_with_token(method, body)
-        except LinkError:
+        except LinkError as error:
             # After a restore, etcd blocks requests whose token is newer than the backup.
             self._headers = {}
+            if _NO_SPACE in str(error):
+                raise OutcomeUnknown(
+                    f"etcd has the alarm NOSPACE ({_NO_SPACE}): compact and defragment it, then"
+                    " run `etcdctl alarm disarm`"
+                ) from error
             raise
         return self._accepted(answer)
 

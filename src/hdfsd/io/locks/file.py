@@ -15,6 +15,7 @@ import asyncio
 import fcntl
 import logging
 import os
+import tempfile
 import threading
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
@@ -87,6 +88,13 @@ class FileLockCoordination:
             self._release()
             raise StorageError(f"{self._lock_path}: {error}") from error
         return True
+
+    async def rehearse(self) -> None:
+        try:
+            with tempfile.TemporaryFile(dir=self._directory, buffering=0) as file:
+                file.write(b"a breadcrumb")
+        except OSError as error:
+            raise StorageError(f"{self._directory} can't be written: {error.strerror}") from error
 
     async def read_lock(self, on_change: Callable[[], None] | None = None) -> LockView | None:
         self._check_open()

@@ -5,9 +5,11 @@ from __future__ import annotations
 import asyncio
 import json
 import ssl
+import time
 from collections.abc import AsyncIterator, Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import asynccontextmanager, contextmanager
 from dataclasses import dataclass
+from email.utils import parsedate_to_datetime
 from http import HTTPStatus
 from typing import Any
 from urllib.parse import urlsplit
@@ -20,6 +22,8 @@ from hdfsd.base.ids import Address
 ANSWER_BYTES_MAX = 1 << 22
 """The size limit of an answer, which is above that of an object in etcd and Kubernetes."""
 MESSAGE_CHARACTERS_MAX = 300
+RETRY_AFTER_S_MAX = 60
+"""The longest pause that a server can ask for. No failover is possible meanwhile."""
 _BUSY = (HTTPStatus.REQUEST_TIMEOUT, HTTPStatus.TOO_MANY_REQUESTS)
 
 
@@ -52,8 +56,15 @@ class JsonServers:
         self._session: aiohttp.ClientSession | None = None
         self.addresses = tuple(map(_address_of, self.urls))
         self._avoided: frozenset[str] = frozenset()
+        self._paused_until_s: dict[str, float] = {}
         self._limits: dict[asyncio.Timeout, str] = {}
         """The time limit of each running request, with its server."""
+
+    def _obey_retry_after(self, server: str, response: aiohttp.ClientResponse) -> None:
+        """Pauses the requests to a server that has refused one and asks for a pause."""
+        if not response.ok and (wanted := response.headers.get("Retry-After")):
+            pause_s = min(_seconds_in(wanted), RETRY_AFTER_S_MAX)
+            self._paused_until_s[server] = asyncio.get_running_loop().time() + pause_s
 
     def avoid(self, servers: Collection[Address]) -> None:
         """Ends the requests to these servers, and sends them no others until the next call."""
@@ -66,6 +77,9 @@ class JsonServers:
     async def _limited(self, server: str, timeout_s: float | None) -> AsyncIterator[None]:
         if server in self._avoided:
             raise ConnectFailed(f"{server}: its machine does not answer")
+        left_s = self._paused_until_s.get(server, 0) - asyncio.get_running_loop().time()
+        if left_s > 0:
+            raise ConnectFailed(f"{server}: it asks for a pause of {left_s:.0f} s (Retry-After)")
         async with asyncio.timeout(timeout_s) as limit:
             self._limits[limit] = server
             try:
@@ -111,6 +125,7 @@ class JsonServers:
             async with session.request(
                 method, server + path, json=body, headers=headers, allow_redirects=False
             ) as response:
+                self._obey_retry_after(server, response)
                 async for chunk in response.content.iter_any():
                     content += chunk
                     if len(content) > ANSWER_BYTES_MAX:
@@ -135,6 +150,7 @@ class JsonServers:
                     method, server + path, json=body, headers=headers, allow_redirects=False
                 ) as response,
             ):
+                self._obey_retry_after(server, response)
                 async for line in response.content:
                     if is_change(_object_in(line)):
                         return
@@ -183,6 +199,16 @@ def expected_format(answer: Answer) -> Iterator[Mapping[str, Any]]:
         yield answer.body
     except (LookupError, TypeError, ValueError, AttributeError) as error:
         raise OutcomeUnknown(f"{answer.server}: unexpected answer: {error!r}") from error
+
+
+def _seconds_in(retry_after: str) -> float:
+    """Reads a number of seconds or a date. Anything else asks for no pause."""
+    try:
+        if retry_after.strip().isdecimal():
+            return float(retry_after)
+        return parsedate_to_datetime(retry_after).timestamp() - time.time()
+    except (ValueError, OverflowError):
+        return 0
 
 
 def _address_of(url: str) -> Address:

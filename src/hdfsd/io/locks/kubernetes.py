@@ -80,6 +80,10 @@ class KubernetesStore:
         # The annotation changes the object even if the wall clock stands still.
         return await self._patch(old, {RENEWAL: secrets.token_hex(8)}, {"renewTime": _now()})
 
+    async def rehearse(self) -> None:
+        patch = {"metadata": {"annotations": {RENEWAL: "rehearsal"}}}
+        self._stored(await self._send_patch(patch, "?dryRun=All"))
+
     async def wait_for_change(self, old: Stored) -> None:
         def is_change(line: Mapping[str, Any]) -> bool:
             if line.get("type") not in ("ADDED", "MODIFIED", "DELETED"):
@@ -98,12 +102,14 @@ class KubernetesStore:
     ) -> Stored | None:
         """Changes these fields, and removes those that are None."""
         metadata = {"resourceVersion": old.revision[0], "annotations": annotations}
-        headers = {**self._headers(), "Content-Type": "application/merge-patch+json"}
-        answer = await self._servers.request(
-            "PATCH", f"{self._leases}/{self._name}", {"metadata": metadata, "spec": spec}, headers
-        )
+        answer = await self._send_patch({"metadata": metadata, "spec": spec})
         is_outdated = answer.status == HTTPStatus.CONFLICT or _is_missing(answer)
         return None if is_outdated else self._stored(answer)
+
+    async def _send_patch(self, patch: Mapping[str, Any], query: str = "") -> Answer:
+        headers = {**self._headers(), "Content-Type": "application/merge-patch+json"}
+        path = f"{self._leases}/{self._name}{query}"
+        return await self._servers.request("PATCH", path, patch, headers)
 
     def _headers(self) -> dict[str, str]:
         return authorization(self._token_file)

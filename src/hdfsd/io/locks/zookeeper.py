@@ -9,6 +9,7 @@ from __future__ import annotations
 import asyncio
 import ssl
 from collections.abc import Callable, Collection, Sequence
+from contextlib import suppress
 
 from kazoo import exceptions as zk
 from kazoo.client import KazooClient
@@ -26,6 +27,7 @@ from hdfsd.ports.znode_acl import Credential, ZnodeAclEntry
 
 LOCK_NAME = "ActiveStandbyElectorLock"
 BREADCRUMB_NAME = "ActiveBreadCrumb"
+VERSION_MAX = 2**31 - 1
 
 
 class ZooKeeperCoordination(ZooKeeperSession):
@@ -120,6 +122,17 @@ class ZooKeeperCoordination(ZooKeeperSession):
         except (zk.BadVersionError, zk.NoNodeError):
             return False
         return True
+
+    async def rehearse(self) -> None:
+        # ZooKeeper checks the rights before the version, which no breadcrumb ever reaches. The
+        # transaction therefore always fails, and creates nothing.
+        transaction = self._connected().transaction()
+        transaction.create(f"{self._lock_path}-rehearsal", acl=self._acl, ephemeral=True)
+        transaction.set_data(self._breadcrumb_path, b"", VERSION_MAX)
+        with suppress(zk.BadVersionError, zk.NoNodeError):
+            await self._translated(
+                asyncio.ensure_future(committed(transaction)), self._lock_path, "c"
+            )
 
     async def read_lock(self, on_change: Callable[[], None] | None = None) -> LockView | None:
         watch = None if on_change is None else _watch(asyncio.get_running_loop(), on_change)

@@ -8,6 +8,7 @@ from __future__ import annotations
 import json
 from collections.abc import Awaitable, Callable, Collection
 from dataclasses import asdict
+from functools import partial
 
 from hdfsd.base.ids import Address
 from hdfsd.config.configuration import Configuration
@@ -43,8 +44,10 @@ class DaemonPages:
         conf: Configuration,
         diagnostics: Diagnostics,
         groups_of: Callable[[str], Awaitable[Collection[str]]] | None = None,
+        readiness: Callable[[], Awaitable[tuple[bool, str]]] | None = None,
     ) -> None:
-        """Builds the routes from the configuration. Raises ConfigError."""
+        """Builds the routes from the configuration. `readiness` returns whether another daemon of
+        the same kind may be stopped now, and this one's status. Raises ConfigError."""
         self._diagnostics = diagnostics
         self._access = PageAccess(conf, groups_of)
         self._shows_hadoop_metrics = conf.get_bool(HADOOP_METRICS)
@@ -61,6 +64,8 @@ class DaemonPages:
             LOG_LEVEL: Route(administrators(LogLevelPage().handle), read_only=False),
             LAST_ERRORS: Route(administrators(self._last_errors)),
         }
+        if readiness is not None:
+            self._routes["/isReady"] = Route(partial(_is_ready, readiness))
 
     def around(self, handler: Handler) -> Handler:
         """Returns a handler that serves these pages, and passes all other requests to `handler`."""
@@ -87,6 +92,13 @@ class DaemonPages:
         """Serves the recent errors, newest first. Times are in milliseconds since 1970."""
         rows = [asdict(error) for error in self._diagnostics.errors()]
         return HttpResponse(200, JSON, json.dumps({"errors": rows}).encode())
+
+
+async def _is_ready(
+    readiness: Callable[[], Awaitable[tuple[bool, str]]], request: HttpRequest
+) -> HttpResponse:
+    is_ready, status = await readiness()
+    return text(200 if is_ready else 503, f"{status}\n")
 
 
 async def _logs_disabled(request: HttpRequest) -> HttpResponse:

@@ -85,6 +85,7 @@ class ControllerPages(Collector):
                 "LockHolder": lock.get("holder"),
                 "LockIsOurs": lock.get("mine", False),
                 "LockError": lock.get("error", ""),
+                "LockRefusal": lock.get("refusal", ""),
                 "FencingMethods": known["fencing_methods"],
                 "Failovers": known["failovers"],
                 "News": known["news"],
@@ -112,6 +113,7 @@ class ControllerPages(Collector):
                 "in_election",
                 "1 when this controller can take over: it has the lock, or waits for it",
                 known
+                and "refusal" not in lock
                 and known["election"]["state"]
                 in (ElectionState.ACTIVE.name, ElectionState.STANDBY.name),
             ),

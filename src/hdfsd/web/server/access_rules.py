@@ -33,8 +33,8 @@ Rules = Mapping[str, Access]
 _TABLE = {
     Access.OPEN: """/ /index.html /static/* /dfshealth.html /explorer.html /datanode.html
         /journalnode.html /status.html /checkpointnode.html /zkfc.html /httpfs.html /isActive
-        /startupProgress /topology /failovers /namenodes /metrics /prom /prof /favicon.ico
-        /balancer.html""",
+        /isReady /startupProgress /topology /failovers /namenodes /metrics /prom /prof
+        /favicon.ico /balancer.html""",
     Access.INSTRUMENTATION: "/jmx /conf /stacks /verdict /history",
     Access.USER: "/fsck",
     Access.USER_OR_TOKEN: "/webhdfs/v1/*",

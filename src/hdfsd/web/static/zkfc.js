@@ -16,7 +16,8 @@ async function load() {
   head("Failover controller", `of ${found.NameNodeId} at ${found.NameNodeAddress}`, found.LockError ? state("bad", "no lock service") : state(...election), " ",
     health[0] !== "good" && state(health[0], `NameNode ${health[1]}`));
   message("bad", found.LockError
-    ? `No connection to the election (${found.LockService}): ${found.LockError}\nNo other NameNode can take over until there is one.` : "", "lock");
+    ? `No connection to the election (${found.LockService}): ${found.LockError}\nNo other NameNode can take over until there is one.`
+    : found.LockRefusal ? `This NameNode could not take over: ${found.LockRefusal}` : "", "lock");
   show(
     "overview",
     element(
