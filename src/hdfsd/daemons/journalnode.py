@@ -28,6 +28,7 @@ from hdfsd.io.security.login import daemon_login
 from hdfsd.io.site import arrives_at, configuration_of
 from hdfsd.journal.server import JournalNodeServer
 from hdfsd.journal.single_batches import answer_single_batch
+from hdfsd.journal.state import JournalState
 from hdfsd.rpc.impersonation import Impersonation
 from hdfsd.rpc.policy import CallPolicy, Stages
 from hdfsd.web.daemons.journalnode_pages import JournalNodePages
@@ -86,8 +87,8 @@ class JournalNodeDaemon(JournalNodeServer):
         found = {}
         for one in self._settings.journals:
             journal = self.node.journal(name := one.journal_id)
-            state = journal.acceptor.state
-            if journal.acceptor.open_first is not None and state.learn_until is None:
+            state = journal.acceptor.state if journal.is_open else JournalState()
+            if journal.is_open and journal.acceptor.open_first and state.learn_until is None:
                 self._joined.add(name)
             if name in self._joined or (state.place is not None and not state.place.is_voter):
                 continue

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import errno
 import logging
 import os
 import re
@@ -28,6 +29,7 @@ rpc.connection_budget does not count them yet."""
 ACCEPT_PAUSE_S = 0.5
 """The pause after an accept that failed for lack of file descriptors or memory."""
 _ERROR_NUMBER = re.compile(r"\[Errno (\d+)\]")
+_WRONG_SOURCE = (errno.EINVAL, errno.EADDRNOTAVAIL, errno.ENETUNREACH, errno.EAFNOSUPPORT)
 _SOCKET_OPTIONS = (
     (socket.IPPROTO_TCP, socket.TCP_NODELAY, 1),
     (socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1),
@@ -127,12 +129,9 @@ class TcpNetwork:
         return TcpListener(listening, Address(address.host, port), factory)
 
     async def connect(self, address: Address, factory: Callable[[], P], *, deadline_ms: int) -> P:
-        loop = asyncio.get_running_loop()
         try:
             async with asyncio.timeout(deadline_ms / 1000):
-                transport, protocol = await loop.create_connection(
-                    factory, address.host, address.port
-                )
+                transport, protocol = await self._connect(address, factory)
         except TimeoutError:
             raise ConnectFailed(f"{address}: no connection in {deadline_ms} ms") from None
         except socket.gaierror as error:
@@ -144,6 +143,23 @@ class TcpNetwork:
             with suppress(OSError):  # The peer has reset it already, and the protocol knows that.
                 _set_options(connected)
         return protocol
+
+    async def _connect(
+        self, address: Address, factory: Callable[[], P]
+    ) -> tuple[asyncio.Transport, P]:
+        loop = asyncio.get_running_loop()
+        if self.login is not None and (source := await self.login.source_address()):
+            family = socket.AF_INET6 if ":" in source else socket.AF_INET
+            try:
+                return await loop.create_connection(
+                    factory, address.host, address.port, family=family, local_addr=(source, 0)
+                )
+            except OSError as error:
+                # The server may be out of this address's reach: it may have only the other version
+                # of IP, or the address may be 127.0.1.1, which Debian gives the machine's name.
+                if not isinstance(error, socket.gaierror) and error.errno not in _WRONG_SOURCE:
+                    raise
+        return await loop.create_connection(factory, address.host, address.port)
 
 
 def _reason(error: OSError) -> str:

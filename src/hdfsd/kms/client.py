@@ -47,6 +47,13 @@ class _Request:
     """Whether the request may be sent again when its reply is lost."""
 
 
+class _ServerFault(Exception):
+    """A failure that other servers may not have, such as the loss of a server's key store."""
+
+    def __init__(self, fault: RemoteFault) -> None:
+        self.fault = fault
+
+
 @dataclass(slots=True)
 class _Servers:
     """The base URLs of a KMS. Requests begin with the server that answered last."""
@@ -191,15 +198,20 @@ class KmsClient:
             raise IOFault(f"invalid reply from the KMS {self.uri}: {error.message}") from None
 
     async def _with_failover(self, request: _Request) -> bytes:
-        """Tries each server at least once, and pauses whenever all have failed."""
+        """Tries each server at least once, and pauses whenever all have failed. A server that
+        reports a fault of its own is not asked again, and that fault is raised if no other server
+        succeeds."""
         urls, first, settings = self.servers.urls, self.servers.current, self.settings
         retries = len(urls) if settings.retries_max is None else settings.retries_max
         failures: dict[str, str] = {}
+        faults: dict[int, RemoteFault] = {}
         pause_ms = settings.pause_ms
         for attempt in count_from():
             index = (first + attempt) % len(urls)
             try:
                 content = await self._send(urls[index], request)
+            except _ServerFault as error:
+                faults[index] = error.fault
             except LinkError as error:
                 failures[urls[index]] = _cause(error)
                 if not request.is_repeatable and not isinstance(error, ConnectFailed):
@@ -208,11 +220,13 @@ class KmsClient:
             else:
                 self.servers.current = index
                 return content
-            if attempt >= max(retries, len(urls) - 1):
+            if attempt >= (len(urls) - 1 if faults else max(retries, len(urls) - 1)):
                 break
             if (attempt + 1) % len(urls) == 0:
                 await asyncio.sleep(min(pause_ms, settings.pause_max_ms) / 1000)
                 pause_ms *= 2
+        for fault in faults.values():
+            raise fault
         details = "; ".join(f"{url}: {cause}" for url, cause in failures.items())
         raise KmsUnreachable(f"the KMS does not answer: {details}")
 
@@ -247,7 +261,10 @@ class KmsClient:
         finally:
             await reply.close()
         if reply.status not in (200, 201):
-            raise messages.fault_of(content) or _failure(url, reply.status, reply.reason)
+            error = messages.fault_of(content) or _failure(url, reply.status, reply.reason)
+            # Status 500 also reports that a key exists, and another server must not create it then.
+            is_own = reply.status >= 500 and "already exists" not in str(error)
+            raise _ServerFault(error) if is_own and isinstance(error, RemoteFault) else error
         return content
 
 

@@ -79,6 +79,20 @@ class Login(Protocol):
         is needed and can't be reached."""
         ...
 
+    def replaces_ticket(self, refused: KerberosContext) -> bool:
+        """Notes that a server has refused the ticket of a context, as it does once it has a new
+        key. Returns whether the next context will have another ticket."""
+        ...
+
+    def realm_of(self, host: str) -> str:
+        """Returns the realm that krb5.conf gives a host, or "" if it gives none."""
+        ...
+
+    async def source_address(self) -> str:
+        """Returns the address from which this process connects, or "" if any will do. Servers
+        compare a daemon's address with the host in its principal."""
+        ...
+
     def accept(self) -> KerberosContext:
         """Returns the server's end of a new context for the principal of this daemon."""
         ...

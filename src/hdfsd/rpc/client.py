@@ -306,22 +306,30 @@ class _Link(asyncio.Protocol):
 
     async def _open(self, network: Network, deadline_ms: int) -> None:
         try:
-            await network.connect(self._client.address, lambda: self, deadline_ms=deadline_ms)
-            if self._handshake is not None and not self.ended.done():
-                await self._authenticate(self._handshake)
+            for may_repeat in (True, False):
+                await network.connect(self._client.address, lambda: self, deadline_ms=deadline_ms)
+                if self._handshake is not None and not self.ended.done():
+                    await self._authenticate(self._handshake, may_repeat=may_repeat)
+                if self._transport is not None or self.ended.done():
+                    break
         except ConnectFailed as error:
             self._end(error)
         finally:
             self._opening = None
 
-    async def _authenticate(self, handshake: ClientHandshake) -> None:
+    async def _authenticate(self, handshake: ClientHandshake, *, may_repeat: bool) -> None:
+        """Authenticates, or ends the link. If a new ticket may help, it only drops the connection,
+        and the calls wait for the next one."""
         client = self._client
         try:
             user, real_user = await handshake.run()
         except PeerError as error:
             raise ConnectFailed(f"{client.address}: {error}") from error
         except (RemoteFault, ConfigError) as error:
-            self._end(error)
+            if may_repeat and handshake.has_new_ticket:
+                self._drop_connection()
+            else:
+                self._end(error)
             return
         self._handshake = None
         client.has_fallen_back = handshake.has_fallen_back
@@ -329,6 +337,14 @@ class _Link(asyncio.Protocol):
             self._wrapped = handshake.frames
         self._write(self._core.context(client.protocol, user, real_user))
         self._flush()
+
+    def _drop_connection(self) -> None:
+        transport, self._transport, self._handshake = self._transport, None, None
+        if self._ping_timer is not None:
+            self._ping_timer.cancel()
+        if transport is not None:
+            transport.set_protocol(asyncio.Protocol())
+            transport.abort()
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         # uvloop's transports do not inherit from asyncio.Transport, hence the cast.
@@ -342,7 +358,8 @@ class _Link(asyncio.Protocol):
             self._handshake = ClientHandshake(client.claim, bytes_max, self._write)
         else:
             self._write(self._core.opening(client.protocol, client.user, client.real_user))
-        self.opened.set_result(None)
+        if not self.opened.done():
+            self.opened.set_result(None)
         self._flush()
         self._schedule_ping()
 
@@ -518,7 +535,11 @@ class _Link(asyncio.Protocol):
             self._end(error)
         else:
             # The handshake first reads the reason that the server may have sent before it closed.
-            self._loop.call_soon(self._end, error)
+            self._loop.call_soon(self._end_handshake, self._handshake, error)
+
+    def _end_handshake(self, handshake: ClientHandshake, error: LinkError) -> None:
+        if not handshake.has_new_ticket:
+            self._end(error)
 
     async def abandon(self, reason: str) -> None:
         self._end(_lost(self._client.address, Disconnect(reason)))

@@ -7,13 +7,20 @@ import base64
 from collections.abc import Callable
 from dataclasses import dataclass
 
-from hdfsd.base.errors import AccessControl, PeerError, SaslFailed
+from hdfsd.base.errors import (
+    AccessControl,
+    ConnectFailed,
+    KerberosFailed,
+    PeerError,
+    RemoteFault,
+    SaslFailed,
+)
 from hdfsd.base.ids import Address
 from hdfsd.base.tokens import Token
 from hdfsd.config.settings.security import FALLBACK_KEY
 from hdfsd.ports.login import Login
 from hdfsd.rpc.connection import SASL_OPENING, Disconnect, Refused, parse_response
-from hdfsd.rpc.protocol_principals import needs_host_names, server_principal
+from hdfsd.rpc.protocol_principals import needs_host_names, principal_in_realm, server_principal
 from hdfsd.rpc.sasl_frames import SaslFrames
 from hdfsd.security.kerberos.names import PrincipalName
 from hdfsd.security.mechanisms.digest_md5 import RPC, DigestClient, new_nonce
@@ -57,6 +64,8 @@ class ClientHandshake:
         self.frames = SaslFrames(frame_bytes_max, is_client=True)
         self.has_fallen_back = False
         """Whether the server has no security, so that the client only names its user."""
+        self.has_new_ticket = False
+        """Whether the server has refused a cached ticket, and the next attempt gets a new one."""
         self._claim = claim
         self._write = write
         self._received = asyncio.Event()
@@ -104,15 +113,32 @@ class ClientHandshake:
     async def _use_kerberos(self, offer: SaslMessage.SaslAuth) -> None:
         claim, login = self._claim, self._claim.login
         offered = PrincipalName(str(offer.protocol), str(offer.serverId))
-        host_names = {claim.address.host.lower()}
-        if offered.host not in host_names and needs_host_names(
-            login.settings, claim.protocol, offered
-        ):
-            host_names.update(await login.names_of(claim.address.host))
-        service = server_principal(login.settings, claim.protocol, offered, host_names)
-        context, token = await login.initiate(service)
+        realm = login.realm_of(offered.host) if offered.host else ""
+        mapped = principal_in_realm(login.settings, claim.protocol, offered, realm)
+        try:
+            context, token = await login.initiate(mapped or await self._configured(offered))
+        except (KerberosFailed, ConnectFailed) as error:
+            # The realm in the site files may be right although krb5.conf names another.
+            try:
+                if mapped is None or (configured := await self._configured(offered)) == mapped:
+                    raise
+                context, token = await login.initiate(configured)
+            except (KerberosFailed, ConnectFailed):
+                raise error from None
         self._initiate(offer, token)
-        await self._complete(GssapiClient(context, login.settings.rpc_protection))
+        try:
+            await self._complete(GssapiClient(context, login.settings.rpc_protection))
+        except RemoteFault:
+            self.has_new_ticket = not context.is_complete and login.replaces_ticket(context)
+            raise
+
+    async def _configured(self, offered: PrincipalName) -> str:
+        """Returns the server's principal according to the site files. Raises KerberosFailed."""
+        claim, settings = self._claim, self._claim.login.settings
+        host_names = {claim.address.host.lower()}
+        if offered.host not in host_names and needs_host_names(settings, claim.protocol, offered):
+            host_names.update(await claim.login.names_of(claim.address.host))
+        return server_principal(settings, claim.protocol, offered, host_names)
 
     def _initiate(self, offer: SaslMessage.SaslAuth, token: bytes | None) -> None:
         offer.ClearField("challenge")

@@ -50,6 +50,18 @@ def needs_host_names(settings: SecuritySettings, protocol: str, offered: Princip
     return _accepted(settings, protocol, offered, ()) is None
 
 
+def principal_in_realm(
+    settings: SecuritySettings, protocol: str, offered: PrincipalName, realm: str
+) -> str | None:
+    """Returns the offered principal in the realm of its host, if a pattern accepts that. This is
+    how a client reaches a cluster in another realm with the site files of its own."""
+    patterns, full = dict(settings.patterns), f"{offered}@{realm}"
+    for role in SERVERS.get(protocol, (Role.NAMENODE,)):
+        if realm and role in patterns and component_regex(patterns[role]).fullmatch(full):
+            return full
+    return None
+
+
 def server_principal(
     settings: SecuritySettings, protocol: str, offered: PrincipalName, host_names: Collection[str]
 ) -> str:

@@ -64,6 +64,15 @@ class FakeLogin:
     def token_for(self, address: Address) -> Token | None:
         return None
 
+    def replaces_ticket(self, refused: object) -> bool:
+        return False
+
+    def realm_of(self, host: str) -> str:
+        return ""
+
+    async def source_address(self) -> str:
+        return ""
+
     async def names_of(self, host: str) -> Collection[str]:
         return self.host_names
 

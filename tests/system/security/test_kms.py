@@ -27,6 +27,7 @@ from tests.support.real.deployments import SingleSite
 from tests.support.real.kdc import login_as
 from tests.support.real.kms import OPEN_KEYS, Kms, kerberos_site
 from tests.support.real.ports import HOST
+from tests.support.real.processes import Processes
 from tests.support.waiting import PATIENCE_S
 
 pytestmark = pytest.mark.system
@@ -34,6 +35,21 @@ pytestmark = pytest.mark.system
 
 def key(kms: Kms, line: str, **variables: str) -> subprocess.CompletedProcess[bytes]:
     return run_hdfsd("--config", str(kms.conf), "key", *line.split(), env=os.environ | variables)
+
+
+def test_a_server_that_has_lost_its_store_is_passed_over(tmp_path: Path) -> None:
+    with Kms(tmp_path / "sick") as sick:
+        same_port = {"hadoop.kms.http.host": "127.0.0.2", "hadoop.kms.http.port": str(sick.port)}
+        healthy = Kms(tmp_path / "healthy", same_port)
+        with Processes(tmp_path) as processes:
+            server = processes.hdfsd("kms", "--config", healthy.conf, "kms")
+            other = f"-provider kms://http@127.0.0.2:{sick.port}/kms"
+            server.wait_for("a key", lambda: not key(sick, f"create sales {other}").returncode)
+            output_of(key(sick, "create sales"))
+            sick.store.unlink()
+            assert key(sick, "list").returncode != 0
+            both = f"-provider kms://http@{HOST};127.0.0.2:{sick.port}/kms"
+            assert "\nsales" in output_of(key(sick, f"list {both}"))
 
 
 def test_keys_outlive_a_kill_and_rules_follow_their_file(

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import json
 from collections.abc import AsyncIterator
 from urllib.parse import urlsplit
 
@@ -60,6 +61,30 @@ def test_a_change_is_repeated_only_if_it_was_not_sent() -> None:
     with pytest.raises(KmsUnreachable, match="may have been carried out"):
         asyncio.run(client.create("k", KeyOptions()))
     assert hosts(kms) == "ab"
+
+
+def fault(text: str) -> HttpResponse:
+    error = {"RemoteException": {"javaClassName": "java.io.IOException", "message": text}}
+    return HttpResponse(500, body=json.dumps(error).encode())
+
+
+def test_a_server_with_a_fault_of_its_own_is_passed_over() -> None:
+    kms, client = failing(a=fault("no store"), b=HttpResponse(500, body=b"<html>"))
+    assert (asyncio.run(client.names()), hosts(kms)) == ([], "abc")
+
+
+def test_the_first_fault_is_raised_after_each_server_was_asked_once() -> None:
+    kms, client = failing(a=fault("no store"), b=ConnectFailed, c=fault("no space"))
+    with pytest.raises(IOFault, match="no store"):
+        asyncio.run(client.names())
+    assert hosts(kms) == "abc"
+
+
+def test_a_key_that_exists_is_not_created_at_another_server() -> None:
+    kms, client = failing(a=fault("Key k already exists in the store"))
+    with pytest.raises(IOFault, match="already exists"):
+        asyncio.run(client.create("k", KeyOptions()))
+    assert hosts(kms) == "a"
 
 
 def test_a_refusal_is_final() -> None:

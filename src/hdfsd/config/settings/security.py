@@ -68,6 +68,8 @@ class SecuritySettings:
     """Whether a server takes unprotected requests after integrity or privacy was agreed."""
     falls_back: bool = False
     """Whether a client with Kerberos also calls servers that have no security."""
+    binds_wildcard: bool = False
+    """Whether a daemon connects from any address, and not from that of its principal's host."""
     handshake_ms: int = default_of("hdfsd.security.handshake.timeout")
     name_rules: str = "RULE:[1:$1] RULE:[2:$1]"
     """The rules for user names. Without Kerberos, they keep the first component of any name."""
@@ -96,6 +98,7 @@ class SecuritySettings:
             rpc_protection=protection_levels(conf, RPC_PROTECTION_KEY) or cls().rpc_protection,
             accepts_unwrapped=conf.value(UNWRAPPED_KEY),
             falls_back=conf.value(FALLBACK_KEY),
+            binds_wildcard=conf.value("ipc.client.bind.wildcard.addr"),
             handshake_ms=conf.value("hdfsd.security.handshake.timeout"),
             name_rules="DEFAULT",
             principals=tuple((role, text) for role in Role for text in _principals(conf, role)),

@@ -256,13 +256,18 @@ class WebHdfsClient:
                 return
             negotiation.remember(server, exchange.reply.status, ())
             b"".join(exchange.body())
-        ticket = negotiation.ticket_for(server.host)
-        with connected() as exchange:
-            exchange.start(method, target, headers | ticket.headers)
-            ticket.check(*exchange.authentication, was_asked=True)
-            reply = exchange.reply
-            negotiation.remember(server, reply.status, reply.headers.get_all("Set-Cookie", ()))
-            yield exchange
+        for may_repeat in (True, False):
+            ticket = negotiation.ticket_for(server.host)
+            with connected() as exchange:
+                exchange.start(method, target, headers | ticket.headers)
+                ticket.check(*exchange.authentication, was_asked=True)
+                reply = exchange.reply
+                if may_repeat and negotiation.replaces(ticket, reply.status):
+                    b"".join(exchange.body())
+                    continue
+                negotiation.remember(server, reply.status, reply.headers.get_all("Set-Cookie", ()))
+                yield exchange
+                return
 
     def _upload_proof(self, server: Address, target: str) -> Mapping[str, str]:
         """Returns the credentials of a request whose body can't be repeated after a challenge. A

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from hdfsd.io.security.login import RealLogin
     from hdfsd.ports.login import KerberosContext
 
-UNAUTHORIZED = 401
+UNAUTHORIZED, FORBIDDEN = 401, 403
 
 
 def is_challenge(status: int, authenticate: str) -> bool:
@@ -29,15 +29,15 @@ class Ticket:
     """The credentials of one request, which a server accepts only once."""
 
     def __init__(self, context: KerberosContext, token: bytes) -> None:
-        self._context = context
+        self.context = context
         self.headers = {"Authorization": negotiate_header(token)}
 
     def check(self, status: int, authenticate: str, *, was_asked: bool) -> None:
         """Verifies the server's token in the reply. A server that `was_asked` for the ticket must
         send its token unless it refuses. Raises KerberosFailed."""
         if token := negotiate_token(authenticate):
-            self._context.step(token)
-        if was_asked and status < 400 and not self._context.is_complete:
+            self.context.step(token)
+        if was_asked and status < 400 and not self.context.is_complete:
             raise KerberosFailed("the server has not proved its identity (mutual authentication)")
 
 
@@ -60,6 +60,11 @@ class Negotiation:
         for cookie in filter(None, map(cookie_in, set_cookies)):
             if fits_in_cookie(cookie.replace("&", "")):
                 self._cookies[server] = cookie
+
+    def replaces(self, ticket: Ticket, status: int) -> bool:
+        """Returns whether a checked reply has refused the ticket, and the next one will be new."""
+        is_refused = status in (UNAUTHORIZED, FORBIDDEN) and not ticket.context.is_complete
+        return is_refused and self._login.replaces_ticket(ticket.context)
 
     def ticket_for(self, host: str) -> Ticket:
         """Returns a ticket for HTTP/HOST, or else for the host's canonical name. This may wait for

@@ -229,21 +229,32 @@ class RealHttpClient:
                 return reply
             await reply.close()
         shown = without_secrets(url)
-        try:
-            async with asyncio.timeout((connect_ms + read_ms) / 1000):
-                ticket = await in_daemon_thread(
-                    partial(negotiation.ticket_for, parts.hostname or "")
-                )
-        except TimeoutError:
-            raise ConnectFailed(f"{shown}: the KDC does not answer") from None
-        except KerberosFailed as error:
-            raise ConnectFailed(f"{shown}: {error.message}") from error
-        reply = await send(given | ticket.headers)
-        try:
-            ticket.check(reply.status, reply.authenticate, was_asked=body is None)
-        except KerberosFailed as error:
+        for may_repeat in (True, False):
+            try:
+                async with asyncio.timeout((connect_ms + read_ms) / 1000):
+                    ticket = await in_daemon_thread(
+                        partial(negotiation.ticket_for, parts.hostname or "")
+                    )
+            except TimeoutError:
+                raise ConnectFailed(f"{shown}: the KDC does not answer") from None
+            except KerberosFailed as error:
+                if body is not None:  # The server was not asked yet, and may need no ticket.
+                    reply = await send(given)
+                    if not is_challenge(reply.status, reply.authenticate):
+                        return reply
+                    await reply.close()
+                raise ConnectFailed(f"{shown}: {error.message}") from error
+            reply = await send(given | ticket.headers)
+            try:
+                ticket.check(reply.status, reply.authenticate, was_asked=body is None)
+            except KerberosFailed as error:
+                await reply.close()
+                raise OutcomeUnknown(f"{shown}: {error.message}") from error
+            if not (may_repeat and negotiation.replaces(ticket, reply.status)):
+                break
             await reply.close()
-            raise OutcomeUnknown(f"{shown}: {error.message}") from error
+            if body is not None:
+                raise ConnectFailed(f"{shown}: it has refused a ticket, which will be replaced")
         negotiation.remember(server, reply.status, reply.cookies)
         return reply
 

@@ -8,8 +8,9 @@ from __future__ import annotations
 
 import os
 import threading
+import time
 from collections.abc import Iterator, Mapping
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 from functools import cache
 from typing import Any
 
@@ -44,6 +45,16 @@ int krb5_init_context(void **);
 int krb5_get_default_realm(void *, char **);
 void krb5_free_default_realm(void *, char *);
 void krb5_free_context(void *);
+typedef struct { int magic; void *client; void *server; char rest[256]; } ticket;
+int krb5_get_host_realm(void *, const char *, char ***);
+int krb5_free_host_realm(void *, char **);
+int krb5_parse_name(void *, const char *, void **);
+void krb5_free_principal(void *, void *);
+int krb5_cc_default(void *, void **);
+int krb5_cc_resolve(void *, const char *, void **);
+int krb5_cc_get_principal(void *, void *, void **);
+int krb5_cc_remove_cred(void *, void *, int, ticket *);
+int krb5_cc_close(void *, void *);
 """
 KERBEROS_OID = bytes.fromhex("2a864886f712010202")
 SPNEGO_OID = bytes.fromhex("2b0601050502")
@@ -52,6 +63,8 @@ COMPLETE, CONTINUE_NEEDED = 0, 1
 GSS_CODE, MECHANISM_CODE = 1, 2
 REQUESTED_FLAGS = 2 | 4 | 8 | 16 | 32
 """Mutual authentication, detection of replays and of wrong order, privacy and integrity."""
+IN_ANY_REALM = 0x40
+"""KRB5_TC_MATCH_SRV_NAMEONLY"""
 CONFIG_VARIABLE = "KRB5_CONFIG"
 
 _configuring = threading.RLock()
@@ -103,20 +116,64 @@ def configured(krb5_conf: str | None) -> Iterator[None]:
                 os.unsetenv(CONFIG_VARIABLE)
 
 
+@contextmanager
+def _library_context() -> Iterator[Any]:
+    """Yields a context of the library, or None if krb5.conf can't be read."""
+    ffi, lib = _loaded()
+    context = ffi.new("void **")
+    if lib.krb5_init_context(context):
+        yield None
+        return
+    try:
+        yield context[0]
+    finally:
+        lib.krb5_free_context(context[0])
+
+
 def default_realm() -> str:
     """Returns the default realm of krb5.conf, or "" if it has none."""
     ffi, lib = _loaded()
-    context, realm = ffi.new("void **"), ffi.new("char **")
-    if lib.krb5_init_context(context):
-        return ""
-    try:
-        if lib.krb5_get_default_realm(context[0], realm):
+    realm = ffi.new("char **")
+    with _library_context() as context:
+        if context is None or lib.krb5_get_default_realm(context, realm):
             return ""
         text = str(ffi.string(realm[0]).decode())
-        lib.krb5_free_default_realm(context[0], realm[0])
+        lib.krb5_free_default_realm(context, realm[0])
         return text
-    finally:
-        lib.krb5_free_context(context[0])
+
+
+def realm_of(host: str) -> str:
+    """Returns the realm that `[domain_realm]` of krb5.conf gives a host, or "" if it gives none."""
+    ffi, lib = _loaded()
+    realms = ffi.new("char ***")
+    with _library_context() as context:
+        if context is None or lib.krb5_get_host_realm(context, host.encode(), realms):
+            return ""
+        text = str(ffi.string(realms[0][0]).decode())
+        lib.krb5_free_host_realm(context, realms[0])
+        return text
+
+
+def remove_ticket(cache_name: str | None, service: str) -> None:
+    """Removes the ticket for one service from a cache, or from the default cache, if that is
+    possible. The ticket with which others are requested stays."""
+    ffi, lib = _loaded()
+    cache, client, server = (ffi.new("void **") for _ in range(3))
+    with _library_context() as context, ExitStack() as stack:
+        if context is None or (
+            lib.krb5_cc_default(context, cache)
+            if cache_name is None
+            else lib.krb5_cc_resolve(context, os.fsencode(cache_name), cache)
+        ):
+            return
+        stack.callback(lib.krb5_cc_close, context, cache[0])
+        lib.krb5_cc_get_principal(context, cache[0], client)
+        lib.krb5_parse_name(context, service.encode(), server)
+        for name in (client, server):
+            stack.callback(lib.krb5_free_principal, context, name[0])
+        if client[0] and server[0]:
+            wanted = ffi.new("ticket *", {"client": client[0], "server": server[0]})
+            lib.krb5_cc_remove_cred(context, cache[0], IN_ANY_REALM, wanted)
 
 
 class Credentials:
@@ -173,6 +230,8 @@ class Context:
         ffi, lib = self._ffi, self._lib = _loaded()
         self.is_complete = False
         self.peer = ""
+        self.service = service or ""
+        self.made_s = time.monotonic()
         self._credentials = credentials
         self._action = action
         self._krb5_conf = krb5_conf

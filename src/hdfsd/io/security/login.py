@@ -7,10 +7,12 @@ connection is opened after half of their lifetime, so no thread renews them.
 from __future__ import annotations
 
 import logging
+import math
 import os
 import secrets
 import socket
 import threading
+import time
 from collections.abc import Collection
 from contextlib import suppress
 from dataclasses import replace
@@ -27,7 +29,8 @@ from hdfsd.io.daemon_threads import in_daemon_thread
 from hdfsd.io.java_properties import java_properties
 from hdfsd.io.security import gssapi
 from hdfsd.io.security.held_tokens import HeldTokens, token_services
-from hdfsd.io.site import current_user
+from hdfsd.io.site import addresses_of, current_user, is_local_host
+from hdfsd.ports.login import KerberosContext
 from hdfsd.security.kerberos.causes import Cause
 from hdfsd.security.kerberos.keytabs import lack_in, principals_in
 from hdfsd.security.kerberos.names import ANY_HOST, NameRules, NoMatchingRule, PrincipalName
@@ -37,6 +40,8 @@ log = logging.getLogger(__name__)
 
 PROXY_USER = "HADOOP_PROXY_USER"
 KEYTAB_BYTES_MAX = 1 << 24
+REPLACEMENT_PAUSE_S = 2
+"""A new ticket that is refused too is kept for this long, which limits the load on the KDC."""
 
 
 class RealLogin:
@@ -55,6 +60,11 @@ class RealLogin:
         self._memory_cache = f"MEMORY:hdfsd-{secrets.token_hex(8)}"
         self._principal = ""
         self._using_tickets = threading.Lock()
+        self._refused: set[str] = set()
+        """The services whose cached tickets must be replaced before their next use."""
+        self._replaced_s: dict[str, float] = {}
+        """The time at which the ticket of each service was last replaced."""
+        self._source: str | None = None
 
     @cached_property
     def default_realm(self) -> str:
@@ -169,12 +179,52 @@ class RealLogin:
 
     def initiate_now(self, service: str, *, spnego: bool = False) -> tuple[gssapi.Context, bytes]:
         """Works like `initiate`, but waits for the KDC in the caller's thread."""
+        name = PrincipalName.parse(service.removesuffix("@"))
+        if not name.realm and name.host and (realm := self.realm_of(name.host)):
+            try:
+                return self._initiate(f"{name}@{realm}", spnego)
+            except (KerberosFailed, ConnectFailed) as error:
+                # The user's own KDC may still know the service, or refer to its realm.
+                with suppress(KerberosFailed, ConnectFailed):
+                    return self._initiate(service, spnego)
+                raise error from None
+        return self._initiate(service, spnego)
+
+    def _initiate(self, service: str, spnego: bool) -> tuple[gssapi.Context, bytes]:
         action = f"can't authenticate to {service.removesuffix('@')}"
         with self._using_tickets, gssapi.configured(self.krb5_conf):
+            if service in self._refused:
+                own = self.settings.ticket_cache if self._keytab is None else self._memory_cache
+                gssapi.remove_ticket(own, service)
+                self._replaced_s[service] = time.monotonic()
+                self._refused.discard(service)
             context = gssapi.Context(
                 self._tickets(), action, service=service, spnego=spnego, krb5_conf=self.krb5_conf
             )
             return context, context.step(b"")
+
+    def replaces_ticket(self, refused: KerberosContext) -> bool:
+        assert isinstance(refused, gssapi.Context)
+        replaced_s = self._replaced_s.get(refused.service, -math.inf)
+        if refused.made_s < replaced_s:
+            return True  # Another connection has already fetched a new ticket.
+        if time.monotonic() - replaced_s < REPLACEMENT_PAUSE_S:
+            return False
+        self._refused.add(refused.service)
+        return True
+
+    def realm_of(self, host: str) -> str:
+        with gssapi.configured(self.krb5_conf):
+            return gssapi.realm_of(host)
+
+    async def source_address(self) -> str:
+        if self._keytab is None or not self.settings.kerberos or self.settings.binds_wildcard:
+            return ""
+        if self._source is None:
+            self._source = await in_daemon_thread(
+                lambda: _own_address(PrincipalName.parse(self.principal).host)
+            )
+        return self._source or ""
 
     def accept(self) -> gssapi.Context:
         assert self._keytab is not None, "only a daemon accepts Kerberos"
@@ -289,6 +339,18 @@ def own_host_name(host: str) -> str:
     except ValueError:
         return host
     return socket.getfqdn(host)
+
+
+def _own_address(host: str | None) -> str | None:
+    """Returns an address of this machine that has the name, or "" if there is none. Returns None
+    while the name is unknown."""
+    if not host:
+        return ""
+    if not (addresses := addresses_of(host)):
+        return None
+    # IPv4 comes first, as in Java.
+    own = sorted(filter(is_local_host, addresses), key=lambda address: (":" in address, address))
+    return own[0] if own else ""
 
 
 def _keytab_of_environment() -> Keytab | None:

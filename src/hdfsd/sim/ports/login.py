@@ -42,5 +42,14 @@ class SimLogin:
     ) -> tuple[KerberosContext, bytes]:
         raise KerberosFailed(_NO_KERBEROS)
 
+    def replaces_ticket(self, refused: KerberosContext) -> bool:
+        return False
+
+    def realm_of(self, host: str) -> str:
+        return ""
+
+    async def source_address(self) -> str:
+        return ""
+
     def accept(self) -> KerberosContext:
         raise KerberosFailed(_NO_KERBEROS)
