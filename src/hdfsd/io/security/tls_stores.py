@@ -10,7 +10,10 @@ import logging
 import os
 import secrets
 import ssl
+from base64 import b64decode
 from collections.abc import Sequence
+from contextlib import suppress
+from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import Any
@@ -18,7 +21,7 @@ from typing import Any
 from hdfsd.base.errors import ConfigError
 from hdfsd.config.settings.tls import TLS_VERSIONS, ClientTlsSettings, KeyFile, ServerTlsSettings
 from hdfsd.config.site_encoding import plain_text
-from hdfsd.security.keystores import jks
+from hdfsd.security.keystores import der, jks, pkcs12
 from hdfsd.security.keystores.cipher_suites import allowed
 from hdfsd.security.keystores.jceks import BadStore
 
@@ -114,6 +117,8 @@ def _trusted(store: KeyFile) -> str | bytes:
     if content.startswith(jks.MAGICS):
         found = _java_store(store, content, store.password)
         certificates = [*found.certificates, *(entry.chain[0] for entry in found.keys)]
+    elif (known := _known_pkcs12(store, content)) is not None:
+        certificates = list(known.certificates)
     else:
         from cryptography.hazmat.primitives.serialization import Encoding
 
@@ -156,8 +161,12 @@ def _key_and_chain(store: KeyFile, content: bytes) -> tuple[Any, list[bytes]]:
     """Returns the private key of a store that `keytool` wrote, and its certificates in DER form."""
     from cryptography.hazmat.primitives.serialization import Encoding, load_der_private_key
 
-    if content.startswith(jks.MAGICS):
-        entries = _java_store(store, content, store.password).keys
+    is_java = content.startswith(jks.MAGICS)
+    found = (
+        _java_store(store, content, store.password) if is_java else _known_pkcs12(store, content)
+    )
+    if found is not None and (is_java or found.keys):
+        entries = found.keys
         # Prefer a key that is still valid: an expired key may have been left in the store.
         entry = next(
             (e for e in entries if _is_valid(store, e.chain[0])), next(iter(entries), None)
@@ -165,10 +174,17 @@ def _key_and_chain(store: KeyFile, content: bytes) -> tuple[Any, list[bytes]]:
         if entry is None:
             raise ConfigError(f"{_name(store)}: it has no private key")
         try:
-            key = jks.private_key(entry, store.key_password or store.password)
+            key = (jks if is_java else pkcs12).private_key(
+                entry, store.key_password or store.password
+            )
             return load_der_private_key(key, None), list(entry.chain)
         except ValueError as error:
-            raise ConfigError(f"{_name(store)}: {error}: check {store.key}.keypassword") from error
+            # keytool ignores a key's own password in PKCS12, so the store's is tried next.
+            if is_java:
+                hint = f"check {store.key}.keypassword"
+                raise ConfigError(f"{_name(store)}: {error}: {hint}") from error
+            if store.key_password:
+                return _key_and_chain(replace(store, key_password=""), content)
     opened = _pkcs12(store, content)
     if opened.key is None or opened.cert is None:
         raise ConfigError(f"{_name(store)}: it has no private key with its certificate")
@@ -197,6 +213,14 @@ def _java_store(store: KeyFile, content: bytes, password: str) -> jks.Content:
         return jks.content_of(content, password)
     except BadStore as error:
         raise ConfigError(f"{_name(store)}: {error}: check {store.key}.password") from error
+
+
+def _known_pkcs12(store: KeyFile, content: bytes) -> jks.Content | None:
+    """Returns None for a store that `_pkcs12` must read, or explain: one with a rare encoding or
+    encryption, a damaged one, or one with another password."""
+    with suppress(BadStore):
+        return pkcs12.content_of(content, store.password)
+    return None
 
 
 def _pkcs12(store: KeyFile, content: bytes) -> Any:
@@ -229,15 +253,14 @@ def _is_valid(store: KeyFile, certificate: bytes) -> bool:
 
 
 def _validity(store: KeyFile, certificate: bytes) -> tuple[datetime, datetime]:
-    from cryptography.x509 import load_der_x509_certificate, load_pem_x509_certificate
-
-    is_pem = PEM_MARK in certificate
-    load = load_pem_x509_certificate if is_pem else load_der_x509_certificate
     try:
-        found = load(certificate)
+        if PEM_MARK in certificate:
+            text = certificate.partition(b"-----BEGIN CERTIFICATE-----")[2].partition(b"-----")[0]
+            certificate = b64decode(text)
+        found = der.certificate(certificate)
     except ValueError as error:
         raise ConfigError(f"{_name(store)}: its certificate can't be read: {error}") from error
-    return found.not_valid_before_utc, found.not_valid_after_utc
+    return found.begins, found.ends
 
 
 def _name(store: KeyFile) -> str:

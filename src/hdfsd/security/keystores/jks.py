@@ -11,6 +11,7 @@ import struct
 from dataclasses import dataclass
 from hashlib import sha1
 
+from hdfsd.security.keystores import der
 from hdfsd.security.keystores.jceks import DIGEST_BYTES, WHITENER, BadStore, Reader, check, unseal
 
 MAGICS = (b"\xfe\xed\xfe\xed", b"\xce\xce\xce\xce")
@@ -92,15 +93,15 @@ def _certificate(reader: Reader, version: int) -> bytes:
 
 def private_key(entry: KeyEntry, password: str) -> bytes:
     """Returns the private key in PKCS #8 form. Raises BadStore."""
-    parts = _parts(_value(entry.sealed))
-    algorithm = _parts(_value(parts[0])) if len(parts) == 2 else []
+    parts = der.members(entry.sealed)
+    algorithm = der.members(parts[0]) if len(parts) == 2 else []
     if not algorithm:
         raise BadStore(f"the key {entry.alias!r} is damaged")
     (protection, *parameters), data = algorithm, parts[1]
-    if _value(protection) == JKS_PROTECTION:
-        return _unprotected(_value(data), password)
-    if _value(protection) == JCEKS_PROTECTION and parameters:
-        return unseal(_value(data), parameters[0], password)
+    if der.value(protection) == JKS_PROTECTION:
+        return _unprotected(der.value(data), password)
+    if der.value(protection) == JCEKS_PROTECTION and parameters:
+        return unseal(der.value(data), parameters[0], password)
     raise BadStore(f"the key {entry.alias!r} is encrypted in an unknown way")
 
 
@@ -118,30 +119,3 @@ def _unprotected(data: bytes, password: str) -> bytes:
     if not hmac.compare_digest(found, data[-DIGEST_BYTES:]):
         raise BadStore("the private key can't be opened with this password")
     return plain
-
-
-def _parts(data: bytes) -> list[bytes]:
-    """Splits data into consecutive DER values."""
-    found = []
-    while data:
-        end = _span(data)[1]
-        found.append(data[:end])
-        data = data[end:]
-    return found
-
-
-def _value(encoded: bytes) -> bytes:
-    """Returns the content of one DER value."""
-    begin, end = _span(encoded)
-    return encoded[begin:end]
-
-
-def _span(data: bytes) -> tuple[int, int]:
-    """Returns where the content of the first DER value begins and ends."""
-    begin, length = 2, data[1] if len(data) > 1 else 0
-    if length & 0x80:
-        begin += length & 0x7F
-        length = int.from_bytes(data[2:begin], "big")
-    if begin + length > len(data) or len(data) < 2:
-        raise BadStore("a private key in it is incomplete")
-    return begin, begin + length
