@@ -133,9 +133,11 @@ class DatanodeService:
         """Watches the connection of a DataNode. If it closes, the DataNode has stopped. If it falls
         silent, the DataNode's machine may be lost."""
         uuid, link = registration.datanodeID.datanodeUuid, call.connection
+        if isinstance(link, Peer) and link.connection is not None:
+            link = link.connection  # The half that reads knows when the DataNode was last heard.
         self._state.blocks.heartbeats.connected(uuid, link)
-        if isinstance(link, Peer) and isinstance(link.connection, ServedConnection):
-            self._state.blocks.suspicion.listen(uuid, link.connection)
+        if isinstance(link, ServedConnection):
+            self._state.blocks.suspicion.listen(uuid, link)
         call.on_disconnect(uuid, lambda: self._on_disconnect(uuid, link))
 
     def _on_disconnect(self, uuid: str, link: object) -> None:
