@@ -6,8 +6,7 @@ line (namenode.calls.audit_rules) and the metrics (web.namenode). Sources: the a
 Hadoop's interfaces, FSNamesystem and NameNodeRpcServer.
 """
 
-from __future__ import annotations
-
+# Annotations are not postponed here: NamedTuple would compile each one at the start of a command.
 from collections.abc import Mapping
 from enum import Enum
 from functools import partial
