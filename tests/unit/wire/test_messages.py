@@ -92,7 +92,13 @@ def test_every_message_enum_and_service_is_there() -> None:
 
 def test_nothing_is_there_that_hadoop_does_not_have() -> None:
     more = ours().keys() - hadoops().keys()
-    assert sorted(name for name in more if ADDED_IN_3_5 not in name) == []
+    assert sorted(name for name in more if ADDED_IN_3_5 not in name) == [
+        # Hadoop 3.5.0 has added these fields.
+        ".hadoop.common.RpcRequestHeaderProto.authorizationHeader",
+        ".hadoop.hdfs.DatanodeInfoProto.softwareVersion",
+        ".hadoop.hdfs.GetFsECBlockGroupStatsResponseProto.badly_distributed_blocks",
+        ".hadoop.hdfs.GetFsReplicatedBlockStatsResponseProto.badly_distributed_blocks",
+    ]
 
 
 def test_all_facts_are_equal() -> None:
