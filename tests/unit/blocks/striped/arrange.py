@@ -191,7 +191,7 @@ class Groups(World):
         staying = [list(units) for name, units in running.items() if self.node(name).in_service]
         wanted = self.layout.stored_indices(self.group.num_bytes)
         assert sorted(filter(None, staying)) == [[index] for index in wanted]
-        assert self.figures[1:] == (0,) * 6
+        assert self.figures[1:] == (0,) * 7
 
 
 def pairs(located):
