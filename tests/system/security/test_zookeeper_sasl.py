@@ -186,7 +186,7 @@ def test_sasl_inside_tls(kerberised: Server, realm: Realm) -> None:
     ("option", "message"),
     [
         ("zookeeper.sasl.client=false", "without a SASL login.*HDFS_ZKFC_OPTS"),
-        ("zookeeper.sasl.client.username=zk", "zk/localhost: the KDC does not know"),
+        ("zookeeper.sasl.client.username=zk", "zk/localhost@HDFSD.TEST: the KDC does not know"),
         ("zookeeper.sasl.client.canonicalize.hostname=false", f"zookeeper/{HOST}: the KDC does"),
         ("zookeeper.server.principal=jn/localhost", "the server refuses the credentials"),
     ],
