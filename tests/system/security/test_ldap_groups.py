@@ -18,6 +18,7 @@ from tests.support.real.directory import (
     BASE,
     CLASSES,
     MANY,
+    MAPPING,
     MAPPINGS,
     READER,
     READER_PASSWORD,
@@ -71,6 +72,15 @@ def test_the_password_may_be_in_a_file_or_a_store(ldap: Directory, tmp_path: Pat
     with pytest.raises(OSError, match="invalidCredentials") as refused:
         groups_of(ldap.group_keys(wrong))
     assert "outdated" not in str(refused.value)
+
+
+@pytest.mark.parametrize("part", ["provider.ad.ldap", "ldap"])
+def test_a_provider_finds_its_password_under_its_own_key_or_the_common_one(
+    ldap: Directory, tmp_path: Path, part: str
+) -> None:
+    changes = {**MAPPINGS["combined"][0], ".providers": "ad", ".ldap.bind.password": ""}
+    store = stored(tmp_path, f"{MAPPING}.{part}.bind.password")
+    assert groups_of(ldap.group_keys(changes) | store) == ALICES
 
 
 def test_the_next_account_replaces_a_refused_one(ldap: Directory) -> None:

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from enum import Enum, auto
 
 from hdfsd.config.configuration import Configuration
@@ -139,10 +139,13 @@ class LdapGroupSettings:
     )
 
     @classmethod
-    def from_configuration(cls, conf: Configuration, *, converts: bool) -> LdapGroupSettings:
-        """Reads the settings of one directory. Raises ConfigError."""
+    def from_configuration(
+        cls, conf: Configuration, *, converts: bool, prefix: str = MAPPING_KEY
+    ) -> LdapGroupSettings:
+        """Reads the settings of one directory, whose keys the site has written with this `prefix`.
+        Raises ConfigError."""
         forces_tls = conf.value("hadoop.security.group.mapping.ldap.ssl")
-        truststore = Store.of_key(conf, _TRUSTSTORE[0], Password.of_keys(conf, *_TRUSTSTORE[1:]))
+        truststore = Store.of_key(conf, _TRUSTSTORE[0], _password(conf, prefix, *_TRUSTSTORE[1:]))
         connection = LdapConnection(
             servers=servers_of(
                 conf, "hadoop.security.group.mapping.ldap.url", forces_tls=forces_tls
@@ -150,12 +153,12 @@ class LdapGroupSettings:
             connect_ms=_limit_ms(conf, "hadoop.security.group.mapping.ldap.connection.timeout.ms"),
             read_ms=_limit_ms(conf, "hadoop.security.group.mapping.ldap.read.timeout.ms"),
             truststore=truststore or java_truststore(conf),
-            keystore=Store.of_key(conf, _KEYSTORE[0], Password.of_keys(conf, *_KEYSTORE[1:])),
+            keystore=Store.of_key(conf, _KEYSTORE[0], _password(conf, prefix, *_KEYSTORE[1:])),
         )
         return cls(
             **keyed_values(cls, conf),
             connection=connection,
-            bind_users=tuple(_bind_users(conf)),
+            bind_users=tuple(_bind_users(conf, prefix)),
             search=GroupSearch.from_configuration(conf, converts=converts),
         )
 
@@ -165,18 +168,26 @@ def _limit_ms(conf: Configuration, key: str) -> int:
     return limit_ms if limit_ms > 0 else DAY_MS
 
 
-def _bind_users(conf: Configuration) -> Iterator[BindUser]:
+def _password(conf: Configuration, prefix: str, key: str, *other_keys: str) -> Password:
+    """Returns the places of a password. For a provider of a composite mapping, credential stores
+    are searched for the provider's own key before the common key, which Hadoop uses."""
+    password = Password.of_keys(conf, key, *other_keys)
+    aliases = (*password.aliases[:-1], prefix + key.removeprefix(MAPPING_KEY), key)
+    return replace(password, aliases=tuple(dict.fromkeys(aliases)))
+
+
+def _bind_users(conf: Configuration, prefix: str) -> Iterator[BindUser]:
     key = "hadoop.security.group.mapping.ldap.bind.users"
     for alias in conf.get_list(key):
         name = conf.require(
             f"{key}.{alias}.bind.user", f"{key} lists {alias}, so write its account"
         )
         own_keys = (one.replace(LDAP, f"{key}.{alias}.") for one in _BIND_PASSWORD)
-        yield BindUser(name, Password.of_keys(conf, *own_keys))
+        yield BindUser(name, _password(conf, prefix, *own_keys))
     if not conf.get_list(key):
         yield BindUser(
             conf.get("hadoop.security.group.mapping.ldap.bind.user") or "",
-            Password.of_keys(conf, *_BIND_PASSWORD),
+            _password(conf, prefix, *_BIND_PASSWORD),
         )
 
 
@@ -193,7 +204,7 @@ class GroupMapping:
         config.checks.review refuses. Raises ConfigError."""
         kind = _kind_of(conf, MAPPING_KEY)
         if kind is not Kind.COMPOSITE:
-            return cls(sources=tuple(_sources(conf, kind)))
+            return cls(sources=tuple(_sources(conf, kind, MAPPING_KEY)))
         conf.require(PROVIDERS_KEY, "write the names of the mappings to combine")
         sources: list[LdapGroupSettings | Kind] = []
         for name in conf.get_list(PROVIDERS_KEY):
@@ -201,7 +212,7 @@ class GroupMapping:
             conf.require(key, f"{PROVIDERS_KEY} lists {name}, so write the class of its mapping")
             if (kind := _kind_of(conf, key)) is Kind.COMPOSITE:
                 raise conf.bad_value(key, "a mapping that is not composite itself")
-            sources += _sources(_view_of_provider(conf, key), kind)
+            sources += _sources(_view_of_provider(conf, key), kind, key)
         return cls(**keyed_values(cls, conf), sources=tuple(sources))
 
 
@@ -223,11 +234,13 @@ def _kind_of(conf: Configuration, key: str) -> Kind:
     return _KINDS.get(conf.get(key) or "", Kind.MACHINE)
 
 
-def _sources(conf: Configuration, kind: Kind) -> Iterator[LdapGroupSettings | Kind]:
+def _sources(conf: Configuration, kind: Kind, prefix: str) -> Iterator[LdapGroupSettings | Kind]:
     if kind is Kind.MACHINE:
         yield kind
     elif kind is not Kind.NO_GROUPS:
-        yield LdapGroupSettings.from_configuration(conf, converts=kind is Kind.RULE_BASED)
+        yield LdapGroupSettings.from_configuration(
+            conf, converts=kind is Kind.RULE_BASED, prefix=prefix
+        )
 
 
 def _view_of_provider(conf: Configuration, provider_key: str) -> Configuration:
