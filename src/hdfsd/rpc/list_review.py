@@ -31,6 +31,7 @@ _OTHER_SERVICES = re.compile(
 )
 """The keys of YARN, MapReduce, HBase, routers and Hadoop 1, which share the policy file."""
 _NAME = re.compile(r"[\w.@/\\$~+ -]+")
+_PRINCIPAL = re.compile(r"(?P<user>[^/@]+)(/[^@]+)?@[A-Z0-9._-]+")
 _MACHINE = re.compile(r"[\w.:/%-]+")
 _SIMILARITY_MIN = 0.7
 
@@ -39,7 +40,7 @@ def list_doubts(conf: Configuration, key: str) -> Iterator[str]:
     """Yields the doubt about a list of users and groups, if there is one."""
     text = conf.get_untrimmed(key) or ""
     listed = AccessList.parse(text)
-    if cause := _mistake(text, listed):
+    if cause := _mistake(text, listed) or _blocked_principal(key, listed):
         yield f"{key}={text!r} ({conf.place(key)}) is read as {_reading(listed)}: {cause}"
 
 
@@ -68,6 +69,15 @@ def _mistake(text: str, listed: AccessList) -> str | None:
             "only commas separate groups; if a group's name has a blank, confirm that with a comma"
             " at the end of the list"
         )
+    return None
+
+
+def _blocked_principal(key: str, listed: AccessList) -> str | None:
+    """Returns the advice for a blacklist that has a Kerberos principal without its short name."""
+    if key.endswith(".blocked") or ".blacklist." in key:
+        for found in map(_PRINCIPAL.fullmatch, sorted(listed.users)):
+            if found and found["user"] not in listed.users:
+                return f"lists match short names, not principals; add {found['user']!r}"
     return None
 
 

@@ -30,6 +30,11 @@ def test_a_list_that_means_what_it_says(text: str) -> None:
     assert list(list_doubts(Configuration.parse([], {"k": text}), "k")) == []
 
 
+@pytest.mark.parametrize("text", ["bob,bob@EXAMPLE.COM", "bob@example.com", " staff@EXAMPLE.COM"])
+def test_a_blacklist_may_have_names_with_a_domain(text: str) -> None:
+    assert doubts({f"{ACL}.blocked": text}) == []
+
+
 @pytest.mark.parametrize(
     ("text", "reading"),
     [
@@ -47,6 +52,7 @@ def test_a_list_that_means_what_it_says(text: str) -> None:
         ('"alice"', "the users '\"alice\"' and no groups"),
         ("alice,*", "the users '*', 'alice' and no groups"),
         ("${unset}", "the users '${unset}' and no groups"),
+        ("bob@EXAMPLE.COM", "the users 'bob@EXAMPLE.COM' and no groups"),
         ("* staff", "everybody"),
     ],
 )
