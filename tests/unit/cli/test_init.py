@@ -3,8 +3,11 @@
 from __future__ import annotations
 
 import os
+import shlex
+import signal
 import subprocess
 from collections.abc import Callable
+from importlib.resources import files
 from pathlib import Path
 
 import pytest
@@ -61,3 +64,18 @@ def test_a_wrong_setting_writes_nothing(words: tuple[str, str], tmp_path: Path) 
     with pytest.raises(ConfigError, match=r"dfs\.replication|ha\.zookeeper\.quorum"):
         init.main(["--out", str(tmp_path), "a,b,c", *words])
     assert list(tmp_path.iterdir()) == []
+
+
+def test_the_units_reload_needs_no_program_but_the_shell(tmp_path: Path) -> None:
+    unit = (files("hdfsd.deploy") / "share/hdfsd@.service").read_text()
+    command = shlex.split(unit.partition("\nExecReload=")[2].partition("\n")[0])
+    assert command[0] == "/bin/sh"
+    with subprocess.Popen(
+        ["env", "--default-signal", "sh", "-c", "echo; read line"],
+        stdin=subprocess.PIPE,
+        stdout=subprocess.PIPE,
+    ) as daemon:
+        assert daemon.stdout
+        assert daemon.stdout.readline()
+        subprocess.run(command, env={"PATH": str(tmp_path), "MAINPID": str(daemon.pid)}, check=True)
+        assert daemon.wait() == -signal.SIGHUP
