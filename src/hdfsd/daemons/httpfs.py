@@ -30,7 +30,6 @@ from hdfsd.daemons.httpfs_configuration import (
 )
 from hdfsd.daemons.real_ports import RealPorts, ports_with_conf_page
 from hdfsd.daemons.run_daemon import run_daemon
-from hdfsd.daemons.service_manager import report_status
 from hdfsd.daemons.settings_check import check_settings
 from hdfsd.daemons.shared_logins import Logins
 from hdfsd.io.process.process_figures import this_process
@@ -175,7 +174,7 @@ async def _serve(
     log.info(
         "HttpFS serves %s at %s/webhdfs/v1", cluster.settings.default_fs, url_of(listener.address)
     )
-    report_status(f"serving at {url_of(listener.address)}", is_ready=True)
+    logins.report_serving(url_of(listener.address))
     try:
         await namenodes.close_idle(period_ms=settings.idle_check_ms, idle_ms=settings.idle_ms)
     finally:

@@ -19,7 +19,7 @@ from hdfsd.daemons.command_lines import SITE
 from hdfsd.daemons.http_guard import http_guard
 from hdfsd.daemons.kms_configuration import AclFile, kms_configuration, store_password
 from hdfsd.daemons.run_daemon import run_daemon
-from hdfsd.daemons.service_manager import report_status
+from hdfsd.daemons.service_manager import readiness_now
 from hdfsd.daemons.settings_check import check_settings
 from hdfsd.daemons.shared_logins import Logins
 from hdfsd.io.clock import RealClock
@@ -90,7 +90,8 @@ def handler_of(conf: Configuration, settings: KmsSettings, logins: Logins | None
         "/": Route(_index),
         **monitoring_routes(api.beans, collectors=[api], common=common),
     }
-    pages = DaemonPages(conf, RealDiagnostics(), groups_of).around(Router(routes).handle)
+    daemon_pages = DaemonPages(conf, RealDiagnostics(), groups_of, readiness_now)
+    pages = daemon_pages.around(Router(routes).handle)
     guarded = pages if guard is None else guard.around(pages)
 
     async def handle(request: HttpRequest) -> HttpResponse:
@@ -128,7 +129,7 @@ def _login(conf: Configuration, settings: KmsSettings) -> RealLogin:
 
 
 async def _index(request: HttpRequest) -> HttpResponse:
-    pages = "/jmx /metrics /conf /logs/ /logLevel /stacks"
+    pages = "/jmx /metrics /conf /logs/ /logLevel /stacks /isReady"
     return text(200, f"The REST API of this KMS is below {ROOT}/.\nIts pages are: {pages}\n")
 
 
@@ -143,7 +144,7 @@ async def serve(conf: Configuration, settings: KmsSettings) -> None:
         try:
             url = f"{url_of(listener.address)}/kms"
             log.info("the KMS serves the keys in %s at %s", settings.store_path, url)
-            report_status(f"serving at {url}", is_ready=True)
+            logins.report_serving(url)
             await asyncio.Event().wait()
         finally:
             await listener.close()

@@ -17,6 +17,8 @@ from hdfsd.config.settings.security import KRB5_CONF_KEY, SecuritySettings
 from hdfsd.config.settings.shared_logins import SharedLogins, Switches
 from hdfsd.config.settings.tls import KeyFile
 from hdfsd.config.settings.token_signing import TokenSigning
+from hdfsd.daemons.readiness import Readiness
+from hdfsd.daemons.service_manager import service_manager
 from hdfsd.io.clock import RealClock
 from hdfsd.io.java_properties import java_properties
 from hdfsd.io.security.credentials import secret
@@ -48,6 +50,7 @@ class Logins:
         self.cookie_secrets: Secrets | None = None
         self._shared_secrets: SharedSecrets | None = None
         self._znodes: Znodes | None = None
+        self._has_reached_zookeeper = False
         self._clock = RealClock()
         if (shared := SharedLogins.of_service(conf, keys)) is None:
             return
@@ -70,6 +73,7 @@ class Logins:
                 await self._refresh_secrets()
                 if isinstance(self.issuer, SharedIssuer):
                     await self.issuer.prepare()
+                self._has_reached_zookeeper = True
             except LinkError as error:
                 log.warning("shared tokens and cookies fail until ZooKeeper answers: %s", error)
             if self._znodes is not None:
@@ -83,15 +87,29 @@ class Logins:
             if self._znodes is not None:
                 await self._znodes.close()
 
+    def report_serving(self, url: str) -> None:
+        """Makes the server ready as soon as it has reached its ZooKeeper, if it has one. It stays
+        ready in a later outage, in which a load balancer would otherwise drop all servers."""
+
+        async def probe() -> Readiness:
+            if self._znodes is None or self._has_reached_zookeeper:
+                return Readiness(True, f"serving at {url}")
+            status = f"serving at {url}, but ZooKeeper has not answered yet"
+            return Readiness(False, status, awaits_operator=True)
+
+        service_manager().probe = probe
+
     async def _refresh_secrets(self) -> int:
         if self._shared_secrets is None:
             return POLL_MS
         change_ms = await self._shared_secrets.refresh(self._clock.wall_ms())
+        self._has_reached_zookeeper = True
         return min(POLL_MS, change_ms - self._clock.wall_ms())
 
     async def _remove_expired(self) -> int:
         if isinstance(self.issuer, SharedIssuer):
             await self.issuer.remove_expired(self._clock.wall_ms())
+            self._has_reached_zookeeper = True
         return SCAN_INTERVAL_MS
 
 

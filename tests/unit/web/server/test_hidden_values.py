@@ -33,6 +33,11 @@ def test_every_key_that_is_named_like_a_password_is_marked() -> None:
     assert [name for name in named if not KEYS[name].is_secret] == []
 
 
+def test_the_hash_of_zookeepers_password_is_hidden() -> None:
+    values = {"ha.zookeeper.acl": "digest:hdfs:aGFzaA==:rwcda"}
+    assert hidden_values(Configuration.parse([], values)) == values
+
+
 def test_a_secret_does_not_show_through_variables() -> None:
     values = {"ha.zookeeper.auth": "digest:u:${site.word}", "site.word": "w", "other": "o"}
     conf = Configuration.parse([], {**values, "copy": "${ha.zookeeper.auth}"})
