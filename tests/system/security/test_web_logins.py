@@ -95,6 +95,14 @@ def test_nothing_else_logs_in(plain: MiniCluster) -> None:
     assert curl(url + HOME, "-u", "alice:wrong", *BROWSER)[0] == 401
 
 
+@pytest.mark.parametrize("name", ["BOB", "\N{FULLWIDTH LATIN SMALL LETTER B}ob"])
+def test_another_spelling_does_not_make_another_user(plain: MiniCluster, name: str) -> None:
+    url = active_url(plain) + HOME
+    status, text = curl(url, "-u", f"{name}:{password_of('bob')}")
+    assert (status, "Log in as 'bob'" in text) == (403, True)
+    assert "'bob'" not in curl(url, "-u", f"{name}:wrong")[1]
+
+
 def test_daemons_still_exchange_images(plain: MiniCluster) -> None:
     assert curl(f"{active_url(plain)}/imagetransfer?getimage=1&txid=latest", "-I")[0] == 200
 
@@ -106,11 +114,13 @@ def test_httpfs_has_both_logins(
     keys, login = ldap.login_keys("httpfs.authentication."), ALICE
     if kind == "sign-on":
         keys, login = sign_on_keys(), ("-b", f"hadoop-jwt={token()}")
+    keys["httpfs.authentication.kerberos.endpoint.whitelist"] = "/isReady"
     gateway = Gateway(plain.conf_dir, tmp_path, keys)
     with gateway.process:
         url = f"http://{HOST}:{gateway.port}"
         assert write_and_read(url, f"/gateway-{kind}", *login) == "alice"
         assert curl(f"{url}{HOME}&user.name=root")[0] == 401
+        assert [curl(url + path)[0] for path in ("/isReady", "/jmx")] == [200, 401]
         assert password_of("alice") not in gateway.log()
 
 

@@ -69,6 +69,12 @@ class Session:
             if not cookie:
                 return entries
 
+    def stored_name(self, name: str) -> str | None:
+        """Returns a distinguished name as the directory spells it, or None if this session may not
+        read that entry."""
+        self._connection.search(name, "(objectClass=*)", search_scope="BASE")
+        return next((one["dn"] for one in self._connection.response or () if "dn" in one), None)
+
 
 def _entry(found: Any) -> Entry:
     attributes = {

@@ -7,13 +7,15 @@ import logging
 import threading
 from functools import partial
 
+from hdfsd.base.errors import AccessControl
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.settings.groups import BindUser, LdapGroupSettings
 from hdfsd.config.settings.ldap import LdapConnection
 from hdfsd.io.security.credentials import password_of
 from hdfsd.io.security.groups import in_daemon_thread
-from hdfsd.io.security.ldap import AccountRefused, LdapClient, LdapFailed
+from hdfsd.io.security.ldap import AccountRefused, LdapClient, LdapFailed, Session
 from hdfsd.security.directory.group_search import groups_of
+from hdfsd.security.directory.ldap_text import first_part
 
 log = logging.getLogger(__name__)
 
@@ -35,7 +37,7 @@ class LdapGroups:
                 log.warning("the LDAP account %s has no password, so searches are anonymous", name)
         self._free = asyncio.Semaphore(threads_max)
         self._lock = threading.Lock()
-        # These two count the changes, so that simultaneous failures cause only one change.
+        # These indexes only grow, so lookups that fail together advance them by only one step.
         self._server = self._account = 0
         self._failures = 0
         """The failures in a row of the present server."""
@@ -89,7 +91,8 @@ class LdapPasswords:
         self._free = asyncio.Semaphore(CHECKS_MAX)
 
     async def accepts(self, name: str, password: str) -> bool:
-        """Returns whether the directory accepts an account. Raises OSError if no server answers."""
+        """Returns whether the directory accepts an account. Raises OSError if no server answers,
+        and AccessControl if the directory spells the user's name differently."""
         if not name or not password:
             return False  # The session would be anonymous, and succeed.
         async with self._free:
@@ -99,7 +102,8 @@ class LdapPasswords:
         reasons, servers = [], self._servers
         for index, server in enumerate(servers):
             try:
-                with self._client.session(server, name, password):
+                with self._client.session(server, name, password) as session:
+                    _check_spelling(session, name)
                     return True
             except AccountRefused as error:
                 log.info("%s", error)
@@ -108,3 +112,13 @@ class LdapPasswords:
                 reasons.append(str(error))
                 self._servers = servers[index + 1 :] + servers[: index + 1]
         raise LdapFailed("; ".join(reasons))
+
+
+def _check_spelling(session: Session, name: str) -> None:
+    """Refuses `uid=BOB` for the entry `uid=bob`. A directory accepts both names, but HDFS would see
+    another user, to whom no blacklist or ACL entry for bob applies."""
+    attribute, typed = first_part(name)
+    if attribute and (stored := session.stored_name(name)):
+        stored_attribute, spelling = first_part(stored)
+        if stored_attribute.lower() == attribute.lower() and spelling != typed:
+            raise AccessControl(f"Log in as {spelling!a}, as the directory spells that name")

@@ -50,7 +50,8 @@ class PasswordLogins:
         accepts: Callable[[str, str], Awaitable[bool]],
         short_name: ShortName | None,
     ) -> None:
-        """`accepts` checks a name and password in the directory, and may raise OSError."""
+        """`accepts` checks a name and password in the directory, and may raise OSError or
+        AccessControl."""
         self._settings = settings
         self._accepts = accepts
         self._short_name = short_name
