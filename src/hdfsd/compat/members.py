@@ -153,7 +153,8 @@ def formerly(**present_names: str) -> Callable[[Any], Any]:
 
         @wraps(initialise)
         def initialise_by_any_name(self: object, *values: object, **named: object) -> None:
-            # `dataclasses.replace` passes the old value by its present name, so former names win.
+            # A former keyword overrides the present one, because `dataclasses.replace` adds the
+            # unchanged value under the present keyword.
             for former in keywords.intersection(named):
                 _pass_as(cls, named, present_names[former], named.pop(former))
             initialise(self, *values, **named)

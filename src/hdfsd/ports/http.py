@@ -51,7 +51,7 @@ class Proof:
     principal: str = ""
     """The principal that a ticket or a signed cookie has proved; "" after another kind of login."""
     user: str = ""
-    """The short name of that principal, or the user of the other login."""
+    """The short name of the principal, or the user who logged in by password or single sign-on."""
     token: str = field(default="", repr=False)
     """The delegation token that replaces a ticket. The handler must verify it."""
 

@@ -71,7 +71,8 @@ class BlockSettings:
     redundancy_interval_ms: int = setting("dfs.namenode.redundancy.interval.seconds")
     decommission_interval_ms: int = setting("dfs.namenode.decommission.interval")
     default_replication: int = setting("dfs.replication")
-    """A DataNode may leave when each of its blocks has this many other replicas."""
+    """A block with this many live replicas elsewhere does not delay a decommission, even if its
+    file asks for more."""
     streams_max: int = setting("dfs.namenode.replication.max-streams")
     streams_hard_max: int = setting("dfs.namenode.replication.max-streams-hard-limit")
     work_multiplier: int = setting("dfs.namenode.replication.work.multiplier.per.iteration")

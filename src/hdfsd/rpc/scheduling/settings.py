@@ -61,7 +61,8 @@ class ServerLimits:
     output_bytes_max: int = 1 << 20
     """The size of the collected replies at which they are written before the batch is complete."""
     batch_ms: int = 50
-    """The time after which the remaining calls of a read let other connections go first (P7)."""
+    """How long the calls that arrived together on one connection may run before other connections
+    get their turn (P7)."""
     idle_ms: int = 20_000
     """Twice ipc.client.connection.maxidletime: a connection idle for this long may be closed."""
     idle_connections_min: int = 4000

@@ -22,7 +22,7 @@ _ROTATIONS = (1, 2, 3, 5)
 
 
 def decrypted(key: bytes, iv: bytes, sealed: bytes) -> bytes:
-    """Decrypts whole blocks in the mode CBC. All bits of the key count."""
+    """Decrypts whole blocks in CBC mode. RC2's effective key length is the length of `key`."""
     schedule, plain, before = _schedule(key), bytearray(), _BLOCK.unpack(iv)
     for block in _BLOCK.iter_unpack(sealed[: len(sealed) // _BLOCK.size * _BLOCK.size]):
         words = list(block)

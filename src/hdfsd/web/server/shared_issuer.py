@@ -91,7 +91,7 @@ class SharedIssuer:
                 path = f"{self._root}/{parent}/{name}"
                 znode = await self._znodes.get(path)
                 if znode is not None and parsed(path, znode, expiry_of) < now_ms:
-                    # The first step fails if the token was renewed after it was read.
+                    # Replace checks the version, so a token that was just renewed is not deleted.
                     await self._znodes.commit([Replace(path, b"", znode.version), Delete(path)])
 
     async def _load(self, token: Token) -> tuple[TokenRules, int]:
