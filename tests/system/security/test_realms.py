@@ -62,7 +62,11 @@ def carol(
         subprocess.run(command, env=env, input=given.encode(), capture_output=True, check=True)
 
     run(server, "kdb5_util", "create", "-s", "-P", "example")
-    run(server, "kadmin.local", given=f"{TRUST}\naddprinc -pw example carol\n")
+    run(
+        server,
+        "kadmin.local",
+        given=f"{TRUST}\naddprinc -pw example carol\naddprinc -pw example hdfs\n",
+    )
     secure.realm.administer(TRUST)
     (home / "conf").mkdir()
     for path in (secure.directory / "conf").glob("*.xml"):
@@ -94,6 +98,38 @@ def test_a_user_of_a_trusted_realm_can_use_every_client(
 ) -> None:
     use_every_client(secure, carol, "carol")
     assert output_of(run_hdfsd("dfs", "-stat", "%u", "/shared/carol", env=carol)) == "carol\n"
+
+
+def test_a_user_of_a_trusted_realm_can_use_httpfs(
+    secure: MiniCluster, carol: dict[str, str], processes: Processes
+) -> None:
+    (port,) = free_ports(1)
+    words = ("--config", secure.conf_dir, "httpfs", f"-Dhttpfs.http.port={port}")
+    processes.hdfsd("httpfs", *words).wait_for_port(port)
+    url = f"swebhdfs://localhost:{port}/shared/gateway"
+    output_of(run_hdfsd("dfs", "-put", "-", url, stdin=b"text", env=carol))
+    assert output_of(run_hdfsd("dfs", "-stat", "%u %b", url, env=carol)) == "carol 4\n"
+
+
+def test_a_superuser_of_a_trusted_realm_reaches_every_daemon(
+    secure: MiniCluster, carol: dict[str, str], tmp_path: Path
+) -> None:
+    env = carol | {"KRB5CCNAME": f"{tmp_path}/tickets"}
+    kinit = [program("kinit"), f"hdfs@{STAFF}"]
+    subprocess.run(kinit, env=env, input=b"example\n", capture_output=True, check=True)
+    active, standby = secure.wait_for_active()["id"], secure.wait_for_standby()["id"]
+    # As in Hadoop, only the NameNodes' pattern accepts every realm by default.
+    pattern = f"-Ddfs.datanode.kerberos.principal.pattern=*@{NAME}"
+    answers = {
+        "dfsadmin -report": "Live datanodes (1)",
+        f"dfsadmin {pattern} -getDatanodeInfo {secure.address('dn1')}": "Uptime",
+        f"haadmin -failover {active} {standby}": "successful",
+    }
+    for daemon in ("nn1", "jn1", "dn1", "zkfc1"):
+        server = secure.address(daemon, "http")
+        answers[f"daemonlog -getlevel {server} hdfsd -protocol https"] = "Effective Level"
+    for command, expected in answers.items():
+        assert expected in output_of(run_hdfsd(*command.split(), env=env)), command
 
 
 def test_a_pattern_that_excludes_the_other_realm_is_obeyed(carol: dict[str, str]) -> None:
