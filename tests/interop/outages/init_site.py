@@ -233,12 +233,14 @@ class InitSite:
         machines = [machine for machine, is_active in self._is_active.items() if is_active]
         return machines[0] if len(machines) == 1 else None
 
-    def _state(self, machine: str) -> dict[str, Any]:
-        """Returns a NameNode's bean FSNamesystemState, which is empty if it does not answer."""
+    def _state(
+        self, machine: str, bean: str = "Hadoop:service=NameNode,name=FSNamesystemState"
+    ) -> dict[str, Any]:
+        """Returns a bean of a NameNode, which is empty if it does not answer."""
 
         def fetch() -> dict[str, Any]:
             with closing(HTTPConnection(self.machines.hosts[machine], 9870, timeout=5)) as web:
-                web.request("GET", "/jmx?qry=Hadoop:service=NameNode,name=FSNamesystemState")
+                web.request("GET", f"/jmx?qry={bean}")
                 return dict(json.load(web.getresponse())["beans"][0])
 
         with suppress(OSError, HTTPException, LookupError, ValueError):
@@ -259,6 +261,10 @@ class InitSite:
             and all(map(self._is_in_election, NAMENODES))
         )
 
+    def _has_no_suspects(self) -> bool:
+        bean = "hdfsd:service=NameNode,name=Suspicion"
+        return not any(self._state(machine, bean).get("DataNodes") for machine in NAMENODES)
+
     def _is_in_election(self, machine: str) -> bool:
         if self.daemons == hadoop.HADOOP:
             return "Successfully transitioned" in self.process(machine, "zkfc").output()
@@ -269,6 +275,7 @@ class InitSite:
         """Waits until the cluster could lose any machine, and returns that of the active
         NameNode."""
         self.processes.wait_for("all daemons", self.is_whole, PATIENCE_S)
+        self.processes.wait_for("the end of all probations", self._has_no_suspects, PATIENCE_S)
         if any(self._state(machine).get("FSState") != "Operational" for machine in NAMENODES):
             # A restarted NameNode would wait 30 s more, although all DataNodes have reported.
             output_of(self.run("dfsadmin", "-safemode", "leave"))

@@ -29,6 +29,8 @@ RELAPSE_MS = 60_000
 PROBATION_MS = 10_000
 """A DataNode that falls silent twice within RELAPSE_MS, or loses many packets, has a bad link or
 machine. It stays suspect until it has been heard steadily for this long."""
+PROBATION_MS_MAX = 80_000
+"""Each relapse after a probation doubles the next one, up to this time."""
 MAJORITY = 0.5
 
 
@@ -69,6 +71,11 @@ class _Watch:
     is_unreachable: bool = False
     suspect_until_ms: int = 0
     cleared_ms: int | None = None
+    probation_ms: int = PROBATION_MS
+    """The length of the current or next probation."""
+
+    def is_recently_cleared(self, now_ms: int) -> bool:
+        return self.cleared_ms is not None and now_ms - self.cleared_ms < RELAPSE_MS
 
 
 class Suspicion:
@@ -117,8 +124,9 @@ class Suspicion:
             if not node.alive or not node.connected or node.stopping:
                 # Such a DataNode is known to be away, and is avoided for that reason.
                 node.quiet = False
-                # A bad link breaks connections too, and that must not end the probation.
-                if not node.alive or node.stopping or now_ms >= watch.suspect_until_ms:
+                # A bad link breaks connections too, and that must not erase the DataNode's record.
+                has_record = node.suspect or watch.is_recently_cleared(now_ms)
+                if not node.alive or node.stopping or not has_record:
                     del self._watches[node]
                     node.suspect = False
                 continue
@@ -193,7 +201,7 @@ class Suspicion:
         for node in (*silent, *doubtful):
             watch = watches[node]
             if node.suspect and (watch.suspect_until_ms or watch.link.is_lossy):
-                watch.suspect_until_ms = now_ms + PROBATION_MS
+                watch.suspect_until_ms = now_ms + watch.probation_ms
         on_probation = [node for node, watch in watches.items() if now_ms < watch.suspect_until_ms]
         live = datanodes.live_count() if silent or on_probation else 1
         seeming = len(silent) + len(doubtful)
@@ -216,8 +224,10 @@ class Suspicion:
 
     def _suspect(self, node: DataNode, watch: _Watch, now_ms: int) -> None:
         node.suspect = True
-        if watch.cleared_ms is not None and now_ms - watch.cleared_ms < RELAPSE_MS:
-            watch.suspect_until_ms = now_ms + PROBATION_MS
+        if watch.is_recently_cleared(now_ms):
+            watch.suspect_until_ms = now_ms + watch.probation_ms
+        else:
+            watch.probation_ms = PROBATION_MS
         reason = f"it has been silent for {watch.silent_ms} ms"
         if watch.is_unreachable:
             reason = f"its port {node.ipc_port} accepts no connection"
@@ -226,6 +236,8 @@ class Suspicion:
         self._datanodes.events.add(events.NODE_SUSPECT, node, reason)
 
     def _clear(self, node: DataNode, watch: _Watch, now_ms: int) -> None:
+        if watch.suspect_until_ms:
+            watch.probation_ms = min(2 * watch.probation_ms, PROBATION_MS_MAX)
         node.suspect, watch.suspect_until_ms = False, 0
         watch.cleared_ms = None if self._is_dropped else now_ms
         self._datanodes.events.add(events.NODE_CLEARED, node)

@@ -170,6 +170,30 @@ def test_a_relapse_needs_a_steady_time_to_be_forgiven(world):
     assert cluster.run(500) == ""
 
 
+def test_each_relapse_doubles_the_probation_until_a_quiet_minute_has_passed(world):
+    cluster = Watched(world)
+    for probations_s in ((10, 20, 40, 80, 80), (10,)):
+        cluster.run(2_000, silent="a")
+        assert cluster.run(500) == ""
+        for seconds in probations_s:
+            cluster.run(2_000, silent="a")
+            assert (cluster.run(1_000 * seconds), cluster.run(500)) == ("a", "")
+        cluster.run(RELAPSE_MS)
+
+
+def test_a_broken_connection_does_not_hide_a_relapse(world):
+    cluster = Watched(world)
+    node = world.storage("a").node
+    cluster.run(2_000, silent="a")
+    node.connected = False
+    cluster.run(1_000, silent="a")
+    node.connected, cluster.links["a"] = True, Link(500, world.now_ms)
+    world.manager.suspicion.listen("uuid-a", cluster.links["a"])
+    assert cluster.run(1_000) == ""
+    cluster.run(2_000, silent="a")
+    assert cluster.run(PROBATION_MS // 2) == "a"
+
+
 def test_a_probation_does_not_hide_the_loss_of_another_datanode(world):
     cluster = Watched(world)
     for _ in range(2):
