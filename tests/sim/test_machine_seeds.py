@@ -7,7 +7,8 @@ from typing import Any
 
 import pytest
 
-from hdfsd.failover.takeover import rule, watch
+from hdfsd.failover.controller import FailoverController
+from hdfsd.failover.takeover import loss_rule, rule, watch
 from hdfsd.namenode.edits.committer import CONFIRMED_MS, Committer
 from hdfsd.namenode.edits.lagging_edits import LaggingEdits, Step
 from hdfsd.quorum import writer_silence
@@ -17,6 +18,8 @@ from tests.sim import planted
 from tests.sim.bug_search import must_be_found
 
 pytestmark = pytest.mark.sim
+
+WITH_PACKET_LOSS = range(4, 600, 6)
 
 
 @pytest.mark.parametrize("first", [0, 1], ids=["one fault at a time", "all faults"])
@@ -101,7 +104,10 @@ def wait_for_the_own_disk(patch: pytest.MonkeyPatch) -> None:
     ("plant", "found"),
     [
         (believe_the_probes_alone, r"F7: cut namenodes apart"),
-        (believe_the_journalnodes_alone, r"F7: (stall|lose all links|lose link briefly)"),
+        (
+            believe_the_journalnodes_alone,
+            r"F7: (stall|kill the controller|lose all links|lose link briefly)",
+        ),
         (believe_one_journalnode, r"F7: "),
         (count_attempts_while_cut_off, r"F7: "),
         (trust_the_confirmation_for_too_long, r"P2: nn\d still answers reads"),
@@ -115,4 +121,45 @@ def test_a_planted_bug_is_found(
     monkeypatch: pytest.MonkeyPatch, plant: planted.Plant, found: str
 ) -> None:
     plant(monkeypatch)
-    must_be_found(run_seed, range(0, 120, 2), found)
+    must_be_found(run_seed, (n for n in range(0, 300, 2) if n not in WITH_PACKET_LOSS), found)
+
+
+def ignore_packet_loss(patch: pytest.MonkeyPatch) -> None:
+    patch.setattr(rule.Suspicion, "is_erratic", False)
+
+
+def believe_the_standby_alone(patch: pytest.MonkeyPatch) -> None:
+    patch.setattr(loss_rule, "holder_is_lossy", lambda journals: True)
+
+
+def overlook_the_standbys_own_losses(patch: pytest.MonkeyPatch) -> None:
+    patch.setattr(loss_rule.PathSurvey, "is_clean", True)
+
+
+def hand_over_again_at_once(patch: pytest.MonkeyPatch) -> None:
+    patch.setattr(loss_rule, "REST_MS", loss_rule.HANDOVER_MS)
+
+
+def hand_over_to_any_standby(patch: pytest.MonkeyPatch) -> None:
+    async def can_take_over(self: FailoverController) -> bool:
+        return True
+
+    patch.setattr(FailoverController, "can_take_over", can_take_over)
+
+
+@pytest.mark.parametrize(
+    ("plant", "found"),
+    [
+        (ignore_packet_loss, r"P16: no NameNode has replaced"),
+        (believe_the_standby_alone, r"F8: packet loss between the NameNodes"),
+        (overlook_the_standbys_own_losses, r"F8: packet loss on all paths"),
+        (hand_over_again_at_once, r"F8: packet loss that follows the active role"),
+        (hand_over_to_any_standby, r"F8: packet loss without a usable standby"),
+    ],
+    ids=lambda value: getattr(value, "__name__", ""),
+)
+def test_a_planted_bug_of_handovers_is_found(
+    monkeypatch: pytest.MonkeyPatch, plant: planted.Plant, found: str
+) -> None:
+    plant(monkeypatch)
+    must_be_found(run_seed, WITH_PACKET_LOSS, found)

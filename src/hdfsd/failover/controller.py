@@ -9,6 +9,7 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections.abc import Awaitable, Callable, Sequence
+from contextlib import suppress
 from typing import Any
 
 from hdfsd.base.errors import HdfsdError
@@ -16,7 +17,7 @@ from hdfsd.config.nameservices import NameNodeAddresses
 from hdfsd.config.settings.failover import FailoverSettings
 from hdfsd.failover.calls import Clients, ServiceStatus
 from hdfsd.failover.candidate import Candidate, ElectionFailed
-from hdfsd.failover.delayed_candidate import DelayedCandidate
+from hdfsd.failover.delayed_candidate import DelayedCandidate, obstacle_of, status_of
 from hdfsd.failover.elector import ElectionState, ElectionStep, EventKind
 from hdfsd.failover.fencing import AddressText, FencingPorts, unresolved
 from hdfsd.failover.graceful_failover import GracefulFailover
@@ -26,6 +27,7 @@ from hdfsd.failover.history import History
 from hdfsd.failover.monitor import HealthMonitor
 from hdfsd.failover.namenode_control import NameNodeControl
 from hdfsd.failover.policy import INELIGIBLE, Policy, PolicyAction, PolicyDecision, ServiceState
+from hdfsd.failover.takeover.handover import Handover
 from hdfsd.failover.takeover.watch import HolderWatch
 from hdfsd.failover.target import describe, encode, resolve
 from hdfsd.ports.clock import Clock
@@ -90,8 +92,11 @@ class FailoverController:
             self._policy,
             self._history,
             lambda: self.election,
-            self._is_lost,
+            self._why_not_to_wait,
         )
+        self._handover: Handover | None = None
+        if holder_watch is not None:
+            self._handover = Handover(self, holder_watch, clients, clock, self._history.timeline)
         self._candidate = Candidate(
             coordination, self._control, self._election_changed, yield_ms=settings.election_yield_ms
         )
@@ -118,6 +123,8 @@ class FailoverController:
                 tasks.create_task(self._monitor.run())
                 if self._holder_watch is not None:
                     tasks.create_task(self._holder_watch.run(self._holder_probed))
+                if self._handover is not None:
+                    tasks.create_task(self._handover.run())
         except ExceptionGroup as failures:
             # Before Python 3.11.4, `except*` wraps exceptions that are raised in it in a group.
             refused, others = failures.split(ElectionFailed)
@@ -213,9 +220,25 @@ class FailoverController:
             self._candidate.report_holder(self._holder_watch.evidence)
             self._may_seize = self.election is not ElectionState.SEIZING
 
-    def _is_lost(self, namenode: NameNodeAddresses) -> bool:
-        watch = self._holder_watch
-        return watch is not None and watch.holder == namenode and bool(watch.evidence)
+    def _why_not_to_wait(self, namenode: NameNodeAddresses) -> str:
+        return self._holder_watch.why_not_to_wait(namenode) if self._holder_watch else ""
+
+    async def can_take_over(self) -> bool:
+        """Returns whether this standby is healthy and ready, and could write the lock. It waits
+        while the lock's client moves to another server."""
+        with suppress(TimeoutError, HdfsdError):
+            async with asyncio.timeout(LOCK_SERVICE_S):
+                while self.election is not ElectionState.STANDBY:
+                    await self._history.next_change()
+                await self._candidate.lock_holder()
+                await self._candidate.rehearse()
+                return not obstacle_of(await status_of(self._clients, self._local))
+        return False
+
+    def step_down(self, millis: int, requested_by: str) -> None:
+        """Cedes in the background. The breadcrumb stays, because a seizure of the lock needs it."""
+        assert self._tasks is not None, "the controller does not run"
+        self._tasks.create_task(self.cede_active(millis, requested_by, need_fence=True))
 
     # Joining the election
 
@@ -249,14 +272,19 @@ class FailoverController:
 
     # Requests of other controllers and of operators (service.ZkfcProtocolService)
 
-    async def cede_active(self, millis: int, requested_by: str) -> None:
+    async def hand_over(self) -> int:
+        """Answers a standby that sees packet loss; see Handover.answer."""
+        return await self._handover.answer() if self._handover and self._tasks else 0
+
+    async def cede_active(
+        self, millis: int, requested_by: str, *, need_fence: bool = False
+    ) -> None:
         """Makes the NameNode standby and stays out of the election for `millis`; with 0 or less,
         rejoins at once."""
         if millis <= 0:
             self._apply(self._policy.hold_ended(self._clock.now_ms()))
             return
         self._history.note(f"{requested_by} asks this controller to cede for {millis} ms")
-        need_fence = False
         try:
             await self._control.make_standby()
         except HdfsdError as error:
@@ -323,6 +351,7 @@ class FailoverController:
             "eligible": self._policy.eligible,
             "lock": lock,
             "takeover": takeover,
+            "packet_loss": list(self._handover.findings) if self._handover else [],
             "fencing_methods": self._control.fencing_methods,
             **history.timeline.as_json(),
         }

@@ -14,7 +14,7 @@ from hdfsd.base.errors import CorruptData, HdfsdError, ServiceFailed, StorageErr
 from hdfsd.config.nameservices import NameNodeAddresses
 from hdfsd.config.settings.failover import FailoverSettings
 from hdfsd.failover.calls import RequestSource
-from hdfsd.failover.causes import NO_MACHINE, FormerController, cause_of
+from hdfsd.failover.causes import FormerController, cause_of
 from hdfsd.failover.elector import ElectionState
 from hdfsd.failover.fencing import Fencer, FencingPlan, FencingPorts
 from hdfsd.failover.history import History
@@ -39,11 +39,11 @@ class NameNodeControl:
         policy: Policy,
         history: History,
         election: Callable[[], ElectionState],
-        is_lost: Callable[[NameNodeAddresses], bool] = lambda _: False,
+        why_not_to_wait: Callable[[NameNodeAddresses], str] = lambda _: "",
     ) -> None:
         """Prepares the steps, or raises ConfigError. `election` returns the current state of the
-        election, and `is_lost` whether a NameNode's machine is known to be lost."""
-        self._is_lost = is_lost
+        election, and `why_not_to_wait` the known fault of a NameNode's machine, if any."""
+        self._why_not_to_wait = why_not_to_wait
         self._settings = settings
         self._local = settings.namenode
         self._name = describe(self._local)
@@ -109,11 +109,11 @@ class NameNodeControl:
     async def _known_not_to_answer(
         self, target: NameNodeAddresses, controller: FormerController
     ) -> str | None:
-        """Returns why waiting for the NameNode is pointless: its machine is lost, or its own
+        """Returns why waiting for the NameNode is pointless: its machine has a fault, or its own
         controller reports a fault. That report is stored in `controller`. Hadoop's controllers give
         none."""
-        if self._is_lost(target):
-            return NO_MACHINE
+        if reason := self._why_not_to_wait(target):
+            return reason
         extensions = self._clients.extensions(target.zkfc)
         try:
             health = json.loads(await extensions.call(EXPLAIN, deadline_ms=PEER_MS))["health"]

@@ -10,7 +10,7 @@ from hdfsd.failover.controller import FailoverController
 from hdfsd.rpc.coverage import partial
 from hdfsd.rpc.reconfiguration import answer_extension_call
 from hdfsd.rpc.server import Call
-from hdfsd.wire.extension_ids import COVERAGE, EXPLAIN
+from hdfsd.wire.extension_ids import COVERAGE, EXPLAIN, HAND_OVER
 from hdfsd.wire.integers import int32
 from hdfsd.wire.messages import generic_refresh, zkfc
 
@@ -46,7 +46,8 @@ class ZkfcProtocolService:
 class ExplanationService:
     """A GenericRefreshProtocol service that answers with the state of this controller as JSON text.
 
-    `hdfs dfsadmin -refresh HOST:PORT` with the same identifier works too.
+    `hdfs dfsadmin -refresh HOST:PORT` with the same identifier works too. The service also takes a
+    standby's request for a handover.
     """
 
     def __init__(self, controller: FailoverController, allowed: frozenset[str]) -> None:
@@ -58,7 +59,12 @@ class ExplanationService:
         self, request: generic_refresh.GenericRefreshRequestProto, call: Call
     ) -> generic_refresh.GenericRefreshResponseCollectionProto:
         check_access(call, self._allowed)
+        if request.identifier == HAND_OVER:
+            return await answer_extension_call(request, HAND_OVER, self._hand_over)
         return await answer_extension_call(request, EXPLAIN, self._explain)
+
+    async def _hand_over(self) -> str:
+        return json.dumps({"out_ms": await self._controller.hand_over()})
 
     async def _explain(self) -> str:
         return json.dumps(await self._controller.explain())

@@ -1,9 +1,9 @@
 """Driver. Seeds of the world `machines`: takeovers from a lost machine, before its session ends.
 
 Half of the seeds have the default time-outs, and JournalNodes on the machines of the NameNodes.
-They run one fault after another, each with the number of failovers that it must cause (F7). The
-other half are seeds of sim.cluster_seeds in which the silence is far shorter than the session, so
-that locks are seized in the middle of all other faults.
+They run one fault after another, each with the number of failovers that it must cause (F7, F8).
+The other half are seeds of sim.cluster_seeds in which the silence is far shorter than the session,
+so that locks are seized in the middle of all other faults.
 """
 
 from __future__ import annotations
@@ -11,10 +11,12 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Awaitable, Callable, Iterable, Sequence
 from dataclasses import replace
+from functools import partial
 from itertools import permutations
 
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.settings.locks import SILENCE_KEY
+from hdfsd.failover.takeover.loss_rule import HANDOVER_MS
 from hdfsd.sim import cluster_seeds
 from hdfsd.sim.checkers import Violation
 from hdfsd.sim.cluster import Layout
@@ -28,6 +30,9 @@ from hdfsd.sim.seed_result import Scenario, SeedResult, Watch, run_scenario
 
 TAKEOVER_S = 1.5
 """The promised time from the loss of a machine until another NameNode is active."""
+HANDOVER_S = 15.0
+"""The same for a machine that loses HEAVY_LOSS of its packets, with much bad luck."""
+HEAVY_LOSS, LOSS_S = 0.3, 6.0
 FAULTS_PER_SEED = 3
 ROLL_KEY = "hdfsd.namenode.edits.local-roll.timeout"
 LAYOUTS = (
@@ -68,6 +73,8 @@ class OneFaultAtATime(SeizingRun):
         faults: dict[Callable[[str], Awaitable[None]], tuple[int, ...]] = {
             self._lose_power: (1,),
             self._lose_link: (1,),
+            self._kill_both_daemons: (1,),
+            self._kill_the_controller: (0,),
             self._flap: (0, 1),
             self._lose_another_machine: (0,),
             self._stall: (0,),
@@ -93,12 +100,12 @@ class OneFaultAtATime(SeizingRun):
         await self._in_time("all agree between two faults", agreed)
         await asyncio.sleep(1 + self._dice.fraction())
 
-    async def _expect_takeover(self, old: str) -> None:
+    async def _expect_takeover(self, old: str, limit_s: float = TAKEOVER_S) -> None:
         """Waits for the new active NameNode. The old one must not answer reads by then (P2)."""
-        cluster, end_s = self.cluster, self.world.loop.time() + TAKEOVER_S
+        cluster, end_s = self.cluster, self.world.loop.time() + limit_s
         while self._writer_and_active() in ("", old):
             if self.world.loop.time() > end_s:
-                raise Violation(f"P16: no NameNode has replaced {old} in {TAKEOVER_S} s")
+                raise Violation(f"P16: no NameNode has replaced {old} in {limit_s} s")
             await asyncio.sleep(0.01)
         committer = cluster.namenodes[old].lifecycle.committer
         if old in cluster.actives() and committer is not None and committer.is_confirmed():
@@ -112,6 +119,16 @@ class OneFaultAtATime(SeizingRun):
         repair = self.faults.cut_paths(paths)
         await work
         repair()
+
+    async def _while_dead(self, machine: str, roles: Sequence[str], work: Awaitable[None]) -> None:
+        nodes = [self.cluster.nodes[f"{machine}/{role}"] for role in roles]
+        for node in nodes:
+            node.may_run.clear()
+            if node.process is not None:
+                node.process.kill()
+        await work
+        for node in nodes:
+            node.may_run.set()
 
     def _links_of(self, name: str) -> list[Path]:
         return [path for path in permutations(self._names, 2) if name in path]
@@ -133,6 +150,14 @@ class OneFaultAtATime(SeizingRun):
         entering = [link for link in links if link[1] == active]
         paths = self._dice.pick((links, leaving, entering))
         await self._while_cut(paths, self._expect_takeover(active))
+
+    async def _kill_both_daemons(self, active: str) -> None:
+        await self._while_dead(active, ("namenode", "zkfc"), self._expect_takeover(active))
+
+    async def _kill_the_controller(self, active: str) -> None:
+        """The NameNode stalls meanwhile, but keeps its port open, so the session must end first."""
+        await self._while_dead(active, ("zkfc",), self._stall(active))
+        await asyncio.sleep(self.mix.session_ms / 1000)
 
     async def _flap(self, active: str) -> None:
         for _ in range(5):
@@ -182,6 +207,58 @@ class OneFaultAtATime(SeizingRun):
         await self._while_cut(self._links_of(active), asyncio.sleep(0.6 * self._dice.fraction()))
 
 
+class PacketLossRun(OneFaultAtATime):
+    """A cluster in which some paths lose packets. Only one kind of loss may move the lock (F8)."""
+
+    async def _inject_and_repair(self) -> None:
+        await self._settle()
+        active = self._active_writer()
+        standbys = self._others(self.mix.layout.voters, active)
+        everywhere = list(permutations(self._names, 2))
+        between = [(active, standbys[0]), (standbys[0], active)]
+        faults = (
+            partial(self._hand_over_once, active),
+            partial(self._hand_over_once, active),
+            partial(self._lose_without_standby, active, standbys),
+            partial(self._expect_no_failover, "on all paths", everywhere),
+            partial(self._expect_no_failover, "of 1 %", everywhere, 0.01),
+            partial(self._expect_no_failover, "between the NameNodes", between),
+            partial(self._expect_no_failover, "at a standby", self._links_of(standbys[0])),
+        )
+        self.faults.fault_count += 1
+        await self._dice.pick(faults)()
+        self.world.fabric.losses = {}
+
+    async def _expect_no_failover(
+        self, where: str, paths: Iterable[Path], share: float = HEAVY_LOSS
+    ) -> None:
+        self.world.loop.note(f"fault: packet loss {where}")
+        holder = self.cluster.locks.holder
+        self.world.fabric.losses = dict.fromkeys(paths, share)
+        await asyncio.sleep(LOSS_S)
+        if self.cluster.locks.holder is not holder:
+            raise Violation(f"F8: packet loss {where} has moved the lock")
+
+    async def _hand_over_once(self, active: str) -> None:
+        """The simulated lock service loses no packets, so a cut stands for a holder that can't
+        release its lock. With two NameNodes, the loss then follows the active role."""
+        self.world.loop.note("fault: packet loss at the active NameNode")
+        self.world.fabric.losses = dict.fromkeys(self._links_of(active), HEAVY_LOSS)
+        cut = [(active, "zk")] if self._dice.chance(0.5) else []
+        await self._while_cut(cut, self._expect_takeover(active, HANDOVER_S))
+        self.world.fabric.losses = {}
+        if not self.mix.layout.voters[2:]:
+            await asyncio.sleep(HANDOVER_MS / 1000)
+            await self._settle()
+            links = self._links_of(self._active_writer())
+            await self._expect_no_failover("that follows the active role", links)
+
+    async def _lose_without_standby(self, active: str, standbys: Sequence[str]) -> None:
+        """The standbys see the loss, but can't reach the lock service."""
+        work = self._expect_no_failover("without a usable standby", self._links_of(active))
+        await self._while_cut([(name, "zk") for name in standbys], work)
+
+
 def _with_default_limits(dice: SimDice) -> ClusterMix:
     return ClusterMix(
         pace=Pace(faults=(), duration_ms=0, gap_ms=0, fault_ms=0),
@@ -215,13 +292,15 @@ def _with_all_faults(dice: SimDice) -> ClusterMix:
 
 
 def run_seed(seed: int, *, watch: Watch | None = None) -> SeedResult:
-    """Runs one seed from start to verdict. Even seeds have one fault at a time."""
+    """Runs one seed from start to verdict. Even seeds have one fault at a time; in every third of
+    them, that fault is packet loss."""
     dice = SimDice(f"machines seed {seed}")
     mix = (_with_all_faults if seed % 2 else _with_default_limits)(dice)
     world = SimWorld(f"machines world {seed}", disk_faults=mix.disk)
     if watch is not None:
         watch(world)
-    run = (SeizingRun if seed % 2 else OneFaultAtATime)(world, mix, dice.fork("faults"))
+    kind = SeizingRun if seed % 2 else PacketLossRun if seed % 6 == 4 else OneFaultAtATime
+    run = kind(world, mix, dice.fork("faults"))
     return run_scenario(
         seed, world, Scenario(mix.describe(), run.scenario, run.cluster.checker, run.counted)
     )

@@ -8,14 +8,17 @@ from __future__ import annotations
 
 EXPLAIN = "hdfsd.failover.explain"
 """Asks a failover controller for its state and its recent failovers, as JSON."""
+HAND_OVER = "hdfsd.failover.hand-over"
+"""Asks a failover controller to step down if its machine loses many packets. The reply is JSON, in
+which `out_ms` says how long it stays out of the election."""
 CATCH_UP = "hdfsd.namenode.catch-up"
 """Asks a NameNode to read the journal to its end now. The reply is the last transaction applied."""
 JOURNAL_MEMBERS = "hdfsd.journal.members"
 """Asks a NameNode for its HA state, or to change the JournalNodes. The arguments are `state`, or a
 command of `hdfsd journal` with its addresses. The reply to a command is the membership as JSON."""
 COVERAGE = (
-    f"only hdfsd's own identifiers: {EXPLAIN} to a controller, {CATCH_UP} and {JOURNAL_MEMBERS}"
-    " to a NameNode"
+    f"only hdfsd's own identifiers: {EXPLAIN} and {HAND_OVER} to a controller, {CATCH_UP} and"
+    f" {JOURNAL_MEMBERS} to a NameNode"
 )
 """The note about this protocol in docs/reference/coverage.md."""
 UNKNOWN_EXTENSION = 255

@@ -11,6 +11,7 @@ import pytest
 from tests.interop.outages.applications import JAVA, OURS, OURS_OLD
 from tests.interop.outages.causes import CAUSES, Cause, trial
 from tests.interop.outages.init_site import ETCD, ZOOKEEPER, InitSite
+from tests.support.real.commands import output_of
 
 pytestmark = [pytest.mark.interop, pytest.mark.timeout(1200)]
 
@@ -40,6 +41,18 @@ def test_no_call_fails_when_the_machine_of_the_active_namenode_is_lost(tmp_path:
     with InitSite(tmp_path) as site:
         assert assert_no_call_fails(site, cause, (JAVA, OURS)) >= 1
         assert site.active() == "m2"
+
+
+@pytest.mark.soak
+def test_a_machine_that_loses_packets_hands_over_and_both_controllers_say_why(
+    tmp_path: Path,
+) -> None:
+    with InitSite(tmp_path) as site:
+        assert assert_no_call_fails(site, CAUSES["packet-loss"], (JAVA,)) == 1
+        explanation = output_of(site.run("haadmin", "-explain"))
+    assert "because the machine of nn1 lost many packets" in explanation
+    assert "to m3:8485; nn1 has " in explanation
+    assert "to m3:8485; it has handed over" in explanation
 
 
 @pytest.mark.soak

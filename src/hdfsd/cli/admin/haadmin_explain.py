@@ -49,6 +49,9 @@ def _node_lines(node: dict[str, Any]) -> list[str]:
     if lock.get("refusal"):
         lines.append(f"    COULD NOT take the lock: {lock['refusal']}")
     lines += [f"    {line}" for line in _evidence_lines(controller.get("takeover"))]
+    for loss in controller.get("packet_loss", ()):
+        measured = f"measured packet loss {_time(loss['wall_ms'])}"
+        lines.append(f"    {measured}: {loss['losses']}; {loss['outcome']}")
     if controller["hold_ms"]:
         lines.append(f"    stays out of the election for {controller['hold_ms']} ms more")
     lines += [f"  NameNode: {transition}" for transition in node["transitions"][-3:]]

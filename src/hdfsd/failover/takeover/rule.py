@@ -6,16 +6,26 @@ heard the writer for the whole limit, which a cut between the two controllers ca
 
 An attempt counts only if this controller reaches a majority of the JournalNodes right after it.
 Otherwise the fault may be in its own network, and the holder would look lost when that returns.
+
+The first fact has two substitutes: the machine refuses the ports of both the controller and the
+NameNode, or the holder has agreed to hand over (see `loss_rule`). The second fact has none.
 """
 
 from __future__ import annotations
 
+from collections import deque
 from collections.abc import Mapping
 from dataclasses import dataclass
 
+from hdfsd.failover.takeover.loss_rule import gaps_in
+
 ATTEMPTS = 5
-"""The number of attempts that must fail in a row. With 1 % packet loss in each direction, that
-happens by chance less than once a year, and the JournalNodes then still hear the writer."""
+"""The number of attempts that must fail in a row."""
+RETRY_CONNECTIONS = 5
+"""The number of connections in an attempt that follows a failed one. One answer is enough, so a
+network that loses a third of its packets does not make a machine look lost."""
+RECENT_ATTEMPTS, ERRATIC_GAPS = 15, 2
+"""A machine with this many gaps in its recent answers is surveyed for packet loss."""
 SUSPICIOUS = 2
 """The number of failed attempts after which a takeover is likely enough to prepare for it."""
 
@@ -48,6 +58,18 @@ class Suspicion:
         """The number of counted attempts since the last answer."""
         self.is_lost = False
         self._needed = self.limit_ms // self.attempt_ms
+        self.handover_until_ms = 0
+        """The time until which the holder has promised to stay out of the election."""
+        self._recent: deque[bool] = deque(maxlen=RECENT_ATTEMPTS)
+
+    @property
+    def connections(self) -> int:
+        """The number of connections of the next attempt."""
+        return RETRY_CONNECTIONS if self._recent and not self._recent[-1] else 1
+
+    @property
+    def is_erratic(self) -> bool:
+        return gaps_in(self._recent) >= ERRATIC_GAPS
 
     @property
     def needed_silence_ms(self) -> int:
@@ -56,12 +78,18 @@ class Suspicion:
         return self.limit_ms if self.failures + 1 >= self._needed else 0
 
     def answered(self) -> None:
-        """Records that the machine has accepted or refused a connection."""
+        """Records that the machine has answered, and may still run a NameNode."""
         self.has_answered, self.failures, self.is_lost = True, 0, False
+        self._recent.append(True)
+
+    def handing_over(self, testimony: Testimony) -> None:
+        """Records what the JournalNodes say after the holder has agreed to hand over."""
+        self.is_lost = (testimony.quorum_silent_ms or 0) >= self.limit_ms
 
     def failed(self, testimony: Testimony) -> None:
         """Records an attempt without an answer. The JournalNodes were asked after it."""
         silent_ms = testimony.quorum_silent_ms
         counts = self.has_answered and silent_ms is not None and silent_ms >= self.needed_silence_ms
+        self._recent.append(False)
         self.failures += counts
         self.is_lost = counts and self.failures >= self._needed

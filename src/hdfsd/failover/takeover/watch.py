@@ -9,12 +9,15 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
+from functools import partial
 from typing import Any
 
 from hdfsd.base.ids import Address
 from hdfsd.config.nameservices import NameNodeAddresses
-from hdfsd.failover.takeover.probe import probe
+from hdfsd.failover.causes import NO_MACHINE
+from hdfsd.failover.takeover.loss_rule import SURVEY_ATTEMPTS, PathSurvey
+from hdfsd.failover.takeover.probe import Answer, first_answer, probe, survey_path
 from hdfsd.failover.takeover.rule import SUSPICIOUS, Suspicion, Testimony
 from hdfsd.ports.clock import Clock
 from hdfsd.ports.coordination import SeizableLock
@@ -28,6 +31,9 @@ REFRESH_S = 5.0
 """The time between two questions to the JournalNodes while nothing is wrong."""
 AVOID_S = 10.0
 """How long the servers of the lock service that have not answered are avoided."""
+LOCK_SURVEY_ATTEMPTS = 10
+SURVEY_LIMIT_MS_MAX = 900
+"""The longest wait for an attempt of a survey. After a second, TCP would repeat a lost packet."""
 
 
 class HolderWatch:
@@ -56,6 +62,10 @@ class HolderWatch:
         """What the JournalNodes said after the last failed attempt to connect."""
         self._holder_changed = asyncio.Event()
         self._is_suspicious = asyncio.Event()
+        self._is_erratic = asyncio.Event()
+        self._is_refusing = False
+        """Whether the machine has refused the ports of both daemons in the last attempt."""
+        self._end_avoidance: asyncio.TimerHandle | None = None
 
     def follow(self, holder: NameNodeAddresses | None) -> None:
         """Watches this NameNode's machine from now on; with None, no machine is watched."""
@@ -68,11 +78,25 @@ class HolderWatch:
         """Why the holder's machine counts as lost; "" if it does not."""
         if self.holder is None or not self._suspicion.is_lost:
             return ""
-        return (
-            f"the machine of {self.holder.node_id} answered none of {self._suspicion.failures}"
-            " attempts to connect, and the JournalNodes last heard their writer:"
-            f" {self._testimony.describe()}"
-        )
+        name, failures = self.holder.node_id, self._suspicion.failures
+        fact = f"the machine of {name} answered none of {failures} attempts to connect"
+        if self._is_handing_over:
+            fact = f"{name} has agreed to hand over"
+        elif self._is_refusing:
+            fact = f"the machine of {name} refused connections to its NameNode and its controller"
+        return f"{fact}, and the JournalNodes last heard their writer: {self._testimony.describe()}"
+
+    @property
+    def _is_handing_over(self) -> bool:
+        return self._clock.now_ms() < self._suspicion.handover_until_ms
+
+    def why_not_to_wait(self, namenode: NameNodeAddresses) -> str:
+        """Returns why fencing need not wait for this NameNode's answer, or ""."""
+        if namenode != self.holder:
+            return ""
+        if self._is_handing_over:
+            return "its link loses many packets, and its own controller makes it standby"
+        return NO_MACHINE if self.evidence and not self._is_refusing else ""
 
     async def run(self, on_attempt: Callable[[], None]) -> None:
         """Watches until cancelled, and calls `on_attempt` whenever `evidence` may have changed."""
@@ -83,33 +107,49 @@ class HolderWatch:
                 while True:
                     self._holder_changed.clear()
                     if self.holder is not None:
-                        await self._watch(self.holder.zkfc, self._suspicion, on_attempt)
+                        await self._watch(self.holder, self._suspicion, on_attempt)
                     await self._holder_changed.wait()
         finally:
+            if self._end_avoidance is not None:
+                self._end_avoidance.cancel()
             await self._journals.close()
 
     async def _watch(
-        self, configured: Address, suspicion: Suspicion, on_attempt: Callable[[], None]
+        self, holder: NameNodeAddresses, suspicion: Suspicion, on_attempt: Callable[[], None]
     ) -> None:
         """Keeps connecting to the holder's machine until the lock has another holder. It uses the
         IP address that answered last, because the name server may be on the lost machine."""
-        address = configured
+        address = holder.zkfc
         while suspicion is self._suspicion:
             end_ms = self._clock.now_ms() + suspicion.attempt_ms
-            answered = await probe(self._network, address, suspicion.attempt_ms)
-            if answered is not None:
-                address = answered
+            if self._is_handing_over:
+                self._testimony = await self._ask(suspicion.limit_ms)
+                suspicion.handing_over(self._testimony)
+            elif answer := await self._attempt(address, holder.for_servers, suspicion):
+                address = answer.address
                 suspicion.answered()
+                if suspicion.is_erratic:
+                    self._is_erratic.set()
             elif suspicion.has_answered:
                 failures = suspicion.failures
                 self._testimony = await self._ask(suspicion.needed_silence_ms)
                 suspicion.failed(self._testimony)
                 if suspicion.failures == failures:
-                    address = configured  # The machine may have got another address.
+                    address = holder.zkfc  # The machine may have got another address.
                 elif suspicion.failures == SUSPICIOUS:
                     self._is_suspicious.set()
             on_attempt()
             await asyncio.sleep(max(end_ms - self._clock.now_ms(), 0) / 1000)
+
+    async def _attempt(
+        self, controller: Address, namenode: Address, suspicion: Suspicion
+    ) -> Answer | None:
+        """Returns None if the machine is silent, or if neither of the two daemons runs on it."""
+        connect = partial(probe, self._network, limit_ms=suspicion.attempt_ms)
+        answer = await first_answer(partial(connect, controller), suspicion.connections)
+        second = await connect(namenode) if answer and answer.is_refusal else None
+        self._is_refusing = second is not None and second.is_refusal
+        return None if self._is_refusing else answer
 
     async def _ask(self, needed_ms: int | None) -> Testimony:
         return Testimony(*await ask_silence(self._journals, needed_ms, self._limit_ms))
@@ -122,23 +162,22 @@ class HolderWatch:
     async def _avoid_lost_lock_servers(self) -> None:
         """Directs the lock's client away from a server on the lost machine. The client would
         otherwise wait for that server for a large part of the session's time-out."""
-        forget: asyncio.TimerHandle | None = None
-        try:
-            while True:
-                await self._is_suspicious.wait()
-                servers = self._lock.servers
-                alive = await asyncio.gather(*map(self._is_alive, servers))
-                lost = [server for server, lives in zip(servers, alive, strict=True) if not lives]
-                self._is_suspicious.clear()
-                if any(alive) and lost:
-                    log.info("avoiding the lock service at %s", ", ".join(map(str, lost)))
-                    self._lock.avoid(lost)
-                    if forget is not None:
-                        forget.cancel()
-                    forget = asyncio.get_running_loop().call_later(AVOID_S, self._lock.avoid, ())
-        finally:
-            if forget is not None:
-                forget.cancel()
+        while True:
+            await self._is_suspicious.wait()
+            servers = self._lock.servers
+            alive = await asyncio.gather(*map(self._is_alive, servers))
+            self._is_suspicious.clear()
+            self._use_only(servers, alive)
+
+    def _use_only(self, servers: Sequence[Address], usable: Sequence[bool]) -> None:
+        bad = [server for server, is_usable in zip(servers, usable, strict=True) if not is_usable]
+        if any(usable) and bad:
+            log.info("avoiding the lock service at %s", ", ".join(map(str, bad)))
+            self._lock.avoid(bad)
+            if self._end_avoidance is not None:
+                self._end_avoidance.cancel()
+            loop = asyncio.get_running_loop()
+            self._end_avoidance = loop.call_later(AVOID_S, self._lock.avoid, ())
 
     async def _is_alive(self, server: Address) -> bool:
         limit_ms = self._suspicion.attempt_ms
@@ -158,3 +197,36 @@ class HolderWatch:
             "writer_silent_ms": dict(testimony.silent_ms),
             "has_witnesses": testimony.quorum_silent_ms is not None,
         }
+
+    # The steps of a handover
+
+    async def erratic_holder(self) -> NameNodeAddresses:
+        """Waits until the holder's machine answers only some attempts, and returns the holder."""
+        while True:
+            self._is_erratic.clear()
+            await self._is_erratic.wait()
+            if self.holder is not None:
+                return self.holder
+
+    async def survey(self, *others: Address) -> list[PathSurvey]:
+        """Measures the paths to `others` and to the JournalNodes, in that order."""
+        return await self._survey((*others, *self._journals.membership.voters), SURVEY_ATTEMPTS)
+
+    async def _survey(self, targets: Sequence[Address], count: int) -> list[PathSurvey]:
+        limit_ms = min(self._suspicion.attempt_ms, SURVEY_LIMIT_MS_MAX)
+        return await asyncio.gather(
+            *(survey_path(self._network, target, count, limit_ms) for target in targets)
+        )
+
+    async def avoid_lossy_lock_servers(self) -> None:
+        servers = self._lock.servers
+        paths = await self._survey(servers, LOCK_SURVEY_ATTEMPTS)
+        self._use_only(servers, [path.is_clean for path in paths])
+
+    async def await_handover(self, holder: NameNodeAddresses, until_ms: int) -> None:
+        """Records the holder's promise to stay out of the election. Returns when the lock has
+        another holder, or the promise has expired."""
+        if holder == self.holder:
+            self._suspicion.handover_until_ms = until_ms
+        while self._is_handing_over:  # noqa: ASYNC110 - nothing urgent follows
+            await asyncio.sleep(self._suspicion.attempt_ms / 1000)

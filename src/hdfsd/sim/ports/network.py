@@ -6,6 +6,7 @@ It simulates the faults that the system must survive:
 - connections that are reset while bytes are on their way;
 - cuts in one direction or both: after a short one the bytes arrive, as TCP sends them again; in a
   long one both ends lose the connection after `give_up_ms`;
+- paths that lose a share of their packets, which TCP repeats after pauses that double;
 - a killed process (its connections close), a machine without power (its connections fall silent),
   and a paused process (its machine still accepts connections but does not answer).
 
@@ -34,6 +35,8 @@ ANY_HOSTS = ("", "0.0.0.0", "::")
 FIRST_EPHEMERAL_PORT = 32768
 HIGH_WATER_BYTES = 1 << 16
 """The number of unread bytes above which the writer is paused, unless it sets other limits."""
+RESEND_S, RESEND_SYN_S = 0.2, 1.0
+"""Linux's first pause before it repeats lost data, and a lost attempt to connect."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -87,6 +90,8 @@ class Fabric:
         """The machines by name and by IP address."""
         self._cuts: dict[tuple[str, str], float] = {}
         """The time of each cut, by the IP addresses of source and target."""
+        self.losses: dict[tuple[str, str], float] = {}
+        """The share of lost packets, by the names of source and target."""
         self._pipes: dict[_Pipe, None] = {}
         self._changed = asyncio.Event()
         self.on_arrival: Callable[[str, str], bool] | None = None
@@ -108,6 +113,16 @@ class Fabric:
         if self.dice.chance(faults.slow_chance):
             latency_ms += self.dice.between(*faults.slow_ms)
         return latency_ms / 1000
+
+    def resending_s(self, pause_s: float, *paths: tuple[SimHost, SimHost]) -> float:
+        """Returns the time that losses cost until a packet has passed all of these paths."""
+        if not self.losses:
+            return 0.0
+        shares = [self.losses.get((source.name, target.name), 0) for source, target in paths]
+        delay_s = 0.0
+        while delay_s < 20 * pause_s and any(map(self.dice.chance, shares)):
+            delay_s = 2 * delay_s + pause_s
+        return delay_s
 
     # -- cuts
 
@@ -275,7 +290,8 @@ class SimNetwork:
         self, target: SimHost, address: Address, factory: Callable[[], P], made: list[SimTransport]
     ) -> P:
         fabric = self._fabric
-        await asyncio.sleep(fabric.latency_s())
+        lost_s = fabric.resending_s(RESEND_SYN_S, (self._host, target), (target, self._host))
+        await asyncio.sleep(fabric.latency_s() + lost_s)
         await fabric.path(self._host, target)
         listener = target.listeners.get(address.port)
         if listener is None or not listener.lane.alive:
@@ -350,6 +366,7 @@ class _Pipe:
 
     def send(self, item: bytes | _Closed) -> None:
         due_s = self.fabric.loop.time() + self.fabric.latency_s()
+        due_s += self.fabric.resending_s(RESEND_S, (self.sender.host, self.receiver.host))
         if self._under_way:
             due_s = max(due_s, self._under_way[-1][0])
         if isinstance(item, bytes) and self.fabric.dice.chance(self.fabric.faults.split_chance):

@@ -66,3 +66,24 @@ def test_a_machine_that_has_never_answered_may_be_behind_a_firewall() -> None:
 def test_a_controller_that_yields_waits_that_much_longer() -> None:
     found = verdicts(watched(yield_ms=2000), [silent_for(200 * n) for n in range(1, 20)])
     assert found.index(True) + 1 == 3000 // 200
+
+
+def test_a_holder_that_hands_over_keeps_the_lock_until_its_writer_is_silent() -> None:
+    suspicion = watched()
+    for testimony in (UNREACHABLE, silent_for(999)):
+        suspicion.handing_over(testimony)
+        assert not suspicion.is_lost
+    suspicion.handing_over(silent_for(1000))
+    assert suspicion.is_lost
+
+
+def test_a_machine_is_erratic_for_a_while_after_two_gaps_in_its_answers() -> None:
+    suspicion = watched()
+    for is_erratic in (False, True):
+        verdicts(suspicion, [silent_for(0)] * 3)
+        assert suspicion.connections > 1
+        suspicion.answered()
+        assert (suspicion.is_erratic, suspicion.connections) == (is_erratic, 1)
+    for _ in range(rule.RECENT_ATTEMPTS):
+        suspicion.answered()
+    assert not suspicion.is_erratic
