@@ -146,11 +146,17 @@ class OpenReplicas:
 
     # -- opening
 
-    def stop_writer(self, block_id: BlockId) -> None:
-        """Waits until the writer of a replica has ended, if there is one. Raises IOFault."""
+    def stop_writer(self, block_id: BlockId, new_stamp: GenStamp | None = None) -> None:
+        """Waits until the writer of a replica has ended, if there is one. Raises IOFault.
+
+        A writer whose stamp is above `new_stamp` continues. The network may deliver a request of an
+        abandoned pipeline after its successor has started, and that request will be refused.
+        """
         with self._lock:
             opened = self._open.get(block_id)
-        if opened is not None and not opened.writer.stop():
+        if opened is None or (new_stamp is not None and opened.replica.gen_stamp > new_stamp):
+            return
+        if not opened.writer.stop():
             raise IOFault(
                 f"the writer of blk_{block_id} did not stop in {opened.writer.stop_ms} ms "
                 "(dfs.datanode.xceiver.stop.timeout.millis)"
@@ -248,7 +254,7 @@ class OpenReplicas:
         self, block: Block, new_stamp: GenStamp, expected: int, writer: Writer
     ) -> OpenReplica:
         """Opens a replica for an append whose first attempt failed."""
-        self.stop_writer(block.block_id)
+        self.stop_writer(block.block_id, new_stamp)
         with self._lock:
             old = self._replicas.require(block)
             new = check_recover_append(old, block, new_stamp, expected)
@@ -259,7 +265,7 @@ class OpenReplicas:
         self, block: Block, new_stamp: GenStamp, writer: Writer, *, bytes_min: int, bytes_max: int
     ) -> OpenReplica:
         """Takes over a replica for a rebuilt pipeline, truncated to its acknowledged bytes."""
-        self.stop_writer(block.block_id)
+        self.stop_writer(block.block_id, new_stamp)
         with self._lock:
             old = self._replicas.require(block)
             new = check_recover_rbw(old, block, new_stamp, bytes_min=bytes_min, bytes_max=bytes_max)
@@ -268,7 +274,7 @@ class OpenReplicas:
 
     def recover_close(self, block: Block, new_stamp: GenStamp, expected: int) -> Replica:
         """Finalizes a replica with a new stamp after the last acknowledgement was lost."""
-        self.stop_writer(block.block_id)
+        self.stop_writer(block.block_id, new_stamp)
         with self._lock:
             self._check_running()
             old = self._replicas.require(block)

@@ -280,6 +280,24 @@ def test_a_rebuilt_pipeline_continues_after_the_acknowledged_bytes(lab: Any) -> 
         assert lab.read(node, lab.block(stamp=1002), 0, 2000).data == DATA[:2000]
 
 
+@pytest.mark.parametrize(
+    "stage",
+    [
+        Stage.PIPELINE_SETUP_STREAMING_RECOVERY,
+        Stage.PIPELINE_SETUP_APPEND_RECOVERY,
+        Stage.PIPELINE_CLOSE_RECOVERY,
+    ],
+)
+def test_a_late_request_of_an_abandoned_pipeline_stops_no_writer(lab: Any, stage: Stage) -> None:
+    node = lab.start()
+    current = lab.Writing([node], lab.block(stamp=1003))
+    late = lab.Writing([node], lab.block(), stage=stage, new_stamp=1002, bytes_max=5000)
+    assert "unexpected generation stamp 1003" in late.reply.message
+    current.send(0, DATA[:1000])
+    current.finish(1000)
+    assert lab.read(node, lab.block(stamp=1003), 0, 1000).data == DATA[:1000]
+
+
 def test_a_second_writer_takes_over_from_a_silent_one(lab: Any) -> None:
     node = lab.start()
     silent = lab.Writing([node], lab.block())
