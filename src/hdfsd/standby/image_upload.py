@@ -15,6 +15,7 @@ from dataclasses import dataclass
 from html import unescape
 from urllib.parse import urlencode
 
+from hdfsd import __version__
 from hdfsd.base.ids import Address, StorageInfo, TxId
 from hdfsd.config.settings.namenode import CheckpointSettings
 from hdfsd.config.web_addresses import url_of
@@ -31,6 +32,9 @@ be RESUME_STATUS."""
 OFFSET_HEADER = "X-Hdfsd-Offset"
 """The header with the number of bytes kept, in a RESUME_STATUS reply, or with the offset of the
 body in the image, in an upload."""
+CHECKED_HEADER = "X-Hdfsd-Checked-By"
+"""The header with the version of hdfsd that has loaded the image as a check. A receiver of the same
+version does not repeat that check, which needs the memory of a second namespace."""
 RESUME_STATUS = 308
 MESSAGE = re.compile(r"<th>MESSAGE:</th><td>(.*?)</td>", re.DOTALL)
 """The message in Jetty's error page."""
@@ -52,6 +56,8 @@ class SavedImage:
     path: str
     md5_hex: str
     kind: str = IMAGE
+    is_checked: bool = False
+    """Whether this daemon has loaded the file without an error."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -138,6 +144,7 @@ class ImageUploader:
                 "X-MD5-Digest": image.md5_hex,
                 "Content-Length": str(size - offset),
                 "Expect": "100-continue",
+                **({CHECKED_HEADER: __version__} if image.is_checked else {}),
                 **more,
             },
             body=self._chunks(image.path, offset, size, on_progress or _ignore),

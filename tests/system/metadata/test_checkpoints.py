@@ -63,10 +63,17 @@ def first_txid(directory: Path) -> int:
     return min(int(match[1]) for match in names if match)
 
 
+def page_faults_of_children(pid: int) -> int:
+    """Returns a counter that grows whenever a child of the process has ended."""
+    return int(Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[8])
+
+
 def test_checkpoints_of_the_standby_are_uploaded_to_the_active_namenode(
     cluster: MiniCluster,
 ) -> None:
     client, last = client_of(cluster), 0
+    active = cluster.wait_for_active()["pid"]
+    faults_before = page_faults_of_children(active)
     for batch in range(4):
         for number in range(60):
             client.mkdirs(f"/saved/{batch}/{number}", 0o755, True)
@@ -80,6 +87,7 @@ def test_checkpoints_of_the_standby_are_uploaded_to_the_active_namenode(
     journal = Path(cluster.daemon("jn1").dirs[0])
     wait_for("old edits purged from the journals", lambda: first_txid(journal) > 1)
     assert first_txid(journal) <= min(images(cluster, "nn1")) + 1
+    assert page_faults_of_children(active) == faults_before, "only the standby forks for a check"
     cluster.down()
     cluster.up()
     assert_saved(cluster)

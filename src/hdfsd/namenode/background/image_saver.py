@@ -106,7 +106,9 @@ class Images:
             )
             await self.purge()
             self.failed_directories.retry()
-            return SavedImage(txid, image.path, self._storage.stored_md5(image.path))
+            digest = self._storage.stored_md5(image.path)
+            is_checked = self._storage.last_loaded == txid
+            return SavedImage(txid, image.path, digest, is_checked=is_checked)
 
     async def _prepare(self) -> TxId:
         """Returns the transaction that an image of the present memory ends with."""

@@ -333,19 +333,26 @@ class NameStorage:
         offset: int = 0,
         peer: str = "another NameNode",
         check_later: bool = False,
+        is_checked: bool = False,
     ) -> StoredImage:
         """Stores an image that is sent over HTTP; raises CorruptData if it is not the announced
         one.
 
         If the connection breaks, the part that was received is kept for the next call: the sender
         can then start at `offset`, which `kept_bytes` returns. `check_later` is as in `save_image`.
+        With `is_checked`, the sender has loaded the bytes that have this digest, so the digest is
+        the only check.
         """
         self._refuse_second_writer(txid)
         self.being_written[txid] = peer
         try:
             incoming = await self._incoming(Announced(txid, size, md5_hex), offset)
             written = await self._receive(incoming, body)
-            await self._publish_checked(txid, written, check_later=check_later)
+            if is_checked and md5_hex is not None:
+                await self._publish(txid, written)
+                self.last_loaded = max(txid, self.last_loaded or txid)
+            else:
+                await self._publish_checked(txid, written, check_later=check_later)
         finally:
             del self.being_written[txid]
         return self._require_image(txid)

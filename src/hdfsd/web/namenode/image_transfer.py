@@ -14,6 +14,7 @@ from collections.abc import AsyncIterator
 from contextlib import suppress
 from dataclasses import dataclass
 
+from hdfsd import __version__
 from hdfsd.base.errors import DeadlineExceeded, HdfsdError, LinkError
 from hdfsd.base.ids import TxId
 from hdfsd.config.settings.namenode import CheckpointSettings
@@ -27,6 +28,7 @@ from hdfsd.ports.clock import Clock
 from hdfsd.ports.disk import Disk
 from hdfsd.ports.http import HttpRequest, HttpResponse
 from hdfsd.standby.image_upload import (
+    CHECKED_HEADER,
     IMAGE,
     OFFSET_HEADER,
     RESUME_HEADER,
@@ -149,6 +151,7 @@ class ImageTransfer:
                 offset=offset,
                 peer=request.peer,
                 check_later=True,  # The sender would not wait until a large image is loaded.
+                is_checked=request.headers.get(CHECKED_HEADER.lower()) == __version__,
             )
         except HdfsdError:
             self.broken += 1

@@ -9,6 +9,7 @@ from typing import Any
 
 import pytest
 
+from hdfsd import __version__
 from hdfsd.base.errors import CorruptData, OutcomeUnknown
 from hdfsd.base.ids import TxId
 from hdfsd.ports.http import FileBody, HttpRequest, HttpResponse
@@ -217,6 +218,26 @@ def test_an_upload_is_answered_before_its_image_is_loaded() -> None:
             assert node.images() == [txid, *before], "no older one is purged yet"
             await asyncio.sleep(101)
             assert node.images() == kept
+
+    play(story, dfs__namenode__num__checkpoints__retained="1")
+
+
+@pytest.mark.parametrize(
+    ("version", "digest", "kept"),
+    [(__version__, MD5, 9), ("0.1.0", MD5, 0), (__version__, None, 0), (__version__, "0" * 32, 0)],
+)
+def test_the_senders_check_counts_only_with_this_version_and_the_right_digest(
+    version: str, digest: str | None, kept: int
+) -> None:
+    async def refuse(path: str, txid: TxId, namespace_id: int | None) -> None:
+        raise CorruptData(path, None, "torn")
+
+    async def story(node: Node) -> None:
+        node.made.storage._check = refuse
+        await asyncio.sleep(PERIOD_S)
+        await node.put(md5=digest, headers={"x-hdfsd-checked-by": version})
+        await asyncio.sleep(1)
+        assert node.images() == [kept]
 
     play(story, dfs__namenode__num__checkpoints__retained="1")
 
