@@ -18,26 +18,23 @@ from hashlib import md5
 from pathlib import Path
 from statistics import median
 from time import monotonic, sleep
+from typing import Any
 from urllib.request import urlopen
 
-from bench.clients.namenode_client import CLIENT_METHODS, USER, Connection, Refused
+from bench.clients.namenode_client import CLIENT_METHODS, Connection, Refused
 from bench.clients.outage import outage_s
 from bench.clients.programs import client_command
 from bench.rounds import million
 from bench.servers.clusters import HdfsdCluster
-from bench.servers.many_files import NOW_MS, ManyFiles
+from bench.servers.many_files import ManyFiles
 from bench.servers.single_namenode import HdfsdSide
 from hdfsd.base.ids import Address, TxId
-from hdfsd.config.settings.namespace import Limits
 from hdfsd.editlog import files
-from hdfsd.image.load import load
-from hdfsd.image.save import save
-from hdfsd.image.sections import ImageHeader
+from hdfsd.image import sections
+from hdfsd.image.sections import ImageReader
 from hdfsd.minicluster.record import ClusterRecord
-from hdfsd.namespace.state.inode import Permission
-from hdfsd.namespace.state.tree import Namespace
 from hdfsd.testing.faults import ProcessFaults
-from hdfsd.wire.messages import Message, client_namenode
+from hdfsd.wire.messages import Message, client_namenode, fsimage
 
 READY_S = 900.0
 POLL_S = 0.5
@@ -56,10 +53,10 @@ OPTIONS = (
 class LargeCluster:
     """A cluster that is empty until `fill` gives it a large namespace."""
 
-    def __init__(self, *, early: bool) -> None:
+    def __init__(self, *options: str, early: bool) -> None:
         """With `early`, measurements do not wait for block reports that arrive after safe mode."""
         self._early = early
-        self.cluster = HdfsdCluster(*OPTIONS)
+        self.cluster = HdfsdCluster(*OPTIONS, *options)
         self.cluster.launch()
         self.cluster.active()
         self.directory = str(self.cluster.directory / "cluster")
@@ -137,7 +134,7 @@ class LargeCluster:
             request = client_namenode.DeleteRequestProto(src="/bench", recursive=True)
             asyncio.run(ask(active, "delete", request))
             moments.append(monotonic() - began)
-            while self._inodes(active) > FEW:
+            while self.bean(active, "FSNamesystem")["FilesTotal"] > FEW:
                 sleep(POLL_S)
             moments.append(monotonic() - began)
 
@@ -145,13 +142,13 @@ class LargeCluster:
         longest = asyncio.run(outage_s(addresses, active, delete, disturbs=False))
         return longest, moments[0], moments[1]
 
-    def _inodes(self, namenode: Address) -> int:
+    def bean(self, namenode: Address, name: str) -> Any:
         record = ClusterRecord.load(self.directory)
         assert record is not None
         daemon = record.plan.find(self.cluster.name_of(namenode))
-        url = f"http://{daemon.address('http')}/jmx?qry=Hadoop:service=NameNode,name=FSNamesystem"
+        url = f"http://{daemon.address('http')}/jmx?qry=*:service=NameNode,name={name}"
         with urlopen(url, timeout=30) as answer:
-            return int(json.load(answer)["beans"][0]["FilesTotal"])
+            return json.load(answer)["beans"][0]
 
     def _outage(self, active: Address, disturb: Callable[[], object]) -> float:
         return asyncio.run(outage_s(self.cluster.namenodes, active, disturb))
@@ -167,23 +164,26 @@ class LargeCluster:
 
 def write_image(directories: list[Path], txid: TxId, many: ManyFiles) -> None:
     """Writes fsimage_`txid` with these files, for the namespace that the format has created."""
-    header, _ = _loaded(directories[0] / files.image_name(TxId(0)))
+    formatted = ImageReader((directories[0] / files.image_name(TxId(0))).read_bytes(), "formatted")
     with HdfsdSide.formatted() as side:
         many.write_segment(side.current)
         with side.running():
             asyncio.run(million.save(side.address, "/"))
-        _, namespace = _loaded(max(side.current.glob("fsimage_*.md5")).with_suffix(""))
-    name = files.image_name(txid)
-    data = b"".join(save(namespace, ImageHeader(header.namespace_id, txid)))
+        saved = max(side.current.glob("fsimage_*.md5")).with_suffix("")
+        image = ImageReader(saved.read_bytes(), str(saved))
+    header = _header(image)
+    header.namespaceId, header.transactionId = _header(formatted).namespaceId, txid
+    parts = {part: [image.data[at : at + size]] for part, (at, size) in image.sections.items()}
+    parts[sections.NS_INFO] = [sections.delimited(header)]
+    name, data = files.image_name(txid), b"".join(sections.write(parts.items()))
     digest = md5(data, usedforsecurity=False).hexdigest()
     for directory in directories:
         (directory / files.md5_name(name)).write_text(files.md5_line(digest, name))
         (directory / name).write_bytes(data)
 
 
-def _loaded(image: Path) -> tuple[ImageHeader, Namespace]:
-    namespace = Namespace(Limits(), Permission(USER, "supergroup", 0o755), NOW_MS)
-    return load(image.read_bytes(), namespace, str(image)), namespace
+def _header(image: ImageReader) -> fsimage.NameSystemSection:
+    return image.records(sections.NS_INFO).take(fsimage.NameSystemSection)
 
 
 async def ask(address: Address, method: str, request: Message | None = None) -> object:
