@@ -38,11 +38,13 @@ DIST ?= dist
 SITE ?= build/site
 COMPILED ?= .compiled
 BENCH_VENV ?= .bench
-BENCH_PYTHON := env -u PYTHONPATH $(BENCH_VENV)/bin/python
+BENCH_PYTHON = env -u PYTHONPATH HDFSD_HADOOP_LIB=$(BENCH_LIB) $(BENCH_VENV)/bin/python
 EXPERIMENTS := $(subst _,-,$(patsubst bench/experiments/%.py,bench-%,$(wildcard bench/experiments/[a-z]*.py)))
 
 # Without compiled modules each of the many processes that tests start would compile the package.
 unexport PYTHONDONTWRITEBYTECODE
+# Benchmarks compare with the newest Hadoop, unless the caller names other jars.
+BENCH_LIB := $(or $(HDFSD_HADOOP_LIB),$(abspath $(HADOOP)/newest))
 export HDFSD_HADOOP_LIB ?= $(abspath $(HADOOP)/lib)
 export HDFSD_KUBERNETES_BIN ?= $(abspath $(KUBERNETES)/bin)
 export HDFSD_BOOKKEEPER_LIB ?= $(abspath $(HADOOP)/bookkeeper)
@@ -299,12 +301,16 @@ $(BENCH_VENV)/.ready: pyproject.toml hatch_build.py $(wildcard native/Cargo.*) \
 	$(BENCH_VENV)/bin/pip install -q --disable-pip-version-check .
 	@touch $@
 
-bench bench-outages bench-slopes bench-journal $(EXPERIMENTS): $(BENCH_VENV)/.ready $(HADOOP)/lib/.complete
+$(HADOOP)/newest/native: | $(HADOOP)/newest/.complete $(LIBHADOOP)
+	ln -s ../lib/native $@
 
-bench: $(LIBHADOOP)
+bench bench-outages bench-repairs bench-slopes bench-journal $(EXPERIMENTS): $(BENCH_VENV)/.ready \
+  $(HADOOP)/newest/native
+
+bench:
 	@scripts/need /usr/lib/$$(uname -m)-linux-gnu/libisal.so.2 libisal2 "Hadoop's native coder"
 	$(BENCH_PYTHON) -m bench.run $(BENCH)
-	$(if $(BENCH),,$(MAKE) bench-outages)
+	$(if $(BENCH),,$(MAKE) bench-outages BENCH_LIB=$(BENCH_LIB))
 
 bench-outages:
 	@scripts/need /usr/share/zookeeper/bin/zkServer.sh zookeeper outages etcd etcd-server outages \
@@ -314,11 +320,11 @@ bench-outages:
 # The tables of these two targets are now part of that one.
 bench-failover bench-lock-outages: bench-outages
 
-bench-repairs: $(BENCH_VENV)/.ready $(HADOOP)/lib/.complete
+bench-repairs:
 	$(BENCH_PYTHON) -m bench.run --repairs $(BENCH)
 
 bench-check:
-	$(MAKE) bench BENCH="--check $(BENCH)"
+	$(MAKE) bench BENCH_LIB=$(BENCH_LIB) BENCH="--check $(BENCH)"
 
 bench-slopes bench-journal: bench-%:
 	$(BENCH_PYTHON) -m bench.$* $(BENCH)

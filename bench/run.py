@@ -191,8 +191,7 @@ def main() -> int:
     sides = {options.only: both[options.only]} if options.only else both
     began = monotonic()
     if mode.has(*JAVA_ROUND_KEYS):
-        for _ in range(mode.rounds):
-            java_round.measure(sides, mode)
+        java_round.measure(sides, mode)
     if mode.has(*(row.key for row in CLUSTER_ROWS)):
         measure_clusters(mode, sides, inf if options.rounds else CLUSTERS_S)
     if mode.has(*(row.key for row in SECURE_ROWS)):

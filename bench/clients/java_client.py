@@ -21,7 +21,7 @@ LARGE_CASES = ("java_write", "java_read", "local_read", "striped_write", "stripe
 LARGE_THREADS = 2
 LARGE_MB = (64 << 20) / 1e6
 GAP_STEP_S = 2.0
-WARMUP_STEPS = 8
+WARMUP_STEP_S = 2.0
 WARM_PERCENT = 5.0
 """The JVMs count as warm when their JIT compilers take less than this share of the CPU time."""
 
@@ -83,7 +83,7 @@ class JavaClient:
         self._program.ask("open", row, threads)
         end = monotonic() + warmup_s
         while monotonic() < end:
-            if self._run(daemons, warmup_s / WARMUP_STEPS, unit).jit_percent < WARM_PERCENT:
+            if self._run(daemons, min(warmup_s, WARMUP_STEP_S), unit).jit_percent < WARM_PERCENT:
                 break
         yield lambda seconds: self._run(daemons, seconds, unit)
         self._program.ask("close")

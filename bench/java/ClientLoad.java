@@ -7,8 +7,10 @@ import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -72,6 +74,7 @@ public class ClientLoad {
 
   private final List<FileSystem> clients = new ArrayList<>();
   private final List<Operation> operations = new ArrayList<>();
+  private final Map<String, Integer> rounds = new HashMap<>();
   private final ExecutorService pool;
   private final long[] done;
   private Future<String> paced;
@@ -439,8 +442,11 @@ public class ClientLoad {
 
   private String open(String row, int threads) throws Exception {
     operations.clear();
+    // A later round of the row must not find the names of an earlier one.
+    int round = rounds.merge(row, 1, Integer::sum);
+    Path directory = new Path(BASE, round == 1 ? row : row + round);
     for (int i = 0; i < threads; i++) {
-      operations.add(operation(row, clients.get(i), new Path(BASE, row + "/" + i)));
+      operations.add(operation(row, clients.get(i), new Path(directory, "" + i)));
     }
     return "{}";
   }

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Container, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
+from math import inf
 from statistics import geometric_mean, median
 
 
@@ -44,6 +45,12 @@ class Figures:
     def fail(self, key: str, reason: str) -> None:
         self.failures[key] = " ".join(reason.split())[:200]
 
+    def take_row(self, key: str, source: Figures) -> None:
+        """Copies everything that `source` has about one row."""
+        self.values |= {row: found for row, found in source.values.items() if row == key}
+        self.details |= {cell: found for cell, found in source.details.items() if cell[0] == key}
+        self.failures |= {row: reason for row, reason in source.failures.items() if row == key}
+
     def has(self, key: str) -> bool:
         """Returns whether the row was measured or has failed."""
         return key in self.values or key in self.failures
@@ -53,6 +60,18 @@ class Figures:
         if key in self.failures or key not in self.values:
             return None
         return median(self.values[key])
+
+
+def best_of(row: Row, candidates: Mapping[str, Figures]) -> str:
+    """Returns the name of the candidate with the best median. If a candidate has failed, it is
+    returned instead, because it might have been the best."""
+    sign = -1 if row.more_is_better else 1
+
+    def rank(name: str) -> float:
+        found = candidates[name].median(row.key)
+        return -inf if found is None else sign * found
+
+    return min(candidates, key=rank)
 
 
 def number(value: float) -> str:

@@ -70,7 +70,7 @@ class Mode:
 
 FULL = Mode(
     rounds=3,
-    java_warmup_s=20.0,
+    java_warmup_s=300.0,
     web_warmup_s=8.0,
     warmup_calls=120_000,
     seconds=2.0,

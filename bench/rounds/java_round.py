@@ -1,7 +1,9 @@
 """Adapter. The round of `make bench` for its main table, many connections and a failover.
 
 The speed of a shared machine changes by a third within minutes. The clusters of both sides
-therefore run together, and each row is measured in short turns while the other cluster is idle.
+therefore run together, and each row is measured in short turns while the other clusters are idle.
+Hadoop has a cluster for each of its lock modes, and each row shows the better one. All rounds use
+the same clusters, so that the JVMs stay warm.
 """
 
 from __future__ import annotations
@@ -16,12 +18,12 @@ from functools import partial
 from bench.clients import load
 from bench.clients.java_client import JavaClient
 from bench.clients.namenode_client import ha_state
-from bench.report.figures import Figures
-from bench.report.rows import CONNECTIONS, GAP_ROW, JAVA_ROWS, progress
+from bench.report.figures import Figures, best_of
+from bench.report.rows import CONNECTIONS, GAP_ROW, JAVA_ROUND_ROWS, JAVA_ROWS, progress
 from bench.rounds.cluster_round import Mode
-from bench.servers.twin_cluster import TwinCluster, require_libhadoop
+from bench.servers.twin_cluster import LOCK_MODES, TwinCluster, require_libhadoop
 
-TURNS = 5
+TURNS = 3
 Turn = Callable[[], None]
 
 
@@ -29,6 +31,7 @@ Turn = Callable[[], None]
 class Side:
     """A cluster and its client. All rows share the client's JVM, which therefore stays warm."""
 
+    label: str
     cluster: TwinCluster
     client: JavaClient
     figures: Figures
@@ -46,7 +49,7 @@ class Side:
             yield
         except (OSError, RuntimeError) as error:
             self.figures.fail(key, str(error))
-            print(f"  {self.cluster.name:<7}{key:<12} failed: {error}", flush=True)
+            print(f"  {self.label:<7}{key:<12} failed: {error}", flush=True)
 
     @contextmanager
     def java_rate(self, key: str) -> Iterator[Turn]:
@@ -61,10 +64,11 @@ class Side:
     @contextmanager
     def many_connections(self, key: str) -> Iterator[Turn]:
         active, seconds = self.cluster.active(), self.mode.seconds / 2
-        files = load.Load(str(active), "prepare", files=f"{load.BASE}/{key}/f")
+        earlier = len(self.figures.values.get(key, ()))  # Each round creates its own files.
+        files = load.Load(str(active), "prepare", files=f"{load.BASE}/{key}-{earlier}/f")
         load.run(files).checked()
         reads = replace(files, operation="stat", connections=CONNECTIONS[key], depth=1)
-        pid = self.cluster.namenode_pid(active)
+        pid = self.labelnode_pid(active)
 
         def turn() -> None:
             timed = replace(reads, warmup=seconds, seconds=seconds, server_pid=pid)
@@ -92,25 +96,39 @@ class Side:
 
 
 def measure(figures: Mapping[str, Figures], mode: Mode) -> None:
-    """Measures the rows on new clusters. Records failed rows and continues with the others."""
+    """Measures all rounds. Records failed rows and continues with the others."""
     load.allow_many_connections()
+    by_lock_mode = {name: Figures() for name in LOCK_MODES} if "Hadoop" in figures else {}
     with ExitStack() as stack:
         sides = []
-        for name in figures:
-            cluster = stack.enter_context(closing(TwinCluster(name, is_audited=mode.is_audited)))
-            print(f"  {name:<7}started in {cluster.start():.0f} s", flush=True)
-            client = JavaClient(cluster.conf, cluster.directory, options=[cluster.library_option])
-            sides.append(Side(cluster, stack.enter_context(closing(client)), figures[name], mode))
-            sides[-1].check_setup()
-        rows = [
+        for name, found in by_lock_mode.items():
+            cluster = TwinCluster("Hadoop", is_audited=mode.is_audited, lock_mode=name)
+            sides.append(stack.enter_context(_started(name, cluster, found, mode)))
+        if "hdfsd" in figures:
+            cluster = TwinCluster("hdfsd", is_audited=mode.is_audited)
+            sides.append(stack.enter_context(_started("hdfsd", cluster, figures["hdfsd"], mode)))
+        rates = [
             *((row.key, Side.java_rate, TURNS) for row in JAVA_ROWS),
             *((key, Side.many_connections, TURNS) for key in CONNECTIONS),
-            # This row comes last, because it ends a warm NameNode.
-            (GAP_ROW.key, Side.gaps, mode.failovers),
         ]
-        for key, prepare, turns in rows:
+        # The gap comes last, because its measurement kills a warm NameNode.
+        for key, prepare, turns in [*rates * mode.rounds, (GAP_ROW.key, Side.gaps, mode.failovers)]:
             if mode.has(key):
                 _take_turns(sides, key, prepare, turns)
+    if by_lock_mode:
+        for row in JAVA_ROUND_ROWS:
+            figures["Hadoop"].take_row(row.key, by_lock_mode[best_of(row, by_lock_mode)])
+
+
+@contextmanager
+def _started(label: str, cluster: TwinCluster, figures: Figures, mode: Mode) -> Iterator[Side]:
+    with closing(cluster):
+        print(f"  {label:<7}started in {cluster.start():.0f} s", flush=True)
+        options = [cluster.library_option]
+        with closing(JavaClient(cluster.conf, cluster.directory, options=options)) as client:
+            side = Side(label, cluster, client, figures, mode)
+            side.check_setup()
+            yield side
 
 
 def _take_turns(
@@ -132,4 +150,4 @@ def _take_turns(
                     turn()
     for side in sides:
         if key not in side.figures.failures:
-            print(progress(side.cluster.name, key, side.figures), flush=True)
+            print(progress(side.label, key, side.figures), flush=True)

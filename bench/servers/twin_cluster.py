@@ -20,6 +20,12 @@ SETTINGS = {
     "dfs.client.failover.sleep.max.millis": "15000",
     "dfs.client.failover.max.attempts": "15",
 }
+LOCK_KEY = "dfs.namenode.lock.model.provider.class"
+LOCK_MODES = {
+    "global": {},
+    "fine": {LOCK_KEY: "org.apache.hadoop.hdfs.server.namenode.fgl.FineGrainedFSNamesystemLock"},
+}
+"""The settings for each of the two ways in which Hadoop 3.5 can lock its namespace."""
 BLOCK_TOKENS = {"dfs.block.access.token.enable": "true"}
 AUDIT_FILE = "hdfs-audit.log"
 AUDIT_LOG4J = """log4j.logger.org.apache.hadoop.hdfs.server.namenode.FSNamesystem.audit=INFO,audit
@@ -43,9 +49,10 @@ def require_libhadoop(pids: Iterable[int]) -> None:
 class TwinCluster(HadoopCluster):
     """A cluster whose daemons are all Hadoop's or all hdfsd's. Nothing restarts a killed one."""
 
-    def __init__(self, side: str, *, is_audited: bool) -> None:
+    def __init__(self, side: str, *, is_audited: bool, lock_mode: str = "global") -> None:
         """`is_audited` turns on block tokens and the audit log."""
-        super().__init__(settings=EQUAL_SETTINGS | SETTINGS | (BLOCK_TOKENS if is_audited else {}))
+        tokens = BLOCK_TOKENS if is_audited else {}
+        super().__init__(settings=EQUAL_SETTINGS | SETTINGS | LOCK_MODES[lock_mode] | tokens)
         self.name = side
         self.library_option = library_option(self._hadoop.lib)
         self._hadoop.options = (HEAP, self.library_option)

@@ -14,7 +14,7 @@ import pytest
 
 from bench import outages, run, slopes
 from bench.report import baseline, pages
-from bench.report.figures import Figures, comparison
+from bench.report.figures import Figures, Row, best_of, comparison
 from bench.report.machine_facts import ROOT
 from bench.report.rows import ALL_ROWS, COSTS
 from bench.rounds import java_round, repair_round
@@ -196,3 +196,16 @@ def test_a_development_environment_may_not_write_the_pages(
 def test_the_benchmarks_import_no_development_tool() -> None:
     """They run in an environment that has only hdfsd and its dependencies."""
     subprocess.run([sys.executable, "-c", IMPORT_ALL], cwd=ROOT, check=True)
+
+
+def test_a_row_shows_the_better_lock_mode_unless_one_has_failed() -> None:
+    rate, gap = Row("row", "", "/s", more_is_better=True), Row("row", "", "s")
+    modes, shown = {"low": Figures(), "high": Figures()}, Figures()
+    modes["low"].add("row", 1, p99_ms=7)
+    modes["high"].add("row", 2, p99_ms=9)
+    modes["high"].add("other", 3, p99_ms=4)
+    assert (best_of(rate, modes), best_of(gap, modes)) == ("high", "low")
+    shown.take_row("row", modes["high"])
+    assert shown == Figures({"row": [2]}, {("row", "p99_ms"): [9]})
+    modes["low"].fail("row", "refused")
+    assert best_of(rate, modes) == "low"
