@@ -25,6 +25,7 @@ mod read_runs;
 mod reads;
 mod relay;
 mod replay;
+mod replica_lists;
 mod replica_reads;
 mod reports;
 mod requests;
@@ -65,6 +66,8 @@ fn _native(module: &Bound<PyModule>) -> PyResult<()> {
     module.add_function(wrap_pyfunction!(writes::change, module)?)?;
     module.add_function(wrap_pyfunction!(reports::take_replicas, module)?)?;
     module.add_function(wrap_pyfunction!(packets::chunk_crcs, module)?)?;
+    module.add_function(wrap_pyfunction!(replica_lists::list_replicas, module)?)?;
+    module.add_function(wrap_pyfunction!(replica_lists::encode_report, module)?)?;
     module.add_class::<relay::Relay>()?;
     module.add_class::<read_runs::ReadGrants>()?;
     module.add_class::<read_runs::ReadRuns>()?;

@@ -1,6 +1,6 @@
 """The interface of the extension in native/."""
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from typing import Any, Generic, TypeAlias, TypeVar
 
 from hdfsd.base.ids import BlockId, Epoch, TxId
@@ -98,6 +98,10 @@ def open_replica(
     paths: tuple[str, str], sizes: tuple[int, int], header: bytes
 ) -> tuple[int, int] | None: ...
 def close_replica(data: int, meta: int) -> None: ...
+def list_replicas(directory: str) -> list[bytes] | None: ...
+def encode_report(
+    entries: Iterable[tuple[int, int, int, int]], buffer_bytes: int
+) -> tuple[int, list[bytes]]: ...
 def send_ranges(
     socket: int, head: bytes, ranges: tuple[_FileRange, _FileRange], tail: bytes
 ) -> bytes | None: ...

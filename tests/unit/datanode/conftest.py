@@ -15,6 +15,7 @@ from hdfsd.base.ids import Address, Block, BlockId, GenStamp, NamespaceInfo, Sto
 from hdfsd.config.settings.datanode import TransferSettings
 from hdfsd.config.settings.volumes import MemorySettings
 from hdfsd.datanode.namenodes.messages import extended_block_message
+from hdfsd.datanode.replicas import replica_table
 from hdfsd.datanode.replicas.block_change import BlockChange, BlockStatus
 from hdfsd.datanode.replicas.volume_health import VolumeFailure
 from hdfsd.datanode.transfer.limits import Limits
@@ -348,7 +349,9 @@ class Lab:
 
 
 @pytest.fixture
-def lab(tmp_path: Path) -> Iterator[Lab]:
+def lab(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Lab]:
+    # These nodes keep their few replicas in columns, as large DataNodes do.
+    monkeypatch.setattr(replica_table, "OBJECTS_MAX", 0)
     lab = Lab(tmp_path)
     yield lab
     lab.close()

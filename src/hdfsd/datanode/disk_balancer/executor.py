@@ -180,7 +180,7 @@ class DiskBalancer:
     def _candidates(self, storage_id: str) -> Iterator[tuple[Store, Replica]]:
         """Yields the replicas of a volume, from each block pool in turn."""
         stores = tuple(self._any_store.all_pools)
-        for row in itertools.zip_longest(*(store.replicas(storage_id) for store in stores)):
+        for row in itertools.zip_longest(*(store.listing(storage_id) for store in stores)):
             for store, replica in zip(stores, row, strict=True):
                 if replica is not None:
                     yield store, replica

@@ -36,6 +36,7 @@ from hdfsd.datanode.namenodes.repair_requests import RepairRequests
 from hdfsd.datanode.namenodes.reporter import PendingChanges, ReportSchedule
 from hdfsd.datanode.replicas.activity import Activity
 from hdfsd.datanode.replicas.block_change import BlockChange
+from hdfsd.datanode.replicas.columns import ReplicaListing
 from hdfsd.datanode.replicas.dataset import CONCURRENT_RECOVERIES_MAX, Dataset, StorageUsage
 from hdfsd.datanode.replicas.latency_watch import OutlierReports
 from hdfsd.datanode.replicas.replica import Replica
@@ -485,7 +486,7 @@ class Actor:
         if self._pending.changes:
             await self._report_changes(registered)
         lease_id, self._lease_id = self._lease_id, 0
-        storages, listed = self._storages(), self._dataset.replicas_by_storage()
+        storages, listed = self._storages(), dict(self._dataset.replicas_by_storage())
         self._pending.keep_moved(listed)
         reports = [self._storage_report(one, listed.pop(one.storage_id, [])) for one in storages]
         total = sum(report.numberOfBlocks for report in reports)
@@ -507,12 +508,12 @@ class Actor:
         log.info("sent a full block report to %s: %d replicas", self.node, total)
 
     def _storage_report(
-        self, storage: StorageUsage, replicas: Sequence[Replica]
+        self, storage: StorageUsage, replicas: list[Replica] | ReplicaListing
     ) -> datanode.StorageBlockReportProto:
         """Builds the report of one storage, and queues new corruption reports for its corrupt
         replicas. A full report can't mark a replica as corrupt, and the NameNode may have lost the
         earlier corruption report in a restart, or ignored it because the block was unknown then."""
-        for replica in replicas:
+        for replica in ReplicaListing.of(replicas).objects:
             if replica.corrupt:
                 self.replica_corrupt(replica.block, replica.storage_id)
         return messages.storage_report(storage, replicas)

@@ -22,6 +22,7 @@ from hdfsd.base.ids import (
 from hdfsd.config.web_addresses import TlsAddress
 from hdfsd.datanode.namenodes.reporter import encode_report
 from hdfsd.datanode.replicas.block_change import BlockChange, BlockStatus
+from hdfsd.datanode.replicas.columns import ReplicaListing
 from hdfsd.datanode.replicas.dataset import StorageUsage
 from hdfsd.datanode.replicas.replica import Replica
 from hdfsd.datanode.replicas.replica_cache import CacheUsage
@@ -201,8 +202,7 @@ def storage_report(
     """Returns the full report of one storage. It includes corrupt replicas: without them, the
     NameNode would assume that they were deleted. A replica under recovery appears in its former
     state, because a NameNode takes the state RUR for corruption."""
-    entries = ((r.block_id, r.on_disk, r.gen_stamp, r.base_state) for r in replicas)
-    count, buffers = encode_report(entries)
+    count, buffers = encode_report(ReplicaListing.of(replicas).entries())
     return datanode.StorageBlockReportProto(
         storage=storage_message(storage.storage_id, storage.storage_type),
         numberOfBlocks=count,

@@ -9,8 +9,10 @@ from __future__ import annotations
 from collections.abc import Iterable
 from dataclasses import dataclass, field, replace
 
+from hdfsd.base import native
 from hdfsd.base.ids import BlockId
 from hdfsd.datanode.replicas.block_change import BlockChange, BlockStatus
+from hdfsd.datanode.replicas.columns import ReplicaListing
 from hdfsd.datanode.replicas.replica import Replica
 from hdfsd.wire.framing import varint
 
@@ -36,12 +38,13 @@ class PendingChanges:
             )
         self.changes[change.storage_id, block_id] = change
 
-    def keep_moved(self, listed: dict[str, list[Replica]]) -> None:
+    def keep_moved(self, listed: dict[str, list[Replica] | ReplicaListing]) -> None:
         """Lists each replica whose move is unreported under its former storage too. A NameNode
         reads a full report storage by storage, and would lose the replica in between."""
         moves = {key: one.moved_from for key, one in self.changes.items() if one.moved_from}
+        moved = {block_id for _, block_id in moves}
         for storage_id in {storage_id for storage_id, _ in moves}:
-            for replica in list(listed.get(storage_id, ())):
+            for replica in ReplicaListing.of(listed.get(storage_id, ())).select(moved):
                 former = moves.get((replica.storage_id, replica.block_id), storage_id)
                 if former != storage_id and replica.storage_id == storage_id:
                     listed.setdefault(former, []).append(replica)
@@ -105,6 +108,8 @@ def encode_report(replicas: Iterable[tuple[int, int, int, int]]) -> tuple[int, l
 
     Each entry is the id as a zigzag varint and the rest as varints; no entry spans two buffers.
     """
+    if native.AVAILABLE:
+        return native.extension.encode_report(replicas, BUFFER_BYTES)
     count, buffers, current = 0, [], bytearray()
     for block_id, length, stamp, state in replicas:
         zigzag = (block_id << 1) ^ (block_id >> 63)

@@ -7,12 +7,13 @@ thread, in the order in which they happened.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Protocol
 
 from hdfsd.base.ids import Block, BlockId, GenStamp, NamespaceInfo
 from hdfsd.datanode.replicas.block_change import BlockChange
+from hdfsd.datanode.replicas.columns import ReplicaListing
 from hdfsd.datanode.replicas.replica import Replica
 from hdfsd.datanode.replicas.volume_health import VolumeFailure
 from hdfsd.wire.messages import erasure_coding, hdfs
@@ -104,7 +105,7 @@ class Dataset(Protocol):
         (TEMPORARY)."""
         ...
 
-    def replicas_by_storage(self) -> dict[str, list[Replica]]:
+    def replicas_by_storage(self) -> Mapping[str, list[Replica] | ReplicaListing]:
         """Returns `replicas` of all volumes at one moment, so that a full block report can't miss a
         replica that moves between them."""
         ...

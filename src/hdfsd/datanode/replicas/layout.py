@@ -59,6 +59,11 @@ def parse_meta_name(name: str) -> tuple[BlockId, GenStamp] | None:
     return (BlockId(int(match[1])), GenStamp(int(match[2]))) if match else None
 
 
+def directory_key(block_id: int) -> int:
+    """Returns a number that two blocks share if they have the same `subdirs`."""
+    return block_id & 0x1F1F00
+
+
 def subdirs(block_id: BlockId) -> str:
     """Returns the directory `subdirD1/subdirD2` below `finalized`, one of 32 x 32."""
     return f"{SUBDIR}{(block_id >> 16) & 0x1F}/{SUBDIR}{(block_id >> 8) & 0x1F}"

@@ -64,7 +64,7 @@ TRANSITIONS: dict[tuple[ReplicaState | None, ReplicaEvent], ReplicaState] = {
 }
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True, slots=True, weakref_slot=True)
 class Replica:
     """A DataNode's copy of a block. Immutable: changes create a new object."""
 

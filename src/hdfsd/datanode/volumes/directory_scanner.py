@@ -13,8 +13,11 @@ from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 
 from hdfsd.base.ids import BlockId
-from hdfsd.datanode.replicas.reconcile import ReconcileAction, Reconciliation, compare
+from hdfsd.datanode.replicas.columns import ReplicaColumns, ReplicaListing
+from hdfsd.datanode.replicas.layout import directory_key
+from hdfsd.datanode.replicas.reconcile import BlockFiles, ReconcileAction, Reconciliation, compare
 from hdfsd.datanode.volumes.replica_files import blocks_in
+from hdfsd.datanode.volumes.replica_loader import ordinary_replicas_in
 from hdfsd.datanode.volumes.store import Store
 from hdfsd.datanode.volumes.volume import Volume
 from hdfsd.wire.replica_state import ReplicaState
@@ -95,14 +98,12 @@ class DirectoryScanner:
     def _differing(self, volume: Volume) -> Iterator[BlockId]:
         """Yields the blocks whose files disagreed with the list when they were examined, perhaps
         only because they were being written or deleted."""
-        unseen = {
-            replica.block_id
-            for replica in self._store.replicas(volume.storage_id)
-            if replica.state is ReplicaState.FINALIZED
-        }
+        unseen = _Unseen(self._store.listing(volume.storage_id))
         throttle = _Throttle(self._ms_per_s, self._stopping)
         for directory in volume.finalized_directories():
-            for block_id, files in blocks_in(directory).items():
+            ordinary = ordinary_replicas_in(directory, volume.storage_id)
+            doubtful = unseen.discard_equal(ordinary) if ordinary else blocks_in(directory)
+            for block_id, files in doubtful.items():
                 unseen.discard(block_id)
                 known = self._store.find(block_id)
                 if compare(files, known, volume.storage_id).action is not ReconcileAction.NOTHING:
@@ -111,6 +112,35 @@ class DirectoryScanner:
             if self._stopping.is_set():
                 return
         yield from unseen
+
+
+class _Unseen:
+    """The finalized replicas of a volume whose files a scan has not found yet. Their columns are
+    unpacked only when the scan reaches their directory."""
+
+    def __init__(self, listing: ReplicaListing) -> None:
+        self._ids = {r.block_id for r in listing.objects if r.state is ReplicaState.FINALIZED}
+        self._columns = listing.columns
+
+    def __iter__(self) -> Iterator[BlockId]:
+        yield from self._ids
+        for columns in self._columns.values():
+            yield from map(BlockId, columns.ids)
+
+    def discard(self, block_id: BlockId) -> None:
+        if columns := self._columns.pop(directory_key(block_id), None):
+            self._ids.update(map(BlockId, columns.ids))
+        self._ids.discard(block_id)
+
+    def discard_equal(self, found: ReplicaColumns) -> dict[BlockId, BlockFiles]:
+        """Discards the replicas that the columns list as they were found. Returns the files of the
+        other blocks that were found."""
+        columns = self._columns.pop(found.key, None)
+        if columns == found:
+            return {}
+        listed, on_disk = set(columns.entries() if columns else ()), set(found.entries())
+        self._ids.update(block_id for block_id, *_ in listed - on_disk)
+        return {id_: BlockFiles(length, stamp) for id_, length, stamp, _ in on_disk - listed}
 
 
 class _Throttle:

@@ -11,7 +11,7 @@ import os
 import stat
 import time
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from typing import Concatenate, ParamSpec, TypeVar
 
 from hdfsd.base import native
@@ -72,7 +72,7 @@ def _add_entry(found: dict[BlockId, BlockFiles], entry: os.DirEntry[str]) -> Non
     block_id = layout.parse_block_name(entry.name)
     if block_id is not None:
         files = found.get(block_id, BlockFiles())
-        found[block_id] = replace(files, data_bytes=entry.stat().st_size)
+        found[block_id] = BlockFiles(entry.stat().st_size, files.gen_stamp, files.meta_bytes)
         return
     meta = layout.parse_meta_name(entry.name)
     if meta is None:
@@ -80,7 +80,7 @@ def _add_entry(found: dict[BlockId, BlockFiles], entry: os.DirEntry[str]) -> Non
     block_id, stamp = meta
     files = found.get(block_id, BlockFiles())
     if files.gen_stamp is None or files.gen_stamp < stamp:
-        found[block_id] = replace(files, gen_stamp=stamp, meta_bytes=entry.stat().st_size)
+        found[block_id] = BlockFiles(files.data_bytes, stamp, entry.stat().st_size)
 
 
 def _reports_errors(

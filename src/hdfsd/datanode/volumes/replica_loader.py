@@ -4,11 +4,15 @@ from __future__ import annotations
 
 import logging
 import os
-from collections.abc import Iterator
+import time
+from array import array
+from collections.abc import Iterable, Iterator
 
+from hdfsd.base import native
 from hdfsd.base.errors import CorruptData
 from hdfsd.base.ids import BlockId
 from hdfsd.datanode.replicas import layout
+from hdfsd.datanode.replicas.columns import ReplicaColumns, ReplicaListing, fits_columns
 from hdfsd.datanode.replicas.reconcile import BlockFiles
 from hdfsd.datanode.replicas.replica import Replica
 from hdfsd.datanode.volumes.replica_files import blocks_in, validated_length
@@ -17,6 +21,39 @@ from hdfsd.wire.replica_state import ReplicaState
 
 log = logging.getLogger(__name__)
 DEFAULT_CHECKSUM = ChunkChecksum()
+PROGRESS_S = 5.0
+"""The time between two lines in the log while a volume is loaded."""
+
+
+def load_finalized(volume_path: str, directories: Iterable[str], storage_id: str) -> ReplicaListing:
+    """Returns the replicas in a volume's directories, and logs the progress. Raises OSError."""
+    listing, logged_s, paths = ReplicaListing(), time.monotonic(), list(directories)
+    for done, path in enumerate(paths, 1):
+        found = ordinary_replicas_in(path, storage_id) or _finalized_in(path, storage_id)
+        if isinstance(found, ReplicaColumns) and found.key not in listing.columns:
+            listing.columns[found.key] = found
+        else:
+            listing.objects += found
+        if time.monotonic() - logged_s >= PROGRESS_S:
+            logged_s, counts = time.monotonic(), (len(listing), done, len(paths))
+            log.info("%s: found %d replicas in %d of %d directories", volume_path, *counts)
+    return listing
+
+
+def ordinary_replicas_in(directory: str, storage_id: str) -> ReplicaColumns | None:
+    """Lists a directory of finalized replicas with the extension, and without the GIL. Returns None
+    if the extension is missing, the directory is empty, or anything in it is unusual."""
+    if not native.AVAILABLE or (found := native.extension.list_replicas(directory)) is None:
+        return None
+    return ReplicaColumns(storage_id, *(array("q", column) for column in found))
+
+
+def _finalized_in(directory: str, storage_id: str) -> ReplicaColumns | list[Replica]:
+    replicas = list(replicas_in(directory, storage_id, ReplicaState.FINALIZED))
+    keys = {layout.directory_key(replica.block_id) for replica in replicas}
+    if len(keys) == 1 and all(map(fits_columns, replicas)):
+        return ReplicaColumns.of(storage_id, replicas)
+    return replicas
 
 
 def replicas_in(directory: str, storage_id: str, state: ReplicaState) -> Iterator[Replica]:

@@ -16,8 +16,10 @@ from dataclasses import replace
 from hdfsd.base.errors import IOFault, ReplicaNotFound
 from hdfsd.base.ids import Block, BlockId
 from hdfsd.datanode.replicas.activity import Activity
+from hdfsd.datanode.replicas.columns import ReplicaListing
 from hdfsd.datanode.replicas.dataset import ReplicaListener
 from hdfsd.datanode.replicas.replica import Replica, preference
+from hdfsd.datanode.replicas.replica_table import ReplicaTable
 from hdfsd.datanode.replicas.reread_schedule import RereadSchedule
 from hdfsd.datanode.volumes.ram_disk_counts import RamDiskCounts
 from hdfsd.datanode.volumes.volume import Volume
@@ -49,7 +51,7 @@ class ReplicaMap:
         """The replicas that the extension is writing, each with a function that brings its lengths
         up to date. Every look-up calls that function first."""
         self._listener = listener
-        self._replicas: dict[BlockId, Replica] = {}
+        self._replicas = ReplicaTable()
         self._volumes: dict[str, Volume] = {}
         """The volumes by storage id. Failed volumes stay here, because writers that end later still
         refer to them."""
@@ -59,25 +61,19 @@ class ReplicaMap:
         with self.lock:
             return self.get(block_id)
 
-    def of_storage(self, storage_id: str) -> list[Replica]:
-        """Returns the replicas of a volume, without copies that are still being received."""
-        with self.lock:
-            self._update_growing()
-            return [
-                r
-                for r in self._replicas.values()
-                if r.storage_id == storage_id and r.base_state is not ReplicaState.TEMPORARY
-            ]
+    def of_storage(self, storage_id: str) -> ReplicaListing:
+        """Returns the replicas of a volume, without copies that are still being received. They are
+        equal to those of `find`, but only the latter serve for `require_unchanged`."""
+        return self.by_storage().get(storage_id, ReplicaListing())
 
-    def by_storage(self) -> dict[str, list[Replica]]:
+    def by_storage(self) -> dict[str, ReplicaListing]:
         """Returns `of_storage` of all volumes at one moment."""
         with self.lock:
             self._update_growing()
-            found: dict[str, list[Replica]] = {storage_id: [] for storage_id in self._volumes}
-            replicas = list(self._replicas.values())
-        for replica in replicas:
-            if replica.base_state is not ReplicaState.TEMPORARY:
-                found[replica.storage_id].append(replica)
+            listings = self._replicas.listings()
+            found = {storage_id: listings[storage_id] for storage_id in self._volumes}
+        for one in found.values():
+            one.objects = [r for r in one.objects if r.base_state is not ReplicaState.TEMPORARY]
         return found
 
     @staticmethod
@@ -120,6 +116,16 @@ class ReplicaMap:
 
     def add_volume(self, volume: Volume, replicas: Iterable[Replica]) -> None:
         self._volumes[volume.storage_id] = volume
+        listing = ReplicaListing.of(replicas)
+        for columns in listing.columns.values():
+            if not volume.is_transient and self._replicas.adopt(columns):
+                volume.used_bytes += sum(map(_space_for, columns.lengths))
+                volume.replica_count += len(columns)
+            else:
+                self._add_loaded(columns)
+        self._add_loaded(listing.objects)
+
+    def _add_loaded(self, replicas: Iterable[Replica]) -> None:
         for replica in replicas:
             known = self._replicas.get(replica.block_id)
             # A crash between a copy and a deletion may leave two replicas of one block.
@@ -151,7 +157,7 @@ class ReplicaMap:
             if before.state is ReplicaState.FINALIZED:
                 self.on_outdated(replica.block_id)
         self._count(replica, 1)
-        self._replicas[replica.block_id] = replica
+        self._replicas.put(replica)
         if replica.corrupt:
             self.rereads.add(replica.block_id, self.now_ms())
         else:
@@ -179,7 +185,8 @@ class ReplicaMap:
             if not (trash and volume.trash and volume.trash.collect(volume.paths_of(replica))):
                 moved = volume.move_to_tmp(replica, next(self._removals))
         self._count(replica, -1)
-        self._forget(replica.block_id)
+        self._replicas.discard(replica.block_id)
+        self._forget(replica.block_id, volume)
         return moved
 
     def remove_copy(self, copy: Replica) -> list[str]:
@@ -196,15 +203,15 @@ class ReplicaMap:
 
     def remove_storage(self, storage_id: str) -> int:
         """Removes the replicas of a failed volume; returns their number."""
-        lost = [r.block_id for r in self._replicas.values() if r.storage_id == storage_id]
-        for block_id in lost:
-            if self._replicas[block_id].state is not ReplicaState.FINALIZED:
-                self.lost_open.add(block_id)
-            self._forget(block_id)
+        lost = self._replicas.remove_storage(storage_id)
+        self.lost_open |= {
+            r.block_id for r in lost.objects if r.state is not ReplicaState.FINALIZED
+        }
+        for block_id, *_ in lost.entries():
+            self._forget(block_id, self._volumes[storage_id])
         return len(lost)
 
-    def _forget(self, block_id: BlockId) -> None:
-        volume = self.volume_of(self._replicas.pop(block_id))
+    def _forget(self, block_id: BlockId, volume: Volume) -> None:
         self.on_outdated(block_id)
         self.rereads.discard(block_id)
         self.memory_counts.removed(block_id, is_from_memory=volume.is_transient)
@@ -236,4 +243,8 @@ def delete_files(paths: Sequence[str]) -> None:
 
 def bytes_of(replica: Replica) -> int:
     """Returns the space that a replica counts for on its volume."""
-    return replica.on_disk + _USUAL_CHECKSUM.meta_bytes(replica.on_disk)
+    return _space_for(replica.on_disk)
+
+
+def _space_for(data_bytes: int) -> int:
+    return data_bytes + _USUAL_CHECKSUM.meta_bytes(data_bytes)

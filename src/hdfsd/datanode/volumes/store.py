@@ -24,6 +24,7 @@ from hdfsd.config.settings.space import PlacementSettings
 from hdfsd.config.settings.volumes import MemorySettings
 from hdfsd.datanode.replicas.activity import Activity
 from hdfsd.datanode.replicas.block_change import BlockChange, BlockStatus
+from hdfsd.datanode.replicas.columns import ReplicaListing
 from hdfsd.datanode.replicas.dataset import CONCURRENT_RECOVERIES_MAX, ReplicaListener, StorageUsage
 from hdfsd.datanode.replicas.reconcile import ReconcileAction, Reconciliation, compare
 from hdfsd.datanode.replicas.replica import Replica
@@ -204,22 +205,17 @@ class Store:
         for other in filter(None, (store.namespace for store in tuple(self.all_pools))):
             _check_beside(namespace, other)
         self._fail_foreign(namespace)
+        volumes = self._volumes.in_use
+        log.info("loading the replicas of %d volumes", len(volumes))
+        with ThreadPoolExecutor(max(1, len(volumes)), "load") as pool:
+            loaded = pool.map(functools.partial(self._attach_volume, namespace), volumes)
+            for volume, found in zip(volumes, loaded, strict=True):
+                if isinstance(found, Exception):
+                    self.fail_volume(volume, str(found))
+                elif not volume.failed:
+                    self._replicas.add_volume(volume, found)
         for volume in self._volumes.in_use:
-            try:
-                volume.attach(
-                    namespace,
-                    self.datanode_uuid,
-                    f"DS-{uuid.uuid4()}",
-                    rollback=self._rollback,
-                )
-                if self._rollback and volume.trash is not None:
-                    volume.trash.restore()
-                self._replicas.load(volume)
-                volume.check()
-            except (StorageError, CorruptData, OSError) as error:
-                self.fail_volume(volume, str(error))
-        for volume in self._volumes.in_use:
-            for replica in self.replicas(volume.storage_id):
+            for replica in self.listing(volume.storage_id).objects:
                 if replica.corrupt and replica.state is ReplicaState.FINALIZED:
                     self._notify_corrupt(replica)
         log.info(
@@ -227,6 +223,22 @@ class Store:
         )
         self._namespace = namespace
         self.lazy_writer.start()
+
+    def _attach_volume(
+        self, namespace: NamespaceInfo, volume: Volume
+    ) -> ReplicaListing | Exception:
+        """Returns the replicas of a volume, or the error that makes it unusable."""
+        try:
+            storage_id = f"DS-{uuid.uuid4()}"
+            volume.attach(namespace, self.datanode_uuid, storage_id, rollback=self._rollback)
+            if self._rollback and volume.trash is not None:
+                volume.trash.restore()
+            listing = volume.load()
+            volume.check()
+        except (StorageError, CorruptData, OSError) as error:
+            return error
+        log.info("%s has %d replicas", volume.path, len(listing))
+        return listing
 
     def _fail_foreign(self, namespace: NamespaceInfo) -> None:
         """Removes the volumes that belong to another namespace. If no formatted volume belongs to
@@ -320,12 +332,12 @@ class Store:
                     store.lazy_writer.start()
         log.info("%s is now in use, with %d replicas", volume.path, sum(map(len, loaded)))
 
-    def _load(self, volume: Volume) -> list[Replica]:
+    def _load(self, volume: Volume) -> ReplicaListing:
         if self._namespace is None:
-            return []  # `attach` loads this volume with the others.
+            return ReplicaListing()  # `attach` loads this volume with the others.
         volume.attach(self._namespace, self.datanode_uuid, f"DS-{uuid.uuid4()}")
         volume.check()
-        return list(volume.load())
+        return volume.load()
 
     def remove_volume(self, path: str) -> None:
         """Stops using a volume in all block pools. Its replicas stay on the disk, but no longer
@@ -388,9 +400,13 @@ class Store:
     # -- replicas
 
     def replicas(self, storage_id: str) -> list[Replica]:
+        return list(self.listing(storage_id))
+
+    def listing(self, storage_id: str) -> ReplicaListing:
+        """Returns `replicas` in a form that takes next to no time or memory."""
         return self._replicas.of_storage(storage_id)
 
-    def replicas_by_storage(self) -> dict[str, list[Replica]]:
+    def replicas_by_storage(self) -> dict[str, ReplicaListing]:
         return self._replicas.by_storage()
 
     def find(self, block_id: BlockId) -> Replica | None:
@@ -442,7 +458,7 @@ class Store:
                 self._keep_writable(volume)
 
     def _keep_writable(self, volume: Volume) -> None:
-        for found in self.replicas(volume.storage_id):
+        for found in self.listing(volume.storage_id).objects:
             if found.state is not ReplicaState.RBW:
                 continue
             try:

@@ -17,6 +17,7 @@ from hdfsd.base.errors import CorruptData, StorageError
 from hdfsd.base.ids import DATANODE_LAYOUT_VERSION, BlockId, NamespaceInfo
 from hdfsd.config.settings.space import NO_RESERVE, Reserve
 from hdfsd.datanode.replicas import layout
+from hdfsd.datanode.replicas.columns import ReplicaListing
 from hdfsd.datanode.replicas.dataset import StorageUsage
 from hdfsd.datanode.replicas.reconcile import BlockFiles
 from hdfsd.datanode.replicas.replica import Replica
@@ -25,7 +26,7 @@ from hdfsd.datanode.replicas.space import RAM_DISK, DiskSpace, Reservation, volu
 from hdfsd.datanode.replicas.volume_health import may_be_disk_failure
 from hdfsd.datanode.volumes.pool_upgrade import PoolUpgrade, unshare
 from hdfsd.datanode.volumes.replica_files import ReplicaFiles, blocks_in
-from hdfsd.datanode.volumes.replica_loader import load_replica, replicas_in
+from hdfsd.datanode.volumes.replica_loader import load_finalized, load_replica, replicas_in
 from hdfsd.datanode.volumes.restart_markers import take_markers, write_marker
 from hdfsd.datanode.volumes.trash import Trash
 from hdfsd.datanode.volumes.volume_identity import Identity, check_pool, mark_pool
@@ -472,13 +473,12 @@ class Volume:
 
     # -- loading
 
-    def load(self) -> Iterator[Replica]:
-        """Yields every replica in the directories; block files without a meta file are logged and
+    def load(self) -> ReplicaListing:
+        """Returns every replica in the directories; block files without a meta file are logged and
         left alone."""
         self._finish_moves()
         self._finalize_saved_copies()
-        for directory in self.finalized_directories():
-            yield from replicas_in(directory, self.storage_id, ReplicaState.FINALIZED)
+        listing = load_finalized(self.path, self.finalized_directories(), self.storage_id)
         rbw = os.path.join(self._pool, layout.CURRENT, layout.RBW)
         if awaited := take_markers(rbw):
             # If a deleted marker reappeared after a crash, it would apply to later, unsynced data.
@@ -486,7 +486,8 @@ class Volume:
         for replica in replicas_in(rbw, self.storage_id, ReplicaState.RWR):
             if replica.block_id in awaited and self._is_whole(replica):
                 replica = replace(replica, state=ReplicaState.RBW)
-            yield replica
+            listing.append(replica)
+        return listing
 
     def _finalize_saved_copies(self) -> None:
         """Moves the saved copies of replicas in memory to `finalized`, because the memory may have
@@ -531,8 +532,12 @@ class Volume:
         """Yields the directories of finalized replicas. Raises OSError for a directory that can't
         be read, because its blocks must not be treated as deleted."""
         top = os.path.join(self._pool, layout.CURRENT, layout.FINALIZED)
-        for directory, _, _ in os.walk(top, onerror=_raise):
+        for directory, below, _ in os.walk(top, onerror=_raise):
             yield directory
+            if directory != top:
+                # The layout ends at the second level, whose many files only the caller lists.
+                yield from (os.path.join(directory, name) for name in below)
+                below.clear()
 
     def finalized_names(self, directory: str, subdirectory: str) -> Sequence[str]:
         """Returns the names in a directory below `finalized`, sorted, for the block scanner's

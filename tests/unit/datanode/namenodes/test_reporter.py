@@ -1,8 +1,11 @@
 from __future__ import annotations
 
+from unittest.mock import patch
+
 from hypothesis import given
 from hypothesis import strategies as st
 
+from hdfsd.base import native
 from hdfsd.base.ids import Block, BlockId, GenStamp
 from hdfsd.datanode.namenodes.reporter import (
     BUFFER_BYTES,
@@ -83,6 +86,8 @@ ROW = st.tuples(
 @given(st.lists(ROW, max_size=40))
 def test_report_round_trip(rows: list[tuple[int, int, int, int]]) -> None:
     count, buffers = encode_report(rows)
+    with patch.object(native, "AVAILABLE", False):
+        assert encode_report(rows) == (count, buffers)
     assert count == len(rows)
     assert decode(buffers) == rows
 
@@ -90,6 +95,8 @@ def test_report_round_trip(rows: list[tuple[int, int, int, int]]) -> None:
 def test_long_reports_have_several_buffers() -> None:
     rows = [(1073741825 + i, 134217728, 1001 + i, 0) for i in range(30_000)]
     count, buffers = encode_report(rows)
+    with patch.object(native, "AVAILABLE", False):
+        assert encode_report(rows) == (count, buffers)
     assert count == 30_000
     assert len(buffers) > 4
     assert all(len(buffer) < BUFFER_BYTES + 64 for buffer in buffers)
