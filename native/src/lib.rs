@@ -11,6 +11,7 @@ mod column;
 mod editor;
 mod edits;
 mod frames;
+mod gathering;
 mod helpers;
 mod input;
 mod journal;
@@ -73,6 +74,7 @@ fn _native(module: &Bound<PyModule>) -> PyResult<()> {
     module.add_class::<read_runs::ReadRuns>()?;
     module.add_function(wrap_pyfunction!(replica_reads::open_replica, module)?)?;
     module.add_function(wrap_pyfunction!(replica_reads::close_replica, module)?)?;
+    module.add_function(wrap_pyfunction!(replica_reads::send_packets, module)?)?;
     module.add_function(wrap_pyfunction!(replica_reads::send_ranges, module)?)?;
     Ok(())
 }

@@ -20,21 +20,39 @@ pub fn chunk_crcs(
     chunk_bytes: NonZeroUsize,
     data: PyBuffer<u8>,
 ) -> PyResult<Vec<u8>> {
-    let crc = crc_of(kind)?;
+    let checksum = Checksum::new(kind, chunk_bytes)?;
     let bytes = bytes_of(&data)?;
-    let size = chunk_bytes.get();
-    let compute = || {
-        let mut crcs = Vec::new();
+    let compute = || checksum.crcs(bytes);
+    Ok(if bytes.len() < DETACHED_BYTES_MIN { compute() } else { py.detach(compute) })
+}
+
+/// A type of CRC with the size of its chunks.
+pub struct Checksum {
+    kind: u8,
+    chunk_bytes: usize,
+}
+
+impl Checksum {
+    pub fn new(kind: u8, chunk_bytes: NonZeroUsize) -> PyResult<Self> {
+        match kind {
+            CRC32 | CRC32C => Ok(Self { kind, chunk_bytes: chunk_bytes.get() }),
+            _ => Err(PyValueError::new_err(format!("checksum type {kind} has no CRCs"))),
+        }
+    }
+
+    /// Does the work of `chunk_crcs`.
+    pub fn crcs(&self, bytes: &[u8]) -> Vec<u8> {
+        let (size, mut crcs) = (self.chunk_bytes, Vec::new());
         #[cfg(target_arch = "x86_64")]
-        if kind == CRC32C && size % 8 == 0 && is_x86_feature_detected!("sse4.2") {
+        if self.kind == CRC32C && size % 8 == 0 && is_x86_feature_detected!("sse4.2") {
             // SAFETY: the processor has the instruction.
             crcs = unsafe { interleaved_crc32cs(bytes, size) };
         }
+        let crc = if self.kind == CRC32C { crc32c::crc32c } else { crc32fast::hash };
         let rest = &bytes[crcs.len() / 4 * size..];
         crcs.extend(rest.chunks(size).flat_map(|chunk| crc(chunk).to_be_bytes()));
         crcs
-    };
-    Ok(if bytes.len() < DETACHED_BYTES_MIN { compute() } else { py.detach(compute) })
+    }
 }
 
 /// Returns the CRC32C of the chunks, without a rest of fewer than four. `size` is a multiple of 8.
@@ -61,15 +79,6 @@ unsafe fn interleaved_crc32cs(bytes: &[u8], size: usize) -> Vec<u8> {
         }
     }
     crcs
-}
-
-/// Returns the CRC function of a `ChecksumType`.
-pub fn crc_of(kind: u8) -> PyResult<fn(&[u8]) -> u32> {
-    match kind {
-        CRC32 => Ok(crc32fast::hash),
-        CRC32C => Ok(crc32c::crc32c),
-        _ => Err(PyValueError::new_err(format!("checksum type {kind} has no CRCs"))),
-    }
 }
 
 fn bytes_of(buffer: &PyBuffer<u8>) -> PyResult<&[u8]> {

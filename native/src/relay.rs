@@ -1,30 +1,35 @@
-//! Passes the small packets of a write pipeline, and their acknowledgements, without the GIL.
+//! Passes the packets of a write pipeline, and their acknowledgements, without the GIL.
 //! Twin: `BlockReceiver` in `datanode.transfer.receiver`.
 //!
 //! A run stops before the first thing that is not ordinary, and leaves it in its receive buffer or
 //! its socket. Python then repeats a system call that has failed, and handles the error.
 
 use std::collections::VecDeque;
+use std::io::IoSlice;
 use std::num::NonZeroUsize;
 use std::os::fd::RawFd;
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
+use libc::{POLLIN, POLLOUT};
 use prost::Message;
 use pyo3::buffer::PyBuffer;
 use pyo3::exceptions::PyBufferError;
 use pyo3::prelude::*;
 
+use crate::gathering::Gathering;
 use crate::input::Input;
 use crate::output::Output;
-use crate::packets::crc_of;
-use crate::system_calls::{readable, receive, send_now, write_at};
+use crate::packets::Checksum;
+use crate::system_calls::{drop_pages, poll, receive, send_now, start_writeback, write_at};
 
 const CRC_BYTES: usize = 4;
 const META_HEADER_BYTES: usize = 7;
 /// The size of a packet header that does not ask for a sync.
 const HEADER_BYTES: usize = 25;
 const LENGTHS_BYTES: usize = 6;
+/// The number of packets in one write, which is below the system's IOV_MAX.
+const PACKETS_PER_WRITE: usize = 512;
 
 /// The replica's length on disk, its acknowledged length, and the checksum of an incomplete chunk.
 type Lengths = (usize, usize, Vec<u8>);
@@ -42,7 +47,9 @@ pub struct Rules {
     chunk_bytes: NonZeroUsize,
     packet_bytes_max: usize,
     offset_min: usize,
-    end_limit: usize,
+    writeback_bytes: NonZeroUsize,
+    starts_writeback: bool,
+    drops_pages: bool,
     run_ms: u64,
 }
 
@@ -83,7 +90,9 @@ impl Relay {
         waiting: Vec<Written>,
     ) -> PyResult<Outcome> {
         let mut hop = Hop {
-            crc: crc_of(rules.kind)?,
+            checksum: Checksum::new(rules.kind, rules.chunk_bytes)?,
+            gathering: Gathering::new(upstream.0, upstream.1.len_bytes()),
+            unsent_bytes: 0,
             rules,
             lengths: &self.0,
             upstream: Stream::of(&mut upstream)?,
@@ -93,6 +102,7 @@ impl Relay {
         };
         py.detach(|| hop.run());
         Ok(Outcome {
+            unsent_packets: hop.unsent().to_vec(),
             upstream: (hop.upstream.start, hop.upstream.end),
             mirror: hop.mirror.map_or((0, 0), |mirror| (mirror.start, mirror.end)),
             waiting: hop.waiting.into(),
@@ -124,6 +134,14 @@ impl<'a> Stream<'a> {
         &self.buffer[self.start..self.end]
     }
 
+    /// Moves the unused bytes to the front, so that the buffer has room for a whole batch.
+    fn compact(&mut self) {
+        if self.start > 0 {
+            self.buffer.copy_within(self.start..self.end, 0);
+            (self.start, self.end) = (0, self.end - self.start);
+        }
+    }
+
     pub fn fill(&mut self) -> Option<()> {
         if self.start == self.end {
             (self.start, self.end) = (0, 0);
@@ -143,10 +161,43 @@ struct PipelineAck {
     flag: Vec<u32>,
 }
 
+/// A packet in the receive buffer.
+struct Packet<'a> {
+    seqno: i64,
+    offset: usize,
+    crcs: &'a [u8],
+    data: &'a [u8],
+}
+
+impl<'a> Packet<'a> {
+    /// Parses what follows the lengths of a packet that is not the last one.
+    fn parse(mut input: Input<'a>, chunk_bytes: usize) -> Option<Self> {
+        input.expect(&[0x09])?;
+        let offset = usize::try_from(input.i64()?.swap_bytes()).ok()?;
+        input.expect(&[0x11])?;
+        let seqno = input.i64()?.swap_bytes();
+        input.expect(&[0x18, 0, 0x25])?;
+        let data_bytes = input.u32()?.swap_bytes() as usize;
+        let crcs = input.take(data_bytes.div_ceil(chunk_bytes) * CRC_BYTES)?;
+        (input.0.len() == data_bytes).then_some(Self { seqno, offset, crcs, data: input.0 })
+    }
+
+    fn end(&self) -> usize {
+        self.offset + self.data.len()
+    }
+
+    fn size(&self) -> usize {
+        LENGTHS_BYTES + HEADER_BYTES + self.crcs.len() + self.data.len()
+    }
+}
+
 /// The methods return `None` to end the run.
 struct Hop<'a> {
     rules: Rules,
-    crc: fn(&[u8]) -> u32,
+    checksum: Checksum,
+    gathering: Gathering,
+    /// The number of bytes before `upstream.start` that the next node has not accepted yet.
+    unsent_bytes: usize,
     lengths: &'a Mutex<Lengths>,
     upstream: Stream<'a>,
     mirror: Option<Stream<'a>>,
@@ -157,83 +208,111 @@ struct Hop<'a> {
 impl Hop<'_> {
     fn run(&mut self) -> Option<()> {
         let end = Instant::now() + Duration::from_millis(self.rules.run_ms);
-        let sockets = [self.upstream.socket, self.mirror.as_ref().map_or(-1, |next| next.socket)];
+        let mirror = self.mirror.as_ref().map_or(-1, |next| next.socket);
         loop {
-            let [has_packets, has_acks] =
-                readable(sockets, end.checked_duration_since(Instant::now())?)?;
-            if has_acks {
+            let left = end.checked_duration_since(Instant::now())?;
+            let [from_upstream, from_mirror] = if self.unsent_bytes > 0 {
+                poll([(-1, 0), (mirror, POLLIN | POLLOUT)], left)?
+            } else {
+                poll(
+                    [(self.upstream.socket, POLLIN), (mirror, POLLIN)],
+                    self.gathering.limit(left),
+                )?
+            };
+            if from_mirror & !POLLOUT != 0 {
                 self.pass_acks()?;
             }
-            if has_packets {
+            if from_mirror & POLLOUT != 0 {
+                self.unsent_bytes = send_now(mirror, self.unsent()).len();
+            }
+            if from_upstream != 0 {
                 self.pass_packets()?;
+            } else if from_mirror == 0 {
+                self.gathering.note_pause();
             }
         }
     }
 
+    fn unsent(&self) -> &[u8] {
+        &self.upstream.buffer[self.upstream.start - self.unsent_bytes..self.upstream.start]
+    }
+
     fn pass_packets(&mut self) -> Option<()> {
+        self.upstream.compact();
         self.upstream.fill()?;
         self.outcome.has_received = true;
-        let first = self.upstream.start;
         let result = self.write_packets();
         if let Some(mirror) = &self.mirror {
-            let written = &self.upstream.buffer[first..self.upstream.start];
-            self.outcome.unsent_packets = send_now(mirror.socket, written).to_vec();
+            let written = &self.upstream.buffer[..self.upstream.start];
+            self.unsent_bytes = send_now(mirror.socket, written).len();
         } else {
             while !self.waiting.is_empty() {
                 self.acknowledge(1);
             }
         }
-        self.send_acks().and(result).filter(|()| self.outcome.unsent_packets.is_empty())
+        self.send_acks().and(result)
     }
 
     fn write_packets(&mut self) -> Option<()> {
-        while self.upstream.unused().len() >= LENGTHS_BYTES {
-            let mut input = Input(self.upstream.unused());
+        let received = Input(&self.upstream.buffer[self.upstream.start..self.upstream.end]);
+        let mut packets = Vec::new();
+        let result = self.take_packets(received, &mut packets);
+        let adjacent = packets.chunk_by(|one, next| one.end() == next.offset);
+        for batch in adjacent.flat_map(|all| all.chunks(PACKETS_PER_WRITE)) {
+            self.write(batch)?;
+            for packet in batch {
+                self.waiting.push_back((packet.seqno, packet.end()));
+                self.outcome.seqno = Some(packet.seqno);
+                self.upstream.start += packet.size();
+                self.gathering.note_packet(packet.data.len());
+            }
+        }
+        result
+    }
+
+    /// Collects complete packets for as long as each starts at a chunk and extends the replica.
+    fn take_packets<'b>(&self, mut input: Input<'b>, packets: &mut Vec<Packet<'b>>) -> Option<()> {
+        let (rules, mut length) = (&self.rules, self.lengths.lock().unwrap().0);
+        while input.0.len() >= LENGTHS_BYTES {
             let (packet_bytes, header_bytes) = (input.u32()? as usize, input.u16()? as usize);
-            if packet_bytes > self.rules.packet_bytes_max || header_bytes != HEADER_BYTES {
+            if packet_bytes > rules.packet_bytes_max || header_bytes != HEADER_BYTES {
                 return None;
             }
             // The packet's length counts its own four bytes, but not the header.
-            let size = HEADER_BYTES + packet_bytes.checked_sub(4)?;
-            let Some(packet) = input.take(size) else { break };
-            let written = self.write(Input(packet))?;
-            self.waiting.push_back(written);
-            self.outcome.seqno = Some(written.0);
-            self.upstream.start += LENGTHS_BYTES + size;
+            let Some(rest) = input.take(HEADER_BYTES + packet_bytes.checked_sub(4)?) else { break };
+            let packet = Packet::parse(Input(rest), rules.chunk_bytes.get())?;
+            let is_ordinary = packet.seqno >= 0
+                && packet.offset % rules.chunk_bytes == 0
+                && (rules.offset_min..=length).contains(&packet.offset)
+                && packet.end() > length;
+            let is_tail = self.mirror.is_none();
+            if !is_ordinary || is_tail && self.checksum.crcs(packet.data) != packet.crcs {
+                return None;
+            }
+            length = packet.end();
+            packets.push(packet);
         }
         Some(())
     }
 
-    /// Writes a packet that starts at a chunk, extends the replica, and is not the last one.
-    fn write(&self, mut packet: Input) -> Option<Written> {
-        let (rules, chunk_bytes) = (&self.rules, self.rules.chunk_bytes.get());
-        packet.expect(&[0x09])?;
-        let offset = usize::try_from(packet.i64()?.swap_bytes()).ok()?;
-        packet.expect(&[0x11])?;
-        let seqno = packet.i64()?.swap_bytes();
-        packet.expect(&[0x18, 0, 0x25])?;
-        let data_bytes = packet.u32()?.swap_bytes() as usize;
-        let crcs = packet.take(data_bytes.div_ceil(chunk_bytes) * CRC_BYTES)?;
-        let (data, end) = (packet.0, offset + data_bytes);
-        let on_disk = self.lengths.lock().unwrap().0;
-        let is_ordinary = seqno >= 0
-            && data.len() == data_bytes
-            && offset % chunk_bytes == 0
-            && (rules.offset_min..=on_disk).contains(&offset)
-            && (on_disk + 1..rules.end_limit).contains(&end);
-        let mut chunks = data.chunks(chunk_bytes).zip(crcs.chunks(CRC_BYTES));
-        let is_tail = self.mirror.is_none();
-        if !is_ordinary || is_tail && chunks.any(|(one, crc)| (self.crc)(one).to_be_bytes() != crc)
-        {
-            return None;
+    /// Writes adjacent packets with one call for each file. Twin: `ReplicaFiles.write`.
+    fn write(&self, packets: &[Packet]) -> Option<()> {
+        let (rules, offset, last) = (&self.rules, packets.first()?.offset, packets.last()?);
+        let (data, crcs): (Vec<_>, Vec<_>) =
+            packets.iter().map(|one| (IoSlice::new(one.data), IoSlice::new(one.crcs))).unzip();
+        write_at(rules.data, &data, offset)?;
+        write_at(rules.meta, &crcs, META_HEADER_BYTES + offset / rules.chunk_bytes * CRC_BYTES)?;
+        let step_end = last.end() - last.end() % rules.writeback_bytes;
+        if step_end > offset && rules.starts_writeback {
+            start_writeback(rules.data, step_end);
         }
-        write_at(rules.data, data, offset)?;
-        write_at(rules.meta, crcs, META_HEADER_BYTES + offset / chunk_bytes * CRC_BYTES)?;
-        let last_crc = if end % chunk_bytes == 0 { &[] } else { &crcs[crcs.len() - CRC_BYTES..] };
+        if step_end > offset && rules.drops_pages {
+            drop_pages(rules.data, step_end);
+        }
         let mut lengths = self.lengths.lock().unwrap();
-        lengths.0 = end;
-        last_crc.clone_into(&mut lengths.2);
-        Some((seqno, end))
+        lengths.0 = last.end();
+        last.crcs[last.data.len() / rules.chunk_bytes * CRC_BYTES..].clone_into(&mut lengths.2);
+        Some(())
     }
 
     fn pass_acks(&mut self) -> Option<()> {

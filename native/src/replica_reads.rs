@@ -1,13 +1,14 @@
-//! The system calls of a short read, in groups that each release the GIL once.
+//! The system calls of a read, in groups that each release the GIL once.
 //! Twins: `datanode.volumes.replica_files` and `datanode.transfer.sender`.
 
 use std::fs::File;
+use std::io;
 use std::os::fd::{AsRawFd, IntoRawFd, RawFd};
 use std::path::{Path, PathBuf};
 
 use pyo3::prelude::*;
 
-use crate::system_calls::{read_at, send_now};
+use crate::system_calls::{read_at, send_file, send_more, send_now};
 
 /// A file, an offset and a number of bytes.
 type Range = (RawFd, usize, usize);
@@ -44,6 +45,36 @@ pub fn close_replica(py: Python, data: RawFd, meta: RawFd) {
         libc::close(data);
         libc::close(meta);
     });
+}
+
+/// Sends packets, each a header with the ranges of its checksums and its data, until a file can't
+/// be read. Returns the number of packets begun, and the bytes of data that the last one lacks.
+/// An error is always the socket's.
+#[pyfunction]
+pub fn send_packets(
+    py: Python,
+    socket: RawFd,
+    packets: Vec<(Vec<u8>, Range, Range)>,
+) -> io::Result<(usize, usize)> {
+    py.detach(|| {
+        let mut begun = 0;
+        for (mut head, crcs, (file, offset, count)) in packets {
+            if read_at(crcs.0, crcs.1, crcs.2, &mut head).is_none() {
+                break;
+            }
+            send_more(socket, &head)?;
+            begun += 1;
+            let mut left = count;
+            while left > 0 {
+                match send_file(socket, file, offset + count - left, left) {
+                    Err(error) if error.kind() == io::ErrorKind::WouldBlock => return Err(error),
+                    Ok(0) | Err(_) => return Ok((begun, left)),
+                    Ok(sent) => left -= sent,
+                }
+            }
+        }
+        Ok((begun, 0))
+    })
 }
 
 /// Sends `head`, two ranges of files and `tail` with one call, and returns the bytes that the

@@ -1,17 +1,25 @@
 //! System calls on descriptors that Python owns. A failure gives `None` and no reason, because
 //! Python repeats the call and reports its error. Only the calls that wait return their error.
 
-use std::io;
+use std::io::{self, IoSlice};
 use std::os::fd::RawFd;
 use std::time::Duration;
 
-/// Waits until a socket has data or has ended, and returns which ones. A negative one is ignored.
-pub fn readable(sockets: [RawFd; 2], limit: Duration) -> Option<[bool; 2]> {
-    let mut polled = sockets.map(|fd| libc::pollfd { fd, events: libc::POLLIN, revents: 0 });
-    let limit_ms = limit.as_millis().try_into().ok()?;
+/// Waits for events of two sockets, and returns those of each. A negative socket is ignored.
+pub fn poll(wanted: [(RawFd, i16); 2], limit: Duration) -> Option<[i16; 2]> {
+    let mut polled = wanted.map(|(fd, events)| libc::pollfd { fd, events, revents: 0 });
+    let limit_ms = limit.as_micros().div_ceil(1000).try_into().ok()?;
     // SAFETY: the array has two entries.
     let count = unsafe { libc::poll(polled.as_mut_ptr(), 2, limit_ms) };
-    (count > 0).then(|| polled.map(|socket| socket.revents != 0))
+    (count >= 0).then(|| polled.map(|socket| socket.revents))
+}
+
+/// Makes a socket readable only once it has this many bytes, or has ended.
+pub fn set_low_water(socket: RawFd, bytes: usize) {
+    let value = bytes as libc::c_int;
+    let (pointer, size) = ((&raw const value).cast(), size_of_val(&value) as _);
+    // SAFETY: the pointer and the size are those of `value`.
+    unsafe { libc::setsockopt(socket, libc::SOL_SOCKET, libc::SO_RCVLOWAT, pointer, size) };
 }
 
 /// Receives at least one byte, without waiting.
@@ -55,14 +63,29 @@ pub fn await_readable(socket: RawFd, limit_ms: u64) -> io::Result<()> {
 }
 
 /// Sends all of `data`. Each call waits at most for the socket's own timeout.
-pub fn send_all(socket: RawFd, mut data: &[u8]) -> io::Result<()> {
+pub fn send_all(socket: RawFd, data: &[u8]) -> io::Result<()> {
+    send_with(libc::MSG_NOSIGNAL, socket, data)
+}
+
+/// Works like `send_all`, but lets the kernel hold the data back for the bytes that follow.
+pub fn send_more(socket: RawFd, data: &[u8]) -> io::Result<()> {
+    send_with(libc::MSG_NOSIGNAL | libc::MSG_MORE, socket, data)
+}
+
+fn send_with(flags: i32, socket: RawFd, mut data: &[u8]) -> io::Result<()> {
     while !data.is_empty() {
         // SAFETY: the pointer and the length are those of one slice.
-        let send =
-            || unsafe { libc::send(socket, data.as_ptr().cast(), data.len(), libc::MSG_NOSIGNAL) };
+        let send = || unsafe { libc::send(socket, data.as_ptr().cast(), data.len(), flags) };
         data = &data[retrying(send)?..];
     }
     Ok(())
+}
+
+/// Sends up to `count` bytes of a file, and returns their number, which is 0 at the file's end.
+pub fn send_file(socket: RawFd, file: RawFd, offset: usize, count: usize) -> io::Result<usize> {
+    let mut offset = offset as libc::off_t;
+    // SAFETY: the only pointer is that of `offset`.
+    retrying(|| unsafe { libc::sendfile(socket, file, &mut offset, count) })
 }
 
 /// Sends two descriptors with one byte.
@@ -85,12 +108,24 @@ pub fn send_descriptors(socket: RawFd, descriptors: [RawFd; 2], mut byte: u8) ->
     }
 }
 
-/// Writes all of `data`.
-pub fn write_at(file: RawFd, data: &[u8], offset: usize) -> Option<()> {
-    let offset = offset.try_into().ok()?;
-    // SAFETY: the pointer and the length are those of one slice.
-    let count = unsafe { libc::pwrite(file, data.as_ptr().cast(), data.len(), offset) };
-    (usize::try_from(count) == Ok(data.len())).then_some(())
+/// Writes all parts, one after the other.
+pub fn write_at(file: RawFd, parts: &[IoSlice], offset: usize) -> Option<()> {
+    let (offset, number) = (offset.try_into().ok()?, parts.len().try_into().ok()?);
+    // SAFETY: an IoSlice has the layout of an iovec, and there are `number` of them.
+    let count = unsafe { libc::pwritev(file, parts.as_ptr().cast(), number, offset) };
+    (usize::try_from(count) == Ok(parts.iter().map(|part| part.len()).sum())).then_some(())
+}
+
+/// Starts writing the changed pages before `end` to the disk.
+pub fn start_writeback(file: RawFd, end: usize) {
+    // SAFETY: the call takes no pointers.
+    unsafe { libc::sync_file_range(file, 0, end as _, libc::SYNC_FILE_RANGE_WRITE) };
+}
+
+/// Removes the pages before `end` from the page cache, if they have reached the disk.
+pub fn drop_pages(file: RawFd, end: usize) {
+    // SAFETY: the call takes no pointers.
+    unsafe { libc::posix_fadvise(file, 0, end as _, libc::POSIX_FADV_DONTNEED) };
 }
 
 /// Appends exactly `count` bytes of the file to `output`.

@@ -47,6 +47,10 @@ class Throttle:
     def is_limited(self) -> bool:
         return bool(self._rate())
 
+    def is_free(self) -> bool:
+        """Returns whether a transfer may skip `pace` for now."""
+        return self._then is None and not self.is_limited()
+
     def packet_bytes(self, usual: int) -> int:
         """Returns the size of packets that suits the limit."""
         return SLOW_PACKET_BYTES if 0 < self._rate() < SLOW_BYTES_PER_S else usual

@@ -1,7 +1,7 @@
-"""Adapter. Lets the extension pass the small packets of a pipeline and their acknowledgements.
+"""Adapter. Lets the extension pass the packets of a pipeline and their acknowledgements.
 
-A client that flushes each record sends one small packet at a time. Every system call for it would
-hand the GIL to another thread, so the extension handles a run of such packets without the GIL. It
+Every system call of a Python thread hands the GIL to another thread, and only one thread at a time
+can parse packets. The extension therefore handles a run of ordinary packets without the GIL. It
 leaves everything else to `receiver`, which defines the behaviour.
 """
 
@@ -16,8 +16,6 @@ from hdfsd.datanode.transfer.stream import ReplicaStream
 from hdfsd.datanode.volumes.open_replicas import OpenReplica, OpenReplicas
 from hdfsd.datanode.volumes.replica_files import WRITEBACK_BYTES
 
-SMALL_PACKET_BYTES = 48 << 10
-"""The size limit of a packet in a run. Full packets are cheaper to write many at a time."""
 RUN_MS_MAX = 250
 """The longest run. New settings apply after it, its bytes count as used space by then, and the wait
 for a silent next node is counted from its end."""
@@ -35,8 +33,9 @@ class Rules(NamedTuple):
     packet_bytes_max: int
     offset_min: int
     """The lowest offset of a packet. Replacing the checksum of durable bytes needs a sync."""
-    end_limit: int
-    """The offset that no packet may reach, because writeback may be due there."""
+    writeback_bytes: int
+    starts_writeback: bool
+    drops_pages: bool
     run_ms: int
 
 
@@ -75,9 +74,11 @@ def relay(
         files.meta,
         files.checksum.kind,
         files.checksum.bytes_per_checksum,
-        packet_bytes_max=min(packet_bytes_max, SMALL_PACKET_BYTES),
+        packet_bytes_max=packet_bytes_max,
         offset_min=files.kept_bytes,
-        end_limit=(files.checksum.chunk_start(on_disk) // WRITEBACK_BYTES + 1) * WRITEBACK_BYTES,
+        writeback_bytes=WRITEBACK_BYTES,
+        starts_writeback=files.expects_sync or files.syncs_behind,
+        drops_pages=files.drops_behind,
         run_ms=min([RUN_MS_MAX, *(ms // RUNS_PER_TIMEOUT for ms in timeouts_ms)]),
     )
     run = native.extension.Relay((on_disk, opened.replica.acked, opened.last_crc))

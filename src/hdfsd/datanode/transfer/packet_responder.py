@@ -86,7 +86,7 @@ class PacketResponder:
         )
 
     def relay(self, packet_bytes_max: int) -> Outcome:
-        """Lets the native extension relay small packets for as long as it can. Then sends what the
+        """Lets the native extension relay packets for as long as it can. Then sends what the
         extension could not send, and handles the acknowledgements that it has left. Raises the
         errors of `receive_acks`."""
         was_owed = bool(self._hop.waiting)

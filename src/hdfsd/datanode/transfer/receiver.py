@@ -13,7 +13,6 @@ import time
 from collections.abc import Callable
 
 from hdfsd.base import native
-from hdfsd.datanode.transfer.native_relay import SMALL_PACKET_BYTES
 from hdfsd.datanode.transfer.packet_responder import PacketResponder
 from hdfsd.datanode.transfer.packet_writer import BadChecksum, PacketWriter
 from hdfsd.datanode.transfer.stream import ReplicaStream
@@ -53,9 +52,9 @@ class BlockReceiver:
         self._is_paced = is_paced
         self._files = opened.files
         self._has_native = native.AVAILABLE and sent == opened.files.checksum
-        self._expects_small = False
-        """Whether the latest packet was small and neither a sync nor the last one. The native
-        extension relays such packets faster."""
+        self._expects_ordinary = False
+        """Whether the latest packet was neither a sync nor the last one. The native extension
+        relays only such packets."""
         self._upstream = upstream
         self._answers = answers
         self._bytes_max = packet_bytes_max
@@ -88,8 +87,8 @@ class BlockReceiver:
         try:
             self._handle_packets()
             while not self._responder.over:
-                if self._can_relay():
-                    self._relay()
+                if self._can_relay() and self._relay():
+                    continue
                 if not self._responder.over:
                     self._receive_next()
         except BadChecksum:
@@ -102,15 +101,16 @@ class BlockReceiver:
     def _can_relay(self) -> bool:
         return (
             self._has_native
-            and self._expects_small
+            and self._expects_ordinary
             and self._files.allows_native_writes()
             and not self._is_paced()
             and self._responder.can_relay()
         )
 
-    def _relay(self) -> None:
-        """Lets the native extension relay small packets for as long as it can, and then handles the
-        packets that it has left."""
+    def _relay(self) -> bool:
+        """Lets the native extension relay packets for as long as it can, and then handles the
+        packets that it has left. Returns whether packets were both written and acknowledged, in
+        which case no neighbour's timeout needs a check."""
         outcome = self._responder.relay(self._bytes_max)
         if outcome.seqno is not None:
             self._writer.seqno = outcome.seqno
@@ -118,6 +118,7 @@ class BlockReceiver:
             self._handle_packets()
         if outcome.has_received:
             self._received_s = time.monotonic()
+        return outcome.seqno is not None and outcome.has_acknowledged
 
     def _receive_next(self) -> None:
         """Waits for packets from upstream or acknowledgements from the next node, and handles
@@ -176,9 +177,7 @@ class BlockReceiver:
                 self._last_received = True
                 break
         if packets:
-            latest = packets[-1]
-            is_small = latest.end - latest.start <= SMALL_PACKET_BYTES
-            self._expects_small = is_small and not latest.sync and not latest.last
+            self._expects_ordinary = not packets[-1].sync and not packets[-1].last
             if self._pace is not None:
                 self._pace(stream.start - packets[0].start)
             self._responder.forward(stream.view[packets[0].start : stream.start])

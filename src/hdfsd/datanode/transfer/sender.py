@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from hdfsd.base import native
 from hdfsd.base.errors import CorruptData, IOFault
 from hdfsd.datanode.transfer.limits import Throttle
-from hdfsd.datanode.transfer.stream import ReplicaStream
+from hdfsd.datanode.transfer.stream import ReplicaStream, StoredPacket
 from hdfsd.datanode.volumes.store import ReplicaSnapshot
 from hdfsd.wire.checksum import ChecksumType, ChunkChecksum
 from hdfsd.wire.messages import data_transfer
@@ -23,6 +23,8 @@ COPY_PACKET_BYTES = 256 << 10
 clients."""
 SHORT_READ_BYTES = 128 << 10
 """Up to this length, copying the data is cheaper than the extra system calls of sendfile."""
+RUN_PACKETS = 32
+"""The number of packets that the extension sends at a time. A new limit applies after them."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -96,36 +98,30 @@ class BlockSender:
             status=Status.SUCCESS, readOpChecksumInfo=self.info()
         )
         head = delimited(reply)
-        if not (self._is_short_and_plain(stream) and self._send_at_once(stream, head)):
+        is_short = 0 < self.span.length <= min(SHORT_READ_BYTES, self._packet_bytes)
+        if not (is_short and self._is_ordinary(stream) and self._send_at_once(stream, head)):
             stream.send_more(head)
             self.send(stream)
 
-    def _is_short_and_plain(self, stream: ReplicaStream) -> bool:
+    def _is_ordinary(self, stream: ReplicaStream) -> bool:
+        """Returns whether the native extension may send the next packets."""
         return (
             native.AVAILABLE
-            and 0 < self.span.length <= min(SHORT_READ_BYTES, self._packet_bytes)
             and stream.is_plain
             and not self._verifies
             and not self._snapshot.last_crc
             and self._snapshot.files.on_timed is None
-            and not (self._throttle is not None and self._throttle.is_limited())
+            and (self._throttle is None or self._throttle.is_free())
         )
 
     def _send_at_once(self, stream: ReplicaStream, reply: bytes) -> bool:
         """Sends the reply, a single data packet and the empty last packet with one call of the
         native extension. Returns False, with nothing sent, if the files can't be read."""
-        files, start, count = self._snapshot.files, self.span.start, self.span.length
-        crcs_bytes = files.checksum.crcs_bytes(count) if self._with_checksums else 0
-        header = packet_header(
-            offset=start, seqno=0, data_bytes=count, crcs_bytes=crcs_bytes, last=False
-        )
+        header, crcs, data = self._stored_packet(0)
         unsent = native.extension.send_ranges(
             stream.fileno(),
             reply + header,
-            (
-                (files.meta, files.checksum.crc_offset(start), crcs_bytes),
-                (files.data, start, count),
-            ),
+            (crcs, data),
             packet_header(offset=self.span.end, seqno=1, data_bytes=0, crcs_bytes=0, last=True),
         )
         if unsent:
@@ -135,22 +131,45 @@ class BlockSender:
     def send(self, stream: ReplicaStream) -> None:
         """Sends all data packets and the empty last packet. Raises LinkError, OSError, or
         CorruptData if checksums are missing; the peer then receives fewer bytes than it expects."""
-        files, at, seqno = self._snapshot.files, self.span.start, 0
-        while at < self.span.end:
-            count = min(self._packet_bytes, self.span.end - at)
-            if self._throttle is not None:
-                self._throttle.pace(count, stream.check_interrupted)
-            if self._verifies:
-                files.read_verified(at, count)
-            crcs = self._crcs(at, count)
-            header = packet_header(
-                offset=at, seqno=seqno, data_bytes=count, crcs_bytes=len(crcs), last=False
-            )
-            stream.send_more(header + crcs)
-            files.send(stream.send_file, at, count)
-            at += count
-            seqno += 1
-        stream.send(packet_header(offset=at, seqno=seqno, data_bytes=0, crcs_bytes=0, last=True))
+        seqno, total, end = 0, -(-self.span.length // self._packet_bytes), self.span.end
+        while seqno < total:
+            run = range(seqno, min(seqno + RUN_PACKETS, total))
+            if self._is_ordinary(stream) and (sent := self._send_run(stream, run)):
+                seqno += sent
+            else:
+                self._send_packet(stream, seqno)
+                seqno += 1
+        stream.send(packet_header(offset=end, seqno=total, data_bytes=0, crcs_bytes=0, last=True))
+
+    def _stored_packet(self, seqno: int) -> StoredPacket:
+        files, at = self._snapshot.files, self.span.start + seqno * self._packet_bytes
+        count = min(self._packet_bytes, self.span.end - at)
+        crcs_bytes = files.checksum.crcs_bytes(count) if self._with_checksums else 0
+        return (
+            packet_header(
+                offset=at, seqno=seqno, data_bytes=count, crcs_bytes=crcs_bytes, last=False
+            ),
+            (files.meta, files.checksum.crc_offset(at), crcs_bytes),
+            (files.data, at, count),
+        )
+
+    def _send_run(self, stream: ReplicaStream, seqnos: range) -> int:
+        """Sends packets without the GIL, and returns how many were sent."""
+        packets = list(map(self._stored_packet, seqnos))
+        begun, missing = stream.send_packets(packets)
+        if missing:  # Repeating the call shows whether the disk or the connection has failed.
+            _, _, (_, at, count) = packets[begun - 1]
+            self._snapshot.files.send(stream.send_file, at + count - missing, missing)
+        return begun
+
+    def _send_packet(self, stream: ReplicaStream, seqno: int) -> None:
+        header, _, (_, at, count) = self._stored_packet(seqno)
+        if self._throttle is not None:
+            self._throttle.pace(count, stream.check_interrupted)
+        if self._verifies:
+            self._snapshot.files.read_verified(at, count)
+        stream.send_more(header + self._crcs(at, count))
+        self._snapshot.files.send(stream.send_file, at, count)
 
     def _crcs(self, offset: int, count: int) -> bytes:
         if not self._with_checksums:

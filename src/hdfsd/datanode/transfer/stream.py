@@ -5,10 +5,16 @@ from __future__ import annotations
 import os
 import socket
 
+from hdfsd.base import native
 from hdfsd.base.errors import LinkError
 from hdfsd.datanode.replicas.volume_health import is_read_failure
 from hdfsd.transfer import stream
 from hdfsd.transfer.channels import PIECE_BYTES, UnprovenChannel, timeval
+
+FileRange = tuple[int, int, int]
+"""A descriptor, an offset and a number of bytes."""
+StoredPacket = tuple[bytes, FileRange, FileRange]
+"""The header of a packet, with the places of its checksums and its data."""
 
 
 class ReplicaStream(stream.Stream):
@@ -79,6 +85,16 @@ class ReplicaStream(stream.Stream):
         except OSError as error:
             if is_read_failure(error):
                 raise
+            raise LinkError(f"{self.peer}: {error}") from error
+
+    def send_packets(self, packets: list[StoredPacket]) -> tuple[int, int]:
+        """Lets the extension send packets unprotected, until a file can't be read. Returns the
+        number of packets begun, and the bytes that the last one lacks. Raises LinkError."""
+        try:
+            return native.extension.send_packets(self.fileno(), packets)
+        except BlockingIOError:
+            raise self.stalled() from None
+        except OSError as error:
             raise LinkError(f"{self.peer}: {error}") from error
 
     def _send_pieces(self, descriptor: int, offset: int, end: int) -> None:

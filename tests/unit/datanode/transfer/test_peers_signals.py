@@ -7,6 +7,7 @@ from typing import Any
 
 import pytest
 
+from hdfsd.base import native
 from hdfsd.base.errors import LinkError
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.settings.datanode import DataNodeSettings
@@ -56,6 +57,7 @@ def test_data_leaves_the_page_cache_on_request(
 ) -> None:
     ends = "sync.behind.writes", "drop.cache.behind.writes", "drop.cache.behind.reads"
     node = lab.start(**settings({f"dfs.datanode.{end}": wanted for end in ends}))
+    monkeypatch.setattr(native, "AVAILABLE", False)  # test_native_relay.py covers its calls.
     calls: list[tuple[int, ...]] = []
     monkeypatch.setattr(os, "posix_fadvise", lambda _, *advice: calls.append(advice))
     monkeypatch.setattr(replica_files, "start_writeback", lambda _, end: calls.append((end,)))
