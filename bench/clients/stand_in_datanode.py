@@ -62,6 +62,9 @@ class ReplicaList:
             StorageUsage(self._storage_id, "DISK", "/", CAPACITY, used, CAPACITY - used, 0),
         ]
 
+    def storage_types(self) -> dict[str, str]:
+        return {one.storage_id: one.storage_type for one in self.usage()}
+
     def failures(self) -> Sequence[VolumeFailure]:
         return ()
 

@@ -423,14 +423,8 @@ class Actor:
     # -- reports
 
     async def _report_changes(self, registered: datanode.DatanodeRegistrationProto) -> None:
-        changes = self._pending.take()
-        storages = self._storages()
-        request = messages.incremental_report(
-            registered,
-            self._pool_id(),
-            changes,
-            {one.storage_id: one.storage_type for one in storages},
-        )
+        changes, types = self._pending.take(), self._dataset.storage_types()
+        request = messages.incremental_report(registered, self._pool_id(), changes, types)
         try:
             await self._call("blockReceivedAndDeleted", request)
         except HdfsdError:

@@ -96,6 +96,10 @@ class Dataset(Protocol):
         failed."""
         ...
 
+    def storage_types(self) -> dict[str, str]:
+        """Returns the type of each storage in `usage`, without asking the disks."""
+        ...
+
     def failures(self) -> Sequence[VolumeFailure]:
         """Returns the volumes that failed, at start or since."""
         ...

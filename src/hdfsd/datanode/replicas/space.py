@@ -6,7 +6,7 @@ RoundRobinVolumeChoosingPolicy and AvailableSpaceVolumeChoosingPolicy.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 
 from hdfsd.base.errors import DiskOutOfSpace
@@ -71,19 +71,21 @@ def preferred_volumes(
     return high if draw * total < weight or max(free[index] for index in low) <= wanted else low
 
 
-def choose_volume(free: Sequence[int], wanted: int, spare: int) -> int:
+def choose_volume(free: Iterable[int], wanted: int, spare: int) -> int:
     """Returns the index of the first volume with space for `wanted` and `spare` bytes. Raises
-    DiskOutOfSpace."""
+    DiskOutOfSpace. `free` is read only up to that volume."""
+    too_small = []
     for index, free_bytes in enumerate(free):
         if free_bytes > wanted + spare:
             return index
-    if not free:
+        too_small.append(free_bytes)
+    if not too_small:
         raise DiskOutOfSpace("No more available volumes")
     message = (
-        f"Out of space: The volume with the most available space (={max(free)} B) "
+        f"Out of space: The volume with the most available space (={max(too_small)} B) "
         f"is less than the block size (={wanted} B)."
     )
-    if max(free) > wanted:
+    if max(too_small) > wanted:
         message += (
             f" {spare} B more must stay free "
             "(dfs.datanode.round-robin-volume-choosing-policy.additional-available-space)."

@@ -271,6 +271,9 @@ class Store:
     def usage(self) -> list[StorageUsage]:
         return self._volumes.usage()
 
+    def storage_types(self) -> dict[str, str]:
+        return {one.storage_id: one.storage_type for one in self.volumes if one.identity}
+
     def failures(self) -> Sequence[VolumeFailure]:
         return self._volumes.failures
 

@@ -129,15 +129,16 @@ class VolumeList:
         is_round_robin = preference is None and storage_type != RAM_DISK
         spare_bytes = self._placement.spare_bytes if is_round_robin else 0
         with self.choosing:
-            usages = [volume.usage_or_last() for volume in fitting]
-            free = [usage.remaining if usage is not None else 0 for usage in usages]
+            free: list[int] = []  # Round robin asks only the disks whose turn it is.
             group = list(range(len(fitting)))
             if preference is not None:
+                free = list(map(_free_bytes, fitting))
                 group = preferred_volumes(free, wanted, preference, random.random())
             turn = (storage_type or DISK, fitting[group[0]].path, len(group))
             first = self._next.get(turn, 0)
             in_turn = [*group[first:], *group[:first]]
-            index = in_turn[choose_volume([free[one] for one in in_turn], wanted, spare_bytes)]
+            spaces = (free[one] if free else _free_bytes(fitting[one]) for one in in_turn)
+            index = in_turn[choose_volume(spaces, wanted, spare_bytes)]
             fitting[index].reservations.add(reservation)
             self._next[turn] = group.index(index) + 1
         return fitting[index]
@@ -160,6 +161,11 @@ class VolumeList:
             if volume.usage().remaining < reservation.left:
                 raise DiskOutOfSpace(f"Insufficient space for appending to {replica.describe()}")
             volume.reservations.add(reservation)
+
+
+def _free_bytes(volume: Volume) -> int:
+    usage = volume.usage_or_last()
+    return usage.remaining if usage is not None else 0
 
 
 def _refuse_copies(volumes: Sequence[Volume]) -> None:

@@ -165,6 +165,9 @@ class Replicas:
     def usage(self) -> list[StorageUsage]:
         return self.in_use
 
+    def storage_types(self) -> dict[str, str]:
+        return {one.storage_id: one.storage_type for one in self.usage()}
+
     def failures(self) -> Sequence[VolumeFailure]:
         return self.failed
 
