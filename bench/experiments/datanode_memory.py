@@ -14,6 +14,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, closing
 from pathlib import Path
 
+from bench.servers.single_datanode import DataNode
 from hdfsd.base.ids import Address, BlockId, GenStamp
 from hdfsd.datanode.replicas import layout
 from hdfsd.testing import Cluster, Daemon
@@ -29,7 +30,7 @@ PACKETS, PACKET_BYTES = 80, 126 * 512
 PATIENCE_S = 600
 
 
-def resident_mib(daemon: Daemon) -> tuple[int, int]:
+def resident_mib(daemon: Daemon | DataNode) -> tuple[int, int]:
     """Returns the resident memory, with shared pages counted in full, and its peak."""
     status = Path(f"/proc/{daemon.pid}/status").read_text()
     now, peak = (int(re.findall(rf"{name}:\s+(\d+)", status)[0]) for name in ("VmRSS", "VmHWM"))

@@ -1,0 +1,84 @@
+"""Adapter. Compares the start of a DataNode with many replicas: `make bench-datanode-start`.
+
+Both sides serve the same volumes after a kill, so Hadoop has no saved list of its replicas. Each
+reports to a new NameNode of hdfsd that knows the blocks. The files are hard links, which are quick
+to make, and their directories are in the page cache.
+"""
+
+from __future__ import annotations
+
+import argparse
+import os
+from pathlib import Path
+
+from bench.experiments.datanode_memory import resident_mib
+from bench.servers.cpu_time import cpu_s
+from bench.servers.many_files import BLOCK_FILE_BYTES, FIRST_BLOCK, FIRST_STAMP, ManyFiles
+from bench.servers.single_datanode import REPORTED, DataNode
+from bench.servers.single_namenode import HdfsdSide
+from hdfsd.base.ids import BlockId, GenStamp
+from hdfsd.datanode.replicas import layout
+from hdfsd.wire.checksum import ChunkChecksum
+
+LINKS_PER_FILE = 1000
+SCANNED = {"Hadoop": "Total blocks: ", "hdfsd": "the directory scan is complete"}
+"""The words that Hadoop logs after a directory scan, and hdfsd after that of each volume."""
+
+
+def lay_replicas(volume: Path, numbers: range) -> None:
+    """Gives a formatted volume the replicas of these files of `ManyFiles`."""
+    (finalized,) = volume.glob("current/BP-*/current/finalized")
+    for name in {layout.subdirs(BlockId(FIRST_BLOCK + number)) for number in numbers}:
+        (finalized / name).mkdir(parents=True)
+    data, checksum = bytes(BLOCK_FILE_BYTES), ChunkChecksum()
+    for count, number in enumerate(numbers):
+        block_id, stamp = BlockId(FIRST_BLOCK + number), GenStamp(FIRST_STAMP + number)
+        directory = f"{finalized}/{layout.subdirs(block_id)}"
+        block = f"{directory}/{layout.block_name(block_id)}"
+        meta = f"{directory}/{layout.meta_name(block_id, stamp)}"
+        if count % LINKS_PER_FILE == 0:
+            Path(block).write_bytes(data)
+            Path(meta).write_bytes(checksum.meta_header() + checksum.crcs(data))
+            first_block, first_meta = block, meta
+        else:
+            os.link(first_block, block)
+            os.link(first_meta, meta)
+
+
+def print_row(side: str, node: DataNode, replicas: int) -> None:
+    """Starts the DataNode twice: for its time, and for its memory with scans and more reports."""
+    with node.running(side) as seconds:
+        spent_s, (_, start_mib) = cpu_s(node.pid), resident_mib(node)
+        node.wait_for_log(f" {replicas} ")
+    often = {"dfs.datanode.directoryscan.interval": "5s", "dfs.blockreport.intervalMsec": "3000"}
+    with node.running(side, settings=often):
+        node.wait_for_log(SCANNED[side], len(node.volumes) if side == "hdfsd" else 1)
+        node.wait_for_log(REPORTED[side], 3)
+        _, later_mib = resident_mib(node)
+    print(f"| {side} | {seconds:.1f} | {spent_s:.1f} | {start_mib} | {later_mib} |", flush=True)
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
+    parser.add_argument("--replicas", type=int, default=1_000_000)
+    parser.add_argument("--volumes", type=int, default=4)
+    parser.add_argument("--only", choices=REPORTED)
+    options = parser.parse_args()
+    with HdfsdSide.formatted() as namenode:
+        ManyFiles(options.replicas).write_segment(namenode.current)
+        node = DataNode(namenode.directory / "dn", namenode.address, options.volumes)
+        with namenode.running(), node.running("hdfsd"):
+            pass  # The first start formats the volumes.
+        for index, volume in enumerate(node.volumes):
+            lay_replicas(volume, range(index, options.replicas, options.volumes))
+        print(
+            f"| DataNode with {options.replicas:,} replicas | reported after, s | CPU, s"
+            " | peak memory, MiB | with a scan and three reports, MiB |\n|---|---|---|---|---|"
+        )
+        for side in [options.only] if options.only else reversed(REPORTED):
+            with namenode.running():
+                print_row(side, node, options.replicas)
+
+
+if __name__ == "__main__":
+    main()
