@@ -41,6 +41,17 @@ impl<'a, 'py> Lines<'a, 'py> {
         self.has_permission = false;
     }
 
+    /// Begins the line of a rename. `options` follows the command.
+    pub fn begin_rename(&mut self, options: &str, source: &str, target: &str) {
+        let (command, label) = self.head.split_at(self.head.len() - b"\tsrc=".len());
+        self.text.extend([command, options.as_bytes(), label].concat());
+        write_escaped(&mut self.text, source);
+        self.text.extend_from_slice(b"\tdst=");
+        write_escaped(&mut self.text, target);
+        self.text.extend_from_slice(b"\tperm=");
+        self.has_permission = false;
+    }
+
     pub fn add_permission(&mut self, user: &str, group: &str, mode: u16) {
         for name in [user, group] {
             write_name(&mut self.text, name);

@@ -22,6 +22,18 @@ const INDEX_PAGE_BITS: u32 = 12;
 /// The number of inodes, the bytes of one replica, and the bytes of all replicas.
 type Usage = [i64; 3];
 
+/// The most inodes of a tree that is moved or deleted.
+const SUBTREE_INODES_MAX: usize = 64;
+
+/// An inode with everything below it.
+pub struct Subtree<'a> {
+    path: &'a str,
+    pub place: Place<'a>,
+    /// The rows in the order of a recursive listing, which begins with the inode itself.
+    pub rows: Vec<Row>,
+    usage: Usage,
+}
+
 struct Writer<'py> {
     client_name: Bound<'py, PyString>,
     client_machine: Bound<'py, PyString>,
@@ -88,13 +100,43 @@ impl<'py> Editor<'py> {
         Ok(place)
     }
 
+    /// Resolves a path that is to be moved or deleted. Declines a large tree, and a tree with
+    /// anything that concerns snapshots or usage by storage type.
+    pub fn subtree<'a>(&mut self, path: &'a str) -> Outcome<Subtree<'a>> {
+        let place = self.place(path)?;
+        let (mut rows, mut waiting, mut usage) = (vec![], vec![present(place.row)?], [0; 3]);
+        while let Some(row) = waiting.pop() {
+            rows.push(row);
+            if let Some(renamed) = &self.renamed {
+                require(!renamed.has(row)?)?;
+            }
+            let tree = &self.tree;
+            if tree.kinds.get(row) == FILE {
+                add_usage(&mut usage, self.current_usage(row)?, 1);
+                continue;
+            }
+            require(tree.kinds.get(row) == DIRECTORY)?;
+            require(!tree.snapshottable.has(row)? && !tree.policies.has(row)?)?;
+            add_usage(&mut usage, [1, 0, 0], 1);
+            if let Some(children) = tree.children_of(row)? {
+                require(rows.len() + waiting.len() + children.len() <= SUBTREE_INODES_MAX)?;
+                waiting.extend(children.cells().iter().rev().map(|child| child.get() as Row));
+            }
+        }
+        let ns = &self.tree.namespace;
+        require(rows.len() == 1 || attr!(ns.limits.deletion_step).ge(rows.len())?)?;
+        Ok(Subtree { path, place, rows, usage })
+    }
+
     // --- edits ---
 
     pub fn add_file(&mut self, place: &Place, file: &NewFile) -> Outcome<Row> {
         require(file.inode.id > self.last_inode_id)?;
         if place.row.is_some() {
             require(file.overwrite)?;
-            self.delete_file(place, file.inode.time_ms)?;
+            self.tree.file_at(place)?;
+            let replaced = self.subtree(file.inode.path)?;
+            self.delete(&replaced, file.inode.time_ms)?;
         }
         let row = self.add_inode(place, &file.inode, FILE)?;
         let layout = self.intern_layout(file)?;
@@ -118,28 +160,38 @@ impl<'py> Editor<'py> {
         Ok(())
     }
 
-    pub fn delete_file(&mut self, place: &Place, time_ms: i64) -> Outcome {
-        let row = self.tree.file_at(place)?;
-        let usage = self.current_usage(row)?;
+    pub fn delete(&mut self, subtree: &Subtree, time_ms: i64) -> PyResult<()> {
         self.pass_inodes()?;
-        self.unlink(place)?;
-        self.charge(place.directory, usage, -1);
-        self.touch(place.directory, time_ms);
-        self.removed_blocks
-            .extend(call!(self.tree.namespace, free_inode(row)).extract::<Vec<i64>>()?);
+        self.take_out(subtree, time_ms)?;
+        for &row in subtree.rows.iter().rev() {
+            if let Some(usage) = self.usage.remove(&row) {
+                self.charge(subtree.place.directory, usage, 1); // The ancestors still lack it.
+            }
+            let blocks: Vec<i64> = call!(self.tree.namespace, free_inode(row)).extract()?;
+            self.removed_blocks.extend(blocks);
+        }
         Ok(())
     }
 
-    pub fn rename_file(&mut self, source: &Place, target: &Place, time_ms: i64) -> Outcome {
-        require(target.row.is_none())?;
-        let row = self.tree.file_at(source)?;
-        let usage = self.current_usage(row)?;
-        self.unlink(source)?;
-        self.link(&self.tree.find(target.directory, target.name)?, row)?;
-        for (directory, sign) in [(source.directory, -1), (target.directory, 1)] {
-            self.charge(directory, usage, sign);
-            self.touch(directory, time_ms);
+    pub fn rename(&mut self, source: &Subtree, target: &Place, time_ms: i64) -> Outcome {
+        require(target.row.is_none() && !source.rows.contains(&target.directory))?;
+        let row = source.rows[0];
+        if self.tree.kinds.get(row) == DIRECTORY {
+            // Earlier changes of usage below the directory must reach its old ancestors.
+            self.finish()?;
+            call!(self.tree.namespace, set_parent(row, target.directory));
         }
+        self.take_out(source, time_ms)?;
+        self.link(&self.tree.find(target.directory, target.name)?, row)?;
+        self.charge(target.directory, source.usage, 1);
+        self.touch(target.directory, time_ms);
+        Ok(())
+    }
+
+    pub fn set_mode(&mut self, row: Row, mode: u16) -> Outcome {
+        let old = self.tree.permission(row)?;
+        let permission = self.intern_permission(&old.user, &old.group, mode & 0o1777)?;
+        self.tree.perms.set(row, permission);
         Ok(())
     }
 
@@ -174,7 +226,7 @@ impl<'py> Editor<'py> {
     // --- rows ---
 
     fn add_inode(&mut self, place: &Place, inode: &NewInode, kind: u8) -> PyResult<Row> {
-        let permission = self.intern_permission(inode)?;
+        let permission = self.intern_permission(inode.user, inode.group, inode.mode)?;
         let tree = &mut self.tree;
         let row = if self.free_rows.is_empty()? {
             tree.names.append(None::<()>)?;
@@ -207,8 +259,15 @@ impl<'py> Editor<'py> {
         Ok(())
     }
 
-    fn unlink(&mut self, place: &Place) -> PyResult<()> {
+    /// Removes a tree from its directory without freeing it.
+    fn take_out(&mut self, subtree: &Subtree, time_ms: i64) -> PyResult<()> {
+        let Subtree { path, place, rows, usage } = subtree;
+        if self.tree.kinds.get(rows[0]) == DIRECTORY {
+            self.tree.forget_directory(path, rows[0])?;
+        }
         call!(self.children, remove_at(place.directory, place.index));
+        self.charge(place.directory, *usage, -1);
+        self.touch(place.directory, time_ms);
         Ok(())
     }
 
@@ -245,7 +304,8 @@ impl<'py> Editor<'py> {
         self.tree.open_files.get(file)?.map(|record| attr!(record.last_open).extract()).transpose()
     }
 
-    fn current_usage(&mut self, file: Row) -> Outcome<Usage> {
+    /// Returns the usage of a file. Declines a file whose usage counts by storage type.
+    pub fn current_usage(&mut self, file: Row) -> Outcome<Usage> {
         self.usage_of(file, &self.tree.blocks(file)?, self.is_last_open(file)? == Some(true))
     }
 
@@ -262,22 +322,19 @@ impl<'py> Editor<'py> {
     }
 
     fn charge(&mut self, directory: Row, usage: Usage, sign: i64) {
-        for (total, part) in self.usage.entry(directory).or_default().iter_mut().zip(usage) {
-            *total = total.wrapping_add(part.wrapping_mul(sign));
-        }
+        add_usage(self.usage.entry(directory).or_default(), usage, sign);
     }
 
     // --- values that many inodes share ---
 
-    fn intern_permission(&mut self, inode: &NewInode) -> PyResult<u32> {
-        if let Some((user, group, mode, index)) = &self.last_permission {
-            if (user.as_str(), group.as_str(), *mode) == (inode.user, inode.group, inode.mode) {
+    fn intern_permission(&mut self, user: &str, group: &str, mode: u16) -> PyResult<u32> {
+        if let Some((last_user, last_group, last_mode, index)) = &self.last_permission {
+            if (last_user.as_str(), last_group.as_str(), *last_mode) == (user, group, mode) {
                 return Ok(*index);
             }
         }
-        let ns = &self.tree.namespace;
-        let index = call!(ns, intern_permission(inode.user, inode.group, inode.mode)).extract()?;
-        self.last_permission = Some((inode.user.into(), inode.group.into(), inode.mode, index));
+        let index = call!(self.tree.namespace, intern_permission(user, group, mode)).extract()?;
+        self.last_permission = Some((user.into(), group.into(), mode, index));
         Ok(index)
     }
 
@@ -323,11 +380,19 @@ impl<'py> Editor<'py> {
         let ns = &self.tree.namespace;
         let (py, blocks) = (ns.py(), attr!(ns.blocks));
         for (directory, [inodes, size, space]) in self.usage.drain() {
-            call!(attr!(ns.totals), add(directory, inodes, size, space));
+            if [inodes, size, space] != [0; 3] {
+                call!(attr!(ns.totals), add(directory, inodes, size, space));
+            }
         }
         let added = std::mem::take(&mut self.new_block_count);
         blocks.setattr(intern!(py, "total"), attr!(blocks.total).add(added)?)?;
         call!(self.children, forget_search());
         ns.setattr(intern!(py, "last_inode_id"), self.last_inode_id)
+    }
+}
+
+fn add_usage(sum: &mut Usage, usage: Usage, sign: i64) {
+    for (total, part) in sum.iter_mut().zip(usage) {
+        *total = total.wrapping_add(part.wrapping_mul(sign));
     }
 }

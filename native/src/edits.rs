@@ -9,6 +9,7 @@ const ADD: u8 = 0;
 const RENAME_OLD: u8 = 1;
 const DELETE: u8 = 2;
 const MKDIR: u8 = 3;
+const SET_PERMISSIONS: u8 = 7;
 const CLOSE: u8 = 9;
 const TIMES: u8 = 13;
 const RENAME: u8 = 15;
@@ -56,6 +57,15 @@ pub struct NewFile<'a> {
     pub call: CallId<'a>,
 }
 
+pub struct ClosedFile<'a> {
+    /// The inode's id is 0, as in Hadoop's logs.
+    pub inode: NewInode<'a>,
+    pub replication: i16,
+    pub block_size: i64,
+    pub atime_ms: i64,
+    pub blocks: &'a [Block],
+}
+
 pub enum Edit<'a> {
     Add(NewFile<'a>),
     Mkdir(NewInode<'a>),
@@ -64,6 +74,7 @@ pub enum Edit<'a> {
     AddBlock { path: &'a str, last_blocks: Vec<Block>, call: CallId<'a> },
     Close { path: &'a str, mtime_ms: i64, atime_ms: i64, blocks: Vec<Block> },
     Times { path: &'a str, mtime_ms: i64, atime_ms: i64 },
+    SetPermissions { path: &'a str, mode: u16 },
     GenStamp(i64),
     BlockId(i64),
 }
@@ -116,6 +127,7 @@ impl<'a> Input<'a> {
             TIMES => {
                 Edit::Times { path: self.string()?, mtime_ms: self.i64()?, atime_ms: self.i64()? }
             }
+            SET_PERMISSIONS => Edit::SetPermissions { path: self.string()?, mode: self.u16()? },
             SET_GENSTAMP_V2 => Edit::GenStamp(self.i64()?),
             ALLOCATE_BLOCK_ID => Edit::BlockId(self.i64()?),
             _ => return None,
@@ -205,7 +217,8 @@ impl Frame {
         let (inode, mut frame) = (&file.inode, Frame::begin(ADD, txid));
         frame.long(inode.id).string(inode.path)?.raw(&file.replication.to_be_bytes());
         frame.long(inode.time_ms).long(inode.time_ms).long(file.block_size).raw(NO_BLOCKS);
-        frame.permission(inode)?.string(file.client_name)?.string(file.client_machine)?;
+        frame.permission(inode)?.raw(NO_ACL_NOR_XATTRS);
+        frame.string(file.client_name)?.string(file.client_machine)?;
         frame.raw(&[file.overwrite.into()]).raw(NO_POLICIES).call(file.call)?;
         Some(frame.end())
     }
@@ -213,13 +226,48 @@ impl Frame {
     pub fn mkdir(txid: i64, inode: &NewInode) -> Option<Vec<u8>> {
         let mut frame = Frame::begin(MKDIR, txid);
         frame.long(inode.id).string(inode.path)?;
-        frame.long(inode.time_ms).long(inode.time_ms).permission(inode)?;
+        frame.long(inode.time_ms).long(inode.time_ms).permission(inode)?.raw(NO_ACL_NOR_XATTRS);
         Some(frame.end())
     }
 
     pub fn delete(txid: i64, path: &str, time_ms: i64, call: CallId) -> Option<Vec<u8>> {
         let mut frame = Frame::begin(DELETE, txid);
         frame.string(path)?.long(time_ms).call(call)?;
+        Some(frame.end())
+    }
+
+    /// Encodes the edit of rename, or with `overwrite` that of rename2.
+    pub fn rename(
+        txid: i64,
+        [source, target]: [&str; 2],
+        overwrite: Option<bool>,
+        time_ms: i64,
+        call: CallId,
+    ) -> Option<Vec<u8>> {
+        let mut frame = Frame::begin(if overwrite.is_some() { RENAME } else { RENAME_OLD }, txid);
+        frame.string(source)?.string(target)?.long(time_ms);
+        if let Some(overwrite) = overwrite {
+            frame.raw(&1u32.to_be_bytes()).raw(&[overwrite.into()]);
+        }
+        frame.call(call)?;
+        Some(frame.end())
+    }
+
+    pub fn set_permissions(txid: i64, path: &str, mode: u16) -> Option<Vec<u8>> {
+        let mut frame = Frame::begin(SET_PERMISSIONS, txid);
+        frame.string(path)?.raw(&mode.to_be_bytes());
+        Some(frame.end())
+    }
+
+    pub fn close(txid: i64, file: &ClosedFile) -> Option<Vec<u8>> {
+        let (inode, mut frame) = (&file.inode, Frame::begin(CLOSE, txid));
+        frame.long(inode.id).string(inode.path)?.raw(&file.replication.to_be_bytes());
+        frame.long(inode.time_ms).long(file.atime_ms).long(file.block_size);
+        frame.raw(&(file.blocks.len() as u32).to_be_bytes());
+        for block in file.blocks {
+            frame.long(block.id).long(block.length).long(block.stamp);
+        }
+        frame.permission(inode)?;
         Some(frame.end())
     }
 
@@ -261,7 +309,7 @@ impl Frame {
 
     fn permission(&mut self, inode: &NewInode) -> Option<&mut Self> {
         self.short_text(inode.user)?.short_text(inode.group)?;
-        Some(self.raw(&inode.mode.to_be_bytes()).raw(NO_ACL_NOR_XATTRS))
+        Some(self.raw(&inode.mode.to_be_bytes()))
     }
 
     fn call(&mut self, call: CallId) -> Option<&mut Self> {

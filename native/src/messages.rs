@@ -74,6 +74,51 @@ pub struct Delete {
     pub recursive: Option<bool>,
 }
 
+/// The request of rename, or with the last two fields that of rename2.
+#[derive(Message)]
+pub struct Rename {
+    #[prost(string, optional, tag = "1")]
+    pub src: Option<String>,
+    #[prost(string, optional, tag = "2")]
+    pub dst: Option<String>,
+    #[prost(bool, optional, tag = "3")]
+    pub overwrite: Option<bool>,
+    #[prost(bool, optional, tag = "4")]
+    pub moves_to_trash: Option<bool>,
+}
+
+#[derive(Message)]
+pub struct SetPermission {
+    #[prost(string, optional, tag = "1")]
+    pub src: Option<String>,
+    #[prost(message, optional, tag = "2")]
+    pub permission: Option<Mode>,
+}
+
+#[derive(Message)]
+pub struct Complete {
+    #[prost(string, optional, tag = "1")]
+    pub src: Option<String>,
+    #[prost(string, optional, tag = "2")]
+    pub client_name: Option<String>,
+    #[prost(message, optional, tag = "3")]
+    pub last: Option<ExtendedBlock>,
+    #[prost(int64, optional, tag = "4")]
+    pub file_id: Option<i64>,
+}
+
+#[derive(Message)]
+pub struct ExtendedBlock {
+    #[prost(string, optional, tag = "1")]
+    pub pool: Option<String>,
+    #[prost(int64, optional, tag = "2")]
+    pub id: Option<i64>,
+    #[prost(int64, optional, tag = "3")]
+    pub stamp: Option<i64>,
+    #[prost(int64, optional, tag = "4")]
+    pub length: Option<i64>,
+}
+
 #[derive(Clone, Copy, Message)]
 pub struct Mode {
     #[prost(uint32, optional, tag = "1")]

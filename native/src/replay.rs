@@ -4,7 +4,7 @@ use pyo3::intern;
 use pyo3::prelude::*;
 use pyo3::types::{PyBytes, PyTuple};
 
-use crate::block_changes::{BlockChanges, BlockRules};
+use crate::block_changes::{BlockChanges, BlockRules, Growth};
 use crate::editor::Editor;
 use crate::edits::{Block, CallId, Edit, decode};
 use crate::objects::{Object, attr};
@@ -52,7 +52,7 @@ pub fn replay<'py>(
     let Replay { mut editor, blocks, .. } = replay;
     editor.finish()?;
     let (complete, being_written) = (blocks.complete_columns(py), blocks.being_written());
-    let changes = (complete, being_written, blocks.completed, editor.removed_blocks);
+    let changes = (complete, being_written, blocks.completed, blocks.steps, editor.removed_blocks);
     (offset, count, changes).into_pyobject(py).map(Some)
 }
 
@@ -77,13 +77,13 @@ impl Replay<'_, '_> {
                 editor.add_directories(&place, &[inode])?;
             }
             Edit::Delete { path, time_ms, call } => {
-                let place = editor.place(path)?;
-                editor.delete_file(&place, time_ms)?;
+                let subtree = editor.subtree(path)?;
+                editor.delete(&subtree, time_ms)?;
                 self.remember(call);
             }
             Edit::Rename { source, target, time_ms, call } => {
-                let (source, target) = (editor.place(source)?, editor.place(target)?);
-                editor.rename_file(&source, &target, time_ms)?;
+                let (source, target) = (editor.subtree(source)?, editor.place(target)?);
+                editor.rename(&source, &target, time_ms)?;
                 self.remember(call);
             }
             Edit::AddBlock { path, last_blocks, call } => {
@@ -113,6 +113,10 @@ impl Replay<'_, '_> {
                     }
                 }
             }
+            Edit::SetPermissions { path, mode } => {
+                let row = present(editor.place(path)?.row)?;
+                editor.set_mode(row, mode)?;
+            }
             Edit::GenStamp(stamp) => {
                 // The block map learns only the last stamp of a run, and needs the highest.
                 let ns = &editor.tree.namespace;
@@ -136,18 +140,14 @@ impl Replay<'_, '_> {
                 before == unchanged && (last.id, last.stamp) == (completed.id, completed.stamp),
             )?;
         }
-        self.blocks.check(kept.last(), added)?;
+        self.blocks.check(added)?;
         let tree = &mut self.editor.tree;
         let row = tree.file_at(place)?;
         let (inode_id, replication) = (tree.ids.get(row), tree.layout(row)?.replication);
         self.editor.grow_file(place, old, new, closing)?;
-        if let Some(completed) = kept.last() {
-            self.blocks.complete(inode_id, *completed);
-        }
-        for block in added {
-            self.blocks.add(inode_id, *block, replication, closing);
-        }
-        Ok(())
+        let ns = &self.editor.tree.namespace;
+        let growth = Growth { inode_id, replication, completed: kept.last(), added, closing };
+        Ok(self.blocks.record(&growth, ns)?)
     }
 
     /// Adds a call whose reply only confirms success to the retry cache.

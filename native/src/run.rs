@@ -43,12 +43,17 @@ pub struct Call<'a> {
 /// What a handler reports for the audit log. This trait keeps Python's lifetimes out of `Call`.
 trait Notes {
     fn path(&self, path: &str);
+    fn rename(&self, options: &str, source: &str, target: &str);
     fn permission(&self, user: &str, group: &str, mode: u16);
 }
 
 impl Notes for RefCell<Lines<'_, '_>> {
     fn path(&self, path: &str) {
         self.borrow_mut().begin(path);
+    }
+
+    fn rename(&self, options: &str, source: &str, target: &str) {
+        self.borrow_mut().begin_rename(options, source, target);
     }
 
     fn permission(&self, user: &str, group: &str, mode: u16) {
@@ -120,10 +125,17 @@ impl<'py> Run<'py> {
 }
 
 impl Call<'_> {
-    /// Begins the call's line in the audit log. Every handler calls this once.
+    /// Begins the call's line in the audit log. The handler of a logged method calls this once.
     pub fn audit_path(&self, path: &str) {
         if let Some(audit) = self.audit {
             audit.path(path);
+        }
+    }
+
+    /// Begins the line of a rename, in place of `audit_path`.
+    pub fn audit_rename(&self, options: &str, source: &str, target: &str) {
+        if let Some(audit) = self.audit {
+            audit.rename(options, source, target);
         }
     }
 

@@ -11,7 +11,7 @@ use pyo3::types::{PyBytes, PyDict, PyList};
 
 use crate::column::Column;
 use crate::edits::Block;
-use crate::objects::{Object, attr};
+use crate::objects::{Object, attr, call};
 use crate::outcome::{Outcome, present, require};
 
 pub type Row = usize;
@@ -89,7 +89,7 @@ pub struct Tree<'py> {
     pub coded: SideTable<'py>,
     permissions: HashMap<u32, Arc<Permission>>,
     layouts: HashMap<u32, Layout>,
-    /// The last directory that was looked up. The extension neither moves nor removes directories.
+    /// The last directory that was looked up.
     last_directory: (String, Row),
 }
 
@@ -154,6 +154,13 @@ impl<'py> Tree<'py> {
             self.last_directory = (parent.to_owned(), row);
         }
         Ok(self.find(self.last_directory.1, plain(name)?)?)
+    }
+
+    /// Drops the cached paths at and below a directory, before it is moved or deleted.
+    pub fn forget_directory(&mut self, path: &str, row: Row) -> PyResult<()> {
+        self.last_directory = (String::new(), ROOT);
+        call!(self.namespace, forget_directory(path, row));
+        Ok(())
     }
 
     /// Returns the file at a place, or declines if there is none.

@@ -1,14 +1,13 @@
-//! Handles create, mkdirs and the deletion of files. Twins: `namespace.mutate.files` and
-//! `namespace.mutate.names`, and their handlers in `namenode`.
+//! Handles the frequent changes. Twins: `namespace.mutate`, and its handlers in `namenode`.
 
 use pyo3::prelude::*;
 use pyo3::pybacked::PyBackedStr;
 use pyo3::types::PyBytes;
 
-use crate::access::{Principal, WRITE};
-use crate::editor::Editor;
-use crate::edits::{Frame, NewFile, NewInode};
-use crate::messages::{Create, Delete, Mkdirs, mode_of};
+use crate::access::{EXECUTE, Principal, READ, WRITE};
+use crate::editor::{Editor, Subtree};
+use crate::edits::{ClosedFile, Frame, NewFile, NewInode};
+use crate::messages::{Complete, Create, Delete, Mkdirs, Rename, SetPermission, mode_of};
 use crate::objects::{Object, attr};
 use crate::outcome::{Outcome, Stop, attempted, present, require};
 use crate::output::Output;
@@ -16,7 +15,7 @@ use crate::requests::exactly;
 use crate::retry_cache::{Answer, RetryCache};
 use crate::run::{Answered, Call, Handler, Run};
 use crate::status::write_unnamed;
-use crate::tree::{DIRECTORY, PATH_BYTES_MAX, Place, plain};
+use crate::tree::{DIRECTORY, FILE, PATH_BYTES_MAX, Place, Row, SideTable, plain};
 
 /// Bits of CreateFlagProto.
 const CREATE: u32 = 1;
@@ -35,12 +34,16 @@ pub struct Writing<'py> {
     who: Principal<'py>,
     address: PyBackedStr,
     retry: PyRefMut<'py, RetryCache>,
-    deleted: Object<'py>,
+    success: Object<'py>,
     has_room: Option<Object<'py>>,
     last_txid: i64,
     op_bytes_max: usize,
     wall_ms: i64,
     now_ms: i64,
+    finish_blocks: Object<'py>,
+    /// The object behind `who`, for its rarely needed attributes.
+    #[pyo3(attribute("who"))]
+    caller: Object<'py>,
 }
 
 /// A part of `namespace.state.inode.Limits`.
@@ -85,6 +88,10 @@ impl Handler for Writer<'_> {
             "create" => return self.create(call, response),
             "mkdirs" => self.mkdirs(call)?,
             "delete" => self.delete(call)?,
+            "complete" => self.complete(call)?,
+            "rename" => self.rename(call, false)?,
+            "rename2" => return self.rename(call, true),
+            "setPermission" => return self.set_permission(call),
             _ => return Err(Stop::Declined),
         }
         response.number(1, true.into());
@@ -103,9 +110,9 @@ impl Writer<'_> {
             (present(request.replication)?, present(request.block_size)?);
         let limits = &self.limits;
         require(request.flags() & (CREATE | LAZY_PERSIST) == CREATE)?;
-        require(request.create_parent.is_some() && block_size >= limits.block_size_min.max(0))?;
+        require(block_size >= limits.block_size_min.max(0))?;
         require((limits.replication_min..=limits.replication_max).contains(&replication.into()))?;
-        let place = self.resolve(call, request.src())?;
+        let (mut place, parents) = self.resolve_new(call, request.src(), request.create_parent)?;
         self.check_new_name(&place)?;
         let tree = &mut self.editor.tree;
         if let Some(replaced) = place.row {
@@ -117,7 +124,7 @@ impl Writer<'_> {
         let above = tree.permission(place.directory)?;
         let mode = mode_of(request.masked, request.unmasked)?;
         call.audit_permission(&self.given.who.user, &above.group, mode);
-        let file = NewFile {
+        let mut file = NewFile {
             inode: self.given.new_inode(&self.editor, request.src(), &above.group, mode),
             replication: present(replication.try_into().ok())?,
             block_size,
@@ -126,9 +133,16 @@ impl Writer<'_> {
             overwrite: request.flags() & OVERWRITE != 0,
             call: call.id,
         };
-        let frame = self.fitting(Frame::add(self.next_txid(), &file))?;
+        let parents = self.given.new_parents(&self.editor, &parents, &above.group, above.mode);
+        let mut frames = self.mkdir_frames(&parents)?;
+        file.inode.id += parents.len() as i64;
+        frames.push(self.fitting(Frame::add(self.next_txid() + parents.len() as i64, &file))?);
+        if !parents.is_empty() {
+            self.editor.add_directories(&place, &parents)?;
+            place = self.editor.tree.place(request.src())?;
+        }
         let row = self.editor.add_file(&place, &file)?;
-        self.log(&frame);
+        frames.iter().for_each(|frame| self.log(frame));
         let tree = &mut self.editor.tree;
         self.given.retry.remember(call.id, Answer::created(tree, row)?, self.given.now_ms);
         write_unnamed(response, tree, row, 0)
@@ -138,31 +152,44 @@ impl Writer<'_> {
         let request: Mkdirs = present(exactly(call.parameter))?;
         let mode = mode_of(request.masked, request.unmasked)?;
         let path = request.src();
-        let (place, missing) = self.first_missing(path)?;
-        require(present(request.create_parent)? || missing.len() == 1)?;
-        call.audit_path(path);
-        self.given.who.check_traverse(&mut self.editor.tree, place.directory)?;
+        let (place, parents) = self.resolve_new(call, path, request.create_parent)?;
         if let Some(existing) = place.row {
             let found = self.editor.tree.permission(existing)?;
             call.audit_permission(&found.user, &found.group, found.mode);
             return require(self.editor.tree.kinds.get(existing) == DIRECTORY);
         }
         self.check_new_name(&place)?;
-        require(missing.len() == 1 || self.given.has_room.is_none())?;
 
         let above = self.editor.tree.permission(place.directory)?;
         call.audit_permission(&self.given.who.user, &above.group, mode);
-        let (mut inodes, mut frames) = (vec![], vec![]);
-        for (index, own_path) in (0..).zip(missing) {
-            let mode = if own_path == path { mode } else { mode & 0o777 | USER_WRITE_EXECUTE };
-            let mut inode = self.given.new_inode(&self.editor, own_path, &above.group, mode);
-            inode.id += index;
-            frames.push(self.fitting(Frame::mkdir(self.next_txid() + index, &inode))?);
-            inodes.push(inode);
-        }
+        let mut inodes = self.given.new_parents(&self.editor, &parents, &above.group, mode);
+        let own = self.given.new_inode(&self.editor, path, &above.group, mode);
+        inodes.push(NewInode { id: own.id + parents.len() as i64, ..own });
+        let frames = self.mkdir_frames(&inodes)?;
         self.editor.add_directories(&place, &inodes)?;
         frames.iter().for_each(|frame| self.log(frame));
         Ok(())
+    }
+
+    fn mkdir_frames(&self, inodes: &[NewInode]) -> Outcome<Vec<Vec<u8>>> {
+        let numbered = (self.next_txid()..).zip(inodes);
+        numbered.map(|(txid, inode)| self.fitting(Frame::mkdir(txid, inode))).collect()
+    }
+
+    /// Resolves the path of a new inode. Returns the place of the first name to create, and the
+    /// paths of the missing parents.
+    fn resolve_new<'a>(
+        &mut self,
+        call: &Call,
+        path: &'a str,
+        create_parent: Option<bool>,
+    ) -> Outcome<(Place<'a>, Vec<&'a str>)> {
+        let (place, mut parents) = self.first_missing(path)?;
+        parents.pop();
+        require((present(create_parent)? && self.given.has_room.is_none()) || parents.is_empty())?;
+        call.audit_path(path);
+        self.given.who.check_traverse(&mut self.editor.tree, place.directory)?;
+        Ok((place, parents))
     }
 
     /// Returns the place of a path or of its first missing ancestor, and the paths from there down.
@@ -187,35 +214,157 @@ impl Writer<'_> {
 
     fn delete(&mut self, call: &Call) -> Outcome {
         let request: Delete = present(exactly(call.parameter))?;
-        present(request.recursive)?;
-        let place = self.resolve(call, request.src())?;
+        let subtree = self.removable(request.src())?;
+        require(present(request.recursive)? || subtree.rows.len() == 1)?;
+        call.audit_path(request.src());
         let (tree, who) = (&mut self.editor.tree, &self.given.who);
-        who.check(tree, place.directory, WRITE)?;
-        who.check_sticky(tree, place.directory, present(place.row)?)?;
+        for &row in &subtree.rows[1..] {
+            let directory = present(tree.parent(row))?;
+            who.check(tree, directory, READ | WRITE | EXECUTE)?;
+            who.check_sticky(tree, directory, row)?;
+        }
 
         let wall_ms = self.given.wall_ms;
         let frame =
             self.fitting(Frame::delete(self.next_txid(), request.src(), wall_ms, call.id))?;
-        self.editor.delete_file(&place, wall_ms)?;
+        self.editor.delete(&subtree, wall_ms)?;
         self.log(&frame);
-        let answer = Answer::Object(self.given.deleted.clone().unbind());
-        self.given.retry.remember(call.id, answer, self.given.now_ms);
+        self.remember(call);
         Ok(())
     }
 
-    fn resolve<'a>(&mut self, call: &Call, path: &'a str) -> Outcome<Place<'a>> {
+    /// Renames to a path that does not exist. `has_options` is true for rename2.
+    fn rename(&mut self, call: &Call, has_options: bool) -> Outcome {
+        let request: Rename = present(exactly(call.parameter))?;
+        require(request.overwrite.is_some() == has_options && !request.moves_to_trash())?;
+        let source = self.removable(request.src())?;
+        let target = self.editor.place(request.dst())?;
+        self.given.who.check_traverse(&mut self.editor.tree, target.directory)?;
+        self.check_name(&target)?;
+        self.check_move(&source, target.directory)?;
+
+        let options = match request.overwrite {
+            None => "",
+            Some(false) => " (options=[NONE])",
+            Some(true) => " (options=[OVERWRITE])",
+        };
+        let own = self.editor.tree.permission(source.rows[0])?;
+        call.audit_rename(options, request.src(), request.dst());
+        call.audit_permission(&own.user, &own.group, own.mode);
+        let (paths, wall_ms) = ([request.src(), request.dst()], self.given.wall_ms);
+        let frame = Frame::rename(self.next_txid(), paths, request.overwrite, wall_ms, call.id);
+        let frame = self.fitting(frame)?;
+        self.editor.rename(&source, &target, wall_ms)?;
+        self.log(&frame);
+        self.remember(call);
+        Ok(())
+    }
+
+    /// Declines a move that concerns an encryption zone, that enters a directory with a quota, or
+    /// that could make the path of an open file too long for its edits.
+    fn check_move(&self, source: &Subtree, to: Row) -> Outcome {
+        let (tree, ns, from) = (&self.editor.tree, &self.given.namespace, source.place.directory);
+        for directory in [from, to] {
+            require(tree.inherited(&tree.zones, directory)?.is_none())?;
+        }
+        let quotas = SideTable::of(attr!(ns.quotas))?;
+        for row in tree.upwards(to) {
+            require(!quotas.has(row)? || tree.upwards(from).any(|common| common == row))?;
+        }
+        source.rows[1..].iter().try_for_each(|row| require(!tree.open_files.has(*row)?))
+    }
+
+    /// Resolves a path that the caller may remove from its directory.
+    fn removable<'a>(&mut self, path: &'a str) -> Outcome<Subtree<'a>> {
+        let subtree = self.editor.subtree(path)?;
+        let (tree, who, ns) = (&mut self.editor.tree, &self.given.who, &self.given.namespace);
+        who.check_traverse(tree, subtree.place.directory)?;
+        who.check(tree, subtree.place.directory, WRITE)?;
+        who.check_sticky(tree, subtree.place.directory, subtree.rows[0])?;
+        require(subtree.rows.len() == 1 || attr!(ns.limits.protected_directories).is_empty()?)?;
+        Ok(subtree)
+    }
+
+    fn set_permission(&mut self, call: &Call) -> Outcome {
+        let request: SetPermission = present(exactly(call.parameter))?;
+        let mode = mode_of(request.permission, None)?;
+        let place = self.editor.place(request.src())?;
+        let (tree, who, caller) = (&mut self.editor.tree, &self.given.who, &self.given.caller);
+        let row = present(place.row)?;
+        require(matches!(tree.kinds.get(row), FILE | DIRECTORY))?;
+        let old = tree.permission(row)?;
+        if !attr!(caller.is_superuser).is_truthy()? {
+            // This call needs access to the ancestors even if permissions are disabled.
+            require(*who.user == old.user && attr!(caller.permissions_enabled).is_truthy()?)?;
+            who.check_traverse(tree, place.directory)?;
+        }
+        call.audit_path(request.src());
+        call.audit_permission(&old.user, &old.group, mode);
+        if mode != old.mode {
+            let frame =
+                self.fitting(Frame::set_permissions(self.next_txid(), request.src(), mode))?;
+            self.editor.set_mode(row, mode)?;
+            self.log(&frame);
+        }
+        Ok(())
+    }
+
+    /// Closes a file that is still at the path under which its writer knows it.
+    fn complete(&mut self, call: &Call) -> Outcome {
+        let request: Complete = present(exactly(call.parameter))?;
+        let (path, time_ms) = (request.src(), self.given.wall_ms);
         let place = self.editor.place(path)?;
-        call.audit_path(path);
-        self.given.who.check_traverse(&mut self.editor.tree, place.directory)?;
-        Ok(place)
+        let row = self.editor.tree.file_at(&place)?;
+        self.editor.current_usage(row)?;
+        let tree = &mut self.editor.tree;
+        require(request.file_id() == tree.ids.get(row))?;
+        let writer = present(tree.open_files.get(row)?)?;
+        require(attr!(writer.client_name).eq(present(request.client_name.as_deref())?)?)?;
+
+        let old = tree.blocks(row)?;
+        let mut blocks = old.clone();
+        require(request.last.is_none() == old.is_empty())?;
+        if let (Some(last), Some(given)) = (blocks.last_mut(), &request.last) {
+            require((given.id, given.stamp) == (Some(last.id), Some(last.stamp)))?;
+            require(given.length() >= 0 && last.stamp >= 0)?;
+            last.length = given.length();
+        }
+        let (own, layout) = (tree.permission(row)?, tree.layout(row)?);
+        let (user, group, mode) = (&own.user, &own.group, own.mode);
+        let file = ClosedFile {
+            inode: NewInode { id: 0, path, time_ms, user, group, mode },
+            replication: layout.replication,
+            block_size: layout.block_size,
+            atime_ms: tree.atimes.get(row),
+            blocks: &blocks,
+        };
+        let frame = self.fitting(Frame::close(self.next_txid(), &file))?;
+        if let Some(last) = &request.last {
+            let ids = Vec::from_iter(old.iter().map(|block| block.id));
+            let values = (request.file_id(), &last.pool, ids, last.length(), last.stamp());
+            require(self.given.finish_blocks.call1(values)?.is_truthy()?)?;
+        }
+        self.editor.grow_file(&place, &old, &blocks, true)?;
+        self.editor.tree.mtimes.set(row, time_ms);
+        self.log(&frame);
+        Ok(())
+    }
+
+    fn remember(&mut self, call: &Call) {
+        let answer = Answer::Object(self.given.success.clone().unbind());
+        self.given.retry.remember(call.id, answer, self.given.now_ms);
+    }
+
+    /// Checks that the caller may add this name to its directory.
+    fn check_name(&mut self, place: &Place) -> Outcome {
+        self.given.who.check(&mut self.editor.tree, place.directory, WRITE)?;
+        require(self.is_short(place.name))?;
+        require((place.child_count as i64) < self.limits.directory_items_max)
     }
 
     fn check_new_name(&mut self, place: &Place) -> Outcome {
-        let tree = &mut self.editor.tree;
-        self.given.who.check(tree, place.directory, WRITE)?;
-        require(!tree.acls.has(place.directory)?)?; // The new inode may inherit an ACL.
-        require(self.is_short(place.name))?;
-        require((place.child_count as i64) < self.limits.directory_items_max)?;
+        self.check_name(place)?;
+        require(!self.editor.tree.acls.has(place.directory)?)?; // The new inode may inherit an ACL.
         if let Some(has_room) = &self.given.has_room {
             self.editor.finish()?;
             require(has_room.call1((place.directory,))?.is_truthy()?)?;
@@ -238,6 +387,18 @@ impl Writer<'_> {
 }
 
 impl Writing<'_> {
+    /// Returns the missing parents of a new inode, which their owner must be able to use.
+    fn new_parents<'a>(
+        &'a self,
+        editor: &Editor,
+        paths: &[&'a str],
+        group: &'a str,
+        mode: u16,
+    ) -> Vec<NewInode<'a>> {
+        let first = self.new_inode(editor, "", group, mode & 0o777 | USER_WRITE_EXECUTE);
+        (first.id..).zip(paths).map(|(id, path)| NewInode { id, path, ..first }).collect()
+    }
+
     fn new_inode<'a>(
         &'a self,
         editor: &Editor,

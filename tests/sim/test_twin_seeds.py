@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.support.twin_seeds import compare_calls, compare_replay, compare_striped
+from tests.support.twin_seeds import compare_calls, compare_jobs, compare_replay, compare_striped
 
 pytestmark = [pytest.mark.sim, pytest.mark.usefixtures("extension")]
 
@@ -11,6 +11,11 @@ pytestmark = [pytest.mark.sim, pytest.mark.usefixtures("extension")]
 def test_replies_edits_and_state_are_equal(first: int) -> None:
     natively = [compare_replay(seed, compare_calls(seed)) for seed in range(first, first + 10)]
     assert any(natively)
+
+
+@pytest.mark.soak
+def test_they_are_equal_with_the_calls_of_jobs() -> None:
+    assert all(calls and edits for calls, edits in map(compare_jobs, range(400, 440)))
 
 
 @pytest.mark.usefixtures("both_ways_to_load")

@@ -25,10 +25,16 @@ ODD_NAMES = ("", ".", "..", ".snapshot", ".snapshot/s", ".reserved", "x:y", "ðŸ˜
 MODES = (0o777, 0o777, 0o777, 0o1777, 0o1777, 0o755, 0o770, 0o707, 0o711, 0o666, 0o7777)
 READING = ("getFileInfo", "getListing", "getBlockLocations", "getContentSummary")
 FREQUENT = (*READING, "create", "mkdirs", "delete")
+NATIVE = (*FREQUENT, "complete", "rename", "rename2", "setPermission")
+"""The methods that the extension answers."""
 WRITING = ("create", "addBlock", "addBlock", "complete", "complete", "rename", "rename2")
 RARE = (
     *("setPermission", "setOwner", "setTimes", "setQuota", "setStoragePolicy", "modifyAclEntries"),
     *("setXAttr", "allowSnapshot", "createSnapshot", "createSnapshot", "deleteSnapshot", "append"),
+)
+JOBS = (
+    *("create", "create", "mkdirs", "mkdirs", "addBlock", "complete", "complete"),
+    *("rename", "rename2", "setPermission", "delete"),
 )
 STRIPING = (
     *("setErasureCodingPolicy", "setErasureCodingPolicy", "unsetErasureCodingPolicy"),
@@ -95,7 +101,8 @@ class RandomCalls:
         block = last and extended(written(last))
         if method == "addBlock":
             return c.AddBlockRequestProto(src=path, clientName="one", previous=block)
-        return c.CompleteRequestProto(src=path, clientName="one", last=block)
+        file_id = None if row is None else ns.ids[row]
+        return c.CompleteRequestProto(src=path, clientName="one", last=block, fileId=file_id)
 
     def _other(self, method: str) -> Message:
         pick, path, ns = self.random.choice, self._path(), self._ns
@@ -159,6 +166,38 @@ class RandomCalls:
             return self._existing(FILE, DIRECTORY)
         name = self._usually(self.random.choice(NAMES), *ODD_NAMES, "a/b", "a/", "/a")
         return f"{self._existing(DIRECTORY).rstrip('/')}/{name}"
+
+
+class JobCalls(RandomCalls):
+    """Random calls that mostly build, move and delete small trees, as jobs do."""
+
+    def method(self) -> str:
+        return self.random.choice(JOBS if self.random.random() < 0.95 else RARE)
+
+    def request(self, method: str) -> Message:
+        request, flag = super().request(method), self.random.random() < 0.5
+        if method in ("rename", "rename2", "setPermission", "delete"):
+            request.src = self._usually(self._existing(FILE, DIRECTORY), request.src)
+        match method:
+            case "create" if flag:
+                request.src += "/a" * self.random.randint(1, 2)
+            case "delete":
+                request.recursive = self._usually(True, False)
+            case "rename2":
+                request.overwriteDest, request.moveToTrash = flag, self._usually(False, True)
+            case "complete":
+                request.src = self._usually(request.src, self._existing(FILE))
+                request.fileId = self._usually(request.fileId, 0, request.fileId + 1)
+                if request.HasField("last"):
+                    request.last.poolId = self._usually(POOL, "other")
+                    request.last.generationStamp += self._usually(0, 1)
+                    request.last.numBytes += self._usually(0, 1)
+        return request
+
+    def event(self) -> Callable[[HandlerRig], None]:
+        """Keeps the DataNodes well, so that most files can be written."""
+        name = self.random.choice(NODES)
+        return lambda rig: rig.heartbeat(name)
 
 
 class StripedCalls(RandomCalls):

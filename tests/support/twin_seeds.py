@@ -23,7 +23,7 @@ from hdfsd.wire.messages import client_namenode
 from tests.support import random_calls
 from tests.support.fakes.served_namenode import ServedNameNode, frame_of
 from tests.support.fakes.small_namenode import new_state
-from tests.support.random_calls import FREQUENT, USERS, RandomCalls, StripedCalls
+from tests.support.random_calls import FREQUENT, NATIVE, USERS, JobCalls, RandomCalls, StripedCalls
 from tests.support.usage_from_scratch import check_usage
 
 RUNS = 250
@@ -45,7 +45,11 @@ KEYS = (
 
 
 def compare_calls(
-    seed: int, audits: Sequence[AuditOutput | None] = (None, None), *, striped: bool = False
+    seed: int,
+    audits: Sequence[AuditOutput | None] = (None, None),
+    *,
+    striped: bool = False,
+    jobs: bool = False,
 ) -> ServedNameNode:
     """Compares every reply, the edit log and the state; returns the NameNode with the extension."""
     keys = KEYS[seed % len(KEYS)]
@@ -55,7 +59,8 @@ def compare_calls(
     )
     for twin in (rust, python) if striped else ():
         random_calls.enable_striping(twin)
-    asyncio.run(_call((StripedCalls if striped else RandomCalls)(seed, python), rust, python))
+    kind = StripedCalls if striped else JobCalls if jobs else RandomCalls
+    asyncio.run(_call(kind(seed, python), rust, python))
     assert b"".join(rust.log.frames) == b"".join(python.log.frames)
     assert rust.contents(CALL_IDS) == python.contents(CALL_IDS)
     return rust
@@ -84,7 +89,8 @@ async def _call(calls: RandomCalls, *twins: ServedNameNode) -> None:
 
 def parameter_of(calls: RandomCalls, method: str) -> bytes:
     parameter = calls.request(method).SerializeToString()
-    is_damaged = method in FREQUENT and calls.random.random() < 0.1
+    damageable = NATIVE if isinstance(calls, JobCalls) else FREQUENT
+    is_damaged = method in damageable and calls.random.random() < 0.1
     return random_calls.damaged(parameter, calls.random) if is_damaged else parameter
 
 
@@ -154,6 +160,14 @@ def compare_replay(seed: int, active: ServedNameNode) -> Counter[type]:
         natively -= replay_into(rust, data, extension=True)
         assert rust.contents(CALL_IDS) == python.contents(CALL_IDS)
     return natively
+
+
+def compare_jobs(seed: int) -> tuple[Counter[str], Counter[type]]:
+    """Compares the calls of jobs and their replay. Returns the calls and the kinds of ops that the
+    extension has handled."""
+    active = compare_calls(seed, jobs=True)
+    check_usage(active.state.namespace)
+    return active.answered_natively, compare_replay(seed, active)
 
 
 def compare_striped(seed: int) -> int:

@@ -10,10 +10,12 @@ VERSION: str
 _T = TypeVar("_T")
 _Block: TypeAlias = tuple[int, int, int]
 """Id, length, generation stamp."""
+_Step: TypeAlias = tuple[int, int, _Block, int | None, bool]
 _BlockChanges: TypeAlias = tuple[
-    list[bytes], list[tuple[int, _Block, int]], list[tuple[int, _Block]], list[BlockId]
+    list[bytes], list[tuple[int, _Block, int]], list[tuple[int, _Block]], list[_Step], list[BlockId]
 ]
-"""New complete blocks as columns, new ones being written, completed ones, removed ones."""
+"""New complete blocks as columns, new ones being written, completed ones, the changes that have to
+be made one by one, and removed blocks."""
 _Answered: TypeAlias = tuple[int, bytes]
 """The number of answered calls, and the frames of their replies."""
 _Batch: TypeAlias = tuple[str, tuple[Epoch, int, TxId, TxId], tuple[TxId, TxId, bytes]]

@@ -214,10 +214,16 @@ class AuditLog:
         self, handlers: Mapping[tuple[str, str], RunHandler]
     ) -> dict[tuple[str, str], RunHandler]:
         """Returns handlers of runs that let the extension write the lines."""
-        return {
-            (protocol, name): self._watch_run(PROTOCOLS[protocol].methods[name].operation, handler)
-            for (protocol, name), handler in handlers.items()
-        }
+        # The command of rename2 includes each call's options, but a run is hidden only as a whole.
+        hides_renames = any(command.startswith("rename") for command in self._debug_commands)
+        watched = {}
+        for (protocol, name), handler in handlers.items():
+            method = PROTOCOLS[protocol].methods[name]
+            if method.facts.audit is None:
+                watched[protocol, name] = handler
+            elif name != "rename2" or not hides_renames:
+                watched[protocol, name] = self._watch_run(method.operation, handler)
+        return watched
 
     def run_key(self, method: Method, caller: Caller) -> Hashable:
         """Returns the parts of a caller that its lines show (rpc.policy.Stages)."""

@@ -13,10 +13,12 @@ from dataclasses import dataclass
 from functools import partial
 
 from hdfsd.base import native
-from hdfsd.base.errors import NSQuotaExceeded
+from hdfsd.base.errors import IOFault, NSQuotaExceeded
+from hdfsd.base.ids import Block, BlockId, GenStamp, InodeId
 from hdfsd.config.settings.token_signing import SHA1
 from hdfsd.namenode.calls.handler_context import HandlerContext
 from hdfsd.namenode.state.allowed_calls import HAState
+from hdfsd.namenode.state.state import NameNodeState
 from hdfsd.namenode.state.write_replies import packed
 from hdfsd.namespace.apply import is_settled
 from hdfsd.namespace.checks import quota
@@ -28,8 +30,13 @@ from hdfsd.rpc.runs import NONE_ANSWERED, Answered, Run, RunHandler
 from hdfsd.wire.messages import client_namenode
 from hdfsd.wire.services import CLIENT_PROTOCOL, Method
 
-_DELETED = packed(client_namenode.DeleteResponseProto(result=True))
-_SAME_FOR_ALL_HOSTS = frozenset({"getFileInfo", "getContentSummary", "mkdirs", "delete"})
+_CHANGES = ("create", "mkdirs", "delete", "rename", "rename2", "setPermission", "complete")
+_SUCCESSES = {
+    "delete": packed(client_namenode.DeleteResponseProto(result=True)),
+    "rename": packed(client_namenode.RenameResponseProto(result=True)),
+    "rename2": packed(client_namenode.Rename2ResponseProto()),
+}
+_SAME_FOR_ALL_HOSTS = frozenset({"getFileInfo", "getContentSummary", *_CHANGES}) - {"create"}
 _SUMMARY_STEP_MAX = 100_000
 """The most inodes that the summaries of one run count, whatever the configured step is (P7)."""
 
@@ -43,14 +50,15 @@ class Writing:
     who: Principal
     address: str
     retry: object
-    deleted: bytes
-    """The entry of a deletion in the retry cache."""
+    success: bytes | None
+    """The entry of a deletion or rename in the retry cache."""
     has_room: Callable[[int], bool] | None
     """Whether quotas allow another inode in a directory; None if there are no quotas."""
     last_txid: int
     op_bytes_max: int
     wall_ms: int
     now_ms: int
+    finish_blocks: Callable[[InodeId, str | None, list[BlockId], int, GenStamp], bool]
 
 
 def run_handlers(context: HandlerContext) -> dict[tuple[str, str], RunHandler]:
@@ -63,7 +71,7 @@ def run_handlers(context: HandlerContext) -> dict[tuple[str, str], RunHandler]:
         "getListing": partial(_get_listing, context),
         "getBlockLocations": partial(_get_block_locations, context),
         "getContentSummary": partial(_get_content_summary, context),
-        **{method: partial(_change, context, method) for method in ("create", "mkdirs", "delete")},
+        **{method: partial(_change, context, method) for method in _CHANGES},
     }
     return {(CLIENT_PROTOCOL, method): handler for method, handler in handlers.items()}
 
@@ -126,18 +134,42 @@ def _change(context: HandlerContext, method: str, run: Run) -> Answered:
         context.who(run.caller),
         run.caller.address,
         state.retry,
-        _DELETED,
+        _SUCCESSES.get(method),
         None if quota.is_unlimited(ns) else partial(_has_room, ns),
         log.last_txid,
         log.op_bytes_max,
         context.clock.wall_ms(),
         context.clock.now_ms(),
+        partial(_finish_blocks, state),
     )
     answered, edits, edit_count, removed_blocks = native.extension.change(run, writing)
     if edit_count:
         state.blocks.edits.remove_blocks(removed_blocks)
         state.applied_txid = log.append(edits, edit_count)
     return answered
+
+
+def _finish_blocks(
+    state: NameNodeState,
+    inode_id: InodeId,
+    pool_id: str | None,
+    block_ids: list[BlockId],
+    last_length: int,
+    last_stamp: GenStamp,
+) -> bool:
+    """Commits the last block of a file, and returns whether the file can be closed. If replicas are
+    missing, the block stays committed, as it does in the handler that then gets the call."""
+    blocks, last = state.blocks, Block(block_ids[-1], last_length, last_stamp)
+    if pool_id != state.info.block_pool_id:
+        return False
+    try:
+        blocks.writes.commit_block(last)
+    except IOFault:
+        return False
+    if blocks.status.check_complete(block_ids) is not None:
+        return False
+    blocks.edits.update_block(inode_id, last, last, True)
+    return True
 
 
 def _has_room(ns: Namespace, directory: int) -> bool:

@@ -21,13 +21,20 @@ def replay_run(state: NameNodeState, edits: Edits, now_ms: int) -> tuple[int, in
     replayed = native.extension.replay(edits, namespace, blocks.edits.rules(), state.retry, now_ms)
     if replayed is None:
         return edits.offset, 0
-    offset, count, (complete, being_written, completed, removed) = replayed
+    offset, count, (complete, being_written, completed, steps, removed) = replayed
     blocks.edits.add_complete_blocks(*complete)
     for inode_id, values, replication in being_written:
         blocks.edits.add_block(InodeId(inode_id), _block(*values), replication, True)
     for inode_id, values in completed:
         block = _block(*values)
         blocks.edits.update_block(InodeId(inode_id), block, block, True)
+    for gen_stamp, inode_id, values, new_replication, is_complete in steps:
+        block = _block(*values)
+        blocks.edits.update_gen_stamp(GenStamp(gen_stamp))
+        if new_replication is None:
+            blocks.edits.update_block(InodeId(inode_id), block, block, is_complete)
+        else:
+            blocks.edits.add_block(InodeId(inode_id), block, new_replication, not is_complete)
     blocks.edits.remove_blocks(removed)
     blocks.edits.update_gen_stamp(namespace.gen_stamp)
     state.applied_txid = TxId(state.applied_txid + count)

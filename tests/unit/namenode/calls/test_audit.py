@@ -191,6 +191,14 @@ def test_the_level_applies_while_the_namenode_runs(
     assert [command for (command,) in rig.shown("cmd")] == sorted(2 * commands)
 
 
+@pytest.mark.parametrize("hidden", ["open", "rename", "rename (options=[NONE])"])
+def test_a_rename_is_hidden_by_its_whole_command(rigs: Callable[..., Rig], hidden: str) -> None:
+    rig = rigs(dfs__namenode__audit__log__debug__cmdlist=hidden)
+    rig.ask("mkdirs", mkdirs("/a"))
+    rig.ask("rename2", c.Rename2RequestProto(src="/a", dst="/b", overwriteDest=False))
+    assert {cmd for (cmd,) in rig.shown("cmd")} == {"mkdirs", "rename (options=[NONE])"} - {hidden}
+
+
 @pytest.mark.parametrize("fails_over", [False, True])
 def test_calls_are_not_executed_while_the_log_is_behind(
     rigs: Callable[..., Rig], fails_over: bool
@@ -231,8 +239,9 @@ def test_cached_texts_are_bounded(
 
 @pytest.mark.slow
 @pytest.mark.usefixtures("extension")
-def test_random_calls_leave_the_same_lines_with_the_extension() -> None:
+@pytest.mark.parametrize(("seed", "jobs"), [(1, False), (0, True)])
+def test_random_calls_leave_the_same_lines_with_the_extension(seed: int, jobs: bool) -> None:
     rust, python = logs = RecordedAudit(), RecordedAudit()
-    answered = compare_calls(1, logs).answered_natively
+    answered = compare_calls(seed, logs, jobs=jobs).answered_natively
     assert rust.text.splitlines() == python.text.splitlines()
     assert len(python.take()) > answered.total() > 50

@@ -21,7 +21,7 @@ from tests.support.fakes.served_namenode import ServedNameNode, frame_of
 from tests.support.fakes.small_namenode import block_of, extended
 from tests.support.fakes.stages import set_stages
 from tests.support.fakes.zones import Tree
-from tests.support.random_calls import FREQUENT, NODES
+from tests.support.random_calls import FREQUENT, NATIVE, NODES
 from tests.support.twin_seeds import compare_calls
 
 pytestmark = pytest.mark.usefixtures("extension")
@@ -63,7 +63,8 @@ def write_one_block(node: ServedNameNode, path: str) -> None:
 @pytest.mark.slow
 def test_replies_edits_and_state_are_those_of_python() -> None:
     answered = sum((compare_calls(seed).answered_natively for seed in range(6)), Counter())
-    assert {method for method, count in answered.items() if count > 10} == set(FREQUENT)
+    assert min(answered[method] for method in FREQUENT) > 10
+    assert set(answered) == set(NATIVE)
 
 
 def test_large_listings_that_other_threads_encode_are_whole_and_in_order() -> None:
@@ -197,6 +198,20 @@ def test_missing_parents_are_made_as_in_python(path: str, is_native: bool) -> No
         found.append((failed, b"".join(node.log.frames), node.contents(range(1))))
     assert found[0] == found[1]
     assert node.answered_natively["mkdirs"] == is_native
+
+
+def test_a_file_is_closed_only_once_its_last_block_has_a_replica() -> None:
+    node = ServedNameNode(extension=True)
+    file_id = node.ask("create", CREATE, call_id=9).fs.fileId
+    added = node.ask("add_block", c.AddBlockRequestProto(src="/f", clientName="c"))
+    block = block_of(added.block, 7)
+    request = c.CompleteRequestProto(src="/f", clientName="c", last=extended(block), fileId=file_id)
+    assert ask(node, "complete", request) == []
+    assert node.state.namespace.writer_of(file_id) is not None
+    node.received(block, NODES[0])
+    assert ask(node, "complete", request)[0].fault is None
+    assert node.answered_natively["complete"] == 1
+    assert node.log.ops()[-1].blocks == node.state.namespace.blocks_of(file_id) == (block,)
 
 
 def test_a_repeated_create_gets_its_first_reply() -> None:

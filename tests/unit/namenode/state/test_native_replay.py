@@ -54,18 +54,38 @@ def outcome(frames: list[bytes], *, extension: bool) -> tuple[object, object]:
 @pytest.mark.slow
 def test_a_standby_has_the_same_state_as_with_python() -> None:
     kinds = sum((compare_replay(seed, compare_calls(seed)) for seed in range(6, 10)), Counter())
-    assert set(kinds) == {ops.MkdirOp, ops.RenameOldOp, ops.TimesOp, *map(type, written_file(0))}
+    assert set(kinds) == {
+        ops.MkdirOp,
+        ops.RenameOldOp,
+        ops.SetPermissionsOp,
+        ops.TimesOp,
+        *map(type, written_file(0)),
+    }
 
 
 @pytest.mark.slow
 @pytest.mark.usefixtures("both_ways_to_load")
 def test_calls_replay_and_images_with_striped_files() -> None:
-    assert compare_striped(3) > 5
+    assert compare_striped(4) > 5
 
 
 def test_files_that_fill_several_pages_of_the_indexes() -> None:
     frames = frames_of(1100)
     assert outcome(frames, extension=True) == (None, outcome(frames, extension=False)[1])
+
+
+@pytest.mark.parametrize("stamp_ahead", [-1, 0, 1, 99])
+def test_blocks_that_were_reported_before_their_edits(stamp_ahead: int) -> None:
+    found = []
+    for extension in (False, True):
+        standby = ServedNameNode(extension=extension, active=False)
+        for n in (3, 4, 6, 9):
+            standby.received(Block(FIRST_BLOCK_ID + n, 1000, 1001 + n), "dn1")
+            standby.received(Block(FIRST_BLOCK_ID + n, 999, 1001 + n + stamp_ahead), "dn2")
+        in_python = replay_into(standby, b"".join(frames_of(6)), extension=extension)
+        found.append(standby.contents(range(6)))
+    assert found[0] == found[1]
+    assert not in_python
 
 
 def test_the_edits_of_encryption_zones() -> None:

@@ -1,0 +1,140 @@
+"""The borders between the changes that the extension makes and those that it leaves to Python."""
+
+import asyncio
+from collections import Counter
+from typing import NamedTuple
+
+import pytest
+
+from hdfsd.editlog import ops
+from hdfsd.wire.messages import Message, acl
+from hdfsd.wire.messages import client_namenode as c
+from tests.support.fakes.served_namenode import ServedNameNode, frame_of
+from tests.support.fakes.zones import Tree
+from tests.support.random_calls import JOBS, LONG_MAX
+from tests.support.twin_seeds import comparable, compare_jobs, compare_replay
+from tests.support.usage_from_scratch import check_usage
+
+pytestmark = pytest.mark.usefixtures("extension")
+
+Step = tuple[str, Message]
+
+
+def mkdirs(path: str) -> Step:
+    mode = acl.FsPermissionProto(perm=0o777)
+    return "mkdirs", c.MkdirsRequestProto(src=path, masked=mode, createParent=True)
+
+
+def create(path: str) -> Step:
+    return "create", c.CreateRequestProto(
+        src=path,
+        masked=acl.FsPermissionProto(perm=0o644),
+        clientName="c",
+        createFlag=1,
+        createParent=True,
+        replication=3,
+        blockSize=9,
+    )
+
+
+def chmod(path: str, mode: int) -> Step:
+    permission = acl.FsPermissionProto(perm=mode)
+    return "setPermission", c.SetPermissionRequestProto(src=path, permission=permission)
+
+
+def rename(source: str, target: str) -> Step:
+    return "rename", c.RenameRequestProto(src=source, dst=target)
+
+
+def quota(path: str) -> Step:
+    return "setQuota", c.SetQuotaRequestProto(
+        path=path, namespaceQuota=2, storagespaceQuota=LONG_MAX
+    )
+
+
+def snapshot(path: str) -> list[Step]:
+    return [
+        ("allowSnapshot", c.AllowSnapshotRequestProto(snapshotRoot=path)),
+        ("createSnapshot", c.CreateSnapshotRequestProto(snapshotRoot=path, snapshotName="s")),
+    ]
+
+
+DELETE = "delete", c.DeleteRequestProto(src="/t/a", recursive=True)
+MOVE = rename("/t/a", "/t/to/a")
+TO_ANN = "setOwner", c.SetOwnerRequestProto(src="/t/a", username="ann")
+COLD = "setStoragePolicy", c.SetStoragePolicyRequestProto(src="/t/a/b", policyName="COLD")
+NOT_ANN = acl.AclEntryProto(type=0, scope=0, permissions=0, name="ann")
+ACL = "modifyAclEntries", acl.ModifyAclEntriesRequestProto(src="/t/a/b", aclSpec=[NOT_ANN])
+FROM_SNAPSHOT = [mkdirs("/s/old"), *snapshot("/s"), rename("/s/old", "/t/a/b/old")]
+PROTECTED = {"fs.protected.directories": "/t/a/b"}
+UNCHECKED = {"dfs.permissions.enabled": "false"}
+
+
+class Case(NamedTuple):
+    """A call of ann, after the superuser's calls on the directories /t/a/b/c and /t/to."""
+
+    before: list[Step]
+    call: Step
+    is_native: bool
+    keys: dict[str, str] | None = None
+
+
+CASES = {
+    "create with parents": Case([], create("/t/x/y/f"), True),
+    "create with parents below a quota": Case([quota("/t/to")], create("/t/to/y/f"), False),
+    "delete an open file": Case([create("/t/a/b/f")], DELETE, True),
+    "delete 64 inodes": Case([mkdirs(f"/t/a/{n}") for n in range(61)], DELETE, True),
+    "delete 65 inodes": Case([mkdirs(f"/t/a/{n}") for n in range(62)], DELETE, False),
+    "delete an unreadable empty directory": Case([chmod("/t/a/b/c", 0)], DELETE, True),
+    "delete an unreadable directory": Case([chmod("/t/a/b", 0o773)], DELETE, False),
+    "delete a sticky directory": Case([chmod("/t/a/b", 0o1777)], DELETE, False),
+    "delete against an ACL": Case([ACL], DELETE, False),
+    "delete a quota": Case([quota("/t/a/b")], DELETE, True),
+    "delete a protected directory": Case([], DELETE, False, PROTECTED),
+    "delete a snapshot": Case(snapshot("/t/a/b"), DELETE, False),
+    "delete beside a snapshot": Case(snapshot("/t/to"), DELETE, True),
+    "delete what has left a snapshot": Case(FROM_SNAPSHOT, DELETE, False),
+    "move within a quota": Case([quota("/t")], MOVE, True),
+    "move into a quota": Case([quota("/t/to")], MOVE, False),
+    "move into a snapshot": Case(snapshot("/t/to"), MOVE, False),
+    "move into itself": Case([], rename("/t/a", "/t/a/b/a"), False),
+    "move a storage policy": Case([COLD], MOVE, False),
+    "move a protected directory": Case([], MOVE, False, PROTECTED),
+    "move the parent of an open file": Case([create("/t/a/f")], MOVE, False),
+    "move into a zone": Case([chmod("/z", 0o777)], rename("/t/a", "/z/a"), False),
+    "move out of a zone": Case([mkdirs("/z/x/y")], rename("/z/x/y", "/t/y"), False),
+    "chmod as the owner": Case([TO_ANN], chmod("/t/a", 0o700), True),
+    "chmod as another user": Case([], chmod("/t/a", 0o700), False),
+    "chmod without access": Case([TO_ANN, chmod("/t", 0)], chmod("/t/a", 0), False, UNCHECKED),
+}
+
+
+async def play(node: ServedNameNode, case: Case) -> object:
+    node.context.commit(Tree().ops)
+    steps = [mkdirs("/t/a/b/c"), mkdirs("/t/to"), *case.before, case.call]
+    *before, last = (frame_of(m, one.SerializeToString(), n) for n, (m, one) in enumerate(steps))
+    replies = node.send(await node.connect(), before)
+    assert [reply.fault for reply in replies] == [None] * len(before)
+    ns = node.state.namespace
+    assert ns.lookup("/t/a/b/c") > 0  # This fills the cache of paths.
+    node.answered_natively.clear()
+    node.clock.ms += 1
+    (reply,) = node.send(await node.connect("ann"), [last])
+    check_usage(ns)
+    state = node.contents(range(len(steps))), ns.directory_row("/t/a/b")
+    return comparable(node, case.call[0], reply), b"".join(node.log.frames), state
+
+
+@pytest.mark.parametrize("case", CASES.values(), ids=CASES.keys())
+def test_a_change_has_the_same_outcome_as_in_python(case: Case) -> None:
+    rust, python = (ServedNameNode(extension=each, **case.keys or {}) for each in (True, False))
+    assert asyncio.run(play(rust, case)) == asyncio.run(play(python, case))
+    assert rust.answered_natively.total() == case.is_native
+    compare_replay(0, rust)
+
+
+@pytest.mark.slow
+def test_the_calls_of_jobs_and_their_replay_are_those_of_python() -> None:
+    calls, edits = (sum(of, Counter()) for of in zip(*map(compare_jobs, (0, 2)), strict=True))
+    assert {method for method, count in calls.items() if count > 5} == set(JOBS) - {"addBlock"}
+    assert edits[ops.SetPermissionsOp] > 5
