@@ -360,7 +360,9 @@ class ClientFiles:
         )
         if file is None:
             return client_namenode.CompleteResponseProto(result=True)
-        if last is not None:
+        if last is not None and file.blocks:
+            if last.block_id != (own := file.blocks[-1]).block_id:
+                raise IOFault(f"Trying to commit inconsistent block: {last}, expected {own}")
             state.blocks.writes.commit_block(last)
         if (
             state.blocks.status.check_complete([block.block_id for block in file.blocks])

@@ -497,6 +497,13 @@ def test_complete_is_true_once_every_block_has_its_replica() -> None:
     assert len(rig.log.frames) == logged
 
 
+def test_complete_refuses_a_block_that_is_not_the_files_last() -> None:
+    rig = opened()
+    block_id, length, stamp = _fields(add(rig), 77)
+    with pytest.raises(IOFault, match="inconsistent block"):
+        rig.ask("complete", complete_request("/f", Block(block_id + 1, length, stamp)))
+
+
 def test_a_file_may_be_closed_before_its_last_block_is_reported() -> None:
     rig = opened(dfs__namenode__file__close__num_committed_allowed="1")
     last = Block(*_fields(add(rig), 77))
