@@ -224,8 +224,10 @@ class HostedJournal:
         try:
             if not store.append_now(batch.data):
                 return False
+            noted_txid = acceptor.state.committed
             acceptor.continued(head, batch)
-            store.note_committed(acceptor.state.committed)
+            if acceptor.state.committed != noted_txid:
+                store.note_committed(acceptor.state.committed)
         except OSError as error:
             raise self._fail_and_reload(error, []) from error
         self._count_batch(batch)
