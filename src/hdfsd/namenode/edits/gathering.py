@@ -23,6 +23,7 @@ class Gathering:
         self._flushing: deque[int] = deque()
         self._buffered = 0
         self._expected = 0
+        self._is_overdue = False
         self._last_txid = 0
 
     def note_held(self, txid: int, callers: int = 1) -> None:
@@ -35,6 +36,7 @@ class Gathering:
     def note_flush_started(self) -> None:
         self._flushing.append(self._buffered)
         self._buffered = 0
+        self._is_overdue = False
 
     def note_flush_ended(self) -> None:
         """Expects three quarters of the present writers in the next flush."""
@@ -43,8 +45,11 @@ class Gathering:
         self._expected = writers * 3 // 4 if writers >= WRITERS_MIN else 0
 
     def give_up(self) -> None:
-        """Expects no further writers until the next flush has ended."""
-        self._expected = 0
+        """Lets one flush start without the missing writers. The flush after it waits again, or the
+        first late writer would get a flush of its own."""
+        self._is_overdue = True
 
     def is_complete(self, buffered_edits: int) -> bool:
-        return self._buffered >= self._expected or buffered_edits >= EDITS_ENOUGH
+        return (
+            self._is_overdue or self._buffered >= self._expected or buffered_edits >= EDITS_ENOUGH
+        )

@@ -39,6 +39,16 @@ def test_a_shared_run_has_a_writer_for_each_caller_with_an_edit() -> None:
     assert gathering.is_complete(22)
 
 
+def test_a_late_writer_gets_no_flush_of_its_own() -> None:
+    gathering = after_a_flush(range(1, 17))
+    gathering.note_held(24, callers=8)
+    gathering.give_up()
+    assert gathering.is_complete(8)
+    gathering.note_flush_started()
+    gathering.note_held(25)
+    assert not gathering.is_complete(1)
+
+
 def test_a_large_batch_does_not_wait() -> None:
     gathering = after_a_flush(range(1, 1000))
     assert not gathering.is_complete(EDITS_ENOUGH - 1)
