@@ -3,6 +3,7 @@
 
 mod access;
 mod audit;
+mod batch;
 mod block_changes;
 mod block_map;
 mod block_tokens;
@@ -22,6 +23,8 @@ mod objects;
 mod outcome;
 mod output;
 mod packets;
+mod privacy;
+mod private_frames;
 mod read_runs;
 mod reads;
 mod relay;
@@ -33,12 +36,16 @@ mod requests;
 mod retry_cache;
 mod run;
 mod sending;
+mod socket_jobs;
 mod sockets;
 mod status;
 mod summary;
 mod system_calls;
 mod tree;
 mod writes;
+
+// `batch` takes its locks from here, so that native/models can give it those of loom.
+use std::sync;
 
 use pyo3::exceptions::PyImportError;
 use pyo3::prelude::*;
@@ -53,7 +60,8 @@ fn _native(module: &Bound<PyModule>) -> PyResult<()> {
     module.add_class::<retry_cache::RetryCache>()?;
     module.add_class::<sending::Replies>()?;
     module.add_class::<sockets::Sockets>()?;
-    module.add_function(wrap_pyfunction!(sockets::send_now, module)?)?;
+    module.add_class::<privacy::Privacy>()?;
+    module.add_class::<private_frames::PrivateFrames>()?;
     module.add_function(wrap_pyfunction!(journal::read_batch, module)?)?;
     module.add_function(wrap_pyfunction!(client::call_frame, module)?)?;
     module.add_function(wrap_pyfunction!(client::split_replies, module)?)?;

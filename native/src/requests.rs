@@ -53,38 +53,60 @@ pub fn split_calls(
     request: &Object,
     events: &Bound<PyList>,
 ) -> PyResult<usize> {
-    let py = request.py();
-    let tuple = py.get_type::<PyTuple>();
-    // The `__new__` of a named tuple is a slower Python function.
-    let new_tuple = attr!(tuple.__new__);
+    let mut requests = Requests::new(request.clone(), frame_bytes_max)?;
     let (mut input, mut size) = (Input(data), 0);
-    let (mut last_client, mut last_method) = (PyBytes::new(py, b""), PyBytes::new(py, b""));
-    let mut last_method_bytes: &[u8] = b"";
-    let no_context = last_client.clone();
-    let mut last_context = no_context.clone();
-    while let Some((header, method, parameter)) = next_call(&mut input, frame_bytes_max) {
-        let context = match header.context.as_deref() {
-            None => &no_context,
-            Some(now) if !now.is_empty() && now == last_context.as_bytes() => &last_context,
-            Some(now) if exactly(now).is_some_and(|valid: CallerContext| valid.text.is_some()) => {
-                last_context = PyBytes::new(py, now);
-                &last_context
-            }
-            Some(_) => break,
-        };
-        if last_client.as_bytes() != header.client_id() {
-            last_client = PyBytes::new(py, header.client_id());
-        }
-        if last_method_bytes != method {
-            (last_method, last_method_bytes) = (PyBytes::new(py, method), method);
-        }
-        let retries = header.retry_count.unwrap_or(RETRY_COUNT_NONE);
-        let Header { call_id, state_id, .. } = header;
-        let fields = (call_id, &last_client, retries, state_id, &last_method, parameter, context);
-        events.append(new_tuple.call1((request, fields))?)?;
+    while let Some(call) = requests.next(&mut input)? {
+        events.append(call)?;
         size = data.len() - input.0.len();
     }
     Ok(size)
+}
+
+/// A builder of `rpc.connection.Request`s. Consecutive requests share their equal parts.
+pub struct Requests<'py> {
+    class: Object<'py>,
+    /// `tuple.__new__`, because the `__new__` of a named tuple is a slower Python function.
+    new_tuple: Object<'py>,
+    frame_bytes_max: usize,
+    client: Bound<'py, PyBytes>,
+    context: Bound<'py, PyBytes>,
+    /// The request header of the last call.
+    pub method: Bound<'py, PyBytes>,
+}
+
+impl<'py> Requests<'py> {
+    pub fn new(class: Object<'py>, frame_bytes_max: usize) -> PyResult<Self> {
+        let tuple = class.py().get_type::<PyTuple>();
+        let [client, context, method] = [b""; 3].map(|empty| PyBytes::new(class.py(), empty));
+        let new_tuple = attr!(tuple.__new__);
+        Ok(Self { class, new_tuple, frame_bytes_max, client, context, method })
+    }
+
+    /// Reads the next call, if it is whole and ordinary.
+    pub fn next(&mut self, input: &mut Input) -> PyResult<Option<Object<'py>>> {
+        let Some((header, method, parameter)) = next_call(input, self.frame_bytes_max) else {
+            return Ok(None);
+        };
+        if let Some(context) = header.context.as_deref() {
+            let is_known = !context.is_empty() && context == self.context.as_bytes();
+            if !is_known && exactly(context).is_none_or(|new: CallerContext| new.text.is_none()) {
+                return Ok(None);
+            }
+        }
+        update(&mut self.context, header.context());
+        update(&mut self.client, header.client_id());
+        update(&mut self.method, method);
+        let retries = header.retry_count.unwrap_or(RETRY_COUNT_NONE);
+        let Self { class, new_tuple, client, method, context, .. } = &*self;
+        let fields = (header.call_id, client, retries, header.state_id, method, parameter, context);
+        new_tuple.call1((class, fields)).map(Some)
+    }
+}
+
+fn update(last: &mut Bound<PyBytes>, now: &[u8]) {
+    if last.as_bytes() != now {
+        *last = PyBytes::new(last.py(), now);
+    }
 }
 
 fn next_call<'a>(input: &mut Input<'a>, bytes_max: usize) -> Option<(Header, &'a [u8], &'a [u8])> {

@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Collection
 from typing import Protocol
 
+from hdfsd.base import native
 from hdfsd.base.ids import Address
 from hdfsd.base.tokens import Token
 from hdfsd.config.settings.security import SecuritySettings
@@ -33,6 +34,11 @@ class KerberosContext(Protocol):
     def unwrap(self, token: bytes) -> tuple[bytes, bool]:
         """Returns the data and whether it was encrypted. A token that was altered, repeated or
         sent out of order is refused."""
+        ...
+
+    def native_privacy(self, sent: bytes, received: bytes) -> native.extension.Privacy | None:
+        """Returns the extension's replacement for `wrap` and `unwrap` after their last tokens, or
+        None if it has none for this context's encryption type."""
         ...
 
 

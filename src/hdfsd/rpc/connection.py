@@ -325,6 +325,20 @@ class ServerConnection:
     def closed(self) -> bool:
         return self.state is State.CLOSED
 
+    @property
+    def is_between_calls(self) -> bool:
+        """Whether the extension may take a whole call out of the stream without `receive`."""
+        outer = self._sasl_frames
+        return (
+            self.state is _OPEN
+            and not self._frames.waiting
+            and (outer is None or outer.is_read_natively)
+        )
+
+    @property
+    def private_frames(self) -> native.extension.PrivateFrames | None:
+        return None if self._sasl_frames is None else self._sasl_frames.private
+
     # -- the header of seven bytes
 
     def _receive_header(self, data: bytes, events: list[ServerEvent]) -> bytes:
@@ -357,6 +371,8 @@ class ServerConnection:
         """Consumes the frames of the handshake; returns the ordinary bytes after them."""
         frames.feed(data)
         try:
+            if self.state is _OPEN:
+                return frames.unwrap()
             while self.state is State.SASL and (body := frames.next_frame()) is not None:
                 self._receive_frame(body, events)
             if self.state in (State.SASL, State.CLOSED):

@@ -1,7 +1,8 @@
 """Driver. The output of one connection of an RPC server, in the order in which it was added.
 
 Small replies are collected and sent in one write. Another core sends large runs of replies while
-the event loop serves the other connections.
+the event loop serves the other connections. The output of a lent socket is queued in the extension,
+which sends that of many connections together (rpc.shared_runs).
 """
 
 from __future__ import annotations
@@ -9,6 +10,7 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections.abc import Callable
+from dataclasses import dataclass
 
 from hdfsd.base import native
 from hdfsd.base.errors import PeerError
@@ -17,6 +19,14 @@ from hdfsd.rpc.long_calls.early_frame import EarlyFrame
 from hdfsd.rpc.runs import Frames, Replies
 
 log = logging.getLogger(__name__)
+
+
+@dataclass(frozen=True, slots=True)
+class Loan:
+    """A socket that the extension reads and writes in place of its transport."""
+
+    sockets: native.extension.Sockets
+    socket: int
 
 
 class Outbox:
@@ -28,7 +38,7 @@ class Outbox:
         "_sending",
         "collected_bytes",
         "early",
-        "lent_socket",
+        "loan",
         "transport",
         "wrap",
     )
@@ -37,8 +47,7 @@ class Outbox:
         self.collected_bytes = 0
         self.wrap: Callable[[bytes], bytes] | None = None
         """The function that signs or encrypts all output, if the connection has agreed on that."""
-        self.lent_socket: int | None = None
-        """The descriptor of the socket while the extension may use it (rpc.shared_runs)."""
+        self.loan: Loan | None = None
         self.early: EarlyFrame | None = None
         """The frame whose first bytes have been sent. No other frame may be sent before its end."""
         self._counts = counts
@@ -59,20 +68,6 @@ class Outbox:
         self.collected_bytes += len(data)
 
     def send(self, data: bytes) -> None:
-        """Adds the data and flushes. The extension sends it if no other output is pending."""
-        transport = self.transport
-        if (
-            self.lent_socket is not None
-            and not (self._collected or self._sending or self.wrap or self.early)
-            and not (
-                transport is None or transport.is_closing() or transport.get_write_buffer_size()
-            )
-        ):
-            sent_bytes = native.extension.send_now(self.lent_socket, data)
-            self._counts.sent_bytes += sent_bytes
-            if sent_bytes == len(data):
-                return
-            data = data[sent_bytes:]
         self.add(data)
         self.flush()
 
@@ -82,6 +77,7 @@ class Outbox:
             return
         self.finish_sending()
         self.flush()
+        self._withdraw()
         transport = self.transport
         if transport is None or transport.is_closing():
             return
@@ -101,6 +97,20 @@ class Outbox:
             self._counts.sent_bytes += sent_bytes
             if rest:
                 self._write(rest)
+        self._withdraw()
+
+    def end_loan(self) -> None:
+        loan, self.loan = self.loan, None
+        if loan is not None and (queued := loan.sockets.remove(loan.socket)):
+            self.write_to_transport(queued)
+
+    def _withdraw(self) -> bool:
+        """Moves queued output to the transport, so that no later output overtakes it. Returns
+        whether there was any."""
+        if self.loan is not None and (queued := self.loan.sockets.withdraw(self.loan.socket)):
+            self.write_to_transport(queued)
+            return True
+        return False
 
     def flush(self) -> None:
         if self._collected:
@@ -130,8 +140,21 @@ class Outbox:
             if not data:
                 return
             self.early = None
+        # A second write goes to the transport, which stops a client that does not read.
+        may_queue = self.loan is not None and not self._withdraw()
+        transport, loan = self.transport, self.loan
+        if transport is None or transport.is_closing():
+            return
+        if self.wrap is not None:
+            data = self.wrap(data)
+        if may_queue and loan is not None and not transport.get_write_buffer_size():
+            if loan.sockets.queue(loan.socket, data, self.wrap is not None):
+                return
+        transport.write(data)
+        self._counts.sent_bytes += len(data)
+
+    def write_to_transport(self, data: bytes) -> None:
+        """Writes bytes that the extension has returned unsent. They are protected already."""
         if self.transport is not None and not self.transport.is_closing():
-            if self.wrap is not None:
-                data = self.wrap(data)
             self.transport.write(data)
             self._counts.sent_bytes += len(data)

@@ -6,8 +6,10 @@ messages (docs/reference/protocol.md#sasl).
 
 from __future__ import annotations
 
+from hdfsd.base import native
 from hdfsd.base.errors import PeerError, SaslFailed
 from hdfsd.config.settings.security import UNWRAPPED_KEY
+from hdfsd.security.mechanisms.gssapi import NativeLayer
 from hdfsd.security.mechanisms.levels import SecurityLayer
 from hdfsd.security.sasl import SaslMessage
 from hdfsd.wire.framing import LENGTH, delimited, frame, read_delimited
@@ -53,7 +55,9 @@ class SaslFrames:
         "_header",
         "_is_client",
         "_peer_header",
+        "_unwrapped",
         "layer",
+        "private",
         "unwrapped_call_id",
     )
 
@@ -62,19 +66,32 @@ class SaslFrames:
     ) -> None:
         self.layer: SecurityLayer | None = None
         """The layer that `wrap` and `unwrap` use, once the handshake has agreed on one."""
+        self.private: native.extension.PrivateFrames | None = None
+        """The extension's codec for whole frames, once the peer's first WRAP has been read."""
         self.unwrapped_call_id: int | None = None
         """The call id of the last frame that was not wrapped."""
         self._frame_bytes_max = frame_bytes_max + WRAP_OVERHEAD_MAX
         self._is_client = is_client
         self._accepts_unwrapped = accepts_unwrapped
         self._buffer = bytearray()
+        self._unwrapped = b""
+        """The content of the frames that the extension has read. It comes before `_buffer`."""
         self._header = delimited(
             (_CLIENT_HEADER if is_client else _SERVER_HEADER).SerializeToString()
         )
         self._peer_header: bytes | None = None
         """The header of the peer's last WRAP frame, which need not be decoded again."""
 
+    @property
+    def is_read_natively(self) -> bool:
+        """Whether the extension can read the next bytes."""
+        return self.private is not None and not self._buffer
+
     def feed(self, data: bytes) -> None:
+        if self.private is not None and not self._buffer:
+            content, size = self.private.unwrap(data)
+            self._unwrapped += content
+            data = data[size:]
         self._buffer += data
 
     def next_frame(self, bytes_max: int = HANDSHAKE_FRAME_BYTES_MAX) -> bytes | None:
@@ -97,8 +114,8 @@ class SaslFrames:
         if self.layer is None:
             rest, self._buffer = bytes(self._buffer), bytearray()
             return rest
-        pieces = []
-        while (body := self.next_frame(self._frame_bytes_max)) is not None:
+        pieces, self._unwrapped = [self._unwrapped], b""
+        while self._buffer and (body := self.next_frame(self._frame_bytes_max)) is not None:
             token = self._token_of(body)
             if token is not None:
                 pieces.append(self.layer.unwrap(token))
@@ -129,6 +146,10 @@ class SaslFrames:
                     self.unwrapped_call_id = call_id
                     return None
                 self._peer_header = header
+                if isinstance(self.layer, NativeLayer):
+                    self.private = native.extension.PrivateFrames(
+                        self.layer.privacy, self._header, body[:offset], self._frame_bytes_max
+                    )
             message = SaslMessage.FromString(read_delimited(body, offset)[0])
         except (PeerError, DecodeError) as error:
             raise SaslFailed(f"A wrapped frame can't be read: {error}") from None
@@ -145,4 +166,6 @@ class SaslFrames:
         size = REQUEST_PIECE_BYTES
         if self._is_client and len(data) > size:
             return b"".join(self.wrap(data[at : at + size]) for at in range(0, len(data), size))
+        if self.private is not None:
+            return self.private.wrap(data)
         return self.frame_of(SaslMessage(state=SaslMessage.WRAP, token=self.layer.wrap(data)))

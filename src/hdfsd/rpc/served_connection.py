@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Awaitable, Hashable
+from collections.abc import Awaitable
 from functools import partial
 from typing import Protocol, cast
 
@@ -34,7 +34,7 @@ from hdfsd.rpc.intake import Intake
 from hdfsd.rpc.peer import Peer, PeerServer
 from hdfsd.rpc.policy import CallPolicy
 from hdfsd.rpc.scheduling.scheduler import UNQUEUED_PROTOCOLS, Line, Scheduler
-from hdfsd.rpc.shared_runs import Groups, SharedRuns
+from hdfsd.rpc.shared_runs import Groups, RunKey, SharedRuns
 from hdfsd.wire.services import (
     CLIENT_DATANODE_PROTOCOL,
     CLIENT_PROTOCOL,
@@ -45,6 +45,8 @@ log = logging.getLogger(__name__)
 DAEMON_GRACE_MS = 60_000
 """When file descriptors run out, the connection that has been idle longest is closed. This much is
 taken off the idle time of other daemons, because losing their connections can cause a failover."""
+RUN_KEYS_MAX = 32
+"""The number of request headers whose run keys a connection remembers."""
 
 
 class Server(PeerServer, Protocol):
@@ -92,9 +94,10 @@ class ServedConnection(asyncio.Protocol):
         self.is_reading = True
         self._now_ns = server.clock.now_ns
         self._shares_runs = False
-        self._run_header = b""
-        self._run_key: Hashable | None = None
-        """The intake's `run_key` for `_run_header`, the request header of the last call."""
+        self._run_keys: dict[bytes, RunKey] = {}
+        self.run_keys: dict[bytes, RunKey] | None = None
+        """The keys by request header with which the extension groups the calls of a lent socket.
+        None makes it pass the next data to `take_call`."""
 
     # -- asyncio.Protocol
 
@@ -210,36 +213,38 @@ class ServedConnection(asyncio.Protocol):
         self.peer.received_ns = now_ns
         server.counts.received_bytes += len(data)
         events = self._core.receive(data)
+        self.run_keys = self._run_keys if self._core.is_between_calls else None
         is_waiting = self._backlog or self._is_client_slow or self._waiting_for is not None
         if len(events) == 1 and server.scheduler is None and not is_waiting:
             request = events[0]
             if type(request) is Request:
-                if (header := request.header) != self._run_header or self._run_key is None:
-                    assert self._core.caller is not None
-                    self._run_header = header
-                    self._run_key = server.intake.run_key(self.peer, self._core.caller, header)
-                if self._run_key is not None:
-                    groups[self._run_key][self] = request
+                if key := self._run_keys.get(request.header) or self._find_run_key(request.header):
+                    groups[key][self] = request
                     return
         self.peer.mark_ns = self._now_ns()
         self._accept(events)
+
+    def _find_run_key(self, header: bytes) -> RunKey | None:
+        assert self._core.caller is not None
+        key = self._server.shared_runs.key_of(self.peer, self._core.caller, header)
+        if key is not None and len(self._run_keys) < RUN_KEYS_MAX:
+            self._run_keys[header] = key
+        return key
 
     def lend_socket(self) -> None:
         """Lets the extension read the socket in place of the transport."""
         transport = self._transport
         if transport is not None and self.is_reading and not transport.is_closing():
-            socket = transport.get_extra_info("socket").fileno()
-            if self._server.shared_runs.watch(socket, self, transport.is_closing):
-                self.outbox.lent_socket = socket
+            if loan := self._server.shared_runs.borrow(self, transport, self._core.private_frames):
+                self.outbox.loan = loan
                 transport.pause_reading()
 
     def reclaim_socket(self) -> None:
         """Lets the transport read the socket again, if the extension does that now."""
-        socket, self.outbox.lent_socket = self.outbox.lent_socket, None
-        if socket is not None:
-            self._server.shared_runs.unwatch(socket)
+        if self.outbox.loan is not None:
             if self._transport is not None and not self._transport.is_closing():
                 self._transport.resume_reading()
+            self.outbox.end_loan()
 
     def admit(self, request: Request) -> bool:
         """Returns whether a call from `take_call` is admitted now. Otherwise it waits for its

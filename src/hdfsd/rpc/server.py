@@ -109,7 +109,7 @@ class RpcServer:
             state_id=state_id,
             on_broken=self.broken,
         )
-        self.shared_runs = SharedRuns(self.intake, clock)
+        self.shared_runs = SharedRuns(self)
         self.login: Login | None = None
         self.scheduler: Scheduler | None = None
         self.slow_calls: SlowCalls | None = None

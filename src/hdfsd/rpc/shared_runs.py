@@ -6,7 +6,9 @@ callers are alike for its handler share a run. A connection serves everything el
 each call that the handler leaves.
 
 While many connections are ready in each turn, the extension reads their sockets in place of their
-transports. A transport takes its socket back when reading pauses, fails or ends.
+transports, groups their calls, and sends their replies together. It spreads the system calls over
+several cores while the loop waits. A transport takes its socket back when reading pauses, fails or
+ends.
 """
 
 from __future__ import annotations
@@ -14,18 +16,20 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections import defaultdict
-from collections.abc import Callable, Hashable
+from collections.abc import Callable, Hashable, Iterable
 from dataclasses import dataclass, field
 from typing import Protocol, cast
+from weakref import WeakValueDictionary
 
 from hdfsd.base import native
-from hdfsd.ports.clock import Clock
 from hdfsd.rpc.call import HeldRun
 from hdfsd.rpc.call_counts import MethodCounts
 from hdfsd.rpc.connection import Caller, Request, ServerEvent
 from hdfsd.rpc.intake import Intake
-from hdfsd.rpc.peer import Peer
+from hdfsd.rpc.outbox import Loan
+from hdfsd.rpc.peer import Peer, PeerServer
 from hdfsd.rpc.runs import Frames
+from hdfsd.rpc.scheduling.scheduler import Scheduler
 from hdfsd.wire.framing import LENGTH
 from hdfsd.wire.services import Method
 
@@ -41,12 +45,28 @@ EMPTY_RUNS_MAX = 2
 served call by call. A connection offers a declined call again, so each such run is wasted."""
 BUSY_MIN = 16
 """The number of connections with data in one turn from which the extension reads their sockets."""
+LONE_TURNS_MAX = 16
+"""The number of turns in a row with one ready socket after which the server is no longer busy."""
+QUEUED_NS_MAX = 1_000_000
+"""The time after which queued replies no longer wait for the other calls of their turn."""
+
+
+class Server(PeerServer, Protocol):
+    """The part of rpc.server.RpcServer that shared runs use."""
+
+    intake: Intake
+    scheduler: Scheduler | None
+
+
+class RunKey:
+    """One value of `Intake.run_key`. It is compared by identity, which is faster."""
 
 
 class Member(Protocol):
     """A connection whose calls may share runs (rpc.served_connection, which has the comments)."""
 
     peer: Peer
+    run_keys: dict[bytes, RunKey] | None
 
     @property
     def caller(self) -> Caller | None: ...
@@ -58,33 +78,48 @@ class Member(Protocol):
     def serve_call(self, request: Request) -> None: ...
 
 
-Groups = defaultdict[Hashable, dict[Member, Request]]
-"""The calls of one turn, by `Intake.run_key`."""
+Groups = defaultdict[RunKey, dict[Member, Request]]
+"""The calls of one turn."""
 
 
 class SharedRuns:
     """The data that the connections of one server have received in this turn of the loop."""
 
-    def __init__(self, intake: Intake, clock: Clock) -> None:
-        self._intake = intake
-        self._now_ns = clock.now_ns
+    def __init__(self, server: Server) -> None:
+        self._server = server
+        self._intake = server.intake
+        self._now_ns = server.clock.now_ns
+        self._keys: WeakValueDictionary[Hashable, RunKey] = WeakValueDictionary()
         self._arrived: dict[Member, bytes] = {}
         self._ungathered = 0
         self._sockets: native.extension.Sockets | None = None
+        self._ready = 0
+        """The number of lent sockets that had data in their last turn."""
+        self._lone_turns = 0
+        self._send_by_ns = 0
 
-    def watch(self, socket: int, member: Member, is_closing: Callable[[], bool]) -> bool:
-        """Lets the extension read a socket until `unwatch`. Returns False if it can't."""
+    def key_of(self, peer: Peer, caller: Caller, header: bytes) -> RunKey | None:
+        value = self._intake.run_key(peer, caller, header)
+        return None if value is None else self._keys.setdefault(value, RunKey())
+
+    def borrow(
+        self,
+        member: Member,
+        transport: asyncio.Transport,
+        protection: native.extension.PrivateFrames | None,
+    ) -> Loan | None:
+        """Lets the extension use the socket of a transport. Returns None if it can't."""
         if self._sockets is None:
             try:
                 self._sockets = native.extension.Sockets()
             except OSError:
-                return False  # The process has no descriptor left.
-            asyncio.get_running_loop().add_reader(self._sockets.fileno(), self._serve_sockets)
-        return self._sockets.add(socket, member, is_closing)
-
-    def unwatch(self, socket: int) -> None:
-        if self._sockets is not None:
-            self._sockets.remove(socket)
+                return None  # The process has no descriptor left.
+            asyncio.get_running_loop().add_reader(
+                self._sockets.fileno(), self.send_together, self._serve_sockets
+            )
+        socket = transport.get_extra_info("socket").fileno()
+        is_added = self._sockets.add(socket, member, transport.is_closing, protection)
+        return Loan(self._sockets, socket) if is_added else None
 
     def close(self) -> None:
         sockets, self._sockets = self._sockets, None
@@ -95,12 +130,59 @@ class SharedRuns:
         assert self._sockets is not None
         if self._arrived:
             self.serve()  # A connection's earlier data may be among it.
-        arrived: dict[Member, bytes] = self._sockets.receive()
-        if len(arrived) == 1 or not all(arrived.values()):
-            for member, data in arrived.items():
-                if not data or len(arrived) == 1:
-                    member.reclaim_socket()
-        self._serve(arrived)
+        server = self._server
+        groups: Groups = defaultdict(dict)
+        grouped_bytes, others = self._sockets.receive(
+            groups if server.scheduler is None else None,
+            Request,
+            server.limits.frame_bytes_max,
+            self._now_ns(),
+        )
+        server.counts.received_bytes += grouped_bytes
+        self._ready = sum(map(len, groups.values()), len(others))
+        self._lone_turns = self._lone_turns + 1 if self._ready == 1 else 0
+        if self._lone_turns > LONE_TURNS_MAX:
+            (lone,) = others or next(iter(groups.values()))
+            lone.reclaim_socket()
+        for member, data in others.items():
+            if not data:
+                member.reclaim_socket()
+        self._serve(others, groups)
+
+    def send_together(self, work: Callable[[], None]) -> None:
+        """Calls `work`, and then sends its output for all lent sockets at once."""
+        sockets = self._sockets
+        if sockets is None or sockets.is_queueing:
+            work()
+            return
+        sockets.is_queueing = True
+        self._send_by_ns = self._now_ns() + QUEUED_NS_MAX
+        try:
+            work()
+        finally:
+            sockets.is_queueing = False
+            self._send_queued(sockets)
+
+    def send_each(self, members: list[Member], start: int, frames: bytes) -> None:
+        """Sends one frame to each member from `start` on."""
+        left: Iterable[tuple[Member, bytes]]
+        if self._sockets is None:
+            left = zip(members[start:], _split(frames), strict=False)
+        else:
+            left = self._sockets.queue_each(members, start, frames).items()
+        for member, frame in left:
+            member.peer.outbox.send(frame)
+
+    def _send_if_due(self) -> None:
+        if self._sockets is not None and self._now_ns() > self._send_by_ns:
+            self._send_queued(self._sockets)
+            self._send_by_ns = self._now_ns() + QUEUED_NS_MAX
+
+    def _send_queued(self, sockets: native.extension.Sockets) -> None:
+        sent_bytes, unsent = sockets.send_queued()
+        self._server.counts.sent_bytes += sent_bytes
+        for member, data in unsent.items():
+            member.peer.outbox.write_to_transport(data)
 
     def add(self, member: Member, data: bytes) -> None:
         if member in self._arrived:
@@ -119,19 +201,19 @@ class SharedRuns:
         arrived, self._arrived = self._arrived, {}
         if len(arrived) == 1:
             self._ungathered = UNGATHERED
-        self._serve(arrived)
-        if len(arrived) >= BUSY_MIN:
+        self._serve(arrived, defaultdict(dict))
+        if len(arrived) + self._ready >= BUSY_MIN:
             for member in arrived:
                 member.lend_socket()
 
-    def _serve(self, arrived: dict[Member, bytes]) -> None:
-        groups: Groups = defaultdict(dict)
+    def _serve(self, arrived: dict[Member, bytes], groups: Groups) -> None:
         now_ns = self._now_ns()
         for member, data in arrived.items():
             try:
                 member.take_call(data, now_ns, groups)
             except Exception:  # noqa: BLE001 - outermost: a bug ends only its connection (P9)
                 _abort(member)
+            self._send_if_due()
         for group in groups.values():
             try:
                 self._serve_group(list(group), list(group.values()))
@@ -144,7 +226,10 @@ class SharedRuns:
         index, first, is_shared = 0, members[0], False
         if len(members) > 1:
             if first.admit(requests[0]):
-                is_shared = len({member.peer.authorized_edition for member in members}) == 1
+                edition = first.peer.authorized_edition
+                is_shared = edition is None or all(
+                    member.peer.authorized_edition == edition for member in members
+                )
             else:
                 index = 1
         caller = first.caller
@@ -152,7 +237,7 @@ class SharedRuns:
         empty_runs, events = 0, cast(list[ServerEvent], requests)
         while index < len(members):
             if is_shared and empty_runs < EMPTY_RUNS_MAX and index + 1 < len(members):
-                peers = _Peers(members, index, self._now_ns())
+                peers = _Peers(self, members, index, self._now_ns())
                 count = self._intake.offer_run(
                     peers, caller, events, index, BYTES_MAX, is_shared=True
                 )
@@ -161,6 +246,7 @@ class SharedRuns:
             if index < len(members):
                 members[index].serve_call(requests[index])
                 index += 1
+            self._send_if_due()
 
 
 def _abort(*members: Member) -> None:
@@ -169,8 +255,11 @@ def _abort(*members: Member) -> None:
         member.peer.abort()
 
 
-def _split(frames: Frames) -> list[bytes]:
-    data = frames if isinstance(frames, bytes) else frames.finish()[1]
+def _encoded(frames: Frames) -> bytes:
+    return frames if isinstance(frames, bytes) else frames.finish()[1]
+
+
+def _split(data: bytes) -> list[bytes]:
     found, end, size, length_at = [], 0, len(data), LENGTH.unpack_from
     while end < size:
         start, end = end, end + 4 + length_at(data, end)[0]
@@ -182,6 +271,7 @@ def _split(frames: Frames) -> list[bytes]:
 class _Peers:
     """The connections of one run, which stand in for a single connection at the intake."""
 
+    runs: SharedRuns
     members: list[Member]
     start: int
     """The index of the connection that has made the run's first call."""
@@ -189,9 +279,7 @@ class _Peers:
     held: list[HeldRun] = field(default_factory=list)
 
     def send_frames(self, frames: Frames) -> None:
-        members = self.members
-        for index, frame in enumerate(_split(frames), self.start):
-            members[index].peer.outbox.send(frame)
+        self.runs.send_each(self.members, self.start, _encoded(frames))
 
     def end_dispatch(self, method: Method, answered: int) -> MethodCounts:
         first = self.members[self.start].peer  # All calls of a run count for the same user.
@@ -199,12 +287,15 @@ class _Peers:
         return first.end_dispatch(method, answered)
 
     def defer(self, call: HeldRun, count: int) -> None:
-        for index, frame in enumerate(_split(call.frames), self.start):
+        for index, frame in enumerate(_split(_encoded(call.frames)), self.start):
             peer = self.members[index].peer
             self.held.append(part := HeldRun(peer, call.method, 1, frame))
             peer.defer_shared(part, self.began_ns)
 
     def release(self, run: HeldRun) -> None:
+        self.runs.send_together(self._release_each)
+
+    def _release_each(self) -> None:
         for part in self.held:
             part.connection.release(part)
 

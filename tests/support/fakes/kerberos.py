@@ -38,6 +38,9 @@ class FakeContext:
     def wrap(self, data: bytes, *, encrypt: bool) -> bytes:
         return (b"E" if encrypt else b"S") + data
 
+    def native_privacy(self, sent: bytes, received: bytes) -> None:
+        return None
+
     def unwrap(self, token: bytes) -> tuple[bytes, bool]:
         if token[:1] not in (b"E", b"S"):
             raise KerberosFailed("the message was altered")

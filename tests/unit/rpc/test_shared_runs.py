@@ -379,7 +379,7 @@ class Crowd:
         assert self.lent() == CLIENTS
 
     def lent(self) -> int:
-        return sum(connection.outbox.lent_socket is not None for connection in self.served)
+        return sum(connection.outbox.loan is not None for connection in self.served)
 
     async def send(self, data: bytes, start: int = 0) -> None:
         """Sends the data on the sockets from `start` on, and waits until the server has it."""
@@ -478,7 +478,8 @@ async def test_the_extension_stops_reading_at_the_limit_of_calls(crowd: Crowd) -
 
 @in_crowd
 async def test_a_lone_caller_returns_to_its_transport(crowd: Crowd) -> None:
-    for call_id in (2, 3):
+    end = 4 + shared_runs.LONE_TURNS_MAX
+    for call_id in range(2, end):
         await crowd.send(frame_of("getFileInfo", STAT, call_id), start=CLIENTS - 1)
     assert crowd.lent() == CLIENTS - 1
-    assert ids(await crowd.replies())[-1] == [0, 1, 2, 3]
+    assert ids(await crowd.replies())[-1] == list(range(end))

@@ -14,6 +14,7 @@ from contextlib import ExitStack, contextmanager
 from functools import cache
 from typing import Any
 
+from hdfsd.base import native
 from hdfsd.base.errors import ConfigError, ConnectFailed, HdfsdError, KerberosFailed
 from hdfsd.security.kerberos.causes import Cause, cause_of, explained
 
@@ -24,6 +25,8 @@ typedef struct { size_t length; void *value; } buffer;
 typedef struct { u32 length; void *elements; } oid;
 typedef struct { const char *key; const char *value; } pair;
 typedef struct { u32 count; pair *elements; } pairs;
+typedef struct { size_t count; buffer *elements; } buffers;
+extern oid *GSS_C_INQ_SSPI_SESSION_KEY;
 extern oid *GSS_KRB5_NT_PRINCIPAL_NAME;
 extern oid *GSS_C_NT_HOSTBASED_SERVICE;
 u32 gss_import_name(u32 *, buffer *, oid *, void **);
@@ -36,6 +39,8 @@ u32 gss_accept_sec_context(u32 *, void **, void *, buffer *, void *, void **, oi
                            u32 *, u32 *, void **);
 u32 gss_wrap(u32 *, void *, int, u32, buffer *, int *, buffer *);
 u32 gss_unwrap(u32 *, void *, buffer *, buffer *, int *, u32 *);
+u32 gss_inquire_sec_context_by_oid(u32 *, void *, oid *, buffers **);
+u32 gss_release_buffer_set(u32 *, buffers **);
 u32 gss_display_status(u32 *, u32, int, oid *, u32 *, buffer *);
 u32 gss_release_buffer(u32 *, buffer *);
 u32 gss_release_name(u32 *, void **);
@@ -58,6 +63,8 @@ int krb5_cc_close(void *, void *);
 """
 KERBEROS_OID = bytes.fromhex("2a864886f712010202")
 SPNEGO_OID = bytes.fromhex("2b0601050502")
+NATIVE_KEY_TYPES = (KERBEROS_OID + b"\x04\x11", KERBEROS_OID + b"\x04\x12")
+"""The identifiers of aes128-cts-hmac-sha1-96 and aes256-cts-hmac-sha1-96."""
 INITIATE, ACCEPT = 1, 2
 COMPLETE, CONTINUE_NEEDED = 0, 1
 GSS_CODE, MECHANISM_CODE = 1, 2
@@ -274,12 +281,27 @@ class Context:
         )
 
     def unwrap(self, token: bytes) -> tuple[bytes, bool]:
-        view = self._ffi.from_buffer(token)
+        view = self._ffi.from_buffer(bytearray(token))  # The library rearranges its input.
         self._in.length, self._in.value = len(token), view
         major = self._lib.gss_unwrap(
             self._minor, self._handle[0], self._in, self._out, self._encrypted, self._ffi.NULL
         )
         return self._answer(major), bool(self._encrypted[0])
+
+    def native_privacy(self, sent: bytes, received: bytes) -> native.extension.Privacy | None:
+        ffi, lib = self._ffi, self._lib
+        found = ffi.new("buffers **")
+        if not native.AVAILABLE or lib.gss_inquire_sec_context_by_oid(
+            self._minor, self._handle[0], lib.GSS_C_INQ_SSPI_SESSION_KEY, found
+        ):
+            return None
+        parts = found[0].elements[0 : found[0].count]
+        values = [ffi.buffer(part.value, part.length)[:] for part in parts]
+        lib.gss_release_buffer_set(self._minor, found)
+        match values:
+            case [key, key_type] if key_type in NATIVE_KEY_TYPES:
+                return native.extension.Privacy.after(sent, received, key, os.urandom(len(key)))
+        return None
 
     def _answer(self, major: int, expected: int = COMPLETE) -> bytes:
         """Returns the output of a call. Every other status is an error, including those that only

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection
 
+from hdfsd.base import native
 from hdfsd.base.errors import SaslFailed
 from hdfsd.config.settings.security import RPC_PROTECTION_KEY, Protection
 from hdfsd.ports.login import KerberosContext
@@ -30,6 +31,21 @@ class _KerberosLayer:
         return data
 
 
+class NativeLayer:
+    """Privacy by the extension, which is several times as fast as MIT's library."""
+
+    def __init__(self, privacy: native.extension.Privacy) -> None:
+        self.privacy = privacy
+
+    def wrap(self, data: bytes) -> bytes:
+        return self.privacy.wrap(data)
+
+    def unwrap(self, token: bytes) -> bytes:
+        if (data := self.privacy.unwrap(token)) is None:
+            raise SaslFailed("A message was altered, repeated, out of order or not encrypted")
+        return data
+
+
 class _End:
     def __init__(self, context: KerberosContext, levels: Collection[Protection]) -> None:
         self.context = context
@@ -47,30 +63,33 @@ class _End:
             raise SaslFailed("The message with the protection level is too short")
         return [level for level in Protection if data[0] & level], data[1 + len(BUFFER_SIZE) :]
 
-    def _agree(self, level: Protection) -> None:
+    def _agree(self, level: Protection, sent: bytes, received: bytes) -> None:
+        """Ends the negotiation, whose last tokens were `sent` and `received`."""
         self.protection = level
-        if level is not Protection.AUTHENTICATION:
+        if level is Protection.PRIVACY and (privacy := self.context.native_privacy(sent, received)):
+            self.layer = NativeLayer(privacy)
+        elif level is not Protection.AUTHENTICATION:
             self.layer = _KerberosLayer(self.context, encrypts=level is Protection.PRIVACY)
 
 
 class GssapiServer(_End):
     """The server's end. Once it is complete, `context.peer` is the client's principal."""
 
-    _has_offered = False
+    _offer = b""
 
     def step(self, token: bytes) -> bytes:
         if not self.context.is_complete:
             # Without mutual authentication there is no answer, and the offer follows at once.
             if (answer := self.context.step(token)) or not self.context.is_complete:
                 return answer
-        if not self._has_offered:
-            self._has_offered = True
-            return self._announce(self._levels)
+        if not self._offer:
+            self._offer = self._announce(self._levels)
+            return self._offer
         # The Go client returns the whole offer, and then expects the strongest level.
         chosen, acts_as = self._read_levels(token)
         if acts_as not in (b"", self.context.peer.encode()):
             raise SaslFailed(f"{self.context.peer} can't authenticate as another principal")
-        self._agree(strongest_common(chosen, self._levels, RPC_PROTECTION_KEY))
+        self._agree(strongest_common(chosen, self._levels, RPC_PROTECTION_KEY), self._offer, token)
         return b""
 
 
@@ -81,5 +100,6 @@ class GssapiClient(_End):
         if not self.context.is_complete:
             return self.context.step(token)
         level = strongest_common(self._levels, self._read_levels(token)[0], RPC_PROTECTION_KEY)
-        self._agree(level)
-        return self._announce([level])
+        choice = self._announce([level])
+        self._agree(level, choice, token)
+        return choice

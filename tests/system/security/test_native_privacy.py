@@ -1,0 +1,90 @@
+"""The extension's encrypted tokens against those of MIT's library, with a real KDC."""
+
+from __future__ import annotations
+
+import random
+from pathlib import Path
+
+import pytest
+
+from hdfsd.base.errors import SaslFailed
+from hdfsd.config.settings.security import Protection
+from hdfsd.minicluster.realm import NAME, Realm
+from hdfsd.rpc.sasl_frames import SaslFrames
+from hdfsd.security.mechanisms.gssapi import GssapiClient, GssapiServer, NativeLayer
+from hdfsd.security.sasl import SaslMessage
+from tests.support.real.kdc import login_as
+
+pytestmark = [pytest.mark.system, pytest.mark.usefixtures("extension")]
+
+AES256, AES128 = "aes256-cts-hmac-sha1-96", "aes128-cts-hmac-sha1-96"
+SHA2 = "aes256-cts-hmac-sha384-192"
+
+
+def agreed(realm: Realm, **settings: str) -> tuple[GssapiClient, GssapiServer]:
+    """Returns both ends. The `context` of each is MIT's twin of its `layer`."""
+    context, token = login_as(realm, "alice", **settings).initiate_now(f"nn/localhost@{NAME}")
+    client = GssapiClient(context, [Protection.PRIVACY])
+    server = GssapiServer(login_as(realm, "nn", **settings).accept(), [Protection.PRIVACY])
+    while client.protection is None:
+        token = client.step(server.step(token))
+    server.step(token)
+    return client, server
+
+
+@pytest.mark.parametrize("key_type", [AES256, AES128, SHA2])
+def test_both_read_the_tokens_of_the_other(realm: Realm, tmp_path: Path, key_type: str) -> None:
+    conf, section = tmp_path / "krb5.conf", "[libdefaults]\n"
+    preference = f"{section}permitted_enctypes = {key_type} {AES256}\n"
+    conf.write_text(realm.krb5_conf.read_text().replace(section, preference))
+    ends = agreed(realm, krb5_conf=str(conf))
+    for sender, receiver in (ends, ends[::-1]):
+        assert isinstance(sender.layer, NativeLayer) == (key_type != SHA2)
+        for size in (*range(70), 4096, 100_001):
+            data = random.Random(size).randbytes(size)
+            assert receiver.context.unwrap(sender.layer.wrap(data)) == (data, True)
+            assert receiver.layer.unwrap(sender.context.wrap(data, encrypt=True)) == data
+
+
+def test_only_the_next_unaltered_encrypted_token_is_accepted(realm: Realm) -> None:
+    client, server = agreed(realm)
+    first, second = (client.layer.wrap(b"call") for _ in range(2))
+    assert first[16:32] != second[16:32]
+    flipped = [
+        (int.from_bytes(first) ^ 1 << bit).to_bytes(len(first)) for bit in range(8 * len(first))
+    ]
+    cut = [first[:size] for size in range(len(first))]
+    renumbered, reflected = first[:16] + second[16:], server.layer.wrap(b"call")
+    signed = client.context.wrap(b"call" * 20, encrypt=False)
+    for token in (*flipped, *cut, second, renumbered, reflected, signed):
+        with pytest.raises(SaslFailed):
+            server.layer.unwrap(token)
+    assert server.layer.unwrap(first) == b"call"
+    with pytest.raises(SaslFailed):
+        server.layer.unwrap(first)
+
+
+def test_a_token_may_be_rotated_as_windows_does(realm: Realm) -> None:
+    client, server = agreed(realm)
+    token = client.layer.wrap(b"call")
+    rotated = token[:7] + bytes([28]) + token[8:16] + token[-28:] + token[16:-28]
+    assert server.layer.unwrap(rotated) == server.context.unwrap(rotated)[0] == b"call"
+
+
+def test_frames_may_arrive_in_any_pieces(realm: Realm) -> None:
+    client, server = agreed(realm)
+    sender, receiver = SaslFrames(1000, is_client=True), SaslFrames(1000, is_client=False)
+    sender.layer, receiver.layer = client.layer, server.layer
+    dice = random.Random(1)
+    for _ in range(200):
+        messages = [dice.randbytes(dice.randrange(300)) for _ in range(dice.randint(1, 3))]
+        data, content = b"".join(map(sender.wrap, messages)), b""
+        cut = dice.choice((0, dice.randrange(len(data))))
+        for piece in (data[:cut], data[cut:]):
+            receiver.feed(piece)
+            content += receiver.unwrap()
+        assert content == b"".join(messages)
+        assert receiver.is_read_natively
+    receiver.feed(sender.frame_of(SaslMessage(state=SaslMessage.WRAP, token=b"other")))
+    with pytest.raises(SaslFailed, match="altered"):
+        receiver.unwrap()
