@@ -19,7 +19,7 @@ from functools import cache
 from pathlib import Path
 
 from bench.clients.namenode_client import CLIENT_METHODS, Requests
-from bench.servers.cpu_time import cpu_s
+from bench.servers.cpu_time import cpu_s, main_thread_cpu_s
 from hdfsd.wire.messages import Message, acl, client_namenode, rpc_header
 from hdfsd.wire.services import CLIENT_PROTOCOL
 
@@ -84,6 +84,8 @@ class Result:
     empty: int
     """The number of replies that found no file, or have the result `false`."""
     first_error: str
+    loop_cpu_us: float | None = None
+    """The part of `server_cpu_us` that the server's main thread has used."""
 
     def checked(self) -> Result:
         """Returns this result. Raises RuntimeError unless all calls have succeeded."""
@@ -100,17 +102,25 @@ def run(load: Load) -> Result:
     with subprocess.Popen([_built()], stdin=pipe, stdout=pipe, stderr=pipe, text=True) as caller:
         assert caller.stdin and caller.stdout and caller.stderr  # noqa: PT018
         print(*_job(load), sep="\n", file=caller.stdin, flush=True)
-        pids = [caller.pid] if load.server_pid is None else [caller.pid, load.server_pid]
         caller.stdout.readline()
-        before = [cpu_s(pid) for pid in pids]
+        before = _cpu_times(caller.pid, load.server_pid)
         caller.stdout.readline()
-        spent = [cpu_s(pid) - earlier for pid, earlier in zip(pids, before, strict=True)]
+        after = _cpu_times(caller.pid, load.server_pid)
         found = {key: value for line in caller.stdout for key, value in json.loads(line).items()}
         if caller.wait():
             raise RuntimeError(caller.stderr.read().strip())
-    client_us, *server_us = (seconds / max(found["measured"], 1) * 1e6 for seconds in spent)
+    for name, seconds in after.items():
+        found[name] = (seconds - before[name]) / max(found["measured"], 1) * 1e6
     found["first_error"] = _exception(bytes(found["first_error"]))
-    return Result(client_cpu_us=client_us, server_cpu_us=next(iter(server_us), None), **found)
+    return Result(**{"server_cpu_us": None} | found)
+
+
+def _cpu_times(client: int, server: int | None) -> dict[str, float]:
+    """Returns CPU seconds by the field of Result that is computed from them."""
+    times = {"client_cpu_us": cpu_s(client)}
+    if server is not None:
+        times |= {"server_cpu_us": cpu_s(server), "loop_cpu_us": main_thread_cpu_s(server)}
+    return times
 
 
 def allow_many_connections() -> None:

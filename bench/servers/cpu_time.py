@@ -23,6 +23,10 @@ def cpu_s(pid: int) -> float:
     return own_cpu_s(pid) + (int(fields[13]) + int(fields[14])) / TICKS_PER_S
 
 
+def main_thread_cpu_s(pid: int) -> float:
+    return int(Path(f"/proc/{pid}/schedstat").read_text().split()[0]) / 1e9
+
+
 def cpu_times(pids: Iterable[int]) -> dict[int, float]:
     """Returns the CPU seconds of each process that is still running, by process id."""
     found = {}
