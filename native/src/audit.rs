@@ -15,12 +15,13 @@ const STICKY: u16 = 0o1000;
 
 /// The values of `rpc.runs.RunAudit`.
 #[derive(FromPyObject)]
-pub struct Audit<'py>(PyBackedStr, Object<'py>, Object<'py>);
+pub struct Audit<'py>(PyBackedStr, Object<'py>, Object<'py>, Object<'py>);
 
 /// The lines of a run. The last one is unfinished while its call may still be declined.
 pub struct Lines<'a, 'py> {
-    head: &'a [u8],
-    tails: &'a Object<'py>,
+    head: Vec<u8>,
+    tails: Object<'py>,
+    parts_of: &'a Object<'py>,
     write: &'a Object<'py>,
     last_tail: Option<(Object<'py>, PyBackedStr)>,
     text: Vec<u8>,
@@ -29,13 +30,31 @@ pub struct Lines<'a, 'py> {
 }
 
 impl<'a, 'py> Lines<'a, 'py> {
-    pub fn new(Audit(head, tails, write): &'a Audit<'py>, calls: usize) -> Self {
-        let (head, text) = (head.as_bytes(), Vec::with_capacity(calls.min(64) * LINE_BYTES));
-        Self { head, tails, write, last_tail: None, text, finished: 0, has_permission: false }
+    pub fn new(Audit(head, tails, parts_of, write): &'a Audit<'py>, calls: usize) -> Self {
+        let (head, tails) = (head.as_bytes().to_vec(), tails.clone());
+        let text = Vec::with_capacity(calls.min(64) * LINE_BYTES);
+        Self {
+            head,
+            tails,
+            parts_of,
+            write,
+            last_tail: None,
+            text,
+            finished: 0,
+            has_permission: false,
+        }
+    }
+
+    /// Makes the next lines show this caller.
+    pub fn set_caller(&mut self, caller: Object<'py>) -> PyResult<()> {
+        let (head, tails): (PyBackedStr, _) = self.parts_of.call1((caller,))?.extract()?;
+        head.as_bytes().clone_into(&mut self.head);
+        (self.tails, self.last_tail) = (tails, None);
+        Ok(())
     }
 
     pub fn begin(&mut self, path: &str) {
-        self.text.extend_from_slice(self.head);
+        self.text.extend_from_slice(&self.head);
         write_escaped(&mut self.text, path);
         self.text.extend_from_slice(b"\tdst=null\tperm=");
         self.has_permission = false;

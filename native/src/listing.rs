@@ -53,7 +53,9 @@ pub fn get_listing<'py>(
             if let Some((locations, address)) = locating.take() {
                 locator = Some(Locator::of(locations, address)?);
             }
-            chosen = Some(present(locator.as_mut())?);
+            let locator = present(locator.as_mut())?;
+            locator.set_reader(run.own_address(call)?)?;
+            chosen = Some(locator);
         }
         let mut page = Page::copy(&mut reader, chosen, call, &request, limit)?;
         call.write_header(&mut page.header, run.state_id);

@@ -3,7 +3,7 @@
 //!
 //! The event loop looks up a few numbers for each block. The replies are ten times as large, and
 //! any thread can encode them from these numbers (`sending`). Python prepares the bytes of each
-//! storage once for a run of calls.
+//! storage once for the consecutive calls of one host.
 
 use std::ops::Range;
 
@@ -60,6 +60,7 @@ pub fn get_block_locations<'py>(
         // An attribute may keep even the superuser from reading.
         require(!tree.xattrs.has(row)?)?;
         require(atime_min_ms.is_none_or(|least| tree.atimes.get(row) >= least))?;
+        locator.set_reader(run.own_address(call)?)?;
         let file = locator.look_up(&closed_blocks(tree, row)?, offset, length)?;
         Ok(locator.found.add_reply(call, run.state_id, file))
     })?;
@@ -86,7 +87,7 @@ struct Found {
     replies: Vec<(Range<usize>, File)>,
     headers: Vec<u8>,
     blocks: Vec<Located>,
-    storages: HashMap<i32, Storage>,
+    storages: Vec<Storage>,
     size: usize,
 }
 
@@ -103,7 +104,8 @@ struct Located {
     block: Block,
     offset: i64,
     is_wanted: bool,
-    holders: [Option<i32>; WIDTH],
+    /// The indexes into `Found::storages`.
+    holders: [Option<usize>; WIDTH],
 }
 
 struct Storage {
@@ -117,6 +119,8 @@ pub struct Locator<'py> {
     blocks: BlockMap<'py>,
     locations: Object<'py>,
     address: Object<'py>,
+    /// The index into `Found::storages` of each storage that was prepared for this address.
+    prepared: HashMap<i32, usize>,
     found: Found,
 }
 
@@ -125,7 +129,24 @@ impl<'py> Locator<'py> {
     pub fn of(locations: Object<'py>, address: Object<'py>) -> PyResult<Self> {
         let (pool, seed, tables) = call!(locations, for_locating()).extract()?;
         let found = Found { pool, seed, ..Found::default() };
-        Ok(Self { blocks: BlockMap::of(&tables)?, locations, address, found })
+        Ok(Self {
+            blocks: BlockMap::of(&tables)?,
+            locations,
+            address,
+            prepared: HashMap::new(),
+            found,
+        })
+    }
+
+    /// Orders the next replicas for the reader at another address, if there is one.
+    pub fn set_reader(&mut self, address: Option<Object<'py>>) -> PyResult<()> {
+        if let Some(address) = address {
+            if address.ne(&self.address)? {
+                self.address = address;
+                self.prepared.clear();
+            }
+        }
+        Ok(())
     }
 
     /// Writes the LocatedBlocksProto of a whole file, without tokens.
@@ -156,14 +177,16 @@ impl<'py> Locator<'py> {
     /// replicas.
     fn locate(&mut self, id: i64, offset: i64, is_wanted: bool) -> Outcome<usize> {
         let row = self.blocks.row(id)?;
-        let holders = {
+        let indexes = {
             let mut holders = self.blocks.holders(row);
             [(); WIDTH].map(|()| holders.next())
         };
-        present(holders[0])?;
+        present(indexes[0])?;
         let mut size = BLOCK_BYTES + self.found.tokens.as_ref().map_or(0, Template::size);
-        for index in holders.into_iter().flatten() {
-            let storage = self.storage(index)?;
+        let mut holders = [None; WIDTH];
+        for (holder, index) in holders.iter_mut().zip(indexes.into_iter().flatten()) {
+            let place = *holder.insert(self.prepare(index)?);
+            let storage = &self.found.storages[place];
             size += REPLICA_BYTES + storage.node.len() + storage.id.len();
         }
         let (length, stamp) = (self.blocks.lengths.get(row), self.blocks.stamps.get(row));
@@ -172,14 +195,17 @@ impl<'py> Locator<'py> {
         Ok(size)
     }
 
-    fn storage(&mut self, index: i32) -> Outcome<&Storage> {
-        if !self.found.storages.contains_key(&index) {
-            let prepared = call!(self.locations, prepared_location(index, &self.address));
-            let (distance, node, kind, id): (_, PyBackedBytes, _, _) =
-                present(prepared.extract()?)?;
-            self.found.storages.insert(index, Storage { distance, node: node.to_vec(), kind, id });
+    /// Returns the place of a storage in `Found::storages`.
+    fn prepare(&mut self, index: i32) -> Outcome<usize> {
+        if let Some(&place) = self.prepared.get(&index) {
+            return Ok(place);
         }
-        Ok(&self.found.storages[&index])
+        let prepared = call!(self.locations, prepared_location(index, &self.address));
+        let (distance, node, kind, id): (_, PyBackedBytes, _, _) = present(prepared.extract()?)?;
+        let place = self.found.storages.len();
+        self.found.storages.push(Storage { distance, node: node.to_vec(), kind, id });
+        self.prepared.insert(index, place);
+        Ok(place)
     }
 }
 
@@ -235,7 +261,7 @@ impl Found {
     /// Writes a LocatedBlockProto.
     fn write_block(&self, out: &mut Vec<u8>, located: &Located, random: &mut fastrand::Rng) {
         let holders = located.holders.iter().flatten();
-        let mut storages: Vec<_> = holders.map(|index| &self.storages[index]).collect();
+        let mut storages: Vec<_> = holders.map(|&place| &self.storages[place]).collect();
         random.shuffle(&mut storages);
         storages.sort_by_key(|storage| storage.distance);
 

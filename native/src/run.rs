@@ -7,7 +7,7 @@ use pyo3::types::{PyBytes, PyDict, PyList};
 
 use crate::audit::{Audit, Lines};
 use crate::edits::CallId;
-use crate::objects::Object;
+use crate::objects::{Object, attr};
 use crate::outcome::{Outcome, attempted, present, require};
 use crate::output::Output;
 
@@ -30,10 +30,13 @@ pub struct Run<'py> {
     pub state_id: Option<i64>,
     bytes_max: usize,
     audit: Option<Audit<'py>>,
+    senders: Option<Bound<'py, PyList>>,
 }
 
 pub struct Call<'a> {
     pub id: CallId<'a>,
+    /// The index of the call among the run's events.
+    index: usize,
     retry_count: i32,
     pub state_id: Option<i64>,
     pub parameter: &'a [u8],
@@ -98,8 +101,14 @@ impl<'py> Run<'py> {
             let Some(request) = attempted(self.request(index))? else { break };
             let (number, client, retry_count, state_id, _, parameter, context) = request;
             let id = CallId { client: client.as_bytes(), number };
+            if let Some(lines) = &lines {
+                if let Some(caller) = self.own_caller(index)? {
+                    lines.borrow_mut().set_caller(caller)?;
+                }
+            }
             let audit = lines.as_ref().map(|lines| lines as &dyn Notes);
-            let call = Call { id, retry_count, state_id, parameter: parameter.as_bytes(), audit };
+            let call =
+                Call { id, index, retry_count, state_id, parameter: parameter.as_bytes(), audit };
             let Some(size) = attempted(serve(&call))? else { break };
             if let Some(lines) = &lines {
                 lines.borrow_mut().finish(context)?;
@@ -110,6 +119,18 @@ impl<'py> Run<'py> {
             lines.into_inner().write()?;
         }
         Ok(index - self.start)
+    }
+
+    /// Returns the address of the call's client, if the run is shared by several connections.
+    pub fn own_address(&self, call: &Call) -> PyResult<Option<Object<'py>>> {
+        let Some(caller) = self.own_caller(call.index)? else { return Ok(None) };
+        Ok(Some(attr!(caller.address)))
+    }
+
+    fn own_caller(&self, index: usize) -> PyResult<Option<Object<'py>>> {
+        let Some(senders) = &self.senders else { return Ok(None) };
+        let sender = senders.get_item(index)?;
+        Ok(Some(attr!(sender.caller)))
     }
 
     /// Returns the request at `index`. Declines other events, other methods, and all attempts of a

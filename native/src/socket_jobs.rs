@@ -20,7 +20,7 @@ pub struct Receiving {
     /// The received bytes. There are none if the socket has ended or failed.
     pub data: Vec<u8>,
     /// The content of `data`, if that is one protected frame.
-    pub decrypted: Option<Vec<u8>>,
+    decrypted: Option<Vec<u8>>,
 }
 
 impl Receiving {
@@ -38,8 +38,12 @@ impl Receiving {
     }
 
     /// Returns the bytes in which calls may be found.
-    pub fn content(&self) -> Option<&[u8]> {
-        if self.protection.is_some() { self.decrypted.as_deref() } else { Some(&self.data) }
+    pub fn content(&self) -> &[u8] {
+        if self.protection.is_some() {
+            self.decrypted.as_deref().unwrap_or(&[])
+        } else {
+            &self.data
+        }
     }
 }
 

@@ -44,8 +44,12 @@ pub struct Sockets {
 struct Link {
     /// A `rpc.shared_runs.Member`.
     owner: Py<PyAny>,
+    peer: Py<PyAny>,
     is_closing: Py<PyAny>,
     protection: Protection,
+    /// The request header and the run key of the last data, if that was a grouped call. They save
+    /// a look into the owner, which is seldom in the processor's cache.
+    last_call: Option<(Py<PyBytes>, Py<PyAny>)>,
     /// Whether Python neither has pending output for the socket nor must protect its output.
     takes_frames: bool,
     /// The index of the socket's entry in `Sockets::queued`.
@@ -57,6 +61,26 @@ impl Link {
     /// informs the owner, and another file may then get its number.
     fn is_open(&self, py: Python) -> PyResult<bool> {
         Ok(!self.is_closing.bind(py).call0()?.is_truthy()?)
+    }
+
+    /// Returns the run key and the request, if the data is one call for which the owner has a key.
+    fn single_call<'py>(
+        &mut self,
+        received: &Receiving,
+        requests: &mut Requests<'py>,
+    ) -> PyResult<Option<(&Py<PyAny>, Object<'py>)>> {
+        let mut input = Input(received.content());
+        let Some(call) = requests.next(&mut input)?.filter(|_| input.0.is_empty()) else {
+            return Ok(None);
+        };
+        let (py, header) = (call.py(), &requests.method);
+        if self.last_call.as_ref().is_none_or(|(last, _)| last.as_bytes(py) != header.as_bytes()) {
+            let owner = self.owner.bind(py);
+            let Ok(keys) = attr!(owner.run_keys).cast_into::<PyDict>() else { return Ok(None) };
+            self.last_call =
+                keys.get_item(header)?.map(|key| (header.clone().unbind(), key.unbind()));
+        }
+        Ok(self.last_call.as_ref().map(|(_, key)| (key, call)))
     }
 
     fn queue(&mut self, queued: &mut Vec<Option<Sending>>, job: Sending) {
@@ -88,6 +112,7 @@ impl Sockets {
         &mut self,
         socket: RawFd,
         owner: Py<PyAny>,
+        peer: Py<PyAny>,
         is_closing: Py<PyAny>,
         protection: Option<Py<PrivateFrames>>,
     ) -> bool {
@@ -96,7 +121,15 @@ impl Sockets {
         }
         self.by_owner.insert(owner.as_ptr().addr(), socket);
         let protection = protection.map(Arc::new);
-        let link = Link { owner, is_closing, protection, takes_frames: false, queued_at: None };
+        let link = Link {
+            owner,
+            peer,
+            is_closing,
+            protection,
+            last_call: None,
+            takes_frames: false,
+            queued_at: None,
+        };
         self.links.insert(socket, link);
         true
     }
@@ -123,17 +156,20 @@ impl Sockets {
         let (mut grouped_bytes, others) = (0, PyDict::new(py));
         let mut requests = Requests::new(request, frame_bytes_max)?;
         for job in self.read_ready(&others)? {
-            let owner = self.links[&job.socket].owner.bind(py);
-            match (&groups, single_call(owner, &job, &mut requests)?) {
+            let link = self.links.get_mut(&job.socket).expect("only known sockets are read");
+            match (&groups, link.single_call(&job, &mut requests)?) {
                 (Some(groups), Some((key, call))) => {
-                    groups.get_item(key)?.set_item(owner, call)?;
-                    attr!(owner.peer).setattr(intern!(py, "received_ns"), &now_ns)?;
+                    groups.get_item(key)?.set_item(&link.owner, call)?;
+                    link.peer.setattr(py, intern!(py, "received_ns"), &now_ns)?;
                     grouped_bytes += job.data.len();
                     if let Some(frames) = &job.protection {
                         frames.get().consume();
                     }
                 }
-                _ => others.set_item(owner, PyBytes::new(py, &job.data))?,
+                _ => {
+                    link.last_call = None;
+                    others.set_item(&link.owner, job.data)?;
+                }
             }
         }
         Ok((grouped_bytes, others))
@@ -229,23 +265,5 @@ impl Sockets {
         let mut event = libc::epoll_event { events: libc::EPOLLIN as u32, u64: socket as u64 };
         // SAFETY: the event outlives the call.
         unsafe { libc::epoll_ctl(self.fileno(), operation, socket, &mut event) == 0 }
-    }
-}
-
-/// Returns the run key and the request, if the data is exactly one call whose key the owner has.
-fn single_call<'py>(
-    owner: &Object<'py>,
-    received: &Receiving,
-    requests: &mut Requests<'py>,
-) -> PyResult<Option<(Object<'py>, Object<'py>)>> {
-    let (Some(content), Ok(keys)) =
-        (received.content(), attr!(owner.run_keys).cast_into::<PyDict>())
-    else {
-        return Ok(None);
-    };
-    let mut input = Input(content);
-    match requests.next(&mut input)? {
-        Some(call) if input.0.is_empty() => Ok(keys.get_item(&requests.method)?.zip(Some(call))),
-        _ => Ok(None),
     }
 }

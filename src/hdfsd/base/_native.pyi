@@ -118,6 +118,7 @@ class Sockets:
         self,
         socket: int,
         owner: object,
+        peer: object,
         is_closing: Callable[[], bool],
         protection: PrivateFrames | None,
     ) -> bool: ...

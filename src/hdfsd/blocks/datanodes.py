@@ -151,6 +151,7 @@ class DataNode:
         "host",
         "in_service",
         "info",
+        "info_bytes",
         "info_port",
         "info_secure_port",
         "invalidate",
@@ -244,6 +245,8 @@ class DataNode:
         self.reconstructions: deque[Reconstruction] = deque()
         self.info: hdfs.DatanodeInfoProto | None = None
         """The node's description for clients, as of its last heartbeat; None until it is needed."""
+        self.info_bytes = b""
+        """The serialised `info`. It is valid only while that is not None."""
         self.recoveries: dict[BlockId, None] = {}
         self.invalidate = Deletions()
 

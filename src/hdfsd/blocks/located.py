@@ -37,8 +37,14 @@ def node_info(node: DataNode) -> hdfs.DatanodeInfoProto:
     """Returns the description of a node for clients. It is created once per heartbeat, and the
     caller must not change it."""
     if node.info is None:
-        node.info = _make_info(node)
+        node.info, node.info_bytes = _make_info(node), b""
     return node.info
+
+
+def serialised_node_info(node: DataNode) -> bytes:
+    if node.info is None or not node.info_bytes:
+        node.info_bytes = node_info(node).SerializeToString()
+    return node.info_bytes
 
 
 def _make_info(node: DataNode) -> hdfs.DatanodeInfoProto:

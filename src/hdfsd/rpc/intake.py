@@ -11,7 +11,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable, Hashable
+from collections.abc import Awaitable, Callable, Hashable, Sequence
 
 from hdfsd.base.errors import AuthorizationFailed, InvariantBroken, IOFault, RemoteFault
 from hdfsd.ports.login import Login
@@ -23,7 +23,7 @@ from hdfsd.rpc.peer import Peer
 from hdfsd.rpc.policy import CallPolicy
 from hdfsd.rpc.protocol_principals import refusal, require_allowed
 from hdfsd.rpc.routes import Routes
-from hdfsd.rpc.runs import Run
+from hdfsd.rpc.runs import Run, Sender
 from hdfsd.security.kerberos.names import PrincipalName
 from hdfsd.wire.messages import rpc_header
 from hdfsd.wire.services import PROTOCOL_META_INFO, RetryClass
@@ -166,10 +166,10 @@ class Intake:
         index: int,
         bytes_max: int,
         *,
-        is_shared: bool = False,
+        senders: Sequence[Sender] | None = None,
     ) -> int:
         """Offers the admitted requests from `index` on to the extension, and returns the number
-        that it has answered. `is_shared` says that each came on a connection of its own.
+        that it has answered. With `senders`, each came on a connection of its own.
 
         The HA state is checked, and the replies are held, for the run as a whole. The extension
         leaves the calls that would have to wait for their state id.
@@ -181,6 +181,7 @@ class Intake:
         stages, method = self._policy.stages, route.method
         state_id = None if self._state_id is None else self._state_id()
         run = Run(caller, events, index, header, self._repeats.retries, state_id, bytes_max)
+        run.senders = senders
         try:
             if stages.check_state is not None:
                 stages.check_state(method)
@@ -194,7 +195,7 @@ class Intake:
             return len(events) - index
         if count:
             self._native_counts.answered[method.name] += count
-            held = HeldRun(peer, method, count, frames, count if is_shared else 1)
+            held = HeldRun(peer, method, count, frames, count if senders else 1)
             if stages.hold is not None and stages.hold(held, _IN_THE_FRAMES):
                 peer.defer(held, count)
             else:

@@ -144,12 +144,12 @@ class Peer:
         call.began_ns = self.mark_ns
         call.counts = self.end_dispatch(call.method, 0)
 
-    def defer_shared(self, run: HeldRun, began_ns: int) -> None:
-        """Counts this client's call in a shared run whose replies are held."""
-        self.mark_ns = began_ns
-        self.defer(run, 1)
-        if self.unanswered >= self._server.limits.unanswered_max and self.connection is not None:
-            self.connection.update_reading()
+    def count_held(self, change: int) -> None:
+        """Adds or removes this client's call in a shared run whose replies are held."""
+        self.unanswered += change
+        if (connection := self.connection) is not None:
+            if not connection.is_reading or self.unanswered >= self._server.limits.unanswered_max:
+                connection.update_reading()
 
     # -- long calls
 

@@ -118,8 +118,8 @@ class Stages:
     """Takes an rpc.call.Call that `check_state` has refused. If the refusal should wait, it returns
     an awaitable that says whether to serve the call after all."""
     run_key: Callable[[Method, Caller], Hashable] | None = None
-    """Returns everything but the user's name that a method's run handler reads from a caller. Calls
-    of several connections share a run only if it is equal. It must be known before the first
+    """Returns everything but the user's name that a method's run handler reads from `Run.caller`.
+    Calls of several connections share a run only if it is equal. It must be known before the first
     call."""
     routers: Routers | None = None
     """The callers whose calls count as those of their clients, from the run handler on."""

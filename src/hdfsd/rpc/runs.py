@@ -6,15 +6,26 @@ The first call that it leaves goes to the method's ordinary handler.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Protocol, TypeAlias
 
 from hdfsd.rpc.connection import Caller, ServerEvent
 
-RunAudit: TypeAlias = tuple[str, Mapping[bytes, str], Callable[[bytes], None]]
-"""A handler's inputs for the audit log: the text of a line up to the path, the text after the
-permission by caller context, and the function that takes the lines."""
+LineParts: TypeAlias = tuple[str, Mapping[bytes, str]]
+"""The text of an audit line up to the path, and the text after the permission by caller context."""
+RunAudit: TypeAlias = tuple[
+    str, Mapping[bytes, str], Callable[[Caller], LineParts], Callable[[bytes], None]
+]
+"""A handler's inputs for the audit log: the LineParts of the run's caller, the function that
+returns those of another caller, and the function that takes the lines."""
+
+
+class Sender(Protocol):
+    """The connection on which a call has arrived."""
+
+    @property
+    def caller(self) -> Caller | None: ...
 
 
 @dataclass(slots=True)
@@ -35,6 +46,9 @@ class Run:
     """The size of the replies at which the handler stops."""
     audit: RunAudit | None = None
     """The audit log of the answered calls; None if they are not logged."""
+    senders: Sequence[Sender] | None = None
+    """The list of each event's connection, if several share the run. The audit log and the order
+    of replicas follow their callers."""
 
 
 class Replies(Protocol):

@@ -16,8 +16,9 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections import defaultdict
-from collections.abc import Callable, Hashable, Iterable
-from dataclasses import dataclass, field
+from collections.abc import Callable, Hashable, Iterable, Sequence
+from dataclasses import dataclass
+from functools import partial
 from typing import Protocol, cast
 from weakref import WeakValueDictionary
 
@@ -88,7 +89,7 @@ class SharedRuns:
     def __init__(self, server: Server) -> None:
         self._server = server
         self._intake = server.intake
-        self._now_ns = server.clock.now_ns
+        self.now_ns = server.clock.now_ns
         self._keys: WeakValueDictionary[Hashable, RunKey] = WeakValueDictionary()
         self._arrived: dict[Member, bytes] = {}
         self._ungathered = 0
@@ -118,7 +119,7 @@ class SharedRuns:
                 self._sockets.fileno(), self.send_together, self._serve_sockets
             )
         socket = transport.get_extra_info("socket").fileno()
-        is_added = self._sockets.add(socket, member, transport.is_closing, protection)
+        is_added = self._sockets.add(socket, member, member.peer, transport.is_closing, protection)
         return Loan(self._sockets, socket) if is_added else None
 
     def close(self) -> None:
@@ -136,7 +137,7 @@ class SharedRuns:
             groups if server.scheduler is None else None,
             Request,
             server.limits.frame_bytes_max,
-            self._now_ns(),
+            self.now_ns(),
         )
         server.counts.received_bytes += grouped_bytes
         self._ready = sum(map(len, groups.values()), len(others))
@@ -156,7 +157,7 @@ class SharedRuns:
             work()
             return
         sockets.is_queueing = True
-        self._send_by_ns = self._now_ns() + QUEUED_NS_MAX
+        self._send_by_ns = self.now_ns() + QUEUED_NS_MAX
         try:
             work()
         finally:
@@ -174,9 +175,9 @@ class SharedRuns:
             member.peer.outbox.send(frame)
 
     def _send_if_due(self) -> None:
-        if self._sockets is not None and self._now_ns() > self._send_by_ns:
+        if self._sockets is not None and self.now_ns() > self._send_by_ns:
             self._send_queued(self._sockets)
-            self._send_by_ns = self._now_ns() + QUEUED_NS_MAX
+            self._send_by_ns = self.now_ns() + QUEUED_NS_MAX
 
     def _send_queued(self, sockets: native.extension.Sockets) -> None:
         sent_bytes, unsent = sockets.send_queued()
@@ -207,7 +208,7 @@ class SharedRuns:
                 member.lend_socket()
 
     def _serve(self, arrived: dict[Member, bytes], groups: Groups) -> None:
-        now_ns = self._now_ns()
+        now_ns = self.now_ns()
         for member, data in arrived.items():
             try:
                 member.take_call(data, now_ns, groups)
@@ -237,9 +238,9 @@ class SharedRuns:
         empty_runs, events = 0, cast(list[ServerEvent], requests)
         while index < len(members):
             if is_shared and empty_runs < EMPTY_RUNS_MAX and index + 1 < len(members):
-                peers = _Peers(self, members, index, self._now_ns())
+                peers = _Peers(self, members, index, self.now_ns())
                 count = self._intake.offer_run(
-                    peers, caller, events, index, BYTES_MAX, is_shared=True
+                    peers, caller, events, index, BYTES_MAX, senders=members
                 )
                 index += count
                 empty_runs = 0 if count else empty_runs + 1
@@ -253,10 +254,6 @@ def _abort(*members: Member) -> None:
     log.exception("unexpected error: closing %d connections", len(members))
     for member in members:
         member.peer.abort()
-
-
-def _encoded(frames: Frames) -> bytes:
-    return frames if isinstance(frames, bytes) else frames.finish()[1]
 
 
 def _split(data: bytes) -> list[bytes]:
@@ -276,10 +273,11 @@ class _Peers:
     start: int
     """The index of the connection that has made the run's first call."""
     began_ns: int
-    held: list[HeldRun] = field(default_factory=list)
+    held: Sequence[Peer] = ()
 
     def send_frames(self, frames: Frames) -> None:
-        self.runs.send_each(self.members, self.start, _encoded(frames))
+        data = frames if isinstance(frames, bytes) else frames.finish()[1]
+        self.runs.send_each(self.members, self.start, data)
 
     def end_dispatch(self, method: Method, answered: int) -> MethodCounts:
         first = self.members[self.start].peer  # All calls of a run count for the same user.
@@ -287,18 +285,18 @@ class _Peers:
         return first.end_dispatch(method, answered)
 
     def defer(self, call: HeldRun, count: int) -> None:
-        for index, frame in enumerate(_split(_encoded(call.frames)), self.start):
-            peer = self.members[index].peer
-            self.held.append(part := HeldRun(peer, call.method, 1, frame))
-            peer.defer_shared(part, self.began_ns)
+        call.counts = self.end_dispatch(call.method, 0)
+        self.held = [member.peer for member in self.members[self.start : self.start + count]]
+        for peer in self.held:
+            peer.count_held(1)
 
     def release(self, run: HeldRun) -> None:
-        self.runs.send_together(self._release_each)
-
-    def _release_each(self) -> None:
-        for part in self.held:
-            part.connection.release(part)
+        run.counts.calls += run.count
+        run.counts.nanos += run.count * (self.runs.now_ns() - self.began_ns)
+        for peer in self.held:
+            peer.count_held(-1)
+        self.runs.send_together(partial(self.send_frames, run.frames))
 
     def abort(self) -> None:
-        for part in self.held:
-            part.connection.abort()
+        for peer in self.held:
+            peer.abort()

@@ -54,7 +54,7 @@ class ServedNameNode(HandlerRig):
             repeat=partial(repeat, self.state),
             audit=stage,
             routers=RoutedCalls(users) if (users := self.settings.ip_proxy_users) else None,
-            run_key=run_key if stage is None else stage.run_key,
+            run_key=run_key,
         )
         self._network = OneAddress()
 

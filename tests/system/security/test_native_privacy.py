@@ -2,18 +2,32 @@
 
 from __future__ import annotations
 
+import asyncio
 import random
+from contextlib import AsyncExitStack
 from pathlib import Path
+from unittest.mock import patch
 
 import pytest
+import uvloop
 
 from hdfsd.base.errors import SaslFailed
+from hdfsd.base.ids import Address
 from hdfsd.config.settings.security import Protection
+from hdfsd.io.network import TcpNetwork
+from hdfsd.io.randomness import RealDice
+from hdfsd.io.security.gssapi import Context
 from hdfsd.minicluster.realm import NAME, Realm
+from hdfsd.rpc.client import RpcClient
+from hdfsd.rpc.outbox import Outbox
 from hdfsd.rpc.sasl_frames import SaslFrames
+from hdfsd.rpc.served_connection import ServedConnection
 from hdfsd.security.mechanisms.gssapi import GssapiClient, GssapiServer, NativeLayer
 from hdfsd.security.sasl import SaslMessage
+from hdfsd.wire.messages import client_namenode
+from hdfsd.wire.services import CLIENT_PROTOCOL
 from tests.support.real.kdc import login_as
+from tests.unit.rpc.test_runs_sent_elsewhere import with_a_file
 
 pytestmark = [pytest.mark.system, pytest.mark.usefixtures("extension")]
 
@@ -88,3 +102,42 @@ def test_frames_may_arrive_in_any_pieces(realm: Realm) -> None:
     receiver.feed(sender.frame_of(SaslMessage(state=SaslMessage.WRAP, token=b"other")))
     with pytest.raises(SaslFailed, match="altered"):
         receiver.unwrap()
+
+
+def test_a_crowd_whose_clients_use_the_library_shares_runs(realm: Realm) -> None:
+    node = with_a_file()
+    nn, alice = (
+        TcpNetwork(login_as(realm, name, rpc_protection=(Protection.PRIVACY,)))
+        for name in ("nn", "alice")
+    )
+    native_privacy = Context.native_privacy
+
+    def only_for_servers(context: Context, *tokens: bytes) -> object:
+        return None if context.service else native_privacy(context, *tokens)
+
+    async def lengths(clients: list[RpcClient], path: str) -> set[int]:
+        request = client_namenode.GetFileInfoRequestProto(src=path)
+        calls = (one.call("getFileInfo", request, deadline_ms=60_000) for one in clients)
+        return {reply.fs.length for reply in await asyncio.gather(*calls)}
+
+    async def play() -> None:
+        async with AsyncExitStack() as stack:
+            await node.server.start(nn, Address("127.0.0.1", 0))
+            stack.push_async_callback(node.server.stop)
+            clients = [
+                RpcClient(
+                    alice, node.server.address, CLIENT_PROTOCOL, dice=RealDice(), user="alice"
+                )
+                for _ in range(50)
+            ]
+            for client in clients:
+                stack.push_async_callback(client.close)
+            # Python answers for the root, and reads two calls that arrive together.
+            for _ in range(3):
+                assert await lengths(clients, "/") == {0}
+                assert await lengths(clients * 2, "/f") == await lengths(clients, "/f") == {180}
+            with patch.object(ServedConnection, "take_call"), patch.object(Outbox, "send"):
+                assert await lengths(clients, "/f") == {180}
+
+    with patch.object(Context, "native_privacy", only_for_servers):
+        uvloop.run(play())

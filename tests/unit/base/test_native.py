@@ -1,6 +1,7 @@
 import os
 import subprocess
 import sys
+from pathlib import Path
 
 import pytest
 
@@ -28,3 +29,11 @@ def test_a_variable_turns_it_off() -> None:
 def test_an_installation_without_it_knows_why() -> None:
     without = "import sys; sys.modules['hdfsd.base._native'] = None"
     assert output_of(f"{without}; {SHOW}", "").startswith("False this installation was built")
+
+
+@pytest.mark.soak
+@pytest.mark.usefixtures("extension")
+def test_loom_finds_no_race_between_the_loop_and_its_helpers() -> None:
+    models = Path(__file__).parents[3] / "native/models"
+    output = subprocess.check_output(["cargo", "test", "--locked", "--lib"], cwd=models, text=True)
+    assert "ok. 2 passed" in output

@@ -8,6 +8,7 @@ from contextlib import closing
 from functools import wraps
 from itertools import product
 from typing import Any
+from unittest.mock import patch
 
 import pytest
 import uvloop
@@ -23,6 +24,8 @@ from hdfsd.rpc import shared_runs
 from hdfsd.rpc.connection import ClientConnection, Response
 from hdfsd.rpc.dispatcher import TOO_LATE
 from hdfsd.rpc.impersonation import Impersonation
+from hdfsd.rpc.outbox import Outbox
+from hdfsd.rpc.served_connection import ServedConnection
 from hdfsd.rpc.server import ServerLimits
 from hdfsd.rpc.service_authorization import ServiceAuthorization
 from hdfsd.rpc.service_policy import service_rules
@@ -165,7 +168,7 @@ async def test_replies_edits_audit_log_and_counts_are_those_of_python(
     assert shared.contents(call_ids) == python.contents(call_ids)
     assert logs[0].text.splitlines() == logs[1].text.splitlines()
     assert bool(logs[0].text) == is_audited
-    assert (shared.longest_run > 1) == ("dfs__namenode__audit__log__with__remote__port" not in keys)
+    assert shared.longest_run > 1
     by_user = [
         {
             (user, method): (counts.calls, counts.failures)
@@ -176,6 +179,29 @@ async def test_replies_edits_audit_log_and_counts_are_those_of_python(
     ]
     assert by_user[0] == by_user[1]
     assert shared.server.counts.received_bytes == python.server.counts.received_bytes
+
+
+@in_loop
+async def test_each_host_of_a_run_finds_its_own_replica_first() -> None:
+    node = with_a_file()
+    node.ask("mkdirs", c.MkdirsRequestProto(src="/d", masked={"perm": 0o755}, createParent=True))
+    hosts = [node.nodes[name].datanodeID.ipAddr for name in random_calls.NODES[:3]] * 2
+    peers = [await connect(node, Peer(host, 1)) for host in hosts]
+
+    async def answers(method: str, parameter: bytes) -> list[Any]:
+        node.server.routes.find(read_delimited(METHODS[method].request_header, 0)[0])
+        node.longest_run = 0
+        replies = await turn(peers, [frame_of(method, parameter, 1)] * len(peers))
+        assert node.longest_run == len(peers)
+        return [METHODS[method].response.FromString(reply.payload) for (reply,) in replies]
+
+    files = await answers("getBlockLocations", LOCATE)
+    node.ask("rename", c.RenameRequestProto(src="/f", dst="/d/f"), call_id=8)
+    listing = c.GetListingRequestProto(src="/d", startAfter=b"", needLocation=True)
+    pages = await answers("getListing", listing.SerializeToString())
+    files += [page.dirList.partialListing[0] for page in pages]
+    for host, file in zip(hosts * 2, files, strict=True):
+        assert {block.locs[0].id.ipAddr for block in file.locations.blocks} == {host}
 
 
 @in_loop
@@ -211,10 +237,10 @@ async def test_few_declined_calls_are_offered_twice(
     peers, offers = [*await three(node), *await three(node)], []
     offer = node.server.intake.offer_run
 
-    def note_shared(*arguments: Any, is_shared: bool = False) -> int:
-        if is_shared:
+    def note_shared(*arguments: Any, senders: Any = None) -> int:
+        if senders:
             offers.append(arguments)
-        return offer(*arguments, is_shared=is_shared)
+        return offer(*arguments, senders=senders)
 
     monkeypatch.setattr(node.server.intake, "offer_run", note_shared)
     root = c.GetFileInfoRequestProto(src="/").SerializeToString()
@@ -349,9 +375,9 @@ async def test_a_server_that_is_not_busy_answers_at_once(
     assert [len(node.send(peer, [frame])) for frame in mkdirs(1, 2, 3)] == [1, 1, 0]
 
 
-CLIENTS = 30
-"""Enough clients for the extension to read their sockets, and for a run whose replies are encoded
-later (rpc.runs.Replies)."""
+CLIENTS = 50
+"""Enough clients for the extension to read their sockets on two threads, and for a run whose
+replies are encoded later (rpc.runs.Replies)."""
 
 
 class Crowd:
@@ -483,3 +509,68 @@ async def test_a_lone_caller_returns_to_its_transport(crowd: Crowd) -> None:
         await crowd.send(frame_of("getFileInfo", STAT, call_id), start=CLIENTS - 1)
     assert crowd.lent() == CLIENTS - 1
     assert ids(await crowd.replies())[-1] == list(range(end))
+
+
+async def warm_up(crowd: Crowd) -> None:
+    """Makes the calls 2 and 3, after which the extension groups and sends without Python."""
+    for call_id in (2, 3):
+        await crowd.send(frame_of("getFileInfo", STAT, call_id))
+
+
+@in_crowd
+async def test_each_client_of_a_crowd_gets_its_own_reply_and_is_counted(crowd: Crowd) -> None:
+    await warm_up(crowd)
+    node, counts = crowd.node, crowd.node.server.counts
+    missing = c.GetFileInfoRequestProto(src="/missing").SerializeToString()
+    node.clock.ms += 1000
+    with patch.object(ServedConnection, "take_call"), patch.object(Outbox, "send"):
+        for index, sock in enumerate(crowd.sockets):
+            sock.sendall(frame_of("getFileInfo", missing if index % 3 else STAT, 100 + index))
+        await until(lambda: counts.methods()["getFileInfo"].calls == 5 * CLIENTS)
+    assert not any(connection.idle_since(node.clock.ms) for connection in crowd.served)
+    assert counts.sent_bytes == sum(len(s.recv(4096, socket.MSG_PEEK)) for s in crowd.sockets)
+    for index, (first, *_, last) in enumerate(await crowd.replies()):
+        assert (last.call_id, last.payload) == (100 + index, b"" if index % 3 else first.payload)
+
+
+@in_crowd
+async def test_the_rest_of_a_frame_is_not_taken_for_a_call(crowd: Crowd) -> None:
+    await warm_up(crowd)
+    inner = frame_of("getFileInfo", STAT, 9)
+    await crowd.send(frame_of("getFileInfo", inner, 4).removesuffix(inner))
+    await crowd.send(inner)
+    assert ids(await crowd.replies()) == [list(range(5))] * CLIENTS
+
+
+@in_crowd
+async def test_the_extension_sends_no_held_reply(crowd: Crowd) -> None:
+    await warm_up(crowd)
+    server, held = crowd.node.server, []
+    sent_bytes = server.counts.sent_bytes
+    set_stages(server.policy, hold=lambda call, outcome: not held.append((call, outcome)))
+    await crowd.send(frame_of("getFileInfo", STAT, 4))
+    assert (server.counts.sent_bytes, server.unanswered()) == (sent_bytes, (0, CLIENTS))
+    crowd.served[0].abort()
+    for call, outcome in held:
+        call.reply(outcome)
+    assert ids(await crowd.replies()) == [list(range(4))] + [list(range(5))] * (CLIENTS - 1)
+
+
+@in_crowd
+async def test_a_new_call_queue_gets_the_calls_of_a_crowd(crowd: Crowd) -> None:
+    await warm_up(crowd)
+    server = crowd.node.server
+    keys = {f"ipc.{server.address.port}.callqueue.impl": "org.apache.hadoop.ipc.FairCallQueue"}
+    server.set_call_queue(server.read_call_queue(Configuration.parse([], keys)))
+    crowd.node.longest_run = 0
+    await crowd.send(frame_of("getFileInfo", STAT, 4))
+    await until(lambda: server.unanswered() == (0, 0))
+    assert crowd.node.longest_run == 1
+    assert ids(await crowd.replies()) == [list(range(5))] * CLIENTS
+
+
+@in_crowd
+async def test_a_queued_reply_is_sent_before_its_connection_closes(crowd: Crowd) -> None:
+    await warm_up(crowd)
+    await crowd.send(frame_of("getFileInfo", STAT, 4) + b"\xff" * 8)
+    assert ids(await crowd.replies()) == [list(range(5))] * CLIENTS

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from functools import lru_cache
 
 from hdfsd.base.ids import Block, BlockId
 from hdfsd.blocks import located
@@ -33,6 +34,11 @@ _SPEED_RANKS = {
 def _is_offered(storage: Storage) -> bool:
     """Returns whether readers are sent to the storage."""
     return not (storage.failed or storage.node.in_maintenance)
+
+
+@lru_cache(maxsize=1 << 14)
+def _rack_distance(rack: str, readers_rack: str) -> int:
+    return 2 + 2 * min(levels_apart(rack, readers_rack), _LEVELS_MAX)
 
 
 class BlockLocations:
@@ -138,10 +144,7 @@ class BlockLocations:
             return least + 4
         if reader in (node.ip, node.host):
             return least
-        rack = self._datanodes.racks.of_host(reader)
-        if rack == node.location:
-            return least + 2
-        return least + 2 + 2 * min(levels_apart(node.location, rack), _LEVELS_MAX)
+        return least + _rack_distance(node.location, self._datanodes.racks.of_host(reader))
 
     def for_locating(self) -> tuple[str, int, tuple[object, ...]]:
         """Returns what the extension needs: the pool, a seed for the order of replicas, and the
@@ -154,7 +157,7 @@ class BlockLocations:
         storage = self._datanodes.storages[index]
         if not _is_offered(storage) or self._settings.read_considers_load:
             return None
-        node = located.node_info(storage.node).SerializeToString()
+        node = located.serialised_node_info(storage.node)
         return self._rank(storage, reader), node, storage.storage_type, storage.storage_id
 
     def new_located_block(

@@ -7,7 +7,7 @@ A NameNode without an audit log has no wrappers, so its calls pay nothing. The l
 from __future__ import annotations
 
 import logging
-from collections.abc import Awaitable, Callable, Hashable, Iterable, Mapping
+from collections.abc import Awaitable, Callable, Iterable, Mapping
 from inspect import isawaitable
 from typing import Any, NamedTuple
 
@@ -31,7 +31,7 @@ from hdfsd.ports.audit_output import AuditOutput
 from hdfsd.ports.clock import Clock
 from hdfsd.rpc.call import Call, DirectCall, Handler, Result
 from hdfsd.rpc.connection import Caller
-from hdfsd.rpc.runs import NONE_ANSWERED, Answered, Run, RunAudit, RunHandler
+from hdfsd.rpc.runs import NONE_ANSWERED, Answered, LineParts, Run, RunAudit, RunHandler
 from hdfsd.wire.messages import Message
 from hdfsd.wire.services import CLIENT_PROTOCOL, PROTOCOLS, Method
 
@@ -225,27 +225,27 @@ class AuditLog:
                 watched[protocol, name] = self._watch_run(method.operation, handler)
         return watched
 
-    def run_key(self, method: Method, caller: Caller) -> Hashable:
-        """Returns the parts of a caller that its lines show (rpc.policy.Stages)."""
-        settings = self._texts.settings
-        port = caller.port if settings.with_context and settings.with_port else 0
-        return caller.real_user, caller.address, caller.identity, port
-
     def _watch_run(self, command: str, handler: RunHandler) -> RunHandler:
         output, now_ns = self._output, self._now_ns
         caller: Caller | None = None
         until_ns = 0
         audit: RunAudit | None = None
 
+        def parts_of(one: Caller) -> LineParts:
+            texts = self._texts.by_id.get(id(one))
+            if texts is None:
+                texts = self._texts.add(one, RPC)
+            return f"{self._line_start}{texts.allowed}{command}\tsrc=", texts
+
         def audited(run: Run) -> Answered:
             nonlocal caller, until_ns, audit
             if output.holds_calls:
                 return NONE_ANSWERED
             if run.caller is not caller or now_ns() >= until_ns:
-                caller, texts, audit = run.caller, self._texts_of(run), None
-                until_ns = self._refresh_ns
+                self._refresh()
+                caller, until_ns, audit = run.caller, self._refresh_ns, None
                 if self._is_on and command not in self._hidden:
-                    audit = f"{self._line_start}{texts.allowed}{command}\tsrc=", texts, self._write
+                    audit = *parts_of(caller), parts_of, self._write
             run.audit = audit
             return handler(run)
 
@@ -280,14 +280,17 @@ class AuditLog:
         self._noted(reply, rule, request, call)
         return reply
 
-    def _texts_of(self, call: Call | Run | _Read) -> _CallerTexts:
-        """Returns the texts of a caller. Once a millisecond, it also reads the time and the level;
-        doing that for every line would double its cost."""
+    def _refresh(self) -> None:
+        """Reads the time and the level once a millisecond. Doing that for every line would double
+        its cost."""
         if (now_ns := self._now_ns()) >= self._refresh_ns:
             self._refresh_ns = now_ns + REFRESH_NS
             self._line_start = self._output.line_start()
             self._is_on = log.isEnabledFor(logging.INFO)
             self._hidden = frozenset() if log.isEnabledFor(logging.DEBUG) else self._debug_commands
+
+    def _texts_of(self, call: Call | _Read) -> _CallerTexts:
+        self._refresh()
         texts = self._texts.by_id.get(id(call.caller))
         return self._texts.add(call.caller, _protocol_of(call)) if texts is None else texts
 
@@ -304,7 +307,7 @@ class AuditLog:
                 self._write(line.encode())
 
 
-def _protocol_of(call: Call | Run | _Read) -> str:
+def _protocol_of(call: Call | _Read) -> str:
     if isinstance(call, _Read):
         return call.protocol
     return WEBHDFS if isinstance(call, DirectCall) else RPC

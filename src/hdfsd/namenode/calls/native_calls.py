@@ -39,6 +39,8 @@ _SUCCESSES = {
 _SAME_FOR_ALL_HOSTS = frozenset({"getFileInfo", "getContentSummary", *_CHANGES}) - {"create"}
 _SUMMARY_STEP_MAX = 100_000
 """The most inodes that the summaries of one run count, whatever the configured step is (P7)."""
+_LOCATING = frozenset({"getBlockLocations", "getListing"})
+"""The methods for which the extension reads the address of each call's own client."""
 
 
 @dataclass(slots=True)
@@ -78,7 +80,8 @@ def run_handlers(context: HandlerContext) -> dict[tuple[str, str], RunHandler]:
 
 def run_key(method: Method, caller: Caller) -> Hashable:
     """Returns the caller's address if the run handler of the method reads it (rpc.policy)."""
-    return None if method.name in _SAME_FOR_ALL_HOSTS else caller.address
+    is_for_any_host = method.name in _SAME_FOR_ALL_HOSTS or method.name in _LOCATING
+    return None if is_for_any_host else caller.address
 
 
 def _reading(context: HandlerContext, run: Run) -> tuple[Namespace, Principal, int | None]:

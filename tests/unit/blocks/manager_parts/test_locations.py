@@ -107,3 +107,11 @@ def test_slow_nodes_are_read_last_if_so_configured(worlds, avoids, expected):
     nodes(world, "abc")
     world.manager.datanodes.slow_nodes = frozenset([world.storage("a").node])
     assert orders(world, "a") == expected
+
+
+def test_the_extension_gets_the_figures_of_the_last_heartbeat(world):
+    nodes(world, "a")
+    for load in (3, 4):
+        world.heartbeat("a", xceivers=load)
+        node = world.manager.locations.prepared_location(world.storage("a").index, "a")[1]
+        assert hdfs.DatanodeInfoProto.FromString(node).xceiverCount == load
