@@ -44,7 +44,7 @@ received data. Gathering costs time, and saves none on a server that is not busy
 EMPTY_RUNS_MAX = 2
 """The number of shared runs in a row that answer nothing, after which the rest of their group is
 served call by call. A connection offers a declined call again, so each such run is wasted."""
-BUSY_MIN = 16
+BUSY_MIN = 4
 """The number of connections with data in one turn from which the extension reads their sockets."""
 LONE_TURNS_MAX = 16
 """The number of turns in a row with one ready socket after which the server is no longer busy."""

@@ -74,6 +74,7 @@ def in_loop(test: Callable[..., Awaitable[None]]) -> Callable[..., None]:
 @pytest.fixture(autouse=True)
 def _constants(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(shared_runs, "UNGATHERED", 0)
+    monkeypatch.setattr(shared_runs, "BUSY_MIN", 16)  # Only a Crowd has sockets to lend.
     monkeypatch.setattr(client_files, "COMPLETE_WAIT_MS", 0)  # Its call must end within its turn.
 
 
