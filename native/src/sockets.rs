@@ -18,7 +18,9 @@ use crate::private_frames::PrivateFrames;
 use crate::requests::Requests;
 use crate::socket_jobs::{Protection, Receiving, Sending};
 
-const READY_MAX: usize = 1024;
+/// The most sockets of one turn. Longer turns lose their data from the processor's cache, and delay
+/// the journals' replies and new connections.
+const READY_MAX: usize = 256;
 /// The numbers of jobs for which it pays to wake a thread.
 const RECEIVES_PER_THREAD: usize = 24;
 const SENDS_PER_THREAD: usize = 12;

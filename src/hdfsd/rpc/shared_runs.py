@@ -19,6 +19,7 @@ from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterable, Sequence
 from dataclasses import dataclass
 from functools import partial
+from itertools import chain
 from typing import Protocol, cast
 from weakref import WeakValueDictionary
 
@@ -143,7 +144,7 @@ class SharedRuns:
         self._ready = sum(map(len, groups.values()), len(others))
         self._lone_turns = self._lone_turns + 1 if self._ready == 1 else 0
         if self._lone_turns > LONE_TURNS_MAX:
-            (lone,) = others or next(iter(groups.values()))
+            (lone,) = chain(others, *groups.values())
             lone.reclaim_socket()
         for member, data in others.items():
             if not data:
