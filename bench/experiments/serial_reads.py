@@ -1,6 +1,6 @@
 """Adapter. Measures the part of a read during which a NameNode can serve no other read.
 
-    python -m bench.experiments.serial_reads [--seconds 0.7] [--rounds 3]
+    python -m bench.experiments.serial_reads [--seconds 0.5] [--rounds 3]
 
 The light client keeps one getFileInfo in flight on each connection. The machine must be idle.
 
@@ -26,8 +26,8 @@ from bench.servers.single_namenode import HdfsdSide, Side
 
 CONNECTIONS = (64, 256, 2000)
 WARMUP_S = 0.2
-CONNECT_S = 0.0006
-"""The further warm-up for each connection."""
+CONNECT_S = 0.001
+"""The further warm-up for each connection, in which a busy NameNode accepts it."""
 HEADER = (
     "connections",
     "serial part, µs",
@@ -108,7 +108,7 @@ def _row(cells: Sequence[str]) -> str:
 
 if __name__ == "__main__":
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
-    parser.add_argument("--seconds", type=float, default=0.7)
+    parser.add_argument("--seconds", type=float, default=0.5)
     parser.add_argument("--rounds", type=int, default=3)
     options = parser.parse_args()
     measure(options.seconds, options.rounds)
