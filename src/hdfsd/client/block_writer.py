@@ -201,6 +201,14 @@ class PipelineWriter(ABC):
             self._connection = BlockConnection(self._datanodes, self._targets, setup, self._spares)
         self._refusals = 0
 
+    def _connected(self) -> BlockConnection | LocalConnection:
+        """Returns the connection. Raises IOFault if an earlier failure has ended the pipeline."""
+        if self._connection is None:
+            raise IOFault(
+                f"{self._file.path}: an earlier write has failed, so the stream is closed"
+            )
+        return self._connection
+
     # -- packets
 
     def send(self, data: BytesLike) -> None:
@@ -230,18 +238,16 @@ class PipelineWriter(ABC):
     def _transmit(self, packet: OutgoingPacket) -> None:
         self._seqno += 1
         self._unacknowledged.append(packet)
-        assert self._connection is not None
         try:
-            self._connection.send(packet)
+            self._connected().send(packet)
         except PipelineFailed as failure:
             self._recover(failure, Stage.DATA_STREAMING)
 
     def _wait_for_acks(self, unacknowledged_max: int) -> None:
         """Waits until at most `unacknowledged_max` packets are not acknowledged."""
         while len(self._unacknowledged) > unacknowledged_max:
-            assert self._connection is not None
             try:
-                self._remove_acknowledged(self._connection.acknowledged())
+                self._remove_acknowledged(self._connected().acknowledged())
             except PipelineFailed as failure:
                 self._recover(failure, Stage.DATA_STREAMING)
 
@@ -268,14 +274,12 @@ class PipelineWriter(ABC):
 
     def wait_for_last(self) -> None:
         """Waits until the DataNodes have finalized the block. Raises PipelineFailed."""
-        assert self._connection is not None
         while self._unacknowledged:
-            self._remove_acknowledged(self._connection.acknowledged())
+            self._remove_acknowledged(self._connected().acknowledged())
 
     def _resend(self) -> None:
-        assert self._connection is not None
         for packet in self._unacknowledged:
-            self._connection.send(packet)
+            self._connected().send(packet)
 
     def keep_alive(self) -> None:
         """Sends a heartbeat if one is due. Another thread calls this."""
