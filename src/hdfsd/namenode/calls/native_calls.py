@@ -36,11 +36,8 @@ _SUCCESSES = {
     "rename": packed(client_namenode.RenameResponseProto(result=True)),
     "rename2": packed(client_namenode.Rename2ResponseProto()),
 }
-_SAME_FOR_ALL_HOSTS = frozenset({"getFileInfo", "getContentSummary", *_CHANGES}) - {"create"}
 _SUMMARY_STEP_MAX = 100_000
 """The most inodes that the summaries of one run count, whatever the configured step is (P7)."""
-_LOCATING = frozenset({"getBlockLocations", "getListing"})
-"""The methods for which the extension reads the address of each call's own client."""
 
 
 @dataclass(slots=True)
@@ -79,9 +76,8 @@ def run_handlers(context: HandlerContext) -> dict[tuple[str, str], RunHandler]:
 
 
 def run_key(method: Method, caller: Caller) -> Hashable:
-    """Returns the caller's address if the run handler of the method reads it (rpc.policy)."""
-    is_for_any_host = method.name in _SAME_FOR_ALL_HOSTS or method.name in _LOCATING
-    return None if is_for_any_host else caller.address
+    """Returns the caller's address if a run uses one address for all its calls (rpc.policy)."""
+    return caller.address if method.name == "create" else None
 
 
 def _reading(context: HandlerContext, run: Run) -> tuple[Namespace, Principal, int | None]:
