@@ -46,4 +46,7 @@ def test_unreachable_datanodes_are_tried_twice() -> None:
         writer = BlockWriter(namenode, datanodes, WritableFile("/f", 16386, 1 << 20, 1))
         with pytest.raises(IOFault, match=f"0 of the 1 .*127.0.0.1:{port}"):
             writer.create(None)
+        for use in (lambda: writer.send(b"x"), writer.finish):
+            with pytest.raises(IOFault, match="an earlier write has failed"):
+                use()
     assert calls == ["addBlock", "abandonBlock", "addBlock"] * 2
