@@ -33,6 +33,8 @@ BLOCK_BYTES = 128 << 20
 CREATE_FLAG = 1
 ENDLESS = 1 << 60
 PATIENCE_S = 300.0
+CONNECT_S = 0.001
+"""The further warm-up for each connection, in which a busy NameNode accepts it."""
 
 MODE = acl.FsPermissionProto(perm=0o755)
 STAT = client_namenode.GetFileInfoRequestProto()

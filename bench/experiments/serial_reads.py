@@ -26,8 +26,6 @@ from bench.servers.single_namenode import HdfsdSide, Side
 
 CONNECTIONS = (64, 256, 2000)
 WARMUP_S = 0.2
-CONNECT_S = 0.001
-"""The further warm-up for each connection, in which a busy NameNode accepts it."""
 HEADER = (
     "connections",
     "serial part, µs",
@@ -80,7 +78,7 @@ def _read(side: Side, connections: int, seconds: float) -> load.Result:
         "stat",
         connections=connections,
         depth=1,
-        warmup=WARMUP_S + connections * CONNECT_S,
+        warmup=WARMUP_S + connections * load.CONNECT_S,
         seconds=seconds,
         server_pid=side.pid,
     )

@@ -71,7 +71,8 @@ class Side:
         pid = self.labelnode_pid(active)
 
         def turn() -> None:
-            timed = replace(reads, warmup=seconds, seconds=seconds, server_pid=pid)
+            warmup_s = seconds + reads.connections * load.CONNECT_S
+            timed = replace(reads, warmup=warmup_s, seconds=seconds, server_pid=pid)
             found = load.run(timed).checked()
             latencies = {"p50_ms": found.p50_ms, "p99_ms": found.p99_ms}
             self.figures.add(key, found.per_second, daemons_us=found.server_cpu_us, **latencies)
