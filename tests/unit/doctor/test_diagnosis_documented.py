@@ -133,8 +133,9 @@ ELECTIONS: Mapping[str, str] = {
 }
 OUTAGES: Mapping[str, str] = {
     "its process ends": "namenode-unreachable",
-    "its machine is lost": "namenode-unreachable",
-    "it ends together with its controller, or its lost machine leaves no such evidence": (
+    "its machine loses many packets": "datanode-stale",
+    "its lost machine leaves no such evidence": "namenode-unreachable controller-unreachable",
+    "its machine is lost, or it ends together with its controller": (
         "namenode-unreachable controller-unreachable"
     ),
     "it freezes": "namenode-frozen",

@@ -34,8 +34,12 @@ def test_every_rule_reads_its_request_and_logs_a_denial(rig: HandlerRig) -> None
 def test_runs_have_the_commands_of_single_calls(rig: HandlerRig) -> None:
     for protocol, name in run_handlers(rig.context):
         method = PROTOCOLS[protocol].methods[name]
-        (entry,) = RULES[protocol][name](method.request(), None, rig.state.namespace)
-        assert entry[1] == method.operation
+        request, ns = method.request(), rig.state.namespace
+        rule = RULE_MAKERS[name](request, ns) if name in RULE_MAKERS else RULES[protocol].get(name)
+        commands = [entry[1] for entry in rule(request, None, ns)] if rule else []
+        # Hadoop does not audit complete, and the extension adds the options of each rename2.
+        irregular = {"complete": [], "rename2": [f"{method.operation} (options=[NONE])"]}
+        assert commands == irregular.get(name, [method.operation])
 
 
 @pytest.mark.parametrize("target", ["/b", "/c"])
