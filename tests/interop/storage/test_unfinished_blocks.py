@@ -56,6 +56,9 @@ def leave_unfinished_blocks(cluster: SingleCluster) -> None:
     cluster.save("nn")
     cluster.start("dn")
     wait_until_readable(cluster, "recovered")
+    # The replica becomes readable before its DataNode reports the recovery to the NameNode.
+    (segment,) = cluster.current("nn").glob("edits_inprogress_*")
+    cluster.processes.wait_for("the edit", lambda: XATTR_NAME.encode() in segment.read_bytes())
     cluster.kill("dn")
     must("dfs", "-rm", "-skipTrash", "/d/waiting")
     must("dfsadmin", "-rollEdits")
