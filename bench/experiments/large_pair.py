@@ -27,6 +27,7 @@ from bench.servers.many_files import DIRECTORIES, ManyFiles
 from hdfsd.base.ids import Address
 from hdfsd.minicluster.processes import pss_kib
 
+PART = "large-pair"
 FILES = 30_000_000
 CHECKPOINT_EDITS = 200_000
 OPTIONS = (
@@ -139,7 +140,7 @@ def main() -> None:
             lines.append(f"| {label} | {figure} |")
             print(lines[-1], flush=True)
     if files == FILES:
-        pages.update(pages.SCALE, {"large-pair": pages.paragraphs(["\n".join(lines), facts()])})
+        pages.update(pages.SCALE, {PART: pages.paragraphs(["\n".join(lines), facts()])})
 
 
 if __name__ == "__main__":

@@ -13,6 +13,7 @@ from types import ModuleType
 import pytest
 
 from bench import outages, run, slopes
+from bench.experiments import large_pair
 from bench.report import baseline, pages
 from bench.report.figures import Figures, Row, best_of, comparison
 from bench.report.machine_facts import ROOT
@@ -177,7 +178,10 @@ def test_each_generated_part_of_the_pages_has_exactly_one_writer(tmp_path: Path)
             outages.PART,
             repair_round.PART,
         ],
-        pages.SCALE: [name for names in slopes.PAGE_TABLES.values() for name in names],
+        pages.SCALE: [
+            large_pair.PART,
+            *(name for names in slopes.PAGE_TABLES.values() for name in names),
+        ],
     }
     for page, names in writers.items():
         assert sorted(re.findall(r"<!-- begin (\S+) -->", page.read_text())) == sorted(names)
