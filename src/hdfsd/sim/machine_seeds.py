@@ -31,7 +31,8 @@ from hdfsd.sim.seed_result import Scenario, SeedResult, Watch, run_scenario
 TAKEOVER_S = 1.5
 """The promised time from the loss of a machine until another NameNode is active."""
 HANDOVER_S = 15.0
-"""The same for a machine that loses HEAVY_LOSS of its packets, with much bad luck."""
+"""The longest time until another NameNode is active if a machine loses HEAVY_LOSS of its packets.
+It allows for an unlucky series of losses."""
 HEAVY_LOSS, LOSS_S = 0.3, 6.0
 FAULTS_PER_SEED = 3
 ROLL_KEY = "hdfsd.namenode.edits.local-roll.timeout"

@@ -35,7 +35,7 @@ def test_the_holder_agrees_only_if_most_of_its_paths_are_lossy(third: PathSurvey
 
 
 def test_an_equal_loss_on_all_paths_rarely_passes_for_the_fault_of_one_machine() -> None:
-    """With three machines, one path must seem clean and three must seem lossy."""
+    """A handover among three machines needs one path that seems clean and three that seem lossy."""
     count = SURVEY_ATTEMPTS
     for share in (percent / 100 for percent in range(1, 100)):
         odds = [comb(count, n) * share**n * (1 - share) ** (count - n) for n in range(count + 1)]
