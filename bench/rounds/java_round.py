@@ -68,7 +68,7 @@ class Side:
         files = load.Load(str(active), "prepare", files=f"{load.BASE}/{key}-{earlier}/f")
         load.run(files).checked()
         reads = replace(files, operation="stat", connections=CONNECTIONS[key], depth=1)
-        pid = self.labelnode_pid(active)
+        pid = self.cluster.namenode_pid(active)
 
         def turn() -> None:
             warmup_s = seconds + reads.connections * load.CONNECT_S
