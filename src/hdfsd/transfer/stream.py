@@ -32,8 +32,8 @@ M = TypeVar("M", bound=Message)
 OnSocket = Callable[[socket.socket], None]
 BUFFER_BYTES = 1 << 20
 SMALL_BUFFER_BYTES = 256 << 10
-_SPARE_BUFFERS_MAX = 8
-_spare_buffers: list[memoryview] = []
+_SPARE_BUFFERS_MAX = {BUFFER_BYTES: 16, SMALL_BUFFER_BYTES: 32}
+_spare_buffers: dict[int, list[memoryview]] = {size: [] for size in _SPARE_BUFFERS_MAX}
 
 
 class Stream:
@@ -57,7 +57,7 @@ class Stream:
         self._watched: WatchedSocket | None = None
         self._scratch: list[memoryview] = []
         self.peer = peer
-        self.buffer = _new_buffer(SMALL_BUFFER_BYTES) if is_crowded else _spare_buffer()
+        self.buffer = _spare_buffer(SMALL_BUFFER_BYTES if is_crowded else BUFFER_BYTES)
         self.view = memoryview(self.buffer)
         self.start = self.end = 0
         self.receive_ms = self._send_ms = 0
@@ -75,12 +75,13 @@ class Stream:
         on_socket: OnSocket | None = None,
         credentials: Credentials | None = None,
         watch: Watch | None = None,
+        receives_data: bool = True,
     ) -> Self:
         """Connects to `address`, whose name is resolved at every call. A timeout of 0 leaves only
         the system's limit. `on_socket` gets each socket before it connects, so that another thread
         can shut it down to end the attempt. Raises ConnectFailed, and with `credentials` also the
         errors of a ClientHandshake and of this class. A `watch` may end every wait of the stream
-        early with an error of its own."""
+        early with an error of its own. Without `receives_data`, the stream gets a small buffer."""
         try:
             if watch is None:
                 sock = _connected(address, timeout_ms, on_socket)
@@ -88,7 +89,7 @@ class Stream:
                 sock = _connected_under(watch, address, timeout_ms)
         except OSError as error:
             raise ConnectFailed(f"{address}: {error}") from error
-        stream = cls(sock, str(address), timeout_ms)
+        stream = cls(sock, str(address), timeout_ms, is_crowded=not receives_data)
         if watch is not None:
             stream._start_watching(watch)
         if credentials is not None:
@@ -126,7 +127,7 @@ class Stream:
 
     def _borrow(self) -> memoryview:
         """Returns a further buffer, which is in use until the connection is closed."""
-        self._scratch.append(_spare_buffer())
+        self._scratch.append(_spare_buffer(BUFFER_BYTES))
         return self._scratch[-1]
 
     def set_timeouts(self, receive_ms: int, send_ms: int) -> None:
@@ -270,16 +271,17 @@ class Stream:
         self._channel = self._sock
         self.view.release()
         for buffer in (*self._scratch, self.buffer):
-            if len(buffer) == BUFFER_BYTES and len(_spare_buffers) < _SPARE_BUFFERS_MAX:
-                _spare_buffers.append(buffer)
+            spares = _spare_buffers.get(len(buffer))
+            if spares is not None and len(spares) < _SPARE_BUFFERS_MAX[len(buffer)]:
+                spares.append(buffer)
         self.buffer, self._scratch = memoryview(b""), []
 
 
-def _spare_buffer() -> memoryview:
+def _spare_buffer(size_bytes: int) -> memoryview:
     try:
-        return _spare_buffers.pop()
+        return _spare_buffers[size_bytes].pop()
     except IndexError:
-        return _new_buffer(BUFFER_BYTES)
+        return _new_buffer(size_bytes)
 
 
 def _new_buffer(size_bytes: int) -> memoryview:

@@ -1,6 +1,6 @@
 """Adapter. The threads of a listening socket: each accepts a connection and then serves it.
 
-A few threads stay for later connections. So a connection usually waits neither for the start of a
+Some threads stay for later connections. So a connection usually waits neither for the start of a
 thread nor for a hand-over between two.
 """
 
@@ -14,7 +14,9 @@ from collections.abc import Callable
 
 log = logging.getLogger(__name__)
 ACCEPT_PAUSE_MS = 1_000
-IDLE_THREADS_MAX = 3
+IDLE_THREADS_MAX = 16
+"""Concurrent writers of small files arrive in waves, and with fewer idle threads most of them would
+have to wait for a new one."""
 
 
 class ConnectionThreads:

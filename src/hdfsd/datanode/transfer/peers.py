@@ -114,9 +114,10 @@ class Peers:
         token: security.TokenProto | None = None,
         timeout_ms: int | None = None,
     ) -> ReplicaStream:
-        """Connects to the data port of another DataNode, the first of a pipeline of `nodes` nodes.
-        `token` is that of the request which follows. `on_socket` and the errors are those of
-        ReplicaStream.connect. `timeout_ms` replaces the usual limit for the peer's silence."""
+        """Connects to the data port of another DataNode, the first of a pipeline of `nodes` nodes;
+        for a read, `nodes` is 0. `token` is that of the request which follows. `on_socket` and the
+        errors are those of ReplicaStream.connect. `timeout_ms` replaces the usual limit for the
+        peer's silence."""
         settings = self.settings
         if timeout_ms is None:
             timeout_ms = settings.extended(settings.timeout_ms, nodes)
@@ -128,7 +129,11 @@ class Peers:
             settings.security, address.port, token or security.TokenProto(), key
         )
         stream = ReplicaStream.connect(
-            address, timeout_ms=timeout_ms, on_socket=on_socket, credentials=credentials
+            address,
+            timeout_ms=timeout_ms,
+            on_socket=on_socket,
+            credentials=credentials,
+            receives_data=nodes == 0,
         )
         stream.set_timeouts(timeout_ms, settings.extended(settings.write_timeout_ms, nodes))
         return stream
