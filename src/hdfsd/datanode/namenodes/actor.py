@@ -79,6 +79,11 @@ class NameserviceCallbacks(Protocol):
     @property
     def transfers_running(self) -> int: ...
 
+    @property
+    def reaches_active(self) -> bool:
+        """Whether this DataNode has a connection to the NameNode that it takes for active."""
+        ...
+
     def registered(self, message: datanode.DatanodeRegistrationProto) -> None:
         """Records that a NameNode has accepted the registration. `message` is the NameNode's reply,
         with the id under which it lists this DataNode."""
@@ -158,6 +163,7 @@ class Actor:
         self._absence = Absence()
         self._wake = asyncio.Event()
         self._changes_due_ms = 0
+        self._is_standby = False
         self._lease_id = 0
         self._reports_sent = 0
         self._corrupt: dict[tuple[str, Block], None] = {}
@@ -169,6 +175,10 @@ class Actor:
     @property
     def address(self) -> Address:
         return self._client.address
+
+    @property
+    def is_connected(self) -> bool:
+        return self._client.connected
 
     async def run(self) -> None:
         """Runs until cancelled. Raises DisallowedDatanode if the NameNode refuses this DataNode."""
@@ -193,17 +203,21 @@ class Actor:
     def replica_changed(self, change: BlockChange) -> None:
         """Queues a change for the next incremental report."""
         due_ms = self._clock.now_ms() + change.delay_ms(
-            self._settings.incremental_report_interval_ms
+            self._settings.incremental_report_interval_ms,
+            transfers=self._nameservice.transfers_running,
+            # Once the active NameNode is gone, a standby may take over before the next heartbeat.
+            is_awaited=not (self._is_standby and self._nameservice.reaches_active),
         )
         if not self._pending.changes or due_ms < self._changes_due_ms:
             self._changes_due_ms = due_ms
+            self._wake.set()
         if len(self._pending.changes) >= CHANGES_MAX:
             self._pending.take()
             self._schedule.full_report_wanted(self._clock.now_ms())
+            self._wake.set()
         self._pending.add(change)
         if change.was_corrupt:
             self._corrupt.pop((change.storage_id, change.block), None)
-        self._wake.set()
 
     def replica_corrupt(self, block: Block, storage_id: str) -> None:
         """Queues a corrupt replica to be reported."""
@@ -376,6 +390,7 @@ class Actor:
         active = status.state == hdfs_server.NNHAStatusHeartbeatProto.ACTIVE
         self._nameservice.ha_state_received(self.node, claims_active=active, txid=TxId(status.txid))
         self._accepts_corrupt |= active
+        self._is_standby = status.state == hdfs_server.NNHAStatusHeartbeatProto.STANDBY
         if answer.fullBlockReportLeaseId:
             self._lease_id = answer.fullBlockReportLeaseId
         # This must precede the commands of the reply, because the replicas that they delete may

@@ -153,6 +153,11 @@ class Nameservice:
     def transfers_running(self) -> int:
         return self._copier.transfers_running
 
+    @property
+    def reaches_active(self) -> bool:
+        node = self.active_namenode.node
+        return node in self._actors and self._actors[node].is_connected
+
     def registered(self, message: datanode.DatanodeRegistrationProto) -> None:
         self._id = message.datanodeID
 

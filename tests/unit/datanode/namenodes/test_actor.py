@@ -25,7 +25,7 @@ from hdfsd.datanode.namenodes import messages
 from hdfsd.datanode.namenodes.actor import Actor
 from hdfsd.datanode.namenodes.nameservice import Nameservice
 from hdfsd.datanode.namenodes.recoverer import Recoverer
-from hdfsd.datanode.replicas.block_change import BlockChange, BlockStatus
+from hdfsd.datanode.replicas.block_change import BUSY_TRANSFERS_MIN, BlockChange, BlockStatus
 from hdfsd.datanode.replicas.dataset import StorageUsage
 from hdfsd.datanode.replicas.replica import Replica
 from hdfsd.datanode.replicas.volume_health import VolumeFailure
@@ -333,6 +333,29 @@ def test_a_replica_that_is_finished_soon_is_reported_once(monkeypatch: pytest.Mo
         assert line.status == BlockStatus.RECEIVED
 
     monkeypatch.setattr("hdfsd.datanode.replicas.block_change.RECEIVING_DELAY_MS", 3_600_000)
+    play(act)
+
+
+def test_a_busy_datanode_collects_changes_for_a_standby_until_the_active_is_gone(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    async def act(scene: Scene) -> None:
+        active, standby = scene.one, scene.two
+        active.active, scene.replicas.transfers_running = True, BUSY_TRANSFERS_MIN
+        await standby.wait(lambda: "report" in standby.names() and scene.nameservice.reaches_active)
+        scene.nameservice.replica_changed(BlockChange("DS-1", BlockStatus.RECEIVED, BLOCK))
+        await active.wait(lambda: "changes" in active.names())
+        await scene.wait_for_beats(standby)
+        assert "changes" not in standby.names()
+
+        await active.server.stop()
+        await standby.wait(lambda: not scene.nameservice.reaches_active)
+        other = Block(BlockId(8), 5, GenStamp(1002))
+        scene.nameservice.replica_changed(BlockChange("DS-1", BlockStatus.RECEIVED, other))
+        await standby.wait(lambda: "changes" in standby.names())
+        assert [line.block.blockId for line in standby.last("changes").blocks[0].blocks] == [7, 8]
+
+    monkeypatch.setattr("hdfsd.datanode.replicas.block_change.BUSY_STANDBY_DELAY_MS", 3_600_000)
     play(act)
 
 
