@@ -391,8 +391,9 @@ class Committer:
             return asyncio.ensure_future(self._local.write(batch.data))
         shared = self._shared.write(batch.first_txid, batch.count, batch.data)
         if not self._local_sync_delay_ms:
-            both = asyncio.gather(self._local.write(batch.data), shared, return_exceptions=True)
-            return asyncio.ensure_future(_raise_first(both))
+            both = self._loop.create_task(self._write_locally_and_await(batch.data, shared))
+            both.add_done_callback(lambda _: shared.cancel())
+            return both
         try:
             self._local.write_behind(batch.data, self._local_sync_delay_ms)
         except HdfsdError as error:
@@ -401,6 +402,10 @@ class Committer:
             failed.set_exception(error)
             return failed
         return shared
+
+    async def _write_locally_and_await(self, data: bytes, shared: asyncio.Future[None]) -> None:
+        await self._local.write(data)
+        await shared
 
     async def _release_completed(self) -> None:
         while self._flushes and self._flushes[0].done.done():

@@ -130,7 +130,10 @@ class LocalEdits:
                 self._drop(part, error)
 
     async def _sync(self) -> None:
-        await asyncio.gather(*map(self._sync_one, self._open))
+        if len(self._open) == 1:
+            await self._sync_one(self._open[0])  # This saves a task for each flush.
+        else:
+            await asyncio.gather(*map(self._sync_one, self._open))
 
     async def _sync_one(self, part: _OpenSegment) -> None:
         try:
