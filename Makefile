@@ -307,10 +307,12 @@ $(HADOOP)/newest/native: | $(HADOOP)/newest/.complete $(LIBHADOOP)
 bench bench-outages bench-repairs bench-slopes bench-journal $(EXPERIMENTS): $(BENCH_VENV)/.ready \
   $(HADOOP)/newest/native
 
+FURTHER_TABLES := $(addprefix bench-,journal serial-reads large-blocks datanode-start large-pair slopes outages)
+
 bench:
 	@scripts/need /usr/lib/$$(uname -m)-linux-gnu/libisal.so.2 libisal2 "Hadoop's native coder"
 	$(BENCH_PYTHON) -m bench.run $(BENCH)
-	$(if $(BENCH),,$(MAKE) bench-outages BENCH_LIB=$(BENCH_LIB))
+	$(if $(BENCH),,$(MAKE) -k $(FURTHER_TABLES) BENCH_LIB=$(BENCH_LIB))
 
 bench-outages:
 	@scripts/need /usr/share/zookeeper/bin/zkServer.sh zookeeper outages etcd etcd-server outages \

@@ -8,17 +8,24 @@ QuorumJournalManager.
 from __future__ import annotations
 
 import argparse
+import mmap
+import os
 import shutil
 import signal
 import subprocess
 import sys
 import tempfile
 from collections.abc import Iterator, Sequence
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from dataclasses import dataclass
+from functools import partial
+from itertools import product
 from pathlib import Path
+from statistics import median
 from time import monotonic, sleep
 
+from bench.clients.java_client import WARM_PERCENT, WARMUP_STEP_S
 from bench.clients.programs import JAVA, Program, client_command
 from bench.report import pages
 from bench.report.figures import Figures, comparison
@@ -32,11 +39,13 @@ from bench.report.journal_rows import (
 )
 from bench.report.machine_facts import facts
 from bench.servers.clusters import Installed
-from bench.servers.cpu_time import cpu_s
+from bench.servers.cpu_time import compiler_times, cpu_s, cpu_times, spent_s
+from hdfsd.io.files.direct_io import BLOCK_BYTES
 from hdfsd.minicluster.processes import pss_kib
 from tests.interop import hadoop
 from tests.interop.journals import HADOOP, HDFSD, JournalNodes
 
+PART = "journal"
 NAMES = ("jn1", "jn2", "jn3")
 DISTURBED_NODE = "jn3"
 SLOW_MS = 500
@@ -51,12 +60,13 @@ class Mode:
 
     rounds: int
     warmup_s: float
+    """The longest warm-up of each writer and size of batches."""
     seconds: float
     """The duration of each rate measurement."""
     segment_bytes: int
 
 
-FULL = Mode(rounds=3, warmup_s=4.0, seconds=1.5, segment_bytes=SEGMENT_BYTES)
+FULL = Mode(rounds=3, warmup_s=120.0, seconds=1.5, segment_bytes=SEGMENT_BYTES)
 QUICK = Mode(rounds=1, warmup_s=2.0, seconds=1.0, segment_bytes=SEGMENT_BYTES // 8)
 
 
@@ -97,6 +107,24 @@ class Side:
         self._programs[journal_id] = program
         program.ask("open")
         return program
+
+    def warm_up(self, program: Program, count: int, limit_s: float) -> None:
+        """Writes batches until the JVMs of the writer and the JournalNodes are warm."""
+        pids = [program.pid, *(process.pid for process in self.nodes.processes.values())]
+        end_s = monotonic() + limit_s
+        while monotonic() < end_s:
+            cpu, jit = cpu_times(pids), compiler_times(pids)
+            program.ask("roll")
+            program.ask("rate", count, WARMUP_STEP_S)
+            share = spent_s(jit, compiler_times(pids)) / spent_s(cpu, cpu_times(pids))
+            if share * 100 < WARM_PERCENT:
+                return
+
+    def syncs_per_second(self, seconds: float) -> float:
+        """Returns the rate that the disk allows a majority of three writers that sync at once."""
+        paths = [self._directory / f"{name}.probe" for name in NAMES]
+        with ThreadPoolExecutor(len(paths)) as writers:
+            return median(writers.map(partial(_syncs_per_second, seconds=seconds), paths))
 
     def cpu_s(self) -> float:
         """Returns the CPU time of the three JournalNodes so far."""
@@ -145,15 +173,16 @@ class Run:
     def run(self, rounds: int) -> None:
         for side in self._sides:
             side.start()
-            side.program(HDFSD, HDFSD).ask("rate", MANY, self._mode.warmup_s)
+            side.program(HDFSD, HDFSD).ask("rate", MANY, WARMUP_STEP_S)
             self._add(side, "memory", side.memory_mib())
             for writer in WRITERS:
-                for slow in (False, True):
+                for slow, count in product((False, True), (ONE, MANY)):
                     program = side.program(writer, _journal(writer, slow=slow), slow=slow)
-                    program.ask("rate", MANY, self._mode.warmup_s / 2)
-                    program.ask("rate", ONE, self._mode.warmup_s / 4)
+                    side.warm_up(program, count, self._mode.warmup_s)
         for number in range(rounds):
             print(f"round {number + 1}", flush=True)
+            for side in self._sides:
+                self._add(side, "disk", side.syncs_per_second(self._mode.seconds))
             for writer in WRITERS:
                 for count in (MANY, ONE):
                     for disturbance in DISTURBANCES:
@@ -205,6 +234,20 @@ class Run:
         print(f"  {side.name:<7}{key:<19}{value:>12,.2f}{cpu}", flush=True)
 
 
+def _syncs_per_second(path: Path, seconds: float) -> float:
+    """Overwrites one allocated block durably, again and again, as cheaply as Linux allows."""
+    path.write_bytes(bytes(BLOCK_BYTES))
+    descriptor = os.open(path, os.O_WRONLY | os.O_DIRECT | os.O_DSYNC)
+    try:
+        with mmap.mmap(-1, BLOCK_BYTES) as block:
+            count, began_s = 0, monotonic()
+            while (elapsed_s := monotonic() - began_s) < seconds:
+                count += os.pwrite(descriptor, block, 0) // BLOCK_BYTES
+            return count / elapsed_s
+    finally:
+        os.close(descriptor)
+
+
 def _journal(writer: str, *, slow: bool) -> str:
     return f"{writer}-slow" if slow else writer
 
@@ -230,10 +273,10 @@ def main() -> int:
             side.close()
         shutil.rmtree(directory, ignore_errors=True)
     print(f"\n{monotonic() - began:.0f} s; the segment had {mode.segment_bytes >> 20} MiB\n")
-    report = pages.paragraphs([comparison(ROWS, theirs, ours, DETAILS), facts()])
-    print(report)
+    table = comparison(ROWS, theirs, ours, DETAILS)
+    pages.publish(pages.BENCHMARKS, PART, table, is_full=options == parser.parse_args([]))
     if options.output is not None:
-        options.output.write_text(f"{report}\n")
+        options.output.write_text(f"{pages.paragraphs([table, facts()])}\n")
     return 0
 
 

@@ -1,8 +1,7 @@
 """Adapter. `make bench`: measures Hadoop and hdfsd in turns, with the same client programs.
 
-A full run writes its tables into docs/reference/benchmarks.md and its ratios into
-bench/baseline.json. `--java` does that for the main table alone, and `--repairs` for that of
-repairs. All other runs only print.
+A full run writes each table into docs/reference/benchmarks.md as soon as it is measured, and its
+ratios into bench/baseline.json. `--tables` does that for some of them. All other runs only print.
 """
 
 from __future__ import annotations
@@ -10,15 +9,15 @@ from __future__ import annotations
 import argparse
 import sys
 import tempfile
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import closing
-from dataclasses import replace
-from math import inf
+from dataclasses import dataclass, replace
 from pathlib import Path
 from time import monotonic
 
 from bench.report import baseline, pages
-from bench.report.figures import Figures, comparison, mean_line
-from bench.report.machine_facts import facts
+from bench.report.figures import Figures, Row, comparison, mean_line
+from bench.report.machine_facts import brief_facts, facts
 from bench.report.rows import (
     ALL_ROWS,
     BALANCER_DETAILS,
@@ -50,32 +49,40 @@ from bench.rounds import (
     striped_round,
 )
 from bench.rounds.cluster_round import FULL, QUICK, Mode, Round
+from bench.rounds.turns import TURNS
 from bench.servers.clusters import EQUAL_SETTINGS, HadoopCluster, HdfsdCluster
 from bench.servers.many_files import ManyFiles
 from bench.servers.single_namenode import SIDES
 
-CLUSTERS_S = 700.0
-"""Without `--rounds`, a third round begins only if it should end within this time."""
-SECURE_ROUNDS_MAX = 2
 JAVA_ROUND_KEYS = frozenset(row.key for row in JAVA_ROUND_ROWS)
-REPAIR_KEYS = frozenset(row.key for row in REPAIR_ROWS)
+Sides = Mapping[str, Figures]
 
 
-def measure_clusters(mode: Mode, sides: dict[str, Figures], limit_s: float) -> None:
+def measure_clusters(sides: Sides, mode: Mode) -> None:
     """Measures the rows of a whole cluster, on a new one in each round."""
-    began = monotonic()
-    for number in range(mode.rounds):
-        if number >= 2 and (monotonic() - began) / number * (number + 1) > limit_s:
-            return
+    for number in range(mode.rounds if mode.has(*(row.key for row in CLUSTER_ROWS)) else 0):
         print(f"round {number + 1}", flush=True)
         for kind in (HadoopCluster, HdfsdCluster):
             if kind.name in sides:
                 with closing(kind(settings=EQUAL_SETTINGS)) as cluster:
                     Round(cluster, sides[kind.name], mode).run()
+    if mode.has("balancer"):
+        for side, figures in sides.items():
+            balancer_round.measure(side, figures)
 
 
-def measure_many_files(mode: Mode, sides: dict[str, Figures]) -> None:
+def one_by_one(measure: Callable[[str, Figures, Mode], None]) -> Callable[[Sides, Mode], None]:
+    def measure_all(sides: Sides, mode: Mode) -> None:
+        for side, figures in sides.items():
+            measure(side, figures, mode)
+
+    return measure_all
+
+
+def measure_many_files(sides: Sides, mode: Mode) -> None:
     """Measures the rows of one NameNode with a large namespace, and records which side failed."""
+    if not mode.files:
+        return
     many = ManyFiles(mode.files)
     print(f"{many.count:,} files", flush=True)
     with tempfile.TemporaryDirectory(prefix="hdfsd-bench-") as directory:
@@ -92,6 +99,35 @@ def measure_many_files(mode: Mode, sides: dict[str, Figures]) -> None:
                 print(f"  {kind.name:<7}failed: {error}", flush=True)
 
 
+@dataclass(frozen=True, slots=True)
+class Table:
+    """Rows that are measured together."""
+
+    rows: Sequence[Row]
+    measure: Callable[[Sides, Mode], None]
+    printed: Mapping[str, str]
+    """The further columns in the output."""
+    shown: Mapping[str, str] | None
+    """The further columns in the page, or None if the page lacks a table of this name."""
+
+
+TABLES = {
+    "java": Table(JAVA_ROUND_ROWS, java_round.measure, JAVA_DETAILS, None),
+    "secure": Table(SECURE_ROWS, secure_round.measure, JAVA_DETAILS, BRIEF_DETAILS),
+    "short-circuit": Table(
+        SHORT_CIRCUIT_ROWS, short_circuit_round.measure, JAVA_DETAILS, BRIEF_DETAILS
+    ),
+    "erasure-coding": Table(
+        ERASURE_ROWS, one_by_one(striped_round.measure), JAVA_DETAILS, BRIEF_DETAILS
+    ),
+    "cluster": Table(
+        (*CLUSTER_ROWS, *BALANCER_ROWS), measure_clusters, COSTS | BALANCER_DETAILS, {}
+    ),
+    "repairs": Table(REPAIR_ROWS, one_by_one(repair_round.measure), REPAIR_DETAILS, REPAIR_DETAILS),
+    "million": Table(MILLION_ROWS, measure_many_files, COSTS, None),
+}
+
+
 def row_keys(text: str) -> frozenset[str]:
     keys, known = frozenset(text.split(",")), [row.key for row in ALL_ROWS]
     if not keys.issubset(known):
@@ -106,8 +142,11 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--only", choices=("Hadoop", "hdfsd"))
     rows = parser.add_mutually_exclusive_group()
     rows.add_argument("--rows", type=row_keys, default=frozenset(), help="e.g. kill,failover")
-    rows.add_argument("--java", action="store_true", help="only the round of the main table")
-    rows.add_argument("--repairs", action="store_true", help="only the round of repairs")
+    rows.add_argument("--tables", nargs="+", choices=TABLES, default=list(TABLES))
+    for name in ("java", "repairs"):
+        rows.add_argument(
+            f"--{name}", dest="tables", action="store_const", const=[name], help=f"--tables {name}"
+        )
     parser.add_argument("--audited", action="store_true", help="add block tokens and the audit log")
     parser.add_argument("--warmup", type=float, help="the most seconds for a row of Java's client")
     parser.add_argument("--check", action="store_true", help="fail if a ratio has become worse")
@@ -117,7 +156,9 @@ def parse_options() -> argparse.Namespace:
     options = parser.parse_args()
     if options.check and (options.quick or options.only):
         parser.error("--check compares ratios of full rounds: leave out --quick and --only")
-    if options.audited and not (options.java or set() < options.rows <= JAVA_ROUND_KEYS):
+    if options.audited and not (
+        options.tables == ["java"] or set() < options.rows <= JAVA_ROUND_KEYS
+    ):
         parser.error("--audited applies to the round of the main table: add --java")
     return options
 
@@ -129,7 +170,8 @@ def mode_of(options: argparse.Namespace) -> Mode:
         rounds=options.rounds or mode.rounds,
         java_warmup_s=mode.java_warmup_s if options.warmup is None else options.warmup,
         is_audited=options.audited,
-        rows=JAVA_ROUND_KEYS if options.java else REPAIR_KEYS if options.repairs else options.rows,
+        rows=options.rows
+        or frozenset(row.key for name in options.tables for row in TABLES[name].rows),
     )
 
 
@@ -141,38 +183,22 @@ def java_parts(mode: Mode, theirs: Figures, ours: Figures, measured_with: str) -
         "java-cluster": comparison((*CONNECTION_ROWS, GAP_ROW), theirs, ours, OPERATION_COSTS),
         "java-facts": (
             f"{measured_with}\nRounds: {mode.rounds}. Each row warmed up for at most"
-            f" {mode.java_warmup_s:g} s and was measured in {java_round.TURNS} turns of"
+            f" {mode.java_warmup_s:g} s and was measured in {TURNS} turns of"
             f" {mode.seconds / 2:g} s,"
             f" {'with' if mode.is_audited else 'without'} block tokens and the audit log."
         ),
     }
 
 
-def printed_tables(mode: Mode, theirs: Figures, ours: Figures) -> list[str]:
-    tables = (
-        (SECURE_ROWS, JAVA_DETAILS),
-        (SHORT_CIRCUIT_ROWS, JAVA_DETAILS),
-        (ERASURE_ROWS, JAVA_DETAILS),
-        (BALANCER_ROWS, BALANCER_DETAILS),
-        (REPAIR_ROWS, REPAIR_DETAILS),
-        (CLUSTER_ROWS, COSTS),
-        (MILLION_ROWS, COSTS),
-    )
-    return [
-        comparison((row for row in rows if mode.has(row.key)), theirs, ours, details)
-        for rows, details in tables
-    ]
-
-
-def page_parts(theirs: Figures, ours: Figures, measured_with: str) -> dict[str, str]:
-    rounds = len(ours.values.get("start", ()))
-    return {
-        "bench-facts": f"{measured_with}\nRounds: {rounds}.",
-        "secure": comparison(SECURE_ROWS, theirs, ours, BRIEF_DETAILS),
-        "short-circuit": comparison(SHORT_CIRCUIT_ROWS, theirs, ours, BRIEF_DETAILS),
-        "erasure-coding": comparison(ERASURE_ROWS, theirs, ours, BRIEF_DETAILS),
-        "cluster": comparison((*CLUSTER_ROWS, *BALANCER_ROWS), theirs, ours, {}),
-    }
+def page_parts(name: str, mode: Mode, theirs: Figures, ours: Figures) -> dict[str, str]:
+    """Returns the parts of the page that come from one of TABLES."""
+    if name == "java":
+        return java_parts(mode, theirs, ours, facts())
+    table = TABLES[name]
+    if table.shown is None:
+        return {}
+    text = comparison(table.rows, theirs, ours, table.shown)
+    return {name: pages.paragraphs([text, brief_facts()])}
 
 
 def main() -> int:
@@ -189,45 +215,22 @@ def main() -> int:
     theirs, ours = Figures(), Figures()
     both = {"Hadoop": theirs, "hdfsd": ours}
     sides = {options.only: both[options.only]} if options.only else both
-    began = monotonic()
-    if mode.has(*JAVA_ROUND_KEYS):
-        java_round.measure(sides, mode)
-    if mode.has(*(row.key for row in CLUSTER_ROWS)):
-        measure_clusters(mode, sides, inf if options.rounds else CLUSTERS_S)
-    if mode.has(*(row.key for row in SECURE_ROWS)):
-        for side in [*sides] * min(mode.rounds, SECURE_ROUNDS_MAX):
-            secure_round.measure(side, sides[side], mode)
-    if mode.has(*(row.key for row in SHORT_CIRCUIT_ROWS)):
-        for side in [*sides] * min(mode.rounds, SECURE_ROUNDS_MAX):
-            short_circuit_round.measure(side, sides[side], mode)
-    if mode.has(*(row.key for row in ERASURE_ROWS)):
-        for side, figures in sides.items():
-            striped_round.measure(side, figures, mode)
-    if mode.has("balancer"):
-        for side, figures in sides.items():
-            balancer_round.measure(side, figures)
-    if mode.has(*REPAIR_KEYS):
-        for side, figures in sides.items():
-            repair_round.measure(side, figures, mode)
-    if mode.files and mode.has(*(row.key for row in MILLION_ROWS)):
-        measure_many_files(mode, sides)
-    parts = java_parts(mode, theirs, ours, facts())
-    tables = [parts["java-client"], parts["java-cluster"], *printed_tables(mode, theirs, ours)]
-    footer = parts["java-facts"] if mode.has(*JAVA_ROUND_KEYS) else facts()
-    report = pages.paragraphs([*tables, footer])
-    print(f"\n{monotonic() - began:.0f} s\n\n{report}")
-    if pages.is_page(output):
-        repairs = [comparison(REPAIR_ROWS, theirs, ours, REPAIR_DETAILS), facts()]
-        if options.repairs:
-            parts = {}
-        elif not options.java:
-            parts |= page_parts(theirs, ours, facts())
-        if not options.java:
-            parts[repair_round.PART] = pages.paragraphs(repairs)
-        pages.update(output, parts)
-        baseline.write(theirs, ours)
-    elif output is not None:
-        output.write_text(f"{report}\n")
+    report = []
+    for name, table in TABLES.items():
+        rows = [row for row in table.rows if mode.has(row.key)]
+        if not rows:
+            continue
+        began = monotonic()
+        table.measure(sides, mode)
+        parts = page_parts(name, mode, theirs, ours)
+        printed = [comparison(rows, theirs, ours, table.printed), brief_facts()]
+        report.append(pages.paragraphs(parts.values() if name == "java" else printed))
+        print(f"\n{name}: {monotonic() - began:.0f} s\n\n{report[-1]}", flush=True)
+        if pages.is_page(output):
+            pages.update(output, parts)
+            baseline.write(theirs, ours)
+        elif output is not None:
+            output.write_text(f"{pages.paragraphs(report)}\n")
     worse = baseline.regressions({k: v for k, v in stored.items() if mode.has(k)}, theirs, ours)
     if options.check:
         print("", *worse or ["No ratio has become worse."], sep="\n")

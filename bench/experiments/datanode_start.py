@@ -12,6 +12,8 @@ import os
 from pathlib import Path
 
 from bench.experiments.datanode_memory import resident_mib
+from bench.report import pages
+from bench.report.figures import markdown
 from bench.servers.cpu_time import cpu_s
 from bench.servers.many_files import BLOCK_FILE_BYTES, FIRST_BLOCK, FIRST_STAMP, ManyFiles
 from bench.servers.single_datanode import REPORTED, DataNode
@@ -20,6 +22,8 @@ from hdfsd.base.ids import BlockId, GenStamp
 from hdfsd.datanode.replicas import layout
 from hdfsd.wire.checksum import ChunkChecksum
 
+PART = "datanode-start"
+COLUMNS = ("reported after, s", "CPU, s", "peak memory, MiB", "with a scan and three reports, MiB")
 LINKS_PER_FILE = 1000
 SCANNED = {"Hadoop": "Total blocks: ", "hdfsd": "the directory scan is complete"}
 """The words that Hadoop logs after a directory scan, and hdfsd after that of each volume."""
@@ -45,7 +49,7 @@ def lay_replicas(volume: Path, numbers: range) -> None:
             os.link(first_meta, meta)
 
 
-def print_row(side: str, node: DataNode, replicas: int) -> None:
+def measure(side: str, node: DataNode, replicas: int) -> list[str]:
     """Starts the DataNode twice: for its time, and for its memory with scans and more reports."""
     with node.running(side) as seconds:
         spent_s, (_, start_mib) = cpu_s(node.pid), resident_mib(node)
@@ -55,7 +59,7 @@ def print_row(side: str, node: DataNode, replicas: int) -> None:
         node.wait_for_log(SCANNED[side], len(node.volumes) if side == "hdfsd" else 1)
         node.wait_for_log(REPORTED[side], 3)
         _, later_mib = resident_mib(node)
-    print(f"| {side} | {seconds:.1f} | {spent_s:.1f} | {start_mib} | {later_mib} |", flush=True)
+    return [side, f"{seconds:.1f}", f"{spent_s:.1f}", f"{start_mib:,}", f"{later_mib:,}"]
 
 
 def main() -> None:
@@ -71,13 +75,12 @@ def main() -> None:
             pass  # The first start formats the volumes.
         for index, volume in enumerate(node.volumes):
             lay_replicas(volume, range(index, options.replicas, options.volumes))
-        print(
-            f"| DataNode with {options.replicas:,} replicas | reported after, s | CPU, s"
-            " | peak memory, MiB | with a scan and three reports, MiB |\n|---|---|---|---|---|"
-        )
-        for side in [options.only] if options.only else reversed(REPORTED):
+        lines = []
+        for side in [options.only] if options.only else REPORTED:
             with namenode.running():
-                print_row(side, node, options.replicas)
+                lines.append(measure(side, node, options.replicas))
+    table = markdown([f"DataNode with {options.replicas:,} replicas", *COLUMNS], lines)
+    pages.publish(pages.SCALE, PART, table, is_full=options == parser.parse_args([]))
 
 
 if __name__ == "__main__":

@@ -3,7 +3,7 @@
 Hadoop's Java client writes files through three DataNodes, and reads them. The table has the CPU
 time for each MB that one DataNode stores or sends, and the part of it with the GIL held, which
 further cores can't share. gil_time.c measures that part, so this program needs a C compiler.
-The last column leaves out the work of idle DataNodes, which does not grow with the rate.
+"Beyond idling" leaves out the work of idle DataNodes, which does not grow with the rate.
 """
 
 from __future__ import annotations
@@ -17,10 +17,17 @@ from pathlib import Path
 from time import sleep
 
 from bench.clients.java_client import JavaClient
+from bench.report import pages
+from bench.report.figures import markdown
 from bench.servers.cpu_time import own_cpu_s
 from bench.servers.single_datanode import REPORTED, DataNode
 from bench.servers.single_namenode import HdfsdSide
 
+PART = "large-blocks"
+HEADER = (
+    *("DataNode", "transfer", "MB/s", "CPU, µs per MB", "GIL held, µs per MB", "beyond idling"),
+    "limit with many cores, GB/s, computed",
+)
 REPLICAS = 3
 
 
@@ -45,7 +52,10 @@ def spent_s(nodes: Sequence[DataNode]) -> tuple[float, float]:
     return sum(own_cpu_s(node.pid) for node in nodes), gil_ns / 1e9
 
 
-def print_rows(side: str, nodes: Sequence[DataNode], client: JavaClient, seconds: float) -> None:
+def measure(
+    side: str, nodes: Sequence[DataNode], client: JavaClient, seconds: float
+) -> Iterator[list[str]]:
+    """Yields the lines of the table for writing and for reading."""
     sleep(seconds / 2)  # The DataNodes finish their start.
     _, gil_s = spent_s(nodes)
     sleep(seconds)
@@ -55,8 +65,8 @@ def print_rows(side: str, nodes: Sequence[DataNode], client: JavaClient, seconds
             before, rate, after = spent_s(nodes), run(seconds), spent_s(nodes)
         cpu_us, share = rate.daemons_us / copies, (after[1] - before[1]) / (after[0] - before[0])
         gil_us, idle_us = share * cpu_us, idle_share * 1e6 / (rate.per_second * copies)
-        gil = f"{gil_us:.0f} | {gil_us - idle_us:.0f}" if share else "|"
-        print(f"| {side} | {name} | {rate.per_second:.0f} | {cpu_us:.0f} | {gil} |", flush=True)
+        gil = [f"{gil_us:.0f}", f"{gil_us - idle_us:.0f}", f"{1e3 / gil_us:.0f}"] if share else []
+        yield [side, name, f"{rate.per_second:,.0f}", f"{cpu_us:,.0f}", *(gil or [""] * 3)]
 
 
 def main() -> None:
@@ -64,8 +74,7 @@ def main() -> None:
     parser.add_argument("--seconds", type=float, default=8, help="the time for each row")
     parser.add_argument("--only", choices=REPORTED)
     options = parser.parse_args()
-    print("| DataNode | transfer | MB/s | CPU, µs per MB | GIL held, µs per MB | beyond idling |")
-    print("|---|---|---|---|---|---|")
+    lines: list[list[str]] = []
     with HdfsdSide.formatted() as namenode, namenode.running():
         directory = namenode.directory
         library, source = directory / "gil_time.so", Path(__file__).with_name("gil_time.c")
@@ -74,7 +83,9 @@ def main() -> None:
         with closing(JavaClient(namenode.conf, directory)) as client:
             for side in [options.only] if options.only else REPORTED:
                 with running(side, nodes, library):
-                    print_rows(side, nodes, client, options.seconds)
+                    lines += measure(side, nodes, client, options.seconds)
+    is_full = options == parser.parse_args([])
+    pages.publish(pages.SCALE, PART, markdown(HEADER, lines), is_full=is_full)
 
 
 if __name__ == "__main__":

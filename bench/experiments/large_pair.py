@@ -21,7 +21,7 @@ from bench.clients.outage import outage_s
 from bench.clients.programs import client_command
 from bench.experiments.full_namespace import POLL_S, READY_S, LargeCluster, in_safe_mode
 from bench.report import pages
-from bench.report.machine_facts import facts
+from bench.report.figures import markdown
 from bench.servers.cpu_time import cpu_s
 from bench.servers.many_files import DIRECTORIES, ManyFiles
 from hdfsd.base.ids import Address
@@ -133,14 +133,13 @@ def main() -> None:
     files = parser.parse_args().files
     if files == FILES:
         pages.require_plain_installation(pages.SCALE)
-    lines = [f"| {files:,} files | measured |", "|---|---|"]
-    pair = LargePair(*OPTIONS, early=False)
+    lines, pair = [], LargePair(*OPTIONS, early=False)
     with closing(pair.cluster):
-        for label, figure in pair.run(files):
-            lines.append(f"| {label} | {figure} |")
-            print(lines[-1], flush=True)
-    if files == FILES:
-        pages.update(pages.SCALE, {PART: pages.paragraphs(["\n".join(lines), facts()])})
+        for line in pair.run(files):
+            lines.append(line)
+            print(*line, sep=": ", flush=True)
+    table = markdown([f"{files:,} files", "measured"], lines)
+    pages.publish(pages.SCALE, PART, table, is_full=files == FILES)
 
 
 if __name__ == "__main__":

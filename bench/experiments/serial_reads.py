@@ -1,6 +1,6 @@
 """Adapter. Measures the part of a read during which a NameNode can serve no other read.
 
-    python -m bench.experiments.serial_reads [--seconds 0.5] [--rounds 3]
+    python -m bench.experiments.serial_reads [--seconds 1] [--rounds 5]
 
 The light client keeps one getFileInfo in flight on each connection. The machine must be idle.
 
@@ -22,8 +22,11 @@ from contextlib import contextmanager
 from statistics import median
 
 from bench.clients import load
+from bench.report import pages
+from bench.report.figures import markdown
 from bench.servers.single_namenode import HdfsdSide, Side
 
+PART = "serial-reads"
 CONNECTIONS = (64, 256, 2000)
 WARMUP_S = 0.2
 HEADER = (
@@ -37,7 +40,8 @@ HEADER = (
 )
 
 
-def measure(seconds: float, rounds: int) -> None:
+def measure(seconds: float, rounds: int) -> str:
+    """Returns the table."""
     cores = sorted(os.sched_getaffinity(0))
     if len(cores) < 2:
         raise SystemExit("this measurement needs two cores")
@@ -49,11 +53,12 @@ def measure(seconds: float, rounds: int) -> None:
             for side in (one, two):
                 results[connections, side].append(_read(side, connections, seconds))
         _put_loop_last(two, cores[0])
-        print(_row(HEADER), "|---" * len(HEADER) + "|", sep="\n")
+        lines = []
         for connections in CONNECTIONS:
             serial_us = median(_loop_us(two, connections, seconds) for _ in range(rounds))
             both = results[connections, one], results[connections, two]
-            print(_row([f"{connections:,}", *_cells(serial_us, both)]))
+            lines.append([f"{connections:,}", *_cells(serial_us, both)])
+    return markdown(HEADER, lines)
 
 
 @contextmanager
@@ -100,13 +105,14 @@ def _cells(serial_us: float, both: Sequence[Sequence[load.Result]]) -> list[str]
     ]
 
 
-def _row(cells: Sequence[str]) -> str:
-    return f"| {' | '.join(cells)} |"
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
+    parser.add_argument("--seconds", type=float, default=1.0)
+    parser.add_argument("--rounds", type=int, default=5)
+    options = parser.parse_args()
+    table = measure(options.seconds, options.rounds)
+    pages.publish(pages.SCALE, PART, table, is_full=options == parser.parse_args([]))
 
 
 if __name__ == "__main__":
-    parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
-    parser.add_argument("--seconds", type=float, default=0.5)
-    parser.add_argument("--rounds", type=int, default=3)
-    options = parser.parse_args()
-    measure(options.seconds, options.rounds)
+    main()

@@ -20,6 +20,7 @@ ROWS = (
         for count, batch in BATCHES.items()
         for disturbance, how in DISTURBANCES.items()
     ),
+    Row("disk", "the disk's limit: syncs of three bare writers, each", "/s", more_is_better=True),
     Row("recovery", "recovery of a 512 MiB segment after its writer died", "s"),
     Row("restart", "the same, including a restart of the JournalNodes", "s"),
     Row("memory", "memory of a JournalNode with one journal (PSS)", "MiB"),

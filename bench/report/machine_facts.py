@@ -18,6 +18,7 @@ from hdfsd.base import native
 from tests.interop import hadoop
 
 ROOT = Path(__file__).resolve().parents[2]
+PRODUCT = ("src", "native", "proto")
 
 
 def is_plain_installation() -> bool:
@@ -28,20 +29,33 @@ def is_plain_installation() -> bool:
 
 def facts() -> str:
     """Returns a paragraph with the date, the machine and the versions."""
-    model = re.search(r"model name\s*: (.*)", Path("/proc/cpuinfo").read_text())
     memory_kib = int(Path("/proc/meminfo").read_text().split()[1])
-    commit = _first_line("git", "-C", str(ROOT), "describe", "--always")
     origin = "a plain `pip install .`" if is_plain_installation() else "a development environment"
     text = (
-        f"Measured on {datetime.now(UTC):%Y-%m-%d} on {os.cpu_count()} cores"
-        f" ({model[1] if model else platform.machine()}) with {memory_kib / (1 << 20):.0f} GiB and"
-        f" Linux {platform.release().partition('-')[0]}: hdfsd {version('hdfsd')} ({commit}) from"
-        f" {origin}, {'with' if native.AVAILABLE else 'without'} the extension, on Python"
+        f"{_when_and_where()} with {memory_kib / (1 << 20):.0f} GiB and"
+        f" Linux {platform.release().partition('-')[0]}: hdfsd {version('hdfsd')} ({_commit()})"
+        f" from {origin}, {'with' if native.AVAILABLE else 'without'} the extension, on Python"
         f" {platform.python_version()}; Hadoop {_hadoop_version()} on"
         f" {' '.join(_first_line('java', '--version').split()[:2])};"
         f" hdfs-native {version('hdfs-native')}."
     )
     return fill(text, 120, break_on_hyphens=False)
+
+
+def brief_facts() -> str:
+    """Returns the line below a table, on a page that has the other facts elsewhere."""
+    return f"{_when_and_where()}: hdfsd {_commit()}, Hadoop {_hadoop_version()}."
+
+
+def _when_and_where() -> str:
+    model = re.search(r"model name\s*: (.*)", Path("/proc/cpuinfo").read_text())
+    processor = model[1] if model else platform.machine()
+    return f"Measured on {datetime.now(UTC):%Y-%m-%d} on {os.cpu_count()} cores ({processor})"
+
+
+def _commit() -> str:
+    """Returns the last commit that has changed the product. Those of tables do not count."""
+    return _first_line("git", "-C", str(ROOT), "log", "-1", "--format=%h", "--", *PRODUCT)
 
 
 def _first_line(*command: str) -> str:

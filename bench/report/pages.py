@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from pathlib import Path
 
-from bench.report.machine_facts import ROOT, is_plain_installation
+from bench.report.machine_facts import ROOT, brief_facts, is_plain_installation
 
 BENCHMARKS = ROOT / "docs/reference/benchmarks.md"
 SCALE = ROOT / "docs/reference/scale.md"
@@ -33,6 +33,14 @@ def update(page: Path, parts: Mapping[str, str]) -> None:
         text = f"{before}{begin}\n{content}\n\n{end}{after}"
     page.write_text(text)
     print(f"\nUpdated {page}: {', '.join(parts)}")
+
+
+def publish(page: Path, part: str, table: str, *, is_full: bool) -> None:
+    """Prints a table. After a full run of a plain installation, also writes it into the page."""
+    content = paragraphs([table, brief_facts()])
+    print(f"\n{content}", flush=True)
+    if is_full and is_plain_installation():
+        update(page, {part: content})
 
 
 def paragraphs(parts: Iterable[str]) -> str:

@@ -25,7 +25,7 @@ JAVA_ROWS = (
     Row("java_write", "writing 64 MiB files, two threads", "MB/s", more_is_better=True),
 )
 """The rows of Hadoop's Java client. Each key is a case in bench/java/ClientLoad.java."""
-CONNECTIONS = {"stat_64": 64, "stat_2000": 2000}
+CONNECTIONS = {"stat_64": 64, "stat_256": 256, "stat_2000": 2000}
 CONNECTION_ROWS = tuple(
     _rate(key, f"getFileInfo from the light client, {count:,} connections with one call each")
     for key, count in CONNECTIONS.items()

@@ -1,12 +1,11 @@
-"""Adapter. One round of `make bench` on a cluster with Kerberos, privacy and AES."""
+"""Adapter. The rounds of `make bench` on a cluster with Kerberos, privacy and AES."""
 
 from __future__ import annotations
 
 import os
 import tempfile
-from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager
-from functools import partial
+from collections.abc import Iterator, Mapping
+from contextlib import ExitStack, closing, contextmanager
 from pathlib import Path
 from unittest.mock import patch
 
@@ -14,7 +13,7 @@ from bench.clients.java_client import THREADS, JavaClient
 from bench.report.figures import Figures
 from bench.report.rows import SECURE_ROWS
 from bench.rounds.cluster_round import Mode
-from bench.rounds.single_row import measure_row
+from bench.rounds.turns import Side, start_and_measure
 from bench.servers.clusters import EQUAL_SETTINGS, Installed
 from tests.interop import hadoop
 from tests.interop.security.secure_cluster import SecureCluster, superuser_variables
@@ -45,12 +44,15 @@ def secure_cluster(side: str) -> Iterator[SecureCluster]:
         yield cluster
 
 
-def measure(side: str, figures: Figures, mode: Mode) -> None:
-    """Measures the rows with Hadoop's Java client. Records failed rows and continues."""
-    with secure_cluster(side) as cluster:
+@contextmanager
+def _started(side: str, figures: Figures, mode: Mode) -> Iterator[Side]:
+    with (
+        secure_cluster(side) as cluster,
+        closing(JavaClient(cluster.conf, cluster.root, THREADS, SUPERUSER)) as client,
+    ):
         daemons = [cluster.processes[name].pid for name in cluster.kind_of]
-        new_client = partial(JavaClient, cluster.conf, cluster.root, THREADS, SUPERUSER)
-        for key in (row.key for row in SECURE_ROWS if mode.has(row.key)):
-            case = key.replace("secure_", "java_")
-            os.sync()
-            measure_row(side, key, figures, mode, case=case, new_client=new_client, daemons=daemons)
+        yield Side(side, client, lambda: daemons, figures, mode)
+
+
+def measure(figures: Mapping[str, Figures], mode: Mode) -> None:
+    start_and_measure(_started, SECURE_ROWS, figures, mode)

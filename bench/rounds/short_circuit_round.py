@@ -1,12 +1,11 @@
-"""Adapter. One round of `make bench` with short-circuit reads from one DataNode."""
+"""Adapter. The rounds of `make bench` with short-circuit reads from one DataNode."""
 
 from __future__ import annotations
 
 import os
 import tempfile
-from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager
-from functools import partial
+from collections.abc import Iterator, Mapping
+from contextlib import ExitStack, closing, contextmanager
 from pathlib import Path
 from unittest.mock import patch
 
@@ -14,7 +13,7 @@ from bench.clients.java_client import JavaClient
 from bench.report.figures import Figures
 from bench.report.rows import SHORT_CIRCUIT_ROWS
 from bench.rounds.cluster_round import Mode
-from bench.rounds.single_row import measure_row
+from bench.rounds.turns import Side, start_and_measure
 from bench.servers.clusters import EQUAL_SETTINGS, Installed
 from tests.interop import hadoop
 from tests.interop.clusters import SingleCluster
@@ -41,12 +40,17 @@ def local_cluster(side: str, lib: Path) -> Iterator[SingleCluster]:
         yield cluster
 
 
-def measure(side: str, figures: Figures, mode: Mode) -> None:
-    """Measures the rows with Hadoop's Java client. Records failed rows and continues."""
+@contextmanager
+def _started(side: str, figures: Figures, mode: Mode) -> Iterator[Side]:
     lib = hadoop.jars()
     assert lib is not None
-    with local_cluster(side, lib) as cluster:
+    with (
+        local_cluster(side, lib) as cluster,
+        closing(JavaClient(cluster.conf, cluster.root)) as client,
+    ):
         daemons = [cluster.processes[name].pid for name in cluster.kind_of]
-        new_client = partial(JavaClient, cluster.conf, cluster.root)
-        for key in (row.key for row in SHORT_CIRCUIT_ROWS if mode.has(row.key)):
-            measure_row(side, key, figures, mode, case=key, new_client=new_client, daemons=daemons)
+        yield Side(side, client, lambda: daemons, figures, mode)
+
+
+def measure(figures: Mapping[str, Figures], mode: Mode) -> None:
+    start_and_measure(_started, SHORT_CIRCUIT_ROWS, figures, mode)

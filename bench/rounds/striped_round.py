@@ -3,14 +3,14 @@
 from __future__ import annotations
 
 import tempfile
-from functools import partial
+from contextlib import closing
 from pathlib import Path
 
 from bench.clients.java_client import JavaClient
 from bench.report.figures import Figures
 from bench.report.rows import RECONSTRUCTION_ROWS, STRIPED_ROWS, progress
 from bench.rounds.cluster_round import Mode
-from bench.rounds.single_row import measure_row
+from bench.rounds.turns import Side, measure_rates
 from bench.servers.striped_cluster import JAVA_CODER, StripedCluster
 from tests.interop import hadoop
 
@@ -31,11 +31,8 @@ def measure(side: str, figures: Figures, mode: Mode) -> None:
     ):
         cluster.create()
         options = [cluster.library_option]
-        new_client = partial(JavaClient, cluster.conf, cluster.root, options=options)
-        for key in (row.key for row in STRIPED_ROWS if mode.has(row.key)):
-            measure_row(
-                side, key, figures, mode, case=key, new_client=new_client, daemons=cluster.pids()
-            )
+        with closing(JavaClient(cluster.conf, cluster.root, options=options)) as client:
+            measure_rates([Side(side, client, cluster.pids, figures, mode)], STRIPED_ROWS, mode)
         keys = [row.key for row in RECONSTRUCTION_ROWS if mode.has(row.key)]
         try:
             _measure_reconstructions(cluster, figures, mode)

@@ -7,18 +7,18 @@ import re
 import shutil
 import subprocess
 import sys
+from dataclasses import replace
 from pathlib import Path
 from types import ModuleType
 
 import pytest
 
-from bench import outages, run, slopes
-from bench.experiments import large_pair
+from bench import journal, outages, run, slopes
+from bench.experiments import datanode_start, large_blocks, large_pair, serial_reads
 from bench.report import baseline, pages
 from bench.report.figures import Figures, Row, best_of, comparison
 from bench.report.machine_facts import ROOT
 from bench.report.rows import ALL_ROWS, COSTS
-from bench.rounds import java_round, repair_round
 from bench.rounds.cluster_round import FULL
 from bench.servers.striped_cluster import require_isal
 from bench.servers.twin_cluster import require_libhadoop
@@ -105,7 +105,7 @@ def test_a_run_of_the_main_table_keeps_the_other_tables_and_ratios(
     monkeypatch.setattr(pages, "BENCHMARKS", page)
     monkeypatch.setattr(pages, "is_plain_installation", lambda: True)
     monkeypatch.setattr(baseline, "STORED", stored)
-    monkeypatch.setattr(java_round, "measure", measure)
+    monkeypatch.setitem(run.TABLES, "java", replace(run.TABLES["java"], measure=measure))
     monkeypatch.setattr(sys, "argv", ["bench", "--java", "--rounds", "1", "--warmup", "10"])
     assert run.main() == 0
     assert baseline.read() == {"java_stat": 3.0, "kill": 7.0}
@@ -133,7 +133,7 @@ def test_a_coder_other_than_the_expected_one_is_refused() -> None:
 def test_the_table_of_erasure_coding_compares_rates_and_memory() -> None:
     theirs = figures(rebuild_java=50, rebuild_large=200)
     ours = figures(rebuild_java=200, rebuild_large=80)
-    table = run.page_parts(theirs, ours, "")["erasure-coding"]
+    table = run.page_parts("erasure-coding", FULL, theirs, ours)["erasure-coding"]
     assert "Java coder | 50.0 MB/s | 200 MB/s | 4.00× |" in table
     assert "768 MiB | 200 MiB | 80.0 MiB | 2.50× |" in table
 
@@ -173,13 +173,12 @@ def test_each_generated_part_of_the_pages_has_exactly_one_writer(tmp_path: Path)
     both = Figures(), Figures()
     writers = {
         pages.BENCHMARKS: [
-            *run.java_parts(FULL, *both, ""),
-            *run.page_parts(*both, ""),
+            *(part for name in run.TABLES for part in run.page_parts(name, FULL, *both)),
+            journal.PART,
             outages.PART,
-            repair_round.PART,
         ],
         pages.SCALE: [
-            large_pair.PART,
+            *(one.PART for one in (datanode_start, large_blocks, large_pair, serial_reads)),
             *(name for names in slopes.PAGE_TABLES.values() for name in names),
         ],
     }
