@@ -105,6 +105,11 @@ class Storage:
         self.heartbeat_since_failover = False
         self.contents_stale = True
 
+    def want_report_if_stale(self) -> None:
+        """Requests a full report, once, if the last one was made before the failover."""
+        if self.contents_stale and self.report_count and not self.node.report_asked:
+            self.node.report_wanted = True
+
     def reported(self) -> None:
         """Call this after a full report was processed completely."""
         if self.heartbeat_since_failover:
@@ -278,6 +283,12 @@ class DataNode:
         """Whether every working storage has sent a full report since the node registered."""
         storages = self.storages.values()
         return bool(storages) and all(one.report_count or one.failed for one in storages)
+
+    @property
+    def has_reported_since_failover(self) -> bool:
+        """Works like `has_reported`, but counts no report that was made before a failover."""
+        storages = self.storages.values()
+        return self.has_reported and all(one.failed or not one.contents_stale for one in storages)
 
     @property
     def scheduled(self) -> int:

@@ -281,8 +281,7 @@ class Removals:
         hours (Hadoop waits that long), so they are asked to."""
         self.postponed[block_id] = None
         for storage in holders:
-            if storage.contents_stale and storage.report_count and not storage.node.report_asked:
-                storage.node.report_wanted = True
+            storage.want_report_if_stale()
 
     # --- deletions for a heartbeat -------------------------------------------------------------
 

@@ -9,6 +9,7 @@ import pytest
 from hdfsd.base.errors import NotReplicatedYet
 from hdfsd.base.ids import Block, GenStamp, InodeId
 from hdfsd.blocks.host_lists import HostEntry, HostLists
+from hdfsd.blocks.manager_parts.lifecycle import LATE_REPORTS_MS
 from hdfsd.wire.messages import hdfs
 from hdfsd.wire.replica_state import ReplicaState
 
@@ -129,6 +130,26 @@ def test_a_block_counts_as_unwritten_only_when_no_datanode_can_be_late(worlds: A
     assert not world.manager.status.is_unwritten(block.block_id)
     world.full_report("b", [(block, ReplicaState.RWR)])
     assert not world.manager.status.is_unwritten(block.block_id)
+
+
+def test_after_a_failover_only_new_full_reports_show_that_a_block_is_unwritten(worlds: Any) -> None:
+    world = started(worlds, "a")
+    block, manager = world.add_block(length=0, open_=True), world.manager
+    node = manager.datanodes.get("uuid-a")
+    world.now_ms += world.settings.dead_after_ms + 1
+    world.heartbeat("a")
+    manager.lifecycle.become_standby()
+    world.activate()
+    world.heartbeat("a")
+    assert not manager.status.is_unwritten(block.block_id)
+    manager.lifecycle.want_current_reports(world.now_ms + LATE_REPORTS_MS - 1)
+    assert not node.report_wanted
+    manager.lifecycle.want_current_reports(world.now_ms + LATE_REPORTS_MS)
+    assert node.report_wanted
+    for storage in range(2):
+        assert not manager.status.is_unwritten(block.block_id)
+        world.full_report("a", [], storage=storage)
+    assert manager.status.is_unwritten(block.block_id)
 
 
 def test_a_recovery_may_be_repeated_when_its_primary_is_silent(worlds: Any) -> None:

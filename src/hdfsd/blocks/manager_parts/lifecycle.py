@@ -14,6 +14,8 @@ from hdfsd.blocks.safemode import SafeMode
 FIRST_DATANODE_MS = 10_000
 """How long a restarted NameNode without any DataNode asks writers to try again. DataNodes register
 with their next heartbeat, and a failover may come first."""
+LATE_REPORTS_MS = 10_000
+"""The time after a failover within which the incremental reports of earlier writes are expected."""
 
 
 class BlockLifecycle:
@@ -40,6 +42,7 @@ class BlockLifecycle:
         """The time until which writers are asked to retry while no DataNode has registered."""
         self.deletes_from_ms = 0
         """The time before which no DataNode gets a command to delete replicas."""
+        self._active_since_ms = 0
         self._scan: Iterator[None] = iter(())
 
     def become_active(self, now_ms: int) -> Generator[None, None, None]:
@@ -47,7 +50,7 @@ class BlockLifecycle:
         storage as stale until its next full report (P5). The returned steps fill the redundancy
         queues; run them in the background (namenode.state.background_work)."""
         self._datanodes.now_ms = now_ms
-        self.active = True
+        self.active, self._active_since_ms = True, now_ms
         self._reconciler.standby = False
         self._redundancy.clear()
         self._datanodes.stale_after_failover()
@@ -58,6 +61,15 @@ class BlockLifecycle:
         self._reconciler.replay_messages(ready)
         self.check_safe_mode(now_ms)
         return self.run_scan()
+
+    def want_current_reports(self, now_ms: int) -> None:
+        """Requests full reports from the DataNodes that have sent none since the failover. Call
+        this while a recovery finds no replica. Full reports are expensive, so the incremental ones
+        get their time first."""
+        if now_ms - self._active_since_ms >= LATE_REPORTS_MS:
+            for node in self._datanodes.live():
+                for storage in node.storages.values():
+                    storage.want_report_if_stale()
 
     def stop_following(self) -> None:
         """Call this when no more edits will be applied: it drops the queued reports and keeps no

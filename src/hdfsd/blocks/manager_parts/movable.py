@@ -86,8 +86,8 @@ class MovableBlocks:
             for storage in node.storages.values()
             if not request.HasField("storageType") or storage.storage_type == request.storageType
         ]
-        if not node.report_asked and any(s.contents_stale and s.report_count for s in storages):
-            node.report_wanted = True
+        for storage in storages:
+            storage.want_report_if_stale()
         return [storage for storage in storages if not (storage.contents_stale or storage.failed)]
 
     def _rows(self, storages: Sequence[Storage]) -> Iterator[tuple[Storage, int]]:

@@ -103,8 +103,9 @@ class BlockStatus:
     def is_unwritten(self, block_id: BlockId) -> bool:
         """Returns whether no DataNode has a replica of a block under construction. Edits do not
         name the DataNodes, so this is certain only when each of them has reported or counts as
-        dead. A group is unwritten if it has no whole stripe; its writer was promised nothing, so
-        the DataNodes only get the time to register."""
+        dead. Reports from before a failover prove nothing, because a DataNode reports a new replica
+        with a delay (P11). A group is unwritten if it has no whole stripe; its writer was promised
+        nothing, so the DataNodes only get the time to register."""
         now_ms, row = self._datanodes.now_ms, self._blocks.require_row(block_id)
         if row in self._blocks.layouts:
             is_due = now_ms >= self._lifecycle.datanodes_until_ms and row in self._blocks.open
@@ -115,7 +116,7 @@ class BlockStatus:
         ):
             return False
         return all(
-            not self._datanodes.is_silent(node) and node.has_reported
+            not self._datanodes.is_silent(node) and node.has_reported_since_failover
             for node in self._datanodes.live()
         )
 

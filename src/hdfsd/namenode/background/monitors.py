@@ -149,6 +149,9 @@ class Monitors:
         state = self._state
         if not state.namespace.has(inode_id) or state.namespace.writer_of(inode_id) is None:
             return
+        last_blocks = state.namespace.blocks_of(inode_id)[-1:]
+        if any(not state.blocks.status.location_count(last.block_id) for last in last_blocks):
+            state.blocks.lifecycle.want_current_reports(self._clock.now_ms())
         plan = make_plan(state.namespace, self._clock.wall_ms(), inode_id, state.blocks.status)
         self._carry_out(plan)
 
