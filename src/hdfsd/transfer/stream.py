@@ -81,7 +81,7 @@ class Stream:
         the system's limit. `on_socket` gets each socket before it connects, so that another thread
         can shut it down to end the attempt. Raises ConnectFailed, and with `credentials` also the
         errors of a ClientHandshake and of this class. A `watch` may end every wait of the stream
-        early with an error of its own. Without `receives_data`, the stream gets a small buffer."""
+        early with an error of its own. If `receives_data` is false, the buffer is small."""
         try:
             if watch is None:
                 sock = _connected(address, timeout_ms, on_socket)

@@ -81,7 +81,7 @@ class NameserviceCallbacks(Protocol):
 
     @property
     def reaches_active(self) -> bool:
-        """Whether this DataNode has a connection to the NameNode that it takes for active."""
+        """Whether this DataNode has a connection to the NameNode that it considers active."""
         ...
 
     def registered(self, message: datanode.DatanodeRegistrationProto) -> None:
@@ -205,7 +205,7 @@ class Actor:
         due_ms = self._clock.now_ms() + change.delay_ms(
             self._settings.incremental_report_interval_ms,
             transfers=self._nameservice.transfers_running,
-            # Once the active NameNode is gone, a standby may take over before the next heartbeat.
+            # Without an active NameNode, a standby may take over and get clients at any moment.
             is_awaited=not (self._is_standby and self._nameservice.reaches_active),
         )
         if not self._pending.changes or due_ms < self._changes_due_ms:

@@ -11,12 +11,10 @@ from hdfsd.datanode.replicas.replica import Replica
 RECEIVING_DELAY_MS = 20
 """How long the report of a new replica waits. A small file's replica is finished by then, and so
 needs only one report. Hadoop waits until the next heartbeat."""
-BUSY_RECEIVING_DELAY_MS = 500
-"""The same wait on a busy DataNode, where small files take longer."""
 BUSY_STANDBY_DELAY_MS = 50
 """How long a busy DataNode collects the changes for a standby, so that they share one call."""
 BUSY_TRANSFERS_MIN = 5
-"""The load from which a DataNode is busy. As in Hadoop, an idle DataNode has a load of 1."""
+"""A DataNode is busy from this xceiverCount on, which is its data connections plus 1."""
 
 
 class BlockStatus(IntEnum):
@@ -53,11 +51,10 @@ class BlockChange:
 
     def delay_ms(self, interval_ms: int, *, transfers: int = 1, is_awaited: bool = True) -> int:
         """Returns how long the report of this change may wait, if changes are collected for
-        `interval_ms`. `transfers` is the DataNode's load, and `is_awaited` says whether a client of
-        the receiving NameNode may be waiting for the report."""
-        is_busy = transfers >= BUSY_TRANSFERS_MIN
+        `interval_ms`. `transfers` is the DataNode's xceiverCount, and `is_awaited` says whether a
+        client of the receiving NameNode may be waiting for the report."""
+        if transfers >= BUSY_TRANSFERS_MIN and not is_awaited:
+            interval_ms = max(interval_ms, BUSY_STANDBY_DELAY_MS)
         if self.status is BlockStatus.RECEIVING:
-            return max(interval_ms, BUSY_RECEIVING_DELAY_MS if is_busy else RECEIVING_DELAY_MS)
-        if is_busy and not is_awaited:
-            return max(interval_ms, BUSY_STANDBY_DELAY_MS)
+            return max(interval_ms, RECEIVING_DELAY_MS)
         return interval_ms

@@ -15,8 +15,8 @@ from collections.abc import Callable
 log = logging.getLogger(__name__)
 ACCEPT_PAUSE_MS = 1_000
 IDLE_THREADS_MAX = 16
-"""Concurrent writers of small files arrive in waves, and with fewer idle threads most of them would
-have to wait for a new one."""
+"""Writers of small files connect in bursts. With fewer idle threads, most connections would wait
+for a thread to start."""
 
 
 class ConnectionThreads:

@@ -114,10 +114,10 @@ class Peers:
         token: security.TokenProto | None = None,
         timeout_ms: int | None = None,
     ) -> ReplicaStream:
-        """Connects to the data port of another DataNode, the first of a pipeline of `nodes` nodes;
-        for a read, `nodes` is 0. `token` is that of the request which follows. `on_socket` and the
-        errors are those of ReplicaStream.connect. `timeout_ms` replaces the usual limit for the
-        peer's silence."""
+        """Connects to the data port of another DataNode, the first of a pipeline of `nodes` nodes.
+        For a read, `nodes` is 0, and only then does the stream get a large buffer. `token` is that
+        of the request which follows. `on_socket` and the errors are those of ReplicaStream.connect.
+        `timeout_ms` replaces the usual limit for the peer's silence."""
         settings = self.settings
         if timeout_ms is None:
             timeout_ms = settings.extended(settings.timeout_ms, nodes)

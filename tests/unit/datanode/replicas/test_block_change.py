@@ -33,7 +33,8 @@ def test_only_a_new_replica_waits_longer_than_the_interval(
         (BlockStatus.RECEIVED, BUSY_TRANSFERS_MIN, True, 0),
         (BlockStatus.RECEIVED, BUSY_TRANSFERS_MIN, False, 50),
         (BlockStatus.RECEIVED, BUSY_TRANSFERS_MIN - 1, False, 0),
-        (BlockStatus.RECEIVING, BUSY_TRANSFERS_MIN, True, 500),
+        (BlockStatus.RECEIVING, BUSY_TRANSFERS_MIN, True, 20),
+        (BlockStatus.RECEIVING, BUSY_TRANSFERS_MIN, False, 50),
         (BlockStatus.RECEIVING, BUSY_TRANSFERS_MIN - 1, False, 20),
     ],
 )
