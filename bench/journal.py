@@ -60,7 +60,7 @@ class Mode:
 
     rounds: int
     warmup_s: float
-    """The longest warm-up of each writer and size of batches."""
+    """The longest warm-up for each combination of writer and batch size."""
     seconds: float
     """The duration of each rate measurement."""
     segment_bytes: int
@@ -121,7 +121,7 @@ class Side:
                 return
 
     def syncs_per_second(self, seconds: float) -> float:
-        """Returns the rate that the disk allows a majority of three writers that sync at once."""
+        """Returns the median sync rate of three concurrent writers, which limits a quorum."""
         paths = [self._directory / f"{name}.probe" for name in NAMES]
         with ThreadPoolExecutor(len(paths)) as writers:
             return median(writers.map(partial(_syncs_per_second, seconds=seconds), paths))
@@ -235,7 +235,7 @@ class Run:
 
 
 def _syncs_per_second(path: Path, seconds: float) -> float:
-    """Overwrites one allocated block durably, again and again, as cheaply as Linux allows."""
+    """Returns the rate of durable overwrites of one block, made as cheaply as Linux allows."""
     path.write_bytes(bytes(BLOCK_BYTES))
     descriptor = os.open(path, os.O_WRONLY | os.O_DIRECT | os.O_DSYNC)
     try:

@@ -1,7 +1,7 @@
 """Adapter. `make bench`: measures Hadoop and hdfsd in turns, with the same client programs.
 
-A full run writes each table into docs/reference/benchmarks.md as soon as it is measured, and its
-ratios into bench/baseline.json. `--tables` does that for some of them. All other runs only print.
+It rewrites each table of docs/reference/benchmarks.md as soon as that is measured, and the ratios
+in bench/baseline.json. With --quick, --only, --rows, --check or --audited, it only prints.
 """
 
 from __future__ import annotations
@@ -106,9 +106,9 @@ class Table:
     rows: Sequence[Row]
     measure: Callable[[Sides, Mode], None]
     printed: Mapping[str, str]
-    """The further columns in the output."""
+    """The extra columns on the standard output."""
     shown: Mapping[str, str] | None
-    """The further columns in the page, or None if the page lacks a table of this name."""
+    """The extra columns in benchmarks.md, or None if no part of that page has this table's name."""
 
 
 TABLES = {
@@ -136,23 +136,30 @@ def row_keys(text: str) -> frozenset[str]:
 
 
 def parse_options() -> argparse.Namespace:
-    parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
-    parser.add_argument("--quick", action="store_true", help="one short round")
-    parser.add_argument("--rounds", type=int)
-    parser.add_argument("--only", choices=("Hadoop", "hdfsd"))
-    rows = parser.add_mutually_exclusive_group()
-    rows.add_argument("--rows", type=row_keys, default=frozenset(), help="e.g. kill,failover")
-    rows.add_argument("--tables", nargs="+", choices=TABLES, default=list(TABLES))
-    for name in ("java", "repairs"):
-        rows.add_argument(
-            f"--{name}", dest="tables", action="store_const", const=[name], help=f"--tables {name}"
-        )
-    parser.add_argument("--audited", action="store_true", help="add block tokens and the audit log")
-    parser.add_argument("--warmup", type=float, help="the most seconds for a row of Java's client")
-    parser.add_argument("--check", action="store_true", help="fail if a ratio has become worse")
-    parser.add_argument(
-        "--output", type=Path, help="write the tables here instead of into the page"
+    parser = argparse.ArgumentParser(description=__doc__.removeprefix("Adapter. "))
+    add = parser.add_argument
+    add("--quick", action="store_true", help="run one short round")
+    add("--rounds", type=int, help=f"the number of rounds (default: {FULL.rounds})")
+    add("--only", choices=("Hadoop", "hdfsd"), help="measure only this side")
+    choose = parser.add_mutually_exclusive_group().add_argument
+    keys = ", ".join(row.key for row in ALL_ROWS)
+    choose("--rows", type=row_keys, default=frozenset(), help=f"some of {keys}, with commas")
+    choose(
+        "--tables",
+        nargs="+",
+        choices=TABLES,
+        default=list(TABLES),
+        metavar="TABLE",
+        help=f"some of {', '.join(TABLES)}. java is the main table, cluster has the other clients,"
+        " and million only serves --check",
     )
+    for name in ("java", "repairs"):
+        alias = f"the same as --tables {name}"
+        choose(f"--{name}", dest="tables", action="store_const", const=[name], help=alias)
+    add("--audited", action="store_true", help="with --java: add block tokens and the audit log")
+    add("--warmup", type=float, help="the longest warm-up of each Java row, in seconds")
+    add("--check", action="store_true", help="fail if a ratio is a quarter below the baseline")
+    add("--output", type=Path, help="write the tables into this file, not into benchmarks.md")
     options = parser.parse_args()
     if options.check and (options.quick or options.only):
         parser.error("--check compares ratios of full rounds: leave out --quick and --only")

@@ -54,7 +54,7 @@ def _when_and_where() -> str:
 
 
 def _commit() -> str:
-    """Returns the last commit that has changed the product. Those of tables do not count."""
+    """Returns the last commit that changed a directory of PRODUCT."""
     return _first_line("git", "-C", str(ROOT), "log", "-1", "--format=%h", "--", *PRODUCT)
 
 

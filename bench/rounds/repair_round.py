@@ -19,7 +19,6 @@ from bench.servers.clusters import Installed
 from tests.interop import hadoop
 from tests.interop.repair_cluster import RepairCluster
 
-"""The name of the table in docs/reference/benchmarks.md."""
 MIB = 1 << 20
 DATANODES = tuple(f"dn{number}" for number in range(5))
 TINY_BLOCKS, CLIENT_FILES = 1_500, 400

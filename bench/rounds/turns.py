@@ -69,7 +69,8 @@ def take_turns(
     with ExitStack() as stack:
         prepared = []
         for side in sides:
-            stack.enter_context(side.recording_failure(key))  # This covers the row's end.
+            # This records a failure of the row's clean-up.
+            stack.enter_context(side.recording_failure(key))
             with side.recording_failure(key):
                 prepared.append((side, stack.enter_context(prepare(side, key))))
         for side, turn in prepared * turns:

@@ -1,0 +1,32 @@
+"""The rounds of `make bench` start their clusters and reach their tables."""
+
+from __future__ import annotations
+
+import subprocess
+import sys
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from bench.report.machine_facts import ROOT
+from bench.report.rows import ALL_ROWS
+
+pytestmark = [pytest.mark.interop, pytest.mark.soak]
+
+
+@pytest.mark.parametrize("keys", ["java_stat,stat_64,java_gap", "secure_stat", "local_pread"])
+@pytest.mark.usefixtures("hadoop_lib", "kerberos")
+def test_a_quick_run_has_a_figure_for_each_row(
+    keys: str, need_program: Any, tmp_path: Path
+) -> None:
+    need_program("cargo", "cargo")
+    need_program("javac", "default-jdk-headless")
+    output = tmp_path / "tables.md"
+    options = ["--quick", "--only", "hdfsd", "--rows", keys, "--output", str(output)]
+    subprocess.run([sys.executable, "-m", "bench.run", *options], cwd=ROOT, check=True)
+    lines = (line.split(" | ") for line in output.read_text().splitlines() if " | " in line)
+    ours = {cells[0].removeprefix("| "): cells[2] for cells in lines}
+    for row in ALL_ROWS:
+        if row.key in keys.split(","):
+            assert float(ours[row.title].split()[0].replace(",", "")) > 0
