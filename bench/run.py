@@ -108,7 +108,7 @@ class Table:
     printed: Mapping[str, str]
     """The extra columns on the standard output."""
     shown: Mapping[str, str] | None
-    """The extra columns in benchmarks.md, or None if no part of that page has this table's name."""
+    """The extra columns in the page, or None if no part of the page has this table's name."""
 
 
 TABLES = {
@@ -159,7 +159,7 @@ def parse_options() -> argparse.Namespace:
     add("--audited", action="store_true", help="with --java: add block tokens and the audit log")
     add("--warmup", type=float, help="the longest warm-up of each Java row, in seconds")
     add("--check", action="store_true", help="fail if a ratio is a quarter below the baseline")
-    add("--output", type=Path, help="write the tables into this file, not into benchmarks.md")
+    add("--output", type=Path, help="write the tables into this file, not into the page")
     options = parser.parse_args()
     if options.check and (options.quick or options.only):
         parser.error("--check compares ratios of full rounds: leave out --quick and --only")
