@@ -17,6 +17,7 @@ from collections import Counter
 from collections.abc import Callable, Collection, Iterator, Sequence
 from dataclasses import dataclass, field
 from enum import Enum, IntEnum
+from functools import cache
 
 from hdfsd.base import native
 from hdfsd.base.errors import ensure
@@ -265,6 +266,24 @@ class BlockMap:
         for row in range(len(self._ids)):
             if self._inodes[row]:
                 yield row
+
+    def doubtful_rows(
+        self, kind_of: Callable[[Storage | None], int], is_sound: Callable[..., bool], step: int
+    ) -> Iterator[int]:
+        """Works like `rows`, but omits the blocks for which `is_sound(replication, *kinds)` holds.
+        `kinds` has `kind_of` each of the row's WIDTH replicas. Blocks with further or corrupt
+        replicas are never omitted. After every `step` rows, NO_ROW lets the caller pause."""
+        kind_of_slot = cache(lambda slot: kind_of(self._storages[slot - 1] if slot else None))
+        for start in range(0, len(self._ids), step):
+            if start:
+                yield NO_ROW
+            slots = self._slots[start * WIDTH : (start + step) * WIDTH]
+            kinds = [map(kind_of_slot, slots[at::WIDTH]) for at in range(WIDTH)]
+            verdicts = map(is_sound, self._replication[start : start + step], *kinds)
+            for row, is_omitted in enumerate(verdicts, start):
+                if not is_omitted or row in self._extra or row in self.corrupt:
+                    if self._inodes[row]:
+                        yield row
 
     def add(self, inode_id: InodeId, block: Block, replication: int, state: BlockState) -> int:
         """Adds a row without replicas. Raises InvariantBroken when the id is already there."""

@@ -30,6 +30,7 @@ from hdfsd.blocks.needed_copies import BADLY_DISTRIBUTED, LOST, NeededCopies, pr
 from hdfsd.blocks.pacing.grants import RepairGrants
 from hdfsd.blocks.pending_copies import PendingCopies
 from hdfsd.blocks.placement.choice import Placement
+from hdfsd.blocks.placement.sound_blocks import SoundBlocks
 from hdfsd.blocks.placement.verdict import shortfall
 from hdfsd.blocks.removals import STEP_BLOCKS, Removals, ReplicaCounts
 from hdfsd.blocks.striped.census import Census
@@ -37,6 +38,8 @@ from hdfsd.blocks.striped.repairs import GroupRepairs
 from hdfsd.config.settings.blocks import BlockSettings
 from hdfsd.ports.randomness import Dice
 
+SKIMMED_BLOCKS = 10_000
+"""The number of sound blocks that one step of the first scan passes over."""
 RESCAN_STEPS = 100
 """The steps per round of the search for misplaced blocks, which must not delay urgent copies."""
 
@@ -298,7 +301,8 @@ class Redundancy:
         """Continues the check of all blocks, which starts again when they may have become misplaced
         without a change of their replicas."""
         if self.populating and self._take_topology_change():
-            self._rescan = self.scan_all()
+            # Sound blocks are checked too, because they may have to leave a queue now.
+            self._rescan = self._scan(self._blocks.rows())
         return islice(self._rescan, RESCAN_STEPS)
 
     def _take_topology_change(self) -> bool:
@@ -325,8 +329,13 @@ class Redundancy:
                 yield
 
     def scan_all(self) -> Iterator[None]:
-        """Checks every block (processMisReplicatedBlocks)."""
-        for number, row in enumerate(self._blocks.rows(), 1):
-            self.evaluate(row)
-            if number % STEP_BLOCKS == 0:
+        """Fills the empty queues from all blocks (processMisReplicatedBlocks)."""
+        sound = SoundBlocks(self._settings.placement, self._datanodes.index.rack_count)
+        return self._scan(self._blocks.doubtful_rows(sound.kind_of, sound.is_sound, SKIMMED_BLOCKS))
+
+    def _scan(self, rows: Iterator[int]) -> Iterator[None]:
+        for number, row in enumerate(rows, 1):
+            if row != NO_ROW:
+                self.evaluate(row)
+            if row == NO_ROW or number % STEP_BLOCKS == 0:
                 yield

@@ -1,0 +1,52 @@
+"""Core. Recognises the blocks that have exactly the replicas that they should have.
+
+A NameNode that becomes active checks every block, and repairs nothing until it has finished. Nearly
+all blocks are sound, and their replicas lie in few combinations of racks. Each combination is
+therefore judged only once.
+"""
+
+from __future__ import annotations
+
+from functools import cache, lru_cache
+
+from hdfsd.blocks.datanodes import Storage
+from hdfsd.blocks.placement.verdict import Place, shortfall
+from hdfsd.config.settings.placement import PlacementPolicy
+
+VERDICTS_MAX = 100_000
+EMPTY, LEAVING = -1, -2
+"""The kinds of a missing replica and of a DataNode that is not in service. The other kinds are
+indexes of places."""
+
+
+class SoundBlocks:
+    """The judge for one scan. It ignores later changes of DataNodes, which cause their own checks
+    of blocks."""
+
+    def __init__(self, policy: PlacementPolicy, racks: int) -> None:
+        """Takes the number of racks in the cluster."""
+        self._policy = policy
+        self._racks = racks
+        self._places: list[Place] = []
+        self._index_of = cache(self._add_place)
+        self.is_sound = lru_cache(VERDICTS_MAX)(self._is_sound)
+
+    def kind_of(self, storage: Storage | None) -> int:
+        """Returns the same number for all storages that the policy treats alike."""
+        if storage is None:
+            return EMPTY
+        node = storage.node
+        domain = node.domain if self._policy.upgrade_domains else ""
+        return self._index_of(Place(node.location, domain)) if node.in_service else LEAVING
+
+    def _add_place(self, place: Place) -> int:
+        self._places.append(place)
+        return len(self._places) - 1
+
+    def _is_sound(self, replication: int, *kinds: int) -> bool:
+        places = [self._places[kind] for kind in kinds if kind >= 0]
+        return (
+            LEAVING not in kinds
+            and 0 < len(places) == replication
+            and not any(shortfall(self._policy, places, replication, self._racks))
+        )
