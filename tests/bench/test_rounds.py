@@ -22,7 +22,7 @@ def test_a_quick_run_has_a_figure_for_each_row(
 ) -> None:
     need_program("cargo", "cargo")
     need_program("javac", "default-jdk-headless")
-    output = tmp_path / "tables.md"
+    output = tmp_path / "tables"
     options = ["--quick", "--only", "hdfsd", "--rows", keys, "--output", str(output)]
     subprocess.run([sys.executable, "-m", "bench.run", *options], cwd=ROOT, check=True)
     lines = (line.split(" | ") for line in output.read_text().splitlines() if " | " in line)
