@@ -179,6 +179,8 @@ class Reconciler:
 
     def replay_messages(self, messages: Iterable[QueuedMessage]) -> None:
         for message in messages:
+            if message.storage.failed:
+                continue  # The storage has failed since the report, and its replicas are lost.
             if message.state is None:
                 self.replica_deleted(message.storage, message.block)
             else:

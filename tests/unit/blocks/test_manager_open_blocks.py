@@ -220,3 +220,16 @@ def test_a_recovery_does_not_ask_a_datanode_whose_volume_has_failed(worlds: Any)
     assert manager.recoveries.take_recoveries(manager.datanodes.get("uuid-a")) == []
     assert manager.status.location_count(block.block_id) == 0
     assert not manager.status.is_unwritten(block.block_id)
+
+
+@pytest.mark.parametrize(("has_failed", "holders"), [(False, ["a"]), (True, [])])
+def test_a_queued_report_adds_no_replica_to_a_volume_that_has_failed_since(
+    worlds: Any, has_failed: bool, holders: list[str]
+) -> None:
+    world = started(worlds, "a", active=False)
+    block = world.block(0)
+    world.received("a", block)
+    world.storage("a").failed = has_failed
+    world.add_block(0)
+    world.activate()
+    assert world.holders(block) == holders
