@@ -96,6 +96,6 @@ def _started(label: str, cluster: TwinCluster, figures: Figures, mode: Mode) -> 
         print(f"  {label:<7}started in {cluster.start():.0f} s", flush=True)
         options = [cluster.library_option]
         with closing(JavaClient(cluster.conf, cluster.directory, options=options)) as client:
-            side = TwinSide(label, client, cluster.pids, figures, mode, cluster)
+            side = TwinSide(label, client, cluster.pids(), figures, mode, cluster)
             side.check_setup()
             yield side

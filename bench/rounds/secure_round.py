@@ -51,7 +51,7 @@ def _started(side: str, figures: Figures, mode: Mode) -> Iterator[Side]:
         closing(JavaClient(cluster.conf, cluster.root, THREADS, SUPERUSER)) as client,
     ):
         daemons = [cluster.processes[name].pid for name in cluster.kind_of]
-        yield Side(side, client, lambda: daemons, figures, mode)
+        yield Side(side, client, daemons, figures, mode)
 
 
 def measure(figures: Mapping[str, Figures], mode: Mode) -> None:

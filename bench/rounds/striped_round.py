@@ -32,7 +32,7 @@ def measure(side: str, figures: Figures, mode: Mode) -> None:
         cluster.create()
         options = [cluster.library_option]
         with closing(JavaClient(cluster.conf, cluster.root, options=options)) as client:
-            measure_rates([Side(side, client, cluster.pids, figures, mode)], STRIPED_ROWS, mode)
+            measure_rates([Side(side, client, cluster.pids(), figures, mode)], STRIPED_ROWS, mode)
         keys = [row.key for row in RECONSTRUCTION_ROWS if mode.has(row.key)]
         try:
             _measure_reconstructions(cluster, figures, mode)

@@ -29,8 +29,8 @@ class Side:
 
     label: str
     client: JavaClient
-    daemons: Callable[[], Sequence[int]]
-    """Returns the process ids of the cluster's daemons."""
+    daemons: Sequence[int]
+    """The process ids of the cluster's daemons, before any of them is killed."""
     figures: Figures
     mode: Mode
 
@@ -46,7 +46,7 @@ class Side:
     def java_rate(self, key: str) -> Iterator[Turn]:
         """Warms up the row's case of ClientLoad.java, and yields a function that measures it."""
         case = key.replace("secure_", "java_")
-        with self.client.warmed_up(case, self.daemons(), self.mode.java_warmup_s) as run:
+        with self.client.warmed_up(case, self.daemons, self.mode.java_warmup_s) as run:
 
             def turn() -> None:
                 rate = run(self.mode.seconds / 2)
