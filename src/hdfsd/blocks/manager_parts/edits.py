@@ -214,10 +214,15 @@ class BlockEdits:
                 self.drop_source(construction)
 
     def set_replication(self, block_ids: Sequence[BlockId], replication: int) -> None:
+        """Sets the replication of the blocks, and of any block that a truncation copies to one of
+        them. The namespace lists such a source only while a snapshot holds it (S5)."""
         for block_id in block_ids:
             row = self._blocks.require_row(block_id)
             self._blocks.set_replication(row, replication)
             self._redundancy.evaluate(row)
+            construction = self._blocks.open.get(row)
+            if construction is not None and construction.copy_of is not None:
+                self.set_replication([construction.copy_of], replication)
 
     def move_blocks(
         self, inode_id: InodeId, block_ids: Sequence[BlockId], replication: int
