@@ -7,7 +7,7 @@ therefore judged only once.
 
 from __future__ import annotations
 
-from functools import cache, lru_cache
+from functools import cache, lru_cache, partial
 
 from hdfsd.blocks.datanodes import Storage
 from hdfsd.blocks.placement.verdict import Place, shortfall
@@ -26,10 +26,10 @@ class SoundBlocks:
     def __init__(self, policy: PlacementPolicy, racks: int) -> None:
         """Takes the number of racks in the cluster."""
         self._policy = policy
-        self._racks = racks
-        self._places: list[Place] = []
-        self._index_of = cache(self._add_place)
-        self.is_sound = lru_cache(VERDICTS_MAX)(self._is_sound)
+        # The caches must not refer to this object, because `gc.freeze` would leak that cycle.
+        places: list[Place] = []
+        self._index_of = cache(partial(_add_place, places))
+        self.is_sound = lru_cache(VERDICTS_MAX)(partial(_is_sound, policy, racks, places))
 
     def kind_of(self, storage: Storage | None) -> int:
         """Returns the same number for all storages that the policy treats alike."""
@@ -39,14 +39,18 @@ class SoundBlocks:
         domain = node.domain if self._policy.upgrade_domains else ""
         return self._index_of(Place(node.location, domain)) if node.in_service else LEAVING
 
-    def _add_place(self, place: Place) -> int:
-        self._places.append(place)
-        return len(self._places) - 1
 
-    def _is_sound(self, replication: int, *kinds: int) -> bool:
-        places = [self._places[kind] for kind in kinds if kind >= 0]
-        return (
-            LEAVING not in kinds
-            and 0 < len(places) == replication
-            and not any(shortfall(self._policy, places, replication, self._racks))
-        )
+def _add_place(places: list[Place], place: Place) -> int:
+    places.append(place)
+    return len(places) - 1
+
+
+def _is_sound(
+    policy: PlacementPolicy, racks: int, known: list[Place], replication: int, *kinds: int
+) -> bool:
+    places = [known[kind] for kind in kinds if kind >= 0]
+    return (
+        LEAVING not in kinds
+        and 0 < len(places) == replication
+        and not any(shortfall(policy, places, replication, racks))
+    )

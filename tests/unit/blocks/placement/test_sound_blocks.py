@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 import random
+import weakref
 from typing import Any
 
 import pytest
 
 from hdfsd.blocks import redundancy
 from hdfsd.blocks.blockmap import BlockMap, CorruptMark, CorruptReason
+from hdfsd.blocks.placement.sound_blocks import SoundBlocks
 from hdfsd.config.settings.placement import PlacementPolicy
 from hdfsd.wire.messages import hdfs
 
@@ -65,3 +67,11 @@ def test_sound_blocks_are_passed_over_in_steps(
     monkeypatch.setattr(world.manager.redundancy, "evaluate", checked.append)
     assert len(list(world.manager.redundancy.scan_all())) == 3
     assert checked == [22]
+
+
+def test_the_caches_are_freed_without_the_garbage_collector(worlds: Any) -> None:
+    sound = SoundBlocks(PlacementPolicy(), 3)
+    assert sound.is_sound(1, sound.kind_of(standby(worlds).storage("a0")))
+    judge, verdicts = weakref.ref(sound), weakref.ref(sound.is_sound)
+    del sound
+    assert (judge(), verdicts()) == (None, None)
