@@ -83,6 +83,7 @@ class Search:
         self._later_paths: dict[int, LinkedPath | None] = {}
         """Results of `_later_path` for directories."""
         self._shape_changes = -1
+        self._leading = _leading_to_changes(ns, asked)
 
     def changed(
         self, start: Names = (), *, is_start_changed: bool = False
@@ -150,7 +151,7 @@ class Search:
         """Yields the children that are in both states, possibly under another name, and that may
         have changed."""
         ns, asked = self._ns, self._asked
-        kinds, versions = ns.kinds, ns.snapshots.versions
+        kinds, versions, leading = ns.kinds, ns.snapshots.versions, self._leading
         yield from self._pause()
         for old, new in self._parts(pair, first):
             gone = set(_without(old, new))
@@ -159,7 +160,9 @@ class Search:
                     renamed = _renamed_to(ns, asked, row)
                     if self._later_path(renamed) is not None:
                         yield self._pair(row, renamed, LinkedPath(pair.place, ns.names[row]))
-                elif kinds[row] == DIRECTORY or row in versions:
+                elif (kinds[row] == DIRECTORY or row in versions) and (
+                    leading is None or ns.ids[row] in leading
+                ):
                     yield self._pair(row, row, LinkedPath(pair.place, ns.names[row]))
             yield from self._pause()
 
@@ -232,6 +235,30 @@ class Search:
             require_snapshots(self._ns, self._asked)
 
 
+def _leading_to_changes(ns: Namespace, asked: Comparison) -> set[int] | None:
+    """Returns the ids of the inodes that may differ and of their ancestors, so that a search can
+    skip all other trees. Returns None if they are too many to find without a pause, or if the later
+    state is the present, which may change in a pause."""
+    if asked.later == CURRENT:
+        return None
+    # An inode's states differ only if it has a copy for one of these snapshots.
+    copied = [
+        rows
+        for snapshot_id, rows in ns.snapshots.rows_by_snapshot.items()
+        if asked.earlier <= snapshot_id < asked.later
+    ]
+    if sum(map(len, copied)) > step_of(ns):
+        return None
+    found: set[int] = set()
+    waiting = [row for rows in copied for row in rows]
+    while waiting and len(found) <= step_of(ns):
+        row = waiting.pop()
+        if row != NO_ROW and ns.ids[row] not in found:
+            found.add(ns.ids[row])
+            waiting += [ns.parents[member] for member in ns.snapshots.all_rows(row)]
+    return None if waiting else found
+
+
 def _without(rows: Sequence[int], others: Sequence[int]) -> list[int]:
     if rows == others:
         return []
@@ -292,8 +319,12 @@ def _same_attributes(ns: Namespace, first: int, second: int) -> bool:
 
 
 def _file_differs(ns: Namespace, first: int, second: int) -> bool:
+    length = ns.blocks.length(first)
+    # A file that was truncated and then grew to its old length has other blocks. Hadoop misses it.
+    is_rewritten = ns.blocks.common(first, second) < min(map(ns.blocks.count, (first, second)))
     return (
-        ns.blocks.length(first) != ns.blocks.length(second)
+        length != ns.blocks.length(second)
+        or (length > 0 and is_rewritten)
         or ns.layout_of[first] != ns.layout_of[second]
         or not _same_attributes(ns, first, second)
     )

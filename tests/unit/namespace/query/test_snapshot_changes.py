@@ -76,3 +76,18 @@ def test_the_snapshot_is_deleted_in_a_pause(world: Any) -> None:
     world.do(mutate_snapshots.delete, "/d", "s")
     with pytest.raises(SnapshotFault, match="it was deleted while it was compared"):
         list(found)
+
+
+def test_a_search_between_snapshots_skips_unchanged_trees(world: Any) -> None:
+    def steps_with(name: str) -> list[tuple[bytes, ...] | None]:
+        world.do(mutate_snapshots.create, "/d", f"{name}-before")
+        world.mkdir(f"/d/11/{name}")
+        world.do(mutate_snapshots.create, "/d", name)
+        asked = finished(start_comparison(world.ns, None, "/d", f"{name}-before", name))
+        return [pair and pair.path for pair in Search(world.ns, asked).changed()]
+
+    few = steps_with("a")
+    for number in range(100):
+        world.mkdir(f"/d/25/{number}")
+    assert steps_with("b") == few
+    assert list(filter(None, few)) == [(b"11",)]
