@@ -13,3 +13,8 @@ def escape_controls(text: str) -> str:
     """Writes each control character as in Python (`\\x1b`, `\\r`). Tabs and line breaks stay."""
     lines = text.replace("\r\n", "\n")
     return CONTROL.sub(lambda found: found[0].encode("unicode_escape").decode(), lines)
+
+
+def one_line(text: str) -> str:
+    """Works like `escape_controls`, and also escapes line breaks."""
+    return escape_controls(text.replace("\n", "\\n"))

@@ -161,6 +161,7 @@ def create_request(
         blockSize=new.block_size or settings.block_size,
         unmasked=acl.FsPermissionProto(perm=new.unmasked_mode),
         cryptoProtocolVersion=VERSIONS,
+        ecPolicyName=new.erasure_coding,
     )
 
 

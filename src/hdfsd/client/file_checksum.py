@@ -36,15 +36,16 @@ class FileChecksum:
 
 
 def file_checksum(
-    datanodes: DataNodes, path: str, located: hdfs.LocatedBlocksProto
+    datanodes: DataNodes, path: str, located: hdfs.LocatedBlocksProto, *, composite: bool = False
 ) -> FileChecksum | None:
     """Returns the checksum, or None if the blocks have none. Raises IOFault if a file is being
-    written, or if no DataNode answers for a block."""
+    written, or if no DataNode answers for a block. `composite` asks for COMPOSITE_CRC, whatever
+    the settings say."""
     if located.underConstruction:
         raise IOFault(f"Fail to get checksum, since file {path} is under construction.")
     if not located.blocks:
         return _md5_checksum(0, 0, ChecksumType.CRC32, b"")
-    composite = datanodes.settings.checksum_combine_mode == "COMPOSITE_CRC"
+    composite = composite or datanodes.settings.checksum_combine_mode == "COMPOSITE_CRC"
     answers = [_ask(datanodes, path, located, block, composite) for block in located.blocks]
     first = answers[0]
     kinds = {ChecksumType(answer.crcType) for answer in answers}

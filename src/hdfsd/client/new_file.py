@@ -6,6 +6,8 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from types import MappingProxyType
 
+from hdfsd.wire.checksum import ChunkChecksum
+
 FLAGS: Mapping[str, int] = MappingProxyType(
     {
         "CREATE": 0x01,
@@ -41,6 +43,10 @@ class NewFile:
     """The block size; None for dfs.blocksize."""
     favored_nodes: tuple[str, ...] = ()
     """The data addresses, as HOST:PORT, of the DataNodes that should get and keep the blocks."""
+    erasure_coding: str | None = None
+    """The name of the erasure coding policy; None for that of the directory."""
+    checksum: ChunkChecksum | None = None
+    """The checksums that a copy keeps from its source; None for dfs.checksum.type."""
 
     @property
     def placement(self) -> tuple[int, ...]:

@@ -35,6 +35,10 @@ class FileStatus:
     is_link: bool = False
     """Whether this is a mount point in a listing of viewfs, which is neither a file nor a
     directory."""
+    file_id: int = field(default=0, compare=False)
+    """The id of the inode, which a rename keeps. Only `hdfs://` supplies it."""
+    is_encrypted: bool = field(default=False, compare=False)
+    """Whether the path is in an encryption zone. Only `hdfs://` supplies it."""
 
     @property
     def name(self) -> str:

@@ -34,13 +34,14 @@ from hdfsd.client.file_reader import (
     readable_blocks,
 )
 from hdfsd.client.file_writer import FileWriter
-from hdfsd.client.new_file import NewFile
+from hdfsd.client.new_file import FLAGS, NewFile
 from hdfsd.client.proxy import NameNodeProxy, namenodes_behind
 from hdfsd.client.silence.lost_datanodes import LostDataNodes
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.nameservices import namenodes
 from hdfsd.config.settings.client import ClientSettings
 from hdfsd.erasure.layout import layout_of
+from hdfsd.fs.attributes import FileAttributes
 from hdfsd.fs.filesystem_types import (
     Capacity,
     ContentSummary,
@@ -104,7 +105,10 @@ class HdfsFileSystem:
         *,
         user: str | None = None,
         runner: Runner | None = None,
+        real_user: str | None = None,
     ) -> None:
+        """With `real_user`, that user acts for `user`, as far as the proxy rules allow it."""
+        self._real_user = real_user
         self.uri = f"hdfs://{authority}"
         self.user = user or login_of(settings.security).user
         self.home = f"{settings.home_prefix}/{self.user}"
@@ -173,7 +177,11 @@ class HdfsFileSystem:
         if self._proxy is None:
             addresses, provider = namenodes_behind(self._authority, self._conf, self._settings)
             self._proxy = namenode_proxy(
-                addresses, self._settings, provider=provider, user=self.user
+                addresses,
+                self._settings,
+                provider=provider,
+                user=self.user,
+                real_user=self._real_user,
             )
         return await self._proxy.call(method, request)
 
@@ -195,7 +203,10 @@ class HdfsFileSystem:
         return _status_of(response.fs, path)
 
     def children(self, path: str) -> list[FileStatus]:
-        found: list[FileStatus] = []
+        return list(self.entries(path))
+
+    def entries(self, path: str) -> Iterator[FileStatus]:
+        """Yields the children of a directory, and holds only one page of them at a time."""
         start_after = b""
         for _ in range(LISTING_PAGES_MAX):
             request = client_namenode.GetListingRequestProto(
@@ -206,11 +217,10 @@ class HdfsFileSystem:
                 raise FileNotFound(f"File {path} does not exist.")
             for row in response.dirList.partialListing:
                 name = row.path.decode("utf-8", "surrogateescape")
-                found.append(_status_of(row, f"{path.rstrip('/')}/{name}" if name else path))
+                yield _status_of(row, f"{path.rstrip('/')}/{name}" if name else path)
                 start_after = row.path
             if not response.dirList.remainingEntries:
                 break
-        return found
 
     def read(self, path: str, span: Span = WHOLE) -> Iterator[bytes]:
         located = self._located(path)
@@ -236,7 +246,7 @@ class HdfsFileSystem:
         self._http = self._http or RealHttpClient(ClientTls(self._conf), login)
         if self.user == login.user:
             return own_key_provider(settings, self._http, login, uri)
-        own = login.user if login.settings.kerberos else self.user
+        own = login.user if login.settings.kerberos else self._real_user or self.user
         return key_provider(settings, self._http, own, uri).acting_for(self.user)
 
     def open_ranges(self, path: str) -> FileRanges:
@@ -262,6 +272,42 @@ class HdfsFileSystem:
         """Returns the checksum that DataNodes calculate, or None if there is none."""
         return file_checksum(self._datanodes, path, self._located(path))
 
+    def composite_crc(self, path: str, length: int) -> FileChecksum | None:
+        """Returns the COMPOSITE_CRC of a file's first bytes, which does not depend on its blocks.
+        Returns None if DataNodes can't supply it: for an open, encrypted or shorter file."""
+        located = self._located(path)
+        is_encrypted = located.HasField("fileEncryptionInfo")
+        if located.underConstruction or is_encrypted or located.fileLength < length:
+            return None
+        located.fileLength = length
+        del located.blocks[sum(block.offset < length for block in located.blocks) :]
+        return file_checksum(self._datanodes, path, located, composite=True)
+
+    def is_closed(self, path: str) -> bool:
+        request = client_namenode.IsFileClosedRequestProto(src=path)
+        return bool(self._call("isFileClosed", request).result)
+
+    def require_lease(self, path: str, holder: str) -> None:
+        """Raises LeaseExpired or FileNotFound unless the client with this name writes the file."""
+        self._call("fsync", client_namenode.FsyncRequestProto(src=path, client=holder))
+
+    def recover_lease(self, path: str) -> None:
+        """Takes a file away from its writer. The NameNode closes it soon afterwards."""
+        request = client_namenode.RecoverLeaseRequestProto(src=path, clientName=self.client_name)
+        self._call("recoverLease", request)
+
+    def open_files(
+        self, prefix: str, kind: client_namenode.OpenFilesTypeProto = client_namenode.ALL_OPEN_FILES
+    ) -> Iterator[client_namenode.OpenFilesBatchResponseProto]:
+        """Yields the files below a path that are being written. Only a superuser may ask."""
+        request = client_namenode.ListOpenFilesRequestProto(id=0, types=[kind], path=prefix)
+        while True:
+            answer = self.call_active("listOpenFiles", request)
+            yield from answer.entries
+            if not answer.hasMore or not answer.entries:
+                return
+            request.id = answer.entries[-1].id
+
     def _located(self, path: str) -> hdfs.LocatedBlocksProto:
         request = client_namenode.GetBlockLocationsRequestProto(src=path, offset=0, length=ALL)
         return locations_in(self._call("getBlockLocations", request), path)
@@ -278,24 +324,19 @@ class HdfsFileSystem:
             mode &= ~self._settings.umask
             flags |= LAZY_PERSIST
         masked = mode & ~self._settings.umask
-        created = self._create(
-            path, NewFile(flags, masked, mode, replication=1 if lazy_persist else None)
-        )
-        with self._new_writer(path, created) as writer:
+        new = NewFile(flags, masked, mode, replication=1 if lazy_persist else None)
+        with self.create(path, new) as writer:
             for chunk in chunks:
                 writer.write(chunk)
 
     def create(self, path: str, new: NewFile) -> FileWriter:
         """Creates a file and returns its writer, which the caller must keep alive and end."""
-        return self._new_writer(path, self._create(path, new), new.favored_nodes)
-
-    def _new_writer(
-        self,
-        path: str,
-        created: client_namenode.CreateResponseProto,
-        favored_nodes: tuple[str, ...] = (),
-    ) -> FileWriter:
-        file = replace(_writable(path, created.fs), favored_nodes=favored_nodes)
+        created = self._create(path, new)
+        file = replace(
+            _writable(path, created.fs),
+            favored_nodes=new.favored_nodes,
+            syncs_blocks=bool(new.flags & FLAGS["SYNC_BLOCK"]),
+        )
         return writer_of(self._call, self._datanodes, file, created, self._cipher_of)
 
     def _create(self, path: str, new: NewFile) -> client_namenode.CreateResponseProto:
@@ -313,7 +354,9 @@ class HdfsFileSystem:
             for chunk in chunks:
                 writer.write(chunk)
 
-    def reopen(self, path: str, *, new_block: bool = False) -> FileWriter:
+    def reopen(
+        self, path: str, *, new_block: bool = False, syncs_blocks: bool = False
+    ) -> FileWriter:
         """Returns a writer that appends to a file, which the caller must keep alive and end."""
         request = client_namenode.AppendRequestProto(
             src=path,
@@ -321,7 +364,7 @@ class HdfsFileSystem:
             flag=APPEND | NEW_BLOCK if new_block else APPEND,
         )
         answer = self._call("append", request)
-        file = _writable(path, answer.stat)
+        file = replace(_writable(path, answer.stat), syncs_blocks=syncs_blocks)
         writer = writer_of(self._call, self._datanodes, file, answer, self._cipher_of)
         if answer.HasField("block"):
             try:
@@ -441,6 +484,10 @@ class HdfsFileSystem:
             int64(usage.spaceQuota),
             by_type,
         )
+
+    @property
+    def attributes(self) -> FileAttributes:
+        return FileAttributes(self._call)
 
     @property
     def snapshots(self) -> Snapshots:
@@ -576,6 +623,8 @@ def _status_of(row: Any, path: str) -> FileStatus:
         block_size=row.blocksize,
         has_acl=bool(row.flags & hdfs.HdfsFileStatusProto.HAS_ACL),
         erasure_coding=layout_of(row.ecPolicy).name if row.HasField("ecPolicy") else "",
+        file_id=row.fileId,
+        is_encrypted=bool(row.flags & hdfs.HdfsFileStatusProto.HAS_CRYPT),
     )
 
 

@@ -25,6 +25,7 @@ def namenode_proxy(
     protocol: str = CLIENT_PROTOCOL,
     provider: ProxyProvider = CONFIGURED,
     user: str | None = None,
+    real_user: str | None = None,
 ) -> NameNodeProxy:
     """Returns a proxy that finds the serving NameNode as `settings` say. The caller must close
     it."""
@@ -35,6 +36,7 @@ def namenode_proxy(
         network=TcpNetwork(login),
         dice=RealDice(),
         user=user or login.user,
+        real_user=real_user,
         protocol=protocol,
         provider=provider,
     )

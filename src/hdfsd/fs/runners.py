@@ -11,7 +11,7 @@ from collections.abc import Callable, Coroutine
 from functools import partial
 from typing import Any, Protocol, TypeVar
 
-from hdfsd.base.errors import LinkError
+from hdfsd.base.errors import DeadlineExceeded, LinkError
 from hdfsd.io.daemon_threads import in_daemon_thread
 
 T = TypeVar("T")
@@ -49,7 +49,9 @@ class ThreadRunner:
     """A runner for other people's programs. Its event loop has a daemon thread, so calls may
     overlap and callers may have event loops of their own. The first call starts the thread."""
 
-    def __init__(self) -> None:
+    def __init__(self, limit_s: float | None = None) -> None:
+        """`limit_s` bounds each call, with all its retries."""
+        self._limit_s = limit_s
         self._thread: threading.Thread | None = None
         self._submitter: threading.Thread | None = None
         self._loop: asyncio.AbstractEventLoop | None = None
@@ -74,7 +76,11 @@ class ThreadRunner:
             finally:
                 self._submitter = None
         try:
-            return future.result()
+            return future.result(self._limit_s)
+        except TimeoutError:
+            if self._limit_s is None:
+                raise
+            raise DeadlineExceeded(f"the cluster has not answered in {self._limit_s:g} s") from None
         except concurrent.futures.CancelledError:
             raise LinkError("Filesystem closed") from None
         finally:

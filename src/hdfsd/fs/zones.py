@@ -5,7 +5,9 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from typing import Any
 
-from hdfsd.wire.messages import Message, encryption
+from google.protobuf.message import DecodeError
+
+from hdfsd.wire.messages import Message, encryption, hdfs
 
 Call = Callable[[str, Message], Any]
 
@@ -14,6 +16,17 @@ def zone_of(call: Call, path: str) -> str | None:
     """Returns the root of the zone that has a path."""
     answer = call("getEZForPath", encryption.GetEZForPathRequestProto(src=path))
     return str(answer.zone.path) if answer.HasField("zone") else None
+
+
+def plain_zone(value: bytes) -> bytes:
+    """Returns a zone's xattr without the progress of a re-encryption, which is not the copy's and
+    would forbid renames in it."""
+    try:
+        zone = hdfs.ZoneEncryptionInfoProto.FromString(value)
+    except DecodeError:
+        return value  # The NameNode refuses it.
+    zone.ClearField("reencryptionProto")
+    return zone.SerializePartialToString()
 
 
 def all_zones(call: Call) -> Iterator[encryption.EncryptionZoneProto]:

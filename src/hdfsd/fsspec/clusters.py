@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 from contextlib import ExitStack
 from dataclasses import replace
+from functools import partial
 
 from hdfsd.base import uris
 from hdfsd.base.errors import NotBuilt
@@ -28,8 +29,13 @@ class Clusters:
         user: str,
         authority: str,
         table: MountTable | None,
+        *,
+        real_user: str | None = None,
+        limit_s: float | None = None,
     ) -> None:
-        self._conf, self._settings, self._user, self._authority = conf, settings, user, authority
+        """Passes `real_user` and `limit_s` to each session."""
+        self._settings, self._user, self._authority = settings, user, authority
+        self._new_session = partial(Session, conf, settings, real_user=real_user, limit_s=limit_s)
         self._view = None if table is None else _FollowingView(authority, table, self._target, user)
         self._sessions: dict[int, dict[str, Session]] = {}
         """The sessions by process id and authority. A forked child never touches its parent's."""
@@ -69,7 +75,7 @@ class Clusters:
     def _session(self, authority: str) -> Session:
         own = self._sessions.setdefault(os.getpid(), {})
         return own.get(authority) or own.setdefault(
-            authority, Session(self._conf, self._settings, authority, self._user)
+            authority, self._new_session(authority, self._user)
         )
 
     def close(self, *, complete: bool = True) -> None:

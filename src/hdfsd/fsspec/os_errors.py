@@ -44,6 +44,10 @@ _NUMBERS: tuple[tuple[type[HdfsdError], str, int], ...] = (
     (errors.LinkError, "", errno.ECONNRESET),
     (errors.IOFault, "rename destination directory is not empty", errno.ENOTEMPTY),
     (errors.IOFault, "Renames across Mount points", errno.EXDEV),
+    (errors.IOFault, " can't be moved ", errno.EXDEV),
+    (errors.IOFault, "The REPLACE flag must be specified", errno.EEXIST),
+    (errors.IOFault, "The CREATE flag must be specified", errno.ENODATA),
+    (errors.IOFault, "No matching attributes found", errno.ENODATA),
     (HdfsdError, "", errno.EIO),
 )
 """The class of an error, a part of its message, and its errno. The first matching row applies. The

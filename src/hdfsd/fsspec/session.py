@@ -30,10 +30,20 @@ class Session:
     lease and two threads."""
 
     def __init__(
-        self, conf: Configuration, settings: ClientSettings, authority: str, user: str
+        self,
+        conf: Configuration,
+        settings: ClientSettings,
+        authority: str,
+        user: str,
+        *,
+        real_user: str | None = None,
+        limit_s: float | None = None,
     ) -> None:
-        self._runner = ThreadRunner()
-        self.hdfs = HdfsFileSystem(conf, settings, authority, user=user, runner=self._runner)
+        """`real_user` acts for `user`, and `limit_s` bounds each call to the NameNodes."""
+        self._runner = ThreadRunner(limit_s)
+        self.hdfs = HdfsFileSystem(
+            conf, settings, authority, user=user, runner=self._runner, real_user=real_user
+        )
         self.pid = os.getpid()
         self.uploads: set[Upload] = set()
         self._heartbeat_s = settings.data.heartbeat_ms / 1000

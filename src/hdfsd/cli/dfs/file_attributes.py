@@ -1,79 +1,22 @@
-"""Adapter. The requests with which commands read and change ACLs and extended attributes."""
+"""Adapter. Finds the ACLs and extended attributes of the paths that a command names."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
-from typing import Any
-
 from hdfsd.base.errors import HdfsdError
 from hdfsd.cli.common.paths_and_commands import Item, as_typed
-from hdfsd.client.acl_texts import AclEntry
 from hdfsd.client.xattr_texts import parse_xattr_name
-from hdfsd.fs.acl_spec import whole_acl
+from hdfsd.fs.attributes import FileAttributes
 from hdfsd.fs.filesystems import HdfsFileSystem
 from hdfsd.fs.webhdfs.filesystem import WebHdfsAttributes, WebHdfsFileSystem
-from hdfsd.wire.messages import Message, acl, xattr
-
-CREATE_OR_REPLACE = xattr.XATTR_CREATE | xattr.XATTR_REPLACE
-
-
-class FileAttributes:
-    """The ACLs and extended attributes in one HDFS. Its function `call` makes one RPC."""
-
-    def __init__(self, call: Callable[[str, Message], Any]) -> None:
-        self._call = call
-
-    def acl(self, path: str, mode: int) -> list[AclEntry]:
-        """Returns the whole ACL, with the entries that follow from the mode."""
-        answer = self._call("getAclStatus", acl.GetAclStatusRequestProto(src=path)).result
-        return whole_acl(answer.entries, mode)
-
-    def set_acl(self, path: str, entries: Iterable[AclEntry]) -> None:
-        """Replaces the ACL."""
-        self._call("setAcl", acl.SetAclRequestProto(src=path, aclSpec=entries))
-
-    def modify_acl(self, path: str, entries: Iterable[AclEntry]) -> None:
-        """Adds entries, or changes their permissions."""
-        request = acl.ModifyAclEntriesRequestProto(src=path, aclSpec=entries)
-        self._call("modifyAclEntries", request)
-
-    def remove_acl_entries(self, path: str, entries: Iterable[AclEntry]) -> None:
-        """Removes some entries."""
-        request = acl.RemoveAclEntriesRequestProto(src=path, aclSpec=entries)
-        self._call("removeAclEntries", request)
-
-    def remove_default_acl(self, path: str) -> None:
-        """Removes the entries that new children inherit."""
-        self._call("removeDefaultAcl", acl.RemoveDefaultAclRequestProto(src=path))
-
-    def remove_acl(self, path: str) -> None:
-        """Removes all entries but those of the mode."""
-        self._call("removeAcl", acl.RemoveAclRequestProto(src=path))
-
-    def xattrs(self, path: str, wanted: Iterable[xattr.XAttrProto] = ()) -> list[xattr.XAttrProto]:
-        """Returns the `wanted` extended attributes, or all that the user may see."""
-        request = xattr.GetXAttrsRequestProto(src=path, xAttrs=wanted)
-        return list(self._call("getXAttrs", request).xAttrs)
-
-    def set_xattr(self, path: str, attribute: xattr.XAttrProto) -> None:
-        """Creates an extended attribute or replaces its value."""
-        request = xattr.SetXAttrRequestProto(src=path, xAttr=attribute, flag=CREATE_OR_REPLACE)
-        self._call("setXAttr", request)
-
-    def remove_xattr(self, path: str, attribute: xattr.XAttrProto) -> None:
-        """Removes the extended attribute of this name."""
-        self._call("removeXAttr", xattr.RemoveXAttrRequestProto(src=path, xAttr=attribute))
 
 
 def attributes_of(item: Item, operation: str) -> tuple[FileAttributes | WebHdfsAttributes, str]:
     """Returns the attributes of an item's file system, and the item's path there. `operation` is
     passed to `Item.stored`. Raises HdfsdError for a local file."""
     filesystem, path = item.stored(operation)
-    if isinstance(filesystem, WebHdfsFileSystem):
-        return filesystem.attributes, path
-    if not isinstance(filesystem, HdfsFileSystem):
+    if not isinstance(filesystem, HdfsFileSystem | WebHdfsFileSystem):
         raise HdfsdError(f"{item.uri}: only files in HDFS have ACLs and extended attributes")
-    return FileAttributes(filesystem.call_active), path
+    return filesystem.attributes, path
 
 
 def typed_xattr_name(attributes: FileAttributes | WebHdfsAttributes, text: str) -> tuple[int, str]:

@@ -9,15 +9,14 @@ from dataclasses import dataclass
 from enum import Enum
 from functools import partial
 
-from google.protobuf.message import DecodeError
-
 from hdfsd.base.errors import HdfsdError
 from hdfsd.base.paths import ZONE_XATTR
 from hdfsd.cli.common.paths_and_commands import Item, PathError
 from hdfsd.cli.dfs.file_attributes import attributes_of
 from hdfsd.fs import local_checksums
 from hdfsd.fs.filesystems import HdfsFileSystem, LocalFileSystem
-from hdfsd.wire.messages import hdfs, xattr
+from hdfsd.fs.zones import plain_zone
+from hdfsd.wire.messages import xattr
 
 COPYING_SUFFIX = "._COPYING_"
 RAW = "/.reserved/raw"
@@ -129,8 +128,8 @@ def prepare_directory(source: Item, target: Item) -> None:
     only files in a zone can have keys. Raises PathError if older entries would change zones."""
     attributes = _raw_xattrs(source)
     for zone in (one for one in attributes if one.name == ZONE_XATTR):
-        zone.value = _plain_zone(zone.value)
-        present = [_plain_zone(one.value) for one in _raw_xattrs(target) if one.name == ZONE_XATTR]
+        zone.value = plain_zone(zone.value)
+        present = [plain_zone(one.value) for one in _raw_xattrs(target) if one.name == ZONE_XATTR]
         if zone.value in present:
             attributes = [one for one in attributes if one is not zone]
         elif target.children():
@@ -139,17 +138,6 @@ def prepare_directory(source: Item, target: Item) -> None:
                 "Directory is not empty, so it can't become a copy of an encryption zone",
             )
     _set_xattrs(target, attributes)
-
-
-def _plain_zone(value: bytes) -> bytes:
-    """Returns a zone's xattr without the progress of a re-encryption, which is not the copy's and
-    would forbid renames in it."""
-    try:
-        zone = hdfs.ZoneEncryptionInfoProto.FromString(value)
-    except DecodeError:
-        return value  # The NameNode refuses it.
-    zone.ClearField("reencryptionProto")
-    return zone.SerializePartialToString()
 
 
 def _is_raw(attribute: xattr.XAttrProto) -> bool:

@@ -160,15 +160,7 @@ def _open_files(
     kind = client_namenode.ALL_OPEN_FILES
     if BLOCKING.name in words:
         kind = client_namenode.BLOCKING_DECOMMISSION
-    request = client_namenode.ListOpenFilesRequestProto(
-        id=0, types=[kind], path=_path_of(filesystem, words)
-    )
-    while True:
-        answer = filesystem.call_active("listOpenFiles", request)
-        yield from answer.entries
-        if not answer.hasMore or not answer.entries:
-            return
-        request.id = answer.entries[-1].id
+    yield from filesystem.open_files(_path_of(filesystem, words), kind)
 
 
 def _path_of(filesystem: HdfsFileSystem, words: Sequence[str]) -> str:

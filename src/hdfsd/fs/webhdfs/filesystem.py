@@ -11,6 +11,7 @@ from hdfsd.base.errors import AccessControl, FileNotFound, IOFault
 from hdfsd.client.acl_texts import AclEntry, acl_entry_text, parse_acl_spec
 from hdfsd.client.file_checksum import FileChecksum
 from hdfsd.client.file_reader import WHOLE, Span
+from hdfsd.client.new_file import FLAGS, NewFile
 from hdfsd.client.xattr_texts import encode_xattr_value, xattr_name
 from hdfsd.config.settings.client import ClientSettings
 from hdfsd.fs.acl_spec import whole_acl
@@ -76,11 +77,17 @@ class WebHdfsFileSystem:
     ) -> None:
         """Creates a file. As in Hadoop, `lazy_persist` means one replica, and applies the umask
         despite a default ACL."""
+        masked, flags = 0o666 & ~self._settings.umask, FLAGS["OVERWRITE"] if overwrite else 0
+        lazy, plain = NewFile(flags, masked, masked, replication=1), NewFile(flags, masked, 0o666)
+        self.upload(path, chunks, lazy if lazy_persist else plain)
+
+    def upload(self, path: str, chunks: Iterator[bytes], new: NewFile) -> None:
+        """Creates a file with the mode, the replication and the block size of `new`."""
         given = {
-            "overwrite": overwrite,
-            "replication": 1 if lazy_persist else self._settings.replication,
-            "blocksize": self._settings.block_size,
-            **self._modes(0o666 & ~self._settings.umask if lazy_persist else 0o666),
+            "overwrite": bool(new.flags & FLAGS["OVERWRITE"]),
+            "replication": new.replication or self._settings.replication,
+            "blocksize": new.block_size or self._settings.block_size,
+            **self._modes(new.unmasked_mode),
         }
         self._client.upload("PUT", "CREATE", path, chunks, given)
 
