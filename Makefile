@@ -5,6 +5,7 @@ VENV ?= .venv
 HADOOP ?= .hadoop
 LIBHADOOP := $(HADOOP)/lib/native/libhadoop.so
 KUBERNETES := $(HADOOP)/kubernetes
+RCLONE := $(HADOOP)/rclone/bin/rclone
 BIN := $(VENV)/bin
 READY := $(VENV)/.ready
 # With REPORTS, each target writes a JUnit report into that directory.
@@ -47,6 +48,7 @@ unexport PYTHONDONTWRITEBYTECODE
 BENCH_LIB := $(or $(HDFSD_HADOOP_LIB),$(abspath $(HADOOP)/newest))
 export HDFSD_HADOOP_LIB ?= $(abspath $(HADOOP)/lib)
 export HDFSD_KUBERNETES_BIN ?= $(abspath $(KUBERNETES)/bin)
+export HDFSD_RCLONE ?= $(abspath $(RCLONE))
 export HDFSD_BOOKKEEPER_LIB ?= $(abspath $(HADOOP)/bookkeeper)
 
 .PHONY: help setup lint lint-rust check test test-packages test-sim test-python test-python-cluster \
@@ -124,6 +126,14 @@ $(KUBERNETES)/bin/kube-apiserver:
 	  echo "Tests of Kubernetes need micromamba, which installs kube-apiserver from conda-forge." >&2; \
 	fi
 
+# Debian's rclone is too old to serve S3 and NFS.
+$(RCLONE):
+	@if command -v micromamba >/dev/null; then \
+	  micromamba create -q -y -p $(abspath $(HADOOP)/rclone) --override-channels -c conda-forge 'rclone>=1.69'; \
+	else \
+	  echo "Tests with rclone need micromamba, which installs it from conda-forge." >&2; \
+	fi
+
 test-packages: $(KUBERNETES)/bin/kube-apiserver
 	@scripts/need \
 	  /usr/share/zookeeper/bin/zkServer.sh zookeeper "tests of failover through ZooKeeper" \
@@ -137,7 +147,7 @@ test-packages: $(KUBERNETES)/bin/kube-apiserver
 	  curl curl "tests of published ports" \
 	  /usr/sbin/keepalived keepalived "the test of the address that follows the active NameNode" \
 	  /usr/sbin/logrotate logrotate "a test of the example for it" \
-	  fusermount3 fuse3 "tests of mounts that fail" \
+	  fusermount3 fuse3 "tests of mounts" rsync rsync "tests of mounts" vim.tiny vim-tiny "tests of mounts" \
 	  /usr/lib/$$(uname -m)-linux-gnu/libisal.so.2 libisal2 "tests of erasure coding" \
 	  systemd-analyze systemd "tests of the units and of the deployment guide" \
 	  /usr/sbin/krb5kdc krb5-kdc "tests of secure mode" \
@@ -160,12 +170,12 @@ test-sim: $(READY)
 sim-remember: $(READY)
 	HDFSD_REMEMBER_SEEDS=1 $(PYTEST) -n auto --timeout 3000 -m "not soak" -k is_found tests/sim
 
-test-soak: test-packages interop-setup $(OTHER_JARS)
+test-soak: test-packages interop-setup $(OTHER_JARS) $(RCLONE)
 	@scripts/need /usr/sbin/debootstrap debootstrap "tests of the container image" \
 	  ganesha.nfsd nfs-ganesha "tests of NFS" mount.nfs nfs-common "tests of NFS" \
 	  /usr/lib/$$(uname -m)-linux-gnu/ganesha/libfsalvfs.so nfs-ganesha-vfs "tests of NFS" \
 	  $(if $(filter x86_64,$(shell uname -m)),linux.uml user-mode-linux "tests of NFS") \
-	  modprobe kmod "tests of NFS"
+	  modprobe kmod "tests of NFS" nfs-cp libnfs-utils "tests of NFS"
 	$(PYTEST) -n $(INTEROP_WORKERS) $(SPREAD) --timeout 3000 -m soak $(call marked,soak)
 
 # The downloads come first, so that they do not use up the time of the campaigns.
@@ -269,7 +279,7 @@ $(HADOOP)/bookkeeper/.complete: tests/interop/bookkeeper-pom.xml
 	@touch $@
 
 # The tests find these directories beside that of Hadoop's jars.
-$(OTHER_JARS): $(HADOOP)/%/.complete: tests/interop/%-pom.xml
+$(OTHER_JARS) $(HADOOP)/distcp/.complete: $(HADOOP)/%/.complete: tests/interop/%-pom.xml
 	scripts/need mvn maven "the download of Apache Hadoop's router and newest release"
 	rm -rf $(@D)
 	mvn -q -B -f $< dependency:copy-dependencies -DoutputDirectory=$(abspath $(@D))
@@ -298,7 +308,7 @@ $(HADOOP)/apps/pyspark/.complete: tests/apps/spark/requirements.txt
 $(BENCH_VENV)/.ready: pyproject.toml hatch_build.py $(wildcard native/Cargo.*) \
   $(shell find src proto native/src -name __pycache__ -prune -o -print) | $(READY)
 	$(BIN)/python -m venv --clear $(BENCH_VENV)
-	$(BENCH_VENV)/bin/pip install -q --disable-pip-version-check .
+	$(BENCH_VENV)/bin/pip install -q --disable-pip-version-check '.[mount]'
 	@touch $@
 
 $(HADOOP)/newest/native: | $(HADOOP)/newest/.complete $(LIBHADOOP)
@@ -307,7 +317,10 @@ $(HADOOP)/newest/native: | $(HADOOP)/newest/.complete $(LIBHADOOP)
 bench bench-outages bench-repairs bench-slopes bench-journal $(EXPERIMENTS): $(BENCH_VENV)/.ready \
   $(HADOOP)/newest/native
 
-FURTHER_TABLES := $(addprefix bench-,journal serial-reads large-blocks datanode-start large-pair slopes outages)
+bench-copies: $(RCLONE) $(HADOOP)/distcp/.complete
+
+FURTHER_TABLES := $(addprefix bench-,journal serial-reads large-blocks datanode-start large-pair slopes \
+  copies mirror-lag outages)
 
 bench:
 	@scripts/need /usr/lib/$$(uname -m)-linux-gnu/libisal.so.2 libisal2 "Hadoop's native coder"

@@ -1,6 +1,6 @@
 # Alert rules for Prometheus. docs/operators/monitoring.md explains what to do about each.
-# Jobs are hdfsd-namenode, hdfsd-journalnode, hdfsd-datanode and hdfsd-zkfc. The label `cluster`
-# is needed only if one Prometheus watches several clusters.
+# Jobs are hdfsd-namenode, hdfsd-journalnode, hdfsd-datanode, hdfsd-zkfc and hdfsd-mirror. The label
+# `cluster` is needed only if one Prometheus watches several clusters.
 groups:
   - name: hdfsd-availability
     rules:
@@ -114,6 +114,11 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.instance }} has no recent image; check the standby."}
+      - alert: HdfsdMirrorLags
+        expr: hdfsd_mirror_lag_seconds > 300
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.target }} is {{ $value | humanizeDuration }} behind; see hdfsd mirror status."}
 
   - name: hdfsd-speed
     rules:

@@ -270,3 +270,11 @@ def page(browser: Any) -> Iterator[Any]:
     yield opened
     context.close()
     assert complaints == []
+
+
+@pytest.fixture(scope="session")
+def fuse(need_program: Callable[[str, str], str]) -> None:
+    """Requires FUSE, and root, who may mount for other users too."""
+    need_program("fusermount3", "fuse3")
+    if os.geteuid() or not os.path.exists("/dev/fuse"):
+        missing("the tests of mounts need root and /dev/fuse")

@@ -20,9 +20,8 @@ def test_the_source_imports_exactly_the_declared_dependencies() -> None:
     imported = {name for text in sources for name in IMPORT.findall(text)} - {"hdfsd"}
     installed = packages_distributions()
     packages = {package for name in imported for package in installed.get(name, ())}
-    assert sorted(packages) == names_of(
-        DECLARED + PROJECT["project"]["optional-dependencies"]["pytest"]
-    )
+    extras = PROJECT["project"]["optional-dependencies"].values()
+    assert sorted(packages) == names_of(DECLARED + [one for extra in extras for one in extra])
 
 
 def test_the_page_gives_each_dependency_one_reason() -> None:

@@ -46,6 +46,9 @@ COMMANDS: dict[str, tuple[str, str]] = {
     "dfsadmin": ("hdfsd.cli.dfsadmin.command", "administer NameNodes and DataNodes"),
     "dfs": ("hdfsd.cli.dfs.shell", "list, copy and change files"),
     "fs": ("hdfsd.cli.dfs.shell", "the same as dfs, for scripts that call `hadoop fs`"),
+    "distcp": ("hdfsd.cli.distcp.command", "copy trees between clusters and other file systems"),
+    "mirror": ("hdfsd.cli.mirror", "keep a copy of a directory in another cluster up to date"),
+    "mount": ("hdfsd.cli.mount", "show HDFS as a directory of this machine"),
     "fsck": ("hdfsd.cli.inspect.fsck", "find files with missing, corrupt or too few replicas"),
     "getconf": ("hdfsd.cli.getconf", "print configuration values"),
     "groups": ("hdfsd.cli.admin.groups", "show the groups of users"),
@@ -98,7 +101,7 @@ LONG_OUTPUT = frozenset(("cluster", "sim", "journal", "oev", "oiv"))
 """The tools that end when their output can't be written. The others continue, as Hadoop's do."""
 MOVING_TOOLS = frozenset(("balancer", "mover", "sps"))
 """The tools that may run for days, also in the background."""
-LONG_RUNNING = DAEMONS | MOVING_TOOLS | (LONG_OUTPUT - {"cluster"}) | {"backup"}
+LONG_RUNNING = DAEMONS | MOVING_TOOLS | (LONG_OUTPUT - {"cluster"}) | {"backup", "mirror", "mount"}
 """The commands that collect garbage and exit in the usual way. The others skip both to save
 time."""
 HELP = frozenset(("-h", "-help", "--help"))
@@ -123,7 +126,8 @@ def main(arguments: Sequence[str] | None = None) -> int:
     if not words or words[0] in {*HELP, "help"}:
         print(usage(), file=sys.stdout if words else sys.stderr)
         return 0 if words else 1
-    command = words.pop(0)
+    # For the type fuse.hdfsd, mount(8) runs `hdfsd URI DIRECTORY -o OPTIONS`.
+    command = "mount" if words[0].startswith(("hdfs:/", "viewfs:/")) else words.pop(0)
     if command in ("-version", "--version"):
         print(f"hdfsd {__version__}")
         return 0

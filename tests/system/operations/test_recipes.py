@@ -35,6 +35,8 @@ RUN_ELSEWHERE = {
     "operators/journalnodes": ("on node", "operations/test_deployment.py"),
     "operators/namenodes": ("on node", "operations/test_deployment.py"),
     "operators/backup": ("once|regularly|first|on each|on the kms", "metadata/test_backup.py"),
+    "operators/mirror": ("first|after|when", "copies/test_mirror.py"),
+    "users/mount": ("serve", "mount/test_gateways.py"),
     "operators/tls": ("openssl|keytool", "tls_page.py"),
 }
 """The first comments of the blocks that another file of tests/system runs, and that file."""
@@ -132,6 +134,8 @@ RECIPES = (
         given="hdfsd dfs -mkdir /found; unset HADOOP_CONF_DIR",
         prints=" /found$",
     ),
+    Recipe(page="users/distcp", then="hdfsd dfs -cat /copy/a.csv", prints="^year,sum$"),
+    Recipe(page="users/mount", sections=("Mounting HDFS",), prints="^hdfs/greeting:hello$"),
     Recipe(page="users/fsspec", prints=r"hello(?s:.*)2026(?s:.*)2026", is_in_gate=True),
     Recipe(
         page="users/local-cluster",
@@ -309,6 +313,8 @@ def test_a_recipe_works_as_written(
     text = "".join(block.text for block in recipe.blocks)
     if "curl " in text:
         need_program("curl", "curl")
+    if "hdfsd mount" in text:
+        request.getfixturevalue("fuse")
     if recipe.cluster == SECURE or re.search("--secure|secure=True", text):
         request.getfixturevalue("kerberos")
     environment = {k: v for k, v in os.environ.items() if not k.startswith(OWN_VARIABLES)}

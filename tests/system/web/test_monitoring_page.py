@@ -56,7 +56,7 @@ def test_the_metrics_exist(cluster: MiniCluster) -> None:
         for text in pages(cluster, "metrics")
         for name in re.findall(r"^# HELP (\w+)", text, re.MULTILINE)
     }
-    recommended = set(re.findall(r"\bhdfsd_(?!secondary_|backup_|httpfs_)\w+", PAGE))
+    recommended = set(re.findall(r"\bhdfsd_(?!secondary_|backup_|httpfs_|mirror_)\w+", PAGE))
     assert recommended
     assert recommended - known == set()
 
@@ -76,6 +76,7 @@ def test_the_queries_find_something(cluster: MiniCluster) -> None:
         one
         for one in wanted
         if one.metric != "up"
+        and not one.metric.startswith("hdfsd_mirror_")  # test_mirror.py checks these.
         and not any(name == one.metric and one.labels <= set(own.items()) for name, own in samples)
     }
     assert missing == set()

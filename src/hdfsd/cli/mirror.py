@@ -1,0 +1,166 @@
+"""Adapter. `hdfsd mirror`, `hdfsd mirror status` and `hdfsd mirror promote`."""
+
+from __future__ import annotations
+
+import argparse
+import json
+import logging
+import re
+import sys
+from collections.abc import Sequence
+from contextlib import closing, suppress
+from dataclasses import replace
+
+from hdfsd.base.command_syntax import PATHS, Syntax
+from hdfsd.base.control_characters import one_line
+from hdfsd.base.errors import HdfsdError
+from hdfsd.base.ids import Address
+from hdfsd.base.units import parse_duration_ms, parse_size_bytes, rough_duration
+from hdfsd.cli.common.argparse_syntax import syntax_of_parser
+from hdfsd.cli.common.interruptions import cleaning_up_at_signals
+from hdfsd.copying.handles import HdfsHandle
+from hdfsd.copying.places import Clients, Place
+from hdfsd.copying.rules import WORKERS_MAX
+from hdfsd.copying.tally import reason_of
+from hdfsd.io.site import configuration_of
+from hdfsd.mirror import pairing
+from hdfsd.mirror.rounds import Rounds
+from hdfsd.mirror.service import Service
+from hdfsd.mirror.state import Keep, NeedsOperator
+from hdfsd.mirror.target import RULES, now_ms, snapshots_of
+
+NEEDS_OPERATOR = 3
+EPILOG = """See also `hdfsd mirror status --help` and `hdfsd mirror promote --help`. Exit codes: 0
+done, 1 failed or locked by another mirror, 2 wrong use, 3 stopped until an operator acts."""
+
+
+def _keep(text: str) -> Keep:
+    parts = [re.fullmatch(r"(hourly|daily)=([0-9]{1,4})", one) for one in text.lower().split(",")]
+    if not all(parts):
+        raise argparse.ArgumentTypeError("write it like hourly=24,daily=7")
+    return Keep(**{part[1]: int(part[2]) for part in parts if part})
+
+
+def _interval_s(text: str) -> float:
+    with suppress(ValueError, OverflowError):
+        if 0 < (seconds := parse_duration_ms(text, "s") / 1000) <= 7 * 86_400:
+            return seconds
+    raise argparse.ArgumentTypeError("write a time of at most 7d, such as 5s or 10m")
+
+
+def _bandwidth(text: str) -> int:
+    with suppress(ValueError):
+        if (rate := parse_size_bytes(text)) >= 1024:
+            return rate
+    raise argparse.ArgumentTypeError("write at least 1k bytes a second, such as 50m")
+
+
+def _workers(text: str) -> int:
+    if not text.isdecimal() or not 1 <= int(text) <= WORKERS_MAX:
+        raise argparse.ArgumentTypeError(f"write a number from 1 to {WORKERS_MAX}")
+    return int(text)
+
+
+def _parsers() -> dict[str, argparse.ArgumentParser]:
+    """Returns the parser of each subcommand, and under "" that of the mirror itself."""
+    run = argparse.ArgumentParser(
+        "hdfsd mirror", description="Keeps TARGET equal to snapshots of SOURCE.", epilog=EPILOG
+    )
+    add = run.add_argument
+    add("source", metavar="SOURCE")
+    add("--interval", type=_interval_s, default="5s", help="the time between rounds (default: 5s)")
+    add("--keep", type=_keep, default=Keep(), help="older snapshots (default: hourly=24,daily=7)")
+    add("--once", action="store_true", help="exit when the target has the present state")
+    add("--metrics", type=Address.parse, metavar="HOST:PORT", help="serve /metrics here")
+    add("--workers", type=_workers, default=RULES.workers, help="the files to copy at a time")
+    add("--bandwidth", type=_bandwidth, default=0, help="bytes a second for each, such as 10m")
+    add("--discard-changes", action="store_true", help="first undo changes of TARGET")
+    status = argparse.ArgumentParser(
+        "hdfsd mirror status", description="Shows the lag. The exit code is 1 after a failed round."
+    )
+    status.add_argument("--json", action="store_true")
+    promote = argparse.ArgumentParser(
+        "hdfsd mirror promote",
+        description="Ends a mirror, and returns TARGET to its last complete snapshot.",
+    )
+    parsers = {"": run, "status": status, "promote": promote}
+    for parser in parsers.values():
+        parser.add_argument("target", metavar="TARGET")
+    return parsers
+
+
+def syntax() -> Syntax:
+    options = {name: syntax_of_parser(one, {}).options.values() for name, one in _parsers().items()}
+    commands = {name: Syntax(*own, PATHS) for name, own in options.items() if name}
+    return Syntax(*options[""], PATHS, commands=commands)
+
+
+def main(arguments: Sequence[str]) -> int:
+    """Runs `hdfsd mirror` and returns its exit code."""
+    conf, words = configuration_of(arguments, anywhere=True)
+    command = words.pop(0) if words[:1] in (["status"], ["promote"]) else ""
+    options = _parsers()[command].parse_args(words)
+    try:
+        with cleaning_up_at_signals(), closing(Clients(conf)) as clients:
+            target = _directory(clients, options.target)
+            if command == "status":
+                return _show_status(target, as_json=options.json)
+            if command == "promote":
+                _say(
+                    f"{target} is promoted, with the state of {pairing.promote(target, _say).last}."
+                )
+            else:
+                _run(_directory(clients, options.source), target, options)
+    except HdfsdError as error:
+        print(f"hdfsd mirror: {one_line(reason_of(error))}", file=sys.stderr)
+        return NEEDS_OPERATOR if isinstance(error, NeedsOperator) else 1
+    return 0
+
+
+def _directory(clients: Clients, text: str) -> Place:
+    place = clients.place(text).resolved()
+    if not isinstance(place.handle, HdfsHandle) or place.is_raw:
+        raise NeedsOperator(
+            f"{text}: a mirror needs plain directories of hdfs://; see hdfsd distcp"
+        )
+    return place
+
+
+def _say(line: str) -> None:
+    print(one_line(line), flush=True)
+
+
+def _run(source: Place, place: Place, options: argparse.Namespace) -> None:
+    logging.getLogger("hdfsd.mirror").setLevel(logging.INFO)
+    rules = replace(RULES, workers=options.workers, bytes_per_s=options.bandwidth)
+    with pairing.paired(source, place, rules, _say, discards=options.discard_changes) as target:
+        service = Service(Rounds(source, target, options.keep), target)
+        if options.metrics is not None:
+            service.serve_metrics(options.metrics)
+        if options.once:
+            service.catch_up()
+        else:
+            service.run(options.interval)
+
+
+def _show_status(target: Place, *, as_json: bool) -> int:
+    state = pairing.state_of(target)
+    lag_s = None if state.is_promoted else state.lag_s(now_ms())
+    kept = state.own(snapshots_of(target))
+    facts = {
+        "source": state.source,
+        "target": str(target),
+        "state": "promoted" if state.is_promoted else "copying" if state.pending else "complete",
+        "snapshot": state.last or None,
+        "problem": state.problem or None,
+    }
+    if state.problem or not (state.last or state.pending):
+        facts["state"] = "failed" if state.problem else "new"
+    if as_json:
+        print(json.dumps({**facts, "lagSeconds": lag_s, "kept": kept}))
+    else:
+        lag = None if lag_s is None else rough_duration(round(lag_s * 1000))
+        for name, value in {**facts, "lag": lag, "kept": str(len(kept))}.items():
+            if value is not None:
+                _say(f"{name:<9} {value}")
+    return 1 if state.problem else 0

@@ -1,0 +1,103 @@
+"""Adapter. `hdfsd mount`: checks the cluster, mounts it, and goes into the background."""
+
+from __future__ import annotations
+
+import logging
+import logging.handlers
+import os
+import sys
+from collections.abc import Callable, Sequence
+from functools import partial
+
+from hdfsd.base.command_syntax import Argument, Option, Source, Syntax, help_table
+from hdfsd.base.errors import ConfigError
+from hdfsd.fs.filesystem_types import status_or_none
+from hdfsd.io.site import configuration_of, generic_options
+from hdfsd.mount.options import MountOptions
+
+SYNTAX = Syntax(
+    Option("-f", alias="--foreground"),
+    Option("-o", Argument("OPTION,..."), repeated=True),
+    Argument("URI", Source.PATHS),
+    Argument("DIRECTORY", Source.LOCAL_FILES),
+)
+_OPTIONS = {
+    "ro": "allow no changes",
+    "allow_other": "serve all users, each with their own rights through the proxy rules",
+    "cache=1s": "how long names and attributes are cached",
+    "timeout=60s": "how long a request waits for the cluster",
+    "rewrite_limit=64m": "the largest file whose bytes can be overwritten",
+    "lazy_sync": "do not wait for the DataNodes' disks, except for the last block at fsync",
+    "conf=DIR": "the site files, instead of $HADOOP_CONF_DIR",
+    "hdfs_user=NAME": "the user without Kerberos, instead of $HADOOP_USER_NAME",
+    "keytab=FILE,principal=NAME": "the login with Kerberos, instead of a ticket",
+    "KEY=VALUE": "a key of the site files, such as dfs.replication=2",
+}
+USAGE = f"""\
+Usage: hdfsd mount {SYNTAX}
+Mounts a directory of hdfs:// or viewfs://. `fusermount3 -u DIRECTORY` unmounts it. Options:
+{help_table(_OPTIONS)}"""
+SYSLOG = "/dev/log"
+
+
+def main(arguments: Sequence[str]) -> int:
+    """Runs `hdfsd mount` and returns its exit code."""
+    if not {"-h", "-help", "--help"}.isdisjoint(arguments):
+        print(USAGE)
+        return 0
+    scanned = list(SYNTAX.scan(generic_options(arguments, anywhere=True, warn=False).rest))
+    paths = [one.word for one in scanned if not one.option]
+    lacks_value = any(one.option == "-o" and not one.values for one in scanned)
+    if len(paths) != 2 or lacks_value or any(path.startswith("-") for path in paths):
+        print(USAGE, file=sys.stderr)
+        return 2
+    options = MountOptions.parse(value for one in scanned for value in one.values)
+    os.environ.update(options.environment)
+    if any(one.option == "-f" for one in scanned):
+        return _mount(arguments, paths[0], paths[1], options, lambda: None)
+    reading, writing = os.pipe()
+    if os.fork():
+        os.close(writing)
+        return 0 if os.read(reading, 1) else 1
+    os.close(reading)
+    return _mount(arguments, paths[0], paths[1], options, partial(_detach, writing))
+
+
+def _mount(
+    arguments: Sequence[str],
+    uri: str,
+    directory: str,
+    options: MountOptions,
+    on_ready: Callable[[], None],
+) -> int:
+    try:
+        from hdfsd.mount import binding
+    except (ImportError, OSError) as error:
+        raise ConfigError(
+            f"{error}. A mount needs the package fuse3, and the extra `mount` of hdfsd:"
+            ' pip install ".[mount]"'
+        ) from None
+    from hdfsd.mount.users import Users
+
+    if not os.path.isdir(directory):
+        raise ConfigError(f"{directory} is not a directory, or still has a mount that has ended")
+    conf = configuration_of(arguments, anywhere=True)[0].with_overrides(options.settings, "-o")
+    users = Users(conf, uri, options)
+    status = status_or_none(users.own.files, users.top)
+    if status is None or not status.is_directory:
+        raise ConfigError(f"{users.uri} is not a directory")
+    return 0 if binding.serve(users, os.path.abspath(directory), options, on_ready) else 1
+
+
+def _detach(pipe: int) -> None:
+    """Leaves the terminal, sends the log to syslog, and lets the waiting parent exit."""
+    os.setsid()
+    if os.path.exists(SYSLOG):
+        handler = logging.handlers.SysLogHandler(SYSLOG)
+        handler.ident = "hdfsd-mount: "
+        logging.getLogger().addHandler(handler)
+    with open(os.devnull, "r+b") as null:
+        for descriptor in range(3):
+            os.dup2(null.fileno(), descriptor)
+    os.write(pipe, b"!")
+    os.close(pipe)

@@ -1,0 +1,138 @@
+"""Adapter. Copies one file under a temporary name, verifies the copy, and renames it.
+
+Files are compared by the CRC32C of their whole content. It is the same for all block sizes and
+layouts, and DataNodes compute it without reading the data.
+"""
+
+from __future__ import annotations
+
+import logging
+import secrets
+from collections.abc import Iterator
+from contextlib import suppress
+
+import google_crc32c
+
+from hdfsd.base.errors import HdfsdError, IOFault, LinkError
+from hdfsd.copying.attributes import Attributes
+from hdfsd.copying.places import Place, is_foreign
+from hdfsd.copying.rules import Action, Rules
+from hdfsd.copying.tally import Stopped, Tally, reading, reason_of
+from hdfsd.datanode.transfer.limits import Throttle
+from hdfsd.fs.filesystem_types import FileStatus
+
+log = logging.getLogger(__name__)
+
+ATTEMPTS = 3
+
+
+class FileCopier:
+    """The work of one thread on one file after another."""
+
+    def __init__(self, rules: Rules, tally: Tally, temporary_prefix: str) -> None:
+        self._rules, self._tally, self._prefix = rules, tally, temporary_prefix
+        self._throttle = Throttle(lambda: rules.bytes_per_s)
+        self._crc = self._length = 0
+        """The checksum and the length that the file being written should have."""
+
+    def update(
+        self, source: Place, status: FileStatus, target: Place, present: FileStatus | None
+    ) -> None:
+        """Does what the rules say for a file. `present` is the status of its target."""
+        action = Action.COPY if present is None else self._choose(source, status, target, present)
+        self._tally.check()
+        if not self._rules.dry_run:
+            if action is Action.APPEND and not self._append(source, status, target):
+                action = Action.COPY
+            if action is Action.COPY:
+                self._copy_with_retries(source, status, target)
+            else:
+                unchanged = present if action is Action.SKIP else None
+                Attributes(self._rules, source, status, target).apply(unchanged)
+        if present is not None and action is not Action.COPY:
+            self._tally.add_bytes(skipped=present.length)
+        self._tally.add(action.name, source, str(target))
+
+    def _choose(
+        self, source: Place, status: FileStatus, target: Place, present: FileStatus
+    ) -> Action:
+        rules = self._rules
+        if not rules.update:
+            return Action.COPY if rules.overwrite else Action.SKIP
+        action = rules.action_if_equal(status, present)
+        if action is Action.COPY or not rules.verify:
+            return action
+        needs_download = is_foreign(str(source)) or is_foreign(str(target))
+        is_newer = 0 < status.modified_ms < present.modified_ms
+        if action is Action.SKIP and needs_download and rules.trusts_times and is_newer:
+            return action
+        with reading():
+            crc = source.handle.crc(present.length)
+        with suppress(IOFault):  # A target whose blocks are lost is replaced.
+            handle = target.handle
+            if crc is not None and not handle.is_being_written():
+                if handle.crc(present.length) == crc:
+                    self._crc, self._length = crc, present.length
+                    return action
+        return Action.COPY
+
+    def _append(self, source: Place, status: FileStatus, target: Place) -> bool:
+        """Adds the bytes after those that `_choose` has compared. Returns whether that worked."""
+        try:
+            chunks = self._chunks(source, status)
+            target.handle.append(chunks, syncs_blocks=self._rules.syncs_blocks)
+            self._verify(source, target)
+        except (Stopped, LinkError):
+            raise
+        except (HdfsdError, OSError) as error:
+            log.info("copying all of %s, because the append failed: %s", source, reason_of(error))
+            return False
+        return True
+
+    def _copy_with_retries(self, source: Place, status: FileStatus, target: Place) -> None:
+        for _ in range(ATTEMPTS - 1):
+            try:
+                return self._copy(source, status, target)
+            except IOFault as error:
+                log.info("copying %s again: %s", source, reason_of(error))
+        return self._copy(source, status, target)
+
+    def _copy(self, source: Place, status: FileStatus, target: Place) -> None:
+        temporary = target.parent / f"{self._prefix}{secrets.token_hex(8)}"
+        written = target if self._rules.direct else temporary
+        attributes = Attributes(self._rules, source, status, written)
+        with reading():
+            new = attributes.new_file()
+        self._crc = self._length = 0
+        try:
+            written.handle.write(self._chunks(source, status), new)
+            self._verify(source, written)
+            attributes.apply()
+            if written is temporary:
+                self._tally.check()
+                temporary.handle.move(target.handle, overwrite=True)
+        except (HdfsdError, OSError) as error:
+            # With -direct, an error before the first byte may concern the previous file.
+            if not isinstance(error, LinkError) and (written is temporary or self._length):
+                with suppress(HdfsdError, OSError):
+                    written.handle.delete()
+            raise
+
+    def _chunks(self, source: Place, status: FileStatus) -> Iterator[bytes]:
+        """Yields the rest of the source, and adds it to the expected checksum and length."""
+        with reading():
+            for chunk in source.handle.read(self._length):
+                self._throttle.pace(len(chunk), self._tally.check)
+                self._crc = google_crc32c.extend(self._crc, chunk)
+                self._length += len(chunk)
+                self._tally.add_bytes(written=len(chunk))
+                yield chunk
+            if self._length < status.length:
+                raise IOFault(
+                    f"Mismatch in length of source:{source}: it was listed with {status.length}"
+                    f" bytes, but has {self._length}"
+                )
+
+    def _verify(self, source: Place, written: Place) -> None:
+        if self._rules.verify and written.handle.crc(self._length) != self._crc:
+            raise IOFault(f"Checksum mismatch between {source} and {written}.")

@@ -1,0 +1,123 @@
+"""Adapter. Paths in the file systems that fsspec knows, such as S3."""
+
+from __future__ import annotations
+
+import posixpath
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager, suppress
+from datetime import datetime
+from typing import Any
+
+from hdfsd.base.errors import ConfigError, HdfsdError, IOFault
+from hdfsd.client.new_file import NewFile
+from hdfsd.copying.handles import Handle
+from hdfsd.fs.filesystem_types import FileStatus
+from hdfsd.fs.local_filesystem import chunks_of
+
+_TIME_KEYS = ("mtime", "LastModified", "last_modified")
+"""The names under which implementations of fsspec report the modification time."""
+
+
+@contextmanager
+def _library_errors() -> Iterator[None]:
+    """Converts exceptions to IOFault, because each implementation has classes of its own."""
+    try:
+        yield
+    except HdfsdError:
+        raise
+    except Exception as error:
+        raise IOFault(f"{type(error).__name__}: {error}") from error
+
+
+class FsspecHandle(Handle):
+    def __init__(self, root: str, path: str) -> None:
+        from fsspec.core import url_to_fs  # The import would slow down all other copies.
+
+        with _library_errors():
+            try:
+                # The path is added afterwards, because fsspec would parse a `::` or `?` in it.
+                self._files, top = url_to_fs(f"{root}/", use_listings_cache=False)
+            except (ValueError, ImportError) as error:
+                scheme = root.partition(":")[0]
+                raise ConfigError(f'No FileSystem for scheme "{scheme}": {error}') from error
+        self.path = (top.rstrip("/") + path).rstrip("/") or "/"
+
+    @_library_errors()
+    def status(self) -> FileStatus | None:
+        with suppress(FileNotFoundError):
+            return _status_of(self._files.info(self.path))
+        return None
+
+    def entries(self) -> Iterator[FileStatus]:
+        with _library_errors():
+            listed = self._files.ls(self.path, detail=True)
+        for entry in map(_status_of, listed):
+            if entry.name in (".", ".."):
+                raise IOFault(f"{entry.path} would be copied to a place outside the target")
+            # An object store may list the directory's own marker.
+            if entry.path.strip("/") != self.path.strip("/"):
+                yield entry
+
+    def read(self, start: int = 0) -> Iterator[bytes]:
+        with _library_errors(), self._files.open(self.path, "rb") as file:
+            if start:
+                file.seek(start)
+            yield from chunks_of(file)
+
+    @_library_errors()
+    def write(self, chunks: Iterator[bytes], new: NewFile) -> None:
+        with self._files.open(self.path, "wb") as file:
+            for chunk in chunks:
+                file.write(chunk)
+
+    @_library_errors()
+    def make_directory(self, mode: int = 0o777) -> None:
+        self._files.makedirs(self.path, exist_ok=True)
+
+    @_library_errors()
+    def move(self, target: Handle, *, overwrite: bool = False) -> None:
+        """Renames a file."""
+        from fsspec import AbstractFileSystem
+
+        if type(self._files).mv is AbstractFileSystem.mv:
+            # The inherited method would take `*` and `[` in a name for a pattern.
+            self._files.cp_file(self.path, target.path)
+            self._files.rm_file(self.path)
+        else:
+            self._files.mv(self.path, target.path)
+
+    @_library_errors()
+    def delete(self) -> None:
+        # `rm` would take `*` and `[` in a name for a pattern, and delete other files.
+        if not self._files.isdir(self.path):
+            with suppress(FileNotFoundError):
+                self._files.rm_file(self.path)
+            return
+        for directory, _, names in self._files.walk(self.path, topdown=False):
+            for name in names:
+                self._files.rm_file(posixpath.join(directory, name))
+            # In an object store, a directory ends with its last file.
+            if self._files.exists(directory):
+                self._files.rmdir(directory)
+
+
+def _status_of(info: Mapping[str, Any]) -> FileStatus:
+    time = next((info[key] for key in _TIME_KEYS if key in info), 0)
+    seconds = time.timestamp() if isinstance(time, datetime) else time
+    modified_ms = int(seconds * 1000) if isinstance(seconds, int | float) else 0
+    is_directory = info["type"] == "directory"
+    return FileStatus(
+        path=info["name"].rstrip("/") or "/",
+        is_directory=is_directory,
+        length=0 if is_directory else info["size"] or 0,
+        mode=0o777 if is_directory else 0o666,
+        owner="",
+        group="",
+        modified_ms=modified_ms,
+        accessed_ms=modified_ms,
+        replication=0,
+        block_size=0,
+        has_acl=False,
+        erasure_coding="",
+        is_link=bool(info.get("islink")),
+    )

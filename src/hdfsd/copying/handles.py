@@ -1,0 +1,196 @@
+"""Adapter. The operations that a copy needs of a path in HDFS, in WebHDFS or on this machine."""
+
+from __future__ import annotations
+
+import os
+import re
+import stat
+from abc import ABC, abstractmethod
+from collections.abc import Collection, Iterator
+from contextlib import suppress
+from dataclasses import replace
+
+import google_crc32c
+
+from hdfsd.base.errors import HdfsdError, NotBuilt
+from hdfsd.client.file_reader import Span
+from hdfsd.client.file_writer import FileWriter
+from hdfsd.client.new_file import FLAGS, NewFile
+from hdfsd.copying.rules import Kept
+from hdfsd.fs import local_checksums
+from hdfsd.fs.attributes import FileAttributes
+from hdfsd.fs.filesystem_types import FileStatus, FileSystem, must_be_utf8, status_or_none
+from hdfsd.fs.filesystems import HdfsFileSystem
+from hdfsd.fs.webhdfs.filesystem import WebHdfsAttributes, WebHdfsFileSystem
+from hdfsd.wire.checksum import ChecksumType, ChunkChecksum
+
+_PLAIN = frozenset({Kept.OWNER, Kept.GROUP, Kept.MODE, Kept.TIMES})
+
+
+class Handle(ABC):
+    """One thread's access to one path. Methods raise HdfsdError or OSError."""
+
+    supported: Collection[Kept] = ()
+    """The attributes that this kind of file system has."""
+    path: str
+
+    @abstractmethod
+    def status(self) -> FileStatus | None: ...
+    @abstractmethod
+    def entries(self) -> Iterator[FileStatus]: ...
+    @abstractmethod
+    def read(self, start: int = 0) -> Iterator[bytes]: ...
+    @abstractmethod
+    def write(self, chunks: Iterator[bytes], new: NewFile) -> None: ...
+    @abstractmethod
+    def make_directory(self, mode: int = 0o777) -> None: ...
+    @abstractmethod
+    def move(self, target: Handle, *, overwrite: bool = False) -> None: ...
+    @abstractmethod
+    def delete(self) -> None:
+        """Deletes the file or the tree, if it exists."""
+
+    def append(self, chunks: Iterator[bytes], *, syncs_blocks: bool) -> None:
+        raise NotBuilt(f"{self.path}: this file system can't append")
+
+    def is_being_written(self) -> bool:
+        return False
+
+    def crc(self, length: int) -> int | None:
+        """Returns the CRC32C of the file's first bytes, or None if the file is shorter."""
+        crc = 0
+        for chunk in self.read() if length else ():
+            crc = google_crc32c.extend(crc, chunk[:length])
+            if (length := length - len(chunk)) <= 0:
+                break
+        return crc if length <= 0 else None
+
+
+class ShellHandle(Handle):
+    """A path in one of the shell's file systems."""
+
+    supported = _PLAIN
+
+    def __init__(self, filesystem: FileSystem, path: str) -> None:
+        self.filesystem, self.path = filesystem, path
+
+    def status(self) -> FileStatus | None:
+        return status_or_none(self.filesystem, self.path)
+
+    def entries(self) -> Iterator[FileStatus]:
+        for entry in self.filesystem.children(self.path):
+            yield self.filesystem.status(entry.path) if entry.is_link else entry
+
+    def read(self, start: int = 0) -> Iterator[bytes]:
+        return self.filesystem.read(self.path, Span(start))
+
+    def write(self, chunks: Iterator[bytes], new: NewFile) -> None:
+        self.filesystem.write(self.path, chunks, True)
+
+    def append(self, chunks: Iterator[bytes], *, syncs_blocks: bool) -> None:
+        self.filesystem.append(self.path, chunks, False)
+
+    def make_directory(self, mode: int = 0o777) -> None:
+        self.filesystem.make_directory(self.path, mode, True)
+
+    def move(self, target: Handle, *, overwrite: bool = False) -> None:
+        self.filesystem.move(self.path, target.path, overwrite=overwrite)
+
+    def delete(self) -> None:
+        self.filesystem.delete(self.path, True)
+
+
+class LocalHandle(ShellHandle):
+    """A local path. Symbolic links are followed, as in Hadoop."""
+
+    def entries(self) -> Iterator[FileStatus]:
+        with os.scandir(self.path) as found:
+            for entry in found:
+                if not local_checksums.is_checksum_file(entry.name):
+                    yield replace(self._status_of(entry.path), is_link=entry.is_symlink())
+
+    def _status_of(self, path: str) -> FileStatus:
+        with suppress(HdfsdError, OSError):
+            return self.filesystem.status(path)
+        # A broken link is listed as a file, so that only its own copy fails.
+        return replace(self.filesystem.status(self.path), path=path, is_directory=False)
+
+    def read(self, start: int = 0) -> Iterator[bytes]:
+        if not stat.S_ISREG(os.stat(self.path).st_mode):
+            raise HdfsdError("it is neither a regular file nor a directory")
+        return super().read(start)
+
+    def write(self, chunks: Iterator[bytes], new: NewFile) -> None:
+        os.close(os.open(self.path, os.O_CREAT | os.O_WRONLY, new.unmasked_mode))
+        super().write(chunks, new)
+
+
+class ClusterHandle(ShellHandle):
+    """A path that has ACLs and extended attributes."""
+
+    filesystem: HdfsFileSystem | WebHdfsFileSystem
+
+    def __init__(self, filesystem: HdfsFileSystem | WebHdfsFileSystem, path: str) -> None:
+        must_be_utf8(path)
+        super().__init__(filesystem, path)
+
+    @property
+    def attributes(self) -> FileAttributes | WebHdfsAttributes:
+        return self.filesystem.attributes
+
+
+class WebHandle(ClusterHandle):
+    supported = frozenset(Kept) - {Kept.CHECKSUM_TYPE, Kept.ERASURE_CODING}
+    filesystem: WebHdfsFileSystem
+
+    def write(self, chunks: Iterator[bytes], new: NewFile) -> None:
+        self.filesystem.upload(self.path, chunks, new)
+
+
+class HdfsHandle(ClusterHandle):
+    supported = frozenset(Kept)
+    filesystem: HdfsFileSystem
+
+    def entries(self) -> Iterator[FileStatus]:
+        return self.filesystem.entries(self.path)
+
+    def write(self, chunks: Iterator[bytes], new: NewFile) -> None:
+        # No other thread uses this client, so its checksums can change for one file.
+        datanodes = self.filesystem.datanodes
+        usual = datanodes.checksum
+        datanodes.checksum = new.checksum or usual
+        try:
+            _fill(self.filesystem.create(self.path, new), chunks)
+        finally:
+            datanodes.checksum = usual
+
+    def append(self, chunks: Iterator[bytes], *, syncs_blocks: bool) -> None:
+        _fill(self.filesystem.reopen(self.path, syncs_blocks=syncs_blocks), chunks)
+
+    def is_being_written(self) -> bool:
+        return not self.filesystem.is_closed(self.path)
+
+    def crc(self, length: int) -> int | None:
+        """Lets the DataNodes compute the CRC. The data is read only if they can't do that."""
+        found = self.filesystem.composite_crc(self.path, length) if length else None
+        if found is not None and found.algorithm == "COMPOSITE-CRC32C":
+            return int.from_bytes(found.value)
+        return super().crc(length)
+
+    def chunk_checksum(self) -> ChunkChecksum | None:
+        """Returns the kind of checksums that a closed file with data is stored with."""
+        found = None if self.is_being_written() else self.filesystem.checksum(self.path)
+        named = found and re.search(r"-([1-9]\d*)?(CRC32C?)$", found.algorithm)
+        return ChunkChecksum(ChecksumType[named[2]], int(named[1] or 512)) if named else None
+
+
+def plain_file(umask: int, mode: int = 0o666, *, syncs_blocks: bool = False) -> NewFile:
+    """Describes a file that replaces any other of its name, with the target's defaults."""
+    flags = FLAGS["CREATE"] | FLAGS["OVERWRITE"] | (FLAGS["SYNC_BLOCK"] if syncs_blocks else 0)
+    return NewFile(flags, mode & ~umask, mode)
+
+
+def _fill(writer: FileWriter, chunks: Iterator[bytes]) -> None:
+    with writer:
+        for chunk in chunks:
+            writer.write(chunk)

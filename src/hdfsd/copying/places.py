@@ -1,0 +1,138 @@
+"""Adapter. Paths of any file system that threads can pass to each other."""
+
+from __future__ import annotations
+
+import posixpath
+import threading
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass, field
+
+from hdfsd.base import paths, uris
+from hdfsd.base.errors import ConfigError
+from hdfsd.config.configuration import Configuration
+from hdfsd.copying.fsspec_handles import FsspecHandle
+from hdfsd.copying.handles import Handle, HdfsHandle, LocalHandle, ShellHandle, WebHandle
+from hdfsd.fs.filesystem_types import FileStatus
+from hdfsd.fs.filesystems import FileSystems, HdfsFileSystem
+from hdfsd.fs.mount_table import is_within
+from hdfsd.fs.view_filesystem import ViewFileSystem
+from hdfsd.fs.webhdfs.filesystem import WebHdfsFileSystem
+
+OWN_SCHEMES = ("", "file", "hdfs", "viewfs", "webhdfs", "swebhdfs")
+
+
+def is_foreign(uri: str) -> bool:
+    """Returns whether fsspec serves a URI."""
+    return uris.parse(uri).scheme.lower() not in OWN_SCHEMES
+
+
+class Clients(threading.local):
+    """The clients of all file systems. Each thread sees its own, and must close them."""
+
+    def __init__(self, conf: Configuration) -> None:
+        self.filesystems = FileSystems(conf)
+
+    def place(self, text: str) -> Place:
+        """Returns the place of a path as typed. Raises ConfigError."""
+        scheme, authority, path = uris.parse(text)
+        if not text:
+            raise ConfigError("Can not create a Path from an empty string")
+        if is_foreign(text):
+            return Place(self, f"{scheme}://{authority}", uris.normalized(path))
+        if scheme.lower() == uris.FILE and authority:
+            raise ConfigError(f"Wrong FS: {text}, expected: file:///")
+        filesystem = self.filesystems.of(text)
+        whole = uris.normalized(posixpath.join(filesystem.home, path))
+        return Place(self, filesystem.uri.rstrip("/"), whole)
+
+    def close(self) -> None:
+        self.filesystems.close()
+
+
+@dataclass(frozen=True, slots=True)
+class Place:
+    clients: Clients = field(compare=False, repr=False)
+    root: str
+    """The URI of the file system, without a slash at its end."""
+    path: str
+
+    def __str__(self) -> str:
+        return self.root + self.path
+
+    def __truediv__(self, relative: str) -> Place:
+        return self.at(posixpath.join(self.path, relative)) if relative else self
+
+    def at(self, path: str) -> Place:
+        """Returns another path of the same file system."""
+        return Place(self.clients, self.root, path)
+
+    @property
+    def parent(self) -> Place:
+        return self.at(posixpath.dirname(self.path))
+
+    @property
+    def name(self) -> str:
+        return posixpath.basename(self.path)
+
+    @property
+    def is_raw(self) -> bool:
+        return is_within(self.path, paths.RESERVED_RAW)
+
+    def in_snapshot(self, name: str) -> Place:
+        """Returns this directory in one of its snapshots, or itself for the name ""."""
+        return self / paths.SNAPSHOT_DIRECTORY / name if name else self
+
+    def contains(self, other: Place) -> bool:
+        return self.root == other.root and is_within(other.path, self.path)
+
+    @property
+    def handle(self) -> Handle:
+        """Returns the calling thread's access to this path."""
+        if is_foreign(f"{self.root}/"):
+            return FsspecHandle(self.root, self.path)
+        filesystem, path = self.clients.filesystems.of(f"{self.root}/"), self.path
+        if isinstance(filesystem, ViewFileSystem):
+            if not filesystem.is_mounted(path):
+                return ShellHandle(filesystem, path)
+            filesystem, path = filesystem.mounted(path, "open")
+        if isinstance(filesystem, HdfsFileSystem):
+            return HdfsHandle(filesystem, path)
+        if isinstance(filesystem, WebHdfsFileSystem):
+            return WebHandle(filesystem, path)
+        return LocalHandle(filesystem, path)
+
+    @property
+    def hdfs(self) -> HdfsFileSystem:
+        """Returns the calling thread's client. Raises ConfigError for another file system."""
+        handle = self.handle
+        if not isinstance(handle, HdfsHandle):
+            raise ConfigError(f"{self}: snapshots can be compared only through hdfs://")
+        return handle.filesystem
+
+    def resolved(self) -> Place:
+        """Returns the place that a mount table leads to. Other places stay as they are."""
+        handle = self.handle
+        if not isinstance(handle, ShellHandle):
+            return self
+        return Place(self.clients, handle.filesystem.uri.rstrip("/"), handle.path)
+
+    def status(self) -> FileStatus | None:
+        return self.handle.status()
+
+    def walk(
+        self, start: str = "", skips: Callable[[str], bool] = lambda path: False
+    ) -> Iterator[tuple[str, FileStatus]]:
+        """Yields the entry `start` and everything below it, with paths relative to this place.
+        `skips` names the files and trees below `start` that are left out."""
+        if (top := (self / start).status()) is None:
+            return
+        yield start, top
+        levels = [(start, (self / start).handle.entries())] if top.is_directory else []
+        while levels:
+            directory, entries = levels[-1]
+            if (entry := next(entries, None)) is None:
+                levels.pop()
+            elif not skips(path := posixpath.join(directory, entry.name)):
+                yield path, entry
+                if entry.is_directory:
+                    levels.append((path, (self / path).handle.entries()))

@@ -1,0 +1,157 @@
+"""Adapter. Makes the changes between two snapshots in a tree that equals the earlier one.
+
+`detach` deletes entries, and parks the renamed ones under temporary names, so that renames may form
+any cycle. `attach` moves them to their new places, and `fill` copies data and attributes. Each step
+can be repeated after a crash, but `detach` must not run again once `attach` has begun.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import posixpath
+from collections.abc import Container, Iterable, Iterator
+from dataclasses import replace
+from itertools import islice
+
+from hdfsd.base.errors import AccessControl, IOFault
+from hdfsd.base.paths import RESERVED_RAW
+from hdfsd.copying.attributes import Attributes
+from hdfsd.copying.changes import Changes, upwards
+from hdfsd.copying.places import Place
+from hdfsd.copying.tally import COPY, DELETE, RENAME
+from hdfsd.copying.tree_copy import TreeCopy
+from hdfsd.fs.filesystem_types import FileStatus
+from hdfsd.fs.zones import zone_of
+
+SEARCHED_MAX = 500_000
+"""The most deleted files that are searched for renames. Any others would be copied again."""
+
+
+def changes_between(directory: Place, earlier: str, later: str) -> Changes:
+    """Returns the changes between two snapshots, where "" is the present state."""
+    path = directory.path.removeprefix(RESERVED_RAW) or "/"
+    return Changes.of(directory.hdfs.snapshots.difference(path, earlier, later))
+
+
+def with_hidden_moves(changes: Changes, before: Place, after: Place) -> Changes:
+    """Adds the files that were moved out of a directory before it was deleted, as in the commit of
+    a job. A NameNode reports them as new, but they still have their ids."""
+    if not changes.created or not changes.deleted:
+        return changes
+    gone = dict(islice(_files(before, changes.deleted, changes.moves), SEARCHED_MAX))
+    new = _files(after, changes.created, changes.destinations) if gone else ()
+    found = {gone[file_id]: path for file_id, path in new if file_id in gone}
+    return replace(changes, moves={**changes.moves, **found})
+
+
+def _files(top: Place, trees: Iterable[str], skipped: Container[str]) -> Iterator[tuple[int, str]]:
+    for tree in sorted(trees):
+        for path, status in top.walk(tree, skipped.__contains__):
+            if not status.is_directory:
+                yield status.file_id, path
+
+
+def parked_name(job: str, earlier_path: str) -> str:
+    return f".distcp.diff.tmp.{job}.{hashlib.sha256(earlier_path.encode()).hexdigest()[:32]}"
+
+
+def status_at(place: Place) -> FileStatus | None:
+    """Returns the status of a path in HDFS, or None, also if one of its ancestors is a file."""
+    try:
+        return place.status()
+    except AccessControl as error:
+        if " (is not a directory)" not in error.message:
+            raise
+        return None
+
+
+class Replay:
+    """The steps that give `target` the state of `source`. They raise HdfsdError, except that the
+    failures of single files go to the copy's tally."""
+
+    def __init__(self, copy: TreeCopy, changes: Changes, source: Place, target: Place) -> None:
+        self._copy, self._tally, self._changes = copy, copy.tally, changes
+        self._source, self._target = source, target
+        self._parked: set[str] = set()
+
+    def describe(self) -> None:
+        """Reports the steps to the tally, without changing anything."""
+        for path in sorted(self._changes.deleted):
+            self._tally.add(DELETE, self._target / path)
+        for old, new in sorted(self._changes.moves.items()):
+            self._tally.add(RENAME, self._target / old, str(self._target / new))
+        for path, status in self._wanted(self._changes.created | self._changes.modified):
+            if path in self._changes.created or not status.is_directory:
+                self._tally.add(COPY, self._source / path, str(self._target / path))
+
+    def detach(self) -> None:
+        moves = self._changes.moves
+        # Children come before their parents, while their earlier paths are still valid.
+        for old in sorted({*self._changes.deleted, *moves}, reverse=True):
+            self._tally.check()
+            place = self._target / old
+            if old not in moves or self._is_excluded(moves[old]):
+                if not self._is_excluded(old):
+                    place.handle.delete()
+                    self._tally.add(DELETE, place)
+            elif place.status() is not None:
+                place.handle.move(self._parking(old, place).handle)
+                self._parked.add(old)
+
+    def attach(self) -> None:
+        for new, old in sorted((new, old) for old, new in self._changes.moves.items()):
+            if self._is_excluded(new):
+                continue
+            self._tally.check()
+            place = self._target / new
+            place.parent.handle.make_directory()
+            if (parked := self._parking(old, place)).status() is not None:
+                parked.handle.move(place.handle)
+                self._tally.add(RENAME, self._target / old, str(place))
+            elif old in self._parked:
+                raise IOFault(f"{self._target / old} can't be moved to the zone of {place}")
+
+    def _parking(self, earlier_path: str, place: Place) -> Place:
+        """Returns where an entry waits on its way from or to `place`: at the top of the tree, or at
+        the top of its encryption zone, which it can't leave."""
+        top, parent = self._target, place.parent.status()
+        if parent is not None and (parent.is_encrypted or top.is_raw):
+            prefix = RESERVED_RAW if top.is_raw else ""
+            zone = zone_of(top.hdfs.call_active, place.parent.path.removeprefix(prefix))
+            if zone is not None and top.contains(top.at(prefix + zone)):
+                top = top.at(prefix + zone)
+        return top / parked_name(self._copy.job, earlier_path)
+
+    def tidy(self) -> None:
+        """Deletes the temporary files that an interrupted `fill` has left in older directories.
+        The next `fill` finds those in new trees by itself."""
+        for path in {posixpath.dirname(path) for path in self._changes.touched}:
+            if (status := status_at(self._target / path)) and status.is_directory:
+                self._copy.tidy(self._target / path)
+
+    def fill(self, *, with_top: bool = True) -> None:
+        """`with_top` says whether the top directory gets the attributes of its source."""
+        copy, touched = self._copy, self._changes.touched
+        separate = {self._source / path for path in touched}
+        directories = {posixpath.dirname(path) for path in touched}
+        for path, status in self._wanted(touched):
+            source, target = self._source / path, self._target / path
+            if not status.is_directory or path in self._changes.created or not target.status():
+                copy.add(source, status, target, skipped=separate)
+            else:
+                Attributes(copy.rules, source, status, target).prepare_directory()
+                directories.add(path)
+        copy.wait()
+        for path, status in self._wanted(directories if with_top else directories - {""}):
+            Attributes(copy.rules, self._source / path, status, self._target / path).apply()
+
+    def _wanted(self, paths: Iterable[str]) -> Iterator[tuple[str, FileStatus]]:
+        """Yields the paths that the source has and no filter excludes, parents first."""
+        for path in sorted(paths):
+            self._tally.check()
+            if not self._is_excluded(path) and (status := status_at(self._source / path)):
+                yield path, status
+
+    def _is_excluded(self, path: str) -> bool:
+        rules = self._copy.rules
+        return any(rules.excludes(str(self._source / above)) for above in upwards(path))

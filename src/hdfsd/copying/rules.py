@@ -1,0 +1,78 @@
+"""Core. The rules of a copy: where a source lands, and what happens to an existing file.
+
+Source: Hadoop's SimpleCopyListing.computeSourceRootPath and CopyMapper.checkUpdate.
+"""
+
+from __future__ import annotations
+
+import re
+from dataclasses import dataclass
+from enum import Enum, auto
+
+from hdfsd.fs.filesystem_types import FileStatus
+
+WORKERS_MAX = 200
+
+
+class Kept(Enum):
+    """An attribute that a copy can keep, with its letter in `-p`."""
+
+    REPLICATION = "r"
+    BLOCK_SIZE = "b"
+    OWNER = "u"
+    GROUP = "g"
+    MODE = "p"
+    CHECKSUM_TYPE = "c"
+    ACL = "a"
+    XATTRS = "x"
+    TIMES = "t"
+    ERASURE_CODING = "e"
+
+
+class Action(Enum):
+    SKIP = auto()
+    APPEND = auto()
+    COPY = auto()
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Rules:
+    update: bool = False
+    overwrite: bool = False
+    append: bool = False
+    verify: bool = True
+    direct: bool = False
+    """Whether files are written under their final names."""
+    dry_run: bool = False
+    ignores_unreadable: bool = False
+    kept: frozenset[Kept] = frozenset()
+    removes_xattrs: bool = False
+    """Whether the target loses the extended attributes that its source lacks."""
+    syncs_blocks: bool = False
+    """Whether a file in HDFS counts as written only when it is on the disks of its DataNodes."""
+    trusts_times: bool = True
+    """Whether a file in an object store counts as current if it is newer than its source."""
+    filters: tuple[re.Pattern[str], ...] = ()
+    workers: int = 20
+    bytes_per_s: int = 0
+    """The bandwidth of each worker, or 0 for no limit."""
+
+    def excludes(self, uri: str) -> bool:
+        return any(pattern.fullmatch(uri) for pattern in self.filters)
+
+    def keeps_name(self, source: FileStatus, target: FileStatus | None, *, is_alone: bool) -> bool:
+        """Returns whether a source lands inside the target under its own name. Otherwise the
+        target itself becomes the copy."""
+        if source.is_directory and (self.update or self.overwrite or source.path == "/"):
+            return False
+        return not is_alone or (target is not None and target.is_directory)
+
+    def action_if_equal(self, source: FileStatus, target: FileStatus) -> Action:
+        """Returns what `-update` does with a target whose bytes equal the source's first bytes."""
+        has_blocks = source.file_id and target.file_id
+        if Kept.BLOCK_SIZE in self.kept and has_blocks and source.block_size != target.block_size:
+            return Action.COPY
+        if target.length == source.length:
+            return Action.SKIP
+        can_grow = self.append and 0 < target.length < source.length and not target.erasure_coding
+        return Action.APPEND if can_grow else Action.COPY

@@ -1,0 +1,237 @@
+"""Adapter. Copies trees: the caller's thread walks them, and workers copy the files.
+
+The walk holds one page of each directory that it is in, and waits when the workers' queue is full.
+So memory does not grow with the number of files.
+"""
+
+from __future__ import annotations
+
+import queue
+import threading
+from collections.abc import Callable, Container, Iterator
+from contextlib import AbstractContextManager, closing
+from dataclasses import dataclass
+from itertools import islice
+from typing import Self
+
+from hdfsd.base.errors import IOFault
+from hdfsd.copying.attributes import Attributes
+from hdfsd.copying.file_copy import FileCopier
+from hdfsd.copying.places import Clients, Place
+from hdfsd.copying.rules import Rules
+from hdfsd.copying.tally import DELETE, MKDIR, Tally, reading
+from hdfsd.fs.filesystem_types import FileStatus
+
+LISTED_MAX = 10_000
+"""The most entries of a directory that are remembered. Any others are looked up one by one."""
+STOP_S = 5.0
+"""How long an interrupted copy waits for its workers to delete their temporary files."""
+Lookup = Callable[[str], FileStatus | None]
+
+
+@dataclass(slots=True)
+class _Entry:
+    """A file or directory whose copy is unfinished."""
+
+    source: Place
+    status: FileStatus
+    target: Place
+    present: FileStatus | None
+    parent: _Entry | None = None
+    gets_attributes: bool = True
+    unfinished: int = 1
+    """The number of unfinished children, plus one until the entry's own work is done."""
+
+
+def temporary_prefix(job: str) -> str:
+    """Returns how the names of a job's unfinished files begin."""
+    return f".distcp.tmp.{job}."
+
+
+class TreeCopy:
+    """A context with worker threads. Failures go to the tally, and leaving waits for all files."""
+
+    def __init__(self, clients: Clients, rules: Rules, tally: Tally, job: str) -> None:
+        """`job` is the same for all runs of a command. A run deletes the temporary files of its
+        predecessors, and leaves those of other jobs alone."""
+        self.rules, self.tally, self.job = rules, tally, job
+        self._clients, self._prefix = clients, temporary_prefix(job)
+        self._files: queue.Queue[_Entry | None] = queue.Queue()
+        self._room = threading.Semaphore(rules.workers * 4)
+        self._workers: list[threading.Thread] = []
+        self._counting = threading.Lock()
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:
+        if kind is not None:
+            self.tally.is_stopped = True
+        for _worker in self._workers:
+            self._files.put(None)
+        is_interrupted = kind is not None and not issubclass(kind, Exception)
+        for worker in self._workers:
+            worker.join(STOP_S / len(self._workers) if is_interrupted else None)
+
+    def wait(self) -> None:
+        """Waits for the files that have been added. Raises Stopped."""
+        self._files.join()
+        self.tally.check()
+
+    def recording_failure(self, place: Place) -> AbstractContextManager[None]:
+        return self.tally.recording_failure(place, ignores_unreadable=self.rules.ignores_unreadable)
+
+    def add(
+        self,
+        source: Place,
+        status: FileStatus,
+        target: Place,
+        *,
+        with_top: bool = True,
+        skipped: Container[Place] = (),
+    ) -> None:
+        """Starts to copy a file, or a tree without the `skipped` sources below it. `with_top` says
+        whether the top directory gets the attributes of its source. Raises Stopped."""
+        top = _Entry(source, status, target, target.status(), gets_attributes=with_top)
+        levels = [iter([top])]
+        while levels:
+            self.tally.check()
+            if (entry := next(levels[-1], None)) is None:
+                levels.pop()
+            elif entry.status.is_directory:
+                levels.append(self._enter(entry, skipped))
+            else:
+                self._hand_over(entry)
+
+    def _enter(self, directory: _Entry, skipped: Container[Place]) -> Iterator[_Entry]:
+        """Creates the copy of a directory, and yields its children."""
+        is_walked = False
+        with self.recording_failure(directory.source):
+            self._prepare(directory)
+            find = self.tidy(directory.target) if directory.present else lambda name: None
+            for status in _source_entries(directory.source):
+                source, target = directory.source / status.name, directory.target / status.name
+                if source not in skipped and not self.rules.excludes(str(source)):
+                    child = _Entry(source, status, target, find(status.name), directory)
+                    with self._counting:
+                        directory.unfinished += 1
+                    yield child
+            is_walked = True
+        directory.gets_attributes &= is_walked
+        self._finish(directory)
+
+    def _prepare(self, directory: _Entry) -> None:
+        _require_same_kind(directory)
+        if not self.rules.dry_run:
+            attributes = self._attributes(directory)
+            if directory.present is None:
+                mode = attributes.first_mode() if directory.gets_attributes else 0o777
+                directory.target.handle.make_directory(mode)
+            if directory.gets_attributes or directory.source.is_raw:
+                attributes.prepare_directory()
+        if directory.present is None:
+            self.tally.add(MKDIR, directory.target)
+
+    def _attributes(self, entry: _Entry) -> Attributes:
+        return Attributes(self.rules, entry.source, entry.status, entry.target)
+
+    def tidy(self, directory: Place) -> Lookup:
+        """Deletes the temporary files that earlier runs have left in a directory. Returns a
+        function that finds the directory's entries."""
+        known: dict[str, FileStatus] = {}
+        for entry in directory.handle.entries():
+            if entry.name.startswith(self._prefix) and not self.rules.dry_run:
+                (directory / entry.name).handle.delete()
+            elif len(known) < LISTED_MAX:
+                known[entry.name] = entry
+        return _lookup(directory, known)
+
+    def _hand_over(self, file: _Entry) -> None:
+        self._room.acquire()
+        self._files.put(file)
+        if len(self._workers) < self.rules.workers:
+            worker = threading.Thread(target=self._work, name="hdfsd copy", daemon=True)
+            worker.start()
+            self._workers.append(worker)
+
+    def _work(self) -> None:
+        copier = FileCopier(self.rules, self.tally, self._prefix)
+        with closing(self._clients):
+            while (file := self._files.get()) is not None:
+                self._room.release()
+                with self.recording_failure(file.source):
+                    self.tally.check()
+                    _require_same_kind(file)
+                    copier.update(file.source, file.status, file.target, file.present)
+                self._finish(file.parent)
+                self._files.task_done()
+
+    def _finish(self, directory: _Entry | None) -> None:
+        """Counts one finished part of a directory. The attributes follow the last part, because
+        new children would change the time, and the mode may forbid them."""
+        while directory is not None:
+            with self._counting:
+                directory.unfinished -= 1
+                if directory.unfinished:
+                    return
+            if directory.gets_attributes and not self.rules.dry_run:
+                with self.recording_failure(directory.source):
+                    self.tally.check()
+                    self._attributes(directory).apply()
+            directory = directory.parent
+
+    def prune(self, target: Place, origin_of: Callable[[str], Place | None]) -> None:
+        """Deletes the entries below `target` whose sources are missing or excluded. `origin_of`
+        returns the source of a child of `target` by its name."""
+
+        def find(name: str) -> FileStatus | None:
+            origin = origin_of(name)
+            return origin.status() if origin else None
+
+        levels = [self._prune(target, origin_of, find)]
+        while levels:
+            if (pair := next(levels[-1], None)) is None:
+                levels.pop()
+            else:
+                levels.append(self._prune_copy(*pair))
+
+    def _prune_copy(self, source: Place, target: Place) -> Iterator[tuple[Place, Place]]:
+        with self.recording_failure(source):
+            known = {one.name: one for one in islice(_source_entries(source), LISTED_MAX)}
+            deletions = self.tally.events[DELETE]
+            yield from self._prune(target, source.__truediv__, _lookup(source, known))
+            has_changed = self.tally.events[DELETE] > deletions and not self.rules.dry_run
+            if has_changed and (status := source.status()):
+                Attributes(self.rules, source, status, target).apply()
+
+    def _prune(
+        self, target: Place, origin_of: Callable[[str], Place | None], find: Lookup
+    ) -> Iterator[tuple[Place, Place]]:
+        """Prunes one directory, and yields the source and the target of each subdirectory."""
+        for entry in target.handle.entries():
+            self.tally.check()
+            child, origin = target / entry.name, origin_of(entry.name)
+            if origin is None or self.rules.excludes(str(origin)) or not find(entry.name):
+                with self.recording_failure(child):
+                    if not self.rules.dry_run:
+                        child.handle.delete()
+                    self.tally.add(DELETE, child)
+            elif entry.is_directory and not entry.is_link:
+                yield origin, child
+
+
+def _source_entries(directory: Place) -> Iterator[FileStatus]:
+    with reading():
+        yield from directory.handle.entries()
+
+
+def _lookup(directory: Place, known: dict[str, FileStatus]) -> Lookup:
+    if len(known) < LISTED_MAX:
+        return known.get
+    return lambda name: known.get(name) or (directory / name).status()
+
+
+def _require_same_kind(entry: _Entry) -> None:
+    if entry.present is not None and entry.present.is_directory != entry.status.is_directory:
+        theirs, ours = ("dir", "file") if entry.present.is_directory else ("file", "dir")
+        raise IOFault(f"Can't replace {entry.target}. Target is {theirs}, Source is {ours}")

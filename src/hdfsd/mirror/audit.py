@@ -1,0 +1,108 @@
+"""Adapter. Finds the changes of a target that its mirror has not made.
+
+A busy mirror is always within a round, so a check between rounds is not enough. An audit compares
+what has happened to the target with the round's plan, and reads only the paths in these two.
+"""
+
+from __future__ import annotations
+
+import posixpath
+from collections.abc import Container, Iterator
+from dataclasses import dataclass
+
+from hdfsd.copying.attributes import xattrs_of
+from hdfsd.copying.changes import Changes
+from hdfsd.copying.places import Place
+from hdfsd.copying.replay import parked_name, status_at
+from hdfsd.copying.tree_copy import temporary_prefix
+from hdfsd.fs.filesystem_types import FileStatus
+
+
+@dataclass(frozen=True)
+class Audit:
+    job: str
+    plan: Changes
+    source: Place
+    """The snapshot that the plan leads to."""
+    found: Changes
+    target: Place
+    """The snapshot of the target that `found` leads to."""
+    growing: Container[str] = ()
+    """The source's open files. With Hadoop's default settings, they grow even in a snapshot."""
+
+    def differences(self) -> Iterator[str]:
+        """Yields the paths at which a finished round has not made the target equal the source."""
+        yield from self._unplanned_removals()
+        for path, status in _entries(self.target, self.found):
+            if not self._is_equal(path, status):
+                yield path
+        for path, wanted in _entries(self.source, self.plan):
+            if not self._has_same_status(path, wanted, status_at(self.target / path)):
+                yield path
+
+    def foreign(self) -> Iterator[str]:
+        """Yields the paths that an interrupted round can't have left as they are."""
+        yield from self._unplanned_removals()
+        parked = {parked_name(self.job, old) for old in self.plan.moves}
+        for path, status in _entries(self.target, self.found):
+            is_temporary = status.name.startswith(temporary_prefix(self.job))
+            is_moved = path in self.plan.destinations or status.name in parked
+            is_modified = path in self.found.modified
+            if is_temporary or (status.is_directory if is_modified else is_moved):
+                continue
+            if not self._is_beginning(path, status):
+                yield path
+
+    def _unplanned_removals(self) -> Iterator[str]:
+        plan = self.plan
+        for old in self.found.deleted:
+            # A file that is copied again appears as deleted and created.
+            if old not in plan.deleted and old not in plan.moves:
+                later = plan.later(old)
+                if later not in plan.touched or later not in self.found.created:
+                    yield old
+        for old, new in self.found.moves.items():
+            if new != plan.moves.get(old) and posixpath.basename(new) != parked_name(self.job, old):
+                yield old
+
+    def _is_equal(self, path: str, status: FileStatus) -> bool:
+        source, target = self.source / path, self.target / path
+        if not self._has_same_status(path, status_at(source), status):
+            return False
+        # The mirror has just set the other attributes of a new entry.
+        return path not in self.found.modified or _extras(source, status) == _extras(target, status)
+
+    def _has_same_status(self, path: str, one: FileStatus | None, other: FileStatus | None) -> bool:
+        if one is None or other is None or _rights(one) != _rights(other):
+            return False
+        if one.is_directory or path in self.growing:
+            return True
+        return (one.length, one.modified_ms) == (other.length, other.modified_ms)
+
+    def _is_beginning(self, path: str, status: FileStatus) -> bool:
+        """Returns whether an entry holds nothing that its source lacks."""
+        source, target = self.source / path, self.target / path
+        wanted = status_at(source)
+        if wanted is None or wanted.is_directory != status.is_directory:
+            return False
+        if status.is_directory or self._has_same_status(path, wanted, status):
+            return True
+        return source.handle.crc(status.length) == target.handle.crc(status.length)
+
+
+def _entries(top: Place, changes: Changes) -> Iterator[tuple[str, FileStatus]]:
+    """Yields each entry that the changes have touched, and the contents of their new trees."""
+    for path in sorted(changes.touched):
+        if path in changes.created:
+            yield from top.walk(path, changes.touched.__contains__)
+        elif status := status_at(top / path):
+            yield path, status
+
+
+def _rights(status: FileStatus) -> tuple[object, ...]:
+    return status.is_directory, status.mode, status.owner, status.group, status.has_acl
+
+
+def _extras(place: Place, status: FileStatus) -> tuple[object, ...]:
+    acl = place.hdfs.attributes.acl(place.path, status.mode) if status.has_acl else []
+    return acl, xattrs_of(place.handle)

@@ -1,0 +1,158 @@
+"""Adapter. Starts a mirror between two directories, promotes its target, and reverses it."""
+
+from __future__ import annotations
+
+import secrets
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from dataclasses import replace
+
+from hdfsd.base.errors import AccessControl, SnapshotFault
+from hdfsd.copying.places import Place
+from hdfsd.copying.rules import Rules
+from hdfsd.copying.tally import reason_of
+from hdfsd.fs.zones import zone_of
+from hdfsd.mirror.lock import Lock
+from hdfsd.mirror.records import Records
+from hdfsd.mirror.state import NeedsOperator, State
+from hdfsd.mirror.target import CANDIDATE, Target, now_ms, open_files_in, snapshots_of
+
+Say = Callable[[str], None]
+
+
+@contextmanager
+def paired(
+    source: Place, place: Place, rules: Rules, say: Say, *, discards: bool = False
+) -> Iterator[Target]:
+    """Locks a target, and prepares it for rounds from this source. With `discards`, the target
+    first returns to its last complete snapshot. Raises NeedsOperator, NotLocked or HdfsdError."""
+    _choose_state(source, place)  # A refusal should leave no lock file behind.
+    lock = _lock_of(place)
+    with lock.held():
+        state, is_new = _choose_state(source, place)
+        target = Target(place, lock, state, rules)
+        if is_new and state.last:
+            _list_losses(target, say, discards=discards)
+        elif is_new:
+            place.handle.make_directory(0o700)
+            for side in (source, place):
+                _allow_snapshots(side)
+        target.save()
+        if discards and (state.last or not is_new):
+            _restore(target, say)
+        yield target
+
+
+def promote(place: Place, say: Say) -> State:
+    """Ends the mirror into a target, and returns the target to its last complete snapshot."""
+    state_of(place)
+    lock = _lock_of(place)
+    with lock.held():
+        target = Target(place, lock, state_of(place))
+        if not target.state.is_promoted:
+            target.commit()
+            if not target.state.last:
+                raise NeedsOperator(f"{place} has no complete state: its first round is unfinished")
+            _restore(target, say)
+            target.save(is_promoted=True, promotions=target.state.promotions + 1)
+        return target.state
+
+
+def state_of(place: Place) -> State:
+    if (state := Records(place).load()) is None:
+        raise NeedsOperator(f"{place} is not the target of a mirror")
+    return state
+
+
+def _lock_of(place: Place) -> Lock:
+    return Lock(Records(place).directory / "lock")
+
+
+def _restore(target: Target, say: Say) -> None:
+    if kept := target.restore():
+        say(f"The changes that were undone are kept in {target.place.in_snapshot(kept)}.")
+
+
+def _choose_state(source: Place, place: Place) -> tuple[State, bool]:
+    """Returns the state for a mirror from `source` to `place`, and whether that mirror is new."""
+    ours = Records(place).load()
+    if ours is not None and not ours.is_promoted:
+        if ours.source != str(source) and not _has_snapshot(source, ours.last):
+            raise NeedsOperator(f"{place} is already a mirror of {ours.source}")
+        return replace(ours, source=str(source)), False
+    _check_sides(source, place)
+    theirs, job = Records(source).load(), secrets.token_hex(4)
+    is_newer = (
+        theirs and theirs.is_promoted and theirs.promotions > (ours.promotions if ours else 0)
+    )
+    if theirs is not None and is_newer and _has_snapshot(place, theirs.last):
+        return replace(theirs, source=str(source), job=job, is_promoted=False), True
+    if ours is not None:
+        raise NeedsOperator(
+            f"{place} has been promoted, so it is no longer a target. To copy its changes back,"
+            f" run hdfsd mirror {place} {source}"
+        )
+    present = place.status()
+    if present is not None and next(place.handle.entries(), None):
+        raise NeedsOperator(f"{place} is not empty, and a new mirror overwrites nothing")
+    state = State(source=str(source), job=job, is_raw=_is_raw(source, place), current_ms=now_ms())
+    return replace(state, promotions=theirs.promotions if theirs else 0), True
+
+
+def _check_sides(source: Place, place: Place) -> None:
+    if place.path == "/":
+        raise NeedsOperator("the target can't be the root, because the state is kept beside it")
+    if source.contains(place) or place.contains(source):
+        raise NeedsOperator(f"{source} and {place} must not contain each other")
+    if not (status := source.status()) or not status.is_directory:
+        raise NeedsOperator(f"{source} is not a directory")
+    for side in (source, place):
+        try:
+            open_files_in(side)
+        except AccessControl:
+            raise NeedsOperator(
+                f"a mirror needs a superuser of {side.root}, and {side.hdfs.user} is none"
+            ) from None
+
+
+def _has_snapshot(directory: Place, name: str) -> bool:
+    try:
+        return directory.status() is not None and name in snapshots_of(directory)
+    except SnapshotFault:
+        return False
+
+
+def _allow_snapshots(directory: Place) -> None:
+    try:
+        directory.hdfs.snapshots.allow(directory.path)
+    except SnapshotFault as error:
+        raise NeedsOperator(reason_of(error)) from None
+
+
+def _is_raw(source: Place, place: Place) -> bool:
+    """Decides how encrypted files are copied. A target in a zone encrypts them with its own key.
+    Any other target gets them as they are stored, so they never arrive as plain text."""
+    if zone_of(place.hdfs.call_active, place.path) is not None:
+        return False
+    if (zone := zone_of(source.hdfs.call_active, source.path)) not in (None, source.path):
+        raise NeedsOperator(
+            f"{source} is inside the encryption zone {zone}: mirror the whole zone, or make"
+            f" {place} a zone first"
+        )
+    return True
+
+
+def _list_losses(target: Target, say: Say, *, discards: bool) -> None:
+    """Lists what a former source has beyond the snapshot that its mirror was promoted with."""
+    lost, writing = target.changes(), open_files_in(target.place)
+    target.delete_snapshots(target.place, [CANDIDATE])
+    if not lost and not writing:
+        return
+    say(f"{target.place} would lose these changes, which came after {target.state.last}:")
+    for line in (*lost.lines(), *(f"open {path}" for path in sorted(writing))):
+        say(f"  {line}")
+    if not discards:
+        raise NeedsOperator(
+            "nothing was changed. --discard-changes saves these changes in a snapshot, undoes them"
+            " and starts the mirror"
+        )

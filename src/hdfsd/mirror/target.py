@@ -1,0 +1,188 @@
+"""Adapter. The side of a mirror that survives: its target, with the state and the snapshots there.
+
+A snapshot gets its final name only after an audit. So every snapshot with such a name equals the
+source's snapshot of that name, wherever a process was killed.
+"""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Container, Iterable, Iterator
+from contextlib import contextmanager
+from dataclasses import replace
+from itertools import islice
+from typing import Any
+
+from hdfsd.base.control_characters import one_line
+from hdfsd.base.errors import IOFault
+from hdfsd.base.paths import RESERVED_RAW, SNAPSHOT_DIRECTORY
+from hdfsd.copying.changes import EVERYTHING, Changes
+from hdfsd.copying.places import Place
+from hdfsd.copying.replay import Replay, changes_between, with_hidden_moves
+from hdfsd.copying.rules import Kept, Rules
+from hdfsd.copying.tally import Tally
+from hdfsd.copying.tree_copy import TreeCopy
+from hdfsd.mirror.audit import Audit
+from hdfsd.mirror.lock import Lock
+from hdfsd.mirror.records import Records
+from hdfsd.mirror.state import NeedsOperator, State, Step, time_of, time_text
+
+RULES = Rules(
+    update=True,
+    append=True,
+    kept=frozenset(Kept) - {Kept.CHECKSUM_TYPE},
+    removes_xattrs=True,
+    syncs_blocks=True,
+    workers=8,
+)
+CANDIDATE = "unverified-by-mirror"
+"""The target's snapshot that an audit reads."""
+RECOVERY_S = 120.0
+"""How long `restore` waits until the NameNode has closed the open files."""
+NAMED_MAX = 10
+"""The most changes that a message names."""
+
+
+def now_ms() -> int:
+    return time.time_ns() // 1_000_000
+
+
+def snapshots_of(directory: Place) -> list[str]:
+    return [entry.name for entry in (directory / SNAPSHOT_DIRECTORY).handle.entries()]
+
+
+def open_files_in(directory: Place) -> frozenset[str]:
+    prefix = directory.path.rstrip("/") + "/"
+    found = (file.path for file in directory.hdfs.open_files(directory.path))
+    return frozenset(path.removeprefix(prefix) for path in found if path.startswith(prefix))
+
+
+class _LockedTally(Tally):
+    def __init__(self, lock: Lock) -> None:
+        super().__init__()
+        self._target_lock = lock
+
+    def check(self) -> None:
+        super().check()
+        self._target_lock.check()
+
+
+class Target:
+    """A target whose lock the caller holds. Methods raise HdfsdError."""
+
+    def __init__(self, place: Place, lock: Lock, state: State, rules: Rules = RULES) -> None:
+        self.place, self.state, self.records = place, state, Records(place)
+        self._lock, self._rules = lock, rules
+
+    def save(self, **changed: Any) -> None:
+        self._lock.check()
+        state = replace(self.state, **changed)
+        self.records.save(state)
+        self.state = state
+
+    def reload(self) -> None:
+        """Reads the state again, because a call that has failed may still have stored it."""
+        self.state = self.records.load() or self.state
+
+    def stored(self, place: Place) -> Place:
+        """Returns the path through which the files of either side are copied."""
+        return place.at(RESERVED_RAW + place.path.rstrip("/")) if self.state.is_raw else place
+
+    @contextmanager
+    def copying(self, job: str) -> Iterator[TreeCopy]:
+        """Provides a copy that stops when the lock is lost. Raises IOFault if a file has failed."""
+        tally = _LockedTally(self._lock)
+        with TreeCopy(self.place.clients, self._rules, tally, job) as copy:
+            yield copy
+        if tally.failure:
+            raise IOFault(tally.failure)
+
+    def delete_snapshots(self, directory: Place, names: Iterable[str]) -> None:
+        for name in names:
+            self._lock.check()
+            directory.hdfs.snapshots.delete(directory.path, name)
+
+    def changes(self, since: str = "") -> Changes:
+        """Takes a new candidate, and returns how it differs from the snapshot `since`, which by
+        default is the last complete one."""
+        self.delete_snapshots(self.place, {CANDIDATE}.intersection(snapshots_of(self.place)))
+        self._lock.check()
+        self.place.hdfs.snapshots.create(self.place.path, CANDIDATE)
+        since = since or self.state.last
+        return changes_between(self.place, since, CANDIDATE) if since else EVERYTHING
+
+    def audit(
+        self, plan: Changes, source: Place, *, growing: Container[str] = (), since: str = ""
+    ) -> Audit:
+        candidate = self.stored(self.place).in_snapshot(CANDIDATE)
+        return Audit(self.state.job, plan, source, self.changes(since), candidate, growing)
+
+    def refuse(self, changes: Iterable[str]) -> None:
+        """Raises NeedsOperator if there are any changes."""
+        if named := dict.fromkeys(one or "." for one in islice(changes, NAMED_MAX)):
+            raise NeedsOperator(
+                f"someone has changed {self.place}, so the mirror has stopped"
+                f" ({one_line('; '.join(named))}). --discard-changes saves the changes in a"
+                " snapshot, and undoes them"
+            )
+
+    def finish(self, name: str, audit: Audit) -> None:
+        """Ends a round. Unless the audit finds differences, its candidate gets this name."""
+        self.refuse(audit.differences())
+        self.save(pending=name, step=Step.COMMIT)
+        self.commit()
+
+    def commit(self) -> None:
+        """Gives a verified candidate its name, if there is one."""
+        if self.state.step is not Step.COMMIT:
+            return
+        name, present = self.state.pending, snapshots_of(self.place)
+        if CANDIDATE in present:
+            # After `restore`, the candidate replaces a snapshot with the same content.
+            self.delete_snapshots(self.place, {name}.intersection(present))
+            self._lock.check()
+            self.place.hdfs.snapshots.rename(self.place.path, CANDIDATE, name)
+        current_ms = max(self.state.current_ms, time_of(name))
+        self.save(last=name, pending="", step=Step.IDLE, current_ms=current_ms, problem="")
+
+    def restore(self) -> str | None:
+        """Returns the target to its last complete snapshot. If that changes anything, returns the
+        name of a new snapshot that keeps the previous state (P16)."""
+        self.commit()
+        closed = self._close_files()
+        found, last = self.changes(), self.state.last
+        found = replace(found, modified=found.modified | closed)  # Closing has set their times.
+        self.save(pending="", step=Step.IDLE, problem="")
+        if not found:
+            self.delete_snapshots(self.place, [CANDIDATE])
+            return None
+        kept, top = f"discarded-{time_text(now_ms())}", self.stored(self.place)
+        self.place.hdfs.snapshots.rename(self.place.path, CANDIDATE, kept)
+        if not last:
+            for entry in top.handle.entries():
+                self._lock.check()
+                (top / entry.name).handle.delete()
+            return kept
+        wanted = top.in_snapshot(last)
+        plan = with_hidden_moves(found.reversed(), top.in_snapshot(kept), wanted)
+        # The entries that an interrupted round has parked still have names with the mirror's job.
+        with self.copying(job=kept) as copy:
+            replay = Replay(copy, plan, wanted, top)
+            replay.detach()
+            replay.attach()
+            replay.fill()
+        self.finish(last, self.audit(plan, wanted, since=kept))
+        return kept
+
+    def _close_files(self) -> frozenset[str]:
+        """Takes all files away from their writers, so that a snapshot has their flushed bytes.
+        Returns their paths."""
+        hdfs, end_s = self.place.hdfs, time.monotonic() + RECOVERY_S
+        for path in (closed := open_files_in(self.place)):
+            self._lock.check()
+            hdfs.recover_lease((self.place / path).path)
+        while paths := open_files_in(self.place):
+            if time.monotonic() > end_s:
+                raise IOFault(f"{self.place / min(paths)} is still open: stop its writer")
+            time.sleep(0.2)
+        return closed

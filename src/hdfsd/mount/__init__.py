@@ -1,0 +1,1 @@
+"""Adapter. `hdfsd mount`: HDFS as a FUSE file system. Read `operations` first."""

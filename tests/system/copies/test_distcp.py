@@ -1,0 +1,207 @@
+"""`hdfsd distcp` on a real cluster. tests/interop compares its path rules with Hadoop's."""
+
+from __future__ import annotations
+
+import os
+import random
+import re
+import subprocess
+from collections.abc import Callable, Iterator
+from itertools import pairwise
+from pathlib import Path
+
+import pytest
+
+from hdfsd.client.new_file import NewFile
+from hdfsd.copying import tree_copy
+from hdfsd.copying.handles import HdfsHandle
+from hdfsd.copying.job import Job, Request
+from hdfsd.copying.places import Place
+from hdfsd.copying.rules import Rules
+from hdfsd.copying.tally import Tally
+from hdfsd.testing import Cluster
+from tests.support.real.commands import HDFSD, run_hdfsd
+from tests.support.real.processes import Process
+from tests.support.real.trees import change_at_random, contents, described, put, root_of
+
+pytestmark = pytest.mark.system
+
+HDFS_CLUSTER = {"kms": True, "journalnodes": 1}
+DATA = random.Random(1).randbytes(5 << 19)
+FILES = {"a": b"first", "empty": b"", "sub/[x]* ü%20": b"odd", "sub/z": DATA}
+Run = Callable[..., str]
+
+
+@pytest.fixture
+def top(hdfs_cluster: Cluster, tmp_path: Path) -> Iterator[Place]:
+    """Yields a new directory that has FILES in `src`."""
+    with root_of(hdfs_cluster.conf_dir) as root:
+        put(root / tmp_path.name / "src", FILES)
+        yield root / tmp_path.name
+
+
+@pytest.fixture
+def run(hdfs_cluster: Cluster, top: Place) -> Run:
+    """Returns a function that runs a command line, in which @ stands for the test's directory."""
+
+    def run(line: str, code: int = 0) -> str:
+        done = run_hdfsd(*line.replace("@", top.path).split(), env=hdfs_cluster.env)
+        assert done.returncode == code, done.stderr.decode()
+        return (done.stderr + done.stdout).decode()
+
+    return run
+
+
+def test_a_tree_passes_through_all_file_systems(
+    hdfs_cluster: Cluster, top: Place, run: Run, tmp_path: Path
+) -> None:
+    web = hdfs_cluster.webhdfs_url.replace("http", "webhdfs")
+    table = f"-Dfs.viewfs.mounttable.t.link./in={top}"
+    # `local` is fsspec's own name for local files.
+    stops = [
+        "@/src",
+        f"file://{tmp_path}/a",
+        f"{web}@/b",
+        f"local://{tmp_path}/c",
+        "viewfs://t/in/d",
+    ]
+    for source, target in pairwise(stops):
+        assert "4 copied" in run(f"distcp {table} {source} {target}")
+        assert "0 copied, 4 skipped" in run(f"distcp {table} -update -delete {source} {target}")
+    assert contents(top / "d") == FILES
+
+
+def test_checksums_are_compared_across_layouts(hdfs_cluster: Cluster, top: Place, run: Run) -> None:
+    run("dfs -mkdir @/striped @/zone")
+    hdfs_cluster.set_erasure_coding(f"{top.path}/striped", "XOR-2-1-1024k")
+    run("key create k")
+    run("crypto -createZone -keyName k -path @/zone")
+    targets = {"small": "-Ddfs.blocksize=1m", "crc32": "-Ddfs.checksum.type=CRC32"}
+    for name, option in (targets | {"striped": "", "zone": ""}).items():
+        run(f"distcp {option} -update @/src @/{name}")
+        assert "0 copied, 4 skipped" in run(f"distcp -update @/src @/{name}")
+        put(top, {"src/sub/z": DATA[:-9] + name.encode().ljust(9)})
+        assert "1 copied, 3 skipped" in run(f"distcp {option} -update @/src @/{name}")
+        assert contents(top / name) == contents(top / "src")
+    run("distcp -prbugpcaxte /.reserved/raw@ /.reserved/raw@-raw")
+    assert described(top.at(f"{top.path}-raw")) == described(top)
+    assert f"{top.path}-raw/zone" in run("crypto -listZones")
+    assert "512CRC32\t" in run("dfs -checksum @-raw/crc32/a")
+
+
+def test_a_damaged_copy_never_gets_its_name(top: Place, monkeypatch: pytest.MonkeyPatch) -> None:
+    write = HdfsHandle.write
+
+    def damage(handle: HdfsHandle, chunks: Iterator[bytes], new: NewFile) -> None:
+        write(handle, (chunk.replace(b"first", b"fir5t") for chunk in chunks), new)
+
+    monkeypatch.setattr(HdfsHandle, "write", damage)
+    Job(Request(rules=Rules(update=True)), [top / "src"], top / "dst", tally := Tally()).run()
+    assert "Checksum mismatch" in tally.failure
+    assert contents(top / "dst").keys() == FILES.keys() - {"a"}
+
+
+def test_directories_beyond_the_remembered_size(
+    top: Place, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(tree_copy, "LISTED_MAX", 1)
+    put(top / "dst", FILES | {"sub/extra": b"", "sub/zz/extra": b""})
+    request = Request(rules=Rules(update=True), deletes=True)
+    Job(request, [top / "src"], top / "dst", tally := Tally()).run()
+    assert (tally.events, contents(top / "dst")) == ({"SKIP": 4, "DELETE": 2}, FILES)
+
+
+@pytest.mark.parametrize("options", ["", "-atomic", "-update -diff s1 s2"])
+def test_a_second_run_continues_a_killed_one(
+    hdfs_cluster: Cluster, top: Place, run: Run, tmp_path: Path, options: str
+) -> None:
+    if "-diff" in options:
+        run("dfs -mv @/src @/later")
+        for side in ("src", "dst"):
+            put(top / side, {"renamed": b"first", "a": b"deleted"})
+            top.hdfs.snapshots.allow((top / side).path)
+            top.hdfs.snapshots.create((top / side).path, "s1")
+        top.hdfs.move(f"{top.path}/src/renamed", f"{top.path}/src/a", overwrite=True)
+        run("dfs -mv @/later/sub @/later/empty @/src")
+        run("dfs -createSnapshot @/src s2")
+    line = f"distcp {options} {top}/src {top}/dst"
+    slowly = [*line.split(), "-m", "1", "-bandwidth", "0.01"]
+
+    def is_at_the_last_file() -> bool:
+        names = [path for path, _ in top.walk() if not path.startswith("src")]
+        return all(any(part in name for name in names) for part in ("[x]", "sub/.distcp.tmp"))
+
+    with Process(slowly, tmp_path / "log", env=hdfs_cluster.env, fork=True) as process:
+        process.wait_for("the last file", is_at_the_last_file)
+    assert (top / ("dst" if options == "-atomic" else "dst/sub/z")).status() is None
+    assert "1 copied, 3 skipped" in run(line)
+    assert contents(top / "dst") == FILES
+
+
+def test_a_copy_survives_a_failover(hdfs_cluster: Cluster, top: Place, tmp_path: Path) -> None:
+    words = ["distcp", "-bandwidth", "1", f"{top}/src", f"{top}/dst"]
+    with Process(words, tmp_path / "log", env=hdfs_cluster.env, fork=True) as process:
+        process.wait_for("the first file", (top / "dst/a").status)
+        hdfs_cluster.active.kill()
+        assert process.wait() == 0, process.output()
+    assert contents(top / "dst") == FILES
+    hdfs_cluster.heal()
+
+
+def test_random_differences_are_applied_and_undone(top: Place, run: Run) -> None:
+    dice, source, target = random.Random(5), top / "src", top / "dst"
+    change_at_random(source, dice, 30)
+    run("distcp @/src @/dst")
+    for number in range(4):
+        for side in (source, target):
+            top.hdfs.snapshots.allow(side.path)
+            top.hdfs.snapshots.create(side.path, f"s{number}")
+        change_at_random(source, dice, 25)
+        run(f"distcp -update -append -diff s{number} . @/src @/dst")
+        assert contents(target) == contents(source)
+    run("distcp -update -rdiff . s1 @/dst @/dst")
+    assert contents(target) == contents(source.in_snapshot("s1"))
+
+
+def test_failures_are_listed(top: Place, run: Run, tmp_path: Path) -> None:
+    (tmp_path / "good").write_text("good")
+    (tmp_path / "broken\x1b").symlink_to("nowhere")
+    os.mkfifo(tmp_path / "pipe")
+    output = run(f"distcp -update file://{tmp_path} @/dst", 25)
+    assert sorted(re.findall(r"^FAIL: \S+/(\S+) - ", output, re.M)) == ["broken\\x1b", "pipe"]
+    run(f"distcp -update -i -log @/log file://{tmp_path} @/dst")
+    assert contents(top / "dst") == {"good": b"good"}
+    assert contents(top / "log")["part-m-00000"].count(b"FAIL: ") == 2
+
+
+def test_dry_runs_and_refusals_change_nothing(top: Place, run: Run) -> None:
+    put(top / "dst", {"a": b"fir", "extra": b""})
+    before = described(top)
+    output = run("distcp --dry-run -update -append -delete -p @/src @/dst")
+    assert f"DELETE: {top}/dst/extra\n" in output
+    assert "3 copied, 1 appended to, 1 deleted" in output
+    assert "into itself" in run("distcp @/src @/src/sub", 255)
+    assert "would delete the source" in run("distcp -update -delete @/src @", 255)
+    assert 'No FileSystem for scheme "nothing"' in run("distcp @/src nothing://a/b", 25)
+    assert described(top) == before
+
+
+@pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16"])
+def test_lists_from_windows(top: Place, run: Run, tmp_path: Path, encoding: str) -> None:
+    (tmp_path / "list").write_text(f"{top}/src/a\r\n\r\n{top}/src/sub \r\n", encoding)
+    (tmp_path / "filters").write_text(".*ü.*\r\n", encoding)
+    run(f"distcp -f file://{tmp_path}/list -filters {tmp_path}/filters @/dst")
+    assert list(contents(top / "dst")) == ["a", "sub/z"]
+
+
+def test_a_terminal_shows_the_time_left(hdfs_cluster: Cluster, top: Place) -> None:
+    ours, theirs = os.openpty()
+    command = [*HDFSD, "distcp", "-bandwidth", "0.02", f"{top}/src", f"{top}/dst"]
+    with subprocess.Popen(command, stderr=theirs, env=hdfs_cluster.env | {"TERM": "xterm"}) as copy:
+        os.close(theirs)
+        shown = b""
+        while not re.search(rb"3 files, .*\d+%.*\d:\d\d:\d\d", shown):
+            shown += os.read(ours, 4096)
+        copy.terminate()
+    os.close(ours)
+    assert copy.returncode == 143
