@@ -35,7 +35,7 @@ def only_allocate(stage: Stage) -> None:
 def recover_after_failover(write: Callable[[Stage], None], expected: bytes) -> None:
     def work(stage: Stage) -> None:
         client, cluster = stage.client, stage.cluster
-        # A NameNode that has just started drops no block at all.
+        # A NameNode drops no block soon after its start, so the test must wait until it would.
         client.threads.sleep(cluster.newest_state().blocks.settings.dead_after_ms / 1000 + 1)
         write(stage)
         (active,) = cluster.actives()

@@ -271,8 +271,10 @@ class BlockMap:
         self, kind_of: Callable[[Storage | None], int], is_sound: Callable[..., bool], step: int
     ) -> Iterator[int]:
         """Works like `rows`, but omits the blocks for which `is_sound(replication, *kinds)` holds.
-        `kinds` has `kind_of` each of the row's WIDTH replicas. Blocks with further or corrupt
-        replicas are never omitted. After every `step` rows, NO_ROW lets the caller pause."""
+        `kinds` holds the result of `kind_of` for each of the row's WIDTH slots. Blocks with corrupt
+        replicas, or with more than WIDTH, are never omitted.
+
+        After every `step` rows, NO_ROW lets the caller pause."""
         kind_of_slot = cache(lambda slot: kind_of(self._storages[slot - 1] if slot else None))
         for start in range(0, len(self._ids), step):
             if start:

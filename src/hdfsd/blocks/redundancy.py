@@ -39,7 +39,7 @@ from hdfsd.config.settings.blocks import BlockSettings
 from hdfsd.ports.randomness import Dice
 
 SKIMMED_BLOCKS = 10_000
-"""The number of sound blocks that one step of the first scan passes over."""
+"""The number of rows after which the first scan may pause, even if all were sound."""
 RESCAN_STEPS = 100
 """The steps per round of the search for misplaced blocks, which must not delay urgent copies."""
 

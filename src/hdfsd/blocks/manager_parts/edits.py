@@ -214,8 +214,8 @@ class BlockEdits:
                 self.drop_source(construction)
 
     def set_replication(self, block_ids: Sequence[BlockId], replication: int) -> None:
-        """Sets the replication of the blocks, and of any block that a truncation copies to one of
-        them. The namespace lists such a source only while a snapshot holds it (S5)."""
+        """Sets the replication of the blocks, and of the old block of an unfinished
+        copy-on-truncate. Callers pass that old block only while a snapshot holds it (S5)."""
         for block_id in block_ids:
             row = self._blocks.require_row(block_id)
             self._blocks.set_replication(row, replication)

@@ -64,8 +64,8 @@ class BlockLifecycle:
 
     def want_current_reports(self, now_ms: int) -> None:
         """Requests full reports from the DataNodes that have sent none since the failover. Call
-        this while a recovery finds no replica. Full reports are expensive, so the incremental ones
-        get their time first."""
+        this while a recovery finds no replica. Full reports are expensive, so this first waits
+        LATE_REPORTS_MS for incremental ones."""
         if now_ms - self._active_since_ms >= LATE_REPORTS_MS:
             for node in self._datanodes.live():
                 for storage in node.storages.values():

@@ -105,7 +105,8 @@ class BlockStatus:
         name the DataNodes, so this is certain only when each of them has reported or counts as
         dead. Reports from before a failover prove nothing, because a DataNode reports a new replica
         with a delay (P11). A group is unwritten if it has no whole stripe; its writer was promised
-        nothing, so the DataNodes only get the time to register."""
+        nothing, so this waits only for the time in which DataNodes register, and not
+        for reports."""
         now_ms, row = self._datanodes.now_ms, self._blocks.require_row(block_id)
         if row in self._blocks.layouts:
             is_due = now_ms >= self._lifecycle.datanodes_until_ms and row in self._blocks.open

@@ -15,13 +15,13 @@ from hdfsd.config.settings.placement import PlacementPolicy
 
 VERDICTS_MAX = 100_000
 EMPTY, LEAVING = -1, -2
-"""The kinds of a missing replica and of a DataNode that is not in service. The other kinds are
-indexes of places."""
+"""The special kinds for an empty slot and for a DataNode that is not in service. All other kinds
+are indexes of places."""
 
 
 class SoundBlocks:
-    """The judge for one scan. It ignores later changes of DataNodes, which cause their own checks
-    of blocks."""
+    """The cached verdicts of one scan. They ignore later changes of DataNodes, which cause their
+    own checks of blocks."""
 
     def __init__(self, policy: PlacementPolicy, racks: int) -> None:
         """Takes the number of racks in the cluster."""
