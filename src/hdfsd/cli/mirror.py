@@ -26,7 +26,7 @@ from hdfsd.io.site import configuration_of
 from hdfsd.mirror import pairing
 from hdfsd.mirror.rounds import Rounds
 from hdfsd.mirror.service import Service
-from hdfsd.mirror.state import Keep, NeedsOperator
+from hdfsd.mirror.state import NeedsOperator
 from hdfsd.mirror.target import RULES, now_ms, snapshots_of
 
 NEEDS_OPERATOR = 3
@@ -34,11 +34,11 @@ EPILOG = """See also `hdfsd mirror status --help` and `hdfsd mirror promote --he
 done, 1 failed or locked by another mirror, 2 wrong use, 3 stopped until an operator acts."""
 
 
-def _keep(text: str) -> Keep:
+def _keep(text: str) -> dict[str, int]:
     parts = [re.fullmatch(r"(hourly|daily)=([0-9]{1,4})", one) for one in text.lower().split(",")]
     if not all(parts):
         raise argparse.ArgumentTypeError("write it like hourly=24,daily=7")
-    return Keep(**{part[1]: int(part[2]) for part in parts if part})
+    return {part[1]: int(part[2]) for part in parts if part}
 
 
 def _interval_s(text: str) -> float:
@@ -69,7 +69,11 @@ def _parsers() -> dict[str, argparse.ArgumentParser]:
     add = run.add_argument
     add("source", metavar="SOURCE")
     add("--interval", type=_interval_s, default="5s", help="the time between rounds (default: 5s)")
-    add("--keep", type=_keep, default=Keep(), help="older snapshots (default: hourly=24,daily=7)")
+    add(
+        "--keep",
+        type=_keep,
+        help="older snapshots to keep from now on (at first: hourly=24,daily=7)",
+    )
     add("--once", action="store_true", help="exit when the target has the present state")
     add("--metrics", type=Address.parse, metavar="HOST:PORT", help="serve /metrics here")
     add("--workers", type=_workers, default=RULES.workers, help="the files to copy at a time")
@@ -134,7 +138,9 @@ def _run(source: Place, place: Place, options: argparse.Namespace) -> None:
     logging.getLogger("hdfsd.mirror").setLevel(logging.INFO)
     rules = replace(RULES, workers=options.workers, bytes_per_s=options.bandwidth)
     with pairing.paired(source, place, rules, _say, discards=options.discard_changes) as target:
-        service = Service(Rounds(source, target, options.keep), target)
+        if options.keep is not None:
+            target.save(keep=target.state.keep._replace(**options.keep))
+        service = Service(Rounds(source, target), target)
         if options.metrics is not None:
             service.serve_metrics(options.metrics)
         if options.once:

@@ -53,6 +53,9 @@ def main(arguments: Sequence[str]) -> int:
         return 2
     options = MountOptions.parse(value for one in scanned for value in one.values)
     os.environ.update(options.environment)
+    # libfuse changes to the root directory, and a keytab is read again for each new ticket.
+    for name in filter(os.environ.get, ("HADOOP_CONF_DIR", "KRB5KEYTAB")):
+        os.environ[name] = os.path.abspath(os.environ[name])
     if any(one.option == "-f" for one in scanned):
         return _mount(arguments, paths[0], paths[1], options, lambda: None)
     reading, writing = os.pipe()
@@ -77,8 +80,10 @@ def _mount(
             f"{error}. A mount needs the package fuse3, and the extra `mount` of hdfsd:"
             ' pip install ".[mount]"'
         ) from None
+    from hdfsd.daemons.run_daemon import allow_descriptors
     from hdfsd.mount.users import Users
 
+    allow_descriptors()
     if not os.path.isdir(directory):
         raise ConfigError(f"{directory} is not a directory, or still has a mount that has ended")
     conf = configuration_of(arguments, anywhere=True)[0].with_overrides(options.settings, "-o")

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import logging
 import secrets
+import sys
 from collections.abc import Iterator
 from contextlib import suppress
 
@@ -46,7 +47,8 @@ class FileCopier:
                 action = Action.COPY
             if action is Action.COPY:
                 self._copy_with_retries(source, status, target)
-            else:
+            elif self._rules.update or not source.is_raw:
+                # A raw file's attributes include its key, which fits only the same stored bytes.
                 unchanged = present if action is Action.SKIP else None
                 Attributes(self._rules, source, status, target).apply(unchanged)
         if present is not None and action is not Action.COPY:
@@ -60,7 +62,7 @@ class FileCopier:
         if not rules.update:
             return Action.COPY if rules.overwrite else Action.SKIP
         action = rules.action_if_equal(status, present)
-        if action is Action.COPY or not rules.verify:
+        if action is Action.COPY or not (rules.verify or source.is_raw):
             return action
         needs_download = is_foreign(str(source)) or is_foreign(str(target))
         is_newer = 0 < status.modified_ms < present.modified_ms
@@ -112,7 +114,7 @@ class FileCopier:
                 self._tally.check()
                 temporary.handle.move(target.handle, overwrite=True)
         except (HdfsdError, OSError) as error:
-            # With -direct, an error before the first byte may concern the previous file.
+            # With -direct, the old target may still be intact if no byte has been written.
             if not isinstance(error, LinkError) and (written is temporary or self._length):
                 with suppress(HdfsdError, OSError):
                     written.handle.delete()
@@ -121,8 +123,7 @@ class FileCopier:
     def _chunks(self, source: Place, status: FileStatus) -> Iterator[bytes]:
         """Yields the rest of the source, and adds it to the expected checksum and length."""
         with reading():
-            for chunk in source.handle.read(self._length):
-                self._throttle.pace(len(chunk), self._tally.check)
+            for chunk in self._paced(source.handle.read(self._length)):
                 self._crc = google_crc32c.extend(self._crc, chunk)
                 self._length += len(chunk)
                 self._tally.add_bytes(written=len(chunk))
@@ -132,6 +133,13 @@ class FileCopier:
                     f"Mismatch in length of source:{source}: it was listed with {status.length}"
                     f" bytes, but has {self._length}"
                 )
+
+    def _paced(self, chunks: Iterator[bytes]) -> Iterator[bytes]:
+        """Applies the bandwidth limit in pieces of a tenth of a second, to avoid long pauses."""
+        step = -(-self._rules.bytes_per_s // 10) or sys.maxsize
+        for piece in (one[at : at + step] for one in chunks for at in range(0, len(one), step)):
+            self._throttle.pace(len(piece), self._tally.check)
+            yield piece
 
     def _verify(self, source: Place, written: Place) -> None:
         if self._rules.verify and written.handle.crc(self._length) != self._crc:

@@ -12,7 +12,7 @@ from dataclasses import replace
 
 import google_crc32c
 
-from hdfsd.base.errors import HdfsdError, NotBuilt
+from hdfsd.base.errors import HdfsdError, IOFault, NotBuilt
 from hdfsd.client.file_reader import Span
 from hdfsd.client.file_writer import FileWriter
 from hdfsd.client.new_file import FLAGS, NewFile
@@ -172,9 +172,10 @@ class HdfsHandle(ClusterHandle):
 
     def crc(self, length: int) -> int | None:
         """Lets the DataNodes compute the CRC. The data is read only if they can't do that."""
-        found = self.filesystem.composite_crc(self.path, length) if length else None
-        if found is not None and found.algorithm == "COMPOSITE-CRC32C":
-            return int.from_bytes(found.value)
+        with suppress(IOFault):
+            found = self.filesystem.composite_crc(self.path, length) if length else None
+            if found is not None and found.algorithm == "COMPOSITE-CRC32C":
+                return int.from_bytes(found.value)
         return super().crc(length)
 
     def chunk_checksum(self) -> ChunkChecksum | None:

@@ -15,7 +15,7 @@ from hdfsd.base.errors import AccessControl, HdfsdError
 from hdfsd.base.paths import RESERVED_RAW, SNAPSHOT_DIRECTORY
 from hdfsd.copying.attributes import Attributes
 from hdfsd.copying.changes import Changes
-from hdfsd.copying.handles import plain_file
+from hdfsd.copying.handles import ClusterHandle, plain_file
 from hdfsd.copying.places import Place, is_foreign
 from hdfsd.copying.replay import Replay, changes_between, with_hidden_moves
 from hdfsd.copying.rules import Kept, Rules
@@ -104,8 +104,13 @@ class Job:
             self._copy(rules, target, names, deletes=self._request.deletes)
             return
         attributes = Attributes(rules, first, status, target)
-        target.handle.make_directory(attributes.first_mode())
-        _touch(marker)
+        if isinstance(handle := target.handle, ClusterHandle):
+            _touch(marker)  # One call creates the directory and the marker.
+            if Kept.MODE in rules.kept.intersection(first.handle.supported):
+                handle.filesystem.set_mode(handle.path, attributes.first_mode())
+        else:
+            handle.make_directory(attributes.first_mode())
+            _touch(marker)
         attributes.prepare_directory()
         self._copy(replace(rules, update=True), target, names, deletes=False, with_top=False)
         if not self._tally.failure:
@@ -179,7 +184,7 @@ class Job:
                 _prepare(copy, target.parent if is_one_file else target)
             for (source, status), name in zip(self._sources, names):
                 if not name:
-                    copy.wait()  # The target is tidied again, which would hit running copies.
+                    copy.wait()  # `add` would delete the temporary files that are still in use.
                 if not rules.excludes(str(source)):
                     copy.add(source, status, target / name, with_top=with_top or bool(name))
             copy.wait()
@@ -197,9 +202,11 @@ class Job:
         # The marker's name tells a second run which step was interrupted.
         detaching, filling = (target / f"{self._marker}.{step}" for step in ("detach", "fill"))
         is_filling = filling.status() is not None
-        is_continued = is_filling or detaching.status() is not None
-        # The present state may have changed since an interrupted run, unlike a snapshot.
-        if not (start and end) if is_continued else changes_between(target, start, ""):
+        if is_filling or detaching.status() is not None:
+            is_usable = bool(start and end)  # A diff with the present state can't be continued.
+        else:
+            is_usable = not changes_between(target, start, "")
+        if not is_usable:
             raise Refused(
                 f"The target has been modified since snapshot {start or '.'}. To make it equal"
                 f" anyway, run distcp -update -delete {source} {target}",

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import posixpath
 import threading
 from collections.abc import Callable, Iterator
@@ -11,7 +12,14 @@ from hdfsd.base import paths, uris
 from hdfsd.base.errors import ConfigError
 from hdfsd.config.configuration import Configuration
 from hdfsd.copying.fsspec_handles import FsspecHandle
-from hdfsd.copying.handles import Handle, HdfsHandle, LocalHandle, ShellHandle, WebHandle
+from hdfsd.copying.handles import (
+    ClusterHandle,
+    Handle,
+    HdfsHandle,
+    LocalHandle,
+    ShellHandle,
+    WebHandle,
+)
 from hdfsd.fs.filesystem_types import FileStatus
 from hdfsd.fs.filesystems import FileSystems, HdfsFileSystem
 from hdfsd.fs.mount_table import is_within
@@ -83,7 +91,19 @@ class Place:
         return self / paths.SNAPSHOT_DIRECTORY / name if name else self
 
     def contains(self, other: Place) -> bool:
-        return self.root == other.root and is_within(other.path, self.path)
+        """Returns whether `other` is this place or below it, also under another URI."""
+        ours, theirs = self.handle, other.handle
+        if isinstance(ours, LocalHandle) and isinstance(theirs, LocalHandle):
+            return is_within(os.path.realpath(other.path), os.path.realpath(self.path))
+        if self.root == other.root or not is_within(other.path, self.path):
+            return is_within(other.path, self.path)
+        # Two URIs lead to one cluster if they show this directory with the same time. For equal
+        # paths that proves nothing, because an earlier copy may have kept the time.
+        in_clusters = isinstance(ours, ClusterHandle) and isinstance(theirs, ClusterHandle)
+        if not in_clusters or self.path == other.path:
+            return False
+        one, same = ours.status(), other.at(self.path).status()
+        return one is not None and same is not None and 0 < one.modified_ms == same.modified_ms
 
     @property
     def handle(self) -> Handle:

@@ -1,4 +1,4 @@
-"""Adapter. Makes the changes between two snapshots in a tree that equals the earlier one.
+"""Adapter. Applies the changes between two snapshots to a tree that equals the earlier one.
 
 `detach` deletes entries, and parks the renamed ones under temporary names, so that renames may form
 any cycle. `attach` moves them to their new places, and `fill` copies data and attributes. Each step
@@ -21,7 +21,7 @@ from hdfsd.copying.places import Place
 from hdfsd.copying.tally import COPY, DELETE, RENAME
 from hdfsd.copying.tree_copy import TreeCopy
 from hdfsd.fs.filesystem_types import FileStatus
-from hdfsd.fs.zones import zone_of
+from hdfsd.fs.zones import all_zones, zone_of
 
 SEARCHED_MAX = 500_000
 """The most deleted files that are searched for renames. Any others would be copied again."""
@@ -72,7 +72,6 @@ class Replay:
     def __init__(self, copy: TreeCopy, changes: Changes, source: Place, target: Place) -> None:
         self._copy, self._tally, self._changes = copy, copy.tally, changes
         self._source, self._target = source, target
-        self._parked: set[str] = set()
 
     def describe(self) -> None:
         """Reports the steps to the tally, without changing anything."""
@@ -96,7 +95,6 @@ class Replay:
                     self._tally.add(DELETE, place)
             elif place.status() is not None:
                 place.handle.move(self._parking(old, place).handle)
-                self._parked.add(old)
 
     def attach(self) -> None:
         for new, old in sorted((new, old) for old, new in self._changes.moves.items()):
@@ -108,8 +106,18 @@ class Replay:
             if (parked := self._parking(old, place)).status() is not None:
                 parked.handle.move(place.handle)
                 self._tally.add(RENAME, self._target / old, str(place))
-            elif old in self._parked:
-                raise IOFault(f"{self._target / old} can't be moved to the zone of {place}")
+            elif place.status() is None and not self._is_excluded(old):
+                self._give_up_move(old, new)
+
+    def _give_up_move(self, old: str, new: str) -> None:
+        """Handles an entry that was parked in another zone than that of its destination. A file is
+        deleted, so that `fill` copies it."""
+        top, status = self._target, status_at(self._source / new)
+        if status is not None and status.is_directory:
+            raise IOFault(f"{top / old} can't be moved to {top / new}, which is in another zone")
+        zones = (top.at(zone.path) for zone in all_zones(top.hdfs.call_active))
+        for directory in (top, *filter(top.contains, zones)):
+            (directory / parked_name(self._copy.job, old)).handle.delete()
 
     def _parking(self, earlier_path: str, place: Place) -> Place:
         """Returns where an entry waits on its way from or to `place`: at the top of the tree, or at

@@ -19,7 +19,7 @@ from hdfsd.copying.attributes import Attributes
 from hdfsd.copying.file_copy import FileCopier
 from hdfsd.copying.places import Clients, Place
 from hdfsd.copying.rules import Rules
-from hdfsd.copying.tally import DELETE, MKDIR, Tally, reading
+from hdfsd.copying.tally import DELETE, MKDIR, Stopped, Tally, reading
 from hdfsd.fs.filesystem_types import FileStatus
 
 LISTED_MAX = 10_000
@@ -212,6 +212,8 @@ class TreeCopy:
             self.tally.check()
             child, origin = target / entry.name, origin_of(entry.name)
             if origin is None or self.rules.excludes(str(origin)) or not find(entry.name):
+                if origin is not None and origin.parent.status() is None:
+                    raise Stopped(f"the source {origin.parent} has vanished")
                 with self.recording_failure(child):
                     if not self.rules.dry_run:
                         child.handle.delete()

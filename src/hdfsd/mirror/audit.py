@@ -41,7 +41,7 @@ class Audit:
                 yield path
 
     def foreign(self) -> Iterator[str]:
-        """Yields the paths that an interrupted round can't have left as they are."""
+        """Yields the paths that someone else has changed since an unfinished round began."""
         yield from self._unplanned_removals()
         parked = {parked_name(self.job, old) for old in self.plan.moves}
         for path, status in _entries(self.target, self.found):
@@ -69,7 +69,7 @@ class Audit:
         source, target = self.source / path, self.target / path
         if not self._has_same_status(path, status_at(source), status):
             return False
-        # The mirror has just set the other attributes of a new entry.
+        # The ACL and xattrs of a new entry are not compared, because the round has just set them.
         return path not in self.found.modified or _extras(source, status) == _extras(target, status)
 
     def _has_same_status(self, path: str, one: FileStatus | None, other: FileStatus | None) -> bool:

@@ -32,7 +32,7 @@ def paired(
         state, is_new = _choose_state(source, place)
         target = Target(place, lock, state, rules)
         if is_new and state.last:
-            _list_losses(target, say, discards=discards)
+            _list_losses(source, target, say, discards=discards)
         elif is_new:
             place.handle.make_directory(0o700)
             for side in (source, place):
@@ -76,6 +76,12 @@ def _restore(target: Target, say: Say) -> None:
 def _choose_state(source: Place, place: Place) -> tuple[State, bool]:
     """Returns the state for a mirror from `source` to `place`, and whether that mirror is new."""
     ours = Records(place).load()
+    is_between_rounds = ours and not (ours.is_promoted or ours.pending)
+    if is_between_rounds and ours and ours.last and not _has_snapshot(place, ours.last):
+        raise NeedsOperator(
+            f"{place} lacks its snapshot {ours.last}. To start a new mirror, empty the directory"
+            f" and delete {Records(place).directory}"
+        )
     if ours is not None and not ours.is_promoted:
         if ours.source != str(source) and not _has_snapshot(source, ours.last):
             raise NeedsOperator(f"{place} is already a mirror of {ours.source}")
@@ -89,8 +95,8 @@ def _choose_state(source: Place, place: Place) -> tuple[State, bool]:
         return replace(theirs, source=str(source), job=job, is_promoted=False), True
     if ours is not None:
         raise NeedsOperator(
-            f"{place} has been promoted, so it is no longer a target. To copy its changes back,"
-            f" run hdfsd mirror {place} {source}"
+            f"{place} has been promoted, so it is no longer a target. To use the path for a new"
+            f" mirror, empty it and delete {Records(place).directory}"
         )
     present = place.status()
     if present is not None and next(place.handle.entries(), None):
@@ -142,10 +148,14 @@ def _is_raw(source: Place, place: Place) -> bool:
     return True
 
 
-def _list_losses(target: Target, say: Say, *, discards: bool) -> None:
+def _list_losses(source: Place, target: Target, say: Say, *, discards: bool) -> None:
     """Lists what a former source has beyond the snapshot that its mirror was promoted with."""
     lost, writing = target.changes(), open_files_in(target.place)
     target.delete_snapshots(target.place, [CANDIDATE])
+    # These files may have grown within a snapshot of Hadoop. The first round compares them.
+    growing = Records(source).open_files(target.state.last)
+    target.records.save_open_files(target.state.last, growing)
+    writing |= growing
     if not lost and not writing:
         return
     say(f"{target.place} would lose these changes, which came after {target.state.last}:")

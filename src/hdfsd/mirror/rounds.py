@@ -2,7 +2,7 @@
 next.
 
 1. The target must still equal its last snapshot. The source takes a new one.
-2. `copying.replay` makes the difference between the source's two snapshots in the target.
+2. `copying.replay` applies the difference between the source's two snapshots to the target.
 3. The target takes a snapshot, `audit` compares it, and it gets the name of the source's.
 4. Both sides delete the snapshots that are no longer needed.
 
@@ -18,17 +18,18 @@ from hdfsd.copying.changes import EVERYTHING, Changes
 from hdfsd.copying.places import Place
 from hdfsd.copying.replay import Replay, changes_between, status_at, with_hidden_moves
 from hdfsd.copying.tally import Tally
-from hdfsd.mirror.state import Keep, NeedsOperator, Step
+from hdfsd.mirror.state import NeedsOperator, Step
 from hdfsd.mirror.target import CANDIDATE, Target, now_ms, open_files_in, snapshots_of
 
 
 class Rounds:
-    def __init__(self, source: Place, target: Target, keep: Keep) -> None:
-        self._source, self._target, self._keep = source, target, keep
+    def __init__(self, source: Place, target: Target) -> None:
+        self._source, self._target = source, target
 
     def run_one(self) -> Tally | None:
         """Finishes the interrupted round, or else runs a new one. Returns what it has done, or None
-        if nothing had changed. Raises NeedsOperator, or another HdfsdError that may pass."""
+        if nothing had changed. Raises NeedsOperator, or another HdfsdError for a fault that may
+        be temporary."""
         target = self._target
         target.reload()
         target.commit()
@@ -44,7 +45,7 @@ class Rounds:
         for side, names in ((self._source, {state.last, state.pending}), (target, {state.last})):
             if missing := names.difference(snapshots_of(side), [""]):
                 remedy = (
-                    "start a new mirror into an empty directory"
+                    "start a new mirror into a directory with another name"
                     if state.last in missing
                     else "--discard-changes gives up the unfinished round"
                 )
@@ -54,6 +55,7 @@ class Rounds:
         source, target = self._source, self._target
         if target.state.last:
             target.refuse(target.changes().lines())
+            target.refuse(f"open {path}" for path in open_files_in(target.place))
         else:
             target.refuse(entry.name for entry in target.place.handle.entries())
         self._clean_up()
@@ -106,7 +108,7 @@ class Rounds:
         older = set(state.own(snapshots_of(self._source))) - {state.last}
         target.delete_snapshots(self._source, older)
         names = snapshots_of(target.place)
-        expired = self._keep.expired(state.own(names))
+        expired = state.keep.expired(state.own(names))
         target.delete_snapshots(target.place, {CANDIDATE, *expired}.intersection(names))
         target.records.forget_all_but(state.last)
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Iterable
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, field
 from datetime import UTC, datetime
 from enum import StrEnum
 from functools import partial
@@ -32,6 +32,25 @@ class Step(StrEnum):
     COMMIT = "commit"
 
 
+class Keep(NamedTuple):
+    """The numbers of earlier hours and days whose last snapshots stay. Periods without changes have
+    no snapshots, and do not count."""
+
+    hourly: int = 24
+    daily: int = 7
+
+    def expired(self, names: list[str]) -> list[str]:
+        """Returns the snapshots to delete. `names` begins with the oldest."""
+        kept = set(names[-1:])
+        for count, period_ms in ((self.hourly, HOUR_MS), (self.daily, DAY_MS)):
+            periods = [list(same) for _, same in groupby(names, partial(_period, period_ms))]
+            if count and periods:
+                kept.update(period[-1] for period in periods[-count - 1 :])
+                # Without this one, a new mirror would have no older snapshot in its first hour.
+                kept.add(periods[-1][0])
+        return [name for name in names if name not in kept]
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class State:
     source: str
@@ -49,6 +68,8 @@ class State:
     promotions: int = 0
     """How often either side has been promoted. The side with the higher number is the newer one."""
     is_promoted: bool = False
+    keep: Keep = field(default_factory=Keep)
+    """The retention. It is stored, so that a run without `--keep` deletes no more than usual."""
     problem: str = ""
     """The reason why the last round failed."""
 
@@ -62,7 +83,7 @@ class State:
             fields = dict(json.loads(data))
             if (version := fields.pop("version")) != VERSION:
                 raise ValueError(f"it has version {version}, and this release reads {VERSION}")
-            return cls(**{**fields, "step": Step(fields["step"])})
+            return cls(**{**fields, "step": Step(fields["step"]), "keep": Keep(*fields["keep"])})
         except (KeyError, TypeError, ValueError) as error:
             raise NeedsOperator(f"the mirror's state can't be read: {error}") from None
 
@@ -89,25 +110,6 @@ def time_text(time_ms: int) -> str:
 def time_of(name: str) -> int:
     """Returns the time in a snapshot's name, in milliseconds."""
     return round(datetime.fromisoformat(name.rpartition("-")[2]).timestamp() * 1000)
-
-
-class Keep(NamedTuple):
-    """The numbers of earlier hours and days whose last snapshots stay. Periods without changes have
-    no snapshots, and do not count."""
-
-    hourly: int = 24
-    daily: int = 7
-
-    def expired(self, names: list[str]) -> list[str]:
-        """Returns the snapshots to delete. `names` begins with the oldest."""
-        kept = set(names[-1:])
-        for count, period_ms in ((self.hourly, HOUR_MS), (self.daily, DAY_MS)):
-            periods = [list(same) for _, same in groupby(names, partial(_period, period_ms))]
-            if count and periods:
-                kept.update(period[-1] for period in periods[-count - 1 :])
-                # The first of the present period protects a mirror that has no earlier periods.
-                kept.add(periods[-1][0])
-        return [name for name in names if name not in kept]
 
 
 def _period(period_ms: int, name: str) -> int:

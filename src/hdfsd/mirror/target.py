@@ -147,7 +147,7 @@ class Target:
 
     def restore(self) -> str | None:
         """Returns the target to its last complete snapshot. If that changes anything, returns the
-        name of a new snapshot that keeps the previous state (P16)."""
+        name of a new snapshot that keeps the previous state."""
         self.commit()
         closed = self._close_files()
         found, last = self.changes(), self.state.last
@@ -165,7 +165,7 @@ class Target:
             return kept
         wanted = top.in_snapshot(last)
         plan = with_hidden_moves(found.reversed(), top.in_snapshot(kept), wanted)
-        # The entries that an interrupted round has parked still have names with the mirror's job.
+        # Another job name keeps the parked names apart from those of an interrupted round.
         with self.copying(job=kept) as copy:
             replay = Replay(copy, plan, wanted, top)
             replay.detach()

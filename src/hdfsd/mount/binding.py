@@ -97,7 +97,8 @@ class _Fuse(mfusepy.FUSE):  # type: ignore[misc]
             return -errno.EIO
 
     def init_fuse_3(self, connection: Any, config: Any) -> None:
-        # Without cached attributes, the first would cost a request before each read.
+        # The kernel caches no attributes here. So AUTO_INVAL_DATA would cost a request before each
+        # read, and READDIRPLUS would fetch attributes in vain.
         connection.contents.want &= ~(CAP_AUTO_INVAL_DATA | CAP_READDIRPLUS)
         self._on_ready()
 
@@ -135,5 +136,5 @@ def _time_ms(spec: Any) -> int:
         return -1
     if spec.tv_nsec == UTIME_NOW:
         return time.time_ns() // 1_000_000
-    # Linux also moves a time into the range that a file system can store.
+    # A time that HDFS can't store is clamped, as Linux does for its own file systems.
     return int(min(max(spec.tv_sec * 1000 + spec.tv_nsec // 1_000_000, 0), (1 << 63) - 1))

@@ -5,10 +5,13 @@ from __future__ import annotations
 import itertools
 import os
 import threading
+from collections.abc import Callable
 from dataclasses import dataclass
+from functools import partial
 
 from hdfsd.base.paths import SNAPSHOT_DIRECTORY
 from hdfsd.fs.filesystem_types import FileStatus
+from hdfsd.fs.mount_table import is_within
 from hdfsd.fsspec.clusters import Clusters
 from hdfsd.mount.open_file import OpenFile
 from hdfsd.mount.options import MountOptions
@@ -27,6 +30,9 @@ class Descriptor:
     reader: Reader | None = None
     version: int = 0
     """The version of the file that `reader` shows."""
+    may_be_cut_short: bool = False
+    """Whether the kernel has got the length of a shorter file at this path. `sendfile` stops there
+    without an error, so `close` must report it."""
 
     @property
     def may_write(self) -> bool:
@@ -52,6 +58,7 @@ class Descriptor:
         """Fetches the file's blocks, for which the NameNode checks the user's permission."""
         file = self.file
         if file.is_being_written and file.rewrite is None:
+            self.remote.hdfs.check_access(self.remote.path, "READ")
             file.sync(self.remote.path)
         reader = Reader(self.remote, limit_s)
         file.note_flushed(file.status(self.remote), reader.length)
@@ -62,8 +69,8 @@ class Descriptor:
 class Descriptors:
     """The descriptors by their numbers. Any thread may use them."""
 
-    def __init__(self, options: MountOptions) -> None:
-        self._options = options
+    def __init__(self, options: MountOptions, on_close: Callable[[], None]) -> None:
+        self._new_file = partial(OpenFile, options=options, on_close=on_close)
         self._open: dict[int, Descriptor] = {}
         self._numbers = itertools.count(1)
         self._adding = threading.Lock()
@@ -76,7 +83,7 @@ class Descriptors:
 
     def add(self, user: Clusters, flags: int, remote: Remote, status: FileStatus) -> int:
         with self._adding:
-            file = self.file_of(remote, status) or OpenFile(remote, status, self._options)
+            file = self.file_of(remote, status) or self._new_file(remote, status)
             number = next(self._numbers)
             self._open[number] = Descriptor(user, flags, remote, file)
         return number
@@ -93,6 +100,22 @@ class Descriptors:
                 if file.failure is None and not (_is_frozen(remote) or _is_frozen(one.remote)):
                     return file
         return None
+
+    def follow(self, old: Remote, new: Remote) -> None:
+        """Updates the paths of open files after a rename."""
+        for one in self.all():
+            session, path = one.remote
+            if one.file.cluster == old.hdfs.uri and is_within(path, old.path):
+                one.remote = Remote(session, new.path + path.removeprefix(old.path))
+
+    def note_replacement(self, remote: Remote, status: FileStatus) -> None:
+        """Marks the readers of a longer file that had this path before."""
+        for one in self.all():
+            file = one.file
+            if one.remote.path == remote.path and file.cluster == remote.hdfs.uri:
+                is_other = not file.is_being_written and file.file_id != status.file_id
+                if is_other and one.reader is not None and one.reader.length > status.length:
+                    one.may_be_cut_short = True
 
     def has_replaced(self, new: Descriptor) -> bool:
         """Returns whether an earlier file of the same path is still open."""

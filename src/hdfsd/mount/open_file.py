@@ -36,7 +36,15 @@ class OpenFile:
     """The state of a file that is open. Callers hold `lock`, and pass the file's present path.
     Methods raise OSError or HdfsdError."""
 
-    def __init__(self, remote: Remote, status: FileStatus, options: MountOptions) -> None:
+    def __init__(
+        self,
+        remote: Remote,
+        status: FileStatus,
+        options: MountOptions,
+        on_close: Callable[[], None],
+    ) -> None:
+        """`on_close` is called whenever the file has been closed in HDFS."""
+        self._on_close = on_close
         self.lock = threading.RLock()
         self.cluster, self.file_id, self.length = remote.hdfs.uri, status.file_id, status.length
         self.seen_length = status.length
@@ -58,15 +66,22 @@ class OpenFile:
         return self._upload is not None or self.rewrite is not None
 
     def note_flushed(self, status: FileStatus, length: int) -> None:
-        """Records how much a reader can get. A status lacks the bytes that another client has only
-        flushed, so this length replaces that of the status until the NameNode knows more."""
-        self._flushed = {(status.length, status.modified_ms): length}
+        """Records how much a new reader can get. A status lacks the bytes that another client has
+        only flushed, so `stat` shows this length until the status has another length or time."""
+        key = status.length, status.modified_ms
+        if key not in self._flushed:
+            self.version += 1  # Older readers would fill the shared page cache with old bytes.
+        self._flushed = {key: length}
 
-    def shown_length(self, status: FileStatus) -> int:
+    def shown_length(self, present_status: Callable[[], FileStatus]) -> int:
         """Returns the length for `stat`. The caller needs no lock."""
-        stored = max(status.length, self._flushed.get((status.length, status.modified_ms), 0))
-        self.seen_length = self.length if self.is_being_written else stored
-        return self.seen_length
+        if self.is_being_written:
+            length = self.length
+        else:
+            status = present_status()
+            length = max(status.length, self._flushed.get((status.length, status.modified_ms), 0))
+        self.seen_length = length
+        return length
 
     def begin(self, remote: Remote, writer: FileWriter) -> None:
         """Takes over the writer of a file that was just created or reopened."""
@@ -117,6 +132,8 @@ class OpenFile:
             self.finish(remote.path)
             self._session = remote.session
         if not self.is_being_written:
+            if not remote.hdfs.is_closed(remote.path) and self._release_lease(remote):
+                self._await_recovery(remote)
             self.length = self.status(remote).length
         self.version += 1
 
@@ -124,14 +141,16 @@ class OpenFile:
         end_s = time.monotonic() + self._options.timeout_s
         while not remote.hdfs.is_closed(remote.path):
             if time.monotonic() > end_s:
-                raise OSError(errno.ETIMEDOUT, "the DataNodes have not shortened the last block")
+                raise OSError(errno.ETIMEDOUT, "the DataNodes have not recovered the last block")
             time.sleep(POLL_S)
 
     def _start_rewrite(self, remote: Remote, length: int) -> None:
         if length > self._options.rewrite_bytes_max:
             raise OSError(errno.EOPNOTSUPP, "only files up to rewrite_limit can be overwritten")
         self.finish(remote.path)
-        download = partial(Rewrite, remote, self.status(remote), length)
+        if (status := self.status(remote)).length != self.length:
+            raise OSError(errno.ESTALE, "another client has changed the file")
+        download = partial(Rewrite, remote, status, length)
         self.rewrite = within(self._options.timeout_s, download)
 
     def _extend(self, remote: Remote, offset: int | None) -> None:
@@ -147,7 +166,7 @@ class OpenFile:
                 syncs_blocks=self._options.syncs_blocks,
             )
             self.begin(remote, within(self._options.timeout_s, partial(remote.as_writer, reopen)))
-            # Only the lease makes sure that nobody else appends.
+            # Another client may have appended until now, so the length is read again.
             try:
                 self.length = self.status(remote).length
                 if offset is not None and offset < self.length:
@@ -190,14 +209,17 @@ class OpenFile:
         self._raise_failure()
         if (upload := self._upload) is not None:
             self._send(lambda writer: upload.close())
+            self._on_close()
             self._upload = None
         if (rewrite := self.rewrite) is not None:
             self.file_id = self._run(partial(rewrite.upload, Remote(self._session, path))).file_id
+            self.version += 1
+            self._on_close()
             self.rewrite = None
             rewrite.close()
 
     def _run(self, work: Callable[[], T]) -> T:
-        """Does work whose failure loses bytes that a write has accepted."""
+        """Does work with accepted bytes. A failure may lose them, so the file stays failed."""
         try:
             with os_errors(""):
                 return within(self._options.timeout_s, work)
@@ -212,11 +234,17 @@ class OpenFile:
         """Lets the NameNode close a failed file. It would otherwise stay open for as long as this
         user writes any other file, because all of them share one lease."""
         upload.close(complete=False)
-        hdfs = upload.session.hdfs
+        self._release_lease(Remote(upload.session, upload.path))
+
+    def _release_lease(self, remote: Remote) -> bool:
+        """Starts the file's recovery if a failure has left its lease with this session. Returns
+        whether it did."""
         with suppress(HdfsdError, OSError):
-            hdfs.require_lease(upload.path, hdfs.client_name)
-            self.status(Remote(upload.session, upload.path))
-            hdfs.recover_lease(upload.path)
+            remote.hdfs.require_lease(remote.path, remote.hdfs.client_name)
+            self.status(remote)
+            remote.hdfs.recover_lease(remote.path)
+            return True
+        return False
 
     def _raise_failure(self) -> None:
         if self.failure is not None:

@@ -53,13 +53,17 @@ class Operations:
 
     def __init__(self, users: Users, tree: Tree, options: MountOptions) -> None:
         self._users, self._tree, self._options = users, tree, options
-        self._descriptors = Descriptors(options)
+        self._descriptors = Descriptors(options, tree.forget)
         self._hidden_by: dict[str, Clusters] = {}
-        """The user who has deleted each hidden file, by its name."""
+        """The user who has deleted each hidden file. The keys are the hidden names."""
+        self._just_hidden: dict[str, str] = {}
+        """The hidden path for each former path that the kernel has not looked up again. A rename
+        onto such a path is the request for which libfuse has hidden the file."""
 
     # -- attributes
 
     def getattr(self, path: str, info: FileInfo | None = None) -> dict[str, int]:
+        self._just_hidden.pop(path, None)
         descriptor = self._descriptor(path, info) if info is not None and info.fh else None
         user = descriptor.user if descriptor else None
         status = self._tree.status(path, user)
@@ -69,8 +73,11 @@ class Operations:
                 status = descriptor.file.status(descriptor.remote)
         if status.is_directory:
             mode = 0o555 if status.name == SNAPSHOT_DIRECTORY else mode
-        elif file := self._descriptors.file_of(self._tree.remote(path, user), status):
-            length = file.shown_length(status)
+        else:
+            remote = self._tree.remote(path, user)
+            self._descriptors.note_replacement(remote, status)
+            if file := self._descriptors.file_of(remote, status):
+                length = file.shown_length(lambda: self._tree.status(path, user))
         return {
             "st_mode": mode | (stat.S_IFDIR if status.is_directory else stat.S_IFREG),
             "st_nlink": 1,  # For a directory, this tells `find` that the number is unknown.
@@ -100,7 +107,7 @@ class Operations:
 
     def chown(self, path: str, uid: int, gid: int) -> None:
         users, status = self._users, self._tree.status(path, fresh=True)
-        # Many names share the number of nobody, so only a new number changes a name.
+        # All unknown names appear as nobody, so an id that stays the same keeps its name.
         owner = None if uid in (-1, users.uid_of(status.owner)) else users.owner_of(uid)
         group = None if gid in (-1, gid_of(status.group)) else group_of(gid)
         if owner or group:
@@ -112,6 +119,8 @@ class Operations:
         remote, status = self._tree.remote(path), self._tree.status(path, fresh=True)
         with self._tree.changing():
             if file := self._descriptors.file_of(remote, status):
+                if status.owner != remote.hdfs.user:
+                    remote.hdfs.check_access(remote.path, "WRITE")
                 with file.lock:
                     file.finish(remote.path)  # Closing it later would set a new time.
             remote.as_writer(lambda: remote.hdfs.set_times(remote.path, modified_ms, accessed_ms))
@@ -173,7 +182,12 @@ class Operations:
     def unlink(self, path: str, *, is_after_close: bool = False) -> None:
         """Deletes a file. The deletion of a hidden file after its last close has no caller, so it
         is done for the user who asked for it."""
+        if self._tree.aliases.pop(path, None):
+            return
         hider = self._hidden_by.pop(posixpath.basename(path), None) if is_after_close else None
+        for former, hidden in self._just_hidden.copy().items():
+            if hidden == path:
+                self._just_hidden.pop(former, None)
         with self._tree.changing():
             if not (hider or self._tree.caller).files.delete(self._tree.whole(path), False):
                 raise OSError(errno.ENOENT, "no such file")
@@ -181,11 +195,28 @@ class Operations:
     rmdir = unlink
 
     def rename(self, old: str, new: str, *, overwrite: bool) -> None:
+        if posixpath.basename(old) in self._hidden_by:
+            raise OSError(errno.EBUSY, "the file is deleted when it is closed")
+        hidden = self._just_hidden.pop(new, None)
+        try:
+            self._move(old, new, overwrite=overwrite)
+        except (HdfsdError, OSError):
+            if hidden is not None:
+                # libfuse has hidden the open target, and would delete it despite the failure.
+                del self._hidden_by[posixpath.basename(hidden)]
+                try:
+                    self._move(hidden, new, overwrite=False)
+                finally:
+                    self._tree.aliases[hidden] = new
+            raise
+        if (name := posixpath.basename(new)).startswith(HIDDEN):
+            self._hidden_by[name], self._just_hidden[old] = self._tree.caller, new
+
+    def _move(self, old: str, new: str, *, overwrite: bool) -> None:
         tree = self._tree
         with tree.changing():
             tree.caller.files.move(tree.whole(old), tree.whole(new), overwrite=overwrite)
-        if (name := posixpath.basename(new)).startswith(HIDDEN):
-            self._hidden_by[name] = tree.caller
+        self._descriptors.follow(tree.remote(old), tree.remote(new))
 
     def link(self, *_: object) -> None:
         raise OSError(errno.EOPNOTSUPP, "HDFS has only files and directories")
@@ -209,7 +240,12 @@ class Operations:
             self._add(path, info).file.begin(remote, writer)
 
     def open(self, path: str, info: FileInfo) -> None:
-        descriptor = self._add(path, info)
+        try:
+            descriptor = self._add(path, info)
+        except FileNotFoundError:
+            # This makes the kernel drop its cached name and try again, with `create` if need be.
+            self._tree.forget()
+            raise OSError(errno.ESTALE, "another client has deleted the file") from None
         file, remote = descriptor.file, descriptor.remote
         try:
             with file.lock:
@@ -273,11 +309,14 @@ class Operations:
     def flush(self, path: str | None, info: FileInfo) -> None:
         """Closes the file in HDFS. The kernel calls this for each `close` and reports its error,
         but it does not wait for `release`."""
-        self._finish(self._descriptor(path, info))
+        descriptor = self._descriptor(path, info)
+        self._finish(descriptor)
+        if descriptor.may_be_cut_short:
+            raise OSError(errno.ESTALE, "another client has replaced the file by a shorter one")
 
     def release(self, path: str | None, info: FileInfo) -> None:
         try:
-            self.flush(path, info)
+            self._finish(self._descriptor(path, info))
         finally:
             self._descriptors.remove(info.fh)
 
@@ -285,9 +324,7 @@ class Operations:
         file = descriptor.file
         if descriptor.may_write or descriptor.flags & os.O_CREAT:
             with file.lock:
-                if file.is_being_written or file.failure:
-                    with self._tree.changing():
-                        file.finish(descriptor.remote.path)
+                file.finish(descriptor.remote.path)
 
     def finish_all(self) -> bool:
         """Closes the files that are open when the mount ends. Returns False if data was lost."""

@@ -24,6 +24,10 @@ class Rewrite:
         self._original = original
         self._file = tempfile.TemporaryFile()  # noqa: SIM115 - `close` closes it
         self._require_unchanged(remote)
+        # Many programs ignore an error of `close`, so missing rights must fail the write itself.
+        remote.hdfs.check_access(posixpath.dirname(remote.path), "WRITE")
+        if original.owner != remote.hdfs.user:
+            remote.hdfs.set_owner(remote.path, original.owner, None)  # Only a superuser may.
         if length:
             opened = remote.hdfs.open_ranges(remote.path)
             self._file.writelines(remote.hdfs.read_range(opened, 0, length))

@@ -15,7 +15,7 @@ ENTRIES_MAX = 50_000
 
 class StatusCache:
     """A cache for several threads. Its owner replaces the whole cache after a change, so an answer
-    that was requested before the change ends up in the old one."""
+    that was requested before the change is stored only in the discarded cache."""
 
     def __init__(self, lifetime_s: float) -> None:
         self._lifetime_s = lifetime_s

@@ -21,6 +21,8 @@ class Tree:
     def __init__(self, users: Users, caller_uid: Callable[[], int], cache_s: float) -> None:
         self._users, self._caller_uid, self._cache_s = users, caller_uid, cache_s
         self._cache = StatusCache(cache_s)
+        self.aliases: dict[str, str] = {}
+        """The true path of each open file that libfuse wrongly takes for hidden."""
 
     @property
     def caller(self) -> Clusters:
@@ -32,7 +34,7 @@ class Tree:
             path.encode()
         except UnicodeError:
             raise OSError(errno.EILSEQ, "HDFS has no names that are not UTF-8") from None
-        return (self._users.top.rstrip("/") + path).rstrip("/") or "/"
+        return (self._users.top.rstrip("/") + self.aliases.get(path, path)).rstrip("/") or "/"
 
     def remote(self, path: str, user: Clusters | None = None) -> Remote:
         return Remote(*(user or self.caller).holding(self.whole(path), "change"))
@@ -71,4 +73,7 @@ class Tree:
         try:
             yield
         finally:
-            self._cache = StatusCache(self._cache_s)
+            self.forget()
+
+    def forget(self) -> None:
+        self._cache = StatusCache(self._cache_s)

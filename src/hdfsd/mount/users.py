@@ -27,7 +27,7 @@ from hdfsd.mount.options import MountOptions
 T = TypeVar("T")
 
 NOBODY = 65534
-"""The number of the owners and groups that this machine does not know."""
+"""The uid and gid of the owners and groups that this machine does not know."""
 
 
 class Remote(NamedTuple):
@@ -85,20 +85,20 @@ class Users:
             Clusters, conf, settings, authority=authority, table=table, limit_s=options.timeout_s
         )
         self.own = self._connect(login.user)
-        self._others: dict[int, Clusters] = {}
+        self._others: dict[str, Clusters] = {}
 
     def of(self, uid: int) -> Clusters:
         """Returns the client for a caller. Only the user who has mounted gets the mount's login,
         and the NameNode checks all others against its proxy rules."""
         if uid == self._own_uid or not self._is_shared:
             return self.own
-        if uid not in self._others:
-            try:
-                name = pwd.getpwuid(uid).pw_name
-            except KeyError:
-                raise OSError(errno.EACCES, f"the user {uid} has no name") from None
-            self._others.setdefault(uid, self._connect(name, real_user=self._own_name))
-        return self._others[uid]
+        try:
+            name = pwd.getpwuid(uid).pw_name
+        except KeyError:
+            raise OSError(errno.EACCES, f"the user {uid} has no name") from None
+        if name not in self._others:
+            self._others.setdefault(name, self._connect(name, real_user=self._own_name))
+        return self._others[name]
 
     def uid_of(self, owner: str) -> int:
         return self._own_uid if owner == self._own_name else _uid_of(owner)

@@ -18,7 +18,7 @@ from hdfsd.copying.handles import HdfsHandle
 from hdfsd.copying.job import Job, Request
 from hdfsd.copying.places import Place
 from hdfsd.copying.rules import Rules
-from hdfsd.copying.tally import Tally
+from hdfsd.copying.tally import Stopped, Tally
 from hdfsd.testing import Cluster
 from tests.support.real.commands import HDFSD, run_hdfsd
 from tests.support.real.processes import Process
@@ -87,6 +87,17 @@ def test_checksums_are_compared_across_layouts(hdfs_cluster: Cluster, top: Place
     assert described(top.at(f"{top.path}-raw")) == described(top)
     assert f"{top.path}-raw/zone" in run("crypto -listZones")
     assert "512CRC32\t" in run("dfs -checksum @-raw/crc32/a")
+    put(top, {"zone/a": b"other"})
+    for options, data in (("", b"first"), ("-update -skipcrccheck", b"other")):
+        run(f"distcp {options} /.reserved/raw@/zone/a /.reserved/raw@-raw/zone")
+        assert contents(top.at(f"{top.path}-raw/zone"))["a"] == data
+
+
+def test_a_vanished_source_deletes_nothing(top: Place) -> None:
+    with tree_copy.TreeCopy(top.clients, Rules(), Tally(), "job") as copy:
+        with pytest.raises(Stopped, match="has vanished"):
+            copy.prune(top / "src", (top / "gone").__truediv__)
+    assert contents(top / "src") == FILES
 
 
 def test_a_damaged_copy_never_gets_its_name(top: Place, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -174,14 +185,16 @@ def test_failures_are_listed(top: Place, run: Run, tmp_path: Path) -> None:
     assert contents(top / "log")["part-m-00000"].count(b"FAIL: ") == 2
 
 
-def test_dry_runs_and_refusals_change_nothing(top: Place, run: Run) -> None:
+def test_dry_runs_and_refusals_change_nothing(hdfs_cluster: Cluster, top: Place, run: Run) -> None:
     put(top / "dst", {"a": b"fir", "extra": b""})
     before = described(top)
     output = run("distcp --dry-run -update -append -delete -p @/src @/dst")
     assert f"DELETE: {top}/dst/extra\n" in output
     assert "3 copied, 1 appended to, 1 deleted" in output
     assert "into itself" in run("distcp @/src @/src/sub", 255)
-    assert "would delete the source" in run("distcp -update -delete @/src @", 255)
+    web = hdfs_cluster.webhdfs_url.replace("http", "webhdfs")
+    for root in ("", f"hdfs://{hdfs_cluster.active.address}", web):
+        assert "would delete the source" in run(f"distcp -update -delete {root}@/src @", 255)
     assert 'No FileSystem for scheme "nothing"' in run("distcp @/src nothing://a/b", 25)
     assert described(top) == before
 
@@ -200,7 +213,7 @@ def test_a_terminal_shows_the_time_left(hdfs_cluster: Cluster, top: Place) -> No
     with subprocess.Popen(command, stderr=theirs, env=hdfs_cluster.env | {"TERM": "xterm"}) as copy:
         os.close(theirs)
         shown = b""
-        while not re.search(rb"3 files, .*\d+%.*\d:\d\d:\d\d", shown):
+        while not re.search(rb"3 files, [^\r]*%[^\r]*\d:\d\d:\d\d", shown):
             shown += os.read(ours, 4096)
         copy.terminate()
     os.close(ours)

@@ -26,7 +26,7 @@ from hdfsd.deploy.shipped_files import shipped_text
 from hdfsd.fs.filesystems import HdfsFileSystem
 from hdfsd.mirror import pairing
 from hdfsd.mirror.rounds import Rounds
-from hdfsd.mirror.state import Keep, NeedsOperator, Step
+from hdfsd.mirror.state import NeedsOperator, Step
 from hdfsd.mirror.target import RULES, Target, snapshots_of
 from hdfsd.testing import Cluster
 from tests.support.real.commands import output_of, run_hdfsd
@@ -80,7 +80,7 @@ class Pair:
     def round(self) -> None:
         """Runs one round in this process."""
         with pairing.paired(self.source, self.target, replace(RULES, workers=1), print) as target:
-            Rounds(self.source, target, Keep(0, 0)).run_one()
+            Rounds(self.source, target).run_one()
 
     def assert_equal(self) -> None:
         assert described(self.target) == described(self.source)
@@ -271,6 +271,20 @@ def test_a_running_mirror_has_metrics_and_excludes_others(
     pair.run(f"mirror --once {pair.source} {other}")
 
 
+def test_a_writer_in_the_target_stops_the_mirror(pair: Pair) -> None:
+    with pair.target.hdfs.reopen((pair.target / "a").path) as writer:
+        writer.write(b" and flushed")
+        writer.flush()
+        assert "(open a)" in pair.once(code=3)
+
+
+def test_the_retention_is_remembered(pair: Pair) -> None:
+    for options in ("--keep daily=0", "--keep hourly=0", ""):
+        put(pair.source, {"a": options.encode()})
+        pair.once(options)
+    assert snapshots_of(pair.target) == snapshots_of(pair.source)
+
+
 def test_wrong_targets_are_refused(pair: Pair) -> None:
     put(pair.target.at("/used"), {"file": b""})
     assert "is not empty" in pair.run(f"mirror {pair.source} hdfs://west/used", 3)
@@ -301,6 +315,10 @@ def test_zones_striped_files_and_open_files(clusters: dict[str, Cluster], pair: 
     assert "0 copied, 2 appended to, 3 renamed" in pair.once()
     pair.assert_equal()
     assert b"secret" not in contents(pair.target.at(f"/.reserved/raw{source.path}"))["job/zone/d/x"]
+    pair.move("job/zone zone")
+    (source / "job").handle.delete()
+    pair.once()
+    pair.assert_equal()
 
 
 def test_the_drill_of_the_manual(clusters: dict[str, Cluster], tmp_path: Path) -> None:

@@ -173,6 +173,41 @@ def test_an_open_file_can_be_renamed_and_deleted(top: Path) -> None:
     assert shell(script, top / "plain") == "1\n2\n3\n"
 
 
+def test_a_failed_rename_keeps_its_open_target(hdfs_cluster: Cluster, top: Path) -> None:
+    source, target = top / "plain/outside", top / "zone/kept"
+    source.write_bytes(b"new")
+    target.write_bytes(b"old")
+    with open(target, "rb") as held:
+        with failing_with(errno.EXDEV):
+            source.rename(target)
+        assert held.read() == b"old"
+    assert hdfs_cluster.fs.cat_file("/zone/kept") == b"old"
+
+
+@pytest.mark.parametrize("kind", ["plain", "striped"])
+def test_a_reader_sees_the_writes_of_another_descriptor(top: Path, kind: str) -> None:
+    path = top / kind / "both"
+    writing = os.open(path, os.O_WRONLY | os.O_CREAT)
+    os.write(writing, b"first")
+    assert path.read_bytes() == b"first"
+    os.pwrite(writing, b"F", 0)
+    with open(path, "rb") as reading:
+        os.close(writing)
+        assert reading.read() == b"First"
+
+
+def test_another_client_replaces_and_deletes_a_file(hdfs_cluster: Cluster, top: Path) -> None:
+    (path := top / "plain/theirs").write_bytes(DATA)
+    held = os.open(path, os.O_RDONLY)
+    hdfs_cluster.fs.pipe_file("/plain/theirs", b"short")
+    assert path.read_bytes() == b"short"
+    with failing_with(errno.ESTALE):
+        os.close(held)
+    hdfs_cluster.fs.rm("/plain/theirs")
+    path.write_bytes(b"again")
+    assert hdfs_cluster.fs.cat_file("/plain/theirs") == b"again"
+
+
 def test_errors_have_their_numbers(top: Path) -> None:
     (top / "plain/full").mkdir()
     (file := top / "plain/full/file").touch()

@@ -12,7 +12,7 @@ STATE = State(source="hdfs://east/d", job="ab", is_raw=True, current_ms=5)
 VERSION_1 = (
     b'{"version": 1, "source": "hdfs://east/d", "job": "ab", "is_raw": true, "last": "",'
     b' "pending": "", "step": "fill", "current_ms": 5, "promotions": 0, "is_promoted": false,'
-    b' "problem": ""}'
+    b' "keep": [24, 7], "problem": ""}'
 )
 
 
