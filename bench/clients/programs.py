@@ -55,9 +55,9 @@ class Program:
         self._process.stdin.flush()
         ready, _, _ = select.select([self._process.stdout], [], [], REPLY_S)
         line = self._process.stdout.readline() if ready else b""
-        if not line:
+        if not line.startswith(b"{"):
             last = self._log.read_text(errors="replace").strip()[-800:]
-            raise RuntimeError(f"{command}: no reply: {last}")
+            raise RuntimeError(f"{command}: no reply: {line!r} {last}")
         found: dict[str, Any] = json.loads(line)
         if "error" in found:
             raise RuntimeError(f"{command}: {found['error']}")
