@@ -63,8 +63,6 @@ class JavaClient:
         logging = directory / "java-client-log4j.properties"
         logging.write_text(hadoop.LOG4J)
         options = (*options, "-Xmx1g", f"-Dlog4j.configuration=file:{logging}")
-        # The JVM's own warnings would otherwise appear among the replies.
-        options = (*options, "-Xlog:disable", "-Xlog:all=warning:stderr")
         command = java(conf, *options, str(JAVA / "ClientLoad.java"), user, str(threads))
         self._program = Program(command, directory / "java-client.log")
         self.pid = self._program.pid

@@ -6,6 +6,7 @@ import argparse
 import json
 import logging
 import re
+import signal
 import sys
 from collections.abc import Sequence
 from contextlib import closing, suppress
@@ -136,6 +137,9 @@ def _say(line: str) -> None:
 
 def _run(source: Place, place: Place, options: argparse.Namespace) -> None:
     logging.getLogger("hdfsd.mirror").setLevel(logging.INFO)
+    if signal.getsignal(signal.SIGINT) is signal.default_int_handler:
+        # asyncio replaces and restores this very handler for each call, which is slow.
+        signal.signal(signal.SIGINT, lambda number, frame: sys.exit(128 + number))
     rules = replace(RULES, workers=options.workers, bytes_per_s=options.bandwidth)
     with pairing.paired(source, place, rules, _say, discards=options.discard_changes) as target:
         if options.keep is not None:

@@ -26,6 +26,7 @@ class Attributes:
         self._kept = rules.kept.intersection(self._source.supported, self._target.supported)
         if Kept.ACL in self._kept:
             self._kept |= {Kept.MODE}
+        self._lacks_xattrs = self._is_raw or Kept.XATTRS in self._kept
 
     def first_mode(self) -> int:
         """Returns the mode of an unfinished copy, which shows others no more than its source."""
@@ -48,13 +49,13 @@ class Attributes:
             new = replace(new, flags=new.flags | replicates, erasure_coding=policy)
         return new
 
-    def prepare_directory(self) -> None:
+    def prepare_directory(self, present: FileStatus | None = None) -> None:
         """Sets what must precede a directory's files: its encryption zone and erasure coding."""
         target, policy = self._target, self._status.erasure_coding
         if self._is_raw:
             self._copy_xattrs()
         if Kept.ERASURE_CODING in self._kept and isinstance(target, HdfsHandle):
-            if self._present().erasure_coding != policy:
+            if (present or self._present()).erasure_coding != policy:
                 request = erasure_coding.SetErasureCodingPolicyRequestProto(
                     src=target.path, ecPolicyName=policy or "replication"
                 )
@@ -63,7 +64,7 @@ class Attributes:
     def apply(self, present: FileStatus | None = None) -> None:
         """Sets the attributes that differ. `present` is the target's status, if it is known."""
         target, status, kept = self._target, self._status, self._kept
-        if self._is_raw or Kept.XATTRS in kept:
+        if self._lacks_xattrs:
             self._copy_xattrs()
         if not kept or not isinstance(target, ShellHandle):
             return
@@ -107,6 +108,7 @@ class Attributes:
             is_kept = Kept.XATTRS in self._kept or attribute.namespace == xattr.XAttrProto.RAW
             if is_kept and present.get(name) != attribute:
                 target.attributes.set_xattr(target.path, attribute)
+        self._lacks_xattrs = False
 
 
 def xattrs_of(handle: Handle) -> dict[str, xattr.XAttrProto]:

@@ -41,7 +41,9 @@ def with_hidden_moves(changes: Changes, before: Place, after: Place) -> Changes:
     gone = dict(islice(_files(before, changes.deleted, changes.moves), SEARCHED_MAX))
     new = _files(after, changes.created, changes.destinations) if gone else ()
     found = {gone[file_id]: path for file_id, path in new if file_id in gone}
-    return replace(changes, moves={**changes.moves, **found})
+    # No report says whether these files have also changed, so they must be compared.
+    modified = changes.modified.union(found.values())
+    return replace(changes, moves={**changes.moves, **found}, modified=modified)
 
 
 def _files(top: Place, trees: Iterable[str], skipped: Container[str]) -> Iterator[tuple[int, str]]:
@@ -49,6 +51,10 @@ def _files(top: Place, trees: Iterable[str], skipped: Container[str]) -> Iterato
         for path, status in top.walk(tree, skipped.__contains__):
             if not status.is_directory:
                 yield status.file_id, path
+
+
+def _looks_alike(one: FileStatus, other: FileStatus) -> bool:
+    return replace(one, path=other.path, accessed_ms=other.accessed_ms) == other
 
 
 def parked_name(job: str, earlier_path: str) -> str:
@@ -122,8 +128,8 @@ class Replay:
     def _parking(self, earlier_path: str, place: Place) -> Place:
         """Returns where an entry waits on its way from or to `place`: at the top of the tree, or at
         the top of its encryption zone, which it can't leave."""
-        top, parent = self._target, place.parent.status()
-        if parent is not None and (parent.is_encrypted or top.is_raw):
+        top = self._target
+        if top.is_raw or ((parent := place.parent.status()) and parent.is_encrypted):
             prefix = RESERVED_RAW if top.is_raw else ""
             zone = zone_of(top.hdfs.call_active, place.parent.path.removeprefix(prefix))
             if zone is not None and top.contains(top.at(prefix + zone)):
@@ -141,17 +147,26 @@ class Replay:
         """`with_top` says whether the top directory gets the attributes of its source."""
         copy, touched = self._copy, self._changes.touched
         separate = {self._source / path for path in touched}
-        directories = {posixpath.dirname(path) for path in touched}
+        differing = self._changes.created | self._changes.modified
+        directories: dict[str, Attributes] = {}
         for path, status in self._wanted(touched):
             source, target = self._source / path, self._target / path
-            if not status.is_directory or path in self._changes.created or not target.status():
+            present = None if path in self._changes.created else target.status()
+            if present is not None and status.is_directory:
+                directories[path] = Attributes(copy.rules, source, status, target)
+                directories[path].prepare_directory(present)
+            elif path in differing or present is None or not _looks_alike(status, present):
                 copy.add(source, status, target, skipped=separate)
-            else:
-                Attributes(copy.rules, source, status, target).prepare_directory()
-                directories.add(path)
         copy.wait()
-        for path, status in self._wanted(directories if with_top else directories - {""}):
-            Attributes(copy.rules, self._source / path, status, self._target / path).apply()
+        # A replaced file has changed the time of its directory.
+        for path, status in self._wanted(set(map(posixpath.dirname, touched)) - directories.keys()):
+            directories[path] = Attributes(
+                copy.rules, self._source / path, status, self._target / path
+            )
+        for path, attributes in directories.items():
+            self._tally.check()
+            if path or with_top:
+                attributes.apply()
 
     def _wanted(self, paths: Iterable[str]) -> Iterator[tuple[str, FileStatus]]:
         """Yields the paths that the source has and no filter excludes, parents first."""

@@ -36,7 +36,7 @@ class Audit:
         for path, status in _entries(self.target, self.found):
             if not self._is_equal(path, status):
                 yield path
-        for path, wanted in _entries(self.source, self.plan):
+        for path, wanted in _entries(self.source, self.plan, known=self.found.touched):
             if not self._has_same_status(path, wanted, status_at(self.target / path)):
                 yield path
 
@@ -90,12 +90,15 @@ class Audit:
         return source.handle.crc(status.length) == target.handle.crc(status.length)
 
 
-def _entries(top: Place, changes: Changes) -> Iterator[tuple[str, FileStatus]]:
-    """Yields each entry that the changes have touched, and the contents of their new trees."""
+def _entries(
+    top: Place, changes: Changes, known: Container[str] = ()
+) -> Iterator[tuple[str, FileStatus]]:
+    """Yields each entry that the changes have touched, and the contents of their new trees.
+    Entries that are `known` and not new are left out."""
     for path in sorted(changes.touched):
         if path in changes.created:
             yield from top.walk(path, changes.touched.__contains__)
-        elif status := status_at(top / path):
+        elif path not in known and (status := status_at(top / path)):
             yield path, status
 
 
