@@ -10,7 +10,7 @@ import argparse
 import sys
 import tempfile
 from collections.abc import Callable, Mapping, Sequence
-from contextlib import closing
+from contextlib import AbstractContextManager, closing, nullcontext
 from dataclasses import dataclass, replace
 from pathlib import Path
 from time import monotonic
@@ -109,13 +109,19 @@ class Table:
     """The extra columns on the standard output."""
     shown: Mapping[str, str] | None
     """The extra columns in the page, or None if no part of the page has this table's name."""
+    jars: Callable[[], AbstractContextManager[None]] = nullcontext
+    """A context that chooses another release of Hadoop."""
 
 
 TABLES = {
     "java": Table(JAVA_ROUND_ROWS, java_round.measure, JAVA_DETAILS, None),
     "secure": Table(SECURE_ROWS, secure_round.measure, JAVA_DETAILS, BRIEF_DETAILS),
     "short-circuit": Table(
-        SHORT_CIRCUIT_ROWS, short_circuit_round.measure, JAVA_DETAILS, BRIEF_DETAILS
+        SHORT_CIRCUIT_ROWS,
+        short_circuit_round.measure,
+        JAVA_DETAILS,
+        BRIEF_DETAILS,
+        short_circuit_round.older_jars,
     ),
     "erasure-coding": Table(
         ERASURE_ROWS, one_by_one(striped_round.measure), JAVA_DETAILS, BRIEF_DETAILS
@@ -228,9 +234,10 @@ def main() -> int:
         if not rows:
             continue
         began = monotonic()
-        table.measure(sides, mode)
-        parts = page_parts(name, mode, theirs, ours)
-        printed = [comparison(rows, theirs, ours, table.printed), brief_facts()]
+        with table.jars():
+            table.measure(sides, mode)
+            parts = page_parts(name, mode, theirs, ours)
+            printed = [comparison(rows, theirs, ours, table.printed), brief_facts()]
         report.append(pages.paragraphs(parts.values() if name == "java" else printed))
         print(f"\n{name}: {monotonic() - began:.0f} s\n\n{report[-1]}", flush=True)
         if pages.is_page(output):

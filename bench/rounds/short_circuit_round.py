@@ -27,6 +27,16 @@ SETTINGS = {
 
 
 @contextmanager
+def older_jars() -> Iterator[None]:
+    """Chooses the jars beside libhadoop.so, which are those of Hadoop 3.4.1. Hadoop 3.5.0 can't
+    initialise NativeIO with that library, and its client then crashes on shared memory."""
+    lib = hadoop.jars()
+    assert lib is not None
+    with patch.dict(os.environ, HDFSD_HADOOP_LIB=str((lib / "native").resolve().parent)):
+        yield
+
+
+@contextmanager
 def local_cluster(side: str, lib: Path) -> Iterator[SingleCluster]:
     """Runs a NameNode and a DataNode of Hadoop or of hdfsd."""
     with ExitStack() as stack:
