@@ -62,6 +62,12 @@ def _workers(text: str) -> int:
     return int(text)
 
 
+def _address(text: str) -> Address:
+    with suppress(ValueError):
+        return Address.parse(text)
+    raise argparse.ArgumentTypeError("write HOST:PORT, such as 127.0.0.1:9880")
+
+
 def _parsers() -> dict[str, argparse.ArgumentParser]:
     """Returns the parser of each subcommand, and under "" that of the mirror itself."""
     run = argparse.ArgumentParser(
@@ -76,7 +82,7 @@ def _parsers() -> dict[str, argparse.ArgumentParser]:
         help="older snapshots to keep from now on (at first: hourly=24,daily=7)",
     )
     add("--once", action="store_true", help="exit when the target has the present state")
-    add("--metrics", type=Address.parse, metavar="HOST:PORT", help="serve /metrics here")
+    add("--metrics", type=_address, metavar="HOST:PORT", help="serve /metrics here")
     add("--workers", type=_workers, default=RULES.workers, help="the files to copy at a time")
     add("--bandwidth", type=_bandwidth, default=0, help="bytes a second for each, such as 10m")
     add("--discard-changes", action="store_true", help="first undo changes of TARGET")

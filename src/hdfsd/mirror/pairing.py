@@ -17,6 +17,8 @@ from hdfsd.mirror.records import Records
 from hdfsd.mirror.state import NeedsOperator, State
 from hdfsd.mirror.target import CANDIDATE, Target, now_ms, open_files_in, snapshots_of
 
+ZONE_TRASH = ".Trash"
+"""The empty directory that every new encryption zone has. A new target may contain it."""
 Say = Callable[[str], None]
 
 
@@ -35,6 +37,7 @@ def paired(
             _list_losses(source, target, say, discards=discards)
         elif is_new:
             place.handle.make_directory(0o700)
+            place.hdfs.delete((place / ZONE_TRASH).path, recursive=False)
             for side in (source, place):
                 _allow_snapshots(side)
         target.save()
@@ -46,6 +49,7 @@ def paired(
 def promote(place: Place, say: Say) -> State:
     """Ends the mirror into a target, and returns the target to its last complete snapshot."""
     state_of(place)
+    _require_superuser(place)
     lock = _lock_of(place)
     with lock.held():
         target = Target(place, lock, state_of(place))
@@ -98,9 +102,11 @@ def _choose_state(source: Place, place: Place) -> tuple[State, bool]:
             f"{place} has been promoted, so it is no longer a target. To use the path for a new"
             f" mirror, empty it and delete {Records(place).directory}"
         )
-    present = place.status()
-    if present is not None and next(place.handle.entries(), None):
-        raise NeedsOperator(f"{place} is not empty, and a new mirror overwrites nothing")
+    for path, status in place.walk():
+        if path not in ("", ZONE_TRASH) or not status.is_directory:
+            raise NeedsOperator(
+                f"{place} is not empty ({status.name}), and a new mirror overwrites nothing"
+            )
     state = State(source=str(source), job=job, is_raw=_is_raw(source, place), current_ms=now_ms())
     return replace(state, promotions=theirs.promotions if theirs else 0), True
 
@@ -113,12 +119,16 @@ def _check_sides(source: Place, place: Place) -> None:
     if not (status := source.status()) or not status.is_directory:
         raise NeedsOperator(f"{source} is not a directory")
     for side in (source, place):
-        try:
-            open_files_in(side)
-        except AccessControl:
-            raise NeedsOperator(
-                f"a mirror needs a superuser of {side.root}, and {side.hdfs.user} is none"
-            ) from None
+        _require_superuser(side)
+
+
+def _require_superuser(side: Place) -> None:
+    try:
+        open_files_in(side)
+    except AccessControl:
+        raise NeedsOperator(
+            f"a mirror needs a superuser of {side.root}, and {side.hdfs.user} is none"
+        ) from None
 
 
 def _has_snapshot(directory: Place, name: str) -> bool:

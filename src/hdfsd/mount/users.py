@@ -77,6 +77,8 @@ class Users:
                 "allow_other can't be used with a delegation token or HADOOP_PROXY_USER, because"
                 " all callers would get the rights of that one user"
             )
+        if options.environment.get("HADOOP_USER_NAME", login.user) != login.user:
+            raise ConfigError(f"hdfs_user can't replace the login of {login.user}")
         table = MountTable.of_authority(conf, authority) if is_view else None
         self.top = uris.normalized(path)
         self.uri = f"{scheme.lower()}://{authority}{self.top}"

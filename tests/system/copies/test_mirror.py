@@ -321,6 +321,17 @@ def test_zones_striped_files_and_open_files(clusters: dict[str, Cluster], pair: 
     pair.assert_equal()
 
 
+def test_a_new_zone_as_the_target(clusters: dict[str, Cluster], pair: Pair) -> None:
+    for line in ("key create own", "dfs -mkdir /own", "crypto -createZone -keyName own -path /own"):
+        output_of(run_hdfsd(*line.split(), env=clusters["west"].env))
+    pair.target = pair.target.at("/own")
+    pair.once()
+    pair.change()
+    pair.once()
+    pair.assert_equal()
+    assert contents(pair.target.at("/.reserved/raw/own"))["a"] != FILES["b"]
+
+
 def test_the_drill_of_the_manual(clusters: dict[str, Cluster], tmp_path: Path) -> None:
     def follow(title: str) -> str:
         (block,) = (one for one in blocks_of("docs/operators/mirror.md") if one.title == title)

@@ -39,15 +39,10 @@ def test_each_caller_has_only_their_own_rights(
         shell("mkdir own; chown daemon own", top)
         shell("cd own; umask 77; mkdir in; echo secret | tee file in/file", top, user="daemon")
         assert cluster.fs.info("/own/file")["owner"] == "daemon"
-        for script in (
-            "cat own/file",
-            "stat own/in/file",
-            "ls own/in",
-            "touch own/x",
-            "rm -f own/x",
-        ):
-            shell(script.replace("rm -f", "touch"), top, user="daemon")
+        for script in ("cat own/file", "stat own/in/file", "ls own/in", "touch own/x"):
+            shell(script, top, user="daemon")
             assert "Permission denied" in shell(script, top, user="bin", fails=True)
+        assert "Permission denied" in shell("rm -f own/x", top, user="bin", fails=True)
         assert "Permission denied" in shell("ls", top, user="sys", fails=True)
 
 

@@ -125,7 +125,9 @@ def _filters(name: str) -> tuple[re.Pattern[str], ...]:
     try:
         return tuple(map(java_pattern, _lines(name, read_small(name))))
     except re.error as error:
-        raise Refused(f"-filters {name}: {error.pattern!r} is invalid: {error}") from None
+        raise Refused(
+            f"-filters {name}: {error.pattern!r} is no regular expression: {error}"
+        ) from None
     except OSError as error:
         raise Refused(f"-filters {name}: {error.strerror}") from None
 
