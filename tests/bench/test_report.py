@@ -14,7 +14,14 @@ from types import ModuleType
 import pytest
 
 from bench import journal, outages, run, slopes
-from bench.experiments import datanode_start, large_blocks, large_pair, serial_reads
+from bench.experiments import (
+    copies,
+    datanode_start,
+    large_blocks,
+    large_pair,
+    mirror_lag,
+    serial_reads,
+)
 from bench.report import baseline, pages
 from bench.report.figures import Figures, Row, best_of, comparison
 from bench.report.machine_facts import ROOT
@@ -174,8 +181,7 @@ def test_each_generated_part_of_the_pages_has_exactly_one_writer(tmp_path: Path)
     writers = {
         pages.BENCHMARKS: [
             *(part for name in run.TABLES for part in run.page_parts(name, FULL, *both)),
-            journal.PART,
-            outages.PART,
+            *(one.PART for one in (journal, outages, copies, mirror_lag)),
         ],
         pages.SCALE: [
             *(one.PART for one in (datanode_start, large_blocks, large_pair, serial_reads)),

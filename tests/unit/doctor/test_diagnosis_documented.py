@@ -22,10 +22,13 @@ OF_A_COMMAND = ""
 
 OF_A_GATEWAY = ""
 """The configuration of a cluster does not name its gateways."""
+OF_A_MIRROR = ""
+"""The configuration names no mirrors either. `hdfsd mirror status` reports their faults."""
 
 METRICS: Mapping[str, str] = {
     "`up` (from Prometheus)": "namenode-unreachable journalnode-unreachable datanode-dead",
     '`hdfsd_namenode_state{state="active"}`': "no-active two-actives",
+    "`hdfsd_mirror_lag_seconds`": OF_A_MIRROR,
     "`hdfsd_namenode_safe_mode`": "safe-mode",
     "`hdfsd_namenode_unfit`": "standby-unfit",
     '`hdfsd_namenode_blocks{state="missing"}`': "blocks-missing",
