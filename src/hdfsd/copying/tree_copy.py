@@ -181,8 +181,8 @@ class TreeCopy:
             directory = directory.parent
 
     def prune(self, target: Place, origin_of: Callable[[str], Place | None]) -> None:
-        """Deletes the entries below `target` whose sources are missing or excluded. `origin_of`
-        returns the source of a child of `target` by its name."""
+        """Deletes the entries below `target` whose sources are missing, unless a filter excludes
+        them. `origin_of` returns the source of a child of `target` by its name."""
 
         def find(name: str) -> FileStatus | None:
             origin = origin_of(name)
@@ -211,7 +211,9 @@ class TreeCopy:
         for entry in target.handle.entries():
             self.tally.check()
             child, origin = target / entry.name, origin_of(entry.name)
-            if origin is None or self.rules.excludes(str(origin)) or not find(entry.name):
+            if self.rules.excludes(str(child)) or self.rules.excludes(str(origin or child)):
+                continue
+            if origin is None or not find(entry.name):
                 if origin is not None and origin.parent.status() is None:
                     raise Stopped(f"the source {origin.parent} has vanished")
                 with self.recording_failure(child):

@@ -115,7 +115,7 @@ def prepare(top: Place, *, with_snapshots: bool) -> None:
     "line", [*IN_GATE, *(pytest.param(line, marks=pytest.mark.soak) for line in IN_SOAK)]
 )
 def test_both_tools_agree(module_hadoop: Hadoop, conf: Path, top: Place, line: str) -> None:
-    (module_hadoop.root / "filters").write_text(".*\\.tmp\n")
+    (module_hadoop.root / "filters").write_text(".*\\.tmp(/.*)?\n")
     results, errors = [], b""
     for tool in (HADOOP, HDFSD):
         prepare(own := top / tool, with_snapshots="diff" in line)
