@@ -26,6 +26,7 @@ from hdfsd.config.settings.http_limits import DEFAULT_LIMITS, HttpLimits
 from hdfsd.config.web_addresses import TlsAddress
 from hdfsd.io.daemon_threads import in_daemon_thread
 from hdfsd.io.http.connections import Connections
+from hdfsd.io.http.connector import ClosingConnector
 from hdfsd.io.http.exchange import answering, delay_continue, only_given_headers
 from hdfsd.io.http.listener import RealHttpListener
 from hdfsd.io.http.negotiation import Negotiation, is_challenge
@@ -270,7 +271,7 @@ class RealHttpClient:
         if self._session is None:
             self._session = aiohttp.ClientSession(
                 auto_decompress=False,
-                connector=aiohttp.TCPConnector(limit=0, force_close=True),
+                connector=ClosingConnector(limit=0, force_close=True),
                 cookie_jar=aiohttp.DummyCookieJar(),
             )
         shown = without_secrets(url)

@@ -18,6 +18,7 @@ import aiohttp
 
 from hdfsd.base.errors import ConnectFailed, DeadlineExceeded, LinkError, OutcomeUnknown
 from hdfsd.base.ids import Address
+from hdfsd.io.http.connector import ClosingConnector
 
 ANSWER_BYTES_MAX = 1 << 22
 """The size limit of an answer, which is above that of an object in etcd and Kubernetes."""
@@ -164,7 +165,7 @@ class JsonServers:
     def _opened(self) -> aiohttp.ClientSession:
         if self._session is None:
             self._session = aiohttp.ClientSession(
-                connector=aiohttp.TCPConnector(ssl=self._tls or True, use_dns_cache=False),
+                connector=ClosingConnector(ssl=self._tls or True, use_dns_cache=False),
                 cookie_jar=aiohttp.DummyCookieJar(),
                 timeout=aiohttp.ClientTimeout(total=None),
             )
