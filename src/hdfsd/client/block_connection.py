@@ -16,7 +16,16 @@ from hdfsd.client.pipeline import PipelineFailed, Targets, address_of, failed_no
 from hdfsd.client.silence.lost_datanodes import Spares
 from hdfsd.wire.checksum import BytesLike
 from hdfsd.wire.messages import data_transfer, hdfs
-from hdfsd.wire.packets import HEARTBEAT_SEQNO, Ack, Op, Stage, Status, operation, packet_header
+from hdfsd.wire.packets import (
+    HEARTBEAT_SEQNO,
+    SYNC_OFFER,
+    Ack,
+    Op,
+    Stage,
+    Status,
+    operation,
+    packet_header,
+)
 
 HEARTBEAT = packet_header(offset=0, seqno=HEARTBEAT_SEQNO, data_bytes=0, crcs_bytes=0, last=False)
 
@@ -69,6 +78,8 @@ class BlockConnection:
         self._sending = threading.Lock()
         self._sent_s = time.monotonic()
         self._ended = False
+        self.can_sync_later = False
+        """Whether all DataNodes of the pipeline can sync the block after its end."""
         try:
             self._stream = datanodes.connect(
                 targets.nodes[0], len(targets.nodes), token=setup.block.blockToken, watch=watch
@@ -93,6 +104,7 @@ class BlockConnection:
             index = refusing_node(self._nodes, reply.firstBadLink)
             reason = reply.message or f"no connection from {self._stream.peer}"
             raise PipelineFailed(index, f"{address_of(self._nodes[index])}: {reason}", reply.status)
+        self.can_sync_later = reply.message == SYNC_OFFER * len(self._nodes)
 
     def send(self, packet: OutgoingPacket) -> None:
         try:

@@ -10,13 +10,14 @@ import logging
 import time
 from abc import ABC, abstractmethod
 from collections import deque
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 
 from hdfsd.base.errors import HdfsdError, IOFault, NotReplicatedYet
 from hdfsd.client.block_connection import BlockConnection, OutgoingPacket, WriteSetup
 from hdfsd.client.datanodes import DataNodes, name_of
 from hdfsd.client.encryption_keys import NameNode
+from hdfsd.client.late_sync import UnsyncedBlock
 from hdfsd.client.local_connection import LocalConnection
 from hdfsd.client.pipeline import (
     RECOVERY_STAGES,
@@ -35,6 +36,9 @@ from hdfsd.wire.storage_policies import LAZY_PERSIST
 log = logging.getLogger(__name__)
 
 RESTART_POLL_S = 0.25
+LATE_SYNC_AGE_S_MAX = 20
+LATE_SYNC_BYTES_MIN = 1 << 20
+"""Shorter blocks are synced at their end, which costs less than further connections."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -54,6 +58,8 @@ class WritableFile:
     """Whether a DataNode may keep the blocks in memory and save them later."""
     layout: Layout | None = None
     """The layout of the block groups, or None for a replicated file."""
+    on_unsynced: Callable[[UnsyncedBlock], None] | None = None
+    """If set, a block that can be synced later is passed to it instead of being synced."""
 
     @classmethod
     def of(cls, path: str, status: hdfs.HdfsFileStatusProto) -> WritableFile:
@@ -259,7 +265,7 @@ class PipelineWriter(ABC):
             self._restarts = 0
             self._blamed.clear()
 
-    def send_last(self) -> None:
+    def send_last(self, *, syncs_later: bool = False) -> None:
         """Ends the block, all of whose data is acknowledged. Raises PipelineFailed."""
         head = packet_header(
             offset=self.offset,
@@ -267,7 +273,7 @@ class PipelineWriter(ABC):
             data_bytes=0,
             crcs_bytes=0,
             last=True,
-            sync=self._file.syncs_blocks,
+            sync=self._file.syncs_blocks and not syncs_later,
         )
         self._unacknowledged.append(OutgoingPacket(self._seqno, self.offset, head, b""))
         self._resend()
@@ -341,6 +347,7 @@ class BlockWriter(PipelineWriter):
         self._calls = BlockCalls(namenode, datanodes, file)
         self._reasons = self._calls.reasons
         self._appended = False
+        self._began_s = time.monotonic()
 
     def create(self, previous: hdfs.ExtendedBlockProto | None) -> None:
         """Allocates the block that follows `previous`, and connects to its DataNodes; if one does
@@ -367,15 +374,26 @@ class BlockWriter(PipelineWriter):
     def finish(self) -> hdfs.ExtendedBlockProto:
         """Completes the block on all remaining DataNodes, and disconnects."""
         self._wait_for_acks(0)
+        on_unsynced = self._file.on_unsynced if self._can_sync_later() else None
         try:
-            self.send_last()
+            self.send_last(syncs_later=on_unsynced is not None)
             self.wait_for_last()
         except PipelineFailed as failure:
             # Some DataNodes may have finalized the block, and only need its new generation stamp.
             self._unacknowledged.clear()
             self._recover(failure, Stage.PIPELINE_CLOSE)
         self.disconnect()
+        if on_unsynced is not None:
+            on_unsynced(UnsyncedBlock(self._datanodes, self._located, self._targets.nodes))
         return self._located.b
+
+    def _can_sync_later(self) -> bool:
+        """Returns whether a later sync is possible and worth its cost. It needs the token of the
+        write, so a slowly written block does not qualify: its token may expire soon."""
+        connection = self._connection
+        is_offered = isinstance(connection, BlockConnection) and connection.can_sync_later
+        is_young = time.monotonic() < self._began_s + LATE_SYNC_AGE_S_MAX
+        return is_offered and is_young and self.offset >= LATE_SYNC_BYTES_MIN
 
     def _connect(self, setup: WriteSetup) -> None:
         if not self._targets.nodes:

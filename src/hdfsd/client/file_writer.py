@@ -12,6 +12,7 @@ import threading
 import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
+from dataclasses import replace
 from types import TracebackType
 from typing import Self
 
@@ -20,6 +21,7 @@ from hdfsd.client.block_writer import BlockWriter, WritableFile
 from hdfsd.client.datanodes import DataNodes, name_of
 from hdfsd.client.encryption_keys import NameNode
 from hdfsd.client.late_start import LateStart
+from hdfsd.client.late_sync import UnsyncedBlock
 from hdfsd.client.striped.group_writer import GroupWriter
 from hdfsd.client.striped.write_rules import group_bytes_max
 from hdfsd.wire.checksum import BytesLike
@@ -105,6 +107,10 @@ class FileWriter:
         """Leaves the file open when the context exits. Use this if the file is about to be
         deleted."""
         self._is_abandoned = True
+
+    def defer_syncs(self, on_unsynced: Callable[[UnsyncedBlock], None]) -> None:
+        """Leaves the sync of further blocks to the caller, if their DataNodes allow that."""
+        self._file = replace(self._file, on_unsynced=on_unsynced)
 
     def continue_after(self, last: hdfs.LocatedBlockProto, *, new_block: bool) -> None:
         """Prepares an append. Data goes into `last`, the file's partly filled last block, or with

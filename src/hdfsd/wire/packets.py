@@ -50,7 +50,13 @@ class Op(IntEnum):
     RELEASE_SHORT_CIRCUIT_FDS = 88
     REQUEST_SHORT_CIRCUIT_SHM = 89
     BLOCK_GROUP_CHECKSUM = 90
+    SYNC_BLOCK = 120
+    """Only hdfsd has this operation."""
     CUSTOM = 127
+
+
+SYNC_OFFER = "+sync"
+"""What each DataNode that has SYNC_BLOCK adds to the message of its consent to a write."""
 
 
 class Stage(IntEnum):

@@ -31,7 +31,16 @@ from hdfsd.datanode.transfer.successors import Successor
 from hdfsd.datanode.volumes.open_replicas import OpenReplica, OpenReplicas, Restarting, Writer
 from hdfsd.transfer.handshake import STALE_CREDENTIALS
 from hdfsd.wire.messages import data_transfer, hdfs
-from hdfsd.wire.packets import NOTICE_SEQNO, Op, Stage, Status, ack_message, delimited, operation
+from hdfsd.wire.packets import (
+    NOTICE_SEQNO,
+    SYNC_OFFER,
+    Op,
+    Stage,
+    Status,
+    ack_message,
+    delimited,
+    operation,
+)
 
 log = logging.getLogger(__name__)
 _TRANSFERS = (Stage.TRANSFER_RBW, Stage.TRANSFER_FINALIZED)
@@ -61,6 +70,8 @@ class BlockWrite:
         self.mirror: ReplicaStream | None = None
         self.mirror_refusal = ""
         """The reason with which a later node of the pipeline has refused the write, if any."""
+        self._sync_offers = SYNC_OFFER
+        """The offers of this node and of the later ones to sync the block after its end."""
         self._to_mirror: socket.socket | None = None
         self._successor: Successor | None = None
         self._interrupted = False
@@ -213,7 +224,8 @@ class BlockWrite:
         with self._replying:
             if self._restarts:
                 status, bad_link = self._restart_status(), self._peers.own_link
-            reply = op_reply(status, self.mirror_refusal)
+            is_ready = status == Status.SUCCESS
+            reply = op_reply(status, self._sync_offers if is_ready else self.mirror_refusal)
             reply.firstBadLink = bad_link
             self._stream.send(delimited(reply))
             self._has_replied = True
@@ -237,7 +249,10 @@ class BlockWrite:
                 return Status.SUCCESS, ""
             reply = self.mirror.message(data_transfer.BlockOpResponseProto)
             self.watch_mirror(lambda: None)
-            self.mirror_refusal = reply.message
+            if reply.status == Status.SUCCESS:
+                self._sync_offers += reply.message
+            else:
+                self.mirror_refusal = reply.message
             return reply.status, reply.firstBadLink or _blamed(reply.status, targets[0])
         except (LinkError, PeerError, RemoteFault) as error:
             log.warning("%s: can't connect to the next node of the pipeline: %s", self.block, error)
