@@ -27,7 +27,7 @@ _OPTIONS = {
     "cache=1s": "how long names and attributes are cached",
     "timeout=60s": "how long a request waits for the cluster",
     "rewrite_limit=64m": "the largest file whose bytes can be overwritten",
-    "lazy_sync": "do not wait for the DataNodes' disks, except for the last block at fsync",
+    "lazy_sync": "never wait for disks at the end of a block; fsync may then miss earlier blocks",
     "conf=DIR": "the site files, instead of $HADOOP_CONF_DIR",
     "hdfs_user=NAME": "the user without Kerberos, instead of $HADOOP_USER_NAME",
     "keytab=FILE,principal=NAME": "the login with Kerberos, instead of a ticket",

@@ -11,8 +11,8 @@ from fsspec import AbstractFileSystem
 from fsspec.spec import AbstractBufferedFile
 
 from hdfsd.client.file_writer import FileWriter
-from hdfsd.fsspec.os_errors import os_errors
-from hdfsd.fsspec.session import Upload
+from hdfsd.fs.os_errors import os_errors
+from hdfsd.fs.session import Upload
 
 if TYPE_CHECKING:
     from _typeshed import ReadableBuffer

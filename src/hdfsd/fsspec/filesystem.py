@@ -27,11 +27,11 @@ from hdfsd.client.file_reader import FileRanges
 from hdfsd.client.new_file import FLAGS, NewFile
 from hdfsd.client.proxy import namenodes_behind
 from hdfsd.config.settings.client import ClientSettings
+from hdfsd.fs.clusters import Clusters
 from hdfsd.fs.filesystem_types import FileStatus, FileSystem, status_or_none
+from hdfsd.fs.os_errors import os_errors
 from hdfsd.fsspec import locations
-from hdfsd.fsspec.clusters import Clusters
 from hdfsd.fsspec.files import ReadFile, WriteFile
-from hdfsd.fsspec.os_errors import os_errors
 from hdfsd.io.security.login import login_of
 from hdfsd.io.site import read_configuration
 

@@ -20,7 +20,7 @@ os.environ.setdefault("FUSE_LIBRARY_NAME", "fuse3")
 import mfusepy
 
 from hdfsd.base.errors import HdfsdError
-from hdfsd.fsspec.os_errors import os_error
+from hdfsd.fs.os_errors import os_error
 from hdfsd.mount.operations import Operations
 from hdfsd.mount.options import MountOptions
 from hdfsd.mount.tree import Tree

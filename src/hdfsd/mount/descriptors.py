@@ -10,13 +10,14 @@ from dataclasses import dataclass
 from functools import partial
 
 from hdfsd.base.paths import SNAPSHOT_DIRECTORY
+from hdfsd.fs.clusters import Clusters
 from hdfsd.fs.filesystem_types import FileStatus
 from hdfsd.fs.mount_table import is_within
-from hdfsd.fsspec.clusters import Clusters
 from hdfsd.mount.open_file import OpenFile
 from hdfsd.mount.options import MountOptions
 from hdfsd.mount.reader import Reader
 from hdfsd.mount.users import Remote
+from hdfsd.mount.write_back import WriteBack
 
 
 @dataclass(slots=True)
@@ -69,8 +70,12 @@ class Descriptor:
 class Descriptors:
     """The descriptors by their numbers. Any thread may use them."""
 
-    def __init__(self, options: MountOptions, on_close: Callable[[], None]) -> None:
-        self._new_file = partial(OpenFile, options=options, on_close=on_close)
+    def __init__(
+        self, options: MountOptions, write_back: WriteBack, on_close: Callable[[], None]
+    ) -> None:
+        self._new_file = partial(
+            OpenFile, options=options, write_back=write_back, on_close=on_close
+        )
         self._open: dict[int, Descriptor] = {}
         self._numbers = itertools.count(1)
         self._adding = threading.Lock()

@@ -17,12 +17,13 @@ from typing import TypeVar
 from hdfsd.base.errors import HdfsdError
 from hdfsd.client.file_writer import FileWriter
 from hdfsd.fs.filesystem_types import FileStatus, status_or_none
-from hdfsd.fsspec.os_errors import os_errors
-from hdfsd.fsspec.session import Upload
+from hdfsd.fs.os_errors import os_errors
+from hdfsd.fs.session import Upload
 from hdfsd.mount.options import MountOptions
 from hdfsd.mount.rewrite import Rewrite
 from hdfsd.mount.time_limit import within
 from hdfsd.mount.users import Remote
+from hdfsd.mount.write_back import FileKey, WriteBack
 
 T = TypeVar("T")
 
@@ -41,10 +42,11 @@ class OpenFile:
         remote: Remote,
         status: FileStatus,
         options: MountOptions,
+        write_back: WriteBack,
         on_close: Callable[[], None],
     ) -> None:
         """`on_close` is called whenever the file has been closed in HDFS."""
-        self._on_close = on_close
+        self._write_back, self._on_close = write_back, on_close
         self.lock = threading.RLock()
         self.cluster, self.file_id, self.length = remote.hdfs.uri, status.file_id, status.length
         self.seen_length = status.length
@@ -60,6 +62,10 @@ class OpenFile:
         self._upload: Upload | None = None
         self._buffer: list[bytes] = []
         self._buffered = 0
+
+    @property
+    def _key(self) -> FileKey:
+        return self.cluster, self.file_id
 
     @property
     def is_being_written(self) -> bool:
@@ -85,6 +91,7 @@ class OpenFile:
 
     def begin(self, remote: Remote, writer: FileWriter) -> None:
         """Takes over the writer of a file that was just created or reopened."""
+        writer.defer_syncs(partial(self._write_back.add, self._key))
         self._upload = remote.session.upload(remote.path, writer)
 
     def status(self, remote: Remote) -> FileStatus:
@@ -124,6 +131,7 @@ class OpenFile:
                 self.finish(remote.path)
             elif not remote.as_writer(partial(remote.hdfs.truncate, remote.path, length)):
                 self._await_recovery(remote)
+            self._write_back.note_truncation(self._key, length)
         self.length = length
 
     def _prepare(self, remote: Remote) -> None:
@@ -203,6 +211,7 @@ class OpenFile:
             self.finish(path)  # Only closing a striped file writes its last stripe.
         else:
             self._send(partial(FileWriter.flush, sync=True), FileWriter.update_length)
+        self._write_back.sync(self._key)
 
     def finish(self, path: str) -> None:
         """Closes the file in HDFS. A later write opens it again."""

@@ -20,13 +20,14 @@ from hdfsd.base.paths import SNAPSHOT_DIRECTORY
 from hdfsd.client.new_file import FLAGS, NewFile
 from hdfsd.client.xattr_texts import parse_xattr_name, xattr_name
 from hdfsd.fs.attributes import CREATE_OR_REPLACE
+from hdfsd.fs.clusters import Clusters
 from hdfsd.fs.filesystems import HdfsFileSystem
 from hdfsd.fs.view_filesystem import ViewFileSystem
-from hdfsd.fsspec.clusters import Clusters
 from hdfsd.mount.descriptors import Descriptor, Descriptors
 from hdfsd.mount.options import MountOptions
 from hdfsd.mount.tree import Tree
 from hdfsd.mount.users import Users, gid_of, group_of
+from hdfsd.mount.write_back import WriteBack
 from hdfsd.wire.messages import acl, xattr
 
 log = logging.getLogger(__name__)
@@ -53,7 +54,8 @@ class Operations:
 
     def __init__(self, users: Users, tree: Tree, options: MountOptions) -> None:
         self._users, self._tree, self._options = users, tree, options
-        self._descriptors = Descriptors(options, tree.forget)
+        self._write_back = WriteBack(options.timeout_s)
+        self._descriptors = Descriptors(options, self._write_back, tree.forget)
         self._hidden_by: dict[str, Clusters] = {}
         """The user who has deleted each hidden file. The keys are the hidden names."""
         self._just_hidden: dict[str, str] = {}
@@ -335,6 +337,7 @@ class Operations:
             except (OSError, HdfsdError) as error:
                 log.error("%r could not be closed: %s", descriptor.remote.path, error)
                 is_whole = False
+        self._write_back.close()
         return is_whole
 
 

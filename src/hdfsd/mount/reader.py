@@ -8,7 +8,7 @@ from bisect import bisect_right
 from collections.abc import Iterator
 from functools import partial
 
-from hdfsd.fsspec.os_errors import os_errors
+from hdfsd.fs.os_errors import os_errors
 from hdfsd.mount.time_limit import within
 from hdfsd.mount.users import Remote
 

@@ -8,9 +8,9 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 
 from hdfsd.base.paths import SNAPSHOT_DIRECTORY
+from hdfsd.fs.clusters import Clusters
 from hdfsd.fs.filesystem_types import FileStatus, status_or_none
 from hdfsd.fs.view_filesystem import ViewFileSystem
-from hdfsd.fsspec.clusters import Clusters
 from hdfsd.mount.status_cache import StatusCache
 from hdfsd.mount.users import Remote, Users
 

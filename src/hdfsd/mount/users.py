@@ -16,11 +16,11 @@ from hdfsd.base import uris
 from hdfsd.base.errors import AccessControl, ConfigError
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.settings.client import ClientSettings
+from hdfsd.fs.clusters import Clusters
 from hdfsd.fs.filesystem_types import status_or_none
 from hdfsd.fs.filesystems import HdfsFileSystem
 from hdfsd.fs.mount_table import MountTable
-from hdfsd.fsspec.clusters import Clusters
-from hdfsd.fsspec.session import Session
+from hdfsd.fs.session import Session
 from hdfsd.io.security.login import login_of
 from hdfsd.mount.options import MountOptions
 

@@ -38,6 +38,7 @@ def test_each_caller_has_only_their_own_rights(
     ):
         shell("mkdir own; chown daemon own", top)
         shell("cd own; umask 77; mkdir in; echo secret | tee file in/file", top, user="daemon")
+        shell("head -c 2M /dev/zero >own/large; sync own/large", top, user="daemon")
         assert cluster.fs.info("/own/file")["owner"] == "daemon"
         for script in ("cat own/file", "stat own/in/file", "ls own/in", "touch own/x"):
             shell(script, top, user="daemon")
@@ -64,6 +65,16 @@ def test_a_line_of_fstab_mounts_in_the_background(hdfs_cluster: Cluster, tmp_pat
 def test_a_failed_mount_says_why(hdfs_cluster: Cluster, tmp_path: Path) -> None:
     done = run_hdfsd("mount", "/missing", str(tmp_path), env=hdfs_cluster.env)
     assert (done.returncode, b"/missing is not a directory" in done.stderr) == (1, True)
+
+
+def test_fsync_reaches_the_blocks_of_a_closed_file(hdfs_cluster: Cluster, tmp_path: Path) -> None:
+    top, write = tmp_path / "top", "head -c 3M /dev/zero >"
+    with mounted(hdfs_cluster.env, "/", top, "dfs.blocksize=1m"):
+        shell(f"{write}cut; {write}cut; truncate -s 1500K cut; echo >>cut; sync cut", top)
+        shell(f"{write}lost", top)
+        hdfs_cluster.datanodes[0].lose_replica("/lost")
+        assert "Input/output error" in shell("sync lost", top, fails=True)
+        shell("echo new >lost; sync lost", top)
 
 
 def test_a_mount_table(hdfs_cluster: Cluster, tmp_path: Path) -> None:

@@ -15,8 +15,8 @@ from hdfsd.client.file_writer import FileWriter
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.settings.client import ClientSettings
 from hdfsd.fs.filesystems import HdfsFileSystem
+from hdfsd.fs.os_errors import os_error
 from hdfsd.fs.runners import ThreadRunner
-from hdfsd.fsspec.os_errors import os_error
 
 log = logging.getLogger(__name__)
 

@@ -7,7 +7,7 @@ import errno
 import pytest
 
 from hdfsd.base import errors
-from hdfsd.fsspec.os_errors import os_error
+from hdfsd.fs.os_errors import os_error
 
 
 @pytest.mark.parametrize(

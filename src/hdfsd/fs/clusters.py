@@ -14,8 +14,8 @@ from hdfsd.config.settings.client import ClientSettings
 from hdfsd.fs.filesystem_types import FileStatus, FileSystem, status_or_none
 from hdfsd.fs.filesystems import HdfsFileSystem
 from hdfsd.fs.mount_table import MountTable
+from hdfsd.fs.session import Session
 from hdfsd.fs.view_filesystem import ViewFileSystem
-from hdfsd.fsspec.session import Session
 
 
 class Clusters:
