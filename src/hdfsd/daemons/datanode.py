@@ -19,7 +19,7 @@ from hdfsd.daemons.datanode_webhdfs import MakeWebHdfs, webhdfs_of
 from hdfsd.daemons.impersonation import impersonation_of
 from hdfsd.daemons.readiness import Readiness, datanode_readiness
 from hdfsd.daemons.real_ports import RealPorts, ports_with_conf_page
-from hdfsd.daemons.run_daemon import run_daemon
+from hdfsd.daemons.run_daemon import MANY_THREADS_SWITCH_S, run_daemon
 from hdfsd.daemons.service_manager import service_manager
 from hdfsd.daemons.service_user import require_service_user
 from hdfsd.daemons.settings_check import check_settings, usable
@@ -161,4 +161,5 @@ def main(arguments: Sequence[str]) -> int:
             conf=conf,
         ),
         "DataNode",
+        switch_s=MANY_THREADS_SWITCH_S,
     )

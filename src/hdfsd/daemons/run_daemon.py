@@ -28,16 +28,24 @@ log = logging.getLogger(__name__)
 SWITCH_S = 0.0002
 """The time for which the event loop's thread may keep running when another thread returns from the
 disk. Python's default of 5 ms is far longer than a sync."""
+MANY_THREADS_SWITCH_S = 0.002
+"""The same time for a daemon with a thread per connection. Each thread that waits for the GIL wakes
+up at this interval, so a shorter one wastes a tenth of the time when many clients write."""
 STANDARD_ERROR = 2
 
 
-def run_daemon(serve: Callable[[], Coroutine[Any, Any, None]], name: str = "hdfsd") -> int:
+def run_daemon(
+    serve: Callable[[], Coroutine[Any, Any, None]],
+    name: str = "hdfsd",
+    *,
+    switch_s: float = SWITCH_S,
+) -> int:
     """Runs a daemon on uvloop until SIGTERM or SIGINT; its errors are raised to the caller.
 
     SIGQUIT prints the stacks of its threads, even when the event loop is blocked. The log records
     its start, the signal and its end in the words that Hadoop's users search for.
     """
-    sys.setswitchinterval(SWITCH_S)
+    sys.setswitchinterval(switch_s)
     allow_descriptors()
     report_start()
     log.info("STARTUP_MSG: Starting %s, hdfsd %s, pid %d", name, __version__, os.getpid())
