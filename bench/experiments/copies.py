@@ -13,8 +13,10 @@ from collections import defaultdict
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import closing, contextmanager
 from functools import partial
+from itertools import repeat
 from pathlib import Path
 from statistics import median
+from tempfile import TemporaryFile
 from time import sleep
 
 from bench.clients.shell import duration_s, write_tree
@@ -29,6 +31,7 @@ from tests.support.waiting import wait_for
 
 PART = "copies"
 LARGE_BYTES, LARGE_FILES = 512 << 20, 2
+WARM_BYTES = 4 * LARGE_BYTES
 SETTLE_S = 1.5
 """The time that the DataNodes get to delete a copy."""
 Commands = Mapping[str, list[str]]
@@ -46,6 +49,12 @@ class Copies:
     def _dfs(self, *words: str) -> None:
         duration_s(self._cluster.shell(*words))
 
+    def _warm_memory(self) -> None:
+        """Uses and frees page cache. A virtual machine may return idle memory to its host, and the
+        first write to such memory would take several times as long as the copy that is measured."""
+        with TemporaryFile(dir=self._local) as file:
+            file.writelines(repeat(bytes(1 << 20), WARM_BYTES >> 20))
+
     def _rows(
         self,
         work: str,
@@ -60,6 +69,7 @@ class Copies:
             name = f"copy-{os.urandom(4).hex()}"
             for program, command in commands(name).items():
                 os.sync()
+                self._warm_memory()
                 rates[program].append(amount / duration_s(command))
                 print(
                     f"round {number + 1}: {work}, {program}: {rates[program][-1]:.0f}", flush=True
@@ -76,20 +86,15 @@ class Copies:
 
     def mounts(self) -> Iterator[list[str]]:
         local, large, shell = self._local, str(self._large), self._cluster.shell
-        ours, lazy, theirs = (local / name for name in ("hdfsd", "lazy", "rclone"))
+        ours, theirs = local / "hdfsd", local / "rclone"
         conf = f"conf={self._cluster.conf}"
-        with (
-            mounted({}, "/", ours, conf),
-            mounted({}, "/", lazy, f"{conf},lazy_sync"),
-            self._rclone(theirs),
-        ):
+        with mounted({}, "/", ours, conf), self._rclone(theirs):
             yield from self._rows(
                 "writing 512 MiB",
                 LARGE_BYTES / 1e6,
                 "MB/s",
                 lambda name: {
                     "`cp` into `hdfsd mount`": ["cp", large, f"{ours}/{name}"],
-                    "the same with `lazy_sync`": ["cp", large, f"{lazy}/{name}"],
                     "`hdfsd dfs -put`": shell("-put", large, f"/{name}"),
                     "`cp` into `rclone mount`": ["cp", large, f"{theirs}/{name}"],
                 },
