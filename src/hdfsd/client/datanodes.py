@@ -2,14 +2,17 @@
 
 from __future__ import annotations
 
+import copy
 import logging
 import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
+from contextlib import contextmanager
 from typing import Protocol
 
-from hdfsd.base.errors import HdfsdError, InvalidEncryptionKey, LinkError
+from hdfsd.base.errors import DeadlineExceeded, HdfsdError, InvalidEncryptionKey, LinkError
 from hdfsd.base.ids import Address
 from hdfsd.client.encryption_keys import EncryptionKeys, NameNode
+from hdfsd.client.idle_streams import IdleStreams
 from hdfsd.client.silence.lost_datanodes import LostDataNodes, Spares
 from hdfsd.config.settings.client import DataTransferSettings
 from hdfsd.config.settings.data_port import PER_NODE_MS, DataPortSecurity
@@ -87,8 +90,16 @@ class DataNodes:
         self.short_circuit: ShortCircuit | None = None
         if settings.domain_socket.short_circuit and settings.domain_socket.path:
             self.short_circuit = ShortCircuit(settings.domain_socket, settings.socket_timeout_ms)
+        self.idle: IdleStreams | None = None
+        """If set, `asked` reuses connections. Whoever sets it must close it."""
         self._failed: dict[str, tuple[hdfs.DatanodeInfoProto, float]] = {}
         self._doubted_s: dict[str, float] = {}
+
+    def with_checksum(self, checksum: ChunkChecksum) -> DataNodes:
+        """Returns a view that writes other checksums, and shares the record of failures."""
+        view = copy.copy(self)
+        view.checksum = checksum
+        return view
 
     def connect(
         self,
@@ -103,6 +114,54 @@ class DataNodes:
         Raises LinkError, PeerError, and RemoteFault if the handshake fails."""
         timeout_ms = timeout_ms or self.timeout_ms(count)
         return self._connect(node, timeout_ms, token or security.TokenProto(), watch)
+
+    @contextmanager
+    def asked(
+        self,
+        node: hdfs.DatanodeInfoProto,
+        request: bytes,
+        count: int = 1,
+        *,
+        token: security.TokenProto,
+        watch: Watch | None,
+    ) -> Iterator[Stream]:
+        """Sends a request that changes nothing, and yields the stream from which the caller must
+        read the whole reply. The other arguments and the errors are those of `connect`."""
+        reused = self._ask_idle(node, request, self.timeout_ms(count), watch)
+        stream = reused or self.connect(node, count, token=token, watch=watch)
+        try:
+            if reused is None:
+                stream.send(request)
+            yield stream
+        except BaseException:
+            stream.close()
+            raise
+        if self.idle is None:
+            stream.close()
+        else:
+            self.idle.keep(stream)
+
+    def _ask_idle(
+        self, node: hdfs.DatanodeInfoProto, request: bytes, timeout_ms: int, watch: Watch | None
+    ) -> Stream | None:
+        """Returns an earlier connection on which the reply to the request has begun. Returns None
+        if there is none, or if the DataNode has closed it, which is no sign of a failure."""
+        if self.idle is None:
+            return None
+        if (stream := self.idle.take(str(Address(self.host_of(node), node.id.xferPort)))) is None:
+            return None
+        try:
+            stream.replace_watch(watch)
+            stream.set_timeouts(timeout_ms, timeout_ms)
+            stream.send(request)
+            stream.make_room(1)
+            stream.fill()
+        except HdfsdError as error:
+            stream.close()
+            if isinstance(error, DeadlineExceeded):
+                raise
+            return None
+        return stream
 
     def watch(self, path: Sequence[hdfs.DatanodeInfoProto], spares: Spares) -> Watch | None:
         """Returns the `watch` for `connect`, which raises DataNodeLost if a DataNode of `path` is

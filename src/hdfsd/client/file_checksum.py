@@ -98,13 +98,10 @@ def _ask(
         for index, node in enumerate(nodes):
             watch = datanodes.watch((node,), nodes[index + 1 :].copy)
             try:
-                stream = datanodes.connect(
-                    node, len(block.locs), token=block.blockToken, watch=watch
-                )
-                try:
-                    return _answer(stream, request)
-                finally:
-                    stream.close()
+                with datanodes.asked(
+                    node, request, len(nodes), token=block.blockToken, watch=watch
+                ) as stream:
+                    return _answer(stream)
             except (LinkError, PeerError, RemoteFault) as error:
                 reasons.append(reason_of(node, error))
                 if isinstance(error, STALE_CREDENTIALS):
@@ -152,8 +149,7 @@ def _group_request(
     )
 
 
-def _answer(stream: Stream, request: bytes) -> data_transfer.OpBlockChecksumResponseProto:
-    stream.send(request)
+def _answer(stream: Stream) -> data_transfer.OpBlockChecksumResponseProto:
     reply = stream.message(data_transfer.BlockOpResponseProto)
     require_success(reply)
     return reply.checksumResponse

@@ -31,7 +31,7 @@ from hdfsd.client.striped.group_reader import StripedFile
 from hdfsd.security.tokens.block_tokens import token_of
 from hdfsd.transfer.handshake import STALE_CREDENTIALS
 from hdfsd.transfer.replica_reads import BadReplica, replied_pieces
-from hdfsd.transfer.stream import Stream
+from hdfsd.transfer.watched_socket import Watch
 from hdfsd.wire.messages import client_datanode, client_namenode, data_transfer, hdfs
 from hdfsd.wire.packets import Op, operation
 
@@ -272,13 +272,8 @@ class BlockReader:
         self, node: hdfs.DatanodeInfoProto, spares: list[hdfs.DatanodeInfoProto]
     ) -> Iterator[bytes]:
         """Yields the bytes from this DataNode, until it fails."""
-        watch = self._datanodes.watch((node,), lambda: spares)
         try:
-            stream = self._datanodes.connect(node, token=self._block.blockToken, watch=watch)
-            try:
-                yield from self._packets(stream)
-            finally:
-                stream.close()
+            yield from self._packets(node, self._datanodes.watch((node,), lambda: spares))
         except BadReplica as error:
             self._failed(node, error)
             report_corrupt(self._namenode, self._block, node)
@@ -296,14 +291,15 @@ class BlockReader:
         self._reasons.append(reason_of(node, error))
         self._datanodes.exclude(node)
 
-    def _packets(self, stream: Stream) -> Iterator[bytes]:
+    def _packets(self, node: hdfs.DatanodeInfoProto, watch: Watch | None) -> Iterator[bytes]:
         request = data_transfer.OpReadBlockProto(
             offset=self._offset,
             len=self._block.b.numBytes - self._offset,
             sendChecksums=self._verify,
         )
         request.header.CopyFrom(self._datanodes.header(self._block))
-        stream.send(operation(Op.READ_BLOCK, request))
-        for piece in replied_pieces(stream, request):
-            self._offset += len(piece)
-            yield piece
+        encoded, token = operation(Op.READ_BLOCK, request), self._block.blockToken
+        with self._datanodes.asked(node, encoded, token=token, watch=watch) as stream:
+            for piece in replied_pieces(stream, request):
+                self._offset += len(piece)
+                yield piece

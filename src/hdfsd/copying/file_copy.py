@@ -111,7 +111,7 @@ class FileCopier:
             self._verify(source, written)
             attributes.apply()
             if written is temporary:
-                self._tally.check()
+                self._tally.check_replacement(target)
                 temporary.handle.move(target.handle, overwrite=True)
         except (HdfsdError, OSError) as error:
             # With -direct, the old target may still be intact if no byte has been written.

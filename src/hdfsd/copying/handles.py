@@ -155,14 +155,7 @@ class HdfsHandle(ClusterHandle):
         return self.filesystem.entries(self.path)
 
     def write(self, chunks: Iterator[bytes], new: NewFile) -> None:
-        # No other thread uses this client, so its checksums can change for one file.
-        datanodes = self.filesystem.datanodes
-        usual = datanodes.checksum
-        datanodes.checksum = new.checksum or usual
-        try:
-            _fill(self.filesystem.create(self.path, new), chunks)
-        finally:
-            datanodes.checksum = usual
+        _fill(self.filesystem.create(self.path, new), chunks)
 
     def append(self, chunks: Iterator[bytes], *, syncs_blocks: bool) -> None:
         _fill(self.filesystem.reopen(self.path, syncs_blocks=syncs_blocks), chunks)

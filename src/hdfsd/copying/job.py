@@ -185,8 +185,7 @@ class Job:
             for (source, status), name in zip(self._sources, names):
                 if not name:
                     copy.wait()  # `add` would delete the temporary files that are still in use.
-                if not rules.excludes(str(source)):
-                    copy.add(source, status, target / name, with_top=with_top or bool(name))
+                copy.add(source, status, target / name, with_top=with_top or bool(name))
             copy.wait()
             if deletes and not (is_one_file or self._tally.failure) and target.status():
                 copy.prune(target, origin_of)

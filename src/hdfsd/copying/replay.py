@@ -16,7 +16,7 @@ from itertools import islice
 from hdfsd.base.errors import AccessControl, IOFault
 from hdfsd.base.paths import RESERVED_RAW
 from hdfsd.copying.attributes import Attributes
-from hdfsd.copying.changes import Changes, upwards
+from hdfsd.copying.changes import Changes
 from hdfsd.copying.places import Place
 from hdfsd.copying.tally import COPY, DELETE, RENAME
 from hdfsd.copying.tree_copy import TreeCopy
@@ -86,7 +86,8 @@ class Replay:
         for old, new in sorted(self._changes.moves.items()):
             self._tally.add(RENAME, self._target / old, str(self._target / new))
         for path, status in self._wanted(self._changes.created | self._changes.modified):
-            if path in self._changes.created or not status.is_directory:
+            is_new = path in self._changes.created and not self._is_excluded(path)
+            if is_new or not status.is_directory:
                 self._tally.add(COPY, self._source / path, str(self._target / path))
 
     def detach(self) -> None:
@@ -165,16 +166,16 @@ class Replay:
             )
         for path, attributes in directories.items():
             self._tally.check()
-            if path or with_top:
+            if (path or with_top) and not self._is_excluded(path):
                 attributes.apply()
 
     def _wanted(self, paths: Iterable[str]) -> Iterator[tuple[str, FileStatus]]:
-        """Yields the paths that the source has and no filter excludes, parents first."""
+        """Yields the paths that the source has, without excluded files, and parents first."""
         for path in sorted(paths):
             self._tally.check()
-            if not self._is_excluded(path) and (status := status_at(self._source / path)):
+            status = status_at(self._source / path)
+            if status and (status.is_directory or not self._is_excluded(path)):
                 yield path, status
 
     def _is_excluded(self, path: str) -> bool:
-        rules = self._copy.rules
-        return any(rules.excludes(str(self._source / above)) for above in upwards(path))
+        return self._copy.rules.excludes(str(self._source / path))

@@ -57,6 +57,10 @@ class Tally:
         if self.is_stopped:
             raise Stopped(self.failure or "the copy was interrupted")
 
+    def check_replacement(self, file: Place) -> None:
+        """Works like `check`, just before a copy takes the place of whatever is at this path."""
+        self.check()
+
     def show(self, event: str, place: Place, detail: str) -> None:
         """Reports an event. Only one thread at a time calls this."""
 

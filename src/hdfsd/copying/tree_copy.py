@@ -6,10 +6,11 @@ So memory does not grow with the number of files.
 
 from __future__ import annotations
 
+import os
 import queue
 import threading
 from collections.abc import Callable, Container, Iterator
-from contextlib import AbstractContextManager, closing
+from contextlib import AbstractContextManager, closing, contextmanager, suppress
 from dataclasses import dataclass
 from itertools import islice
 from typing import Self
@@ -19,7 +20,8 @@ from hdfsd.copying.attributes import Attributes
 from hdfsd.copying.file_copy import FileCopier
 from hdfsd.copying.places import Clients, Place
 from hdfsd.copying.rules import Rules
-from hdfsd.copying.tally import DELETE, MKDIR, Stopped, Tally, reading
+from hdfsd.copying.shared_clients import SharedClients
+from hdfsd.copying.tally import DELETE, MKDIR, Stopped, Tally, Unreadable, reading
 from hdfsd.fs.filesystem_types import FileStatus
 
 LISTED_MAX = 10_000
@@ -56,6 +58,7 @@ class TreeCopy:
         predecessors, and leaves those of other jobs alone."""
         self.rules, self.tally, self.job = rules, tally, job
         self._clients, self._prefix = clients, temporary_prefix(job)
+        self._shared = SharedClients(clients.filesystems, rules.workers)
         self._files: queue.Queue[_Entry | None] = queue.Queue()
         self._room = threading.Semaphore(rules.workers * 4)
         self._workers: list[threading.Thread] = []
@@ -72,6 +75,7 @@ class TreeCopy:
         is_interrupted = kind is not None and not issubclass(kind, Exception)
         for worker in self._workers:
             worker.join(STOP_S / len(self._workers) if is_interrupted else None)
+        self._shared.close()
 
     def wait(self) -> None:
         """Waits for the files that have been added. Raises Stopped."""
@@ -80,6 +84,13 @@ class TreeCopy:
 
     def recording_failure(self, place: Place) -> AbstractContextManager[None]:
         return self.tally.recording_failure(place, ignores_unreadable=self.rules.ignores_unreadable)
+
+    @contextmanager
+    def _searching(self, source: Place) -> Iterator[None]:
+        """Records the failure of a directory. An excluded one need not be readable."""
+        ignored = [Unreadable] if self.rules.excludes(str(source)) else []
+        with self.recording_failure(source), suppress(*ignored):
+            yield
 
     def add(
         self,
@@ -100,27 +111,35 @@ class TreeCopy:
                 levels.pop()
             elif entry.status.is_directory:
                 levels.append(self._enter(entry, skipped))
-            else:
+            elif not self.rules.excludes(str(entry.source)):
                 self._hand_over(entry)
 
     def _enter(self, directory: _Entry, skipped: Container[Place]) -> Iterator[_Entry]:
-        """Creates the copy of a directory, and yields its children."""
-        is_walked = False
-        with self.recording_failure(directory.source):
-            self._prepare(directory)
-            find = self.tidy(directory.target) if directory.present else lambda name: None
+        """Creates the copy of a directory, and yields its children. As in Hadoop, an excluded
+        directory is searched too, and is created only for a child that is not excluded."""
+        is_walked, is_excluded = False, self.rules.excludes(str(directory.source))
+        directory.gets_attributes &= not is_excluded
+        with self._searching(directory.source):
+            find = None if is_excluded else self._prepare(directory)
             for status in _source_entries(directory.source):
                 source, target = directory.source / status.name, directory.target / status.name
-                if source not in skipped and not self.rules.excludes(str(source)):
-                    child = _Entry(source, status, target, find(status.name), directory)
-                    with self._counting:
-                        directory.unfinished += 1
-                    yield child
+                is_wanted = not self.rules.excludes(str(source))
+                if source in skipped or not (is_wanted or status.is_directory):
+                    continue
+                if find is None and is_wanted:
+                    directory.present = directory.target.status()
+                    find = self._prepare(directory)
+                present = find(status.name) if find else None
+                child = _Entry(source, status, target, present, directory)
+                with self._counting:
+                    directory.unfinished += 1
+                yield child
             is_walked = True
         directory.gets_attributes &= is_walked
         self._finish(directory)
 
-    def _prepare(self, directory: _Entry) -> None:
+    def _prepare(self, directory: _Entry) -> Lookup:
+        """Makes a target directory ready, and returns the function that finds its entries."""
         _require_same_kind(directory)
         if not self.rules.dry_run:
             attributes = self._attributes(directory)
@@ -131,6 +150,8 @@ class TreeCopy:
                 attributes.prepare_directory()
         if directory.present is None:
             self.tally.add(MKDIR, directory.target)
+            return lambda name: None
+        return self.tidy(directory.target)
 
     def _attributes(self, entry: _Entry) -> Attributes:
         return Attributes(self.rules, entry.source, entry.status, entry.target)
@@ -155,7 +176,9 @@ class TreeCopy:
             self._workers.append(worker)
 
     def _work(self) -> None:
+        _schedule_as_batch()
         copier = FileCopier(self.rules, self.tally, self._prefix)
+        self._clients.filesystems = self._shared.for_worker()
         with closing(self._clients):
             while (file := self._files.get()) is not None:
                 self._room.release()
@@ -196,7 +219,7 @@ class TreeCopy:
                 levels.append(self._prune_copy(*pair))
 
     def _prune_copy(self, source: Place, target: Place) -> Iterator[tuple[Place, Place]]:
-        with self.recording_failure(source):
+        with self._searching(source):
             known = {one.name: one for one in islice(_source_entries(source), LISTED_MAX)}
             deletions = self.tally.events[DELETE]
             yield from self._prune(target, source.__truediv__, _lookup(source, known))
@@ -211,17 +234,25 @@ class TreeCopy:
         for entry in target.handle.entries():
             self.tally.check()
             child, origin = target / entry.name, origin_of(entry.name)
-            if self.rules.excludes(str(child)) or self.rules.excludes(str(origin or child)):
-                continue
-            if origin is None or not find(entry.name):
+            if origin is None or (found := find(entry.name)) is None:
+                if self.rules.excludes(str(child)) or self.rules.excludes(str(origin or child)):
+                    continue
                 if origin is not None and origin.parent.status() is None:
                     raise Stopped(f"the source {origin.parent} has vanished")
                 with self.recording_failure(child):
                     if not self.rules.dry_run:
                         child.handle.delete()
                     self.tally.add(DELETE, child)
-            elif entry.is_directory and not entry.is_link:
+            elif entry.is_directory and found.is_directory and not entry.is_link:
                 yield origin, child
+
+
+def _schedule_as_batch() -> None:
+    """Tells Linux that this thread need not interrupt others when it wakes up. It would mostly
+    just wait for the GIL. Its share of the processor stays the same."""
+    with suppress(AttributeError, OSError):
+        if os.sched_getscheduler(0) == os.SCHED_OTHER:
+            os.sched_setscheduler(0, os.SCHED_BATCH, os.sched_param(0))
 
 
 def _source_entries(directory: Place) -> Iterator[FileStatus]:

@@ -5,7 +5,7 @@ from __future__ import annotations
 
 import os
 import posixpath
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from typing import Any
@@ -337,7 +337,8 @@ class HdfsFileSystem:
             favored_nodes=new.favored_nodes,
             syncs_blocks=bool(new.flags & FLAGS["SYNC_BLOCK"]),
         )
-        return writer_of(self._call, self._datanodes, file, created, self._cipher_of)
+        datanodes = self._datanodes.with_checksum(new.checksum) if new.checksum else self._datanodes
+        return writer_of(self._call, datanodes, file, created, self._cipher_of)
 
     def _create(self, path: str, new: NewFile) -> client_namenode.CreateResponseProto:
         request = create_request(path, new, self._datanodes.client_name, self._settings)
@@ -542,7 +543,11 @@ AnyFileSystem = StoringFileSystem | ViewFileSystem
 class FileSystems:
     """The file systems of one command, created when first needed."""
 
-    def __init__(self, conf: Configuration) -> None:
+    def __init__(
+        self, conf: Configuration, borrow: Callable[[str], HdfsFileSystem] | None = None
+    ) -> None:
+        """`borrow` returns the client for the authority of an hdfs:// URI. Its owner closes it."""
+        self._borrow = borrow
         self.conf = conf
         self.settings = ClientSettings.from_configuration(conf)
         self._made: dict[str, AnyFileSystem] = {}
@@ -585,6 +590,8 @@ class FileSystems:
         if scheme == "hdfs":
             if authority in self.conf.get_list("dfs.nameservices"):
                 namenodes(self.conf, authority)  # This refuses a nameservice without RPC.
+            if self._borrow is not None:
+                return self._borrow(authority)
             return HdfsFileSystem(self.conf, self.settings, authority)
         # HTTP and TLS would slow down the start of all other commands.
         from hdfsd.fs.webhdfs.client import WebHdfsClient
@@ -600,7 +607,8 @@ class FileSystems:
     def close(self) -> None:
         """Closes all connections."""
         for made in self._made.values():
-            if not isinstance(made, ViewFileSystem):
+            is_borrowed = self._borrow is not None and isinstance(made, HdfsFileSystem)
+            if not (is_borrowed or isinstance(made, ViewFileSystem)):
                 made.close()
 
 

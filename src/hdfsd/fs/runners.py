@@ -16,6 +16,8 @@ from hdfsd.io.daemon_threads import in_daemon_thread
 
 T = TypeVar("T")
 CleanUp = Callable[[], Coroutine[Any, Any, None]]
+Batch = list[tuple[Coroutine[Any, Any, Any], concurrent.futures.Future[Any]]]
+HOLD_S = 0.005
 
 
 class Runner(Protocol):
@@ -72,7 +74,7 @@ class ThreadRunner:
                 raise LinkError("Filesystem closed")
             self._submitter = threading.current_thread()
             try:
-                future = asyncio.run_coroutine_threadsafe(call, self._started_loop())
+                future = self._submit(call, self._started_loop())
             finally:
                 self._submitter = None
         try:
@@ -88,6 +90,11 @@ class ThreadRunner:
             future.cancel()
             # The future and the traceback of its error would otherwise form a reference cycle.
             del future
+
+    def _submit(
+        self, call: Coroutine[Any, Any, T], loop: asyncio.AbstractEventLoop
+    ) -> concurrent.futures.Future[T]:
+        return asyncio.run_coroutine_threadsafe(call, loop)
 
     def _started_loop(self) -> asyncio.AbstractEventLoop:
         if self._loop is None:
@@ -112,6 +119,54 @@ class ThreadRunner:
             loop.call_soon_threadsafe(loop.stop)
             self._thread.join()
             loop.close()
+
+
+class BatchingRunner(ThreadRunner):
+    """A runner for many threads that need throughput. It holds calls back until a batch is full,
+    or for HOLD_S at most, so that they leave in one packet."""
+
+    def __init__(self, batch_size: int) -> None:
+        super().__init__()
+        self._batch_size = batch_size
+        self._held: Batch = []
+
+    def _submit(
+        self, call: Coroutine[Any, Any, T], loop: asyncio.AbstractEventLoop
+    ) -> concurrent.futures.Future[T]:
+        outcome: concurrent.futures.Future[T] = concurrent.futures.Future()
+        outcome.set_running_or_notify_cancel()
+        batch = self._held
+        batch.append((call, outcome))
+        if len(batch) == self._batch_size:
+            loop.call_soon_threadsafe(self._start, batch)
+        elif len(batch) == 1:
+            loop.call_soon_threadsafe(loop.call_later, HOLD_S, self._start, batch)
+        return outcome
+
+    def _start(self, batch: Batch) -> None:
+        with self._lock:
+            if batch is not self._held:
+                return
+            self._held = []
+        for call, outcome in batch:
+            asyncio.create_task(call).add_done_callback(partial(_pass_on, outcome))
+
+    def close(self, clean_up: CleanUp | None) -> None:
+        with self._lock:
+            self._is_closed = True
+            batch, self._held = self._held, []
+        for call, outcome in batch:
+            call.close()
+            outcome.set_exception(concurrent.futures.CancelledError())
+        super().close(clean_up)
+
+
+def _pass_on(outcome: concurrent.futures.Future[T], task: asyncio.Task[T]) -> None:
+    error = concurrent.futures.CancelledError() if task.cancelled() else task.exception()
+    if error is None:
+        outcome.set_result(task.result())
+    else:
+        outcome.set_exception(error)
 
 
 async def _wind_up(clean_up: CleanUp | None) -> None:

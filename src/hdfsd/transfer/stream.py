@@ -108,6 +108,11 @@ class Stream:
         self._channel = self._watched = WatchedSocket(self._sock, watch)
         self.set_timeouts(receive_ms, send_ms)
 
+    def replace_watch(self, watch: Watch | None) -> None:
+        """Gives a watched connection the watch of its next request."""
+        if self._watched is not None and watch is not None:
+            self._watched.watch = watch
+
     def _authenticate(self, handshake: ClientHandshake) -> None:
         self.send(handshake.opening())
         self.send(handshake.respond(self.message(SaslMessage)))

@@ -30,7 +30,7 @@ class WatchedSocket:
 
     def __init__(self, sock: socket.socket, watch: Watch) -> None:
         self.receive_ms = self.send_ms = 0
-        self._watch = watch
+        self.watch = watch
         self._sock = sock
         self._error: DeadlineExceeded | None = None
 
@@ -65,6 +65,6 @@ class WatchedSocket:
         if (time.monotonic() - began_s) * 1000 >= (limit_ms or math.inf):
             raise BlockingIOError
         try:
-            self._watch.check()
+            self.watch.check()
         except DeadlineExceeded as error:
             self._error = error

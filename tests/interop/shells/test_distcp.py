@@ -42,6 +42,7 @@ IN_SOAK = (
     "-update -skipcrccheck -m 2 -bandwidth 5 @/src @/dst",
     "-overwrite -delete -direct @/src @/dst",
     "-atomic -tmp @/other @/src @/new",
+    "-pp -filters filters @/src @/new",
     "-f @/list @/new",
     "-update -rdiff s2 s1 @/src @/src",
     "-update -diff s2 s1 @/src @/copy",
@@ -87,8 +88,10 @@ def must(conf: Path, line: str) -> str:
 def prepare(top: Place, *, with_snapshots: bool) -> None:
     hdfs, source = top.hdfs, (top / "src").path
     files = {"a": b"first", "sub/grown": b"12345", "sub/x.tmp": b"", "skip.tmp/in": b""}
+    files |= {"all.tmp/x.tmp": b"", "skip.tmp/deep.tmp/in": b""}
     put(top / "src", files)
     put(top / "dst", {"a": b"FIRST", "sub/grown": b"12", "extra": b"", "sub/x.tmp": b""})
+    put(top, {"dst/skip.tmp/extra": b""})
     put(top, {"other/o": b"", "list": f"{top}/src/sub\n{top}/other/o\n".encode()})
     if with_snapshots:
         put(top / "copy", files)
@@ -115,7 +118,7 @@ def prepare(top: Place, *, with_snapshots: bool) -> None:
     "line", [*IN_GATE, *(pytest.param(line, marks=pytest.mark.soak) for line in IN_SOAK)]
 )
 def test_both_tools_agree(module_hadoop: Hadoop, conf: Path, top: Place, line: str) -> None:
-    (module_hadoop.root / "filters").write_text(".*\\.tmp(/.*)?\n")
+    (module_hadoop.root / "filters").write_text(".*\\.tmp\n")
     results, errors = [], b""
     for tool in (HADOOP, HDFSD):
         prepare(own := top / tool, with_snapshots="diff" in line)
@@ -158,8 +161,9 @@ def test_a_mirror_of_hadoop(conf: Path, top: Place) -> None:
 @pytest.mark.usefixtures("fuse")
 def test_a_mount_of_hadoop(conf: Path, top: Place, tmp_path: Path) -> None:
     top.handle.make_directory()
-    with mounted(os.environ, str(top), tmp_path / "top", f"conf={conf}"):
-        script = """mkdir d; echo old >d/f; echo one >d/f; echo two >>d/f; cp -a d e
+    with mounted(os.environ, str(top), tmp_path / "top", f"conf={conf},dfs.blocksize=1m"):
+        script = """mkdir d; head -c 2M /dev/zero >d/large; sync d/large
+            echo old >d/f; echo one >d/f; echo two >>d/f; cp -a d e
             printf O | dd of=e/f conv=notrunc,fsync status=none; mv e/f g; rm -r d e; cat g"""
         assert shell(script, tmp_path / "top") == "One\ntwo\n"
     assert contents(top) == {"g": b"One\ntwo\n"}

@@ -44,8 +44,8 @@ def top(hdfs_cluster: Cluster, tmp_path: Path) -> Iterator[Place]:
 def run(hdfs_cluster: Cluster, top: Place) -> Run:
     """Returns a function that runs a command line, in which @ stands for the test's directory."""
 
-    def run(line: str, code: int = 0) -> str:
-        done = run_hdfsd(*line.replace("@", top.path).split(), env=hdfs_cluster.env)
+    def run(line: str, code: int = 0, **env: str) -> str:
+        done = run_hdfsd(*line.replace("@", top.path).split(), env={**hdfs_cluster.env, **env})
         assert done.returncode == code, done.stderr.decode()
         return (done.stderr + done.stdout).decode()
 
@@ -91,6 +91,17 @@ def test_checksums_are_compared_across_layouts(hdfs_cluster: Cluster, top: Place
     for options, data in (("", b"first"), ("-update -skipcrccheck", b"other")):
         run(f"distcp {options} /.reserved/raw@/zone/a /.reserved/raw@-raw/zone")
         assert contents(top.at(f"{top.path}-raw/zone"))["a"] == data
+
+
+def test_a_filter_judges_each_path_by_itself(top: Place, run: Run, tmp_path: Path) -> None:
+    put(top / "in", {"a.tmp/b.tmp/kept": b"1", "a.tmp/c.tmp": b"", "locked.tmp/x": b""})
+    run("dfs -chmod 700 @/in/locked.tmp")
+    (tmp_path / "filters").write_text(r".*\.tmp")
+    line = f"distcp -update -delete -filters {tmp_path}/filters @/in file://{tmp_path}/out"
+    assert "1 copied" in run(line, HADOOP_USER_NAME="ann")
+    (tmp_path / "out/a.tmp/extra").touch()
+    assert "0 copied, 1 skipped" in run(line, HADOOP_USER_NAME="ann")
+    assert sorted(one.name for one in (tmp_path / "out").rglob("*")) == ["a.tmp", "b.tmp", "kept"]
 
 
 def test_a_vanished_source_deletes_nothing(top: Place) -> None:

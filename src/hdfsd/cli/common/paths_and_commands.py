@@ -11,6 +11,7 @@ import sys
 from collections.abc import Callable, Generator, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field
+from functools import partial
 from typing import ClassVar, TypeVar
 from urllib.parse import unquote
 
@@ -18,7 +19,6 @@ from hdfsd.base import uris
 from hdfsd.base.command_syntax import MANY, Argument, Option, Source, Syntax
 from hdfsd.base.errors import HadoopIllegalArgument, HdfsdError, RemoteFault
 from hdfsd.base.globs import (
-    component_regex,
     expand_braces_with_slashes,
     has_wildcard,
     is_pattern,
@@ -28,6 +28,7 @@ from hdfsd.cli.common.standard_output import output_error
 from hdfsd.fs.filesystem_types import FileStatus, StoringFileSystem, must_be_utf8, status_or_none
 from hdfsd.fs.filesystems import AnyFileSystem, FileSystems
 from hdfsd.fs.local_filesystem import LocalFileSystem
+from hdfsd.fs.matching import matching
 from hdfsd.fs.view_filesystem import ViewFileSystem
 
 T = TypeVar("T")
@@ -205,10 +206,11 @@ def expand(filesystems: FileSystems, text: str) -> list[Item]:
         if status is None:
             return [Item(filesystem, text, path, None)]
         return [Item(filesystem, _as_typed(filesystem, text, path), path, status)]
+    matches = partial(matching, partial(status_or_none, filesystem), filesystem.children)
     found = {
         status.path: status
         for pattern in expand_braces_with_slashes(text)
-        for status in _matches(filesystem, absolute(filesystem, pattern))
+        for status in matches(absolute(filesystem, pattern)).values()
     }
     if not found and not has_wildcard(text):
         name = unescape(text)
@@ -227,26 +229,6 @@ def _refuse_colons(text: str) -> None:
     for name in names:
         if ":" in name and not has_wildcard(name):
             raise UsageError(f"java.net.URISyntaxException: Relative path in absolute URI: {name}")
-
-
-def _matches(filesystem: AnyFileSystem, pattern: str) -> Iterable[FileStatus]:
-    root = status_or_none(filesystem, "/")
-    candidates = [] if root is None else [root]
-    for component in pattern.strip("/").split("/"):
-        found: list[FileStatus] = []
-        for directory in candidates:
-            if not directory.is_directory:
-                continue
-            if has_wildcard(component):
-                regex = component_regex(component)
-                children = filesystem.children(directory.path)
-                found += [child for child in children if regex.fullmatch(child.name)]
-            else:
-                path = posixpath.join(directory.path, unescape(component))
-                status = status_or_none(filesystem, path)
-                found += [] if status is None else [status]
-        candidates = found
-    return candidates
 
 
 def _as_typed(filesystem: AnyFileSystem, text: str, path: str) -> str:

@@ -13,11 +13,8 @@ from dataclasses import replace
 from hdfsd.base.control_characters import one_line
 from hdfsd.base.errors import HdfsdError
 from hdfsd.base.globs import (
-    component_regex,
     expand_braces_with_slashes,
-    has_wildcard,
     is_pattern,
-    unescape,
 )
 from hdfsd.base.java.patterns import java_pattern
 from hdfsd.cli.common.interruptions import cleaning_up_at_signals
@@ -29,6 +26,7 @@ from hdfsd.copying.job import FAILED, Job, Refused
 from hdfsd.copying.places import Clients, Place
 from hdfsd.copying.tally import reason_of
 from hdfsd.fs.local_filesystem import chunks_of
+from hdfsd.fs.matching import matching
 from hdfsd.io.site import configuration_of
 from hdfsd.io.small_files import BYTES_MAX, read_small
 
@@ -100,16 +98,11 @@ def _matches(clients: Clients, text: str) -> list[Place]:
 def _expanded(pattern: Place) -> list[Place]:
     if not is_pattern(pattern.path):
         return [pattern]
-    found = [pattern.at("/")]
-    for component in pattern.path.strip("/").split("/"):
-        directories = [one for one in found if (status := one.status()) and status.is_directory]
-        if has_wildcard(component):
-            glob = component_regex(component)
-            children = (one / entry.name for one in directories for entry in one.handle.entries())
-            found = [child for child in children if glob.fullmatch(child.name)]
-        else:
-            found = [one / unescape(component) for one in directories]
-    return [one for one in found if one.status()]
+    at = pattern.at
+    found = matching(
+        lambda path: at(path).status(), lambda path: at(path).handle.entries(), pattern.path
+    )
+    return list(map(at, found))
 
 
 def _listed_sources(listing: Place) -> list[str]:

@@ -85,5 +85,5 @@ def progress_bar(tally: Tally, sources: Sequence[Place], rules: Rules) -> Iterat
 
 
 def _cost(source: Place, rules: Rules) -> int:
-    found = source.walk(skips=lambda path: rules.excludes(str(source / path)))
-    return sum(status.length + FILE_COST_BYTES for _, status in found if not status.is_directory)
+    found = (one for path, one in source.walk() if not rules.excludes(str(source / path)))
+    return sum(status.length + FILE_COST_BYTES for status in found if not status.is_directory)
