@@ -90,6 +90,32 @@ class Audit:
         return source.handle.crc(status.length) == target.handle.crc(status.length)
 
 
+class ReplacementGuard:
+    """Checks a file of the target just before a round replaces it. An audit would come too late
+    for a change that someone has made during the round."""
+
+    def __init__(self, plan: Changes, source: Place, target: Place, last: str) -> None:
+        """`source` is the snapshot that the plan leads to, and `last` names the previous one."""
+        self._source, self._target, self._last = source, target, last
+        self._earlier = plan.reversed().later
+
+    def may_replace(self, file: Place) -> bool:
+        """Returns whether one of the two snapshots has all bytes of the file, if it exists."""
+        if (present := file.status()) is None:
+            return True
+        path = posixpath.relpath(file.path, self._target.path)
+        copies = [self._target.in_snapshot(self._last) / self._earlier(path)] if self._last else []
+        return any(_has_bytes_of(one, file, present) for one in (*copies, self._source / path))
+
+
+def _has_bytes_of(other: Place, file: Place, status: FileStatus) -> bool:
+    if (found := status_at(other)) is None or found.is_directory or status.is_directory:
+        return False
+    if (found.length, found.modified_ms) == (status.length, status.modified_ms):
+        return True
+    return other.handle.crc(status.length) == file.handle.crc(status.length)
+
+
 def _entries(
     top: Place, changes: Changes, known: Container[str] = ()
 ) -> Iterator[tuple[str, FileStatus]]:

@@ -18,6 +18,7 @@ from hdfsd.copying.changes import EVERYTHING, Changes
 from hdfsd.copying.places import Place
 from hdfsd.copying.replay import Replay, changes_between, status_at, with_hidden_moves
 from hdfsd.copying.tally import Tally
+from hdfsd.mirror.audit import ReplacementGuard
 from hdfsd.mirror.state import NeedsOperator, Step
 from hdfsd.mirror.target import CANDIDATE, Target, now_ms, open_files_in, snapshots_of
 
@@ -91,8 +92,10 @@ class Rounds:
         growing = target.records.open_files(name)
         if is_continued:
             target.refuse(target.audit(plan, source, growing=growing).foreign())
-        with target.copying(target.state.job) as copy:
-            replay = Replay(copy, plan, source, target.stored(target.place))
+        top = target.stored(target.place)
+        guard = ReplacementGuard(plan, source, top, target.state.last)
+        with target.copying(target.state.job, guard.may_replace) as copy:
+            replay = Replay(copy, plan, source, top)
             if target.state.step is Step.DETACH:
                 replay.detach()
                 target.save(step=Step.FILL)

@@ -7,7 +7,7 @@ source's snapshot of that name, wherever a process was killed.
 from __future__ import annotations
 
 import time
-from collections.abc import Container, Iterable, Iterator
+from collections.abc import Callable, Container, Iterable, Iterator
 from contextlib import contextmanager
 from dataclasses import replace
 from itertools import islice
@@ -20,7 +20,7 @@ from hdfsd.copying.changes import EVERYTHING, Changes
 from hdfsd.copying.places import Place
 from hdfsd.copying.replay import Replay, changes_between, with_hidden_moves
 from hdfsd.copying.rules import Kept, Rules
-from hdfsd.copying.tally import Tally
+from hdfsd.copying.tally import Stopped, Tally
 from hdfsd.copying.tree_copy import TreeCopy
 from hdfsd.mirror.audit import Audit
 from hdfsd.mirror.lock import Lock
@@ -41,6 +41,7 @@ RECOVERY_S = 120.0
 """How long `restore` waits until the NameNode has closed the open files."""
 NAMED_MAX = 10
 """The most changes that a message names."""
+Guard = Callable[[Place], bool]
 
 
 def now_ms() -> int:
@@ -58,13 +59,20 @@ def open_files_in(directory: Place) -> frozenset[str]:
 
 
 class _LockedTally(Tally):
-    def __init__(self, lock: Lock) -> None:
+    def __init__(self, lock: Lock, may_replace: Guard | None) -> None:
         super().__init__()
-        self._target_lock = lock
+        self._target_lock, self._may_replace = lock, may_replace
+        self.foreign: list[str] = []
 
     def check(self) -> None:
         super().check()
         self._target_lock.check()
+
+    def check_replacement(self, file: Place) -> None:
+        if self._may_replace is not None and not self._may_replace(file):
+            self.foreign.append(file.path.removeprefix(RESERVED_RAW))
+            raise Stopped(f"someone has changed {file}")
+        self.check()
 
 
 class Target:
@@ -89,11 +97,15 @@ class Target:
         return place.at(RESERVED_RAW + place.path.rstrip("/")) if self.state.is_raw else place
 
     @contextmanager
-    def copying(self, job: str) -> Iterator[TreeCopy]:
-        """Provides a copy that stops when the lock is lost. Raises IOFault if a file has failed."""
-        tally = _LockedTally(self._lock)
-        with TreeCopy(self.place.clients, self._rules, tally, job) as copy:
-            yield copy
+    def copying(self, job: str, may_replace: Guard | None = None) -> Iterator[TreeCopy]:
+        """Provides a copy that stops when the lock is lost. Raises IOFault if a file has failed,
+        and NeedsOperator if `may_replace` has refused one."""
+        tally = _LockedTally(self._lock, may_replace)
+        try:
+            with TreeCopy(self.place.clients, self._rules, tally, job) as copy:
+                yield copy
+        finally:
+            self.refuse(tally.foreign)
         if tally.failure:
             raise IOFault(tally.failure)
 

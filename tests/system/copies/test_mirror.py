@@ -230,17 +230,17 @@ def test_kills_of_the_mirror_and_of_daemons(
     pair.assert_equal()
 
 
-@pytest.mark.parametrize("moment", ["between rounds", "after a crash", "within a round"])
+@pytest.mark.parametrize(
+    "moment", ["between rounds", "after a crash", "before its copy", "after its copy"]
+)
 def test_a_changed_target_stops_the_mirror(pair: Pair, moment: str) -> None:
     put(pair.source, {"a": b"from the source"})
     if moment == "after a crash":
         assert is_cut_off(pair, "addBlock")
-    if moment == "within a round":
-        fill = Replay.fill
+    if name := {"before its copy": "attach", "after its copy": "fill"}.get(moment):
+        step = getattr(Replay, name)
         with pytest.MonkeyPatch.context() as patched, pytest.raises(NeedsOperator):
-            patched.setattr(
-                Replay, "fill", lambda one: (fill(one), put(pair.target, {"a": b"mine"}))
-            )
+            patched.setattr(Replay, name, lambda one: (step(one), put(pair.target, {"a": b"mine"})))
             pair.round()
     else:
         put(pair.target, {"a": b"mine"})
@@ -330,6 +330,17 @@ def test_a_new_zone_as_the_target(clusters: dict[str, Cluster], pair: Pair) -> N
     pair.once()
     pair.assert_equal()
     assert contents(pair.target.at("/.reserved/raw/own"))["a"] != FILES["b"]
+
+
+@pytest.mark.usefixtures("kerberos")
+def test_a_copy_and_its_mirror_with_kerberos(tmp_path: Path) -> None:
+    for number in range(30):
+        (tmp_path / f"{number:02}").write_text(f"{number} ")
+    options = {"journalnodes": 1, "datanodes": 1, "settings": PATIENT, "timeout": PATIENCE_S}
+    with Cluster(secure=True, **options) as cluster:
+        for line in (f"distcp file://{tmp_path} /a", "mirror --once /a /b", "dfs -cat /b/*"):
+            printed = output_of(run_hdfsd(*line.split(), env=cluster.env))
+    assert printed.split() == list(map(str, range(30)))
 
 
 def test_the_drill_of_the_manual(clusters: dict[str, Cluster], tmp_path: Path) -> None:
