@@ -175,7 +175,7 @@ def command_rows(
         yield name, PARTLY if notes else BUILT, "; ".join(notes)
     for name in ours:
         if name not in known:
-            yield name, BUILT, "only in hdfsd"
+            yield name, BUILT, "`hadoop distcp` in Hadoop" if name == "distcp" else "only in hdfsd"
 
 
 def table(header: Row, rows: Iterator[Row]) -> list[str]:
