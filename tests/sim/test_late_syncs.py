@@ -96,7 +96,7 @@ class Story:
     def _sync(self) -> None:
         for block in self.unsynced:
             try:
-                block.sync()
+                block.sync("/f")
             except IOFault:
                 assert self._fails_early
                 self.promised.remove(block.located.offset // len(BLOCK))

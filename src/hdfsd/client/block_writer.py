@@ -37,6 +37,8 @@ log = logging.getLogger(__name__)
 
 RESTART_POLL_S = 0.25
 LATE_SYNC_AGE_S_MAX = 20
+"""The longest time that the write of a block may take if it is to be synced later. Its token may
+last only a minute, and must still be valid when a mount syncs the block after up to 35 s."""
 LATE_SYNC_BYTES_MIN = 1 << 20
 """Shorter blocks are synced at their end, which costs less than further connections."""
 
@@ -388,8 +390,7 @@ class BlockWriter(PipelineWriter):
         return self._located.b
 
     def _can_sync_later(self) -> bool:
-        """Returns whether a later sync is possible and worth its cost. It needs the token of the
-        write, so a slowly written block does not qualify: its token may expire soon."""
+        """Returns whether a later sync is possible and worth its cost."""
         connection = self._connection
         is_offered = isinstance(connection, BlockConnection) and connection.can_sync_later
         is_young = time.monotonic() < self._began_s + LATE_SYNC_AGE_S_MAX

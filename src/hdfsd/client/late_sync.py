@@ -6,17 +6,20 @@ docs/reference/protocol.md#syncing-a-finished-block.
 
 from __future__ import annotations
 
+import logging
 from collections.abc import Sequence
 from contextlib import ExitStack, closing
 from dataclasses import dataclass
 
 from hdfsd.base.errors import HdfsdError, IOFault
-from hdfsd.client.datanodes import DataNodes, name_of
+from hdfsd.client.datanodes import DataNodes, located_again, name_of
 from hdfsd.client.pipeline import reason_of
 from hdfsd.transfer.replica_reads import require_success
 from hdfsd.transfer.stream import Stream
 from hdfsd.wire.messages import data_transfer, hdfs
 from hdfsd.wire.packets import Op, operation
+
+log = logging.getLogger(__name__)
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -27,14 +30,41 @@ class UnsyncedBlock:
     located: hdfs.LocatedBlockProto
     nodes: Sequence[hdfs.DatanodeInfoProto]
 
-    def sync(self) -> None:
-        """Lets all DataNodes sync the block at the same time. As in a pipeline, failed ones are
-        left out. Raises IOFault if none has the whole block on its disk."""
+    def sync(self, path: str) -> None:
+        """Returns when at least one DataNode has the whole block on its disk, or if the file at
+        `path` no longer contains the block. Raises HdfsdError."""
+        asked, reasons = len(self.nodes), self._ask(self.nodes)
+        if len(reasons) == asked:
+            if (holders := self._present_holders(path)) is None:
+                return
+            known = {node.id.datanodeUuid for node in self.nodes}
+            others = [node for node in holders if node.id.datanodeUuid not in known]
+            asked, reasons = asked + len(others), reasons + self._ask(others)
+        name, causes = name_of(self.located.b), "; ".join(reasons)
+        if len(reasons) == asked:
+            raise IOFault(f"no DataNode has synced {name}: {causes}")
+        if reasons:
+            log.warning(
+                "only %d of %d DataNodes have synced %s: %s",
+                asked - len(reasons),
+                asked,
+                name,
+                causes,
+            )
+
+    def _present_holders(self, path: str) -> Sequence[hdfs.DatanodeInfoProto] | None:
+        """Returns None if a truncation has removed the block, or has replaced it by a copy."""
+        assert self.datanodes.namenode is not None
+        found = located_again(self.datanodes.namenode, path, self.located)
+        return None if found is self.located else found.locs
+
+    def _ask(self, nodes: Sequence[hdfs.DatanodeInfoProto]) -> list[str]:
+        """Lets these DataNodes sync at the same time. Returns one reason for each that fails."""
         header = self.datanodes.header(self.located).baseHeader
         request = operation(Op.SYNC_BLOCK, data_transfer.OpCopyBlockProto(header=header))
         asked, reasons = [], []
         with ExitStack() as streams:
-            for node in self.nodes:
+            for node in nodes:
                 try:
                     stream = streams.enter_context(closing(self._connect(node)))
                     stream.send(request)
@@ -46,8 +76,7 @@ class UnsyncedBlock:
                     require_success(stream.message(data_transfer.BlockOpResponseProto))
                 except HdfsdError as error:
                     reasons.append(reason_of(node, error))
-        if len(reasons) == len(self.nodes):
-            raise IOFault(f"no DataNode has synced {name_of(self.located.b)}: {'; '.join(reasons)}")
+        return reasons
 
     def _connect(self, node: hdfs.DatanodeInfoProto) -> Stream:
         watch = self.datanodes.watch((node,), lambda: self.nodes)

@@ -131,7 +131,6 @@ class OpenFile:
                 self.finish(remote.path)
             elif not remote.as_writer(partial(remote.hdfs.truncate, remote.path, length)):
                 self._await_recovery(remote)
-            self._write_back.note_truncation(self._key, length)
         self.length = length
 
     def _prepare(self, remote: Remote) -> None:
@@ -211,7 +210,7 @@ class OpenFile:
             self.finish(path)  # Only closing a striped file writes its last stripe.
         else:
             self._send(partial(FileWriter.flush, sync=True), FileWriter.update_length)
-        self._write_back.sync(self._key)
+        self._write_back.sync(self._key, path)
 
     def finish(self, path: str) -> None:
         """Closes the file in HDFS. A later write opens it again."""

@@ -38,7 +38,7 @@ class MountOptions:
     timeout_s: float = 60.0
     rewrite_bytes_max: int = 64 << 20
     syncs_blocks: bool = True
-    """Whether a block that can't be left to `write_back` is synced at its end."""
+    """Whether a block is synced at its end if it does not qualify for a later sync."""
 
     @property
     def is_shared(self) -> bool:

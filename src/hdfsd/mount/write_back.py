@@ -2,14 +2,19 @@
 
 from __future__ import annotations
 
+import logging
 import threading
 import time
 from collections import deque
+from functools import partial
 from typing import NamedTuple
 
-from hdfsd.base.errors import HdfsdError
+from hdfsd.base.errors import FileNotFound, HdfsdError
+from hdfsd.base.paths import RESERVED_INODES
 from hdfsd.client.late_sync import UnsyncedBlock
 from hdfsd.mount.time_limit import within
+
+log = logging.getLogger(__name__)
 
 DELAY_S = 30.0
 """The age at which a block is synced without an `fsync`. Linux gives dirty pages as much time."""
@@ -39,15 +44,11 @@ class WriteBack:
     def add(self, file: FileKey, block: UnsyncedBlock) -> None:
         self._blocks[block] = _Waiting(file, time.monotonic() + DELAY_S)
 
-    def sync(self, file: FileKey) -> None:
-        """Makes the finished blocks of a file durable. Raises IOFault or TimeoutError."""
-        for block in self._blocks_of(file):
-            within(self._limit_s, block.sync)
-            self._blocks.pop(block, None)
-
-    def note_truncation(self, file: FileKey, length: int) -> None:
-        for block in self._blocks_of(file):
-            if block.located.offset >= length:
+    def sync(self, file: FileKey, path: str) -> None:
+        """Makes the finished blocks of a file durable. Raises HdfsdError or TimeoutError."""
+        for block, waiting in self._blocks.copy().items():
+            if waiting.file == file:
+                within(self._limit_s, partial(block.sync, path))
                 self._blocks.pop(block, None)
 
     def close(self) -> None:
@@ -55,23 +56,22 @@ class WriteBack:
         self._ending.set()
         self._thread.join(self._limit_s)
 
-    def _blocks_of(self, file: FileKey) -> list[UnsyncedBlock]:
-        return [block for block, waiting in self._blocks.copy().items() if waiting.file == file]
-
     def _work(self) -> None:
         while not self._ending.wait(DELAY_S / 6):
             self._sync_due(time.monotonic())
         self._sync_due(time.monotonic() + DELAY_S)
 
     def _sync_due(self, until_s: float) -> None:
-        """Tries each block once. A failed one stays listed, so that `fsync` reports it."""
+        """Tries each block once. A failed one stays listed, so that `fsync` tries again."""
         failed = set(self._failed)
         for block, waiting in self._blocks.copy().items():
             if waiting.due_s <= until_s and block not in failed:
                 try:
-                    block.sync()
+                    block.sync(f"{RESERVED_INODES}/{waiting.file[1]}")
                     self._blocks.pop(block, None)
-                except HdfsdError:
+                except (HdfsdError, OSError) as error:
+                    if not isinstance(error, FileNotFound):
+                        log.warning("a sync in the background has failed: %s", error)
                     self._failed.append(block)
         while len(self._failed) > FAILED_MAX:
             self._blocks.pop(self._failed.popleft(), None)

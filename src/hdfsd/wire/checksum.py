@@ -221,7 +221,7 @@ def padded_md5(digests: bytes) -> bytes:
 
 def appended_crc(kind: ChecksumType, crc: int, part_crc: bytes, part_bytes: int) -> int:
     """Returns the CRC of data to which a part with this CRC is appended (Hadoop's CrcComposer)."""
-    if part_bytes and not crc:  # A file with one block needs no numpy.
+    if part_bytes and not crc:  # The first part needs no folding, and so no import of numpy.
         return int.from_bytes(part_crc)
     from hdfsd.wire import crc_folding
 

@@ -56,7 +56,7 @@ class Op(IntEnum):
 
 
 SYNC_OFFER = "+sync"
-"""What each DataNode that has SYNC_BLOCK adds to the message of its consent to a write."""
+"""What each DataNode that has SYNC_BLOCK adds to the message of a successful reply to a write."""
 
 
 class Stage(IntEnum):

@@ -74,7 +74,22 @@ def test_fsync_reaches_the_blocks_of_a_closed_file(hdfs_cluster: Cluster, tmp_pa
         shell(f"{write}lost", top)
         hdfs_cluster.datanodes[0].lose_replica("/lost")
         assert "Input/output error" in shell("sync lost", top, fails=True)
-        shell("echo new >lost; sync lost", top)
+        output_of(run_hdfsd("dfs", "-truncate", "0", "/lost", env=hdfs_cluster.env))
+        shell("sync lost", top)
+
+
+def test_fsync_follows_a_block_to_its_new_datanode(tmp_path: Path) -> None:
+    with (
+        Cluster(journalnodes=1, datanodes=2, settings=PATIENT, timeout=PATIENCE_S) as cluster,
+        mounted(cluster.env, "/", top := tmp_path / "top", "dfs.replication=1"),
+    ):
+        first, second = cluster.datanodes
+        second.kill()
+        shell("head -c 1M /dev/zero >file", top)
+        second.start()
+        output_of(run_hdfsd("dfs", "-setrep", "-w", "2", "/file", env=cluster.env))
+        first.kill()
+        assert shell("sync file; wc -c <file", top) == "1048576\n"
 
 
 def test_a_mount_table(hdfs_cluster: Cluster, tmp_path: Path) -> None:

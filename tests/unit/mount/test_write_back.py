@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from contextlib import closing
-from types import SimpleNamespace
 
 import pytest
 
@@ -16,10 +15,10 @@ FILE, OTHER = ("hdfs://east", 1), ("hdfs://west", 1)
 
 
 class Block:
-    def __init__(self, offset: int = 0, *, is_lost: bool = False) -> None:
-        self.located, self.is_lost, self.attempts = SimpleNamespace(offset=offset), is_lost, 0
+    def __init__(self, *, is_lost: bool = False) -> None:
+        self.is_lost, self.attempts = is_lost, 0
 
-    def sync(self) -> None:
+    def sync(self, path: str) -> None:
         self.attempts += 1
         if self.is_lost:
             raise IOFault("lost")
@@ -27,21 +26,23 @@ class Block:
 
 def test_fsync_takes_one_file_and_the_end_takes_the_rest(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(write_back, "DELAY_S", 3600)
-    blocks = kept, cut, other = Block(0), Block(10), Block(10)
+    blocks = Block(), Block()
     with closing(WriteBack(PATIENCE_S)) as waiting:
-        for file, block in ((FILE, kept), (FILE, cut), (OTHER, other)):
+        for file, block in zip((FILE, OTHER), blocks):
             waiting.add(file, block)
-        waiting.note_truncation(FILE, 10)
-        waiting.sync(FILE)
-        assert [block.attempts for block in blocks] == [1, 0, 0]
-    assert [block.attempts for block in blocks] == [1, 0, 1]
+        waiting.sync(FILE, "/f")
+        assert [block.attempts for block in blocks] == [1, 0]
+    assert [block.attempts for block in blocks] == [1, 1]
 
 
-def test_fsync_reports_a_failure_of_the_background(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_fsync_reports_a_failure_of_the_background(
+    monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
+) -> None:
     monkeypatch.setattr(write_back, "DELAY_S", 0.01)
     with closing(WriteBack(PATIENCE_S)) as waiting:
         waiting.add(FILE, lost := Block(is_lost=True))
         wait_for("a sync", lambda: lost.attempts)
         with pytest.raises(IOFault):
-            waiting.sync(FILE)
+            waiting.sync(FILE, "/f")
     assert lost.attempts == 2
+    assert "has failed: " in caplog.text
