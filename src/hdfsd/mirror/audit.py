@@ -100,20 +100,26 @@ class ReplacementGuard:
         self._earlier = plan.reversed().later
 
     def may_replace(self, file: Place) -> bool:
-        """Returns whether one of the two snapshots has all bytes of the file, if it exists."""
-        if (present := file.status()) is None:
+        """Returns whether the file is missing, or holds only the first bytes of its version in one
+        of the two snapshots. Nothing is lost with such a file."""
+        if (now := file.status()) is None:
             return True
         path = posixpath.relpath(file.path, self._target.path)
-        copies = [self._target.in_snapshot(self._last) / self._earlier(path)] if self._last else []
-        return any(_has_bytes_of(one, file, present) for one in (*copies, self._source / path))
+        earlier = self._target.in_snapshot(self._last) / self._earlier(path)
+        if self._last and (old := status_at(earlier)):
+            if _version(old) == _version(now) or _begins_with(earlier, file, now):
+                return True
+        return _begins_with(self._source / path, file, now)
 
 
-def _has_bytes_of(other: Place, file: Place, status: FileStatus) -> bool:
-    if (found := status_at(other)) is None or found.is_directory or status.is_directory:
+def _version(status: FileStatus) -> tuple[int, ...]:
+    return status.file_id, status.length, status.modified_ms
+
+
+def _begins_with(whole: Place, file: Place, status: FileStatus) -> bool:
+    if (found := status_at(whole)) is None or found.is_directory or status.is_directory:
         return False
-    if (found.length, found.modified_ms) == (status.length, status.modified_ms):
-        return True
-    return other.handle.crc(status.length) == file.handle.crc(status.length)
+    return whole.handle.crc(status.length) == file.handle.crc(status.length)
 
 
 def _entries(

@@ -20,11 +20,13 @@ import pytest
 
 from hdfsd.base.errors import HdfsdError, LinkError
 from hdfsd.client.new_file import NewFile
+from hdfsd.copying.changes import Changes
 from hdfsd.copying.places import Place
 from hdfsd.copying.replay import Replay
 from hdfsd.deploy.shipped_files import shipped_text
 from hdfsd.fs.filesystems import HdfsFileSystem
 from hdfsd.mirror import pairing
+from hdfsd.mirror.audit import ReplacementGuard
 from hdfsd.mirror.rounds import Rounds
 from hdfsd.mirror.state import NeedsOperator, Step
 from hdfsd.mirror.target import RULES, Target, snapshots_of
@@ -250,6 +252,16 @@ def test_a_changed_target_stops_the_mirror(pair: Pair, moment: str) -> None:
     (kept,) = re.findall(r"discarded-\S+Z", pair.once("--discard-changes"))
     assert contents(pair.target.in_snapshot(kept) / "a") == {".": b"mine"}
     pair.assert_equal()
+
+
+def test_a_foreign_file_with_the_old_length_and_time_is_kept(pair: Pair) -> None:
+    put(pair.source, {"log": b"12"})
+    old = (pair.target / "log").status()
+    guard = ReplacementGuard(Changes(), pair.source, pair.target, *snapshots_of(pair.source))
+    assert guard.may_replace(pair.target / "log")
+    put(pair.target, {"log": b"x"})
+    pair.target.hdfs.set_times(old.path, old.modified_ms, -1)
+    assert not guard.may_replace(pair.target / "log")
 
 
 def test_a_running_mirror_has_metrics_and_excludes_others(
