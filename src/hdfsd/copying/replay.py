@@ -81,12 +81,17 @@ class Replay:
 
     def describe(self) -> None:
         """Reports the steps to the tally, without changing anything."""
-        for path in sorted(self._changes.deleted):
-            self._tally.add(DELETE, self._target / path)
-        for old, new in sorted(self._changes.moves.items()):
-            self._tally.add(RENAME, self._target / old, str(self._target / new))
-        for path, status in self._wanted(self._changes.created | self._changes.modified):
-            is_new = path in self._changes.created and not self._is_excluded(path)
+        moves, created = self._changes.moves, set(self._changes.created)
+        for old in sorted({*self._changes.deleted, *moves}):
+            if old not in moves or self._is_excluded(moves[old]):
+                if not self._is_excluded(old):
+                    self._tally.add(DELETE, self._target / old)
+            elif status_at(self._target / old) is None:
+                created.add(moves[old])
+            else:
+                self._tally.add(RENAME, self._target / old, str(self._target / moves[old]))
+        for path, status in self._wanted(created | self._changes.modified):
+            is_new = path in created and not self._is_excluded(path)
             if is_new or not status.is_directory:
                 self._tally.add(COPY, self._source / path, str(self._target / path))
 

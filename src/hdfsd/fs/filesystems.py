@@ -546,7 +546,7 @@ class FileSystems:
     def __init__(
         self, conf: Configuration, borrow: Callable[[str], HdfsFileSystem] | None = None
     ) -> None:
-        """`borrow` returns the client for the authority of an hdfs:// URI. Its owner closes it."""
+        """`borrow` supplies the clients of hdfs:// by authority. `close` leaves those open."""
         self._borrow = borrow
         self.conf = conf
         self.settings = ClientSettings.from_configuration(conf)

@@ -104,6 +104,23 @@ def test_a_filter_judges_each_path_by_itself(top: Place, run: Run, tmp_path: Pat
     assert sorted(one.name for one in (tmp_path / "out").rglob("*")) == ["a.tmp", "b.tmp", "kept"]
 
 
+def test_the_dry_run_of_a_diff_obeys_the_filters(top: Place, run: Run, tmp_path: Path) -> None:
+    hdfs, source = top.hdfs, (top / "src").path
+    put(top, {"src/b.tmp": b"", "src/c.tmp": b"", "dst/a": FILES["a"]})
+    for side in (source, (top / "dst").path):
+        hdfs.snapshots.allow(side)
+        hdfs.snapshots.create(side, "s1")
+    hdfs.move(f"{source}/a", f"{source}/a.tmp")
+    hdfs.move(f"{source}/b.tmp", f"{source}/b")
+    hdfs.delete(f"{source}/c.tmp", False)
+    hdfs.snapshots.create(source, "s2")
+    (tmp_path / "filters").write_text(r".*\.tmp")
+    for option in ("--dry-run", ""):
+        line = f"distcp {option} -update -diff s1 s2 -filters {tmp_path}/filters @/src @/dst"
+        assert "1 copied, 1 deleted" in run(line)
+    assert contents(top / "dst") == {"b": b""}
+
+
 def test_a_vanished_source_deletes_nothing(top: Place) -> None:
     with tree_copy.TreeCopy(top.clients, Rules(), Tally(), "job") as copy:
         with pytest.raises(Stopped, match="has vanished"):
