@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Sequence
 from pathlib import Path
 
 import pytest
@@ -16,11 +17,12 @@ pytestmark = [pytest.mark.apps, pytest.mark.timeout(3600)]
 ROWS = 1500
 """The rows between two faults. They fill more than one memstore, so HBase writes HFiles too."""
 WALS = "/hbase/WALs"
+POLICIES = "org.apache.hadoop.hbase.regionserver"
 
 
-def configure(directory: Path) -> int:
-    """Writes hbase-site.xml, and returns ZooKeeper's port."""
-    zookeeper, master, regionserver = free_ports(3)
+def configure(directory: Path, ports: Sequence[int], split_policy: str) -> None:
+    """Writes hbase-site.xml."""
+    zookeeper, master, regionserver = ports
     values = {
         "hbase.rootdir": "hdfs://hdfsd/hbase",
         "hbase.cluster.distributed": "true",
@@ -40,10 +42,10 @@ def configure(directory: Path) -> int:
         "hbase.regionserver.port": str(regionserver),
         "hbase.regionserver.info.port": "-1",
         "hbase.hregion.memstore.flush.size": str(1 << 20),
+        "hbase.regionserver.region.split.policy": f"{POLICIES}.{split_policy}",
         "hbase.client.retries.number": "100",
     }
     (directory / "hbase-site.xml").write_text(site_xml(values))
-    return zookeeper
 
 
 def test_no_acknowledged_row_is_lost(application: Application, downloads: Path) -> None:
@@ -58,9 +60,10 @@ def test_no_acknowledged_row_is_lost(application: Application, downloads: Path) 
             server(f"regionserver{run}", "regionserver.HRegionServer"),
         )
 
-    port = configure(application.directory)
+    # A split flushes all rows, so a kill during it would leave nothing to replay.
+    configure(application.directory, ports := free_ports(3), "DisabledRegionSplitPolicy")
     application.compile(Path(__file__).parent / "hbase/Rows.java", jars)
-    server("zookeeper", "zookeeper.HQuorumPeer").process.wait_for_port(port)
+    server("zookeeper", "zookeeper.HQuorumPeer").process.wait_for_port(ports[0])
     master, regionserver = servers(1)
     writer = application.java("writer", jars, "Rows", "put")
     writer.wait_for("acknowledged", ROWS)
@@ -72,6 +75,7 @@ def test_no_acknowledged_row_is_lost(application: Application, downloads: Path) 
     # The servers die with open WALs, which their successors recover without one of the replicas.
     master.kill()
     regionserver.kill()
+    configure(application.directory, ports, "SteppingSplitPolicy")
     abandoned = application.open_files(WALS)
     with application.outage(WALS):
         master, regionserver = servers(2)
