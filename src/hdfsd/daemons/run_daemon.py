@@ -29,8 +29,8 @@ SWITCH_S = 0.0002
 """The time for which the event loop's thread may keep running when another thread returns from the
 disk. Python's default of 5 ms is far longer than a sync."""
 MANY_THREADS_SWITCH_S = 0.002
-"""The same time for a daemon with a thread per connection. Each thread that waits for the GIL wakes
-up at this interval, so a shorter one wastes a tenth of the time when many clients write."""
+"""A daemon with a thread per connection uses this switch interval instead. Each thread that waits
+for the GIL wakes up once per interval, so SWITCH_S would waste a tenth of its time under load."""
 STANDARD_ERROR = 2
 
 

@@ -56,7 +56,7 @@ class Op(IntEnum):
 
 
 SYNC_OFFER = "+sync"
-"""What each DataNode that has SYNC_BLOCK adds to the message of a successful reply to a write."""
+"""Each DataNode that supports SYNC_BLOCK adds this text to its successful reply to a write."""
 
 
 class Stage(IntEnum):
