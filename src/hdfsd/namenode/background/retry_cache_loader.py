@@ -9,12 +9,14 @@ lifetime of a reply reaches.
 from __future__ import annotations
 
 import logging
+from collections.abc import Callable
 
-from hdfsd.base.errors import CorruptData, HdfsdError, InvariantBroken
+from hdfsd.base.errors import CorruptData, HdfsdError, InvariantBroken, RetriableError
 from hdfsd.base.ids import TxId
 from hdfsd.editlog import codec
 from hdfsd.editlog.ops import EditOp, TimesOp
 from hdfsd.namenode.state.state import RETRY_ENTRIES_MAX, NameNodeState
+from hdfsd.ports.clock import Clock
 from hdfsd.ports.journal import JournalReader
 
 log = logging.getLogger(__name__)
@@ -24,16 +26,65 @@ FIRST_TXNS = 5_000
 old enough."""
 
 
+class RecentCalls:
+    """Restores the retry cache when a NameNode starts. If a part of the journal is unreadable then,
+    it reads that part when the NameNode takes over, after the journal's recovery."""
+
+    def __init__(self, state: NameNodeState, clock: Clock, life_ms: int) -> None:
+        self._state, self._clock, self._life_ms = state, clock, life_ms
+        self._expiry_ms: int | None = None
+        """The time at which all calls in the image have expired. It is None before the first
+        attempt has ended."""
+        self._unread_txid: TxId | None = None
+
+    async def restore(
+        self, reader: JournalReader, image_age_ms: Callable[[], int], *, is_recovered: bool
+    ) -> None:
+        """Call this before each replay. It raises the errors of `load_recent_calls`."""
+        if self._expiry_ms is None:
+            expiry_ms = self._clock.now_ms() + self._life_ms - image_age_ms()
+            await self._read(reader, self._state.applied_txid, expiry_ms)
+            self._expiry_ms = expiry_ms
+        elif is_recovered and self._unread_txid is not None:
+            await self._read(reader, self._unread_txid, self._expiry_ms)
+
+    async def _read(self, reader: JournalReader, last_txid: TxId, expiry_ms: int) -> None:
+        unread: list[TxId] = []
+        if (now_ms := self._clock.now_ms()) < expiry_ms:
+            count = await load_recent_calls(
+                self._state,
+                reader,
+                since_wall_ms=self._clock.wall_ms() - self._life_ms,
+                now_ms=now_ms,
+                last_txid=last_txid,
+                on_unreadable=unread.append,
+            )
+            log.info("restored the retry cache from %d transactions before the image", count)
+        self._unread_txid = max(unread, default=None)
+
+
 async def load_recent_calls(
-    state: NameNodeState, reader: JournalReader, *, since_wall_ms: int, now_ms: int
+    state: NameNodeState,
+    reader: JournalReader,
+    *,
+    since_wall_ms: int,
+    now_ms: int,
+    last_txid: TxId | None = None,
+    on_unreadable: Callable[[TxId], None] = lambda txid: None,
 ) -> int:
-    """Reads the journal backwards from the last transaction of the namespace to `since_wall_ms`;
-    returns the number of transactions. Transactions that the journal no longer has are skipped.
-    Raises QuorumLost, LinkError or RemoteFault if it can't be read now."""
-    last_txid = state.applied_txid
+    """Reads the journal backwards to `since_wall_ms`, from `last_txid` or else from the last
+    transaction of the namespace. Returns the number of transactions that were read.
+
+    Reading ends early at a transaction that the journal does not serve. Unless it was purged,
+    `on_unreadable` gets its id, because a later attempt may succeed: a segment that a dead writer
+    has left open may be unreadable until its recovery. Raises QuorumLost, LinkError or RemoteFault
+    if the journal can't be reached.
+    """
+    if last_txid is None:
+        last_txid = state.applied_txid
     next_txid, count = TxId(last_txid + 1), FIRST_TXNS
     gone_txid = 0  # The newest transaction known to be missing; bisection finds the others.
-    is_asked_again = False
+    is_asked_again = may_return = False
     while next_txid > gone_txid + 1 and last_txid - next_txid < RETRY_ENTRIES_MAX:
         half_txid = (gone_txid + next_txid) // 2 if gone_txid else 1
         first_txid = TxId(max(half_txid, next_txid - count))
@@ -46,13 +97,15 @@ async def load_recent_calls(
                 await reader.newest_txid()  # Raises unless only this part is missing.
                 is_asked_again = True
                 continue
-            gone_txid = first_txid
-            log.info("the journal no longer has transaction %d: %s", gone_txid, error)
+            gone_txid, may_return = first_txid, not isinstance(error, CorruptData)
+            log.info("the journal can't be read from transaction %d on: %s", gone_txid, error)
             continue
         is_asked_again = False
         count, next_txid = last_txid + 1 - first_txid, first_txid
         if oldest_ms is not None and oldest_ms < since_wall_ms:
-            break
+            return last_txid + 1 - next_txid
+    if may_return:
+        on_unreadable(TxId(next_txid - 1))
     return last_txid + 1 - next_txid
 
 
@@ -67,7 +120,7 @@ async def _restore_chunk(
         chunk = await reader.edits(next_txid, end_txid - next_txid)
         where = f"the journal's transactions from {next_txid}"
         if not chunk.count:
-            raise CorruptData(where, None, "they are missing")
+            raise RetriableError(f"{where} are not known to be durable")
         for op, txid in codec.iter_ops(chunk.data, chunk.layout_version, 0, where):
             if next_txid <= txid < end_txid:
                 state.recall(op, TxId(txid), now_ms)

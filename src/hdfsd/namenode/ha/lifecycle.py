@@ -24,7 +24,7 @@ from hdfsd.config.settings.namenode import AutoRollSettings, NameNodeSettings
 from hdfsd.editlog.ops import EditOp
 from hdfsd.namenode.background.image_saver import Images
 from hdfsd.namenode.background.monitors import Monitors
-from hdfsd.namenode.background.retry_cache_loader import load_recent_calls
+from hdfsd.namenode.background.retry_cache_loader import RecentCalls
 from hdfsd.namenode.edits.backup_nodes import Subordinates
 from hdfsd.namenode.edits.committer import Committer
 from hdfsd.namenode.edits.lagging_edits import LaggingEdits
@@ -138,7 +138,7 @@ class Lifecycle:
         self._recovered_txid = TxId(0)
         self._replayed: int | None = None
         """The number of transactions that the current transition has replayed."""
-        self._has_restored_calls = False
+        self._recent_calls = RecentCalls(state, clock, settings.retry_cache_expiry_ms)
         self._has_caught_up = False
         self._committer: Committer | None = None
         self.images = Images(
@@ -595,19 +595,10 @@ class Lifecycle:
             await self._stop_following(error)
 
     async def _restore_calls(self) -> None:
-        """Restores the retry cache. It runs once, before any transaction is applied to the loaded
-        image."""
-        if self._has_restored_calls:
-            return
         assert self._reader is not None
-        life_ms = self._settings.retry_cache_expiry_ms
-        if self.images.age_ms() < life_ms:
-            since_wall_ms, now_ms = self._clock.wall_ms() - life_ms, self._clock.now_ms()
-            count = await load_recent_calls(
-                self._state, self._reader, since_wall_ms=since_wall_ms, now_ms=now_ms
-            )
-            log.info("restored the retry cache from %d transactions before the image", count)
-        self._has_restored_calls = True
+        await self._recent_calls.restore(
+            self._reader, self.images.age_ms, is_recovered=self._writer is not None
+        )
 
     def _tailer(self, between_steps: Callable[[], Awaitable[None]] | None = None) -> Tailer:
         assert self._reader is not None

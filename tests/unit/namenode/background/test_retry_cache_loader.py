@@ -3,16 +3,17 @@
 from __future__ import annotations
 
 import asyncio
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
 
-from hdfsd.base.errors import InvariantBroken, QuorumLost
+from hdfsd.base.errors import CorruptData, InvariantBroken, QuorumLost
 from hdfsd.base.ids import NAMENODE_LAYOUT_VERSION, TxId
 from hdfsd.editlog import codec
 from hdfsd.editlog.ops import DeleteOp, EditOp, TimesOp
 from hdfsd.namenode.background import retry_cache_loader
-from hdfsd.namenode.background.retry_cache_loader import load_recent_calls
+from hdfsd.namenode.background.retry_cache_loader import RecentCalls, load_recent_calls
 from hdfsd.namenode.state.state import NameNodeState
 from hdfsd.ports.journal import EditsChunk
 from tests.support.fakes.small_namenode import CLIENT, new_state, settings
@@ -50,7 +51,7 @@ class Reader:
                 self.error = None
             raise error
         if since_txid <= self.purged:
-            return EditsChunk(since_txid, 0, b"", NAMENODE_LAYOUT_VERSION)
+            raise CorruptData("the journal", None, "it has only later transactions")
         txids = range(since_txid, min(since_txid + min(max_txns, 7), LAST + 1))
         data = b"".join(codec.encode(self.op(txid), txid) for txid in txids)
         return EditsChunk(since_txid, len(txids), data, NAMENODE_LAYOUT_VERSION)
@@ -108,6 +109,31 @@ def test_a_journal_that_failed_is_read_again(monkeypatch: pytest.MonkeyPatch) ->
     reader.error, reader.errors_left, reader.is_reachable = QuorumLost("edits", {}), 1, False
     with pytest.raises(QuorumLost):
         look_back(monkeypatch, reader, 0)
+
+
+@pytest.mark.parametrize(
+    ("error", "takeover_ms", "is_read_again"),
+    [
+        (QuorumLost("edits", {}), 5, True),
+        (QuorumLost("edits", {}), 1_000, False),
+        (CorruptData("the journal", None, "purged"), 5, False),
+    ],
+    ids=["unreadable", "expired", "purged"],
+)
+def test_a_takeover_reads_only_what_was_unreadable_and_has_not_expired(
+    error: Exception, takeover_ms: int, is_read_again: bool
+) -> None:
+    reader, state = Reader(), new_state(settings(ha=True))
+    clock = SimpleNamespace(now_ms=lambda: 0, wall_ms=lambda: 0)
+    calls = RecentCalls(state, clock, life_ms=1_000)
+    state.applied_txid, reader.error = TxId(LAST), error
+    asyncio.run(calls.restore(reader, lambda: 0, is_recovered=False))
+
+    state.applied_txid, reader.error, clock.now_ms = TxId(LAST + 5), None, lambda: takeover_ms
+    asyncio.run(calls.restore(reader, lambda: 0, is_recovered=False))
+    assert known(state) == []
+    asyncio.run(calls.restore(reader, lambda: 0, is_recovered=True))
+    assert known(state) == (calls_from(1) if is_read_again else [])
 
 
 def test_a_broken_promise_is_told(monkeypatch: pytest.MonkeyPatch) -> None:
