@@ -119,6 +119,9 @@ class Reconciler:
         if row != NO_ROW and self._blocks.gen_stamp(row) == block.gen_stamp:
             self._redundancy.pending.received(block.block_id, storage)
         self.process_replica(storage, block, ReplicaState.FINALIZED, delete_hint)
+        # A DataNode reports only the last event of a replica. If it has deleted a surplus replica
+        # and then received the block again, the report of that deletion never comes.
+        self._redundancy.removals.requeue_deletion(storage, block.block_id)
 
     def replica_deleted(self, storage: Storage, block: Block) -> None:
         """Call this when a replica has been deleted (incremental report)."""

@@ -135,12 +135,16 @@ class Removals:
         """Call this at the end of a storage's full report. Deletions of replicas that it still has
         are queued again, because the command may have been lost."""
         for number, block_id in enumerate(list(self._excess.by_block), 1):
-            row = self._blocks.replica_row(block_id)
-            indexes = self._excess.storages(BlockId(block_id))
-            if storage.index in indexes and self._blocks.holds(row, storage):
-                self.invalidate(storage.node, self._blocks.block(row))
+            self.requeue_deletion(storage, BlockId(block_id))
             if number % STEP_BLOCKS == 0:
                 yield
+
+    def requeue_deletion(self, storage: Storage, block_id: BlockId) -> None:
+        """Queues the deletion of the storage's replica again, if it was chosen as surplus."""
+        if storage.index in self._excess.storages(block_id):
+            row = self._blocks.replica_row(block_id)
+            if self._blocks.holds(row, storage):
+                self.invalidate(storage.node, self._blocks.block(row))
 
     def cancel_work(self, node: DataNode) -> None:
         """Cancels the node's deletions and all its other queued commands."""

@@ -13,6 +13,17 @@ def test_the_hint_of_a_balancer_decides_which_replica_is_deleted(world):
     assert world.commanded_deletions("a") == [what.block_id]
 
 
+def test_a_surplus_replica_that_returns_before_its_deletion_is_reported_is_deleted_again(world):
+    what = world.add_block(replication=2)
+    world.add_replicas("ab", what)
+    world.add_node("c")
+    world.received("c", what, hint="uuid-a")
+    assert world.commanded_deletions("a") == [what.block_id]
+    world.received("a", what, hint="uuid-b")
+    assert world.commanded_deletions("b", "c") == []
+    assert world.commanded_deletions("a") == [what.block_id]
+
+
 @pytest.mark.parametrize("source", "ab")
 def test_a_move_that_a_standby_saw_ends_with_the_deletion_of_its_source(world, source):
     what = world.add_block(replication=2)
