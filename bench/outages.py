@@ -1,7 +1,8 @@
 """Adapter. `make bench-outages`: measures how long applications stand still when a machine fails.
 
-A run without options writes the main lines of its table into docs/reference/benchmarks.md. It needs
-root, for network namespaces, and the programs of `make test-packages`.
+A run without options, or with only `--page`, writes the main lines of its table into
+docs/reference/benchmarks.md. It needs root, for network namespaces, and the programs of
+`make test-packages`.
 """
 
 from __future__ import annotations
@@ -68,7 +69,7 @@ def whole_table() -> list[Run]:
 
 
 def chosen_runs(options: argparse.Namespace) -> list[Run]:
-    runs = whole_table()
+    runs = [run for run in whole_table() if run.name in PAGE_CAUSES or not options.page]
     if options.steady is not None:
         runs = [Run("steady", steadiness(options.steady), "hdfsd", USUAL_CLIENTS, STEADY_PACE)]
     elif options.causes:
@@ -141,6 +142,7 @@ def parse_options(arguments: Sequence[str]) -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     add = parser.add_argument
     add("--causes", nargs="+", choices=CAUSES, metavar="CAUSE", help=", ".join(CAUSES))
+    add("--page", action="store_true", help="measure only the causes that benchmarks.md shows")
     add("--only", choices=SIDES, help="the daemons; default with --causes: hdfsd")
     add("--clients", nargs="+", choices=CLIENTS)
     add("--etcd", action="store_true", help="use etcd instead of ZooKeeper")
@@ -167,7 +169,8 @@ def main(arguments: Sequence[str]) -> int:
     options = parse_options(arguments)
     if os.geteuid():
         raise SystemExit("the table of outages needs root, for network namespaces")
-    if not arguments:
+    writes_page = set(arguments) <= {"--page"}
+    if writes_page:
         pages.require_plain_installation(pages.BENCHMARKS)
     runs = [run for run in chosen_runs(options) for _ in range(options.rounds)]
     began_s, has_failed = monotonic(), False
@@ -179,7 +182,7 @@ def main(arguments: Sequence[str]) -> int:
         print(*lines_of(run, result), *result.problems, f"({progress})", sep="\n", flush=True)
         is_unsteady = run.name == "steady" and result.fault.takeovers_s
         has_failed |= run.side == "hdfsd" and bool(result.problems or is_unsteady)
-    if not arguments:
+    if writes_page:
         table = "\n".join([outage_table.HEAD, *(line for own in lines.values() for line in own)])
         pages.update(pages.BENCHMARKS, {PART: pages.paragraphs([table, facts()])})
     return int(has_failed)
