@@ -30,7 +30,7 @@ def stop(cluster: Cluster, name: str) -> None:
     node.process.kill()
 
 
-async def rename_across_restarts(cluster: Cluster, proxy: NameNodeProxy) -> None:
+async def rename_across_restarts(cluster: Cluster, jump_ms: int, proxy: NameNodeProxy) -> None:
     await proxy.call("create", creation("/f"))
     active = await settled(cluster)
     standby, fabric = "nn2" if active == "nn1" else "nn1", cluster.world.fabric
@@ -44,6 +44,7 @@ async def rename_across_restarts(cluster: Cluster, proxy: NameNodeProxy) -> None
     # Of the two JournalNodes that run from now on, only jn3 has the rename.
     for name in (f"{active}/namenode", f"{standby}/namenode", "jn2/journalnode"):
         stop(cluster, name)
+    cluster.machines[standby].clock.wall_skew_ms += jump_ms
     for name in ("jn1/journalnode", f"{standby}/namenode"):
         cluster.nodes[name].may_run.set()
     answer = await rename
@@ -51,14 +52,18 @@ async def rename_across_restarts(cluster: Cluster, proxy: NameNodeProxy) -> None
     assert answer.result, "the rename was executed twice"
 
 
-def play() -> None:
+def play(jump_ms: int = 0) -> None:
     world = SimWorld("calls before the image")
     cluster = Cluster(world, QUICK | EAGER_CHECKPOINTS, session_ms=300, restart_ms=30)
-    run(cluster, partial(rename_across_restarts, cluster))
+    run(cluster, partial(rename_across_restarts, cluster, jump_ms))
 
 
 def test_the_call_is_read_after_the_recovery_of_the_journal() -> None:
     play()
+
+
+def test_the_call_is_read_even_if_a_jump_of_the_clock_makes_the_image_look_old() -> None:
+    play(jump_ms=3_600_000)
 
 
 def test_a_namenode_that_reads_only_at_its_start_is_found(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -32,34 +32,31 @@ class RecentCalls:
 
     def __init__(self, state: NameNodeState, clock: Clock, life_ms: int) -> None:
         self._state, self._clock, self._life_ms = state, clock, life_ms
-        self._expiry_ms: int | None = None
-        """The time at which all calls in the image have expired. It is None before the first
-        attempt has ended."""
         self._unread_txid: TxId | None = None
+        self._expiry_ms: int | None = None
+        """The monotonic time by which all calls in the image have expired, or None before the first
+        attempt has ended. The image's date is not used, because the wall clock may have jumped."""
 
-    async def restore(
-        self, reader: JournalReader, image_age_ms: Callable[[], int], *, is_recovered: bool
-    ) -> None:
+    async def restore(self, reader: JournalReader, *, is_recovered: bool) -> None:
         """Call this before each replay. It raises the errors of `load_recent_calls`."""
+        now_ms = self._clock.now_ms()
         if self._expiry_ms is None:
-            expiry_ms = self._clock.now_ms() + self._life_ms - image_age_ms()
-            await self._read(reader, self._state.applied_txid, expiry_ms)
-            self._expiry_ms = expiry_ms
-        elif is_recovered and self._unread_txid is not None:
-            await self._read(reader, self._unread_txid, self._expiry_ms)
+            await self._read(reader, self._state.applied_txid)
+            self._expiry_ms = now_ms + self._life_ms
+        elif is_recovered and self._unread_txid is not None and now_ms < self._expiry_ms:
+            await self._read(reader, self._unread_txid)
 
-    async def _read(self, reader: JournalReader, last_txid: TxId, expiry_ms: int) -> None:
+    async def _read(self, reader: JournalReader, last_txid: TxId) -> None:
         unread: list[TxId] = []
-        if (now_ms := self._clock.now_ms()) < expiry_ms:
-            count = await load_recent_calls(
-                self._state,
-                reader,
-                since_wall_ms=self._clock.wall_ms() - self._life_ms,
-                now_ms=now_ms,
-                last_txid=last_txid,
-                on_unreadable=unread.append,
-            )
-            log.info("restored the retry cache from %d transactions before the image", count)
+        count = await load_recent_calls(
+            self._state,
+            reader,
+            since_wall_ms=self._clock.wall_ms() - self._life_ms,
+            now_ms=self._clock.now_ms(),
+            last_txid=last_txid,
+            on_unreadable=unread.append,
+        )
+        log.info("restored the retry cache from %d transactions before the image", count)
         self._unread_txid = max(unread, default=None)
 
 

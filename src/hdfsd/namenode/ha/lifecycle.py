@@ -596,9 +596,7 @@ class Lifecycle:
 
     async def _restore_calls(self) -> None:
         assert self._reader is not None
-        await self._recent_calls.restore(
-            self._reader, self.images.age_ms, is_recovered=self._writer is not None
-        )
+        await self._recent_calls.restore(self._reader, is_recovered=self._writer is not None)
 
     def _tailer(self, between_steps: Callable[[], Awaitable[None]] | None = None) -> Tailer:
         assert self._reader is not None

@@ -127,12 +127,12 @@ def test_a_takeover_reads_only_what_was_unreadable_and_has_not_expired(
     clock = SimpleNamespace(now_ms=lambda: 0, wall_ms=lambda: 0)
     calls = RecentCalls(state, clock, life_ms=1_000)
     state.applied_txid, reader.error = TxId(LAST), error
-    asyncio.run(calls.restore(reader, lambda: 0, is_recovered=False))
+    asyncio.run(calls.restore(reader, is_recovered=False))
 
     state.applied_txid, reader.error, clock.now_ms = TxId(LAST + 5), None, lambda: takeover_ms
-    asyncio.run(calls.restore(reader, lambda: 0, is_recovered=False))
+    asyncio.run(calls.restore(reader, is_recovered=False))
     assert known(state) == []
-    asyncio.run(calls.restore(reader, lambda: 0, is_recovered=True))
+    asyncio.run(calls.restore(reader, is_recovered=True))
     assert known(state) == (calls_from(1) if is_read_again else [])
 
 
