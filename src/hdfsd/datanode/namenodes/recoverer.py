@@ -251,6 +251,7 @@ class _GroupRecovery(_Recovery):
             replicas,
             silent=[node for node, error in failed.items() if OLDER_STAMP not in str(error)],
             gen_stamp=self._block.gen_stamp,
+            written_bytes=self._block.num_bytes,
         )
         log.info("recovery of %s: %d bytes, %s", self._block, decision.length, decision.reason)
         updated = await self._update(decision, {one.node: one.num_bytes for one in replicas})

@@ -99,11 +99,13 @@ def decide_striped(
     *,
     silent: Collection[int],
     gen_stamp: GenStamp,
+    written_bytes: int = 0,
 ) -> BlockRecoveryDecision:
     """Decides on a block group, whose nodes should have the units `indices`; raises IOFault.
 
     The length is that of the whole stripes which k units have. `silent` are the nodes that may have
-    a current unit, but did not say so. A group is deleted only if it has no whole stripe.
+    a current unit, but did not say so. `written_bytes` is the length that the writer has last told
+    the NameNode. A group is deleted only if it has no whole stripe.
     """
     needed, cell_bytes = layout.data_units, layout.cell_bytes
     current = [v for v in replicas if v.gen_stamp >= gen_stamp and v.num_bytes > 0]
@@ -118,9 +120,10 @@ def decide_striped(
             raise IOFault(f"{needed} units are needed, but only {len(lengths)} have been found")
         share = 0
     last = longest.get(needed - 1)
-    if share and share == lengths[0] and (last is None or last.num_bytes < share):
-        # Only the last data unit or a later stripe proves that a stripe is whole. Otherwise the
-        # parity may be that of a partial stripe, and Hadoop appends zeros that nobody wrote.
+    has_last_cell = last is not None and last.num_bytes >= share
+    if share and share == lengths[0] and not has_last_cell and written_bytes < needed * share:
+        # Only a later stripe, the last data unit or the writer proves that a stripe is whole. Its
+        # parity may otherwise be that of a partial stripe, to which Hadoop appends zeros.
         share -= cell_bytes
     if not share:
         return BlockRecoveryDecision((), 0, "the group has no whole stripe")

@@ -107,7 +107,11 @@ def test_all_small_histories_keep_what_was_acknowledged() -> None:
 
 
 def striped(
-    lengths: list[int], state: ReplicaState = S.RBW, indices: str = "01234", silent: str = ""
+    lengths: list[int],
+    state: ReplicaState = S.RBW,
+    indices: str = "01234",
+    silent: str = "",
+    written: int = 0,
 ) -> tuple[tuple[int, ...], int]:
     found = decide_striped(
         Layout("rs", 3, 2, 10),
@@ -115,6 +119,7 @@ def striped(
         replicas(*((state, length) for length in lengths)),
         silent=list(map(int, silent)),
         gen_stamp=GS,
+        written_bytes=written,
     )
     return found.nodes, found.length
 
@@ -144,3 +149,10 @@ def test_a_group_that_may_have_a_stripe_is_not_deleted() -> None:
     with pytest.raises(IOFault, match="3 units are needed"):
         striped([10, 10], indices="01")
     assert striped([10, 9], silent="2") == ((), 0)
+
+
+@pytest.mark.parametrize(("written", "kept"), [(0, 30), (59, 30), (60, 60), (90, 60)])
+def test_the_writers_length_proves_a_stripe_without_its_last_data_unit(
+    written: int, kept: int
+) -> None:
+    assert striped([20, 20, 20], S.FINALIZED, "013", written=written) == ((0, 1, 2), kept)
