@@ -237,7 +237,8 @@ def test_a_surplus_replica_that_moves_between_volumes_is_still_removed(worlds, i
     if is_sent:
         assert world.commanded_deletions("a0") == [block.block_id]
     world.received("a0", block, storage=1)
-    assert world.commanded_deletions(*NINE) == ([] if is_sent else [block.block_id])
+    assert world.commanded_deletions("a0") == [block.block_id]
+    assert world.commanded_deletions(*NINE) == []
     world.deleted("a0", block, storage=1)
     assert (world.holders(block), world.manager.redundancy.excess.count) == (["a1", "b0", "b1"], 0)
 
