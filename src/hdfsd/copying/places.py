@@ -140,14 +140,17 @@ class Place:
         return self.handle.status()
 
     def walk(
-        self, start: str = "", skips: Callable[[str], bool] = lambda path: False
+        self,
+        start: str = "",
+        skips: Callable[[str], bool] = lambda path: False,
+        list_entries: Callable[[Place], Iterator[FileStatus]] = lambda one: one.handle.entries(),
     ) -> Iterator[tuple[str, FileStatus]]:
         """Yields the entry `start` and everything below it, with paths relative to this place.
         `skips` names the files and trees below `start` that are left out."""
         if (top := (self / start).status()) is None:
             return
         yield start, top
-        levels = [(start, (self / start).handle.entries())] if top.is_directory else []
+        levels = [(start, list_entries(self / start))] if top.is_directory else []
         while levels:
             directory, entries = levels[-1]
             if (entry := next(entries, None)) is None:
@@ -155,4 +158,4 @@ class Place:
             elif not skips(path := posixpath.join(directory, entry.name)):
                 yield path, entry
                 if entry.is_directory:
-                    levels.append((path, (self / path).handle.entries()))
+                    levels.append((path, list_entries(self / path)))

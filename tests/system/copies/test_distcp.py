@@ -235,13 +235,24 @@ def test_lists_from_windows(top: Place, run: Run, tmp_path: Path, encoding: str)
     assert list(contents(top / "dst")) == ["a", "sub/z"]
 
 
-def test_a_terminal_shows_the_time_left(hdfs_cluster: Cluster, top: Place) -> None:
+def test_a_local_name_that_the_locale_lacks_is_refused(run: Run, tmp_path: Path) -> None:
+    (tmp_path / "list").write_text(f"file://{tmp_path}/ü\n", "utf-8")
+    shown = run(f"distcp -f file://{tmp_path}/list @/dst", 25, LC_ALL="C", PYTHONUTF8="0")
+    assert "use a UTF-8 locale" in shown
+
+
+def test_a_terminal_shows_the_time_left_despite_an_unreadable_directory(
+    hdfs_cluster: Cluster, top: Place, run: Run
+) -> None:
+    (top / "src/sub/zz-private").handle.make_directory(0o700)
+    run("dfs -chmod 777 @")
     ours, theirs = os.openpty()
     command = [*HDFSD, "distcp", "-bandwidth", "0.02", f"{top}/src", f"{top}/dst"]
-    with subprocess.Popen(command, stderr=theirs, env=hdfs_cluster.env | {"TERM": "xterm"}) as copy:
+    env = hdfs_cluster.env | {"TERM": "xterm", "HADOOP_USER_NAME": "alice"}
+    with subprocess.Popen(command, stderr=theirs, env=env) as copy:
         os.close(theirs)
         shown = b""
-        while not re.search(rb"3 files, [^\r]*%[^\r]*\d:\d\d:\d\d", shown):
+        while not re.search(rb"4 files, [^\r]*%[^\r]*\d:\d\d:\d\d", shown):
             shown += os.read(ours, 4096)
         copy.terminate()
     os.close(ours)

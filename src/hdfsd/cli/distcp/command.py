@@ -58,6 +58,10 @@ def main(arguments: Sequence[str]) -> int:
     except (HdfsdError, OSError) as error:
         print(f"hdfsd distcp: {one_line(reason_of(error))}", file=sys.stderr)
         return error.code if isinstance(error, Refused) else FAILED
+    except UnicodeEncodeError as error:
+        reason = f"{error.object!a} is no valid {error.encoding}; use a UTF-8 locale"
+        print(f"hdfsd distcp: {reason}", file=sys.stderr)
+        return FAILED
 
 
 def _copy(clients: Clients, given: Given, paths: Sequence[str]) -> int:

@@ -14,6 +14,7 @@ from hdfsd.base.units import human_size
 from hdfsd.copying.places import Place
 from hdfsd.copying.rules import Rules
 from hdfsd.copying.tally import APPEND, COPY, DELETE, FAIL, RENAME, SKIP, Tally
+from hdfsd.fs.filesystem_types import FileStatus
 
 FILE_COST_BYTES = 1 << 20
 """The amount of data that takes about as long as the calls for one file. The bar counts both."""
@@ -84,6 +85,12 @@ def progress_bar(tally: Tally, sources: Sequence[Place], rules: Rules) -> Iterat
             ended.set()
 
 
+def _readable_entries(directory: Place) -> Iterator[FileStatus]:
+    with suppress(HdfsdError, OSError):
+        yield from directory.handle.entries()
+
+
 def _cost(source: Place, rules: Rules) -> int:
-    found = (one for path, one in source.walk() if not rules.excludes(str(source / path)))
+    entries = source.walk(list_entries=_readable_entries)
+    found = (one for path, one in entries if not rules.excludes(str(source / path)))
     return sum(status.length + FILE_COST_BYTES for status in found if not status.is_directory)
