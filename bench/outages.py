@@ -142,7 +142,7 @@ def parse_options(arguments: Sequence[str]) -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     add = parser.add_argument
     add("--causes", nargs="+", choices=CAUSES, metavar="CAUSE", help=", ".join(CAUSES))
-    add("--page", action="store_true", help="measure only the causes that benchmarks.md shows")
+    add("--page", action="store_true", help="measure only the causes that the manual shows")
     add("--only", choices=SIDES, help="the daemons; default with --causes: hdfsd")
     add("--clients", nargs="+", choices=CLIENTS)
     add("--etcd", action="store_true", help="use etcd instead of ZooKeeper")

@@ -273,7 +273,7 @@ class BlockReader:
     ) -> Iterator[bytes]:
         """Yields the bytes from this DataNode, until it fails."""
         try:
-            yield from self._packets(node, self._datanodes.watch((node,), lambda: spares))
+            yield from self._request_rest(node, self._datanodes.watch((node,), lambda: spares))
         except BadReplica as error:
             self._failed(node, error)
             report_corrupt(self._namenode, self._block, node)
@@ -291,7 +291,8 @@ class BlockReader:
         self._reasons.append(reason_of(node, error))
         self._datanodes.exclude(node)
 
-    def _packets(self, node: hdfs.DatanodeInfoProto, watch: Watch | None) -> Iterator[bytes]:
+    def _request_rest(self, node: hdfs.DatanodeInfoProto, watch: Watch | None) -> Iterator[bytes]:
+        """Asks the DataNode for the rest of the block, and yields it in pieces."""
         request = data_transfer.OpReadBlockProto(
             offset=self._offset,
             len=self._block.b.numBytes - self._offset,

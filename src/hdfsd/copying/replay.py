@@ -81,30 +81,35 @@ class Replay:
 
     def describe(self) -> None:
         """Reports the steps to the tally, without changing anything."""
-        moves, created = self._changes.moves, set(self._changes.created)
-        for old in sorted({*self._changes.deleted, *moves}):
-            if old not in moves or self._is_excluded(moves[old]):
-                if not self._is_excluded(old):
-                    self._tally.add(DELETE, self._target / old)
+        created = set(self._changes.created)
+        for old, new in sorted(self._departures().items()):
+            if new is None:
+                self._tally.add(DELETE, self._target / old)
             elif status_at(self._target / old) is None:
-                created.add(moves[old])
+                created.add(new)
             else:
-                self._tally.add(RENAME, self._target / old, str(self._target / moves[old]))
+                self._tally.add(RENAME, self._target / old, str(self._target / new))
         for path, status in self._wanted(created | self._changes.modified):
             is_new = path in created and not self._is_excluded(path)
             if is_new or not status.is_directory:
                 self._tally.add(COPY, self._source / path, str(self._target / path))
 
+    def _departures(self) -> dict[str, str | None]:
+        """Returns the entries that leave their paths, each with its new path, or with None if it
+        is deleted. A move to an excluded path counts as a deletion."""
+        changes = self._changes
+        moves = {old: new for old, new in changes.moves.items() if not self._is_excluded(new)}
+        paths = (*changes.deleted, *changes.moves)
+        return {old: moves.get(old) for old in paths if old in moves or not self._is_excluded(old)}
+
     def detach(self) -> None:
-        moves = self._changes.moves
         # Children come before their parents, while their earlier paths are still valid.
-        for old in sorted({*self._changes.deleted, *moves}, reverse=True):
+        for old, new in sorted(self._departures().items(), reverse=True):
             self._tally.check()
             place = self._target / old
-            if old not in moves or self._is_excluded(moves[old]):
-                if not self._is_excluded(old):
-                    place.handle.delete()
-                    self._tally.add(DELETE, place)
+            if new is None:
+                place.handle.delete()
+                self._tally.add(DELETE, place)
             elif place.status() is not None:
                 place.handle.move(self._parking(old, place).handle)
 

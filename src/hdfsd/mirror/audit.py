@@ -87,7 +87,7 @@ class Audit:
             return False
         if status.is_directory or self._has_same_status(path, wanted, status):
             return True
-        return source.handle.crc(status.length) == target.handle.crc(status.length)
+        return _begins_with(source, target, status)
 
 
 class ReplacementGuard:

@@ -54,8 +54,7 @@ def appended(polynomial: int, crc: int, part_crc: bytes, part_bytes: int) -> int
     """Returns the CRC of data to which a part with this CRC is appended."""
     if not part_bytes:
         return crc
-    shifted = _shifted(_shift_rows(polynomial, part_bytes), crc) if crc else 0
-    return shifted ^ int.from_bytes(part_crc, "big")
+    return _shifted(_shift_rows(polynomial, part_bytes), crc) ^ int.from_bytes(part_crc, "big")
 
 
 def as_array(data: BytesLike) -> NDArray[np.uint8]:
