@@ -120,7 +120,8 @@ class Reconciler:
             self._redundancy.pending.received(block.block_id, storage)
         self.process_replica(storage, block, ReplicaState.FINALIZED, delete_hint)
         # A DataNode reports only the last event of a replica. If it has deleted a surplus replica
-        # and then received the block again, the report of that deletion never comes.
+        # and then received the block again, that deletion is never reported, and the new replica
+        # still counts as surplus. So it must be deleted too.
         self._redundancy.removals.requeue_deletion(storage, block.block_id)
 
     def replica_deleted(self, storage: Storage, block: Block) -> None:

@@ -146,7 +146,8 @@ class Place:
         list_entries: Callable[[Place], Iterator[FileStatus]] = lambda one: one.handle.entries(),
     ) -> Iterator[tuple[str, FileStatus]]:
         """Yields the entry `start` and everything below it, with paths relative to this place.
-        `skips` names the files and trees below `start` that are left out."""
+        `skips` names the files and trees below `start` that are left out. `list_entries` lists a
+        directory."""
         if (top := (self / start).status()) is None:
             return
         yield start, top

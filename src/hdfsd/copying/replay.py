@@ -96,7 +96,8 @@ class Replay:
 
     def _departures(self) -> dict[str, str | None]:
         """Returns the entries that leave their paths, each with its new path, or with None if it
-        is deleted. A move to an excluded path counts as a deletion."""
+        is deleted. A move to an excluded path counts as a deletion, and excluded paths are never
+        deleted."""
         changes = self._changes
         moves = {old: new for old, new in changes.moves.items() if not self._is_excluded(new)}
         paths = (*changes.deleted, *changes.moves)

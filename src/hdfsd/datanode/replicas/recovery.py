@@ -122,8 +122,8 @@ def decide_striped(
     last = longest.get(needed - 1)
     has_last_cell = last is not None and last.num_bytes >= share
     if share and share == lengths[0] and not has_last_cell and written_bytes < needed * share:
-        # Only a later stripe, the last data unit or the writer proves that a stripe is whole. Its
-        # parity may otherwise be that of a partial stripe, to which Hadoop appends zeros.
+        # Only a later stripe, the last data unit or `written_bytes` proves that a stripe is whole.
+        # If a partial stripe were kept, as in Hadoop, the file would end in zeros nobody wrote.
         share -= cell_bytes
     if not share:
         return BlockRecoveryDecision((), 0, "the group has no whole stripe")

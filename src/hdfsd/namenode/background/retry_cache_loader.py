@@ -34,11 +34,12 @@ class RecentCalls:
         self._state, self._clock, self._life_ms = state, clock, life_ms
         self._unread_txid: TxId | None = None
         self._expiry_ms: int | None = None
-        """The monotonic time by which all calls in the image have expired, or None before the first
-        attempt has ended. The image's date is not used, because the wall clock may have jumped."""
+        """The monotonic time by which all calls in the image have expired, or None until
+        `restore` has first returned. The image's date would be wrong after a jump of the clock."""
 
     async def restore(self, reader: JournalReader, *, is_recovered: bool) -> None:
-        """Call this before each replay. It raises the errors of `load_recent_calls`."""
+        """Call this each time before new transactions are read. `is_recovered` says that this
+        NameNode has recovered the journal to take over. Raises like `load_recent_calls`."""
         now_ms = self._clock.now_ms()
         if self._expiry_ms is None:
             await self._read(reader, self._state.applied_txid)
@@ -72,10 +73,10 @@ async def load_recent_calls(
     """Reads the journal backwards to `since_wall_ms`, from `last_txid` or else from the last
     transaction of the namespace. Returns the number of transactions that were read.
 
-    Reading ends early at a transaction that the journal does not serve. Unless it was purged,
-    `on_unreadable` gets its id, because a later attempt may succeed: a segment that a dead writer
-    has left open may be unreadable until its recovery. Raises QuorumLost, LinkError or RemoteFault
-    if the journal can't be reached.
+    Reading ends early at a transaction that the journal does not serve. Unless the journal reports
+    a lasting loss with CorruptData, `on_unreadable` gets the id, because a later read may succeed:
+    a segment that a dead writer has left open may be unreadable until its recovery. Raises
+    QuorumLost, LinkError or RemoteFault if the journal can't be reached.
     """
     if last_txid is None:
         last_txid = state.applied_txid
@@ -95,12 +96,14 @@ async def load_recent_calls(
                 is_asked_again = True
                 continue
             gone_txid, may_return = first_txid, not isinstance(error, CorruptData)
-            log.info("the journal can't be read from transaction %d on: %s", gone_txid, error)
+            log.debug("a read of the journal from transaction %d failed: %s", gone_txid, error)
             continue
         is_asked_again = False
         count, next_txid = last_txid + 1 - first_txid, first_txid
         if oldest_ms is not None and oldest_ms < since_wall_ms:
             return last_txid + 1 - next_txid
+    if gone_txid:
+        log.info("the journal does not serve the calls before transaction %d", next_txid)
     if may_return:
         on_unreadable(TxId(next_txid - 1))
     return last_txid + 1 - next_txid
