@@ -14,8 +14,8 @@ from hdfsd.namespace.state.retained import layout_of_schema, schema_in
 from hdfsd.namespace.state.storage_policy import PROVIDED_ID
 from hdfsd.wire.messages import fsimage as pb
 
-MIB_PER_MILLION_FILES = 171.5
-MIB_PER_MILLION_REPLICAS = 21.3 / 3
+MIB_PER_MILLION_FILES = 171.4
+MIB_PER_MILLION_REPLICAS = 21.5 / 3
 """The slopes of docs/reference/scale.md, whose files have one block with three replicas."""
 
 
