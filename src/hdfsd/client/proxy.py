@@ -18,6 +18,7 @@ from hdfsd.base.errors import (
     HdfsdError,
     HostUnknown,
     ObserverRetryOnActive,
+    RetriableError,
     StandbyError,
 )
 from hdfsd.base.ids import Address
@@ -32,6 +33,7 @@ from hdfsd.config.settings.client import ClientSettings
 from hdfsd.ports.network import Network
 from hdfsd.ports.randomness import Dice
 from hdfsd.rpc.client import ClientLimits, RpcClient
+from hdfsd.rpc.connection import OLD_CONNECTION
 from hdfsd.rpc.retry import Action, Backoff, decide, decisive_error, delay_ms, is_answer
 from hdfsd.wire.messages import Message, client_namenode, ha_service
 from hdfsd.wire.services import CLIENT_PROTOCOL, PROTOCOLS
@@ -192,6 +194,9 @@ class NameNodeProxy:
                     raise
                 if failovers + retries >= self._backoff.attempts_max:
                     raise
+                if isinstance(error, RetriableError) and error.message == OLD_CONNECTION:
+                    retries += 1
+                    continue  # A new connection needs no pause.
                 if failovers + retries == SILENT_ATTEMPTS:
                     attempts_max = self._backoff.attempts_max
                     log.warning("%s; trying again, at most %d times", error, attempts_max)

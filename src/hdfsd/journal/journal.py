@@ -35,6 +35,7 @@ from hdfsd.journal.metrics import JournalMetrics
 from hdfsd.journal.requests import Request, step
 from hdfsd.journal.state import Segment
 from hdfsd.journal.store import JournalStore
+from hdfsd.storage.journal_members import WRITER_CONNECTED, WRITER_SILENCE, attach
 from hdfsd.wire.messages import Message, qjournal
 
 log = logging.getLogger(__name__)
@@ -129,6 +130,8 @@ class HostedJournal:
         self._lagging_since_ms: int | None = None
         self._heard_ms = store.clock.now_ms()
         """When a request was last finished."""
+        self.writer_connection: object = None
+        """The connection of the last writer, until it is closed or finalizes its segment."""
         self._cache = cache
         self._acceptor: Acceptor | None = None
         self._queue: deque[tuple[str, Request, JournalCaller]] = deque()
@@ -199,6 +202,10 @@ class HostedJournal:
         """How long this journal has had no request of a writer. A writer that waits for an answer
         is not silent."""
         return 0 if self._working or self._queue else self.store.clock.now_ms() - self._heard_ms
+
+    def forget_writer(self, connection: object) -> None:
+        if self.writer_connection is connection:
+            self.writer_connection = None
 
     def note_lag(self) -> None:
         """Records since when the journal lags. Call it whenever `lag_txns` may have changed."""
@@ -296,6 +303,7 @@ class HostedJournal:
                     yield from self._append_group()
                 else:
                     yield partial(self._execute, *self._queue.popleft())
+                self._heard_ms = self.store.clock.now_ms()
                 self.note_lag()
         finally:
             self._heard_ms = self.store.clock.now_ms()
@@ -337,6 +345,12 @@ class HostedJournal:
         if method != "heartbeat" and self._acceptor is not None:
             self._note_segments(method)
         assert answer is not None
+        if method == "new_epoch" and isinstance(answer, Reply):
+            details = {
+                WRITER_SILENCE: self.store.clock.now_ms() - self._heard_ms,
+                WRITER_CONNECTED: self.writer_connection is not None,
+            }
+            attach(answer.message, None, details)
         _answer(caller, answer)
 
     def _note_segments(self, method: str) -> None:

@@ -6,6 +6,7 @@ Requests that change a journal go through its queue; reads are answered at once.
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable
+from functools import partial
 from typing import TypeVar
 
 from hdfsd.base.errors import HdfsdError, InvariantBroken, IOFault, RemoteFault
@@ -40,6 +41,7 @@ class JournalService:
         return self._queue("journal", request.reqInfo.journalId, request, call)
 
     def heartbeat(self, request: qjournal.HeartbeatRequestProto, call: Call) -> Deferred:
+        self._note_writer(request.reqInfo, call)
         return self._queue("heartbeat", request.reqInfo.journalId, request, call)
 
     def new_epoch(self, request: qjournal.NewEpochRequestProto, call: Call) -> Deferred:
@@ -48,11 +50,13 @@ class JournalService:
     def start_log_segment(
         self, request: qjournal.StartLogSegmentRequestProto, call: Call
     ) -> Deferred:
+        self._note_writer(request.reqInfo, call)
         return self._queue("start_log_segment", request.reqInfo.journalId, request, call)
 
     def finalize_log_segment(
         self, request: qjournal.FinalizeLogSegmentRequestProto, call: Call
     ) -> Deferred:
+        self._node.journal(request.reqInfo.journalId.identifier).forget_writer(call.connection)
         return self._queue("finalize_log_segment", request.reqInfo.journalId, request, call)
 
     def purge_logs(self, request: qjournal.PurgeLogsRequestProto, call: Call) -> Deferred:
@@ -221,6 +225,12 @@ class JournalService:
                 isInProgress=not segment.finalized,
             )
         return reply
+
+    def _note_writer(self, info: qjournal.RequestInfoProto, call: Call) -> None:
+        journal = self._node.journal(info.journalId.identifier)
+        if journal.is_open and info.epoch >= journal.acceptor.state.promised:
+            journal.writer_connection = call.connection
+            call.on_disconnect(journal.journal_id, partial(journal.forget_writer, call.connection))
 
     def _queue(
         self, method: str, journal_id: qjournal.JournalIdProto, request: Message, call: Call

@@ -67,6 +67,7 @@ from hdfsd.quorum.channels import LAST_RECORDS_MS, KnownMembers
 from hdfsd.rpc.client import RpcClient
 from hdfsd.rpc.policy import CallPolicy, Stages
 from hdfsd.rpc.server import RpcServer
+from hdfsd.rpc.terms import Terms
 from hdfsd.storage.name_version import in_current_layout
 from hdfsd.wire.services import (
     CLIENT_PROTOCOL,
@@ -201,10 +202,10 @@ class NameNodeServer:
             network=ports.network,
         )
         self._peers = [self._client(peer.for_servers, NAMENODE_PROTOCOL) for peer in settings.peers]
-        if settings.retry_hold_ms:
-            self._ha_peers = [
-                self._client(peer.for_servers, HA_SERVICE_PROTOCOL) for peer in settings.peers
-            ]
+        self._ha_peers = [
+            self._client(peer.for_servers, HA_SERVICE_PROTOCOL) for peer in settings.peers
+        ]
+        self._policy.terms = Terms(lambda: state.is_active)
         self._subordinates = subordinates = Subordinates(
             in_current_layout(info),
             settings.addresses,
@@ -227,6 +228,7 @@ class NameNodeServer:
             monitors=monitors,
             subordinates=subordinates,
             ha_peers=self._ha_peers,
+            on_step_down=self._end_term,
         )
         self._principals = principals = find_callers(
             settings, self._groups, ports.clock, self._user, self._policy
@@ -290,6 +292,11 @@ class NameNodeServer:
         )
         for server in self._servers:
             log.info("NameNode %s up: RPC at %s", settings.node_id, server.address)
+
+    def _end_term(self) -> None:
+        self._policy.terms.end(self._ports.clock.now_ns())
+        for server in self._servers:
+            server.forget_run_keys()
 
     async def _serve_pages(self, handler: Handler) -> None:
         self._http = await self._ports.http_server.serve(
@@ -397,6 +404,9 @@ class NameNodeServer:
 
     async def shutdown(self, *, record_ms: int = 0) -> None:
         """Stops the NameNode, which has `record_ms` to record its last durable transaction."""
+        if self._lifecycle is not None:
+            # WebHDFS must end first, because a successor takes a closed RPC port as the end (P2).
+            self._lifecycle.retire("This NameNode is stopping")
         for server in self._servers:
             await server.stop()
         if self._lifecycle is not None:

@@ -80,6 +80,8 @@ class HttpRequest:
     proof: Proof | None = None
     """The result of web.server.guard. It is None only without Kerberos, where callers name
     themselves."""
+    opened_ns: int | None = None
+    """The earliest time of the monotonic clock at which the client may have connected."""
 
     def __repr__(self) -> str:
         """Leaves out the query and the headers, which may have credentials."""

@@ -23,6 +23,7 @@ from hdfsd.ports.clock import Clock
 from hdfsd.ports.network import Network
 from hdfsd.ports.randomness import Dice
 from hdfsd.quorum.channel import BuildRequest, JournalChannel
+from hdfsd.quorum.former_writer import FormerWriter
 from hdfsd.quorum.tally import Tally, VoteResult, majority
 from hdfsd.storage.journal_members import Membership, newest
 from hdfsd.wire.messages import qjournal
@@ -87,6 +88,8 @@ class JournalChannels:
         self.clock = clock
         self.known = known or KnownMembers()
         self.configured = tuple(addresses)
+        self.former_writer: FormerWriter | None = None
+        """What the JournalNodes knew about earlier writers when they promised the epoch."""
         self.is_pinned = False
         """Whether a writer uses the channels, so that only this writer may change the set."""
         self._following = 0

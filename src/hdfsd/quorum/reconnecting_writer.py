@@ -131,11 +131,13 @@ class ReconnectingWriter:
         return done
 
     async def confirm(self) -> None:
-        writer, begun_s = self._writer, asyncio.get_running_loop().time()
-        try:
-            await writer.confirm()
-        except QuorumLost as lost:
-            await self._wait_for_quorum(writer, lost, begun_s)
+        # A recovery is no confirmation, because it may have begun before this call.
+        while True:
+            writer, begun_s = self._writer, asyncio.get_running_loop().time()
+            try:
+                return await writer.confirm()
+            except QuorumLost as lost:
+                await self._wait_for_quorum(writer, lost, begun_s)
 
     async def journal_returned(self) -> None:
         while True:

@@ -17,6 +17,7 @@ from hdfsd.ports.journal_content import refusal_after_move
 from hdfsd.quorum import recovery, writer_state
 from hdfsd.quorum.channel import BuildRequest
 from hdfsd.quorum.channels import JournalChannels
+from hdfsd.quorum.former_writer import former_writer
 from hdfsd.quorum.manifests import newest_txid
 from hdfsd.storage.journal_members import OUTDATED, attach
 from hdfsd.wire.messages import qjournal
@@ -85,6 +86,7 @@ async def _propose(channels: JournalChannels, epoch: Epoch) -> TxId | None:
     answers = await _ask_majority(
         channels, "newEpoch", str(epoch), lambda _: request, settings.new_epoch_ms
     )
+    channels.former_writer = former_writer(answers.values(), channels.clock.now_ms())
     return writer_state.segment_to_recover(
         TxId(answer.lastSegmentTxId) if answer.HasField("lastSegmentTxId") else None
         for answer in answers.values()

@@ -23,6 +23,7 @@ from hdfsd.rpc.connection import (
 )
 from hdfsd.rpc.policy import Work
 from hdfsd.rpc.runs import Frames
+from hdfsd.rpc.terms import Term
 from hdfsd.wire.messages import Message
 from hdfsd.wire.services import Method
 
@@ -46,6 +47,8 @@ Handler = Callable[[Any, "Call"], Result]
 
 class Replier(Protocol):
     """The connection on which a call has arrived (rpc.peer)."""
+
+    term: Term
 
     def reply(self, call: Call, message: Message) -> None: ...
     def fail(self, call: Call, error: Exception) -> None: ...
@@ -129,6 +132,12 @@ class Call:
         return is_routed or self.retry_count > 0
 
     @property
+    def term(self) -> Term:
+        """The earliest term in which the client may have sent the call. A handler that has waited
+        must check it again before it changes anything."""
+        return self._connection.term
+
+    @property
     def connection(self) -> object:
         """Identifies the connection: all of its calls return the same object."""
         return self._connection
@@ -152,10 +161,11 @@ class Call:
 class DirectCall(Call):
     """A call without a connection."""
 
-    __slots__ = ("_answer",)
+    __slots__ = ("_answer", "_term")
     is_remote = False
 
-    def __init__(self, caller: Caller, method: Method) -> None:
+    def __init__(self, caller: Caller, method: Method, term: Term | None = None) -> None:
+        self._term = term or Term()
         self.caller = caller
         self.method = method
         self.call_id = NO_CALL_ID
@@ -181,6 +191,10 @@ class DirectCall(Call):
     def fail(self, error: Exception) -> None:
         if not self.answer().done():
             self.answer().set_exception(error)
+
+    @property
+    def term(self) -> Term:
+        return self._term
 
     @property
     def connection(self) -> object:

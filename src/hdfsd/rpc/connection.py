@@ -65,6 +65,10 @@ CALL_ID_FAILED = -1
 CALL_ID_PING = -4
 CALL_ID_MAX = 0x7FFFFFFF
 TOO_LATE = "The client has already retried this call: this attempt is not executed"
+OLD_CONNECTION = (
+    "This NameNode has been standby since the connection was opened, so the call is not executed:"
+    " repeat it on a new connection"
+)
 RETRY_COUNT_NONE = -1
 CALL_HEAD = b"\x08\x02\x10\x00\x18"
 """The first bytes of a call's header: RPC_PROTOCOL_BUFFER, RPC_FINAL_PACKET, the tag of the call

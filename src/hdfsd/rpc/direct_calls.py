@@ -31,7 +31,8 @@ class DirectCalls:
         """Returns the response, or raises RemoteFault. A caller that acts for another user must
         have been authorised already."""
         server, route = self._server, self._routes[name]
-        call, look_up = DirectCall(caller, route.method), server.policy.stages.look_up
+        call = DirectCall(caller, route.method, server.policy.terms.current)
+        look_up = server.policy.stages.look_up
         if server.scheduler is not None:
             await server.wait_for_turn(caller, call.method)
         began_ns, failed = server.clock.now_ns(), True

@@ -5,6 +5,7 @@ Calls from connections (rpc.intake) and from within the process (rpc.direct_call
 
 1. Parse the parameter.
 2. Check that the HA state accepts the method (P2). A standby may hold a retry for a while.
+   Refuse a change that may have been sent before a loss of the active role (rpc.terms).
 3. On an observer, wait for the transactions that the caller has seen.
 4. Run the handler, which the audit log may wrap. Repeat it if it needs long work first (P7). A
    retry joins the work of an earlier attempt instead (rpc.long_calls).
@@ -61,6 +62,8 @@ class Dispatcher:
                 message = parse_parameter(route, call.request.parameter)
             if stages.check_state is not None:
                 stages.check_state(method)
+            if not method.read_only:
+                call.term.check(method)
             waiting = None
             if method.coordinated and stages.wait_for_state is not None and call.is_remote:
                 waiting = stages.wait_for_state(call.state_id)
@@ -110,7 +113,7 @@ class Dispatcher:
         wait = self._policy.stages.wait_for_takeover
         if wait is None or not isinstance(error, StandbyError) or not call.is_remote:
             return None
-        if (takeover := wait(call)) is None:
+        if call.term.has_ended or (takeover := wait(call)) is None:
             return None
         return self._handle_after(self._require(takeover, error, call), handler, message, call)
 
@@ -133,6 +136,7 @@ class Dispatcher:
         call.found = found
         if (check_state := self._policy.stages.check_state) is not None:
             check_state(call.method)
+        call.term.check(call.method)
         return handler(message, call)
 
     async def _handle_after(

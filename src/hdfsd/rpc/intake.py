@@ -123,6 +123,8 @@ class Intake:
             lookup = None if stages.look_up is None else stages.look_up(caller)
             may_run = may_run and lookup is None and method.retry is not RetryClass.AT_MOST_ONCE
 
+        if peer.term.has_ended and peer.term.bars(method):
+            may_run = False
         if route.run_handler is not None and may_run:
             if served := self.offer_run(peer, caller, events, index, bytes_max):
                 return served
@@ -153,6 +155,8 @@ class Intake:
         if route is None or route.run_handler is None or run_key is None:
             return None
         if peer.authorized_protocol not in (None, route.method.protocol):
+            return None
+        if peer.term.bars(route.method):
             return None
         if (routers := self._policy.stages.routers) is not None and routers.includes(caller):
             return None

@@ -11,19 +11,26 @@ import logging
 from collections.abc import Callable, Hashable
 from typing import Protocol
 
-from hdfsd.base.errors import InvariantBroken, RemoteFault
+from hdfsd.base.errors import InvariantBroken, RemoteFault, StandbyError
 from hdfsd.ports.clock import Clock
 from hdfsd.rpc.call import Call, HeldRun, fault_of
 from hdfsd.rpc.call_counts import CallCounts, MethodCounts, UserCounts
-from hdfsd.rpc.connection import Request, ServerConnection, failure_frame, success_frame
+from hdfsd.rpc.connection import (
+    OLD_CONNECTION,
+    Request,
+    ServerConnection,
+    failure_frame,
+    success_frame,
+)
 from hdfsd.rpc.long_calls.departure import has_left
 from hdfsd.rpc.long_calls.joins import Joins
 from hdfsd.rpc.outbox import Outbox
 from hdfsd.rpc.runs import Frames
 from hdfsd.rpc.scheduling.settings import ServerLimits
 from hdfsd.rpc.scheduling.slow_calls import SlowCalls
+from hdfsd.rpc.terms import Term
 from hdfsd.wire.messages import EncodeError, Message, rpc_header
-from hdfsd.wire.services import Method
+from hdfsd.wire.services import CLIENT_PROTOCOL, Method
 
 log = logging.getLogger(__name__)
 
@@ -50,6 +57,7 @@ class Reader(Protocol):
 
     def begin_calls(self) -> None: ...
     def update_reading(self) -> None: ...
+    def close(self, reason: str) -> None: ...
     def abort(self) -> None: ...
 
 
@@ -64,6 +72,8 @@ class Peer:
         self.connection: Reader | None = connection
         """None after the connection has ended, so that both are freed without the collector."""
         self.outbox = Outbox(server.counts)
+        self.term = Term()
+        """The term in which the connection was opened."""
         self.authorized_protocol: str | None = None
         """The only protocol that the caller may use. It is None until that has been decided, and
         always if the server has neither Kerberos nor service-level authorization."""
@@ -284,6 +294,11 @@ class Peer:
     ) -> None:
         state_id = self._server.state_id
         request = call if isinstance(call, Request) else call.request
+        if self.term.has_ended and self._core.protocol == CLIENT_PROTOCOL:
+            is_leaving = type(fault) is StandbyError and not self.unanswered
+            if is_leaving or fault.message == OLD_CONNECTION:
+                self._dismiss(request, fault)
+                return
         self.outbox.add(
             failure_frame(
                 request.call_id,
@@ -294,6 +309,23 @@ class Peer:
                 state_id=None if state_id is None else state_id(),
             )
         )
+
+    def _dismiss(self, request: Request, fault: RemoteFault) -> None:
+        """Refuses a call and closes its connection, whose term has ended.
+
+        Java's client notices the end of an idle connection only at its next call, which then costs
+        a failover. A fatal reply makes it close at once, and retry its other calls too. Clients
+        that count no retries may know neither fatal replies nor RetriableException.
+        """
+        transport = self.outbox.transport
+        if self.connection is None or transport is None or transport.is_closing():
+            return
+        status = rpc_header.RpcResponseHeaderProto.FATAL
+        if request.retry_count < 0:
+            status, fault = rpc_header.RpcResponseHeaderProto.ERROR, StandbyError(fault.message)
+        ids = request.call_id, request.client_id, request.retry_count
+        self.outbox.add(failure_frame(*ids, fault, status=status))
+        self.connection.close("it was opened before this NameNode lost the active role")
 
     def _flush_soon(self) -> None:
         # Many deferred calls are released together: one write sends all their replies.

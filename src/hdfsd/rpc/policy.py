@@ -15,6 +15,7 @@ from hdfsd.rpc.connection import Request
 from hdfsd.rpc.impersonation import Impersonation
 from hdfsd.rpc.runs import RunHandler
 from hdfsd.rpc.scheduling.fair_queue import FairQueue
+from hdfsd.rpc.terms import Terms
 from hdfsd.security.sasl import TokenVerifier
 from hdfsd.wire.messages import Message
 from hdfsd.wire.services import Method
@@ -128,7 +129,7 @@ class Stages:
 class CallPolicy:
     """The rules for calls that the RPC servers and the web pages of one daemon share."""
 
-    __slots__ = ("conf", "direct", "impersonation", "servers", "stages", "wait_for_turn")
+    __slots__ = ("conf", "direct", "impersonation", "servers", "stages", "terms", "wait_for_turn")
 
     def __init__(
         self,
@@ -143,6 +144,7 @@ class CallPolicy:
         """The rules for proxy users and protocols; by default no user may act for another."""
         self.stages = stages or Stages()
         """A daemon whose stages need its loaded state sets them before it starts its servers."""
+        self.terms = Terms()
         self.servers: list[Counted] = []
         """The running servers, for monitoring."""
         self.direct: DirectCaller | None = None

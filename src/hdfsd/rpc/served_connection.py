@@ -29,6 +29,7 @@ from hdfsd.rpc.connection import (
     ServerConnection,
     ServerEvent,
 )
+from hdfsd.rpc.connection_age import age_ns
 from hdfsd.rpc.connection_budget import CONNECTIONS
 from hdfsd.rpc.intake import Intake
 from hdfsd.rpc.peer import Peer, PeerServer
@@ -108,6 +109,7 @@ class ServedConnection(asyncio.Protocol):
         if peer:
             self._core.address, self._core.port = str(peer[0]), peer[1]
         self.peer.received_ns = self._now_ns()
+        self.peer.term = self._server.policy.terms.at(self.peer.received_ns - age_ns(transport))
         self._server.add_connection(self)
         close = partial(self._loop.call_soon_threadsafe, self.abort)
         if 0 < self._server.connections_max < self._server.connection_count:
@@ -230,6 +232,9 @@ class ServedConnection(asyncio.Protocol):
         if key is not None and len(self._run_keys) < RUN_KEYS_MAX:
             self._run_keys[header] = key
         return key
+
+    def forget_run_keys(self) -> None:
+        self._run_keys.clear()
 
     def lend_socket(self) -> None:
         """Lets the extension read the socket in place of the transport."""

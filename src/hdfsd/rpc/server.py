@@ -233,6 +233,11 @@ class RpcServer:
     def remove_connection(self, connection: ServedConnection) -> None:
         self._connections.pop(connection, None)
 
+    def forget_run_keys(self) -> None:
+        """Makes all connections ask the intake again whether their calls may share runs."""
+        for connection in self._connections:
+            connection.forget_run_keys()
+
     def broken(self, error: InvariantBroken) -> None:
         """Stops serving after a violated invariant: no more calls are answered."""
         if self._broken is not None:

@@ -20,7 +20,10 @@ M = TypeVar("M", bound=Message)
 RECORD_FIELD, DETAILS_FIELD = 1001, 1002
 _TAGS = {RECORD_FIELD: b"\xca\x3e", DETAILS_FIELD: b"\xd2\x3e"}
 WRITER_SILENCE = "writer_silent_ms"
-"""The detail of an answer to isFormatted that says how long the journal has not heard a writer."""
+"""The detail of an answer to isFormatted or newEpoch that says how long the journal has not heard a
+writer."""
+WRITER_CONNECTED = "writer_connected"
+"""The detail of an answer to newEpoch that says whether a segment's writer is still connected."""
 OUTDATED = "the writer knows an outdated set of JournalNodes"
 """The words in a refusal after which a writer looks for a newer record."""
 

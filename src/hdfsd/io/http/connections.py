@@ -20,6 +20,7 @@ from typing import Any
 from aiohttp import web
 
 from hdfsd.config.settings.http_limits import HttpLimits
+from hdfsd.rpc.connection_age import age_ns
 from hdfsd.rpc.connection_budget import CONNECTIONS
 
 log = logging.getLogger(__name__)
@@ -45,6 +46,7 @@ class Connections:
         self._open: dict[Any, asyncio.Transport] = {}
         """The transport of each connection by its handler, least recently used first."""
         self._used_s: dict[Any, float] = {}
+        self.opened_ns: dict[Any, int] = {}
         self._ending: dict[Any, int] = {}
         """How many bytes each closing or congested connection had left to send at the last
         check."""
@@ -65,6 +67,7 @@ class Connections:
             self._open.pop(oldest).abort()
         self._open[handler] = transport
         self._used_s[handler] = time.monotonic()
+        self.opened_ns[handler] = time.monotonic_ns() - age_ns(transport)
         close = partial(asyncio.get_running_loop().call_soon_threadsafe, transport.abort)
         if not CONNECTIONS.admit(handler, partial(self._idle_ms, handler), close):
             close()
@@ -74,6 +77,7 @@ class Connections:
         CONNECTIONS.release(handler)
         self._open.pop(handler, None)
         self._used_s.pop(handler, None)
+        self.opened_ns.pop(handler, None)
         self._forget(handler, error)
 
     def used(self, handler: Any) -> None:

@@ -56,7 +56,10 @@ logging.getLogger("aiohttp.server").addFilter(note_bad_request)
 
 
 def answering(
-    handler: Handler, idle_ms: int, used: Callable[[web.RequestHandler], None]
+    handler: Handler,
+    idle_ms: int,
+    used: Callable[[web.RequestHandler], None],
+    opened_ns: Callable[[web.RequestHandler], int | None] = lambda _: None,
 ) -> Callable[[web.Request], Awaitable[web.StreamResponse]]:
     """Wraps a handler for aiohttp. A body may stall for at most `idle_ms`. `used` is called when a
     request begins, and whenever its body or the response's body makes progress."""
@@ -77,6 +80,7 @@ def answering(
                 query_text=query,
                 secure=request.secure,
                 raw_path=path,
+                opened_ns=opened_ns(request.protocol),
                 take_body=lambda: _direct_body(request, idle_ms, moved),
             )
         )
@@ -199,6 +203,8 @@ async def _send(sending: _Sending, answer: HttpResponse) -> web.StreamResponse:
     if request.body_exists or not isinstance(body, bytes):
         # Close the connection: the request's body may be left unread, and a streamed response may
         # end early.
+        response.force_close()
+    elif answer.headers.get("Connection") == "close":
         response.force_close()
     if not isinstance(body, StreamBody):
         response.content_length = body.size if isinstance(body, FileBody) else len(body)

@@ -78,7 +78,12 @@ class RealHttpServer:
             assert connections is not None
             connections.used(protocol)
 
-        answer = answering(handler, limits.idle_ms, used)
+        def opened_ns(protocol: web.RequestHandler) -> int:
+            assert connections is not None
+            # A connection that has ended already counts as old.
+            return connections.opened_ns.get(protocol, 0)
+
+        answer = answering(handler, limits.idle_ms, used, opened_ns)
         running: set[web.RequestHandler] = set()
 
         async def counted(request: web.Request) -> web.StreamResponse:

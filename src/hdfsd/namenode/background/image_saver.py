@@ -89,8 +89,6 @@ class Images:
         ends, as in Hadoop's FSImage.saveNamespace: a SecondaryNameNode and a rollback work with
         whole segments."""
         async with self._saving:
-            if self._state.unfit is not None:
-                raise StorageError(f"No image is written. {self._state.unfit}")
             txid = await self._prepare()
             # Memory is copied before the next `await` that pauses: nothing changes in between.
             namespace = self._state.namespace
@@ -115,6 +113,8 @@ class Images:
         while True:
             # An image can't represent trees that are only partly freed.
             await run_in_steps(self._state.free_snapshot_states(), self._state)
+            if self._state.unfit is not None:
+                raise StorageError(f"No image is written. {self._state.unfit}")
             committer = self._committer()
             if committer is None:
                 return self._state.applied_txid

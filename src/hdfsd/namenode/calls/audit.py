@@ -262,6 +262,7 @@ class AuditLog:
         def attempt(found: object) -> Any:
             call.found = found
             self._check_state(call.method)
+            call.term.check(call.method)
             return handler(request, call)
 
         await self._output.wait_for_room()

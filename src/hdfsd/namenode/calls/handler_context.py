@@ -143,6 +143,7 @@ class HandlerContext:
         """
         if (earlier := self.earlier(call, lambda: answer)) is not None:
             return earlier
+        call.term.check(call.method)
         if operation:
             self.require_administrator(call.caller, operation)
         self.refuse_in_safe_mode(in_safe_mode)

@@ -11,7 +11,8 @@ over for everything else: rolling the log, closing it, and handling pauses and f
 If the quorum or the epoch is lost, `run` raises the cause and the process ends: a NameNode that may
 no longer be the writer must not answer any call. Another NameNode may also have become active while
 this process was paused (SIGSTOP, a frozen machine). So replies are sent only if a majority of the
-journals has confirmed this NameNode as the writer within the last CONFIRMED_MS.
+journals has confirmed this NameNode as the writer within the last CONFIRMED_MS. A successor waits
+until that confirmation has expired (namenode.ha.predecessor).
 """
 
 from __future__ import annotations
@@ -41,6 +42,11 @@ CONFIRM_MS = 500
 CONFIRMED_MS, both times shrink in proportion."""
 FLUSHES_MAX = 2
 """The number of flushes in progress at once: one that is being synced and one behind it."""
+
+
+def confirmation_ms(takeover_silence_ms: int) -> int:
+    """Returns how long a confirmation is valid if a standby may take over after this silence."""
+    return min(takeover_silence_ms or CONFIRMED_MS, CONFIRMED_MS)
 
 
 class EditsDirectories(Protocol):
@@ -99,7 +105,7 @@ class Committer:
         the edits of further clients. `layout_version` returns the layout of the next segment.
         `takeover_silence_ms` is the time after which a standby may replace a silent NameNode; no
         confirmation is valid for longer."""
-        self._valid_ms = min(takeover_silence_ms or CONFIRMED_MS, CONFIRMED_MS)
+        self._valid_ms = confirmation_ms(takeover_silence_ms)
         self._gather_ms = gather_ms
         self._gathering = Gathering()
         self._is_gathering = False

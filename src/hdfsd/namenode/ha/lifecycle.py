@@ -26,11 +26,12 @@ from hdfsd.namenode.background.image_saver import Images
 from hdfsd.namenode.background.monitors import Monitors
 from hdfsd.namenode.background.retry_cache_loader import RecentCalls
 from hdfsd.namenode.edits.backup_nodes import Subordinates
-from hdfsd.namenode.edits.committer import Committer
+from hdfsd.namenode.edits.committer import Committer, confirmation_ms
 from hdfsd.namenode.edits.lagging_edits import LaggingEdits
 from hdfsd.namenode.edits.local_edits import LocalEdits, may_sync_late
 from hdfsd.namenode.ha.held_retries import ANSWER_MS, HeldRetries
 from hdfsd.namenode.ha.observer_reads import ObserverReads
+from hdfsd.namenode.ha.predecessor import await_predecessor
 from hdfsd.namenode.ha.takeover_wait import TakeoverWait
 from hdfsd.namenode.ha.transition import Step, StepRecord, TransitionRecord, steps
 from hdfsd.namenode.state.allowed_calls import HAState, check_method, refusal
@@ -49,7 +50,9 @@ from hdfsd.ports.disk import Disk
 from hdfsd.ports.forked_writer import SnapshotWriter
 from hdfsd.ports.http import HttpClient
 from hdfsd.ports.journal import Journal, JournalWriter
+from hdfsd.quorum.former_writer import FormerWriter
 from hdfsd.quorum.journal import QuorumJournal
+from hdfsd.quorum.reconnecting_writer import ReconnectingWriter
 from hdfsd.quorum.writer_silence import ask_silence
 from hdfsd.rpc.call import Call
 from hdfsd.rpc.client import RpcClient
@@ -114,10 +117,14 @@ class Lifecycle:
         make_writer: Callable[[], JournalWriter] | None = None,
         subordinates: Subordinates | None = None,
         ha_peers: Sequence[RpcClient] = (),
+        on_step_down: Callable[[], None] = lambda: None,
     ) -> None:
         """`make_journal` opens the shared journal, and is None without HA. `make_writer` opens it
         for the active NameNode, if that differs. `subordinates` get a copy of the edits. `ha_peers`
-        report the states of the other NameNodes; without them no retry is held."""
+        report the states of the other NameNodes. `on_step_down` is called at the moment when this
+        NameNode stops being active."""
+        self._ha_peers = ha_peers
+        self._on_step_down = on_step_down
         self._settings = settings
         self._state = state
         self._storage = storage
@@ -132,10 +139,12 @@ class Lifecycle:
         self._monitors = monitors
         self.subordinates = subordinates
         self._peers = peers
-        self._tasks = Tasks()
+        self._tasks = Tasks(lambda error: self.retire(f"This NameNode is stopping: {error}"))
+        self._is_retired = False
         self._reader = make_journal() if make_journal is not None else None
         self._writer: JournalWriter | None = None
         self._recovered_txid = TxId(0)
+        self._former_writer: FormerWriter | None = None
         self._replayed: int | None = None
         """The number of transactions that the current transition has replayed."""
         self._recent_calls = RecentCalls(state, clock, settings.retry_cache_expiry_ms)
@@ -172,7 +181,7 @@ class Lifecycle:
         self.is_becoming_active = False
         self._reads = ObserverReads()
         self._retries: HeldRetries | None = None
-        if ha_peers:
+        if ha_peers and settings.retry_hold_ms:
             self._retries = HeldRetries(
                 TakeoverWait(settings.retry_hold_ms, has_elections=settings.automatic_failover),
                 state=state,
@@ -190,6 +199,7 @@ class Lifecycle:
             Step.CLAIM_EPOCH: self._claim_epoch,
             Step.CATCH_UP: self._catch_up,
             Step.CLOSE_LOCAL: self._local.recover_unclosed,
+            Step.AWAIT_PREDECESSOR: self._await_predecessor,
             Step.OPEN_SEGMENT: self._open_segment,
             Step.RENEW_LEASES: self._renew_leases,
             Step.CLAIM_BLOCKS: self._claim_blocks,
@@ -231,6 +241,17 @@ class Lifecycle:
     async def run(self) -> None:
         """Runs until cancelled. Raises the error that ended a background task or a transition."""
         await self._tasks.run()
+
+    def retire(self, reason: str) -> None:
+        """Ends all use of the namespace of a NameNode with HA whose process is about to end.
+
+        The namespace may have edits that the journal lacks. Requests that are queued or still
+        arrive must not read it, save it, replay onto it or make it active (P4, P6).
+        """
+        if self._reader is not None and not self._is_retired:
+            self._is_retired = True
+            self._state.unfit = reason
+            self._stop_serving()
 
     async def stop(self) -> None:
         """Stops, and leaves everything as a crash would: the next start performs a recovery in any
@@ -283,9 +304,11 @@ class Lifecycle:
                     # The tailing task, which starts again below, meets the same transaction and
                     # reports it.
                     with suppress(NotBuilt):
-                        await self._tailer().catch_up(to_the_last=False)
+                        if not self._is_retired:
+                            await self._tailer().catch_up(to_the_last=False)
                 finally:
-                    self._tasks.start("tail", self._tail_journal())
+                    if not self._is_retired:
+                        self._tasks.start("tail", self._tail_journal())
             return self._state.applied_txid
 
     async def become_active(self) -> None:
@@ -365,6 +388,8 @@ class Lifecycle:
             for step in path:
                 began_ms = self._clock.now_ms()
                 await self._actions[step]()
+                if self._is_retired:
+                    raise HdfsdError(self._state.unfit)
                 records.append(StepRecord(step, self._clock.now_ms() - began_ms))
             self._state.ha_state = wanted
         finally:
@@ -428,6 +453,9 @@ class Lifecycle:
         if self._make_journal is not None and self._make_writer is not None:
             self._writer = self._make_writer()
             self._recovered_txid = await self._writer.recover()
+            self._former_writer = FormerWriter(self._clock.now_ms())
+            if isinstance(self._writer, ReconnectingWriter):
+                self._former_writer = self._writer.current.channels.former_writer
             log.info(
                 "the journal is recovered: epoch %d, last transaction %d",
                 self._writer.epoch,
@@ -455,6 +483,11 @@ class Lifecycle:
                 f"another writer has added transactions up to {applied}; recovery ended at {last}"
             )
         ensure("P4", applied == last, f"applied {applied} of {last} transactions")
+
+    async def _await_predecessor(self) -> None:
+        if self._former_writer is not None:
+            valid_ms = confirmation_ms(self._settings.takeover_silence_ms)
+            await await_predecessor(self._former_writer, valid_ms, self._ha_peers, self._clock)
 
     async def _open_segment(self) -> None:
         is_late = may_sync_late(self._settings.journal)
@@ -531,6 +564,10 @@ class Lifecycle:
     # --- steps to standby ---
 
     async def _refuse_calls(self) -> None:
+        self._stop_serving()
+        self._on_step_down()
+
+    def _stop_serving(self) -> None:
         self._state.ha_state = HAState.STANDBY
         # Handlers that are still waiting may resume: they must find the log closed.
         self._state.log = None

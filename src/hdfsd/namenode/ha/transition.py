@@ -26,6 +26,7 @@ class Step(Enum):
         "finalize segments that an earlier process left open in the local edits directories"
     )
     """This takes a while for a large segment, so a standby does it at its start already."""
+    AWAIT_PREDECESSOR = "wait until no former active NameNode answers reads (P2)"
     OPEN_SEGMENT = "start a segment for the transactions of this NameNode"
     RENEW_LEASES = "renew all leases: no writer may lose its file because of a failover"
     CLAIM_BLOCKS = "process queued reports; storages are stale until their next full report (P5)"
@@ -49,6 +50,7 @@ TO_ACTIVE = (
     Step.CLAIM_EPOCH,
     Step.CATCH_UP,
     Step.CLOSE_LOCAL,
+    Step.AWAIT_PREDECESSOR,
     Step.OPEN_SEGMENT,
     Step.RENEW_LEASES,
     Step.CLAIM_BLOCKS,

@@ -72,6 +72,7 @@ class ClientFiles:
 
         def attempt(_: object) -> client_namenode.CreateResponseProto:
             context.require_category(Category.WRITE)
+            call.term.check(call.method)
             return with_checks(call.method, ClientFiles._try_create)(self, request, call)
 
         while True:

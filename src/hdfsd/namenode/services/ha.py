@@ -7,9 +7,11 @@ from hdfsd.namenode.background.monitors import Monitors
 from hdfsd.namenode.calls.checks import serves
 from hdfsd.namenode.calls.handler_context import HandlerContext
 from hdfsd.namenode.ha.lifecycle import Lifecycle
+from hdfsd.namenode.ha.predecessor import BECOMING_ACTIVE
 from hdfsd.namenode.services.client_reads import HA_STATES
 from hdfsd.namenode.state.allowed_calls import HAState
 from hdfsd.rpc.server import Call
+from hdfsd.storage.journal_members import attach
 from hdfsd.wire.messages import ha_service
 from hdfsd.wire.services import HA_SERVICE_PROTOCOL
 
@@ -50,11 +52,14 @@ class HaService:
     ) -> ha_service.GetServiceStatusResponseProto:
         state = self._context.state.ha_state
         reason = self._not_ready(state)
-        return ha_service.GetServiceStatusResponseProto(
+        status = ha_service.GetServiceStatusResponseProto(
             state=HA_STATES[state],
             readyToBecomeActive=reason is None,
             notReadyReason=reason or "",
         )
+        if self._lifecycle.is_becoming_active:
+            attach(status, None, {BECOMING_ACTIVE: True})
+        return status
 
     def _not_ready(self, state: HAState) -> str | None:
         if state is HAState.INITIALIZING or state is HAState.OBSERVER:

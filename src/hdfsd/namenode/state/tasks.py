@@ -6,12 +6,14 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Coroutine
+from collections.abc import Callable, Coroutine
 from typing import Any
 
 
 class Tasks:
-    def __init__(self) -> None:
+    def __init__(self, on_failure: Callable[[BaseException], None] = lambda _: None) -> None:
+        """`on_failure` is called at the first failure, before `run` raises it."""
+        self._on_failure = on_failure
         self._tasks: dict[str, asyncio.Task[None]] = {}
         self._failure: asyncio.Future[None] = asyncio.get_running_loop().create_future()
 
@@ -36,6 +38,7 @@ class Tasks:
         """Ends `run` with this error."""
         if not self._failure.done():
             self._failure.set_exception(error)
+            self._on_failure(error)
 
     async def run(self) -> None:
         """Waits until something fails, and raises it."""

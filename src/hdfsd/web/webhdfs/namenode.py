@@ -33,8 +33,10 @@ from hdfsd.web.webhdfs.parameters import ParameterRules
 from hdfsd.web.webhdfs.query import Given
 from hdfsd.web.webhdfs.steps import AnyDataNode, ListRows, Page, Surroundings
 from hdfsd.wire.messages import Message
+from hdfsd.wire.services import CLIENT_PROTOCOL, PROTOCOLS
 
 METHODS = "GET, HEAD, PUT, POST, DELETE, OPTIONS"
+_CLIENT_METHODS = PROTOCOLS[CLIENT_PROTOCOL].methods
 
 
 def _no_datanode(client: str, excluded: Collection[str]) -> None:
@@ -102,6 +104,8 @@ class WebHdfs:
         except RemoteFault as error:
             response = refusal(error)
         headers.update(response.headers)
+        if self._policy.terms.at(request.opened_ns).has_ended:
+            headers["Connection"] = "close"
         return HttpResponse(response.status, headers, response.body)
 
     async def _answer(self, request: HttpRequest, given: Given) -> HttpResponse:
@@ -129,6 +133,7 @@ class WebHdfs:
         wanted = understood(request, given, caller, self._rules, name, around)
 
         async def call(method: str, message: Message) -> Any:
+            self._policy.terms.at(request.opened_ns).check(_CLIENT_METHODS[method])
             return await direct(caller, method, message)
 
         async def page(rows: ListRows) -> Page:

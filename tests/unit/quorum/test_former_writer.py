@@ -1,0 +1,22 @@
+"""The evidence in a quorum's answers to newEpoch."""
+
+from __future__ import annotations
+
+from hdfsd.quorum.former_writer import FormerWriter, former_writer
+from hdfsd.storage.journal_members import WRITER_CONNECTED, WRITER_SILENCE, attach
+from hdfsd.wire.messages import Message, qjournal
+
+
+def promise(silent_ms: object, *, is_connected: bool = False) -> Message:
+    details = {WRITER_SILENCE: silent_ms, WRITER_CONNECTED: is_connected}
+    return attach(qjournal.NewEpochResponseProto(), None, details)
+
+
+def test_the_latest_contact_and_any_open_connection_count() -> None:
+    promises = [promise(900, is_connected=True), promise(100)]
+    assert former_writer(promises, 5_000) == FormerWriter(4_900, is_connected=True)
+
+
+def test_a_journalnode_without_a_valid_time_may_have_heard_the_writer_just_now() -> None:
+    for other in (qjournal.NewEpochResponseProto(), promise("long"), promise(-7)):
+        assert former_writer([promise(900), other], 5_000) == FormerWriter(5_000)
