@@ -10,13 +10,16 @@ Hadoop's BlockManagerSafeMode and FSNamesystem.getSafeModeTip.
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Generator
 from enum import Enum
+from functools import cache
 
-from hdfsd.blocks.blockmap import BlockMap
+from hdfsd.blocks.blockmap import NO_ROW, BlockMap
 from hdfsd.blocks.datanodes import DataNodeRegistry
 from hdfsd.config.settings.blocks import BlockSettings
 
+SCAN_ROWS = 2_000
+"""The number of blocks that `shorten_extension` examines between two pauses."""
 _HOW_TO_LEAVE = 'Use "hdfs dfsadmin -safemode leave" to turn safe mode off.'
 _AUTOMATICALLY = "Safe mode will be turned off automatically "
 
@@ -45,6 +48,7 @@ class SafeMode:
         self._blocks = blocks
         self._datanodes = datanodes
         self._reached_ms = 0
+        self._extension_ms = settings.safemode.extension_ms
         self.began_ms: int | None = None
         """The time at which safe mode began to count blocks."""
         self.ended_ms: int | None = None
@@ -108,6 +112,41 @@ class SafeMode:
             self._end(now_ms)
             return True
         return False
+
+    def shorten_extension(self, now_ms: int) -> Generator[None, None, None]:
+        """Lets the next `check` end the extension if waiting can gain nothing. Runs in steps.
+
+        The extension gives late DataNodes time to report, so that their replicas are not copied
+        needlessly. Nothing would be copied if each block has all its replicas, or one on every
+        DataNode. A lone DataNode does not suffice for that, because it would get the only replica
+        of new blocks. Running DataNodes first get one heartbeat interval to register.
+        """
+        if not (
+            self._settings.safemode.may_end_early
+            and self.status is SafeModeStatus.EXTENSION
+            and now_ms - self._reached_ms >= self._settings.heartbeat_interval_ms
+        ):
+            return
+        blocks, nodes = self._blocks, self._datanodes.live()
+        if not all(node.has_reported for node in nodes):
+            return
+        possible = max(len(nodes), 2)
+
+        @cache
+        def is_full(replication: int, *replicas: int) -> bool:
+            return sum(replicas) >= min(replication, possible)
+
+        for row in blocks.doubtful_rows(bool, is_full, SCAN_ROWS):
+            if row == NO_ROW:
+                yield
+            elif blocks.is_complete(row):
+                if units := blocks.unit_rows(row):
+                    if sum(blocks.live_count(unit) > 0 for unit in units) < blocks.replication(row):
+                        return
+                elif not is_full(blocks.replication(row), blocks.live_count(row)):
+                    return
+        if self._datanodes.live() == nodes:
+            self._extension_ms = 0
 
     def _end(self, now_ms: int) -> None:
         self.status = SafeModeStatus.OFF
@@ -195,7 +234,7 @@ class SafeMode:
         return f"{_AUTOMATICALLY}once the thresholds have been reached."
 
     def _left_ms(self, now_ms: int) -> int:
-        return self._reached_ms + self._settings.safemode.extension_ms - now_ms
+        return self._reached_ms + self._extension_ms - now_ms
 
     def _thresholds_met(self) -> bool:
         return self._blocks.safe_count >= self.block_threshold and (

@@ -13,6 +13,7 @@ from hdfsd.failover.policy import ServiceState
 from hdfsd.ports.network import Network
 from hdfsd.ports.randomness import Dice
 from hdfsd.rpc.client import RpcClient
+from hdfsd.storage.journal_members import MISSES_JOURNALS, details_in
 from hdfsd.wire.integers import uint32
 from hdfsd.wire.messages import Message, generic_refresh, ha_service, zkfc
 from hdfsd.wire.services import GENERIC_REFRESH_PROTOCOL, HA_SERVICE_PROTOCOL, ZKFC_PROTOCOL
@@ -37,6 +38,9 @@ class ServiceStatus:
     ready: bool
     """Whether the NameNode could become active."""
     not_ready_reason: str
+    misses_journals: bool = False
+    """Whether the NameNode is active, but answers no client because the JournalNodes do not confirm
+    it as their writer. Hadoop's NameNode never reports that."""
 
 
 class HaClient(Protocol):
@@ -159,7 +163,10 @@ class RpcHaClient:
         request = ha_service.GetServiceStatusRequestProto()
         answer = await self._call("getServiceStatus", request, deadline_ms)
         return ServiceStatus(
-            ServiceState(answer.state), answer.readyToBecomeActive, answer.notReadyReason
+            ServiceState(answer.state),
+            answer.readyToBecomeActive,
+            answer.notReadyReason,
+            bool(details_in(answer).get(MISSES_JOURNALS)),
         )
 
     async def monitor_health(self, *, deadline_ms: int) -> None:

@@ -16,6 +16,7 @@ OWN_BREADCRUMB = "this NameNode was active before"
 _NO_PROCESS = ("connection refused", "connection reset", "closed the connection")
 """The errors that a running machine causes at the port of a process that has ended or is ending."""
 NO_MACHINE = "its machine does not answer"
+NO_JOURNALS = "it is cut off from the journals"
 _NO_MACHINE = (NO_MACHINE, "no connection in", "no route to host", "network is unreachable")
 
 
@@ -45,6 +46,8 @@ def cause_of(namenode: str, refusal: str | None, controller: FormerController) -
         return dead_process(namenode)
     if controller.health == HealthState.SERVICE_UNHEALTHY.value:
         return f"{namenode} was unhealthy ({controller.reason})"
+    if NO_JOURNALS in (refusal or ""):
+        return f"{namenode} could not reach the JournalNodes"
     if _mentions(refusal or "", _NO_MACHINE):
         return f"the machine of {namenode} was down or unreachable"
     if _mentions(controller.error, _NO_PROCESS):

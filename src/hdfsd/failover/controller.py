@@ -17,7 +17,7 @@ from hdfsd.config.nameservices import NameNodeAddresses
 from hdfsd.config.settings.failover import FailoverSettings
 from hdfsd.failover.calls import Clients, ServiceStatus
 from hdfsd.failover.candidate import Candidate, ElectionFailed
-from hdfsd.failover.delayed_candidate import DelayedCandidate, obstacle_of, status_of
+from hdfsd.failover.delayed_candidate import DelayedCandidate
 from hdfsd.failover.elector import ElectionState, ElectionStep, EventKind
 from hdfsd.failover.fencing import AddressText, FencingPorts, unresolved
 from hdfsd.failover.graceful_failover import GracefulFailover
@@ -28,6 +28,7 @@ from hdfsd.failover.monitor import HealthMonitor
 from hdfsd.failover.namenode_control import NameNodeControl
 from hdfsd.failover.policy import INELIGIBLE, Policy, PolicyAction, PolicyDecision, ServiceState
 from hdfsd.failover.takeover.handover import Handover
+from hdfsd.failover.takeover.questions import NameNodeQuestions
 from hdfsd.failover.takeover.watch import HolderWatch
 from hdfsd.failover.target import describe, encode, resolve
 from hdfsd.ports.clock import Clock
@@ -224,7 +225,7 @@ class FailoverController:
         return self._holder_watch.why_not_to_wait(namenode) if self._holder_watch else ""
 
     async def can_take_over(self) -> bool:
-        """Returns whether this standby is healthy and ready, and could write the lock. It waits
+        """Returns whether this standby could serve at once, and could write the lock. It waits
         while the lock's client moves to another server."""
         with suppress(TimeoutError, HdfsdError):
             async with asyncio.timeout(LOCK_SERVICE_S):
@@ -232,7 +233,7 @@ class FailoverController:
                     await self._history.next_change()
                 await self._candidate.lock_holder()
                 await self._candidate.rehearse()
-                return not obstacle_of(await status_of(self._clients, self._local))
+                return not await NameNodeQuestions(self._clients, self._local).own_obstacle()
         return False
 
     def step_down(self, millis: int, requested_by: str) -> None:

@@ -56,7 +56,7 @@ class NodeReport:
             self.trouble,
             election.get("state", UNKNOWN if self.controller_lives else ""),
             obstacle_in_controller(self.controller),
-            takeover["limit_ms"] if can_seize else None,
+            takeover["limit_ms"] if can_seize and not takeover.get("obstacle") else None,
         )
 
     def as_json(self) -> dict[str, Any]:

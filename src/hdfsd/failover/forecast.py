@@ -7,12 +7,13 @@ the service.
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
 from hdfsd.config.settings.locks import LockKind
 from hdfsd.failover.policy import ServiceState
+from hdfsd.failover.takeover.cut_rule import REPORTS
 from hdfsd.failover.takeover.rule import ATTEMPTS
 
 
@@ -98,6 +99,7 @@ def forecast(nodes: Sequence[NodeView], timing: Timing) -> tuple[FailureForecast
         _controller_dies(active, others, timing),
         _lock_service_gone(active, timing),
         *(_other_fails(node, others, active) for node in others),
+        *_journals_cut(active, others, timing),
     )
 
 
@@ -201,9 +203,8 @@ def _machine_gone(active: NodeView, others: Sequence[NodeView], timing: Timing) 
             " can't fence a machine that does not answer; add shell(...) as a last method"
         )
         return FailureForecast(event, then, None)
-    early = [node for node in others if node.seizes_after_ms and not obstacle_of(node)]
+    early, silence_ms = _early_successors(others)
     if early:
-        silence_ms = min(node.seizes_after_ms or 0 for node in early)
         noticed = f"it is silent toward the standby and the JournalNodes for {silence_ms} ms"
         within_ms = silence_ms + silence_ms // ATTEMPTS
         return _takeover(event, noticed, early, _by_force(timing), within_ms)
@@ -214,6 +215,23 @@ def _machine_gone(active: NodeView, others: Sequence[NodeView], timing: Timing) 
     fencing = f"tries to connect for {connecting_ms} ms and {_by_force(timing)}"
     within_ms = timing.session_timeout_ms + connecting_ms
     return _takeover(event, noticed, others, fencing, within_ms)
+
+
+def _early_successors(others: Sequence[NodeView]) -> tuple[list[NodeView], int]:
+    """Returns the nodes that would take over early, and the silence that the first one needs."""
+    early = [node for node in others if node.seizes_after_ms and not obstacle_of(node)]
+    return early, min((node.seizes_after_ms or 0 for node in early), default=0)
+
+
+def _journals_cut(
+    active: NodeView, others: Sequence[NodeView], timing: Timing
+) -> Iterator[FailureForecast]:
+    early, silence_ms = _early_successors(others)
+    if early and active.controller != UNKNOWN:
+        event = f"{active.node_id} is cut off from the JournalNodes"
+        noticed = f"hdfsd's NameNode reports that after {silence_ms} ms"
+        within_ms = silence_ms + (REPORTS + 1) * silence_ms // ATTEMPTS
+        yield _takeover(event, noticed, early, _by_force(timing), within_ms)
 
 
 def _controller_dies(

@@ -18,6 +18,7 @@ from hdfsd.failover.service import (
     ZkfcProtocolService,
     parse_administrators,
 )
+from hdfsd.failover.takeover.questions import NameNodeQuestions
 from hdfsd.failover.takeover.watch import HolderWatch
 from hdfsd.failover.target import describe
 from hdfsd.ports.coordination import Coordination, SeizableLock
@@ -135,6 +136,7 @@ def _holder_watch(
         ports.clock,
         limit_ms=settings.takeover_silence_ms,
         yield_ms=settings.election_yield_ms,
+        namenodes=NameNodeQuestions(RpcClients(ports.network, ports.dice, user), settings.namenode),
     )
 
 

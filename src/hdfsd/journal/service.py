@@ -15,7 +15,7 @@ from hdfsd.journal.journal import HostedJournal
 from hdfsd.journal.membership import Survey
 from hdfsd.journal.node import JournalNode
 from hdfsd.rpc.server import DEFERRED, Call, Deferred
-from hdfsd.storage.journal_members import WRITER_SILENCE, attach, details_in
+from hdfsd.storage.journal_members import LAST_TXID, WRITER_SILENCE, attach, details_in
 from hdfsd.wire.integers import uint64
 from hdfsd.wire.messages import Message, hdfs_server, qjournal
 from hdfsd.wire.storage_info import storage_message
@@ -132,8 +132,11 @@ class JournalService:
         def answer(journal: HostedJournal) -> qjournal.IsFormattedResponseProto:
             formatted = journal.acceptor.state.storage is not None
             reply = _with_record(journal, qjournal.IsFormattedResponseProto(isFormatted=formatted))
-            details = {WRITER_SILENCE: journal.writer_silent_ms} if formatted else None
-            return attach(reply, None, details)
+            details = {
+                WRITER_SILENCE: journal.writer_silent_ms,
+                LAST_TXID: journal.acceptor.state.highest_txid,
+            }
+            return attach(reply, None, details if formatted else None)
 
         return self._ask(request.jid, answer)
 

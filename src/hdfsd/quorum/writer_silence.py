@@ -1,4 +1,4 @@
-"""Driver. Asks the JournalNodes how long they have not heard their writer.
+"""Driver. Asks the JournalNodes how long they have not heard their writer, and how far it got.
 
 hdfsd's JournalNodes add that time to their answer to isFormatted. Hadoop's do not, so they never
 count toward a quorum of witnesses.
@@ -12,7 +12,7 @@ from typing import Any
 from hdfsd.base.errors import HdfsdError
 from hdfsd.quorum.channels import JournalChannels
 from hdfsd.quorum.tally import Tally, majority
-from hdfsd.storage.journal_members import WRITER_SILENCE, details_in
+from hdfsd.storage.journal_members import LAST_TXID, WRITER_SILENCE, details_in
 from hdfsd.wire.messages import qjournal
 
 CALL_MS = 5_000
@@ -49,9 +49,26 @@ async def ask_silence(
         return {}, None
 
 
-def _reported(votes: Tally[Any]) -> dict[str, int]:
-    found = {j: details_in(answer).get(WRITER_SILENCE) for j, answer in votes.answers.items()}
-    return {journal: millis for journal, millis in found.items() if isinstance(millis, int)}
+async def ask_last_txid(channels: JournalChannels, timeout_ms: int) -> int | None:
+    """Returns the last transaction that any JournalNode of a quorum has, or None if no quorum
+    answers. It is 0 if they do not report it."""
+
+    async def ask() -> int | None:
+        replies = channels.read_all("isFormatted", qjournal.IsFormattedRequestProto(), CALL_MS)
+        votes = await channels.collect_majority(replies, timeout_ms)
+        if len(votes.answers) < channels.majority:
+            return None
+        return max(_reported(votes, LAST_TXID).values(), default=0)
+
+    try:
+        return await channels.following(ask)
+    except HdfsdError:
+        return None
+
+
+def _reported(votes: Tally[Any], detail: str = WRITER_SILENCE) -> dict[str, int]:
+    found = {j: details_in(answer).get(detail) for j, answer in votes.answers.items()}
+    return {journal: value for journal, value in found.items() if isinstance(value, int)}
 
 
 def _confirmed_ms(silent_ms: Mapping[str, int], groups: Collection[Collection[str]]) -> int | None:

@@ -13,12 +13,14 @@ HAND_OVER = "hdfsd.failover.hand-over"
 which `out_ms` says how long it stays out of the election."""
 CATCH_UP = "hdfsd.namenode.catch-up"
 """Asks a NameNode to read the journal to its end now. The reply is the last transaction applied."""
+FITNESS = "hdfsd.namenode.fitness"
+"""Asks a standby why it could not serve at once. The reply is empty if it could."""
 JOURNAL_MEMBERS = "hdfsd.journal.members"
 """Asks a NameNode for its HA state, or to change the JournalNodes. The arguments are `state`, or a
 command of `hdfsd journal` with its addresses. The reply to a command is the membership as JSON."""
 COVERAGE = (
-    f"only hdfsd's own identifiers: {EXPLAIN} and {HAND_OVER} to a controller, {CATCH_UP} and"
-    f" {JOURNAL_MEMBERS} to a NameNode"
+    f"only hdfsd's own identifiers: {EXPLAIN} and {HAND_OVER} to a controller, {CATCH_UP},"
+    f" {FITNESS} and {JOURNAL_MEMBERS} to a NameNode"
 )
 """The note about this protocol in docs/reference/coverage.md."""
 UNKNOWN_EXTENSION = 255

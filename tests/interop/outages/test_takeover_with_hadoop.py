@@ -8,7 +8,7 @@ from signal import SIGCONT
 
 import pytest
 
-from tests.interop.outages.causes import freeze
+from tests.interop.outages.causes import JOURNAL_PORT, freeze
 from tests.interop.outages.init_site import HADOOP_CLASSES, PATIENCE_S, SERVERS, InitSite
 from tests.support.real.commands import output_of
 
@@ -79,3 +79,22 @@ def test_with_hadoops_journalnodes_the_standby_waits_for_the_session(tmp_path: P
         after = site.freeze_and_thaw_the_active("they are away, or Hadoop's")
         assert "the machine of nn1 was down or unreachable" in after
         assert EVIDENCE not in after
+
+
+@pytest.mark.parametrize("hadoops", [(), ("namenode-m2",)], ids=["ours", "Hadoop's"])
+def test_a_standby_takes_over_early_only_outside_safe_mode(
+    tmp_path: Path, hadoops: Collection[str]
+) -> None:
+    with MixedSite(tmp_path, hadoops) as site:
+        site.until_whole()
+        site.make_active("m1")
+        safe_mode = ("dfsadmin", "-fs", "hdfs://m2:8020", "-safemode")
+        output_of(site.run(*safe_mode, "enter"))
+        assert "its NameNode could not serve at once" in site.explained()
+        site.machines.cut("m1", "m2", "m3", port=JOURNAL_PORT)
+        log = site.process("m2", "zkfc").output
+        site.processes.wait_for("a refusal", lambda: "not take over early" in log(), PATIENCE_S)
+        site.machines.heal()
+        assert site.active() == "m1"
+        output_of(site.run(*safe_mode, "leave"))
+        assert EVIDENCE in site.freeze_and_thaw_the_active("takes the lock if both are silent")

@@ -3,7 +3,9 @@ from __future__ import annotations
 import pytest
 
 from hdfsd.blocks.safemode import SafeModeStatus
+from hdfsd.config.configuration import Configuration
 from hdfsd.config.settings.blocks import SafemodeSettings
+from tests.unit.blocks.striped.arrange import Groups
 
 
 def loaded(worlds, count, **settings):
@@ -244,3 +246,59 @@ def test_missing_blocks_are_counted_in_safe_mode_from_the_queue_threshold(worlds
     assert safe_mode.is_startup
     assert world.manager.redundancy.needed.missing_count == counted
     assert not world.manager.lifecycle.sends_commands
+
+
+def ends_early(world, after_ms=3_000):
+    safe_mode = world.manager.safe_mode
+    assert safe_mode.status is SafeModeStatus.EXTENSION
+    list(safe_mode.shorten_extension(world.now_ms + after_ms))
+    return safe_mode.check(world.now_ms + after_ms)
+
+
+def reported(worlds, counts, options=None):
+    """Returns a NameNode with 10 blocks, and a DataNode for each number of reported replicas."""
+    settings = SafemodeSettings.from_configuration(Configuration.parse([], options or {}))
+    world, _ = loaded(worlds, 10, safemode=settings)
+    for name, count in zip("abcd", counts, strict=False):
+        world.add_node(name, report=False)
+        if count is not None:
+            world.full_report(name, [world.block(number) for number in range(count)])
+    return world
+
+
+@pytest.mark.parametrize(
+    ("counts", "ends"),
+    [
+        ((10, 10, 10), True),
+        ((10, 10, 10, 0), True),
+        ((10, 10), True),
+        ((10,), False),
+        ((10, 10, 9), False),
+        ((9, 9, 9), False),
+        ((10, 10, 10, None), False),
+    ],
+)
+def test_the_extension_ends_early_if_no_replica_would_be_copied(worlds, counts, ends):
+    world = reported(worlds, counts)
+    assert not ends_early(world, after_ms=2_999)
+    assert ends_early(world) is ends
+
+
+def test_an_extension_that_a_site_has_set_is_kept(worlds):
+    options = {"dfs.namenode.safemode.extension": "30000"}
+    assert not ends_early(reported(worlds, (10, 10, 10), options))
+
+
+def test_the_extension_waits_for_every_unit_of_a_group():
+    world = Groups(
+        0, stored=False, active=False, safemode=SafemodeSettings(threshold=1.0, may_end_early=True)
+    )
+    world.open_group()
+    world.close_group()
+    world.manager.safe_mode.start(world.now_ms)
+    for index, name in enumerate("abcde"):
+        world.add_node(name)
+        world.disks[name][index] = world.contents[index]
+        world.report_all(name)
+        if name >= "c":
+            assert ends_early(world) is (name == "e")

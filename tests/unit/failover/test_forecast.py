@@ -152,3 +152,11 @@ def test_a_standby_with_witnesses_does_not_wait_for_the_session() -> None:
         " after it fences the old active by shell(/bin/true)",
         1200,
     )
+
+
+def test_a_cut_from_the_journalnodes_is_forecast_if_a_standby_takes_over_early() -> None:
+    event = "nn1 is cut off from the JournalNodes"
+    assert event not in told(NN1, NN2)
+    then, within_ms = told(NN1, NodeView("nn2", S, "", "STANDBY", seizes_after_ms=1000))[event]
+    assert "nn2 becomes active" in then
+    assert within_ms == 1800

@@ -73,7 +73,9 @@ def _evidence_lines(takeover: dict[str, Any] | None) -> list[str]:
     lines += [f"JournalNode {name} heard its writer {millis} ms ago" for name, millis in heard]
     if not takeover["has_witnesses"]:
         lines.append("no majority of the JournalNodes reports that: they are away, or Hadoop's")
-    if takeover["has_answered"] and takeover["has_witnesses"]:
+    if obstacle := takeover.get("obstacle"):
+        lines.append(f"its NameNode could not serve at once: {obstacle}")
+    elif takeover["has_answered"] and takeover["has_witnesses"]:
         return [*lines, f"takes the lock if both are silent for {takeover['limit_ms']} ms"]
     return [*lines, "waits for the holder's session to end if that machine is lost"]
 

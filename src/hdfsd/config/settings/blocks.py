@@ -20,6 +20,8 @@ class SafemodeSettings:
     """The share of blocks that need `replication_min` replicas. Above 1, safe mode stays on."""
     datanodes_min: int = setting("dfs.namenode.safemode.min.datanodes")
     extension_ms: int = setting("dfs.namenode.safemode.extension")
+    may_end_early: bool = False
+    """Whether the extension ends when waiting can gain nothing. It does unless a site sets it."""
     replication_min: int | None = None
     """With None, `BlockSettings.replication_min` applies."""
     recheck_interval_ms: int = setting("dfs.namenode.safemode.recheck.interval")
@@ -29,6 +31,7 @@ class SafemodeSettings:
     @classmethod
     def from_configuration(cls, conf: Configuration) -> SafemodeSettings:
         return cls(
+            may_end_early=not is_set(conf, "dfs.namenode.safemode.extension"),
             replication_min=conf.get_int(
                 "dfs.namenode.safemode.replication.min",
                 conf.get_int("dfs.namenode.replication.min"),

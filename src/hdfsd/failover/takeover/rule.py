@@ -7,8 +7,9 @@ heard the writer for the whole limit, which a cut between the two controllers ca
 An attempt counts only if this controller reaches a majority of the JournalNodes right after it.
 Otherwise the fault may be in its own network, and the holder would look lost when that returns.
 
-The first fact has two substitutes: the machine refuses the ports of both the controller and the
-NameNode, or the holder has agreed to hand over (see `loss_rule`). The second fact has none.
+The first fact has three substitutes: the machine refuses the ports of both the controller and the
+NameNode, the holder has agreed to hand over (see `loss_rule`), or its NameNode reports that it
+misses the JournalNodes (see `cut_rule`). The second fact has none.
 """
 
 from __future__ import annotations

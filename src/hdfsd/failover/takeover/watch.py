@@ -1,8 +1,8 @@
-"""Driver. Watches the machine of the lock's holder, and reports when it is lost.
+"""Driver. Watches the machine of the lock's holder, and reports when to take the lock from it.
 
-While the machine answers, the watch only opens and closes a connection to the holder's controller.
-It asks the JournalNodes after each attempt that fails. It also asks them every few seconds, so that
-its connections are open when they are needed and it follows changes of their set.
+The watch keeps opening and closing a connection to the holder's controller. It asks the
+JournalNodes after each attempt that fails, and after some of the others. Without a holder it asks
+them every few seconds, so that its connections stay open and it follows changes of their set.
 """
 
 from __future__ import annotations
@@ -15,9 +15,11 @@ from typing import Any
 
 from hdfsd.base.ids import Address
 from hdfsd.config.nameservices import NameNodeAddresses
-from hdfsd.failover.causes import NO_MACHINE
+from hdfsd.failover.causes import NO_JOURNALS, NO_MACHINE
+from hdfsd.failover.takeover.cut_rule import CutSuspicion
 from hdfsd.failover.takeover.loss_rule import SURVEY_ATTEMPTS, PathSurvey
 from hdfsd.failover.takeover.probe import Answer, first_answer, probe, survey_path
+from hdfsd.failover.takeover.questions import NameNodeQuestions
 from hdfsd.failover.takeover.rule import SUSPICIOUS, Suspicion, Testimony
 from hdfsd.ports.clock import Clock
 from hdfsd.ports.coordination import SeizableLock
@@ -28,7 +30,7 @@ from hdfsd.quorum.writer_silence import ask_silence
 log = logging.getLogger(__name__)
 
 REFRESH_S = 5.0
-"""The time between two questions to the JournalNodes while nothing is wrong."""
+"""The time between two questions to the JournalNodes that keep the connections open."""
 AVOID_S = 10.0
 """How long the servers of the lock service that have not answered are avoided."""
 LOCK_SURVEY_ATTEMPTS = 10
@@ -48,7 +50,15 @@ class HolderWatch:
         *,
         limit_ms: int,
         yield_ms: int,
+        namenodes: NameNodeQuestions | None = None,
     ) -> None:
+        """Without `namenodes`, only the holder's machine and the JournalNodes are consulted."""
+        self._namenodes = namenodes
+        self._cut = CutSuspicion(limit_ms + yield_ms)
+        self._is_cleared = False
+        """Whether the last checks before a takeover have passed."""
+        self._obstacle = ""
+        """Why the local NameNode has not taken over, as last logged."""
         self._journals = journals
         self._lock = lock
         self._network = network
@@ -59,7 +69,7 @@ class HolderWatch:
         """The NameNode whose machine is watched."""
         self._suspicion = Suspicion(limit_ms, yield_ms)
         self._testimony = Testimony({}, None)
-        """What the JournalNodes said after the last failed attempt to connect."""
+        """What the JournalNodes said last."""
         self._holder_changed = asyncio.Event()
         self._is_suspicious = asyncio.Event()
         self._is_erratic = asyncio.Event()
@@ -71,20 +81,28 @@ class HolderWatch:
         """Watches this NameNode's machine from now on; with None, no machine is watched."""
         if holder != self.holder:
             self.holder, self._suspicion = holder, Suspicion(self._limit_ms, self._yield_ms)
+            self._cut.holder_changed(self._clock.now_ms())
+            self._is_cleared = False
             self._holder_changed.set()
 
     @property
     def evidence(self) -> str:
-        """Why the holder's machine counts as lost; "" if it does not."""
-        if self.holder is None or not self._suspicion.is_lost:
+        """Why the lock should be taken from its holder; "" if it should not."""
+        if self.holder is None or not (self._is_holder_out and self._is_cleared):
             return ""
         name, failures = self.holder.node_id, self._suspicion.failures
         fact = f"the machine of {name} answered none of {failures} attempts to connect"
         if self._is_handing_over:
             fact = f"{name} has agreed to hand over"
+        elif not self._suspicion.is_lost:
+            fact = f"{name} reported that the JournalNodes do not answer it"
         elif self._is_refusing:
             fact = f"the machine of {name} refused connections to its NameNode and its controller"
         return f"{fact}, and the JournalNodes last heard their writer: {self._testimony.describe()}"
+
+    @property
+    def _is_holder_out(self) -> bool:
+        return self._suspicion.is_lost or self._cut.is_cut_off
 
     @property
     def _is_handing_over(self) -> bool:
@@ -96,7 +114,9 @@ class HolderWatch:
             return ""
         if self._is_handing_over:
             return "its link loses many packets, and its own controller makes it standby"
-        return NO_MACHINE if self.evidence and not self._is_refusing else ""
+        if self._suspicion.is_lost:
+            return "" if self._is_refusing else NO_MACHINE
+        return NO_JOURNALS if self._cut.is_cut_off else ""
 
     async def run(self, on_attempt: Callable[[], None]) -> None:
         """Watches until cancelled, and calls `on_attempt` whenever `evidence` may have changed."""
@@ -130,7 +150,10 @@ class HolderWatch:
                 suspicion.answered()
                 if suspicion.is_erratic:
                     self._is_erratic.set()
+                if self._clock.now_ms() >= self._cut.due_ms:
+                    await self._look_for_cut(holder, suspicion)
             elif suspicion.has_answered:
+                self._cut.doubt(self._clock.now_ms())
                 failures = suspicion.failures
                 self._testimony = await self._ask(suspicion.needed_silence_ms)
                 suspicion.failed(self._testimony)
@@ -138,8 +161,35 @@ class HolderWatch:
                     address = holder.zkfc  # The machine may have got another address.
                 elif suspicion.failures == SUSPICIOUS:
                     self._is_suspicious.set()
+            self._is_cleared = self._is_holder_out and await self._may_take_over(suspicion)
             on_attempt()
             await asyncio.sleep(max(end_ms - self._clock.now_ms(), 0) / 1000)
+
+    async def _look_for_cut(self, holder: NameNodeAddresses, suspicion: Suspicion) -> None:
+        has_reported = False
+        if self._cut.is_writer_missed and self._namenodes is not None:
+            has_reported = await self._namenodes.misses_journals(holder, self._limit_ms)
+        began_ms = self._clock.now_ms()
+        self._testimony = await self._ask(suspicion.limit_ms)
+        now_ms = self._clock.now_ms()
+        if now_ms - began_ms > suspicion.attempt_ms:
+            self._cut.doubt(now_ms)
+        if suspicion is self._suspicion:
+            self._cut.testified(self._testimony.quorum_silent_ms, now_ms, has_reported=has_reported)
+
+    async def _may_take_over(self, suspicion: Suspicion) -> bool:
+        """Returns whether the local NameNode could serve at once, and the writer has not returned
+        while that NameNode was asked."""
+        logged, self._obstacle = self._obstacle, await self._own_obstacle()
+        if self._obstacle:
+            if self._obstacle != logged:
+                log.warning("the local NameNode does not take over early: %s", self._obstacle)
+            return False
+        self._testimony = await self._ask(suspicion.limit_ms)
+        return (self._testimony.quorum_silent_ms or 0) >= suspicion.limit_ms
+
+    async def _own_obstacle(self) -> str:
+        return await self._namenodes.own_obstacle() if self._namenodes and self.holder else ""
 
     async def _attempt(
         self, controller: Address, namenode: Address, suspicion: Suspicion
@@ -188,7 +238,8 @@ class HolderWatch:
 
     async def explain(self) -> dict[str, Any]:
         """Returns the present evidence as JSON."""
-        testimony, suspicion = await self._ask(None), self._suspicion
+        testimony, obstacle = await asyncio.gather(self._ask(None), self._own_obstacle())
+        suspicion = self._suspicion
         return {
             "limit_ms": suspicion.limit_ms,
             "watches": self.holder and self.holder.node_id,
@@ -196,6 +247,7 @@ class HolderWatch:
             "failed_attempts": suspicion.failures,
             "writer_silent_ms": dict(testimony.silent_ms),
             "has_witnesses": testimony.quorum_silent_ms is not None,
+            "obstacle": obstacle,
         }
 
     # The steps of a handover

@@ -88,6 +88,9 @@ class Monitors:
         )
         while blocks.safe_mode.is_startup:
             await asyncio.sleep(interval_ms / 1000)
+            await run_in_steps(
+                blocks.safe_mode.shorten_extension(self._clock.now_ms()), self._state
+            )
             blocks.lifecycle.check_safe_mode(self._clock.now_ms())
 
     def _log_future_replicas(self) -> None:

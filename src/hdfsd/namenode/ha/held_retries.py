@@ -17,6 +17,7 @@ from hdfsd.namenode.state.state import NameNodeState
 from hdfsd.ports.clock import Clock
 from hdfsd.rpc.call import Call
 from hdfsd.rpc.client import RpcClient
+from hdfsd.storage.journal_members import MISSES_JOURNALS, details_in
 from hdfsd.wire.messages import ha_service
 
 log = logging.getLogger(__name__)
@@ -123,7 +124,7 @@ class HeldRetries:
 
     async def _ask_peers(self) -> list[PeerState]:
         """Asks all other NameNodes at once, and returns early if one of them is active."""
-        asking = [asyncio.ensure_future(_state_of(peer)) for peer in self._peers]
+        asking = [asyncio.ensure_future(state_of_peer(peer)) for peer in self._peers]
         found: list[PeerState] = []
         pending = set(asking)
         try:
@@ -139,7 +140,7 @@ class HeldRetries:
         return found
 
 
-async def _state_of(peer: RpcClient) -> PeerState:
+async def state_of_peer(peer: RpcClient) -> PeerState:
     request = ha_service.GetServiceStatusRequestProto()
     try:
         # This deadline is later than the caller's, so a connection that hangs is not taken as gone.
@@ -149,5 +150,7 @@ async def _state_of(peer: RpcClient) -> PeerState:
     except (ConnectFailed, OutcomeUnknown):
         return PeerState.GONE
     except HdfsdError:
+        return PeerState.UNKNOWN
+    if details_in(status).get(MISSES_JOURNALS):
         return PeerState.UNKNOWN
     return PeerState.ACTIVE if status.state == ha_service.ACTIVE else PeerState.NOT_ACTIVE

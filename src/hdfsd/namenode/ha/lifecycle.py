@@ -29,9 +29,11 @@ from hdfsd.namenode.edits.backup_nodes import Subordinates
 from hdfsd.namenode.edits.committer import Committer, confirmation_ms
 from hdfsd.namenode.edits.lagging_edits import LaggingEdits
 from hdfsd.namenode.edits.local_edits import LocalEdits, may_sync_late
+from hdfsd.namenode.ha.fitness import obstacle_to_serving
 from hdfsd.namenode.ha.held_retries import ANSWER_MS, HeldRetries
 from hdfsd.namenode.ha.observer_reads import ObserverReads
 from hdfsd.namenode.ha.predecessor import await_predecessor
+from hdfsd.namenode.ha.successor import fail_when_replaced
 from hdfsd.namenode.ha.takeover_wait import TakeoverWait
 from hdfsd.namenode.ha.transition import Step, StepRecord, TransitionRecord, steps
 from hdfsd.namenode.state.allowed_calls import HAState, check_method, refusal
@@ -53,7 +55,7 @@ from hdfsd.ports.journal import Journal, JournalWriter
 from hdfsd.quorum.former_writer import FormerWriter
 from hdfsd.quorum.journal import QuorumJournal
 from hdfsd.quorum.reconnecting_writer import ReconnectingWriter
-from hdfsd.quorum.writer_silence import ask_silence
+from hdfsd.quorum.writer_silence import ask_last_txid, ask_silence
 from hdfsd.rpc.call import Call
 from hdfsd.rpc.client import RpcClient
 from hdfsd.rpc.policy import HeldCall
@@ -69,6 +71,8 @@ from hdfsd.wire.services import CLIENT_PROTOCOL, Method
 log = logging.getLogger(__name__)
 
 TIMELINE_ENTRIES = 100
+JOURNALS_MS = 500
+"""The time in which a majority of the JournalNodes must answer a standby that is to take over."""
 STANDBY_TASKS = ("tail", "checkpoint", "roll")
 ACTIVE_TASKS = (
     "leases",
@@ -289,6 +293,15 @@ class Lifecycle:
             "The NameNode has not read the journal to its end yet: it has applied transaction "
             f"{self._state.applied_txid}"
         )
+
+    async def takeover_obstacle(self) -> str:
+        """Returns why this standby could not serve at once, or "" if it could."""
+        lag_txns: int | None = 0
+        if isinstance(self._reader, QuorumJournal):
+            last = await ask_last_txid(self._reader.channels, JOURNALS_MS)
+            lag_txns = None if last is None else last - self._state.applied_txid
+        now_ms = self._clock.now_ms()
+        return self.not_ready or obstacle_to_serving(self._state.blocks, lag_txns, now_ms)
 
     async def catch_up(self) -> TxId:
         """Reads the journal to its end now, not at the next period; returns the last applied
@@ -581,7 +594,11 @@ class Lifecycle:
         if committer is None:
             return
         await self._tasks.end("confirm", "rejoin", "auto roll")
-        await committer.close()
+        self._tasks.start("successor", fail_when_replaced(self._ha_peers, committer.is_confirmed))
+        try:
+            await committer.close()
+        finally:
+            await self._tasks.end("successor")
         self._state.applied_txid = committer.last_txid
         self._committer = None
         if writer is not None:

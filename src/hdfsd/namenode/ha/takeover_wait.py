@@ -30,7 +30,7 @@ class PeerState(Enum):
     """The NameNode has refused or closed the connection. Or it has not answered, and the
     JournalNodes miss their writer too."""
     UNKNOWN = "unknown"
-    """The NameNode has not answered in time, and may be serving other callers."""
+    """The NameNode has not answered in time, or misses the JournalNodes. It may serve others."""
 
 
 class Verdict(Enum):

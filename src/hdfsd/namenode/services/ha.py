@@ -11,7 +11,7 @@ from hdfsd.namenode.ha.predecessor import BECOMING_ACTIVE
 from hdfsd.namenode.services.client_reads import HA_STATES
 from hdfsd.namenode.state.allowed_calls import HAState
 from hdfsd.rpc.server import Call
-from hdfsd.storage.journal_members import attach
+from hdfsd.storage.journal_members import MISSES_JOURNALS, attach
 from hdfsd.wire.messages import ha_service
 from hdfsd.wire.services import HA_SERVICE_PROTOCOL
 
@@ -59,6 +59,9 @@ class HaService:
         )
         if self._lifecycle.is_becoming_active:
             attach(status, None, {BECOMING_ACTIVE: True})
+        committer = self._lifecycle.committer
+        if state is HAState.ACTIVE and committer is not None and not committer.is_confirmed():
+            attach(status, None, {MISSES_JOURNALS: True})
         return status
 
     def _not_ready(self, state: HAState) -> str | None:

@@ -20,7 +20,7 @@ from hdfsd.rpc.coverage import partial
 from hdfsd.rpc.impersonation import Impersonation
 from hdfsd.rpc.reconfiguration import answer_extension_call
 from hdfsd.rpc.server import Call, RpcServer
-from hdfsd.wire.extension_ids import CATCH_UP, COVERAGE, JOURNAL_MEMBERS
+from hdfsd.wire.extension_ids import CATCH_UP, COVERAGE, FITNESS, JOURNAL_MEMBERS
 from hdfsd.wire.messages import (
     generic_refresh,
     refresh_authorization_policy,
@@ -48,6 +48,8 @@ class RefreshService:
             return await answer_extension_call(
                 request, JOURNAL_MEMBERS, lambda: self._change_journal(list(request.args))
             )
+        if request.identifier == FITNESS:
+            return await answer_extension_call(request, FITNESS, self._lifecycle.takeover_obstacle)
         return await answer_extension_call(request, CATCH_UP, self._catch_up)
 
     async def _change_journal(self, words: Sequence[str]) -> str:
