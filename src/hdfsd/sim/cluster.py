@@ -134,6 +134,8 @@ class Cluster:
     """The machines and nodes of a cluster. A node that has ended is restarted after
     `restart_ms`."""
 
+    _base_options = staticmethod(base_options)
+
     def __init__(
         self,
         world: SimWorld,
@@ -148,7 +150,7 @@ class Cluster:
         self.checker = InvariantChecker(world.loop, len(layout.journalnodes) // 2 + 1)
         self.checker.name_of = world.name_of
         self.locks = LockService(world, "zk", session_ms=session_ms)
-        self.options = {**base_options(layout), **options}
+        self.options = {**self._base_options(layout), **options}
         self.namenodes: dict[str, NameNodeServer] = {}
         """The last server of each NameNode, whether it is still running or not."""
         self.contexts: dict[str, HandlerContext] = {}
@@ -162,7 +164,9 @@ class Cluster:
         self.kms: SimKeyProvider | None = None
         self._restart_ms = restart_ms
         names = dict.fromkeys((*layout.all_journalnodes, *layout.namenodes))
-        self.machines = {name: world.add_machine(name) for name in names}
+        self.machines = {
+            name: world.machines.get(name) or world.add_machine(name) for name in names
+        }
         self.nodes: dict[str, Node] = {}
         for name in layout.all_journalnodes:
             self._add(name, "journalnode", self._journalnode)

@@ -213,13 +213,7 @@ class ClusterRun:
         self.world = world
         self.mix = mix
         self.counts = OperationCounts()
-        self.cluster = Cluster(
-            world,
-            mix.options | zone_client.OPTIONS | (TOKEN_OPTIONS if mix.tokens else {}),
-            session_ms=mix.session_ms,
-            restart_ms=mix.restart_ms,
-            layout=mix.layout,
-        )
+        self.cluster = self._new_cluster()
         self.election_checker = ElectionChecker(
             self.cluster,
             forced=any(fault in FORCED for fault in mix.pace.faults),
@@ -248,6 +242,16 @@ class ClusterRun:
         if mix.zones:
             kms = self.cluster.kms = zone_client.unreliable_kms(dice.fork("kms"))
             self._clients.append(zone_client.ZoneClient(self.cluster, kms, self.counts))
+
+    def _new_cluster(self) -> Cluster:
+        world, mix = self.world, self.mix
+        return Cluster(
+            world,
+            mix.options | zone_client.OPTIONS | (TOKEN_OPTIONS if mix.tokens else {}),
+            session_ms=mix.session_ms,
+            restart_ms=mix.restart_ms,
+            layout=mix.layout,
+        )
 
     def counted(self) -> dict[str, int]:
         return {"faults": self.faults.fault_count, "operations": self.counts.known}

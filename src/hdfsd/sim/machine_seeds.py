@@ -2,8 +2,8 @@
 
 Half of the seeds have the default time-outs, and JournalNodes on the machines of the NameNodes.
 They run one fault after another, each with the number of failovers that it must cause (F7, F8).
-The other half are seeds of sim.cluster_seeds in which the silence is far shorter than the session,
-so that locks are seized in the middle of all other faults.
+A third are seeds of sim.cluster_seeds in which the silence is far shorter than the session,
+so that locks are seized in the middle of all other faults. The rest are in sim.site_seeds.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from itertools import permutations
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.settings.locks import SILENCE_KEY
 from hdfsd.failover.takeover.loss_rule import HANDOVER_MS
-from hdfsd.sim import cluster_seeds
+from hdfsd.sim import cluster_seeds, site_seeds
 from hdfsd.sim.checkers import Violation
 from hdfsd.sim.cluster import Layout
 from hdfsd.sim.cluster_seeds import KEPT, ClusterMix, ClusterRun
@@ -294,7 +294,9 @@ def _with_all_faults(dice: SimDice) -> ClusterMix:
 
 def run_seed(seed: int, *, watch: Watch | None = None) -> SeedResult:
     """Runs one seed from start to verdict. Even seeds have one fault at a time; in every third of
-    them, that fault is packet loss."""
+    them, that fault is packet loss. Every third odd seed has the settings of `hdfsd init`."""
+    if seed % 6 == 5:
+        return site_seeds.run_seed(seed, watch=watch)
     dice = SimDice(f"machines seed {seed}")
     mix = (_with_all_faults if seed % 2 else _with_default_limits)(dice)
     world = SimWorld(f"machines world {seed}", disk_faults=mix.disk)

@@ -20,6 +20,7 @@ CALM_S = 3.0
 LIMIT_S = 150.0
 """An observation also ends when applications have not calmed down this long after its minimum."""
 STEADY_LOAD, STALL_S, STALL_EVERY_S = 20, 2.0, 10.0
+JOURNAL_PORT = 8485
 
 Wait = Callable[[float], None]
 Harm = Callable[[InitSite, str, Wait], None]
@@ -57,6 +58,17 @@ def killing(*roles: str) -> Harm:
 
 def freezing(*roles: str) -> Harm:
     return lambda site, machine, _: site.signal(SIGSTOP, machine, *roles)
+
+
+def cut_from_journals(site: InitSite, machine: str, _: Wait) -> None:
+    site.machines.cut(machine, *(name for name in SERVERS if name != machine), port=JOURNAL_PORT)
+
+
+def cut_all_from_journals(site: InitSite, _: str, wait: Wait) -> None:
+    for machine in SERVERS:
+        cut_from_journals(site, machine, wait)
+    wait(5)
+    site.machines.heal()
 
 
 def flap(site: InitSite, machine: str, wait: Wait) -> None:
@@ -134,6 +146,10 @@ CAUSES = {
     ),
     "cannot-send": Cause("the active's machine receives, but can't send", dropping(received=False)),
     "cannot-receive": Cause("the active's machine sends, but can't receive", dropping(sent=False)),
+    "journals-cut": Cause("the active is cut only from the JournalNodes", cut_from_journals),
+    "journals-cut-all": Cause(
+        "no NameNode reaches the JournalNodes for 5 s", cut_all_from_journals
+    ),
     "flapping": Cause("the active's machine is cut off 5 times for 2.5 s", flap),
     "namenode-killed": Cause("the active NameNode is killed", killing("namenode")),
     "namenode-frozen": Cause("the active NameNode is frozen", freezing("namenode")),

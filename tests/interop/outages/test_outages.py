@@ -56,6 +56,18 @@ def test_a_machine_that_loses_packets_hands_over_and_both_controllers_say_why(
 
 
 @pytest.mark.soak
+def test_a_namenode_without_journalnodes_is_replaced_only_if_the_standby_reaches_them(
+    tmp_path: Path,
+) -> None:
+    with InitSite(tmp_path) as site:
+        for name, failovers in (("journals-cut-all", 0), ("journals-cut", 1)):
+            cause = replace(CAUSES[name], leader=None)
+            assert assert_no_call_fails(site, cause, (JAVA,)) == failovers
+        explanation = output_of(site.run("haadmin", "-explain"))
+    assert "because nn1 could not reach the JournalNodes" in explanation
+
+
+@pytest.mark.soak
 class TestOtherCauses:
     @pytest.fixture(scope="class")
     @classmethod

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
@@ -42,11 +42,19 @@ class BlockCluster(Cluster):
         world: SimWorld,
         options: Mapping[str, str],
         *,
-        datanodes: int,
+        datanodes: int | Sequence[str],
         restart_ms: int,
         hardware: Hardware | None = None,
         scan_period_ms: int = SCAN_PERIOD_MS,
+        session_ms: int = 1_500,
+        layout: Layout = LAYOUT,
     ) -> None:
+        """`datanodes` is a number, or the names of machines, which may have other roles too."""
+        if isinstance(datanodes, int):
+            datanodes = [f"dn{number + 1}" for number in range(datanodes)]
+        for name in datanodes:
+            if name in (*layout.journalnodes, *layout.namenodes):
+                world.add_machine(name, VolumeDisk)
         self.racks = hardware.racks if hardware else {}
         """The rack of each DataNode, which is empty in a cluster without a topology."""
         second_type = hardware.second_type if hardware else "DISK"
@@ -55,7 +63,7 @@ class BlockCluster(Cluster):
             "dfs.datanode.failed.volumes.tolerated": "1",
         }
         super().__init__(
-            world, {**own, **options}, session_ms=1_500, restart_ms=restart_ms, layout=LAYOUT
+            world, {**own, **options}, session_ms=session_ms, restart_ms=restart_ms, layout=layout
         )
         self.conf = Configuration.parse([], self.options)
         self.host_lists = HostLists()
@@ -68,8 +76,9 @@ class BlockCluster(Cluster):
         self.datanodes: dict[str, DataNodeServer] = {}
         """The latest server on each of these machines."""
         self._last_active: NameNodeState | None = None
-        for name in (f"dn{number + 1}" for number in range(datanodes)):
-            machine = self.machines[name] = world.add_machine(name, VolumeDisk)
+        for name in datanodes:
+            machine = self.machines.get(name) or world.add_machine(name, VolumeDisk)
+            self.machines[name] = machine
             assert isinstance(machine.platter, VolumeDisk)
             self.disks[name] = machine.platter
             self._add(name, "datanode", self._datanode)
