@@ -37,6 +37,7 @@ x-settings: &settings
   HDFS-SITE.XML_dfs.http.client.failover.max.attempts: "1500"
   HDFS-SITE.XML_hdfsd.ha.standby.hold.timeout: "1500"
   HDFS-SITE.XML_hdfsd.short-timeouts.ignored: "true"
+  HDFS-SITE.XML_hdfsd.write.second-replica.required: "true"
 
 x-hdfsd: &hdfsd
   build: .

@@ -55,6 +55,11 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations: {summary: "{{ $value }} blocks have no good replica: files cannot be read."}
+      - alert: HdfsdOpenBlocksWithOneReplica
+        expr: hdfsd_namenode_blocks{state="open_with_one_replica"} > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations: {summary: "{{ $value }} open blocks have only one replica, and get no copy until they are closed."}
       - alert: HdfsdBlockGroupsAtRisk
         expr: hdfsd_namenode_block_groups{state="at_risk"} > 0
         for: 30m

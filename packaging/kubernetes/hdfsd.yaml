@@ -75,6 +75,7 @@ data:
       <property><name>dfs.http.client.failover.max.attempts</name><value>1500</value></property>
       <property><name>hdfsd.ha.standby.hold.timeout</name><value>1500</value></property>
       <property><name>hdfsd.short-timeouts.ignored</name><value>true</value></property>
+      <property><name>hdfsd.write.second-replica.required</name><value>true</value></property>
     </configuration>
 ---
 apiVersion: v1

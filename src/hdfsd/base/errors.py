@@ -48,6 +48,8 @@ class RemoteFault(HdfsdError):
 
     def __init_subclass__(cls) -> None:
         super().__init_subclass__()
+        if "java_class" not in vars(cls):
+            return  # Callers receive this error as its base class.
         if cls.java_class in cls.registry:
             raise TypeError(f"{cls.java_class} is registered twice")
         cls.registry[cls.java_class] = cls

@@ -16,6 +16,7 @@ from hdfsd.wire.messages import hdfs
 
 STEP_NODES = 200
 """The number of DataNodes in one step, which takes about a millisecond."""
+STEP_BLOCKS = 500
 
 
 @dataclass(slots=True)
@@ -74,6 +75,8 @@ class DataNodeTotals:
     volume_failures: int = 0
     capacity_lost: int = 0
     stale_storages: int = 0
+    open_on_one_node: int = 0
+    """The number of open blocks that should have several replicas, and have only one."""
     states: Counter[tuple[int, bool]] = field(default_factory=Counter)
     """The number of DataNodes, by administrative state and by whether they are live."""
     versions: Counter[str] = field(default_factory=Counter)
@@ -118,11 +121,24 @@ class DataNodeTotals:
 
 
 def totals_of(blocks: BlockManager, now_ms: int) -> Generator[None, None, DataNodeTotals]:
-    """Sums up all DataNodes. It works in steps, because a cluster may have thousands."""
+    """Sums up all DataNodes and open blocks. It works in steps, because there may be thousands."""
     datanodes, totals = blocks.datanodes, DataNodeTotals(dead=len(blocks.decommission.unheard()))
     for number, node in enumerate(datanodes.nodes(), 1):
         if not node.disallowed:
             totals.add(node, stale=datanodes.is_stale(node, now_ms))
         if number % STEP_NODES == 0:
             yield
+    for number, row in enumerate(list(blocks.blocks.open) if blocks.lifecycle.active else (), 1):
+        totals.open_on_one_node += _is_open_on_one_node(blocks, row)
+        if number % STEP_BLOCKS == 0:
+            yield
     return totals
+
+
+def _is_open_on_one_node(blocks: BlockManager, row: int) -> bool:
+    """Counts only the replicas that a reader could get now. The block may be complete by now."""
+    table = blocks.blocks
+    if row not in table.open or row in table.layouts or table.replication(row) < 2:
+        return False
+    working = [storage.node for storage in table.expected(row) if not storage.failed]
+    return sum(map(blocks.datanodes.is_heard, working)) == 1

@@ -582,14 +582,21 @@ class DataNodeRegistry:
 
     def may_return(self, node: DataNode) -> bool:
         """Returns whether the node has been quiet so briefly that a writer may wait for it."""
-        is_brief = self.now_ms - node.last_update_ms < 2 * self._settings.restart_ms
+        is_brief = self.now_ms - node.last_update_ms < self._settings.return_ms
         return node.quiet and is_brief and not self._settings.writers_continue
 
     def has_returned(self, node: DataNode) -> bool:
         """Returns whether the node is back from a silence, for which clients may still avoid it."""
-        if node.quiet or node.quiet_ms is None or self._settings.writers_continue:
+        if node.quiet or node.quiet_ms is None:
             return False
         return node.connected and self.now_ms - node.quiet_ms < EXCLUSION_MS
+
+    def is_back(self, node: DataNode) -> bool:
+        return self.has_restarted(node) or self.has_returned(node)
+
+    def is_heard(self, node: DataNode) -> bool:
+        """Returns whether the node shows signs of life now, even if it is still suspected."""
+        return not (node.quiet or self.is_silent(node))
 
     def _has_stopped_within(self, node: DataNode, time_ms: int) -> bool:
         return node.stopped_ms is not None and self.now_ms - node.stopped_ms < time_ms

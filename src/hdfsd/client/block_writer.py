@@ -1,7 +1,8 @@
 """Adapter. Writes one block; if a DataNode fails, rebuilds the pipeline without it.
 
 Source: Hadoop's DataStreamer. Hadoop may give up if no DataNode can replace a failed one; here the
-pipeline continues with the remaining ones, and the NameNode copies the block later.
+pipeline continues with the remaining ones, and the NameNode copies the block later. Where a second
+replica is required (P21), this client insists on it also with a NameNode that does not.
 """
 
 from __future__ import annotations
@@ -27,6 +28,7 @@ from hdfsd.client.pipeline import (
     needs_replacement,
 )
 from hdfsd.client.silence.lost_datanodes import Spares
+from hdfsd.config.second_replica import PROTECTED_REPLICATION_MIN, SECOND_REPLICA_KEY, pipeline_min
 from hdfsd.erasure.layout import Layout, layout_of
 from hdfsd.wire.checksum import BytesLike
 from hdfsd.wire.messages import client_namenode, data_transfer, hdfs, security
@@ -36,6 +38,8 @@ from hdfsd.wire.storage_policies import LAZY_PERSIST
 log = logging.getLogger(__name__)
 
 RESTART_POLL_S = 0.25
+REPLACEMENTS_MAX = 3
+"""The number of attempts to get a second DataNode, as in Java's client."""
 LATE_SYNC_AGE_S_MAX = 20
 """The longest time that the write of a block may take if it is to be synced later. Its token may
 last only a minute, and must still be valid when a mount syncs the block after up to 35 s."""
@@ -349,7 +353,10 @@ class BlockWriter(PipelineWriter):
         self._calls = BlockCalls(namenode, datanodes, file)
         self._reasons = self._calls.reasons
         self._appended = False
+        self._last_failed = ""
         self._began_s = time.monotonic()
+        is_required = datanodes.settings.requires_second_replica
+        self._nodes_min = pipeline_min(file.replication, is_required=is_required)
 
     def create(self, previous: hdfs.ExtendedBlockProto | None) -> None:
         """Allocates the block that follows `previous`, and connects to its DataNodes; if one does
@@ -357,6 +364,12 @@ class BlockWriter(PipelineWriter):
         while True:
             self._located = self._calls.add(previous)
             self._targets = Targets.of(self._located)
+            self._datanodes.probe_again(self._targets.nodes)
+            if self._is_too_short:
+                self._calls.abandon(self._located.b)
+                if self._datanodes.excluded and self._calls.forget_failures():
+                    continue
+                raise self._lack_of_second_replica()
             stage, is_lazy = Stage.PIPELINE_SETUP_CREATE, self._file.lazy_persist
             try:
                 self._connect(WriteSetup(self._located, stage, lazy_persist=is_lazy))
@@ -386,11 +399,14 @@ class BlockWriter(PipelineWriter):
             self._recover(failure, Stage.PIPELINE_CLOSE)
         self.disconnect()
         if on_unsynced is not None:
-            on_unsynced(UnsyncedBlock(self._datanodes, self._located, self._targets.nodes))
+            nodes = self._targets.nodes
+            on_unsynced(UnsyncedBlock(self._datanodes, self._located, nodes, self._nodes_min))
         return self._located.b
 
     def _can_sync_later(self) -> bool:
         """Returns whether a later sync is possible and worth its cost."""
+        if self._nodes_min > 1 and len(self._targets.nodes) <= self._nodes_min:
+            return False  # The loss of one DataNode would make the later sync fail.
         connection = self._connection
         is_offered = isinstance(connection, BlockConnection) and connection.can_sync_later
         is_young = time.monotonic() < self._began_s + LATE_SYNC_AGE_S_MAX
@@ -423,6 +439,7 @@ class BlockWriter(PipelineWriter):
     def _rebuild(self, stage: Stage) -> None:
         """Sets up a pipeline of the targets that respond, with a new generation stamp."""
         while True:
+            self._add_second_datanode()
             new = self._calls.new_stamp(self._located.b)
             self._located.blockToken.CopyFrom(new.blockToken)
             setup = WriteSetup(
@@ -454,7 +471,7 @@ class BlockWriter(PipelineWriter):
                 # This machine or its network is the more likely cause, so no DataNode is excluded.
                 bad = []
         for index in reversed(bad):
-            self._datanodes.exclude(nodes[index])
+            self._avoid(nodes[index])
             self._targets = self._targets.without(index)
         # The NameNode may offer a restarted DataNode again, so only a new one counts as progress.
         if newly_blamed := {nodes[index].id.datanodeUuid for index in bad} - self._blamed:
@@ -465,20 +482,63 @@ class BlockWriter(PipelineWriter):
             block, reasons = name_of(self._located.b), "; ".join(self._reasons)
             raise IOFault(f"{block}: no progress in {self._restarts - 1} recoveries: {reasons}")
 
+    def _avoid(self, node: hdfs.DatanodeInfoProto) -> None:
+        self._datanodes.exclude(node)
+        self._last_failed = node.id.datanodeUuid
+
+    # -- replacements
+
+    @property
+    def _is_too_short(self) -> bool:
+        return 0 < len(self._targets.nodes) < self._nodes_min
+
+    def _lack_of_second_replica(self) -> IOFault:
+        reasons = "; ".join(self._reasons) or "the NameNode has no other"
+        return IOFault(
+            f"{self._file.path} needs two DataNodes to be written ({SECOND_REPLICA_KEY}), but has"
+            f" only {address_of(self._targets.nodes[0])}: {reasons}"
+        )
+
     def _add_datanode(self, stage: Stage) -> None:
         """Replaces the failed DataNode if Hadoop's policy requires it and another is available."""
-        nodes, policy = self._targets.nodes, self._datanodes.settings.replace_datanode
-        wanted = needs_replacement(
-            policy, self._file.replication, len(nodes), appended=self._appended
-        )
-        if stage is Stage.PIPELINE_CLOSE or not nodes or not wanted:
-            return
+        left, policy = len(self._targets.nodes), self._datanodes.settings.replace_datanode
+        wanted = needs_replacement(policy, self._file.replication, left, appended=self._appended)
+        if wanted and left and stage is not Stage.PIPELINE_CLOSE and not self._needs_second:
+            self._try_replacement()
+
+    @property
+    def _needs_second(self) -> bool:
+        """Whether the pipeline has one DataNode, which this client or its NameNode may refuse."""
+        is_protected = self._file.replication >= PROTECTED_REPLICATION_MIN
+        replaces = self._datanodes.settings.replace_datanode != "NEVER"
+        return self._is_too_short or (len(self._targets.nodes) == 1 and is_protected and replaces)
+
+    def _add_second_datanode(self) -> None:
+        """Extends a pipeline of one DataNode. Raises IOFault if that is required and fails."""
+        for _ in range(REPLACEMENTS_MAX):
+            if not self._needs_second:
+                return
+            if self._try_replacement():
+                continue
+            # Hadoop's NameNode never offers a DataNode that the client excludes.
+            if not (self._is_too_short and self._calls.forget_failures()):
+                break
+        if self._is_too_short:
+            self.disconnect()
+            raise self._lack_of_second_replica()
+
+    def _try_replacement(self) -> bool:
+        """Tries to add one DataNode. Returns False if the NameNode has offered none."""
+        nodes, new = self._targets.nodes, Targets((), (), ())
+        failed = self._datanodes.excluded
+        failed.sort(key=lambda node: node.id.datanodeUuid == self._last_failed)
         request = client_namenode.GetAdditionalDatanodeRequestProto(
             src=self._file.path,
             blk=self._located.b,
             existings=nodes,
-            # With the pipeline among these, hdfsd's NameNode does not wait for a silent DataNode.
-            excludes=[*self._datanodes.excluded, *nodes],
+            # With the pipeline among these, hdfsd's NameNode waits for a silent DataNode only if
+            # the pipeline can't do without it.
+            excludes=[*failed, *nodes],
             numAdditionalNodes=1,
             clientName=self._datanodes.client_name,
             existingStorageUuids=self._targets.storage_ids,
@@ -489,15 +549,17 @@ class BlockWriter(PipelineWriter):
             more = Targets.of(located)
             if not (new := more.excluding(nodes)).nodes:
                 raise IOFault("the NameNode has no other")
+            self._datanodes.probe_again(new.nodes)
             self._copy_to(new, located.blockToken)
             self._targets = more
         except HdfsdError as error:
-            log.info(
-                "%s: can't add a DataNode, continuing with %d: %s",
-                name_of(self._located.b),
-                len(nodes),
-                error,
-            )
+            block = name_of(self._located.b)
+            log.info("%s: can't add a DataNode to the remaining %d: %s", block, len(nodes), error)
+            if self._is_too_short and str(error) not in self._reasons:
+                self._reasons.append(str(error))
+            if new.nodes and self._needs_second:
+                self._avoid(new.nodes[0])
+        return bool(new.nodes)
 
     def _copy_to(self, new: Targets, token: security.TokenProto) -> None:
         """Asks the first DataNode to copy what it has of the replica to the new DataNode."""

@@ -236,6 +236,12 @@ class DataNodes:
         is_recent = doubted_s is not None and time.monotonic() < doubted_s + DOUBT_S
         return is_recent or self._is_lost(node)
 
+    def probe_again(self, nodes: Iterable[hdfs.DatanodeInfoProto]) -> None:
+        """Stops counting these DataNodes as lost, because the NameNode has offered them again."""
+        if self._lost is not None:
+            for node in nodes:
+                self._lost.discard(node)
+
     def forget_failures(self) -> None:
         self._failed.clear()
         if self._lost is not None:

@@ -29,12 +29,13 @@ class UnsyncedBlock:
     datanodes: DataNodes
     located: hdfs.LocatedBlockProto
     nodes: Sequence[hdfs.DatanodeInfoProto]
+    synced_min: int = 1
 
     def sync(self, path: str) -> None:
-        """Returns when at least one DataNode has the whole block on its disk, or if the file at
-        `path` no longer contains the block. Raises HdfsdError."""
+        """Returns when at least `synced_min` DataNodes have the whole block on their disks, or if
+        the file at `path` no longer contains the block. Raises HdfsdError."""
         asked, reasons = len(self.nodes), self._ask(self.nodes)
-        if len(reasons) == asked:
+        if asked - len(reasons) < self.synced_min:
             if (holders := self._present_holders(path)) is None:
                 return
             known = {node.id.datanodeUuid for node in self.nodes}
@@ -43,14 +44,12 @@ class UnsyncedBlock:
         name, causes = name_of(self.located.b), "; ".join(reasons)
         if len(reasons) == asked:
             raise IOFault(f"no DataNode has synced {name}: {causes}")
+        synced = asked - len(reasons)
+        shortfall = f"only {synced} of {asked} DataNodes have synced {name}: {causes}"
+        if synced < self.synced_min:
+            raise IOFault(shortfall)
         if reasons:
-            log.warning(
-                "only %d of %d DataNodes have synced %s: %s",
-                asked - len(reasons),
-                asked,
-                name,
-                causes,
-            )
+            log.warning("%s", shortfall)
 
     def _present_holders(self, path: str) -> Sequence[hdfs.DatanodeInfoProto] | None:
         """Returns None if a truncation has removed the block, or has replaced it by a copy."""

@@ -15,6 +15,7 @@ from hdfsd.base.errors import (
     StorageError,
     one_error,
 )
+from hdfsd.base.ids import Address
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.settings.datanode import DataNodeSettings
 from hdfsd.datanode.admin_commands import Orders
@@ -38,6 +39,7 @@ from hdfsd.datanode.transfer.port_pools import PortPool, PortPools
 from hdfsd.datanode.transfer.reconstruction import Reconstructions
 from hdfsd.datanode.transfer.successors import Successors
 from hdfsd.datanode.transfer.waiting_writers import WaitingWriters
+from hdfsd.datanode.transfer.witnesses import Witnesses
 from hdfsd.datanode.transfer.xceiver import XceiverServer
 from hdfsd.datanode.volumes.store import Store
 from hdfsd.datanode.volumes.volume import Volume
@@ -114,7 +116,7 @@ class DataNodeServer:
         self._rpc: RpcServer | None = None
         self._http: Listener | None = None
         self.latencies = LatencyWatch(settings.outliers)
-        self._successors = Successors()
+        self._successors = Successors(Witnesses(self._other_servers))
         self._writers = WaitingWriters()
         self.disk_balancer: DiskBalancer | None = None
         self.limits = Limits(settings.limits, self._balance_rate)
@@ -263,6 +265,9 @@ class DataNodeServer:
     def _watch_volume(self, volume: Volume) -> None:
         for pool in self._pools:
             pool.watch_volume(volume.path)
+
+    def _other_servers(self) -> list[Address]:
+        return [*(actor.address for actor in self._actors()), *self._settings.journalnodes]
 
     def _actors(self) -> list[Actor]:
         return [actor for pool in self._pools for actor in pool.nameservice.actors]

@@ -11,6 +11,7 @@ from html import escape
 from hdfsd.base.errors import ConfigError
 from hdfsd.config.client_timeouts import RECOMMENDED
 from hdfsd.config.configuration import Configuration
+from hdfsd.config.second_replica import SECOND_REPLICA_KEY
 from hdfsd.config.settings.locks import LockKind, lock_kind
 from hdfsd.deploy.roles import DATANODE, JOURNALNODE, NAMENODE, WORKERS, ZKFC
 
@@ -148,6 +149,7 @@ def settings_of(plan: SitePlan) -> dict[str, str]:
         "hdfsd.service.user": plan.user,
         **(few if len(placement.datanodes) < HOSTS_MIN else {}),
         **RECOMMENDED,
+        SECOND_REPLICA_KEY: str(len(placement.datanodes) > 1).lower(),
         **plan.settings,
     }
 

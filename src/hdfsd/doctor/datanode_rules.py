@@ -42,6 +42,21 @@ def blocks_missing(cluster: Cluster) -> Iterator[Finding]:
             )
 
 
+def open_blocks_with_one_replica(cluster: Cluster) -> Iterator[Finding]:
+    for service, leader in _leaders(cluster):
+        count = _count(leader, "OpenBlocksWithOneReplica")
+        # Rule too-few-datanodes reports a cluster that has only one DataNode.
+        if count and len(leader.datanodes.value or ()) != 1:
+            yield critical(
+                service.title,
+                f"{count} open blocks have only one replica: the loss of its machine would destroy"
+                " acknowledged bytes",
+                "bring missing DataNodes back, and let the writers close their files, because only"
+                " closed blocks are copied. `hdfsd fsck / -openforwrite -files -blocks -locations`"
+                " shows the files, and `hdfsd debug recoverLease -path FILE` closes one by force",
+            )
+
+
 def blocks_corrupt(cluster: Cluster) -> Iterator[Finding]:
     for service, leader in _leaders(cluster):
         count = _count(leader, "CorruptBlocks")
@@ -329,6 +344,7 @@ RULES = (
     blocks_missing,
     no_datanode,
     datanode_unknown_to_standby,
+    open_blocks_with_one_replica,
     cluster_nearly_full,
     blocks_corrupt,
     datanode_dead,
@@ -350,6 +366,7 @@ RULES = (
 )
 PASSING = (
     blocks_missing,
+    open_blocks_with_one_replica,
     no_datanode,
     datanode_unknown_to_standby,
     datanode_stale,

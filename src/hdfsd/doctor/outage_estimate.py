@@ -15,6 +15,12 @@ from hdfsd.base.errors import ConfigError
 from hdfsd.config.client_timeouts import RECOMMENDED
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.nameservices import namenode_ids, nameservice_ids
+from hdfsd.config.second_replica import (
+    BEST_EFFORT_KEY,
+    MIN_REPLICATION_KEY,
+    SECOND_REPLICA_KEY,
+    requires_second_replica,
+)
 from hdfsd.config.settings.locks import session_timeout_ms, takeover_silence_ms
 from hdfsd.config.silence import pipeline_silence_ms
 
@@ -32,6 +38,8 @@ SLOW_ZOOKEEPER = (
     " of zoo.cfg: 10 s with the usual values, and under a second with those of `hdfsd init`."
 )
 _REPLACE = "dfs.client.block.write.replace-datanode-on-failure"
+_CHECKED_BY_CLIENTS = {BEST_EFFORT_KEY: "false", MIN_REPLICATION_KEY: "2"}
+"""Hadoop's NameNodes accept a pipeline of one DataNode, so the clients must refuse it."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -125,12 +133,17 @@ def _served_at_ms(conf: Configuration, at_ms: float, takeover_ms: int, *, is_hel
 
 
 def advice_lines(conf: Configuration, *, is_hadoops: bool = False) -> list[str]:
-    """Returns the estimate for each nameservice, and the settings that would shorten it. Invalid
-    values give no estimate, because a rule reports them."""
+    """Returns the estimate for each nameservice, the settings that would shorten it, and those
+    that keep acknowledged bytes on two machines. Invalid values give no advice, because a rule
+    reports them."""
     lines: list[str] = []
-    changes = {key: value for key, value in RECOMMENDED.items() if conf.get(key) != value}
+    wanted = {**RECOMMENDED, **(_CHECKED_BY_CLIENTS if is_hadoops else {})}
+    changes = {key: value for key, value in wanted.items() if conf.get(key) != value}
     is_shortened = False
     try:
+        if conf.get_int("dfs.replication") < 2:  # The cluster may have a single DataNode.
+            changes.pop(SECOND_REPLICA_KEY, None)
+        safety = _safety_advice(conf, changes, is_hadoops=is_hadoops)
         for service in filter(None, nameservice_ids(conf)):
             scoped = conf.scoped(service, "")
             now = estimate(scoped, is_hadoops=is_hadoops)
@@ -151,7 +164,26 @@ def advice_lines(conf: Configuration, *, is_hadoops: bool = False) -> list[str]:
         ]
         if is_hadoops:
             lines.append("Hadoop's NameNodes fail calls that take longer than such a time-out.")
-    return lines
+    return lines + safety
+
+
+def _safety_advice(conf: Configuration, changes: dict[str, str], *, is_hadoops: bool) -> list[str]:
+    """Returns the advice for a site whose Java clients would continue with a single DataNode."""
+    keys = [key for key in (SECOND_REPLICA_KEY, *_CHECKED_BY_CLIENTS) if key in changes]
+    if not (keys and conf.get_bool(BEST_EFFORT_KEY)):
+        return []
+    text = (
+        "Writers may continue on a single DataNode, whose loss then destroys synced bytes. To"
+        " prevent that, put this into hdfs-site.xml of the clients and the NameNodes, and restart"
+        " them:"
+    )
+    if requires_second_replica(conf) and not is_hadoops:
+        text = (
+            "NameNodes of hdfsd 0.4.0 let writers continue on a single DataNode. Later releases"
+            " require two with these files. To keep that whatever else you change, add this to"
+            " hdfs-site.xml:"
+        )
+    return ["", text, *(f"  {key}={changes[key]}" for key in keys)]
 
 
 def _is_better(best: Outage, now: Outage) -> bool:

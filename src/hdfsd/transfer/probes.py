@@ -7,6 +7,7 @@ closes a connection that ends without a request, however slow its disks are; Had
 from __future__ import annotations
 
 import asyncio
+from collections.abc import Sequence
 from contextlib import suppress
 from typing import cast
 
@@ -21,15 +22,39 @@ ATTEMPT_MS_MAX = 60_000
 
 async def answers(network: Network, address: Address, within_ms: int, *, in_process: bool) -> bool:
     """Returns whether the machine accepts a connection in time. With `in_process`, the process
-    that listens there must also react to the connection's end.
+    that listens there must also react to the connection's end."""
+    return await _any_answers(network, [address], within_ms, in_process=in_process)
 
-    The time is counted in several waits, so a pause of this process uses up only one of them."""
+
+async def any_machine_answers(
+    network: Network, addresses: Sequence[Address], within_ms: int
+) -> bool:
+    """Returns whether one of these machines accepts or refuses a connection in time."""
+    return await _any_answers(network, addresses, within_ms, counts_refusals=True)
+
+
+def is_refusal(error: Exception) -> bool:
+    """Returns whether a connection has failed because nothing listens on a running machine."""
+    return "Connection refused" in str(error)
+
+
+async def _any_answers(
+    network: Network,
+    addresses: Sequence[Address],
+    within_ms: int,
+    *,
+    in_process: bool = False,
+    counts_refusals: bool = False,
+) -> bool:
+    """Counts the time in several waits, so a pause of this process uses up only one of them."""
     loop = asyncio.get_running_loop()
     answered = loop.create_future()
     attempts = []  # This function owns the tasks, and ends them before it returns.
     try:
         for _ in range(ATTEMPTS):
-            attempts.append(loop.create_task(_attempt(network, address, answered, in_process)))
+            for address in addresses:
+                probe = _Probe(answered, in_process)
+                attempts.append(loop.create_task(probe.attempt(network, address, counts_refusals)))
             await asyncio.wait((answered,), timeout=within_ms / ATTEMPTS / 1000)
             if answered.done():
                 return True
@@ -40,19 +65,6 @@ async def answers(network: Network, address: Address, within_ms: int, *, in_proc
         await asyncio.wait(attempts)
 
 
-async def _attempt(
-    network: Network, address: Address, answered: asyncio.Future[None], in_process: bool
-) -> None:
-    probe = _Probe(answered, in_process)
-    try:
-        with suppress(ConnectFailed):
-            await network.connect(address, lambda: probe, deadline_ms=ATTEMPT_MS_MAX)
-            await asyncio.shield(answered)
-    finally:
-        if probe.transport is not None:
-            probe.transport.close()
-
-
 class _Probe(asyncio.Protocol):
     """A connection that sends nothing."""
 
@@ -60,6 +72,17 @@ class _Probe(asyncio.Protocol):
         self._answered = answered
         self._in_process = in_process
         self.transport: asyncio.Transport | None = None
+
+    async def attempt(self, network: Network, address: Address, counts_refusal: bool) -> None:
+        try:
+            await network.connect(address, lambda: self, deadline_ms=ATTEMPT_MS_MAX)
+            await asyncio.shield(self._answered)
+        except ConnectFailed as error:
+            if counts_refusal and is_refusal(error):
+                self._answer()
+        finally:
+            if self.transport is not None:
+                self.transport.close()
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         self.transport = cast(asyncio.Transport, transport)

@@ -7,6 +7,7 @@ from collections.abc import Collection, Sequence
 from hdfsd.base.errors import IOFault, NotReplicatedYet
 from hdfsd.blocks.datanodes import DataNode, DataNodeRegistry, Storage
 from hdfsd.blocks.manager_parts.lifecycle import BlockLifecycle
+from hdfsd.blocks.manager_parts.second_replica import SecondReplica
 from hdfsd.blocks.placement.choice import Placement
 from hdfsd.blocks.striped.spread import striped_policy
 from hdfsd.config.settings.blocks import BlockSettings
@@ -29,6 +30,7 @@ class WriteTargets:
         self._datanodes = datanodes
         self._placement = placement
         self._lifecycle = lifecycle
+        self.second_replica = SecondReplica(settings, datanodes, placement, lifecycle)
 
     def choose_targets(
         self,
@@ -49,7 +51,8 @@ class WriteTargets:
         `layout`, it chooses one storage for each unit of a group, and at least for its data units.
 
         Raises IOFault with Hadoop's text when fewer than the minimal replication are found, and
-        NotReplicatedYet, which clients retry, while the DataNodes have had no time to register."""
+        NotReplicatedYet, which clients retry, while the DataNodes have had no time to register.
+        The errors of `second_replica` propagate."""
         wanted = list(filter(None, map(self._datanodes.by_name, favored))) if favored else []
         least, targets = self._settings.replication_min, []
         is_group = layout is not None
@@ -78,6 +81,9 @@ class WriteTargets:
                 least=least,
                 is_group=is_group,
             )
+        if not is_group and self.second_replica.is_missing(count, len(targets)):
+            if targets or not self._lacking_types(policy):
+                targets = self.second_replica.for_new_block(path, block_size, policy, excluded)
         if len(targets) < least:
             if self.awaits_restart():
                 raise NotReplicatedYet(f"{path}: a DataNode is restarting")
@@ -162,18 +168,18 @@ class WriteTargets:
             policy=policy,
         )
         if excluded and len(targets) < (count if is_group else least):
-            datanodes = self._datanodes
-            back = {
-                one.uuid
-                for one in datanodes.nodes()
-                if datanodes.has_restarted(one) or datanodes.has_returned(one)
-            }
+            datanodes, continues = self._datanodes, self._settings.writers_continue
+            is_back = datanodes.has_restarted if continues else datanodes.is_back
+            back = {one.uuid for one in datanodes.nodes() if is_back(one)}
+            if continues and len(chosen) > 1:
+                # The writer would only lose time with the DataNode that has just failed it.
+                back.discard(list(excluded)[-1])
             if not back.isdisjoint(excluded):
                 return self._choose(
                     count,
                     block_size,
                     writer,
-                    set(excluded) - back,
+                    [uuid for uuid in excluded if uuid not in back],
                     policy=policy,
                     least=least,
                     chosen=chosen,

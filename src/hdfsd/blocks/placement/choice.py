@@ -46,6 +46,7 @@ class Placement:
         is_copy: bool = False,
         is_group: bool = False,
         condition: Callable[[DataNode], bool] | None = None,
+        is_last_resort: bool = False,
     ) -> list[Storage]:
         """Chooses at most `count` further storages, in pipeline order from the writer.
 
@@ -54,12 +55,13 @@ class Placement:
         out, unless fewer than `at_least` storages are found without them; so are suspected nodes,
         which never join `chosen` ones. With a `condition` that the nodes must meet, the search
         gives up early. The units of a group have rules of their own, and go to busy nodes if the
-        others are too few.
+        others are too few. With `is_last_resort`, busy, slow and suspected nodes fit too.
         """
         settings = self._settings
         rules = settings.ec_placement if is_group else settings.placement
         choice = _Choice(settings, rules, self._datanodes, self._dice, block_size, now_ms=now_ms)
-        choice.may_take_busy = is_group
+        choice.may_take_busy = is_group or is_last_resort
+        choice.avoids_suspects = choice.avoids_slow = not is_last_resort
         choice.start(count, chosen, excluded, policy, new_block=not (chosen or is_copy))
         choice.writer, choice.condition = writer, condition
         choice.near = writer.location if writer is not None else writer_rack
@@ -90,7 +92,7 @@ class _Choice:
     """The writer's rack."""
     condition: Callable[[DataNode], bool] | None = None
     needs_connection = True
-    avoids_suspects = True
+    avoids_suspects = avoids_slow = True
     may_take_busy = False
 
     def __init__(
@@ -307,7 +309,11 @@ class _Choice:
             or (self.needs_connection and not node.connected)
             or (self._avoids_stale and self._datanodes.is_stale(node, self._now_ms))
             or (node.xceivers and self._avoids_busy and self._is_busy(node))
-            or (rules.excludes_slow_nodes and node in self._datanodes.slow_nodes)
+            or (
+                rules.excludes_slow_nodes
+                and self.avoids_slow
+                and node in self._datanodes.slow_nodes
+            )
         ):
             return False
         if rules.upgrade_domains and len(self._all) < rules.upgrade_domains:

@@ -134,5 +134,8 @@ class LostDataNodes:
                     self._lost.pop(uuid, None)
         return [node for node, _ in self._lost.copy().values()]
 
+    def discard(self, node: Node) -> None:
+        self._lost.pop(node.id.datanodeUuid, None)
+
     def forget(self) -> None:
         self._lost.clear()

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, fields
+from dataclasses import dataclass, field, fields
 
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.fields import default_of, is_set, keyed_values, setting
+from hdfsd.config.second_replica import MIN_REPLICATION_KEY, requires_second_replica
 from hdfsd.config.settings.outliers import OutlierSettings
 from hdfsd.config.settings.placement import PlacementPolicy
 from hdfsd.config.silence import SUSPECT_KEY, suspect_after_ms, suspects_early
@@ -69,6 +70,7 @@ class BlockSettings:
         "dfs.client.block.write.replace-datanode-on-failure.best-effort", optional=True
     )
     """Whether the site's Java clients continue when they get no replacement for a DataNode."""
+    requires_second_replica: bool = field(default=False, kw_only=True)
     avoid_suspects_for_read: bool = setting("dfs.namenode.avoid.read.stale.datanode", unset=True)
     avoid_suspects_for_write: bool = setting("dfs.namenode.avoid.write.stale.datanode", unset=True)
     redundancy_interval_ms: int = setting("dfs.namenode.redundancy.interval.seconds")
@@ -119,6 +121,11 @@ class BlockSettings:
         return self.heartbeats_tolerated * self.heartbeat_interval_ms
 
     @property
+    def return_ms(self) -> int:
+        """The time for which writers wait for a DataNode that has fallen silent."""
+        return 2 * self.restart_ms
+
+    @property
     def recovery_timeout_ms(self) -> int:
         """The time until a block recovery is tried again (BlockManager.getBlockRecoveryTimeout)."""
         return 30 * self.heartbeat_interval_ms
@@ -136,6 +143,7 @@ class BlockSettings:
             safemode=SafemodeSettings.from_configuration(conf),
             outliers=OutlierSettings.from_configuration(conf),
             suspects_early=suspects_early(conf),
+            requires_second_replica=requires_second_replica(conf),
             suspect_after_ms=suspect_after_ms(conf),
             placement=PlacementPolicy.from_configuration(conf),
             ec_placement=PlacementPolicy.from_configuration(conf, striped=True),
@@ -147,4 +155,6 @@ class BlockSettings:
         )
         heartbeats_ms = settings.stale_heartbeats_min * settings.heartbeat_interval_ms
         settings.stale_interval_ms = max(settings.stale_interval_ms, heartbeats_ms)
+        if settings.requires_second_replica:
+            settings.writers_continue |= (conf.get(MIN_REPLICATION_KEY) or "").strip() in ("1", "2")
         return settings

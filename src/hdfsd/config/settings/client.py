@@ -18,6 +18,7 @@ from hdfsd.config.fields import (
     umask_of,
 )
 from hdfsd.config.nameservices import NameNodeAddresses, namenode_ids, namenodes
+from hdfsd.config.second_replica import requires_second_replica
 from hdfsd.config.settings.data_port import DataPortSecurity, DomainSocketSettings
 from hdfsd.config.settings.key_provider import KeyProviderSettings
 from hdfsd.config.settings.security import SecuritySettings
@@ -58,6 +59,7 @@ class DataTransferSettings:
     slow_unit_ms: int = setting("hdfsd.client.read.striped.slow.timeout")
     silence_ms: int = 0
     """The silence after which a DataNode is left if others answer; 0 for never."""
+    requires_second_replica: bool = False
     security: DataPortSecurity = field(default_factory=DataPortSecurity)
     domain_socket: DomainSocketSettings = field(default_factory=DomainSocketSettings)
 
@@ -74,6 +76,7 @@ class DataTransferSettings:
             socket_timeout_ms=own_timeout_ms(conf, "dfs.client.socket-timeout") or DAY_MS,
             peer_timeout_ms=conf.get_duration_ms("dfs.client.socket-timeout") or DAY_MS,
             silence_ms=client_silence_ms(conf, "dfs.client.socket-timeout"),
+            requires_second_replica=requires_second_replica(conf),
             replace_datanode=_replacement_policy(conf),
             security=DataPortSecurity.of_client(conf),
             domain_socket=_domain_socket(conf),

@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping
+from collections.abc import Iterable, Iterator, Mapping
+from contextlib import suppress
 from dataclasses import dataclass, field
 from types import MappingProxyType
 
-from hdfsd.base.errors import NotBuilt
+from hdfsd.base.errors import ConfigError, NotBuilt
 from hdfsd.base.ids import Address
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.fields import (
@@ -19,7 +20,13 @@ from hdfsd.config.fields import (
     rpc_timeout_ms,
     setting,
 )
-from hdfsd.config.nameservices import NameNodeAddresses, namenodes, nameservice_ids
+from hdfsd.config.nameservices import (
+    JournalAddress,
+    NameNodeAddresses,
+    journal_of,
+    namenodes,
+    nameservice_ids,
+)
 from hdfsd.config.settings.block_tokens import BlockTokenSettings
 from hdfsd.config.settings.caching import BlockCacheSettings
 from hdfsd.config.settings.data_port import (
@@ -145,6 +152,7 @@ class DataNodeSettings:
     pulse_ms: int = 0
     """The interval of the signs of life for NameNodes; 0 for none."""
     pipeline_silence_ms: int = 0
+    journalnodes: tuple[Address, ...] = ()
     transfer: TransferSettings
     writer_hold_ms: int = 0
     """How much longer than by its own, shortened time-out a Java client waits for a slow disk."""
@@ -194,6 +202,7 @@ class DataNodeSettings:
             lifeline_interval_ms=_lifeline_interval_ms(conf),
             pulse_ms=suspect_after_ms(conf) // PULSES_PER_TIMEOUT,
             pipeline_silence_ms=pipeline_silence_ms(conf),
+            journalnodes=tuple(dict.fromkeys(_journalnodes(conf, services))),
             # VolumeScanner: negative turns it off, 0 means the default of three weeks.
             scan_period_ms=max(0, scan_hours or 504) * 3_600_000,
             directory_scan_interval_ms=max(0, conf.value("dfs.datanode.directoryscan.interval")),
@@ -207,6 +216,14 @@ class DataNodeSettings:
             domain_socket=DomainSocketSettings.from_configuration(conf),
             **keyed_values(cls, conf),
         )
+
+
+def _journalnodes(conf: Configuration, services: Iterable[str]) -> Iterator[Address]:
+    for service in services:
+        for node in namenodes(conf, service):
+            with suppress(ConfigError, NotBuilt):  # A DataNode runs without a valid journal.
+                if isinstance(journal := journal_of(conf, service, node.node_id), JournalAddress):
+                    yield from journal.nodes
 
 
 def _lifeline_interval_ms(conf: Configuration) -> int:

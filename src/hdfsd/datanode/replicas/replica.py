@@ -143,19 +143,35 @@ def refuse_create(existing: Replica, wanted: Block) -> None:
 
 
 def refuse_temporary(existing: Replica, wanted: Block, *, transfer: bool) -> None:
-    """Raises ReplicaAlreadyExists unless a copy may replace the existing replica.
+    """Raises ReplicaAlreadyExists unless a copy is accepted in spite of the existing replica.
 
     A copy replaces every outdated replica. Hadoop waits until the NameNode has it deleted, which
     may take until the next full report. In a `transfer`, a client takes this DataNode back into its
-    pipeline, so the copy also replaces the unfinished replica that the client had left here.
+    pipeline, so the copy is also accepted beside the replica that the client had left here.
     """
-    is_left_behind = transfer and existing.state in (ReplicaState.RBW, ReplicaState.RWR)
     is_outdated = max(existing.gen_stamp + 1, existing.recovery_id) <= wanted.gen_stamp
-    if not (is_outdated or (is_left_behind and existing.gen_stamp == wanted.gen_stamp)):
+    if not (is_outdated or (transfer and is_left_behind(existing, wanted))):
         raise ReplicaAlreadyExists(
             f"Block {wanted} already exists in state {existing.state.name} "
             "and thus cannot be created."
         )
+
+
+def is_left_behind(existing: Replica, copy: Block) -> bool:
+    """Returns whether a replica is still valid, although its DataNode has dropped out of the
+    pipeline. It may be one of only two, so it stays until the copy is complete (P21)."""
+    is_unfinished = existing.state in (ReplicaState.RBW, ReplicaState.RWR)
+    return (is_unfinished and existing.gen_stamp == copy.gen_stamp) or outranks(existing, copy)
+
+
+def outranks(existing: Replica, copy: Block) -> bool:
+    """Returns whether a client continues with the replica that it has left behind, and not with
+    the copy. Such a replica was finalized, or got a newer stamp in a set-up that then failed."""
+    if existing.corrupt:
+        return False
+    if existing.state is ReplicaState.FINALIZED:
+        return existing.gen_stamp >= copy.gen_stamp
+    return existing.state is ReplicaState.RBW and existing.gen_stamp > copy.gen_stamp
 
 
 def preference(replica: Replica) -> tuple[int, bool, int, int]:

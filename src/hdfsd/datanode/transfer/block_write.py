@@ -12,8 +12,9 @@ import socket
 import threading
 import time
 from collections.abc import Callable
+from dataclasses import replace
 
-from hdfsd.base.errors import IOFault, LinkError, PeerError, RemoteFault
+from hdfsd.base.errors import ConnectFailed, IOFault, LinkError, PeerError, RemoteFault
 from hdfsd.base.ids import GenStamp
 from hdfsd.datanode.namenodes.messages import extended_block_of
 from hdfsd.datanode.replicas.activity import WRITE_OPENINGS
@@ -30,6 +31,7 @@ from hdfsd.datanode.transfer.stream import ReplicaStream
 from hdfsd.datanode.transfer.successors import Successor
 from hdfsd.datanode.volumes.open_replicas import OpenReplica, OpenReplicas, Restarting, Writer
 from hdfsd.transfer.handshake import STALE_CREDENTIALS
+from hdfsd.transfer.probes import is_refusal
 from hdfsd.wire.messages import data_transfer, hdfs
 from hdfsd.wire.packets import (
     NOTICE_SEQNO,
@@ -169,6 +171,9 @@ class BlockWrite:
             is_lazy = request.allowLazyPersist and (
                 self._peers.settings.remote_lazy_persist or self._stream.is_local
             )
+            # Java's client may repeat a failed set-up with a new stamp (HDFS-17299).
+            if self._new_stamp > block.gen_stamp:
+                block = replace(block, gen_stamp=self._new_stamp)
             return replicas.create_rbw(
                 block, self._sent, writer, storage_type=kind, prefers_memory=is_lazy
             )
@@ -256,6 +261,9 @@ class BlockWrite:
             return reply.status, reply.firstBadLink or _blamed(reply.status, targets[0])
         except (LinkError, PeerError, RemoteFault) as error:
             log.warning("%s: can't connect to the next node of the pipeline: %s", self.block, error)
+            is_unreachable = isinstance(error, ConnectFailed) and not is_refusal(error)
+            if is_unreachable and self._successor is not None and not self._interrupted:
+                self._peers.successors.report_unreachable(self._successor)
             self.close_mirror()
             if not self._client:
                 return Status.SUCCESS, ""

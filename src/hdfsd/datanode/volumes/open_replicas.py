@@ -28,6 +28,8 @@ from hdfsd.datanode.replicas.replica import (
     check_recover_append,
     check_recover_close,
     check_recover_rbw,
+    is_left_behind,
+    outranks,
     refuse_create,
     refuse_temporary,
 )
@@ -97,6 +99,8 @@ class OpenReplica:
     """Whether the replica is a copy or was reopened. Its data may already have been durable, so the
     DataNode syncs it when it is finalized, even if the writer does not ask for that."""
     has_durable_names: bool = False
+    beside: Replica | None = None
+    """The valid replica that stays in the map while this copy of the same block arrives."""
 
 
 class OpenReplicas:
@@ -224,7 +228,7 @@ class OpenReplicas:
         an existing one."""
         if (existing := self._replicas.find(block.block_id)) is not None:
             refuse(existing, block)
-            self.stop_writer(block.block_id)
+            self.stop_writer(block.block_id, block.gen_stamp)
         reservation = self._volumes.reservation(block)
         volume = choose(reservation)
         replica = Replica(block.block_id, block.gen_stamp, state, 0, 0, volume.storage_id)
@@ -238,9 +242,10 @@ class OpenReplicas:
                 refuse(existing, block)
                 if block.block_id in self._open:
                     raise IOFault(f"another writer has opened {existing.describe()}")
-                removed = self._replicas.remove(existing)
+                if not is_left_behind(existing, block):
+                    removed, existing = self._replicas.remove(existing), None
             files = volume.create_files(replica, checksum)
-            opened = self._add(replica, files, writer, reservation)
+            opened = self._add(replica, files, writer, reservation, existing)
         delete_files(removed)
         return opened
 
@@ -336,11 +341,17 @@ class OpenReplicas:
         return opened
 
     def _add(
-        self, replica: Replica, files: ReplicaFiles, writer: Writer, reservation: Reservation
+        self,
+        replica: Replica,
+        files: ReplicaFiles,
+        writer: Writer,
+        reservation: Reservation,
+        beside: Replica | None = None,
     ) -> OpenReplica:
         files.expects_sync = self._expects_sync
-        opened = OpenReplica(replica, files, writer, reservation)
-        self._replicas.set(replica)
+        opened = OpenReplica(replica, files, writer, reservation, beside=beside)
+        if beside is None:
+            self._replicas.set(replica)
         self._open[replica.block_id] = opened
         return opened
 
@@ -402,12 +413,15 @@ class OpenReplicas:
     def _update(self, opened: OpenReplica, replica: Replica) -> None:
         opened.replica = replica
         opened.reservation.written = replica.on_disk
-        self._replicas.set(replica)
+        if opened.beside is None:
+            self._replicas.set(replica)
 
     # -- closing
 
     def finalize(self, opened: OpenReplica, delete_hint: str = "") -> Replica:
         """Finalizes a complete replica and notifies the listener."""
+        if kept := _outranking(opened):
+            return kept
         self._expects_sync = is_requested = opened.files.was_synced or self._sync_on_close
         new = self._end(opened, ReplicaEvent.FINALIZE, sync=is_requested or opened.has_earlier_data)
         if self._replicas.volume_of(new).is_transient:
@@ -431,13 +445,17 @@ class OpenReplicas:
     def convert_to_rbw(self, opened: OpenReplica) -> Replica:
         """Turns a complete copy into a replica being written (RBW), so that a client whose pipeline
         lost a node can continue to write it."""
-        return self._end(opened, ReplicaEvent.CONVERT, sync=True)
+        return _outranking(opened) or self._end(opened, ReplicaEvent.CONVERT, sync=True)
 
     def _end(self, opened: OpenReplica, event: ReplicaEvent, *, sync: bool) -> Replica:
         if sync and not opened.files.is_durable:
             opened.files.sync()
+        removed: list[str] = []
         with self._lock:
             self._check_owner(opened)
+            if opened.beside is not None:
+                self._replicas.require_unchanged(opened.beside)
+                removed = self._replicas.remove(opened.beside)
             old = opened.replica
             new = old.after(event).with_lengths(old.on_disk, old.on_disk)
             self._replicas.volume_of(old).move(old, new)
@@ -446,6 +464,7 @@ class OpenReplicas:
             self._release(opened)
         if sync:
             self._replicas.volume_of(new).sync_names(new)
+        delete_files(removed)
         return new
 
     def close(self, opened: OpenReplica, *, discard: bool = False) -> None:
@@ -467,7 +486,8 @@ class OpenReplicas:
                 replica = opened.replica
                 useless = replica.state is ReplicaState.TEMPORARY or (discard and not replica.acked)
                 if useless and not self._replicas.volume_of(replica).failed:
-                    removed = self._replicas.remove(replica)
+                    remove = self._replicas.remove_copy if opened.beside else self._replicas.remove
+                    removed = remove(replica)
         delete_files(removed)
 
     def _release(self, opened: OpenReplica) -> None:
@@ -483,6 +503,12 @@ class OpenReplicas:
 
     def _notify(self, replica: Replica, status: BlockStatus, delete_hint: str = "") -> None:
         self._listener.replica_changed(BlockChange.of(replica, status, delete_hint))
+
+
+def _outranking(copy: OpenReplica) -> Replica | None:
+    """Returns the replica that makes a complete copy needless; `close` then deletes the copy."""
+    beside = copy.beside
+    return beside if beside is not None and outranks(beside, copy.replica.block) else None
 
 
 def _truncate(files: ReplicaFiles, old: Replica, new: Replica) -> bytes:

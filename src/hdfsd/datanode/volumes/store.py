@@ -578,6 +578,8 @@ class Store:
             if replica.corrupt:
                 raise CorruptData(str(block), None, replica.corrupt)
             opened = self.open_replicas.get(block.block_id)
+            if opened is not None and opened.beside is not None:
+                opened = None  # The writer has other files.
             self._replicas.used(block.block_id)
             try:
                 files = self._replicas.volume_of(replica).open_files(replica)

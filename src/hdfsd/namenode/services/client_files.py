@@ -11,10 +11,12 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Awaitable, Callable
+from functools import partial
 from typing import TypeVar, cast
 
 from hdfsd.base.errors import IOFault, NotReplicatedYet, RetriableError, UnregisteredNode
 from hdfsd.base.ids import Block, InodeId
+from hdfsd.blocks.manager_parts.second_replica import DataNodeAwaited
 from hdfsd.editlog import ops
 from hdfsd.namenode.background.file_keys import FileKeys
 from hdfsd.namenode.calls.checks import serves, with_checks
@@ -199,12 +201,22 @@ class ClientFiles:
         self, request: client_namenode.AddBlockRequestProto, call: Call
     ) -> client_namenode.AddBlockResponseProto | Awaitable[client_namenode.AddBlockResponseProto]:
         """Adds a block to a file. If the penultimate block has no reported replica, the call waits
-        for a DataNode's report, and is refused only if none arrives in time."""
+        for a DataNode's report, and is refused only if none arrives in time. It waits longer for a
+        DataNode without which the block would have only one replica."""
         try:
             return self._try_add_block(request, call)
-        except NotReplicatedYet:
-            attempt = with_checks(call.method, ClientFiles._try_add_block)
-            return self._once_reported(lambda: attempt(self, request, call), ADD_BLOCK_WAIT_MS)
+        except NotReplicatedYet as error:
+            attempt = partial(
+                with_checks(call.method, ClientFiles._try_add_block), self, request, call
+            )
+            if isinstance(error, DataNodeAwaited):
+                return self._once_returned(attempt)
+            return self._once_reported(attempt, ADD_BLOCK_WAIT_MS)
+
+    def _once_returned(self, attempt: Callable[[], T]) -> Awaitable[T]:
+        """Repeats `attempt` for as long as a DataNode may take to return."""
+        wait_ms = self._context.state.blocks.settings.return_ms + ADD_BLOCK_WAIT_MS
+        return self._once_reported(attempt, wait_ms, RESTART_POLL_MS)
 
     async def _once_reported(
         self, attempt: Callable[[], T], wait_ms: int, poll_ms: int = REPORT_POLL_MS
@@ -238,7 +250,9 @@ class ClientFiles:
             state.blocks.status,
         )
         self._require_writer(new.file, call)
-        if new.retry and (known := state.blocks.status.expected(new.block.block_id)):
+        known = state.blocks.status.expected(new.block.block_id) if new.retry else []
+        second_replica = state.blocks.targets.second_replica
+        if known and not second_replica.is_missing(new.file.replication, len(known)):
             located = state.blocks.locations.new_located_block(new.block, known, new.offset)
             return client_namenode.AddBlockResponseProto(block=self._signed(located, call))
         targets = state.blocks.targets.choose_targets(
@@ -279,10 +293,7 @@ class ClientFiles:
         try:
             return self._try_additional_datanode(request, call)
         except NotReplicatedYet:
-            wait_ms = 2 * self._context.state.blocks.settings.restart_ms + ADD_BLOCK_WAIT_MS
-            return self._once_reported(
-                lambda: self._try_additional_datanode(request, call), wait_ms, RESTART_POLL_MS
-            )
+            return self._once_returned(lambda: self._try_additional_datanode(request, call))
 
     def _try_additional_datanode(
         self, request: client_namenode.GetAdditionalDatanodeRequestProto, call: Call
@@ -306,15 +317,21 @@ class ClientFiles:
             list(request.existingStorageUuids),
         )
         excluded = [node.id.datanodeUuid for node in request.excludes]
-        more = state.blocks.targets.choose_additional(
-            request.numAdditionalNodes,
-            file.block_size,
-            writer=file.client_machine,
-            existing=existing,
-            excluded=excluded,
-            policy=policy_or_default(state.namespace, file.storage_policy_id),
-        )
         targets, is_retry = state.blocks.targets, call.retry_count > 0
+        policy = policy_or_default(state.namespace, file.storage_policy_id)
+        if targets.second_replica.is_missing(file.replication, len(request.existings)):
+            more = targets.second_replica.for_pipeline(
+                file.path, file.block_size, policy, existing, excluded
+            )
+        else:
+            more = targets.choose_additional(
+                request.numAdditionalNodes,
+                file.block_size,
+                writer=file.client_machine,
+                existing=existing,
+                excluded=excluded,
+                policy=policy,
+            )
         if not more and targets.holds_writer(existing, excluded, is_retry=is_retry):
             raise NotReplicatedYet(f"{request.src}: a DataNode is restarting or silent")
         located = state.blocks.locations.new_located_block(block, [*existing, *more], NO_OFFSET)
@@ -418,10 +435,12 @@ class ClientFiles:
     ) -> client_namenode.UpdatePipelineResponseProto:
         context = self._context
         old, new = self._own_block(request.oldBlock), self._own_block(request.newBlock)
-        owner = self._owner_of(old)
-        context.change(call, mutate.update_pipeline, request.clientName, owner, old, new)
+        owner, blocks = self._owner_of(old), context.state.blocks
         uuids = [node.datanodeUuid for node in request.newNodes]
-        context.state.blocks.writes.set_pipeline(new.block_id, uuids, list(request.storageIDs))
+        file = mutate.check_pipeline(context.state.namespace, request.clientName, owner, old)
+        blocks.targets.second_replica.check_pipeline(file.path, file.replication, uuids)
+        context.change(call, mutate.update_pipeline, request.clientName, owner, old, new)
+        blocks.writes.set_pipeline(new.block_id, uuids, list(request.storageIDs))
         return client_namenode.UpdatePipelineResponseProto()
 
     # --- leases ---

@@ -49,7 +49,7 @@ class ClusterMetrics(SteppedCollector):
         yield _by_label(
             "blocks",
             "Blocks: all, without any good replica, with too few replicas or misplaced, in too few"
-            " racks or upgrade domains, with a corrupt replica",
+            " racks or upgrade domains, with a corrupt replica, open and down to one replica",
             "state",
             {
                 "all": state.namespace.blocks.total,
@@ -57,6 +57,7 @@ class ClusterMetrics(SteppedCollector):
                 "under_replicated": redundancy.needed.count,
                 "misplaced": redundancy.needed.misplaced_count,
                 "corrupt": state.blocks.blocks.corrupt_count,
+                "open_with_one_replica": totals.open_on_one_node,
             },
         )
         groups = state.blocks.statistics.striped()

@@ -80,6 +80,7 @@ class NamesystemBeans:
             "MissingBlocks": redundancy.needed.missing_count,
             "MissingReplOneBlocks": redundancy.needed.missing_single_count,
             "BadlyDistributedBlocks": redundancy.needed.misplaced_count,
+            "OpenBlocksWithOneReplica": found.open_on_one_node,
             "NumRacks": state.blocks.datanodes.index.rack_count,
             "NumUnresolvedHosts": len(state.blocks.datanodes.racks.unresolved),
             "ExcessBlocks": redundancy.excess.count,
