@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import asyncio
 from contextlib import suppress
+from dataclasses import replace
 
 import pytest
 
@@ -15,13 +16,13 @@ from hdfsd.client import block_writer
 from hdfsd.client.file_reader import ALL, WHOLE, BlockReader
 from hdfsd.client.file_writer import FileWriter
 from hdfsd.client.late_sync import UnsyncedBlock
+from hdfsd.config.second_replica import SECOND_REPLICA_KEY
 from hdfsd.datanode.transfer import block_write
 from hdfsd.datanode.volumes.open_replicas import OpenReplicas
 from hdfsd.sim.blocks.client import BlockClient
 from hdfsd.sim.blocks.cluster import BlockCluster
 from hdfsd.sim.blocks.system import simulated_system
 from hdfsd.sim.ports.world import Process, SimWorld
-from hdfsd.sim.workload import MODE
 from hdfsd.wire.messages import client_namenode as pb
 
 pytestmark = pytest.mark.sim
@@ -35,10 +36,12 @@ class Story:
     """A writer finishes blocks and syncs them. With an odd seed, the power also fails before the
     sync, which must then refuse the blocks that it has damaged."""
 
+    options, datanodes, replication = OPTIONS, 2, 2
+
     def __init__(self, seed: int) -> None:
         self.world, self._fails_early = SimWorld(f"late sync {seed}"), seed % 2
         self.cluster = BlockCluster(
-            self.world, OPTIONS, datanodes=2, restart_ms=30, scan_period_ms=0
+            self.world, self.options, datanodes=self.datanodes, restart_ms=30, scan_period_ms=0
         )
         self.unsynced: list[UnsyncedBlock] = []
         self.promised = set(range(BLOCKS))
@@ -47,19 +50,11 @@ class Story:
             self.world.run(self._run())
 
     async def _run(self) -> None:
-        cluster = self.cluster
-        tasks = [asyncio.create_task(cluster.locks.watch()), *cluster.supervise("journalnode")]
-        try:
-            await asyncio.sleep(0.05)
-            await cluster.format()
-            tasks += cluster.supervise("namenode", "zkfc", "datanode")
+        async with self.cluster.running():
             await asyncio.sleep(START_S)
             writer = self.world.add_machine("outside").start("writer", self._work)
             await writer.ended
             assert writer.outcome is None
-        finally:
-            for task in tasks:
-                task.cancel()
 
     async def _work(self, process: Process) -> None:
         client = BlockClient(self.cluster, process)
@@ -77,18 +72,8 @@ class Story:
             await asyncio.sleep(START_S)
 
     def _write(self, client: BlockClient) -> None:
-        request = pb.CreateRequestProto(
-            src="/f",
-            masked=MODE,
-            clientName=client.name,
-            createFlag=pb.CREATE,
-            createParent=False,
-            replication=2,
-            blockSize=len(BLOCK),
-        )
-        file_id = client.insist("create", request).fs.fileId
-        file = block_writer.WritableFile("/f", file_id, len(BLOCK), 2, syncs_blocks=True)
-        writer = FileWriter(client.namenode, client.datanodes(), file)
+        file = client.create("/f", replication=self.replication, block_bytes=len(BLOCK))
+        writer = FileWriter(client.namenode, client.datanodes(), replace(file, syncs_blocks=True))
         writer.defer_syncs(self.unsynced.append)
         writer.write(BLOCK * BLOCKS)
         writer.complete()
@@ -141,3 +126,29 @@ def test_a_planted_bug_loses_a_block(monkeypatch: pytest.MonkeyPatch, bug, first
     monkeypatch.setattr(OpenReplicas, "sync_finished", bug)
     stories = map(Story, range(first_seed, SEEDS, 2))
     assert any(story.readable != story.promised for story in stories)
+
+
+class LosingStory(Story):
+    """A second replica is required, and DataNodes are lost between the blocks and their sync."""
+
+    options, replication = OPTIONS | {SECOND_REPLICA_KEY: "true"}, 3
+
+    def __init__(self, datanodes: int, lost: int) -> None:
+        self.datanodes, self._lost = datanodes, lost
+        super().__init__(seed=1)
+
+    async def _work(self, process: Process) -> None:
+        client = BlockClient(self.cluster, process)
+        await client.threads.start(lambda: self._write(client))
+        for name in list(self.cluster.disks)[: self._lost]:
+            self.cluster.power_off(name)
+        await client.threads.start(self._sync)
+
+
+@pytest.mark.parametrize(
+    ("datanodes", "lost", "deferred", "promised"),
+    [(3, 1, BLOCKS, BLOCKS), (3, 2, BLOCKS, 0), (2, 1, 0, BLOCKS)],
+)
+def test_a_sync_needs_two_disks(datanodes: int, lost: int, deferred: int, promised: int) -> None:
+    story = LosingStory(datanodes, lost)
+    assert (len(story.unsynced), len(story.promised)) == (deferred, promised)

@@ -5,6 +5,7 @@ writers and readers; `journal` is JournalNodes and competing writers only, whose
 of the time; `directory` is the same with a file server instead of JournalNodes; `members` is the
 same with changes of the set of JournalNodes, and `cluster-members` is `cluster` with such changes;
 `machines` is `cluster` with lost machines, whose lock is taken before their session ends.
+`pipelines` has open files under short faults, with the settings of `hdfsd init`.
 `--pairs` runs one scenario of the journal world with a fault at every call, and at every pair of
 calls.
 """
@@ -37,6 +38,7 @@ from hdfsd.sim import (
     journal_seeds,
     machine_seeds,
     member_seeds,
+    pipeline_seeds,
 )
 from hdfsd.sim.blocks import seeds as block_seeds
 from hdfsd.sim.ports.loop import current_lane
@@ -54,6 +56,7 @@ WORLDS: dict[str, Callable[..., SeedResult]] = {
     "journal": journal_seeds.run_seed,
     "machines": machine_seeds.run_seed,
     "members": member_seeds.run_seed,
+    "pipelines": pipeline_seeds.run_seed,
 }
 PAIRS = ("all", "kinds")
 

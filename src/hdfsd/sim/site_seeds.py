@@ -13,7 +13,6 @@ from dataclasses import dataclass
 from enum import Enum
 from itertools import product
 
-from hdfsd.client.block_writer import WritableFile
 from hdfsd.client.file_writer import FileWriter
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.settings.locks import SILENCE_KEY
@@ -31,8 +30,7 @@ from hdfsd.sim.ports.network import NetworkFaults
 from hdfsd.sim.ports.randomness import SimDice
 from hdfsd.sim.ports.world import Process, SimWorld
 from hdfsd.sim.seed_result import Scenario, SeedResult, Watch, run_scenario
-from hdfsd.sim.workload import MODE, Client
-from hdfsd.wire.messages import client_namenode as pb
+from hdfsd.sim.workload import Client
 
 SERVERS = ("nn1", "nn2", "jn3")
 TOGETHER, APART = Layout(journalnodes=SERVERS), Layout()
@@ -113,7 +111,7 @@ class SiteRun(ClusterRun):
         self.cluster.locks.on_seizure = self._seizing
 
     def _new_cluster(self) -> Cluster:
-        return _InitCluster(
+        return InitCluster(
             self.world,
             self.mix.options,
             datanodes=SERVERS,
@@ -244,7 +242,7 @@ class SiteRun(ClusterRun):
             self.cluster.machines[name].platter.faults = faults
 
 
-class _InitCluster(BlockCluster):
+class InitCluster(BlockCluster):
     @staticmethod
     def _base_options(layout: Layout) -> dict[str, str]:
         """Keeps the simulator's directories, and none of its limits."""
@@ -260,16 +258,7 @@ def _all(*actions: Callable[[], object]) -> Callable[[], None]:
 
 
 def _write_file(client: BlockClient, path: str) -> None:
-    request = pb.CreateRequestProto(
-        src=path,
-        masked=MODE,
-        clientName=client.name,
-        createFlag=pb.CREATE,
-        createParent=False,
-        replication=len(SERVERS),
-        blockSize=BLOCK_BYTES,
-    )
-    file = WritableFile(path, client.insist("create", request).fs.fileId, BLOCK_BYTES, len(SERVERS))
+    file = client.create(path, replication=len(SERVERS), block_bytes=BLOCK_BYTES)
     writer = FileWriter(client.namenode, client.datanodes(), file)
     writer.write(b"data")
     writer.complete()

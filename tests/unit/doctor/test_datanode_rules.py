@@ -44,6 +44,10 @@ def dead_for_both() -> Case:
 
 CASES: Mapping[str, Case] = {
     "blocks-missing": (namenode_says(HEALTHY, "=FSNamesystem", MissingBlocks=3), "3 blocks"),
+    "open-blocks-with-one-replica": (
+        namenode_says(HEALTHY, "=FSNamesystem", OpenBlocksWithOneReplica=2),
+        "2 open blocks",
+    ),
     "blocks-corrupt": (namenode_says(HEALTHY, "=FSNamesystem", CorruptBlocks=2), "2 blocks"),
     "blocks-under-replicated": (
         namenode_says(HEALTHY, "=FSNamesystem", UnderReplicatedBlocks=4),

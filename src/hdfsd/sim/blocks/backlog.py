@@ -11,7 +11,6 @@ import asyncio
 from collections.abc import Callable, Mapping
 
 from hdfsd.blocks.host_lists import HostEntry, HostLists
-from hdfsd.client.block_writer import WritableFile
 from hdfsd.client.file_writer import FileWriter
 from hdfsd.sim.blocks.checks import BlockChecker
 from hdfsd.sim.blocks.client import BlockClient
@@ -21,7 +20,6 @@ from hdfsd.sim.ports.network import NetworkFaults
 from hdfsd.sim.ports.randomness import SimDice
 from hdfsd.sim.ports.world import Process, SimWorld
 from hdfsd.sim.seed_result import Scenario
-from hdfsd.sim.workload import MODE
 from hdfsd.wire.messages import client_namenode as pb
 
 BACKLOG = "a backlog of repairs"
@@ -65,13 +63,8 @@ class BacklogRun:
         )
 
     async def _run(self) -> None:
-        loop, cluster = self._world.loop, self._cluster
-        tasks = [loop.create_task(cluster.locks.watch()), *cluster.supervise("journalnode")]
-        try:
-            await asyncio.sleep(0.05)
-            await cluster.format()
-            tasks += cluster.supervise("namenode", "zkfc", "datanode")
-            await self._until("the start", self._is_ready)
+        async with self._cluster.running():
+            await self._until("the start", self._cluster.has_all_datanodes)
             client = self._outside.start("writer", self._write)
             await client.ended
             if isinstance(client.outcome, BaseException):
@@ -81,9 +74,6 @@ class BacklogRun:
                 await self._until("the first copies", lambda: self._running_max > 0)
                 self._kill()
             await self._until("the repairs", self._is_repaired)
-        finally:
-            for task in tasks:
-                task.cancel()
 
     async def _write(self, process: Process) -> None:
         client = BlockClient(self._cluster, process)
@@ -96,16 +86,7 @@ class BacklogRun:
             await self._cluster.call(process, name, "refreshNodes", pb.RefreshNodesRequestProto())
 
     def _write_file(self, client: BlockClient) -> None:
-        request = pb.CreateRequestProto(
-            src=PATH,
-            masked=MODE,
-            clientName=client.name,
-            createFlag=pb.CREATE,
-            createParent=False,
-            replication=2,
-            blockSize=BLOCK_BYTES,
-        )
-        file = WritableFile(PATH, client.insist("create", request).fs.fileId, BLOCK_BYTES, 2)
+        file = client.create(PATH, replication=2, block_bytes=BLOCK_BYTES)
         writer = FileWriter(client.namenode, client.datanodes(), file)
         writer.write(client.dice.token(BLOCKS * BLOCK_BYTES))
         writer.complete()
@@ -117,11 +98,6 @@ class BacklogRun:
         name = f"{cluster.actives()[0]}/namenode" if is_active else f"{self._victim}/datanode"
         if (process := cluster.nodes[name].process) is not None:
             process.kill()
-
-    def _is_ready(self) -> bool:
-        state = self._cluster.active_state()
-        nodes = state.blocks.datanodes.live() if state is not None else []
-        return sum(node.has_reported for node in nodes) == DATANODES
 
     def _is_repaired(self) -> bool:
         state = self._cluster.active_state()

@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from contextlib import closing, suppress
 from typing import Any
 
 from hdfsd.base.errors import HdfsdError
 from hdfsd.base.ids import Address, BlockId
 from hdfsd.base.tokens import Token
+from hdfsd.client.block_writer import WritableFile
 from hdfsd.client.datanodes import DataNodes
 from hdfsd.client.file_reader import ALL, read_file
 from hdfsd.client.silence.lost_datanodes import LostDataNodes
@@ -22,7 +24,7 @@ from hdfsd.sim.blocks.file_model import FileModel, Reading
 from hdfsd.sim.blocks.system import System
 from hdfsd.sim.cluster import INFO, USER
 from hdfsd.sim.ports.world import Process
-from hdfsd.sim.workload import proxy_of
+from hdfsd.sim.workload import MODE, proxy_of
 from hdfsd.wire.messages import Message, data_transfer, hdfs
 from hdfsd.wire.messages import client_namenode as pb
 from hdfsd.wire.packets import Op, Status, operation
@@ -36,7 +38,10 @@ FORGERY_CHANCE = 0.1
 class BlockClient:
     """A client of the cluster. Its methods block, so they must be called in a simulated thread."""
 
-    def __init__(self, cluster: BlockCluster, process: Process) -> None:
+    def __init__(
+        self, cluster: BlockCluster, process: Process, options: Mapping[str, str] | None = None
+    ) -> None:
+        """`options` are the settings in which this client differs from the cluster."""
         self.name = process.name
         self.threads = System(process).threads
         self.dice = process.dice.fork("operations")
@@ -44,7 +49,8 @@ class BlockClient:
         self.note = cluster.world.loop.note
         self._cluster = cluster
         self._process = process
-        self._settings = DataTransferSettings.from_configuration(cluster.conf)
+        conf = cluster.conf.with_overrides(options or {})
+        self._settings = DataTransferSettings.from_configuration(conf)
         self._proxy = proxy_of(
             cluster, process, backoff=PATIENT, silence_ms=self._settings.silence_ms
         )
@@ -65,6 +71,18 @@ class BlockClient:
             except HdfsdError as error:
                 self.note(f"{self.name}: {method} is refused: {error}")
                 self.threads.sleep(RETRY_S)
+
+    def create(self, path: str, *, replication: int, block_bytes: int) -> WritableFile:
+        request = pb.CreateRequestProto(
+            src=path,
+            masked=MODE,
+            clientName=self.name,
+            createFlag=pb.CREATE,
+            createParent=False,
+            replication=replication,
+            blockSize=block_bytes,
+        )
+        return WritableFile.of(path, self.insist("create", request).fs)
 
     def token_to_move(self, block_id: BlockId, storage_type: int) -> Token:
         """Signs the token of a move with the active NameNode's keys, as a balancer does. The token

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+import asyncio
+from collections.abc import AsyncIterator, Mapping, Sequence
+from contextlib import asynccontextmanager
 from dataclasses import replace
 from typing import Any
 
@@ -104,6 +106,25 @@ class BlockCluster(Cluster):
             await server.run()
         finally:
             await server.shutdown()
+
+    @asynccontextmanager
+    async def running(self) -> AsyncIterator[None]:
+        """Formats the cluster, and supervises all daemons until the context ends."""
+        tasks = [self.world.loop.create_task(self.locks.watch()), *self.supervise("journalnode")]
+        try:
+            await asyncio.sleep(0.05)
+            await self.format()
+            tasks += self.supervise("namenode", "zkfc", "datanode")
+            yield
+        finally:
+            for task in tasks:
+                task.cancel()
+
+    def has_all_datanodes(self) -> bool:
+        """Returns whether every DataNode has reported to an active NameNode."""
+        state = self.active_state()
+        nodes = state.blocks.datanodes.live() if state is not None else []
+        return sum(node.has_reported for node in nodes) == len(self.disks)
 
     def active_state(self) -> NameNodeState | None:
         """Returns the state of the active NameNode with the newest epoch, if there is one."""

@@ -315,7 +315,7 @@ class BlockRun:
             await asyncio.sleep(0.05)
             await cluster.format()
             tasks += cluster.supervise("namenode", "zkfc", "datanode")
-            await self._in_time(self._is_ready)
+            await self._in_time(cluster.has_all_datanodes)
             tasks.append(loop.create_task(self._keep_checking()))
             clients = [self._start(f"writer{n}", self._write) for n in range(self._mix.writers)]
             clients.append(self._start("reader", lambda client: keep_reading(client, self._work)))
@@ -333,11 +333,6 @@ class BlockRun:
         finally:
             for task in tasks:
                 task.cancel()
-
-    def _is_ready(self) -> bool:
-        state = self.cluster.active_state()
-        nodes = state.blocks.datanodes.live() if state is not None else []
-        return sum(node.has_reported for node in nodes) == self._mix.datanodes
 
     async def _keep_checking(self) -> None:
         if self._mix.options.keys() >= suspicion_checks.OPTIONS.keys():

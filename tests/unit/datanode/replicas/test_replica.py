@@ -78,10 +78,15 @@ def test_a_copy_replaces_an_outdated_replica() -> None:
         refuse_temporary(under_later_recovery, newer, transfer=False)
 
 
-def test_only_a_transfer_replaces_a_replica_that_a_writer_has_left() -> None:
-    for state in (S.RBW, S.RWR):
+def test_only_a_transfer_is_accepted_beside_a_replica_that_a_writer_has_left() -> None:
+    for state in (S.RBW, S.RWR, S.FINALIZED):
         refuse_temporary(replica(state), BLOCK, transfer=True)
-    for state, transfer in ((S.FINALIZED, True), (S.RBW, False), (S.RWR, False)):
+    for state, transfer in (
+        (S.TEMPORARY, True),
+        (S.FINALIZED, False),
+        (S.RBW, False),
+        (S.RWR, False),
+    ):
         with pytest.raises(ReplicaAlreadyExists):
             refuse_temporary(replica(state), BLOCK, transfer=transfer)
 
