@@ -169,6 +169,9 @@ class _Link(asyncio.Protocol):
 
     # Requests
 
+    def awaits_reply(self) -> bool:
+        return bool(self._asked)
+
     def ask(self, operation: Any, timeout_ms: int, **request: Any) -> asyncio.Future[Any]:
         answer: asyncio.Future[Any] = self._loop.create_future()
         if self._failure is not None:

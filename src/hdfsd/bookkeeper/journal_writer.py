@@ -33,7 +33,7 @@ PUBLISH_S = 0.02
 REQUEST_BYTES_MAX = 5 << 20
 """The largest request that a bookie accepts (nettyMaxFrameSizeBytes)."""
 TXN_BYTES_MAX = REQUEST_BYTES_MAX - OVERHEAD_BYTES - 200
-BOOKIES_CHECK_S = 5.0
+BOOKIES_CHECK_S = 1.0
 """How often a writer with too small an ensemble looks for more bookies."""
 _FAILURES = (CorruptData, LinkError, QuorumLost, StorageError)
 

@@ -38,6 +38,7 @@ from hdfsd.failover.target import describe
 from hdfsd.io.http.spare_port import SparePortServer
 from hdfsd.io.java_addresses import host_name, resolved_address
 from hdfsd.io.locks.choose import coordination_of, place_of
+from hdfsd.io.network import TcpNetwork
 from hdfsd.io.process.heartbeat import LocalHeartbeats
 from hdfsd.io.process.process_figures import this_process
 from hdfsd.io.prompt import confirm
@@ -132,7 +133,7 @@ def _ports(conf: Configuration, settings: FailoverSettings) -> tuple[RealPorts, 
             return replace(ports, http_server=SparePortServer(ports.http_server)), True
         except ConfigError as error:
             log.warning("this controller has no web pages: %s", error)
-    return ports_of(conf, login), False
+    return replace(ports_of(conf, login), network=TcpNetwork(login, renews_links=True)), False
 
 
 def _require_spare(conf: Configuration, pages: Address) -> None:

@@ -126,7 +126,7 @@ def ports_with_conf_page(
         guard = login_guard(conf, settings, rules, cookie_secrets)
     return RealPorts(
         disk=disk or RealDisk(),
-        network=TcpNetwork(login),
+        network=TcpNetwork(login, renews_links=True),
         http_server=HttpServerWithDaemonPages(http, pages, guard),
-        http_client=RealHttpClient(trusted, login),
+        http_client=RealHttpClient(trusted, login, renews_links=True),
     )

@@ -11,12 +11,15 @@ import socket
 import weakref
 from collections.abc import Callable
 from contextlib import suppress
+from functools import partial
 from typing import TypeVar, cast
 
 from hdfsd.base.errors import ConfigError, ConnectFailed, HostUnknown
 from hdfsd.base.ids import Address
 from hdfsd.io.http.spare_port import reclaimed
+from hdfsd.io.tcp_links import find_probe, watch_link
 from hdfsd.ports.login import Login
+from hdfsd.transfer.link_renewal import connect_promptly
 
 P = TypeVar("P", bound=asyncio.BaseProtocol)
 
@@ -111,8 +114,11 @@ class TcpListener:
 class TcpNetwork:
     """The real network."""
 
-    def __init__(self, login: Login | None = None) -> None:
+    def __init__(self, login: Login | None = None, *, renews_links: bool = False) -> None:
+        """Daemons set `renews_links`, because they can safely repeat the calls of a connection
+        that is reset."""
         self.login = login
+        self._renews_links = renews_links
 
     async def listen(
         self, address: Address, factory: Callable[[], asyncio.Protocol]
@@ -131,7 +137,10 @@ class TcpNetwork:
     async def connect(self, address: Address, factory: Callable[[], P], *, deadline_ms: int) -> P:
         try:
             async with asyncio.timeout(deadline_ms / 1000):
-                transport, protocol = await self._connect(address, factory)
+                transport, protocol = await connect_promptly(
+                    partial(self._connect, address, factory),
+                    partial(find_probe, address.host, address.port),
+                )
         except TimeoutError:
             raise ConnectFailed(f"{address}: no connection in {deadline_ms} ms") from None
         except socket.gaierror as error:
@@ -142,6 +151,8 @@ class TcpNetwork:
         if connected is not None:
             with suppress(OSError):  # The peer has reset it already, and the protocol knows that.
                 _set_options(connected)
+        if self._renews_links and (awaits_reply := getattr(protocol, "awaits_reply", None)):
+            watch_link(transport, awaits_reply)
         return protocol
 
     async def _connect(

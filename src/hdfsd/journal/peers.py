@@ -7,7 +7,7 @@ from html import unescape
 from typing import Any
 from urllib.parse import quote, urlsplit
 
-from hdfsd.base.errors import HdfsdError, IOFault, JournalNotFormatted, NoSuchMethod
+from hdfsd.base.errors import ConnectFailed, HdfsdError, IOFault, JournalNotFormatted, NoSuchMethod
 from hdfsd.base.ids import NAMENODE_LAYOUT_VERSION, Address, Epoch, StorageInfo, TxId
 from hdfsd.journal.catchup import PeerIdentity, PeerView
 from hdfsd.journal.state import Segment
@@ -96,6 +96,13 @@ class Peer:
             return None
         millis = details_in(reply).get(WRITER_SILENCE)
         return millis if reply.isFormatted and isinstance(millis, int) else None
+
+    async def is_reachable(self, within_ms: int) -> bool:
+        try:
+            await self._inter.connect(deadline_ms=within_ms)
+        except ConnectFailed:
+            return False
+        return True
 
     def segment_url(self, view: PeerView, segment: Segment, storage: StorageInfo) -> str:
         return self._get_journal(view.http_url, segment.first_txid, storage)

@@ -14,7 +14,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any, TypeVar
 
-from hdfsd.base.errors import HdfsdError
+from hdfsd.base.errors import HdfsdError, LinkError
 from hdfsd.base.ids import INVALID_TXID, Address, StorageInfo, TxId
 from hdfsd.journal import catchup
 from hdfsd.journal.catchup import PeerView, Wanted
@@ -24,6 +24,9 @@ from hdfsd.journal.node import JournalNode
 from hdfsd.journal.peers import Peer, reason_of
 
 log = logging.getLogger(__name__)
+
+RETURN_CHECK_MS = 500
+"""The pause between attempts to connect to an absent peer, and the time limit of each."""
 
 T = TypeVar("T")
 
@@ -55,23 +58,42 @@ class JournalSyncer:
         self._options = options
         self._make_peer = make_peer
         self._turn = 0
+        self._absent: list[Address] = []
+        """The peers that the last round could not reach."""
         self._last_logged: dict[str, str] = {}
         """The last message logged for each subject, to avoid repeating it every round."""
 
     async def run(self) -> None:
-        """Runs a round at once, after each pause, and when the journal finds a gap."""
+        """Runs a round at once, after each pause, when the journal finds a gap, and when a peer
+        returns."""
         gap_found = asyncio.Event()
         self._node.on_gap[self.journal_id] = gap_found.set
         status = self._node.journal(self.journal_id).sync_status
         status.is_first_round = True
         while True:
             gap_found.clear()
+            self._absent = []
             complete = await self._try_round()
             status.is_first_round = False
             pause_ms = catchup.pause_ms(self._options.interval_ms, complete=complete)
             with suppress(TimeoutError):
                 async with asyncio.timeout(pause_ms / 1000):
+                    await self._until_gap_or_return(gap_found)
+
+    async def _until_gap_or_return(self, gap_found: asyncio.Event) -> None:
+        while True:
+            with suppress(TimeoutError):
+                async with asyncio.timeout(RETURN_CHECK_MS / 1000 if self._absent else None):
                     await gap_found.wait()
+            if gap_found.is_set() or any(await asyncio.gather(*map(self._is_back, self._absent))):
+                return
+
+    async def _is_back(self, address: Address) -> bool:
+        peer = self._make_peer(address, self.journal_id)
+        try:
+            return await peer.is_reachable(RETURN_CHECK_MS)
+        finally:
+            await peer.close()
 
     async def _try_round(self) -> bool:
         try:
@@ -108,6 +130,7 @@ class JournalSyncer:
         if not self._options.may_format or journal.acceptor.state.has_edits:
             return True  # A NameNode has to format this journal.
         found = await _ask_all(peers, lambda peer: peer.identify())
+        self._absent = [address for address, error in found if isinstance(error, LinkError)]
         decision = catchup.adoption(
             {a: who if not isinstance(who, HdfsdError) else reason_of(who) for a, who in found},
             len(peers) + 1,
@@ -128,6 +151,7 @@ class JournalSyncer:
 
     async def _fetch_missing(self, journal: HostedJournal, peers: Mapping[Address, Peer]) -> bool:
         found = await _ask_all(peers, lambda peer: peer.read_segments())
+        self._absent = [address for address, error in found if isinstance(error, LinkError)]
         views = {a: view for a, view in found if isinstance(view, PeerView)}
         for address, error in found:
             if isinstance(error, HdfsdError):

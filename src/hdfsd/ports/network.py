@@ -3,6 +3,9 @@
 Bytes of one connection arrive in order or not at all. `connection_lost` reports a lost connection,
 at the latest when a keep-alive or write fails. There is no order between two connections. Writes
 are buffered; `pause_writing` and `resume_writing` control the flow.
+
+If the protocol of an outgoing connection has a method `awaits_reply() -> bool`, a daemon's network
+resets that connection when it is stuck although its peer is back (transfer.stuck_links).
 """
 
 from __future__ import annotations

@@ -28,6 +28,7 @@ from hdfsd.ports.network import Network
 from hdfsd.ports.randomness import Dice
 from hdfsd.rpc.client import RpcClient
 from hdfsd.storage.journal_members import Membership, record_in
+from hdfsd.transfer.probes import answers
 from hdfsd.wire.messages import Message, qjournal
 from hdfsd.wire.services import QJOURNAL_PROTOCOL
 
@@ -133,6 +134,7 @@ class JournalChannel:
         self.on_record: Callable[[Membership], None] = lambda record: None
         """The function to call with the membership that is attached to an answer."""
         self._client = RpcClient(network, address, QJOURNAL_PROTOCOL, user=user, dice=dice)
+        self._network = network
         self._queue_bytes_max = queue_bytes_max
         self._write_ms = write_ms
         self._waiting: deque[_Request] = deque()
@@ -305,6 +307,18 @@ class JournalChannel:
             if request.edits is not None:
                 return request.edits.queued_ms
         return None
+
+    async def is_reachable(self, within_ms: int) -> bool:
+        """Returns whether the JournalNode's port accepts a new connection."""
+        return await answers(self._network, self.address, within_ms, in_process=False)
+
+    async def abandon(self, reason: str) -> None:
+        """Fails all requests now. The journal is out of sync until the next segment."""
+        self._mark_out_of_sync(reason, self._generation)
+        unsent, self._waiting = self._waiting, deque()
+        for request in unsent:
+            request.set_exception(JournalOutOfSync(reason))
+        await self._client.disconnect(reason)
 
     async def close(self) -> None:
         await self._client.close()

@@ -30,6 +30,8 @@ IDLE_HEARTBEAT_S = 1.0
 """The idle time after which the journals are sent the newest committed txid."""
 REFUSED_S = 2.0
 """The pause before a journal that answers but can't take part is tried again."""
+SILENT_MS = 600
+"""The time after which a returned journal replaces one that accepts no connections."""
 
 
 class QuorumWriter:
@@ -289,7 +291,19 @@ class QuorumWriter:
             watch.result()
             log.info("%s is back and can take part in a new segment", watches[watch])
             self._rejoin_backoff.record_roll(watches[watch], self._channels.clock.now_ms())
+        if done:
+            await self._leave_silent_journals(len(done))
         return bool(done)
+
+    async def _leave_silent_journals(self, returned: int) -> None:
+        """Stops waiting for silent journals if only the returned ones can complete a majority. The
+        open segment can't be finalized then, so quorum.reconnecting_writer has to recover it."""
+        used = [channel for channel in self._journals if not channel.needs_segment.is_set()]
+        found = await asyncio.gather(*(channel.is_reachable(SILENT_MS) for channel in used))
+        if sum(found) < self._channels.majority <= sum(found) + returned:
+            for channel, is_reachable in zip(used, found, strict=True):
+                if not is_reachable:
+                    await channel.abandon("it is unreachable, and another JournalNode is back")
 
     async def _until_returned(self, channel: JournalChannel) -> None:
         """Waits until a journal that may lack part of the open segment could join a new segment."""

@@ -299,6 +299,9 @@ class _Link(asyncio.Protocol):
     def is_open(self) -> bool:
         return self._transport is not None
 
+    def awaits_reply(self) -> bool:
+        return bool(self._pending) or self._handshake is not None
+
     # -- opening
 
     def open(self, network: Network, deadline_ms: int) -> None:

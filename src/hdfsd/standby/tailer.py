@@ -20,6 +20,8 @@ log = logging.getLogger(__name__)
 STEP_MS = 50
 """The longest time for which edits are applied before other tasks get their turn. Counting edits is
 not enough, because one with a deep path or a large deletion takes long."""
+RETRY_MS_MAX = 500
+"""The longest pause after a failed read, however long the period is."""
 
 
 class Tailer:
@@ -73,7 +75,9 @@ class Tailer:
                     log.warning("can't read the journal: %s; trying again", error)
                 applied = 0
             pause_ms = self._next_pause(pause_ms, applied)
-            await asyncio.sleep(pause_ms / 1000)
+            await asyncio.sleep(
+                (pause_ms if absence is None else min(pause_ms, RETRY_MS_MAX)) / 1000
+            )
 
     def _next_pause(self, pause_ms: int, applied: int) -> int:
         # Returns the next pause. An idle journal is read less and less often

@@ -6,11 +6,15 @@ import struct
 from socket import IPPROTO_TCP
 from typing import Protocol
 
+from hdfsd.transfer.stuck_links import LinkState
+
 TCP_INFO = 11
 _FIELDS = struct.Struct("2xB53xI")
 """`tcpi_retransmits` and `tcpi_last_ack_recv` of Linux's `struct tcp_info`."""
 _COUNTERS = struct.Struct("100xI52xI")
 """`tcpi_total_retrans` and `tcpi_data_segs_out`."""
+_LINK = struct.Struct("2xBB48xII")
+"""`tcpi_retransmits`, `tcpi_probes`, `tcpi_last_data_recv` and `tcpi_last_ack_recv`."""
 RETRANSMITS_MIN = 3
 """So many losses of one segment in a row take at least 1.4 s, and are no longer bad luck."""
 
@@ -42,3 +46,14 @@ def sent_segments(sock: Socket | None) -> tuple[int, int]:
     except (OSError, struct.error):
         return 0, 0
     return sent, repeated
+
+
+def link_state(sock: Socket) -> LinkState | None:
+    """Returns None on systems other than Linux, and for a closed socket."""
+    try:
+        retransmits, keepalives, no_data_ms, no_ack_ms = _LINK.unpack(
+            sock.getsockopt(IPPROTO_TCP, TCP_INFO, _LINK.size)
+        )
+    except (OSError, ValueError, struct.error):
+        return None
+    return LinkState(retransmits, keepalives, min(no_data_ms, no_ack_ms), no_data_ms)

@@ -1,32 +1,47 @@
 """Adapter. A connector for aiohttp that leaves no socket open when it is closed.
 
 aiohttp forgets a connection as soon as it has begun to close it. With TLS, the socket then stays
-open until the server answers, which may be after the end of the event loop.
+open until the server answers, which may be after the end of the event loop. The connector also
+ends TCP's back-off when a server returns (transfer.link_renewal).
 """
 
 from __future__ import annotations
 
 import asyncio
 from contextlib import suppress
+from functools import partial
 from typing import Any
 
 import aiohttp
 from aiohttp.connector import Connection
 
+from hdfsd.io.tcp_links import find_probe, watch_link
+from hdfsd.transfer.link_renewal import connect_promptly
+
+_NEVER_RESET = "/imagetransfer"
+"""The transfer of an image would start from the beginning, which takes longer than the back-off."""
+
 
 class ClosingConnector(aiohttp.TCPConnector):
-    def __init__(self, **options: Any) -> None:
+    def __init__(self, *, renews_links: bool = False, **options: Any) -> None:
         super().__init__(**options)
+        self._renews_links = renews_links
         self._unclosed: dict[asyncio.Future[None], asyncio.Transport] = {}
         """The open transports. Each key is the future that reports the end of its transport."""
 
     async def connect(self, *arguments: Any, **options: Any) -> Connection:
-        connection = await super().connect(*arguments, **options)
+        url = (arguments[0] if arguments else options["req"]).url
+        connection = await connect_promptly(
+            partial(super().connect, *arguments, **options),
+            partial(find_probe, url.raw_host, url.port),
+        )
         protocol, transport = connection.protocol, connection.transport
         end = None if protocol is None else protocol.closed
         if end is not None and transport is not None and end not in self._unclosed:
             self._unclosed[end] = transport
             end.add_done_callback(self._forget)
+            if self._renews_links and url.path != _NEVER_RESET:
+                watch_link(transport, lambda: True)
         return connection
 
     def _forget(self, end: asyncio.Future[None]) -> None:

@@ -203,12 +203,19 @@ class RealHttpClient:
     """An HTTP client that creates its session at the first request, in the event loop that runs
     then."""
 
-    def __init__(self, tls: ClientTls | None = None, login: RealLogin | None = None) -> None:
+    def __init__(
+        self,
+        tls: ClientTls | None = None,
+        login: RealLogin | None = None,
+        *,
+        renews_links: bool = False,
+    ) -> None:
         """Creates a client. Without `tls`, it trusts the authorities that the operating system
         trusts. If `login` has Kerberos, the client authenticates with SPNEGO."""
         is_secure = login is not None and login.settings.kerberos
         self._negotiation = Negotiation(login) if login is not None and is_secure else None
         self._tls = tls
+        self._renews_links = renews_links
         self._session: aiohttp.ClientSession | None = None
 
     async def request(
@@ -276,7 +283,9 @@ class RealHttpClient:
         if self._session is None:
             self._session = aiohttp.ClientSession(
                 auto_decompress=False,
-                connector=ClosingConnector(limit=0, force_close=True),
+                connector=ClosingConnector(
+                    limit=0, force_close=True, renews_links=self._renews_links
+                ),
                 cookie_jar=aiohttp.DummyCookieJar(),
             )
         shown = without_secrets(url)

@@ -165,7 +165,9 @@ class JsonServers:
     def _opened(self) -> aiohttp.ClientSession:
         if self._session is None:
             self._session = aiohttp.ClientSession(
-                connector=ClosingConnector(ssl=self._tls or True, use_dns_cache=False),
+                connector=ClosingConnector(
+                    ssl=self._tls or True, use_dns_cache=False, renews_links=True
+                ),
                 cookie_jar=aiohttp.DummyCookieJar(),
                 timeout=aiohttp.ClientTimeout(total=None),
             )

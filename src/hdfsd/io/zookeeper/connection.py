@@ -4,6 +4,9 @@ A session survives the loss of its server if another server is reached within th
 So each server gets an equal share of that time to connect, a connection on which nothing arrives is
 dropped after two thirds of it, and the servers are tried in turn, the lost one last. kazoo alone
 would give each server the whole session timeout, and choose the next one at random.
+
+A new connection costs a session nothing, so no connection waits in TCP's back-off: a server whose
+machine has stopped answering is left early.
 """
 
 from __future__ import annotations
@@ -21,11 +24,16 @@ from typing import Any
 from kazoo.handlers.threading import SequentialThreadingHandler
 
 from hdfsd.base.ids import Address
+from hdfsd.io.tcp_links import send_keepalives
+from hdfsd.transfer.stuck_links import CHECK_MS
+from hdfsd.transfer.tcp_state import link_state
 
 log = logging.getLogger(__name__)
 
 HURRIED_PAUSE = 0.05
 """The share of the usual pause between attempts that is kept while a server is avoided."""
+OPENING_S_MAX = 1.25
+"""The time limit of TCP's handshake. It allows one repetition; the next would follow 2 s later."""
 
 Ready = tuple[Sequence[Any], Sequence[Any], Sequence[Any]]
 
@@ -110,8 +118,10 @@ class ConnectionHandler(SequentialThreadingHandler):  # type: ignore[misc]
         plain = socket.socket(socket.AF_INET6 if ":" in address[0] else socket.AF_INET)
         self._connecting = server, plain
         try:
-            plain.settimeout(self._connect_s)
+            plain.settimeout(min(self._connect_s, OPENING_S_MAX))
             plain.connect(address)
+            plain.settimeout(self._connect_s)
+            send_keepalives(plain)
             plain.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             if self._tls is None:
                 return plain
@@ -144,12 +154,27 @@ class ConnectionHandler(SequentialThreadingHandler):  # type: ignore[misc]
             )
             left_s = max(end_s - now_s, 0.0)
             timeout = left_s if timeout is None else min(timeout, left_s)
-        ready: Ready = super().select(readers, writers, others, timeout)
+            ready = self._await_reply(readers, writers, others, now_s + timeout)
+        else:
+            ready = super().select(readers, writers, others, timeout)
         now_s = time.monotonic()
         if self._connection in ready[0]:
             self._heard_s, self._asked_s = now_s, None
         elif end_s is not None and now_s >= end_s:
-            raise TimeoutError(
-                errno.ETIMEDOUT, f"{self._server[0]}:{self._server[1]} does not answer"
-            )
+            raise self._silence()
         return ready
+
+    def _await_reply(
+        self, readers: Sequence[Any], writers: Sequence[Any], others: Sequence[Any], end_s: float
+    ) -> Ready:
+        while True:
+            left_s = max(end_s - time.monotonic(), 0.0)
+            ready: Ready = super().select(readers, writers, others, min(left_s, CHECK_MS / 1000))
+            if any(ready) or left_s <= CHECK_MS / 1000:
+                return ready
+            state = None if self._connection is None else link_state(self._connection)
+            if state is not None and state.is_interrupted:
+                raise self._silence()
+
+    def _silence(self) -> TimeoutError:
+        return TimeoutError(errno.ETIMEDOUT, f"{self._server[0]}:{self._server[1]} does not answer")

@@ -133,7 +133,7 @@ class ZooKeeperSession:
             handler=handler,
             use_ssl=self._tls is not None,
             connection_retry=KazooRetry(
-                max_tries=-1, delay=0.05, backoff=2, max_delay=1.0, sleep_func=handler.sleep_func
+                max_tries=-1, delay=0.05, backoff=2, max_delay=0.5, sleep_func=handler.sleep_func
             ),
             logger=self._kazoo_log,
         )

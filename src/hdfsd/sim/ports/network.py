@@ -17,10 +17,12 @@ from __future__ import annotations
 
 import asyncio
 import errno
+import math
 import zlib
 from collections import deque
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
+from functools import partial
 from typing import Any, TypeVar
 
 from hdfsd.base.errors import ConfigError, ConnectFailed
@@ -28,6 +30,8 @@ from hdfsd.base.ids import Address
 from hdfsd.ports.login import Login
 from hdfsd.sim.ports.loop import Lane, SimLoop
 from hdfsd.sim.ports.randomness import SimDice
+from hdfsd.transfer.link_renewal import LinkWatch, Probe, connect_promptly
+from hdfsd.transfer.stuck_links import LinkState
 
 P = TypeVar("P", bound=asyncio.BaseProtocol)
 
@@ -53,6 +57,11 @@ class NetworkFaults:
     """The mean time until a connection is reset; None if there are no random resets."""
     give_up_ms: int = 30_000
     """The duration of a cut after which a connection is lost at both ends."""
+
+
+def _repetitions(elapsed_s: float, pause_s: float) -> int:
+    """Returns how often TCP has repeated a packet that it first sent `elapsed_s` ago."""
+    return int(math.log2(elapsed_s / pause_s + 1))
 
 
 @dataclass(frozen=True, slots=True)
@@ -86,6 +95,12 @@ class Fabric:
         self.loop = loop
         self.dice = dice
         self.faults = faults
+        self.repaired_s = 0.0
+        """When a path or a machine last returned."""
+        self.backs_off = False
+        """Whether data and attempts to connect that a cut has stopped wait for TCP's next
+        repetition. Otherwise, they continue at the moment of the repair, which suits the worlds
+        whose time limits are far shorter than real ones."""
         self._hosts: dict[str, SimHost] = {}
         """The machines by name and by IP address."""
         self._cuts: dict[tuple[str, str], float] = {}
@@ -161,6 +176,7 @@ class Fabric:
 
     def changed(self) -> None:
         """Continues everything that waited for a path. Call it when paths may be open again."""
+        self.repaired_s = self.loop.time()
         self._changed.set()
         self._changed = asyncio.Event()
         for pipe in list(self._pipes):
@@ -196,9 +212,16 @@ class Fabric:
     # -- connecting
 
     async def path(self, source: SimHost, target: SimHost) -> None:
-        """Waits until both directions are open."""
+        """Waits until an attempt to connect finds both directions open."""
+        pause_s = RESEND_SYN_S
         while self.blocked(source, target) or self.blocked(target, source):
-            await self._changed.wait()
+            await (asyncio.sleep(pause_s) if self.backs_off else self._changed.wait())
+            pause_s *= 2
+
+    def probe(self, source: SimHost, target: SimHost) -> Callable[[], bool]:
+        """Starts a transfer.link_renewal.Probe."""
+        is_open = not (self.blocked(source, target) or self.blocked(target, source))
+        return lambda: is_open
 
     def join(self, pipe: _Pipe) -> None:
         self._pipes[pipe] = None
@@ -276,9 +299,19 @@ class SimNetwork:
         if target is None:
             raise ConnectFailed(f"{address}: Name or service not known")
         made: list[SimTransport] = []
+        attempt = partial(self._connect, target, address, factory, made)
+
+        async def find_probe() -> Probe:
+            return partial(self._fabric.probe, self._host, target)
+
         try:
             async with asyncio.timeout(deadline_ms / 1000):
-                return await self._connect(target, address, factory, made)
+                if not self._fabric.backs_off:
+                    return await attempt()
+                protocol = await connect_promptly(attempt, find_probe)
+                if awaits_reply := getattr(protocol, "awaits_reply", None):
+                    LinkWatch(_SimLink(made[-1]), awaits_reply)
+                return protocol
         except TimeoutError:
             raise ConnectFailed(f"{address}: no connection in {deadline_ms} ms") from None
         finally:
@@ -314,6 +347,42 @@ class SimNetwork:
         for transport in list(self._host.transports):
             if transport.lane is self._lane:
                 transport.die()
+
+
+class _SimLink:
+    """The kernel's view of a connection (transfer.link_renewal.Link)."""
+
+    def __init__(self, near: SimTransport) -> None:
+        self._near, self._far = near, near.pipe.receiver
+
+    def __str__(self) -> str:
+        return self._far.host.name
+
+    def state(self) -> LinkState | None:
+        near, far, now_s = self._near, self._far, self._near.fabric.loop.time()
+        if near.is_closing():
+            return None
+        lost_s, since = near.pipe.lost_s, near.fabric.blocked_since
+        times = [lost_s, since(near.host, far.host), since(far.host, near.host)]
+        if (reply_s := far.pipe.lost_s) is not None:
+            # After a repair, the silence lasts until the next keep-alive.
+            if now_s < reply_s + math.ceil(near.fabric.repaired_s - reply_s):
+                times.append(reply_s)
+        heard_s = min((time_s for time_s in times if time_s is not None), default=now_s)
+        silent_s = now_s - max(heard_s, near.received_s)
+        return LinkState(
+            retransmits=0 if lost_s is None else _repetitions(now_s - lost_s, RESEND_S),
+            keepalives=int(silent_s) if lost_s is None else 0,
+            silent_ms=round(1000 * silent_s),
+            no_data_ms=round(1000 * (now_s - near.received_s)),
+        )
+
+    def probe(self) -> Callable[[], bool]:
+        return self._near.fabric.probe(self._near.host, self._far.host)
+
+    def reset(self) -> None:
+        self._near.drop(errno.ECONNABORTED)
+        self._near.pipe.send(_Closed(errno.ECONNRESET))
 
 
 def _join(
@@ -356,6 +425,8 @@ class _Pipe:
         self.sender = sender
         self.receiver = receiver
         self._under_way: deque[tuple[float, bytes | _Closed]] = deque()
+        self.lost_s: float | None = None
+        """When a cut stopped the first item, while TCP backs off."""
         fabric.join(self)
 
     @property
@@ -381,7 +452,12 @@ class _Pipe:
     def pump(self) -> None:
         """Delivers the items that are due, unless the path is cut."""
         loop = self.fabric.loop
-        while self._under_way and not self.fabric.blocked(self.sender.host, self.receiver.host):
+        while self._under_way and self.lost_s is None:
+            if self.fabric.blocked(self.sender.host, self.receiver.host):
+                if self.fabric.backs_off:
+                    self.lost_s = loop.time()
+                    self.fabric.later(RESEND_S, self._repeat, self.lost_s, RESEND_S)
+                return
             due_s, item = self._under_way[0]
             if due_s > loop.time():
                 self.fabric.later(due_s - loop.time(), self.pump)
@@ -395,6 +471,15 @@ class _Pipe:
             else:
                 _cut_short(self.sender, self.receiver)
 
+    def _repeat(self, lost_s: float, pause_s: float) -> None:
+        if lost_s != self.lost_s:
+            return
+        if self.fabric.blocked(self.sender.host, self.receiver.host):
+            self.fabric.later(2 * pause_s, self._repeat, lost_s, 2 * pause_s)
+        else:
+            self.lost_s = None
+            self.pump()
+
     def _may_arrive(self) -> bool:
         asked = self.fabric.on_arrival
         return asked is None or asked(self.sender.host.name, self.receiver.host.name)
@@ -407,6 +492,7 @@ class _Pipe:
     def stop(self) -> None:
         """Drops everything that is on its way."""
         self._under_way.clear()
+        self.lost_s = None
         self.fabric.leave(self)
 
     def watch(self) -> None:
@@ -440,6 +526,8 @@ class SimTransport(asyncio.Transport):
         self.lane = lane
         self.protocol: asyncio.BaseProtocol | None = None
         self.pipe: _Pipe
+        self.received_s = fabric.loop.time()
+        """When data last arrived."""
         self.on_gone: Callable[[], object] = _nothing
         self._arrived: deque[bytes | _Closed] = deque()
         self._reading = True
@@ -539,6 +627,7 @@ class SimTransport(asyncio.Transport):
     def arrive(self, data: bytes) -> None:
         if not self._closing:
             if data:
+                self.received_s = self.fabric.loop.time()
                 self._arrived.append(data)
                 self._deliver_soon()
         elif not self.pipe.resets:

@@ -1,0 +1,101 @@
+"""Adapter. The state, the probes and the reset of real connections, for transfer.link_renewal."""
+
+from __future__ import annotations
+
+import asyncio
+import errno
+import socket
+import struct
+from collections.abc import Callable
+from contextlib import suppress
+from functools import partial
+from typing import Any
+
+from hdfsd.base.ids import Address
+from hdfsd.transfer.link_renewal import LinkWatch, Probe
+from hdfsd.transfer.stuck_links import LinkState
+from hdfsd.transfer.tcp_state import link_state
+
+_KEEPALIVES = (
+    (socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1),
+    (socket.IPPROTO_TCP, socket.TCP_KEEPCNT, 60),
+    (socket.IPPROTO_TCP, socket.TCP_KEEPINTVL, 1),
+    (socket.IPPROTO_TCP, socket.TCP_KEEPIDLE, 1),
+)
+"""A keep-alive each second shows an interruption, and a machine that has restarted answers it with
+a reset. The kernel gives up after a minute."""
+_NO_LINGER = struct.pack("ii", 1, 0)
+
+
+def send_keepalives(sock: socket.socket) -> None:
+    for level, option, value in _KEEPALIVES:
+        sock.setsockopt(level, option, value)
+
+
+def watch_link(transport: asyncio.Transport, awaits_reply: Callable[[], bool]) -> None:
+    """Resets the connection if it is still stuck after its peer has returned."""
+    if (sock := transport.get_extra_info("socket")) is not None and not transport.is_closing():
+        with suppress(OSError):  # The peer has reset it already, and the protocol knows that.
+            send_keepalives(sock)
+            LinkWatch(_TcpLink(transport, sock), awaits_reply)
+
+
+class _TcpLink:
+    def __init__(self, transport: asyncio.Transport, sock: socket.socket) -> None:
+        self._transport = transport
+        self._socket = sock
+        self._peer = sock.getpeername()
+        self._source = sock.getsockname()[0]
+
+    def __str__(self) -> str:
+        return str(Address(*self._peer[:2]))
+
+    def state(self) -> LinkState | None:
+        # Early releases of Python 3.11 raise this for a TLS transport that was closed twice.
+        with suppress(AttributeError):
+            if not self._transport.is_closing():
+                return link_state(self._socket)
+        return None
+
+    def probe(self) -> Callable[[], bool]:
+        return _start_probe(self._peer, self._source)
+
+    def reset(self) -> None:
+        # After an ordinary close, the kernel would still deliver the old requests.
+        with suppress(OSError):
+            self._socket.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, _NO_LINGER)
+        self._transport.abort()
+
+
+async def find_probe(host: str, port: int) -> Probe | None:
+    """Resolves a name once for all probes. Returns None if it has no address."""
+    try:
+        found = await asyncio.get_running_loop().getaddrinfo(host, port, type=socket.SOCK_STREAM)
+    except OSError:
+        return None
+    return partial(_start_probes, [one[4] for one in found])
+
+
+def _start_probes(peers: list[Any]) -> Callable[[], bool]:
+    ends = list(map(_start_probe, peers))
+    return lambda: sum(end() for end in ends) > 0
+
+
+def _start_probe(peer: Any, source: str = "") -> Callable[[], bool]:
+    try:
+        sock = socket.socket(socket.AF_INET6 if ":" in peer[0] else socket.AF_INET)
+    except OSError:
+        return lambda: False
+    sock.setblocking(False)
+    with suppress(OSError):
+        if source:
+            sock.bind((source, 0))
+        sock.connect(peer)
+
+    def end() -> bool:
+        with sock, suppress(OSError):
+            error = sock.getsockopt(socket.SOL_SOCKET, socket.SO_ERROR)
+            return error in (errno.ECONNREFUSED, errno.ECONNRESET) or bool(sock.getpeername())
+        return False
+
+    return end
