@@ -79,6 +79,7 @@ COMMANDS: dict[str, tuple[str, str]] = {
     "journal": ("hdfsd.cli.inspect.journal", "check the journals of a quorum; change its members"),
     "backup": ("hdfsd.cli.admin.backup", "create, verify and restore backups of the metadata"),
     "doctor": ("hdfsd.cli.inspect.doctor", "say what is wrong with a cluster, and what to do"),
+    "ok-to-stop": ("hdfsd.cli.inspect.ok_to_stop", "say whether machines may be stopped now"),
     "migrate": ("hdfsd.cli.inspect.migrate", "plan the move of a Hadoop cluster to hdfsd and back"),
     "oiv": ("hdfsd.cli.inspect.oiv", "show an image as XML or text, or serve it through WebHDFS"),
     "oev": ("hdfsd.cli.inspect.oev", "convert an edit log to XML, statistics or binary"),

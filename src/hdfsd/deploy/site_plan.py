@@ -171,6 +171,8 @@ def site_files(plan: SitePlan) -> dict[str, str]:
             "tickTime=100",
             "syncLimit=6",
             "initLimit=200",
+            "# A server without a quorum looks for the others each second, not each minute.",
+            "fastleader.maxNotificationInterval=1000",
             "minSessionTimeout=2000",
             "maxSessionTimeout=60000",
             "autopurge.purgeInterval=24",

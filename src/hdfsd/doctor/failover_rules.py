@@ -184,8 +184,8 @@ def no_successor(cluster: Cluster) -> Iterator[Finding]:
     for service in _elected(cluster):
         leader = service.leader
         others = [node for node in service.namenodes if node is not leader]
-        obstacles = [f"{node.name}: {obstacle_of(_view(node))}" for node in others]
-        if leader is not None and all(obstacle_of(_view(node)) for node in others):
+        obstacles = [f"{node.name}: {obstacle_of(view_of(node))}" for node in others]
+        if leader is not None and all(obstacle_of(view_of(node)) for node in others):
             yield critical(
                 service.title,
                 f"nothing could take over from {leader.name} now ({'; '.join(obstacles)})",
@@ -193,7 +193,7 @@ def no_successor(cluster: Cluster) -> Iterator[Finding]:
             )
 
 
-def _view(node: NameNode) -> NodeView:
+def view_of(node: NameNode) -> NodeView:
     explained = node.controller.value or {}
     unhealthy = node.health.detail if node.health.contact is Contact.REFUSED else ""
     controller = explained.get("election", {}).get("state", UNKNOWN)

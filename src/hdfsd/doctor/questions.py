@@ -10,7 +10,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 from email.utils import parsedate_to_datetime
 from typing import Any, TypeVar
-from urllib.parse import quote, urlsplit
+from urllib.parse import quote, urlencode, urlsplit
 
 from hdfsd.base.errors import (
     ConnectFailed,
@@ -265,11 +265,24 @@ class Questions:
 
         return await self._limited(address, ask)
 
-    async def _get(self, url: str, accept: str) -> tuple[Any, Mapping[str, str], int]:
+    async def stop_impact(
+        self, address: Address, stopping: Collection[str], doubted: Collection[str]
+    ) -> Reply[Mapping[str, Any]]:
+        """Reads the page of web.namenode.stop_page, which Hadoop's NameNodes do not have."""
+
+        async def ask() -> Mapping[str, Any]:
+            lists = {"stopping": ",".join(stopping), "doubted": ",".join(doubted)}
+            data, _, _ = await self._get(f"{url_of(address)}/stopImpact", "*/*", **lists)
+            return {key: data[key] for key in ("blocks", "journals", "state", "safe_mode", "txid")}
+
+        return await self._limited(address, ask)
+
+    async def _get(self, url: str, accept: str, **query: str) -> tuple[Any, Mapping[str, str], int]:
         """Returns the JSON of a page, its headers, and the time at which they arrived."""
+        query["user.name"] = self.user  # The page may be for administrators.
         reply = await self.http.request(
             "GET",
-            f"{url}?user.name={quote(self.user, safe='')}",  # The page may be for administrators.
+            f"{url}?{urlencode(query, quote_via=quote)}",
             headers={"Accept": accept},
             connect_ms=self.timeout_ms,
             read_ms=self.timeout_ms,

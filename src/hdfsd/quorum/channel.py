@@ -159,6 +159,11 @@ class JournalChannel:
         reached."""
         return self.acked_txid if self.has_begun else TxId(0)
 
+    @property
+    def is_in_segment(self) -> bool:
+        """Whether the journal has started the open segment, and has missed nothing of it."""
+        return self._started_generation == self._generation and not self.needs_segment.is_set()
+
     # Reads do not wait in the queue of the other requests.
 
     async def read(self, method: str, request: Message, deadline_ms: int) -> Any:

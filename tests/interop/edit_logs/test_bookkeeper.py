@@ -88,6 +88,16 @@ def logged(cluster: Any) -> str:
     return "".join(path.read_text() for path in Path(cluster.directory, "logs").glob("nn*.log"))
 
 
+def test_ok_to_stop_counts_bookies_and_their_zookeeper(cluster: Any) -> None:
+    cluster.wait_for_active()
+    said = cluster.hdfsd("ok-to-stop", "--timeout", "30", HOST).stdout.decode()
+    assert "edits need 2 bookies, and 0 would be left" in said
+    assert "[journal] hdfsd: the quorum of ZooKeeper is 1" in said
+    # Another machine has no daemon, so nothing else may speak against its stop.
+    other = cluster.hdfsd("ok-to-stop", "--json", "--timeout", "30", "192.0.2.1").stdout
+    assert [reason["area"] for reason in json.loads(other)["reasons"]] == ["hosts"]
+
+
 def test_edits_are_copied_to_a_new_journal(cluster: Any) -> None:
     """-initializeSharedEdits, on the NameNode that was the only writer so far."""
     active = cluster.wait_for_active()["id"]

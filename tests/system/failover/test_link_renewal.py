@@ -80,7 +80,7 @@ def test_only_stuck_connections_are_reset_and_only_after_the_return(
             sender.transport.write(b"request")
             opening = asyncio.ensure_future(connect("away"))
             await asyncio.sleep(AWAY_S)
-            assert not (sender.lost.is_set() or waiter.lost.is_set() or page.done())
+            assert not any((sender.lost.is_set(), waiter.lost.is_set(), page.done()))
             machines.heal()
             fresh = await opening
             await sender.lost.wait()

@@ -122,11 +122,13 @@ def test_the_guide_leads_to_a_cluster_that_fails_over(hosts: BootedHosts) -> Non
         ("haadmin -explain", 255),
         ("haadmin -failover nn2 nn1", 255),
         ("doctor --timeout 20", 3),
+        ("ok-to-stop --timeout 20 node3", 3),
     ):
         denied = hosts.run("node3", f"hdfsd {command}")
         assert (denied.returncode, "runuser -u hdfs" in denied.stdout) == (code, True), denied
         assert not re.search("nothing is wrong|one active NameNode", denied.stdout)
 
+    assert hosts.must("node2", procedure("daemons")[0].text).startswith("Yes: node2")
     hosts.must("node3", f"{AS_HDFS} dfsadmin -shutdownDatanode node5:9867")
     wait_for("the end", lambda: shown(hosts, "node5", "datanode", "SubState") == "dead")
     assert shown(hosts, "node5", "datanode", "NRestarts") == "0"

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import os
 import shlex
 import ssl
@@ -84,6 +85,14 @@ def test_the_kms_serves_users_with_tickets(secure: Cluster) -> None:
     refused = run_hdfsd("key", "list", env={**alice, "KRB5CCNAME": os.devnull})
     assert refused.returncode != 0
     assert b"first" not in refused.stdout
+
+
+def test_ok_to_stop_gets_all_answers(secure: Cluster) -> None:
+    done = run_hdfsd("ok-to-stop", "--json", "--timeout", "60", "localhost", env=secure.env)
+    reasons = json.loads(done.stdout)["reasons"]
+    assert {reason["area"] for reason in reasons} == {"namenodes", "journal", "blocks"}, reasons
+    assert all(reason["certain"] for reason in reasons)
+    assert done.returncode == 1
 
 
 def test_secrets_are_private(secure: Cluster) -> None:

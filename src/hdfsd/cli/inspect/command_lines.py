@@ -23,6 +23,17 @@ DOCTOR = Syntax(
     ),
 )
 
+OK_TO_STOP = Syntax(
+    DOCTOR.options["--json"],
+    Option(
+        "--wait",
+        Argument("SECONDS"),
+        description="ask again until the answer is yes, at most this long",
+    ),
+    DOCTOR.options["--timeout"],
+    Argument("HOST...", repeated=True),
+)
+
 _JOURNALS = (
     Option("--json"),
     Option("-ns", Argument("NAMESERVICE")),
@@ -235,4 +246,5 @@ SYNTAXES: Mapping[str, Syntax] = {
     "migrate": MIGRATE,
     "oev": OEV,
     "oiv": OIV,
+    "ok-to-stop": OK_TO_STOP,
 }

@@ -9,7 +9,8 @@ import asyncio
 import json
 import sys
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import AsyncIterator, Sequence
+from contextlib import asynccontextmanager
 from dataclasses import dataclass, field, replace
 
 import uvloop
@@ -140,7 +141,23 @@ async def examine(
     conf: Configuration, machine: Machine, options: Arguments
 ) -> tuple[Cluster, Sequence[Finding]]:
     """Collects the state and diagnoses it. If a finding may be transient, it checks a second
-    time. A daemon's keytab is preferred to the user's login, which is then only tried out."""
+    time."""
+    async with collecting(conf, machine, options) as (collector, _):
+        cluster = await collector.collect(machine)
+        findings = diagnose(cluster, options.ignored)
+        if needs_second_look(findings):
+            await asyncio.sleep(PAUSE_S)
+            cluster = await collector.collect(machine, earlier=cluster)
+            findings = confirmed(findings, diagnose(cluster, options.ignored))
+        return cluster, findings
+
+
+@asynccontextmanager
+async def collecting(
+    conf: Configuration, machine: Machine, options: Arguments
+) -> AsyncIterator[tuple[Collector, Questions]]:
+    """Yields a collector and its questions. A daemon's keytab is preferred to the user's login,
+    which is then only tried out."""
     try:
         daemon = journal_reader_login(conf)
         ports = ports_of(conf, daemon)
@@ -172,13 +189,7 @@ async def examine(
         conf, questions, bookies, as_user, lambda: ask_lease_servers(conf, questions.timeout_ms)
     )
     try:
-        cluster = await collector.collect(machine)
-        findings = diagnose(cluster, options.ignored)
-        if needs_second_look(findings):
-            await asyncio.sleep(PAUSE_S)
-            cluster = await collector.collect(machine, earlier=cluster)
-            findings = confirmed(findings, diagnose(cluster, options.ignored))
-        return cluster, findings
+        yield collector, questions
     finally:
         await ports.http_client.close()
 

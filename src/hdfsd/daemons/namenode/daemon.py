@@ -80,6 +80,7 @@ from hdfsd.web.namenode.failover_page import FailoverPage
 from hdfsd.web.namenode.fsck_page import FsckPage
 from hdfsd.web.namenode.routes import NameNodePages
 from hdfsd.web.namenode.startup_pages import LoadingPages, progress_route
+from hdfsd.web.namenode.stop_page import stop_route
 from hdfsd.web.webhdfs.datanode_choice import DataNodeChoice
 from hdfsd.web.webhdfs.direct_listings import DirectListings
 from hdfsd.web.webhdfs.namenode import WebHdfs
@@ -152,6 +153,7 @@ def name_node(
             ),
             more={
                 **failovers.routes(),
+                **stop_route(context.state, lifecycle),
                 **progress_route(context.state, ports.clock),
                 **(overview.routes(context.state, policy.servers) if overview else {}),
             },

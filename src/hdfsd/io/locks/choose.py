@@ -37,7 +37,7 @@ def coordination_of(settings: FailoverSettings) -> tuple[Coordination, str]:
             acl=acl,
             auth=parse_auth(resolved(_secret(settings, AUTH_KEY, zookeeper.auth))),
             retries_max=zookeeper.retries_max,
-            tls=None if zookeeper.tls is None else _context(settings, zookeeper.tls),
+            tls=None if zookeeper.tls is None else zookeeper_context(settings, zookeeper.tls),
             login=login_for(
                 os.environ, CONTROLLER_OPTIONS, zookeeper.security, is_needed=needs_sasl(acl)
             ),
@@ -75,7 +75,7 @@ def place_of(settings: FailoverSettings, directory: str) -> str:
     return directory
 
 
-def _context(settings: FailoverSettings, tls: ZooKeeperTls) -> ssl.SSLContext:
+def zookeeper_context(settings: FailoverSettings, tls: ZooKeeperTls) -> ssl.SSLContext:
     """Builds the TLS context for ZooKeeper. Its passwords may be in a credential provider, whereas
     Hadoop takes them only in clear text."""
     from hdfsd.io.security.tls_stores import trusting_context

@@ -103,6 +103,10 @@ class EtcdStore:
                 raise OutcomeUnknown(f"{answer.server}: {answer.message}")
             return old if int(body["result"].get("TTL", 0)) > 0 else None
 
+    async def members(self) -> Mapping[str, Any]:
+        """Returns etcd's list of members. Its header has the id of the member that answers."""
+        return (await self._call("cluster/member/list", {})).body
+
     async def rehearse(self) -> None:
         # The condition is never true, so the history does not grow. etcd still checks the rights
         # and the space that the writes would need.

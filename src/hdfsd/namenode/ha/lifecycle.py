@@ -693,6 +693,10 @@ class Lifecycle:
         )
 
     @property
+    def reader(self) -> Journal | None:
+        return self._reader
+
+    @property
     def writer(self) -> JournalWriter | None:
         """The writer of the shared journal, for metrics; None unless this NameNode is active."""
         return self._writer

@@ -35,7 +35,7 @@ _TABLE = {
         /journalnode.html /status.html /checkpointnode.html /zkfc.html /httpfs.html /isActive
         /isReady /startupProgress /topology /failovers /namenodes /metrics /prom /prof
         /favicon.ico /balancer.html""",
-    Access.INSTRUMENTATION: "/jmx /conf /stacks /verdict /history",
+    Access.INSTRUMENTATION: "/jmx /conf /stacks /verdict /history /stopImpact",
     Access.USER: "/fsck",
     Access.USER_OR_TOKEN: "/webhdfs/v1/*",
     Access.ADMINISTRATOR: "/logs/* /logLevel /lastErrors",

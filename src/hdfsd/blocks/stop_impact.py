@@ -1,0 +1,97 @@
+"""Core. Works out what stopping some DataNodes would do to readers and writers."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Generator
+from dataclasses import dataclass
+
+from hdfsd.blocks.datanodes import DataNode, Storage
+from hdfsd.blocks.manager import BlockManager
+
+STEP_BLOCKS = 500
+
+
+@dataclass(slots=True)
+class StopImpact:
+    remaining: int = 0
+    """The number of other DataNodes that are heard and have reported their blocks."""
+    writable: int = 0
+    """How many of the remaining DataNodes can take new blocks."""
+    needed: int = 0
+    """The number of writable DataNodes that writers need."""
+    unreported: int = 0
+    """The number of stopping DataNodes whose blocks are not all known."""
+    unreadable: int = 0
+    """The number of blocks and groups that could not be read without the stopped DataNodes."""
+    example: str = ""
+    """The name of one unreadable block."""
+
+
+def stop_impact(
+    manager: BlockManager, stopping: Collection[str], doubted: Collection[str] = ()
+) -> Generator[None, None, StopImpact]:
+    """Checks every block of the `stopping` DataNodes, in steps. Replicas on the `doubted` ones do
+    not count either. Both are named by their data transfer addresses."""
+    blocks, datanodes = manager.blocks, manager.datanodes
+    leaving = {node for node in datanodes.live() if node.xfer_address in stopping}
+    staying = {
+        node
+        for node in datanodes.live()
+        if node not in leaving
+        and node.xfer_address not in doubted
+        and node.has_reported
+        and not (node.quiet or node.in_maintenance or datanodes.is_silent(node))
+    }
+    impact = StopImpact(len(staying), sum(map(_takes_blocks, staying)))
+    impact.unreported = sum(not node.has_reported for node in leaving)
+    if any(node.in_service for node in leaving):
+        impact.needed = _pipeline_min(manager.settings.default_replication)
+    lost: set[int] = set()
+
+    def check(row: int) -> None:
+        if not _is_readable(manager, row, staying):
+            lost.add(row)
+            impact.example = f"blk_{blocks.block_id(row)}"
+
+    for storage in [storage for node in leaving for storage in node.storages.values()]:
+        for number, row in enumerate(storage.rows):
+            if number % STEP_BLOCKS == 0:
+                yield
+            if blocks.holds(row, storage) and not blocks.is_corrupt(row, storage):
+                check(blocks.owner(row))
+    for number, part in enumerate(list(blocks.open) if leaving else ()):
+        if number % STEP_BLOCKS == 0:
+            yield
+        if part in blocks.open and any(one.node in leaving for one in blocks.expected(part)):
+            check(row := blocks.owner(part))
+            layout = blocks.layout(row)
+            needed = layout.data_units if layout else _pipeline_min(blocks.replication(row))
+            impact.needed = max(impact.needed, needed)
+    impact.unreadable = len(lost)
+    return impact
+
+
+def _pipeline_min(replication: int) -> int:
+    return 2 if replication >= 3 else 1
+
+
+def _takes_blocks(node: DataNode) -> bool:
+    return node.in_service and any(storage.remaining for storage in node.writable())
+
+
+def _is_readable(manager: BlockManager, row: int, staying: Collection[DataNode]) -> bool:
+    blocks = manager.blocks
+
+    def is_good(part: int, storage: Storage) -> bool:
+        is_surplus = storage.index in manager.redundancy.excess.storages(blocks.block_id(part))
+        return not (storage.failed or is_surplus or blocks.is_corrupt(part, storage))
+
+    def stays(part: int) -> bool:
+        return any(one.node in staying and is_good(part, one) for one in blocks.expected(part))
+
+    if (layout := blocks.layout(row)) is None:
+        return stays(row)
+    # The empty units of a complete group are known to hold only zeros.
+    is_complete = blocks.is_complete(row)
+    known = (stays(unit) or (is_complete and not blocks.length(unit)) for unit in blocks.parts(row))
+    return sum(known) >= layout.data_units

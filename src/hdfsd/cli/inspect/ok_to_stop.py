@@ -1,0 +1,115 @@
+"""Adapter. `hdfsd ok-to-stop`: says whether machines may be stopped now. Hadoop has no such
+command."""
+
+from __future__ import annotations
+
+import json
+import logging
+import re
+import sys
+import time
+from collections.abc import Sequence
+from dataclasses import dataclass, field
+
+import uvloop
+
+from hdfsd.base.errors import ConfigError, HdfsdError
+from hdfsd.cli.common.denials import denial_advice
+from hdfsd.cli.inspect.command_lines import OK_TO_STOP
+from hdfsd.cli.inspect.doctor import TIMEOUT_S
+from hdfsd.cli.inspect.stop_survey import survey
+from hdfsd.config.configuration import Configuration
+from hdfsd.doctor.stop_rules import NO, UNKNOWN, YES, Reason, verdict_of
+from hdfsd.io.security.login import client_login
+from hdfsd.io.site import configuration_of
+
+EXIT_CODES = {YES: 0, NO: 1, UNKNOWN: 3}
+SUMMARIES = {
+    YES: "Yes: {} may be stopped now.",
+    NO: "No: {} must not be stopped now.",
+    UNKNOWN: "Unknown: it could not be verified that {} may be stopped now.",
+}
+PAUSE_S = 1.0
+USAGE = f"""\
+Usage: hdfsd ok-to-stop {OK_TO_STOP}
+Says whether the cluster keeps working if all daemons of these machines stop now.
+It checks the NameNodes, the journal, the lock service and the blocks of every nameservice.
+{OK_TO_STOP.help_table()}
+It changes nothing. Exit codes: 0 yes, 1 no, 3 unknown or wrong use."""
+
+
+@dataclass(slots=True)
+class _Arguments:
+    hosts: list[str] = field(default_factory=list)
+    as_json: bool = False
+    timeout_s: float = TIMEOUT_S
+    wait_s: float = 0
+
+
+def _parse(words: Sequence[str]) -> _Arguments:
+    found = _Arguments()
+    for option, values, word in OK_TO_STOP.scan(words):
+        match option, values:
+            case "--json", _:
+                found.as_json = True
+            case "--timeout", [seconds] if _seconds(seconds):
+                found.timeout_s = _seconds(seconds)
+            case "--wait", [seconds]:
+                found.wait_s = _seconds(seconds)
+            case "", _ if word and not word.startswith("-"):
+                found.hosts.append(word)
+            case _:
+                raise ConfigError(f"{word!r} is no host or option, or lacks its value\n{USAGE}")
+    if not found.hosts:
+        raise ConfigError(f"name at least one host\n{USAGE}")
+    return found
+
+
+def _seconds(text: str) -> float:
+    if not re.fullmatch(r"[0-9]{1,6}(\.[0-9]+)?", text):
+        raise ConfigError(f"{text!r} is not a number of seconds")
+    return float(text)
+
+
+def main(arguments: Sequence[str]) -> int:
+    try:
+        conf, words = configuration_of(arguments)
+        if words[:1] in (["-h"], ["-help"], ["--help"]):
+            print(USAGE)
+            return 0
+        options = _parse(words)
+        reasons = _ask(conf, options)
+    except HdfsdError as error:
+        print(f"hdfsd ok-to-stop: {error}", file=sys.stderr)
+        return EXIT_CODES[UNKNOWN]
+    print((_as_json if options.as_json else _as_text)(options.hosts, reasons))
+    if any("denied" in reason.text for reason in reasons):
+        print(denial_advice(conf, client_login(conf).user), file=sys.stderr)
+    return EXIT_CODES[verdict_of(reasons)]
+
+
+def _ask(conf: Configuration, options: _Arguments) -> list[Reason]:
+    end_s = time.monotonic() + options.wait_s
+    logging.disable(logging.WARNING)  # The reasons already name each server that does not answer.
+    try:
+        while True:
+            reasons = uvloop.run(survey(conf, options.hosts, options.timeout_s))
+            if not reasons or time.monotonic() >= end_s:
+                return reasons
+            time.sleep(PAUSE_S)
+    finally:
+        logging.disable(logging.NOTSET)
+
+
+def _as_json(hosts: Sequence[str], reasons: Sequence[Reason]) -> str:
+    rows = [
+        {"area": r.area, "nameservice": r.nameservice, "certain": r.is_certain, "text": r.text}
+        for r in reasons
+    ]
+    return json.dumps({"answer": verdict_of(reasons), "hosts": hosts, "reasons": rows}, indent=2)
+
+
+def _as_text(hosts: Sequence[str], reasons: Sequence[Reason]) -> str:
+    lines = [SUMMARIES[verdict_of(reasons)].format(", ".join(hosts))]
+    lines += [f"  [{r.area}] {r.nameservice}{r.nameservice and ': '}{r.text}" for r in reasons]
+    return "\n".join(lines)
