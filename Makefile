@@ -71,7 +71,7 @@ help:
 	@echo "make sim-journal  JOURNAL_SEEDS=$(JOURNAL_SEEDS) seeds of JournalNodes with competing writers"
 	@echo "make sim-members  MEMBER_SEEDS=$(MEMBER_SEEDS) seeds in which the set of JournalNodes changes"
 	@echo "                  (then CLUSTER_MEMBER_SEEDS=$(CLUSTER_MEMBER_SEEDS) such seeds of a whole cluster)"
-	@echo "make sim-machines MACHINE_SEEDS=$(MACHINE_SEEDS) seeds in which machines are lost"
+	@echo "make sim-machines MACHINE_SEEDS=$(MACHINE_SEEDS) seeds in which machines are lost, and as many with deposed NameNodes"
 	@echo "make sim-pairs    a fault at every call of a takeover and of a change of JournalNodes, then at every pair"
 	@echo "                  (PAIRS=kinds: without repeats on other journals)"
 	@echo "make fuzz     FUZZ=$(FUZZ) seconds each of coverage-guided fuzzing: edits, journals, credentials"
@@ -200,6 +200,7 @@ sim-members: $(READY)
 
 sim-machines: $(READY)
 	$(BIN)/hdfsd sim --world machines --seed $(FIRST_SEED) --seeds $(MACHINE_SEEDS) $(SIM)
+	$(BIN)/hdfsd sim --world roles --seed $(FIRST_SEED) --seeds $(MACHINE_SEEDS) $(SIM)
 
 sim-pairs: $(READY)
 	$(BIN)/hdfsd sim --pairs $(PAIRS) --seed $(FIRST_SEED) $(SIM)

@@ -36,6 +36,7 @@ class Relay:
         self.address = f"{HOST}:{self._listener.getsockname()[1]}"
         self._method = ""
         self._when_lost: Callable[[], None] = lambda: None
+        self._before_sending: Callable[[socket.socket], None] = lambda _: None
         self._sockets: list[socket.socket] = []
         self._threads: list[threading.Thread] = []
         self.lost = threading.Event()
@@ -49,6 +50,26 @@ class Relay:
         called in between."""
         self.lost.clear()
         self._method, self._when_lost = method, on_lost
+
+    @contextmanager
+    def delaying(self, method: str, on_held: Callable[[], object]) -> Iterator[None]:
+        """Holds the next call of this method, calls `on_held`, and disconnects the client. The
+        NameNode gets the call on its old connection after the block, and its reply is awaited."""
+        released = threading.Event()
+
+        def hold(near: socket.socket) -> None:
+            self._before_sending = lambda _: None
+            with _closing(near):
+                on_held()
+            released.wait()
+
+        self._before_sending = hold
+        self.lose(method, lambda: None)
+        try:
+            yield
+        finally:
+            released.set()
+        assert self.lost.wait(DEADLINE_S), f"the late {method} was not answered"
 
     def close(self) -> None:
         """Ends the threads, the accepting one first, so that no later connection stays open."""
@@ -88,6 +109,7 @@ class Relay:
                 call_id, method = _request(frame[4:])
                 if method and method == self._method:
                     self._method, watched.call_id = "", call_id
+                    self._before_sending(near)
                 watched.methods[call_id] = method
                 far.sendall(frame)
 

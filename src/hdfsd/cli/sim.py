@@ -6,6 +6,7 @@ of the time; `directory` is the same with a file server instead of JournalNodes;
 same with changes of the set of JournalNodes, and `cluster-members` is `cluster` with such changes;
 `machines` is `cluster` with lost machines, whose lock is taken before their session ends.
 `pipelines` has open files under short faults, with the settings of `hdfsd init`.
+`roles` is an almost idle cluster with deposed NameNodes and late calls.
 `--pairs` runs one scenario of the journal world with a fault at every call, and at every pair of
 calls.
 """
@@ -39,6 +40,7 @@ from hdfsd.sim import (
     machine_seeds,
     member_seeds,
     pipeline_seeds,
+    role_seeds,
 )
 from hdfsd.sim.blocks import seeds as block_seeds
 from hdfsd.sim.ports.loop import current_lane
@@ -57,6 +59,7 @@ WORLDS: dict[str, Callable[..., SeedResult]] = {
     "machines": machine_seeds.run_seed,
     "members": member_seeds.run_seed,
     "pipelines": pipeline_seeds.run_seed,
+    "roles": role_seeds.run_seed,
 }
 PAIRS = ("all", "kinds")
 

@@ -13,6 +13,7 @@ from collections.abc import AsyncIterator, Callable, Coroutine, Iterator, Mappin
 from dataclasses import dataclass
 from typing import Any
 
+from hdfsd.base.errors import HdfsdError
 from hdfsd.base.ids import NAMENODE_LAYOUT_VERSION, Address, NamespaceInfo, StorageInfo, TxId
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.settings.failover import FailoverSettings
@@ -162,6 +163,8 @@ class Cluster:
         """The function to call with a NameNode's name after it has written an image."""
         self.operator_files = OperatorFiles()
         self.kms: SimKeyProvider | None = None
+        self.exit_ms = 0
+        """The time for which a NameNode that has failed still has its ports open."""
         self._restart_ms = restart_ms
         names = dict.fromkeys((*layout.all_journalnodes, *layout.namenodes))
         self.machines = {
@@ -248,8 +251,19 @@ class Cluster:
         try:
             await server.startup()
             await server.run()
+        except HdfsdError:
+            if self.exit_ms and server.state is not None:
+                await self._exit_slowly(name, server.state)
+            raise
         finally:
             await server.shutdown()
+
+    async def _exit_slowly(self, name: str, state: NameNodeState) -> None:
+        """Checks that a NameNode that has failed leaves its namespace alone."""
+        txid = state.applied_txid
+        await asyncio.sleep(self.exit_ms / 1000)
+        if state.applied_txid != txid:
+            self.checker.report_violation("P4", f"{name} applies edits while it exits")
 
     def _check_image(self, name: str, image: bytes) -> None:
         """Checks that a restart from the image would give the state from which it was made."""

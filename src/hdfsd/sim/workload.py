@@ -26,7 +26,6 @@ from hdfsd.base.errors import (
 from hdfsd.base.ids import Address
 from hdfsd.client.proxy import NameNodeProxy
 from hdfsd.config.proxy_providers import ProxyProvider, Search
-from hdfsd.namenode.edits.committer import CONFIRMED_MS
 from hdfsd.namespace.state.tree import Namespace
 from hdfsd.rpc.client import RpcClient
 from hdfsd.rpc.retry import Backoff
@@ -52,9 +51,11 @@ class OperationCounts:
     known: int = 0
     unknown: int = 0
     stale: int = 0
-    """The number of answers from a NameNode that had already been replaced."""
+    """The number of wrong answers from a NameNode that had already been replaced."""
     observed: int = 0
     """The number of reads that an observer answered."""
+    newest_epoch_s: float = 0.0
+    """When the newest epoch in which a write was acknowledged began."""
 
 
 @dataclass(slots=True)
@@ -109,7 +110,6 @@ class Client:
         self._pause_ms = pause_ms
         self._next = 0
         self._stopping = False
-        self._began_s = 0.0
         self.names = KnownPaths()
         self.snapshot_checker = (
             SnapshotChecker(f"/{name}", self._call, self._report_wrong_answer)
@@ -249,8 +249,7 @@ class Client:
     async def _check_unknown(self) -> None:
         path = self._dice.pick(list(self.names.unknown))
         answer = await self._read(path)
-        # A NameNode that was just replaced may not know the last changes.
-        if answer is not None and self._cluster.checker.writer == self._answering_host.ip:
+        if answer is not None:
             is_dir = answer.fs.fileType == hdfs.HdfsFileStatusProto.IS_DIR
             self.names.seen(path, exists=answer.HasField("fs"), is_dir=is_dir)
 
@@ -283,29 +282,22 @@ class Client:
     # --- checks ---
 
     async def _read(self, path: str) -> Any:
+        """Reads a path. No NameNode may answer if a successor had acknowledged a write of any
+        client before the read began (P2)."""
+        checker, newest_s = self._cluster.checker, self._counts.newest_epoch_s
         answer = await self._call("getFileInfo", pb.GetFileInfoRequestProto(src=path))
-        if answer is not None:
-            self._check_writer()
-        return answer
-
-    def _check_writer(self) -> None:
-        """Checks that a NameNode that was replaced trusts its epoch for at most CONFIRMED_MS
-        (P2)."""
-        checker = self._cluster.checker
-        if checker.writer is None or checker.writer == self._answering_host.ip:
-            return
-        replaced_s = self._began_s - checker.granted_s[checker.writer]
-        if replaced_s * 1000 > CONFIRMED_MS:
-            name = self._answering_host.name
-            what = f"{name} answers a read {replaced_s:.3f} s after it was replaced"
+        host = self._answering_host
+        if answer is not None and checker.granted_s.get(host.ip, newest_s) < newest_s:
+            what = f"{host.name} answers a read after its successor has acknowledged a write"
             checker.report_violation("P2", what)
+        return answer
 
     async def _call(
         self, method: str, request: Message, *, creates: str = "", removes: str = ""
     ) -> Any:
         """Makes a call. Returns the answer, or None if the call was refused or its outcome is
         unknown."""
-        self._began_s = self._cluster.world.loop.time()
+        granted_s = dict(self._cluster.checker.granted_s)
         try:
             answer = await self._proxy.call(method, request)
         except (LinkError, PeerError, StandbyError, RetriableError, SafeModeFault):
@@ -316,6 +308,9 @@ class Client:
                 self._report_wrong_answer("P4", what)
         else:
             self._counts.known += 1
+            if creates or removes:
+                epoch_s = granted_s.get(self._answering_host.ip, 0.0)
+                self._counts.newest_epoch_s = max(self._counts.newest_epoch_s, epoch_s)
             return answer
         self.names.mark_unknown(creates, exists=True)
         self.names.mark_unknown(removes, exists=False)
@@ -329,13 +324,10 @@ class Client:
         return host
 
     def _report_wrong_answer(self, invariant: str, what: str) -> None:
-        """Reports a wrong answer as a violation if it comes from the current writer."""
-        host = self._answering_host
-        if self._cluster.checker.writer == host.ip:
-            self._cluster.checker.report_violation(
-                invariant, f"{self._name} got a wrong answer from {host.name}: {what}"
-            )
-        self._counts.stale += 1
+        host, checker = self._answering_host, self._cluster.checker
+        what = f"{self._name} got a wrong answer from {host.name}: {what}"
+        checker.report_violation(invariant, what)
+        self._counts.stale += checker.writer != host.ip
 
     def _new_path(self) -> str:
         self._next += 1

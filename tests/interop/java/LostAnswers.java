@@ -10,6 +10,7 @@ import org.apache.hadoop.fs.FileSystem;
 import org.apache.hadoop.fs.Options.Rename;
 import org.apache.hadoop.fs.Path;
 import org.apache.hadoop.fs.XAttrSetFlag;
+import org.apache.hadoop.fs.permission.FsPermission;
 import org.apache.hadoop.hdfs.DistributedFileSystem;
 import org.apache.hadoop.hdfs.HdfsConfiguration;
 
@@ -73,6 +74,11 @@ public class LostAnswers {
         return "done";
       case "truncate":
         return fs.truncate(path, Long.parseLong(words[2]));
+      case "setPermission":
+        fs.setPermission(path, new FsPermission(words[2]));
+        return "done";
+      case "permission":
+        return fs.getFileStatus(path).getPermission();
       case "setXAttr":
         fs.setXAttr(path, "user.color", new byte[] {1}, EnumSet.of(XAttrSetFlag.CREATE));
         return "done";

@@ -1,0 +1,74 @@
+"""A call of Java's client that is delayed beyond a failover and back takes no effect (P4)."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import closing, contextmanager
+from http.client import HTTPConnection
+from urllib.parse import urlsplit
+
+import pytest
+
+from hdfsd.testing import Cluster
+from tests.interop.hdfs_clients.test_lost_answers import JavaClient, java, lossy
+from tests.system.lost_answers import LossyCluster
+
+__all__ = ["java", "lossy"]
+
+pytestmark = [pytest.mark.interop, pytest.mark.timeout(600)]
+
+
+@pytest.fixture(scope="module")
+def site(lossy: LossyCluster) -> Iterator[Cluster]:
+    with closing(Cluster.attach(lossy.cluster.directory)) as attached:
+        yield attached
+
+
+@contextmanager
+def arriving_late(method: str, lossy: LossyCluster, site: Cluster) -> Iterator[None]:
+    """Lets the client complete its next call of a method at the other NameNode. After the block,
+    the first NameNode is active again and receives the first attempt."""
+    first, second = site.active, site.standby
+    with lossy.relays[first.id].delaying(method, lambda: site.failover(second)):
+        yield
+        site.failover(first)
+
+
+def test_a_late_truncate_erases_nothing(
+    lossy: LossyCluster, java: JavaClient, site: Cluster
+) -> None:
+    assert java.do("put", "/log", 1_000) == "done"
+    with arriving_late("truncate", lossy, site):
+        assert java.do("truncate", "/log", 0) == "true"
+        assert java.do("append", "/log") == "done"
+        assert java.do("close", "/log", 500) == "done"
+    assert java.do("length", "/log") == "500"
+
+
+def test_a_late_mode_is_not_set(lossy: LossyCluster, java: JavaClient, site: Cluster) -> None:
+    assert java.do("put", "/secret", 0) == "done"
+    with arriving_late("setPermission", lossy, site):
+        assert java.do("setPermission", "/secret", 666) == "done"
+        assert java.do("setPermission", "/secret", 600) == "done"
+    assert java.do("permission", "/secret") == "rw-------"
+
+
+def test_old_connections_change_nothing_and_their_clients_go_on(
+    java: JavaClient, site: Cluster
+) -> None:
+    first, second = site.active, site.standby
+    assert java.do("put", "/idle/java", 0) == "done"
+    site.fs.mkdir("/idle/ours")
+    url = f"/webhdfs/v1/idle/web?op=MKDIRS&user.name={site.fs.info('/idle')['owner']}"
+    with closing(HTTPConnection(urlsplit(site.webhdfs_url).netloc, timeout=60)) as web:
+        web.request("GET", "/isActive")
+        web.getresponse().read()
+        site.failover(second)
+        site.failover(first)
+        assert java.do("delete", "/idle/java") == "true"
+        site.fs.rmdir("/idle/ours")
+        web.request("PUT", url)
+        assert b"RetriableException" in web.getresponse().read()
+        assert java.do("exists", "/idle/web") == "false"
+        web.request("PUT", url)
+        assert b"true" in web.getresponse().read()

@@ -1,0 +1,44 @@
+"""The world in which the active role moves, and the planted bugs that it finds."""
+
+from __future__ import annotations
+
+import pytest
+
+from hdfsd.namenode.ha import lifecycle
+from hdfsd.rpc.terms import Terms
+from hdfsd.sim.role_seeds import run_seed
+from tests.sim.bug_search import must_be_found
+from tests.sim.planted import Plant
+
+pytestmark = pytest.mark.sim
+
+
+def serve_without_awaiting_the_predecessor(patch: pytest.MonkeyPatch) -> None:
+    patch.setattr(lifecycle, "confirmation_ms", lambda _: 0)
+
+
+def trust_connections_from_before_a_step_down(patch: pytest.MonkeyPatch) -> None:
+    patch.setattr(Terms, "end", lambda *_: None)
+
+
+def serve_queued_requests_after_a_failure(patch: pytest.MonkeyPatch) -> None:
+    patch.setattr(lifecycle.Lifecycle, "retire", lambda *_: None)
+
+
+@pytest.mark.parametrize("seed", range(6))
+def test_a_seed_passes(seed: int) -> None:
+    assert not run_seed(seed).failure
+
+
+@pytest.mark.parametrize(
+    ("plant", "found"),
+    [
+        (serve_without_awaiting_the_predecessor, r"P2 at .* returns \d+ after"),
+        (trust_connections_from_before_a_step_down, r"P4 at .* returns \d+ after"),
+        (serve_queued_requests_after_a_failure, r"P4 at .* while it exits"),
+    ],
+    ids=lambda value: getattr(value, "__name__", ""),
+)
+def test_a_planted_bug_is_found(monkeypatch: pytest.MonkeyPatch, plant: Plant, found: str) -> None:
+    plant(monkeypatch)
+    must_be_found(run_seed, range(10), found)
