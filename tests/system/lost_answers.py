@@ -36,7 +36,7 @@ class Relay:
         self.address = f"{HOST}:{self._listener.getsockname()[1]}"
         self._method = ""
         self._when_lost: Callable[[], None] = lambda: None
-        self._before_sending: Callable[[socket.socket], None] = lambda _: None
+        self._hold: Callable[[socket.socket], None] | None = None
         self._sockets: list[socket.socket] = []
         self._threads: list[threading.Thread] = []
         self.lost = threading.Event()
@@ -58,12 +58,12 @@ class Relay:
         released = threading.Event()
 
         def hold(near: socket.socket) -> None:
-            self._before_sending = lambda _: None
+            self._hold = None
             with _closing(near):
                 on_held()
             released.wait()
 
-        self._before_sending = hold
+        self._hold = hold
         self.lose(method, lambda: None)
         try:
             yield
@@ -109,7 +109,11 @@ class Relay:
                 call_id, method = _request(frame[4:])
                 if method and method == self._method:
                     self._method, watched.call_id = "", call_id
-                    self._before_sending(near)
+                    if self._hold is not None:
+                        self._hold(near)
+                        far.sendall(frame)
+                        self.lost.wait(DEADLINE_S)
+                        return
                 watched.methods[call_id] = method
                 far.sendall(frame)
 

@@ -255,3 +255,26 @@ def test_two_journals_are_never_mixed(tmp_path: Path) -> None:
         await rig.node.close()
 
     asyncio.run(story())
+
+
+@pytest.mark.parametrize("is_connected", [True, False])
+def test_a_promise_says_whether_the_former_writer_is_connected(
+    tmp_path: Path, is_connected: bool
+) -> None:
+    async def story() -> None:
+        rig, listeners = Rig(tmp_path), {}
+        await rig.format()
+        call: Any = Waiting()
+        call.connection, call.on_disconnect = object(), listeners.__setitem__
+        info = qjournal.RequestInfoProto(journalId=JID, epoch=1, ipcSerialNumber=1)
+        rig.service.heartbeat(qjournal.HeartbeatRequestProto(reqInfo=info), call)
+        await call.done
+        if not is_connected:
+            listeners["ns"]()
+        namespace = namespace_message(NamespaceInfo(StorageInfo(-67, 7, 1234, "CID-a"), "BP-1"))
+        details = details_in(await rig.ask("new_epoch", jid=JID, nsInfo=namespace, epoch=2))
+        assert details["writer_connected"] is is_connected
+        assert details["writer_silent_ms"] >= 0
+        await rig.node.journal("ns").close()
+
+    asyncio.run(story())

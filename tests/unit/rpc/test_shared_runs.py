@@ -21,7 +21,7 @@ from hdfsd.io.network import TcpNetwork
 from hdfsd.namenode.services import client_files
 from hdfsd.namenode.state.allowed_calls import HAState, gate_for
 from hdfsd.rpc import shared_runs
-from hdfsd.rpc.connection import ClientConnection, Response
+from hdfsd.rpc.connection import OLD_CONNECTION, ClientConnection, Response
 from hdfsd.rpc.dispatcher import TOO_LATE
 from hdfsd.rpc.impersonation import Impersonation
 from hdfsd.rpc.outbox import Outbox
@@ -29,6 +29,7 @@ from hdfsd.rpc.served_connection import ServedConnection
 from hdfsd.rpc.server import ServerLimits
 from hdfsd.rpc.service_authorization import ServiceAuthorization
 from hdfsd.rpc.service_policy import service_rules
+from hdfsd.rpc.terms import Terms
 from hdfsd.wire.framing import read_delimited
 from hdfsd.wire.messages import client_namenode as c
 from tests.support import random_calls
@@ -575,3 +576,21 @@ async def test_a_queued_reply_is_sent_before_its_connection_closes(crowd: Crowd)
     await warm_up(crowd)
     await crowd.send(frame_of("getFileInfo", STAT, 4) + b"\xff" * 8)
     assert ids(await crowd.replies()) == [list(range(5))] * CLIENTS
+
+
+@pytest.mark.parametrize("count", [1, 3])
+@in_loop
+async def test_no_run_takes_a_change_from_an_ended_term(node: ServedNameNode, count: int) -> None:
+    def frames(path: str) -> list[bytes]:
+        request = c.MkdirsRequestProto(src=path, masked={"perm": 0o755}, createParent=True)
+        return [frame_of("mkdirs", request.SerializeToString(), n) for n in range(count)]
+
+    terms = node.server.policy.terms = Terms(lambda: True)
+    peers = (await three(node))[:count]
+    await turn(peers, frames("/early"))
+    assert node.server.counts.native.answered["mkdirs"]
+    terms.end(0)
+    node.server.forget_run_keys()
+    replies = await turn(peers, frames("/late"))
+    assert [some[-1].fault.message for some in replies] == [OLD_CONNECTION] * count
+    assert all(peer.is_closing() for peer in peers)

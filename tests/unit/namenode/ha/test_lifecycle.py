@@ -644,3 +644,30 @@ def test_a_namenode_starts_as_an_observer_if_configured(ha: bool, state: HAState
         assert made.state.ha_state is state
 
     on_virtual_time(story, ha=ha, **{"dfs.namenode.observer.enabled": "true"})
+
+
+def test_requests_behind_a_failed_step_down_leave_the_namespace_alone() -> None:
+    async def story(made: LivingNameNode) -> None:
+        life = made.lifecycle
+        await life.start()
+        await life.become_active()
+
+        async def lose_the_journal() -> None:
+            await asyncio.sleep(1)
+            assert made.content is not None
+            made.content.add(StartLogSegmentOp())
+            raise HdfsdError("no quorum")
+
+        life._actions[Step.DRAIN] = lose_the_journal
+        txid = made.state.applied_txid
+        requests = life.become_standby, life.become_observer, life.become_active, life.catch_up
+        *errors, reached = await asyncio.gather(*(r() for r in requests), return_exceptions=True)
+        assert [type(error) for error in errors] == [ServiceFailed] * 3
+        assert reached == txid
+        assert not let_in(life, "getFileInfo")
+        with pytest.raises(HdfsdError, match="No image is written"):
+            await life.images.save()
+        with pytest.raises(HdfsdError, match="no quorum"):
+            await life.run()
+
+    on_virtual_time(story)
