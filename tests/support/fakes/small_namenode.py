@@ -39,6 +39,7 @@ from hdfsd.namespace.state import inode_records
 from hdfsd.ports.forked_writer import WrittenFile
 from hdfsd.rpc.client import RpcClient
 from hdfsd.rpc.connection import Caller
+from hdfsd.rpc.terms import Term
 from hdfsd.sim.ports.clock import EPOCH_MS
 from hdfsd.sim.ports.disk import SimDisk
 from hdfsd.sim.ports.http import SimHttpClient, SimHttpServer
@@ -151,6 +152,7 @@ def call(
         call_id=call_id,
         retry_count=retry_count,
         found=None,
+        term=Term(),
         method=PROTOCOLS[protocol].methods[method],
         connection=None,
         on_disconnect=lambda _key, _listener: None,

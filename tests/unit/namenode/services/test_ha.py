@@ -25,6 +25,7 @@ class Life:
     def __init__(self) -> None:
         self.calls: list[str] = []
         self.not_ready: str | None = None
+        self.is_becoming_active = False
 
     async def become_active(self) -> None:
         self.calls.append("active")
