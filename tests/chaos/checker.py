@@ -9,9 +9,6 @@ The names of a writer are checked as one register, whose states follow from the 
 writer. A read must match a state between the last one that was acknowledged before the read (or
 that an earlier read showed) and the last one that was requested before the read ended. Names with
 an unknown outcome are excluded from then on, and checked for what is possible with them (`Doubt`).
-
-The reply of a NameNode that has been replaced without knowing it may be as old as the replacement
-(`Reign.fresh_until_s`); this is counted, but is no violation.
 """
 
 from __future__ import annotations
@@ -76,7 +73,7 @@ def judge(
         else:
             writes.setdefault(operation.directory, []).append(operation)
     for directory in sorted({*writes, *reads}):
-        register = Register(directory, writes.get(directory, []), reign)
+        register = Register(directory, writes.get(directory, []))
         register.judge_refusals(verdict)
         register.judge_reads(reads.get(directory, []), verdict)
         if not math.isinf(last_reads_from_s):
@@ -100,7 +97,7 @@ class Doubt:
     after_seen_s: float = math.inf
     """End of the first read that showed the operation as executed."""
 
-    def judge(self, read: Operation, fresh_s: float, seen: Mapping[str, Seen]) -> str:
+    def judge(self, read: Operation, seen: Mapping[str, Seen]) -> str:
         """What is impossible in the read's view of these names; "" if nothing is."""
         states = {path: self._state(path, seen[path]) for path in self.before if path in seen}
         wrong = [path for path, state in states.items() if state is None]
@@ -110,7 +107,7 @@ class Doubt:
             return "one name is as before, the other as after"
         if "after" in states.values():
             self.after_seen_s = min(self.after_seen_s, read.ended_s)
-        elif "before" in states.values() and self.after_seen_s < fresh_s:
+        elif "before" in states.values() and self.after_seen_s < read.began_s:
             return "it was seen done, and is undone"
         return ""
 
@@ -131,9 +128,8 @@ class Doubt:
 class Register:
     """The successive states of the names of one writer."""
 
-    def __init__(self, directory: str, writes: Sequence[Operation], reign: Reign) -> None:
+    def __init__(self, directory: str, writes: Sequence[Operation]) -> None:
         self._directory = directory
-        self._reign = reign
         self._steps: list[Operation] = []
         self._values: dict[str, tuple[list[int], list[Value]]] = {}
         self._doubts: dict[str, Doubt] = {}
@@ -166,14 +162,8 @@ class Register:
         return values[at - 1] if at else None
 
     def judge_refusals(self, verdict: Verdict) -> None:
-        """A writer requests only what is possible: an up-to-date NameNode must not refuse it."""
+        """A writer requests only what is possible: no NameNode may refuse it."""
         for operation, before in self._refused:
-            fresh_s = self._reign.fresh_until_s(
-                operation.namenode, operation.began_s, operation.ended_s
-            )
-            if fresh_s < operation.began_s:
-                verdict.counts["refused by a NameNode that was replaced"] += 1
-                continue
             known = ", ".join(f"{path} is {_draw(value)}" for path, value in before.items())
             text = f"executed twice, or forgotten: {operation.describe()}, though {known}"
             verdict.accuse("P4", text, operation.began_s)
@@ -183,19 +173,16 @@ class Register:
     def judge_reads(self, reads: Sequence[Operation], verdict: Verdict) -> None:
         over: list[tuple[float, int]] = []
         """End of each read, and the lowest position that it can have shown."""
-        past = Peaks()
+        seen = 0
         for read in sorted(reads, key=lambda each: each.began_s):
             if read.outcome is not Outcome.OK:
                 continue
-            fresh_s = self._reign.fresh_until_s(read.namenode, read.began_s, read.ended_s)
-            if fresh_s < read.began_s:
-                verdict.counts["read from a NameNode that was replaced"] += 1
             while over and over[0][0] < read.began_s:
-                past.add(*heapq.heappop(over))
-            position = self._judge_read(read, fresh_s, past.before(fresh_s), verdict)
+                seen = max(seen, heapq.heappop(over)[1])
+            position = self._judge_read(read, seen, verdict)
             heapq.heappush(over, (read.ended_s, position))
 
-    def _judge_read(self, read: Operation, fresh_s: float, seen: int, verdict: Verdict) -> int:
+    def _judge_read(self, read: Operation, seen: int, verdict: Verdict) -> int:
         """The lowest matching position: 2n is after n known operations, 2n + 1 during the next."""
         if isinstance(read.answer, str) and read.answer.startswith("damaged"):
             verdict.accuse("P8", read.describe(), read.began_s)
@@ -203,9 +190,9 @@ class Register:
         if read.kind is Kind.LIST and read.answer is None:
             verdict.accuse("P1", f"the directory is gone: {read.describe()}", read.began_s)
             return seen
-        self._judge_doubts(read, fresh_s, verdict)
+        self._judge_doubts(read, verdict)
         names = self._names_seen(read)
-        acknowledged = 2 * bisect_left(self._ended, fresh_s)
+        acknowledged = 2 * bisect_left(self._ended, read.began_s)
         last = 2 * bisect_right(self._began, read.ended_s)
         first = max(acknowledged, seen)
         for position in range(first, last + 1):
@@ -273,7 +260,7 @@ class Register:
         text = f"{how}: {read.describe()[:600]}: {'; '.join(parts)}"
         verdict.accuse("P1", text, read.began_s)
 
-    def _judge_doubts(self, read: Operation, fresh_s: float, verdict: Verdict) -> None:
+    def _judge_doubts(self, read: Operation, verdict: Verdict) -> None:
         seen = seen_of(read)
         known = {id(doubt): doubt for doubt in self._doubts.values()}
         for doubt in known.values():
@@ -283,7 +270,7 @@ class Register:
                 about = {path: seen.get(path) for path in doubt.before}
             else:
                 about = {path: seen[path] for path in doubt.before if path in seen}
-            wrong = doubt.judge(read, fresh_s, about) if about else ""
+            wrong = doubt.judge(read, about) if about else ""
             if wrong:
                 text = f"{wrong}: {read.describe()[:400]} after {doubt.operation.describe()}"
                 verdict.accuse("P1", text, read.began_s)
@@ -309,23 +296,6 @@ class Register:
             if (path, kind) not in done:
                 text = f"{path} can't be read when all is well again"
                 verdict.accuse("P1", text, from_s)
-
-
-class Peaks:
-    """The highest position of all reads that had ended before a given time."""
-
-    def __init__(self) -> None:
-        self._ends: list[float] = []
-        self._peaks: list[int] = []
-
-    def add(self, ended_s: float, position: int) -> None:
-        """Call this in the order of the ends."""
-        self._ends.append(ended_s)
-        self._peaks.append(max(position, self._peaks[-1] if self._peaks else 0))
-
-    def before(self, moment_s: float) -> int:
-        at = bisect_left(self._ends, moment_s)
-        return self._peaks[at - 1] if at else 0
 
 
 # --- what operations do ---
@@ -418,11 +388,10 @@ def readable(operations: Iterable[Operation]) -> list[str]:
     for operation in operations:
         if operation.kind not in READS:
             writes.setdefault(operation.directory, []).append(operation)
-    nobody = Reign([])
     return [
         path
         for directory, found in writes.items()
-        for path in Register(directory, found, nobody).readable()
+        for path in Register(directory, found).readable()
     ]
 
 

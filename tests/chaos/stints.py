@@ -4,11 +4,9 @@ from __future__ import annotations
 
 import math
 import re
-from bisect import bisect_right
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime
-from itertools import accumulate
 
 LINE = re.compile(r"(\d{4}-\d\d-\d\d \d\d:\d\d:\d\d),(\d{3}) [A-Z]+ hdfsd\.([\w.]+): (.*)")
 EPOCH = re.compile(r"epoch (\d+) established|the journal is recovered: epoch (\d+),")
@@ -75,22 +73,6 @@ class Reign:
 
     def __init__(self, stints: Iterable[Stint]) -> None:
         self.stints = sorted(stints, key=lambda stint: (stint.epoch, stint.claimed_s))
-        self._epochs = [stint.epoch for stint in self.stints]
-        claimed_s = (stint.claimed_s for stint in reversed(self.stints))
-        self._next_claimed_s = [*accumulate(claimed_s, min, initial=math.inf)][::-1]
-        """Returns, for each stint, the earliest claim among it and its successors."""
-
-    def replaced_s(self, stint: Stint) -> float:
-        """When the next epoch was claimed: from then on, this NameNode's state may be outdated."""
-        return self._next_claimed_s[bisect_right(self._epochs, stint.epoch)]
-
-    def fresh_until_s(self, namenode: str, began_s: float, ended_s: float) -> float:
-        """The reply to a call shows a state at least as new as this time. It is the start of the
-        call, or earlier if the NameNode had been replaced without knowing it. `namenode`: "" if
-        unknown."""
-        who = [s for s in self.stints if s.namenode == namenode or not namenode]
-        replaced = [self.replaced_s(s) for s in who if s.overlaps(began_s, ended_s)]
-        return min([began_s, *(at_s for at_s in replaced if at_s < ended_s)])
 
     def led_only_before(self, namenode: str, began_s: float, ended_s: float) -> Stint | None:
         """The stint in which it replied, if a successor was active before the call began."""

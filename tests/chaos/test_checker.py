@@ -262,25 +262,11 @@ def test_who_is_replaced_may_end_what_was_asked_before(story: Story, began_s: fl
     assert story.accused(OLD, NEW) == []
 
 
-@pytest.mark.parametrize(("namenode", "wrong"), [("nn1", 0), ("nn2", 1), ("", 0)])
-def test_who_was_replaced_may_not_know_it_yet(story: Story, namenode: str, wrong: int) -> None:
+@pytest.mark.parametrize("namenode", ["nn1", "nn2", ""])
+def test_a_takeover_excuses_no_stale_read(story: Story, namenode: str) -> None:
     story.write(Kind.MKDIR, "a", began_s=6.0, ended_s=6.1, namenode="nn2")
     story.read(Kind.LOOK, "a", None, began_s=7.0, ended_s=7.1, namenode=namenode)
-    verdict = story.verdict(OLD, NEW)
-    assert len(verdict.accusations) == wrong
-    assert verdict.counts["read from a NameNode that was replaced"] == 1 - wrong
-
-
-def test_who_was_replaced_knows_what_was_before(story: Story) -> None:
-    story.write(Kind.MKDIR, "a", namenode="nn1")
-    story.read(Kind.LOOK, "a", None, began_s=7.0, ended_s=7.1, namenode="nn1")
     assert "does not see" in the_only(story.accused(OLD, NEW))
-
-
-def test_no_excuse_after_the_end_of_a_stint(story: Story) -> None:
-    story.write(Kind.MKDIR, "a", began_s=31.0, ended_s=31.1, namenode="nn2")
-    story.read(Kind.LOOK, "a", None, began_s=32.0, ended_s=32.1)
-    assert len(story.accused(OLD, NEW)) == 1
 
 
 def test_journals_that_disagree() -> None:
