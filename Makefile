@@ -6,6 +6,7 @@ HADOOP ?= .hadoop
 LIBHADOOP := $(HADOOP)/lib/native/libhadoop.so
 KUBERNETES := $(HADOOP)/kubernetes
 RCLONE := $(HADOOP)/rclone/bin/rclone
+PORCUPINE := $(HADOOP)/porcupine
 BIN := $(VENV)/bin
 READY := $(VENV)/.ready
 # With REPORTS, each target writes a JUnit report into that directory.
@@ -28,7 +29,7 @@ MACHINE_SEEDS ?= 1000
 BLOCK_SEEDS ?= 20000
 FUZZ ?= 30
 FUZZ_SEED ?= 0
-CHAOS ?= 300
+CHAOS ?= 600
 SEED ?= 1
 MINUTES ?= 45
 SOAK_SEED ?= $(shell shuf -n 1 -i 1000000-999999999)
@@ -49,6 +50,7 @@ BENCH_LIB := $(or $(HDFSD_HADOOP_LIB),$(abspath $(HADOOP)/newest))
 export HDFSD_HADOOP_LIB ?= $(abspath $(HADOOP)/lib)
 export HDFSD_KUBERNETES_BIN ?= $(abspath $(KUBERNETES)/bin)
 export HDFSD_RCLONE ?= $(abspath $(RCLONE))
+export HDFSD_PORCUPINE ?= $(abspath $(PORCUPINE))
 export HDFSD_BOOKKEEPER_LIB ?= $(abspath $(HADOOP)/bookkeeper)
 
 .PHONY: help setup lint lint-rust check test test-packages test-sim test-python test-python-cluster \
@@ -75,7 +77,7 @@ help:
 	@echo "make sim-pairs    a fault at every call of a takeover and of a change of JournalNodes, then at every pair"
 	@echo "                  (PAIRS=kinds: without repeats on other journals)"
 	@echo "make fuzz     FUZZ=$(FUZZ) seconds each of coverage-guided fuzzing: edits, journals, credentials"
-	@echo "make chaos    CHAOS=$(CHAOS) seconds of faults in a real cluster, chosen by SEED=$(SEED)"
+	@echo "make chaos    CHAOS=$(CHAOS) seconds of faults in real clusters, chosen by SEED=$(SEED)"
 	@echo "make apps     HBase, Spark, Flink, YARN, Hive and Iceberg while daemons are killed (downloads them)"
 	@echo "make test-python    tests without the native extension (all: HDFSD_NATIVE=0 make test)"
 	@echo "make lint-rust      format and lint of the code in Rust"
@@ -209,12 +211,14 @@ sim-pairs: $(READY)
 fuzz: $(READY)
 	$(BIN)/python -m tests.fuzz.run --seconds $(FUZZ) --seed $(FUZZ_SEED)
 
-chaos: $(READY)
-	@scripts/need /usr/share/zookeeper/bin/zkServer.sh zookeeper chaos ip iproute2 chaos
-	CHAOS=$(CHAOS) SEED=$(SEED) PLANT=$(PLANT) JOURNAL=$(JOURNAL) $(PYTEST) -n 0 -m chaos --log-cli-level=INFO tests/chaos
+chaos: $(READY) $(HADOOP)/lib/classes.jsa $(PORCUPINE)
+	@scripts/need /usr/share/zookeeper/bin/zkServer.sh zookeeper chaos ip iproute2 chaos \
+	  /usr/sbin/nft nftables chaos
+	CHAOS=$(CHAOS) SEED=$(SEED) PLANT=$(PLANT) JOURNAL=$(JOURNAL) ROUNDS=$(ROUNDS) \
+	  $(PYTEST) -n 0 -m chaos --log-cli-level=INFO tests/chaos
 
 interop-setup: $(READY) $(HADOOP)/lib/classes.jsa $(HADOOP)/bookkeeper/.complete $(HADOOP)/clients/.ready \
-  $(LIBHADOOP)
+  $(LIBHADOOP) $(PORCUPINE)
 	@scripts/need java default-jre-headless "Apache Hadoop" ss iproute2 "tests of calls in flight" \
 	  /usr/sbin/nft nftables "tests of published ports" socat socat "tests of published ports" \
 	  /usr/share/zookeeper/bin/zkServer.sh zookeeper "the test of a lost machine" \
@@ -293,6 +297,10 @@ $(HADOOP)/clients/.ready: scripts/make-clients $(wildcard tests/interop/clients/
 	scripts/need gcc gcc "libhdfs"
 	scripts/make-clients $(HADOOP)/clients
 	@touch $@
+
+$(PORCUPINE): $(wildcard tests/chaos/porcupine/*)
+	scripts/need go golang-go "Porcupine, which checks histories"
+	cd tests/chaos/porcupine && go build -mod=readonly -buildvcs=false -o $(abspath $@) .
 
 $(HADOOP)/apps/%/.complete: tests/apps/%/pom.xml
 	scripts/need mvn maven "the download of applications"

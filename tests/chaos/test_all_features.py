@@ -3,7 +3,7 @@
 The cluster has Kerberos, a zone, erasure coding, racks, storage types, snapshots and quotas. In the
 end it restarts from its disks, and then from a backup. Both times it must equal the client's model.
 
-The operator repeats the tasks of operator_tasks.py for 30 % of CHAOS, at least once. A task counts
+The operator repeats the tasks of operator_tasks.py for 15 % of CHAOS, at least once. A task counts
 only if it has done some work. `make chaos` with JOURNAL or PLANT skips this test.
 """
 
@@ -28,7 +28,7 @@ from tests.support.real.small_volumes import small_volumes
 
 log = logging.getLogger(__name__)
 
-SECONDS = 0.3 * int(os.environ.get("CHAOS", "60"))
+SECONDS = 0.15 * int(os.environ.get("CHAOS", "60"))
 """The operator begins no further round of tasks after this time."""
 SEED = int(os.environ.get("SEED", "1"))
 PAUSE_S = 0.05
@@ -46,7 +46,7 @@ pytestmark = [
     pytest.mark.timeout(3 * SECONDS + 3600),
     pytest.mark.skipif(
         bool(os.environ.get("JOURNAL") or os.environ.get("PLANT")),
-        reason="JOURNAL and PLANT choose a run of test_chaos.py",
+        reason="JOURNAL and PLANT choose another run",
     ),
 ]
 

@@ -39,11 +39,11 @@ SECONDS = int(os.environ.get("CHAOS", "60"))
 JOURNAL = os.environ.get("JOURNAL", "")
 """The only kind to run."""
 KINDS: dict[str, tuple[type[ChaosSite], float]] = {
-    "qjournal": (ChaosSite, 0.35),
-    "file": (DirectorySite, 0.15),
-    "bookkeeper": (BookKeeperSite, 0.1),
+    "qjournal": (ChaosSite, 0.175),
+    "file": (DirectorySite, 0.075),
+    "bookkeeper": (BookKeeperSite, 0.05),
 }
-"""The cluster of each kind, and its part of the time; the rest is for test_all_features.py."""
+"""The cluster of each kind, and its part of the time; the rest is for the other files of tests."""
 PLANT = os.environ.get("PLANT", "")
 SEED = int(os.environ.get("SEED", "1"))
 TICK_S = 0.05
@@ -167,7 +167,7 @@ def _at(line: str) -> float:
     return float(line.partition(" ")[0])
 
 
-@pytest.fixture(params=[JOURNAL] if JOURNAL else list(KINDS))
+@pytest.fixture(params=[] if JOURNAL == "init" else [JOURNAL] if JOURNAL else list(KINDS))
 def chaos(
     request: pytest.FixtureRequest,
     tmp_path_factory: pytest.TempPathFactory,

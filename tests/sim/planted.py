@@ -115,6 +115,13 @@ def answer_before_the_quorum(patch: pytest.MonkeyPatch) -> None:
     patch.setattr(Committer, "hold", lambda self, call, outcome: False)
 
 
+def answer_reads_as_a_standby(patch: pytest.MonkeyPatch) -> None:
+    """A standby answers reads from the transactions that it happens to have."""
+    from hdfsd.namenode.state.allowed_calls import RULES, HAState
+
+    patch.setitem(RULES, HAState.STANDBY, RULES[HAState.OBSERVER])
+
+
 def wait_for_writers_forever(patch: pytest.MonkeyPatch) -> None:
     """A flush waits for further writers without a time limit."""
     patch.setattr(Committer, "_give_up", lambda self: None)

@@ -64,7 +64,7 @@ def chaos(seconds: float, seed: int) -> list[str]:
 
 CAMPAIGNS = (
     # Those that may overrun come first, so that the simulator can make up for them.
-    Campaign("chaos", 9, chaos),
+    Campaign("chaos", 14, chaos),
     Campaign("apps", 4, test_budget),
     Campaign("test-soak", 10, test_budget),
     Campaign("test-python", 4, test_budget),

@@ -24,7 +24,7 @@ def test_all_campaigns_run_and_are_summed_up(
     assert run.main(["--minutes", "45", "--seed", "12", "--make", str(make)]) == code
     summary = capsys.readouterr().out.partition("have covered this:")[2]
     assert summary.count("7 of 7 seeds hold") == len(run.CAMPAIGNS)
-    assert "chaos CHAOS=270 SEED=12" in summary
+    assert "chaos CHAOS=378 SEED=12" in summary
     assert ("fuzz: FAILED" in summary) == bool(code)
 
 

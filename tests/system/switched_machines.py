@@ -92,6 +92,19 @@ class SwitchedMachines:
         ways = ["iifname"] * sent + ["oifname"] * received
         self._nft(*(f'add rule bridge faults frames {way} "{name}" {share} drop' for way in ways))
 
+    def cut(self, name: str, *peers: str, port: int | None = None) -> None:
+        """Drops the IP packets between a machine and some peers, until `heal`. With `port`, it
+        drops only those of connections to that port on either side."""
+        matches = [f"tcp sport {port}", f"tcp dport {port}"] if port else ["ether type ip"]
+        self._nft(
+            *(
+                f'add rule bridge faults frames iifname "{source}" oifname "{target}" {match} drop'
+                for peer in peers
+                for source, target in ((name, peer), (peer, name))
+                for match in matches
+            )
+        )
+
     def heal(self) -> None:
         self._nft("flush chain bridge faults frames")
 

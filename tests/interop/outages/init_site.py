@@ -201,10 +201,10 @@ class InitSite:
         with open(self.root / f"slow-{machine}", "ab") as file:
             file.truncate(round(1000 * seconds))
 
-    def run(self, *words: str) -> subprocess.CompletedProcess[bytes]:
-        """Runs an `hdfsd` command on the clients' machine."""
+    def run(self, *words: str, machine: str = CLIENT) -> subprocess.CompletedProcess[bytes]:
+        """Runs an `hdfsd` command, by default on the clients' machine."""
         name = f"command-{words[0]}"
-        process = self.machines.spawn(name, CLIENT, [*HDFSD, *words], env=self.environment)
+        process = self.machines.spawn(name, machine, [*HDFSD, *words], env=self.environment)
         code = process.wait(PATIENCE_S)
         return subprocess.CompletedProcess(words, code, process.output().encode(), b"")
 
@@ -283,10 +283,13 @@ class InitSite:
         output_of(self.run("dfsadmin", "-rollEdits"))
         return str(self.processes.wait_for("one active NameNode", self.active, PATIENCE_S))
 
-    def make_active(self, machine: str) -> None:
+    def make_active(self, machine: str, operator: str = CLIENT) -> None:
+        """Fails over to a machine, with commands that run on the machine `operator`."""
+
         def is_done() -> bool:
             if (active := self.active()) not in (None, machine):
-                self.run("haadmin", "-failover", NAMENODES[str(active)], NAMENODES[machine])
+                names = NAMENODES[str(active)], NAMENODES[machine]
+                self.run("haadmin", "-failover", *names, machine=operator)
             return self.active() == machine
 
         self.processes.wait_for(f"an active NameNode on {machine}", is_done, PATIENCE_S)

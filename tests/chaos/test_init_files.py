@@ -1,0 +1,113 @@
+"""Short and partial faults on three machines that run the unchanged files of `hdfsd init`.
+
+    make chaos JOURNAL=init CHAOS=300 SEED=1               (only this run)
+    make chaos JOURNAL=init ROUNDS=idle_active_is_deposed  (only these rounds, separated by commas)
+
+Java clients work on each server and on a fourth machine during the rounds of short_faults.py.
+Porcupine must find their calls linearizable. At each acknowledgement, the disks of two machines
+must hold the bytes, and at the end all acknowledged bytes must be readable.
+"""
+
+from __future__ import annotations
+
+import logging
+import os
+import random
+import sys
+import time
+from collections import Counter
+from collections.abc import Callable, Sequence
+from pathlib import Path
+
+import pytest
+
+from tests.chaos import linearizability, short_faults
+from tests.chaos.java_clients import ACKNOWLEDGEMENTS, REGISTER_CALLS, Call, JavaClients
+from tests.chaos.short_faults import Rounds, shuffled_forever
+from tests.interop.hadoop import ROOT
+from tests.interop.outages.init_site import InitSite
+
+log = logging.getLogger(__name__)
+
+JOURNAL = os.environ.get("JOURNAL", "")
+SECONDS = int(os.environ.get("CHAOS", "60")) * (1 if JOURNAL else 0.5)
+SEED = int(os.environ.get("SEED", "1"))
+CHOSEN = [getattr(short_faults, name) for name in os.environ.get("ROUNDS", "").split(",") if name]
+pytestmark = [
+    pytest.mark.chaos,
+    pytest.mark.timeout(3 * SECONDS + 3600),
+    pytest.mark.skipif(JOURNAL not in ("", "init"), reason="JOURNAL names another run"),
+]
+
+
+@pytest.fixture(autouse=True)
+def _programs(
+    network_namespaces: None,
+    hadoop_lib: Path,
+    zookeeper_command: list[str],
+    need_program: Callable[[str, str], str],
+) -> None:
+    need_program("nft", "nftables")
+    linearizability.need_porcupine()
+
+
+class PlantedSite(InitSite):
+    """A site whose daemons have a bug of tests/sim/planted.py, if one is named."""
+
+    def __init__(self, root: Path, plant: str) -> None:
+        super().__init__(root)
+        self._plant = plant
+
+    def command_of(self, machine: str, role: str) -> Sequence[str | Path]:
+        if not self._plant or role == self.lock:
+            return super().command_of(machine, role)
+        python = ("env", "--chdir", ROOT, sys.executable)
+        return [*python, "-m", "tests.chaos.planted_daemon", self._plant, role]
+
+
+def endangered_files(calls: Sequence[Call]) -> list[str]:
+    """Returns each file's first acknowledgement with too few replicas, and the unreadable files."""
+    first: dict[str, str] = {}
+    for call in calls:
+        if call.kind in ACKNOWLEDGEMENTS and call.outcome == "ok" and len(call.holders) < 2:
+            first.setdefault(call.key, f"acknowledged on {len(call.holders)} of 3 machines: {call}")
+    lost = [call for call in calls if call.kind == "read-back" and call.outcome != "ok"]
+    return [*(f"acknowledged bytes are lost: {call}" for call in lost), *first.values()]
+
+
+def test_short_faults_break_no_promise(tmp_path: Path) -> None:
+    log.info("seed %d, %d s, %s", SEED, SECONDS, tmp_path)
+    plan = shuffled_forever(random.Random(SEED), CHOSEN or short_faults.ROUNDS)
+    with PlantedSite(tmp_path, os.environ.get("PLANT", "")) as site:
+        clients = JavaClients(site)
+        rounds = Rounds(site, clients, SEED)
+        end_s = time.monotonic() + SECONDS
+        while not rounds.count or time.monotonic() < end_s:
+            rounds.play(next(plan))
+        clients.end()
+    calls = clients.calls
+    counts = Counter(f"{call.kind} {call.outcome}" for call in calls)
+    log.info("covered: %d rounds of short faults, %s", rounds.count, dict(sorted(counts.items())))
+    problems = linearizability.violations(calls, tmp_path) + endangered_files(calls)
+    if problems := problems + rounds.problems:
+        pytest.fail("\n".join([f"seed {SEED}, logs in {tmp_path}", *problems]), pytrace=False)
+    for kind in (*REGISTER_CALLS, *ACKNOWLEDGEMENTS, "read-back"):
+        assert counts[f"{kind} ok"], counts
+    assert any(call.client.endswith("-web") and call.outcome == "ok" for call in calls)
+
+
+def test_stale_reads_and_single_replicas_are_found(tmp_path: Path) -> None:
+    def standby_falls_behind(run: Rounds) -> None:
+        with run.cut(run.standby, short_faults.others(run.standby), short_faults.JOURNAL_PORT):
+            run.until_all_write()
+            run.outlast(short_faults.CALL)
+
+    with PlantedSite(tmp_path, "answer_reads_as_a_standby") as site:
+        clients = JavaClients(site, replication=1)
+        Rounds(site, clients, SEED).play(standby_falls_behind)
+        clients.end()
+    found = linearizability.violations(clients.calls, tmp_path)
+    assert any("/owner is not linearizable" in line for line in found), found
+    acknowledged = [call for call in clients.calls if call.holders]
+    assert {call.kind for call in acknowledged} == set(ACKNOWLEDGEMENTS)
+    assert all(endangered_files([call]) for call in acknowledged)
