@@ -36,7 +36,12 @@ def test_seeds_hold_and_locks_are_seized(first: int) -> None:
 
 def believe_the_probes_alone(patch: pytest.MonkeyPatch) -> None:
     """The JournalNodes only have to answer; that they hear the writer is ignored."""
+
+    async def may_take_over(*_: object) -> bool:
+        return True
+
     patch.setattr(rule.Suspicion, "needed_silence_ms", 0)
+    patch.setattr(watch.HolderWatch, "_may_take_over", may_take_over)
 
 
 def believe_the_journalnodes_alone(patch: pytest.MonkeyPatch) -> None:
