@@ -18,7 +18,7 @@ from hdfsd.base.errors import (
     HdfsdError,
     HostUnknown,
     ObserverRetryOnActive,
-    RetriableError,
+    RemoteFault,
     StandbyError,
 )
 from hdfsd.base.ids import Address
@@ -189,14 +189,16 @@ class NameNodeProxy:
             try:
                 return await self._attempt(targets, method, request, call_id, failovers + retries)
             except HdfsdError as error:
+                is_old = isinstance(error, RemoteFault) and error.message == OLD_CONNECTION
+                if is_old and failovers + retries < self._backoff.attempts_max:
+                    # The NameNode closes the old connection at a retry, so a pause gains nothing.
+                    retries += 1
+                    continue
                 decision = decide(error, retry)
                 if decision.action is Action.FAIL or self._has_no_other(error):
                     raise
                 if failovers + retries >= self._backoff.attempts_max:
                     raise
-                if isinstance(error, RetriableError) and error.message == OLD_CONNECTION:
-                    retries += 1
-                    continue  # A new connection needs no pause.
                 if failovers + retries == SILENT_ATTEMPTS:
                     attempts_max = self._backoff.attempts_max
                     log.warning("%s; trying again, at most %d times", error, attempts_max)

@@ -104,8 +104,11 @@ class Intake:
             # An attempt that its client has already retried must not take effect later (P4).
             if (request.retry_count > 0 or repeats.retries) and repeats.is_late(request):
                 raise IOFault(TOO_LATE)
-            if request.retry_count > 0 and peer.has_left():
-                return 1  # An overloaded server would otherwise work only for clients that gave up.
+            if request.retry_count > 0:
+                peer.counts_retries = True
+                # An overloaded server would otherwise work only for clients that gave up.
+                if peer.has_left():
+                    return 1
             method, authorized = route.method, peer.authorized_protocol
             # Hadoop's clients open one connection for each protocol.
             if authorized is not None and method.protocol not in (authorized, PROTOCOL_META_INFO):

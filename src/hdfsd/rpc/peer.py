@@ -35,6 +35,11 @@ from hdfsd.wire.services import CLIENT_PROTOCOL, Method
 log = logging.getLogger(__name__)
 
 EARLY_BYTES_PER_TIMEOUT = 4
+ACTIVE_CLOSE_S = 0.1
+"""The time from an active NameNode's refusal to the end of an old connection. Its client sleeps
+then, after it has tried the other NameNodes."""
+STANDBY_CLOSE_S = 12.0
+"""The same time for a standby. Java's client closes an idle connection itself after 10 s."""
 
 
 class PeerServer(Protocol):
@@ -74,6 +79,8 @@ class Peer:
         self.outbox = Outbox(server.counts)
         self.term = Term()
         """The term in which the connection was opened."""
+        self.counts_retries = False
+        """Whether a call with a positive retry count has arrived."""
         self.authorized_protocol: str | None = None
         """The only protocol that the caller may use. It is None until that has been decided, and
         always if the server has neither Kerberos nor service-level authorization."""
@@ -311,21 +318,29 @@ class Peer:
         )
 
     def _dismiss(self, request: Request, fault: RemoteFault) -> None:
-        """Refuses a call and closes its connection, whose term has ended.
+        """Refuses a call and arranges the end of its connection, whose term has ended.
 
         Java's client notices the end of an idle connection only at its next call, which then costs
         a failover. A fatal reply makes it close at once, and retry its other calls too. Clients
-        that count no retries may know neither fatal replies nor RetriableException.
+        that count no retries, such as hdfs-native, survive only a StandbyException and the end of
+        an idle connection.
         """
-        transport = self.outbox.transport
-        if self.connection is None or transport is None or transport.is_closing():
-            return
-        status = rpc_header.RpcResponseHeaderProto.FATAL
-        if request.retry_count < 0:
-            status, fault = rpc_header.RpcResponseHeaderProto.ERROR, StandbyError(fault.message)
         ids = request.call_id, request.client_id, request.retry_count
-        self.outbox.add(failure_frame(*ids, fault, status=status))
-        self.connection.close("it was opened before this NameNode lost the active role")
+        if self.counts_retries:
+            fatal = rpc_header.RpcResponseHeaderProto.FATAL
+            self.outbox.add(failure_frame(*ids, fault, status=fatal))
+            self._close_old()
+            return
+        self.outbox.add(failure_frame(*ids, StandbyError(fault.message)))
+        delay_s = ACTIVE_CLOSE_S if fault.message == OLD_CONNECTION else STANDBY_CLOSE_S
+        key = "close", delay_s
+        if self.connection is not None and key not in self._disconnect_listeners:
+            self.on_disconnect(key, self._loop.call_later(delay_s, self._close_old).cancel)
+
+    def _close_old(self) -> None:
+        transport = self.outbox.transport
+        if self.connection is not None and transport is not None and not transport.is_closing():
+            self.connection.close("it was opened before this NameNode lost the active role")
 
     def _flush_soon(self) -> None:
         # Many deferred calls are released together: one write sends all their replies.

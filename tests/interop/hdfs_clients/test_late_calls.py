@@ -12,6 +12,7 @@ import pytest
 from hdfsd.testing import Cluster
 from tests.interop.hdfs_clients.test_lost_answers import JavaClient, java, lossy
 from tests.system.lost_answers import LossyCluster
+from tests.system.witnesses import client_of
 
 __all__ = ["java", "lossy"]
 
@@ -54,11 +55,13 @@ def test_a_late_mode_is_not_set(lossy: LossyCluster, java: JavaClient, site: Clu
 
 
 def test_old_connections_change_nothing_and_their_clients_go_on(
-    java: JavaClient, site: Cluster
+    lossy: LossyCluster, java: JavaClient, site: Cluster
 ) -> None:
     first, second = site.active, site.standby
     assert java.do("put", "/idle/java", 0) == "done"
     site.fs.mkdir("/idle/ours")
+    native = client_of(lossy.cluster)
+    native.mkdirs("/idle/native")
     url = f"/webhdfs/v1/idle/web?op=MKDIRS&user.name={site.fs.info('/idle')['owner']}"
     with closing(HTTPConnection(urlsplit(site.webhdfs_url).netloc, timeout=60)) as web:
         web.request("GET", "/isActive")
@@ -67,6 +70,7 @@ def test_old_connections_change_nothing_and_their_clients_go_on(
         site.failover(first)
         assert java.do("delete", "/idle/java") == "true"
         site.fs.rmdir("/idle/ours")
+        assert native.delete("/idle/native")
         web.request("PUT", url)
         assert b"RetriableException" in web.getresponse().read()
         assert java.do("exists", "/idle/web") == "false"

@@ -593,4 +593,4 @@ async def test_no_run_takes_a_change_from_an_ended_term(node: ServedNameNode, co
     node.server.forget_run_keys()
     replies = await turn(peers, frames("/late"))
     assert [some[-1].fault.message for some in replies] == [OLD_CONNECTION] * count
-    assert all(peer.is_closing() for peer in peers)
+    await until(lambda: all(peer.is_closing() for peer in peers))

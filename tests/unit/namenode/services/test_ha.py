@@ -26,6 +26,7 @@ class Life:
         self.calls: list[str] = []
         self.not_ready: str | None = None
         self.is_becoming_active = False
+        self.committer = None
 
     async def become_active(self) -> None:
         self.calls.append("active")
