@@ -384,6 +384,7 @@ class BlockWriter(PipelineWriter):
         self._located, self._targets = located, Targets.of(located)
         self.offset = located.b.numBytes
         self._appended = True
+        self._datanodes.probe_again(self._targets.nodes)
         self._rebuild(Stage.PIPELINE_SETUP_APPEND)
 
     def finish(self) -> hdfs.ExtendedBlockProto:

@@ -56,6 +56,7 @@ class Socket(asyncio.Protocol):
         self._sockets = sockets
         self._number = number
         self._transport: asyncio.Transport | None = None
+        self._attempt: asyncio.Task[None] | None = None
         self._received = bytearray()
         self._at_end = self._is_shut = False
         self._error: Exception | None = None
@@ -107,12 +108,23 @@ class Socket(asyncio.Protocol):
 
     def connect(self, place: tuple[str, int]) -> None:
         limit_ms = int((self._timeout_s or 0) * 1000) or CONNECT_MS_MAX
-        attempt = self._sockets.network.connect(Address(*place), lambda: self, deadline_ms=limit_ms)
         try:
-            self._sockets.threads.call(attempt)
+            self._sockets.threads.call(self._connect(Address(*place), limit_ms))
         except ConnectFailed as error:
             is_late = str(error).endswith(f"{limit_ms} ms")
             raise (TimeoutError if is_late else ConnectionRefusedError)(str(error)) from None
+
+    async def _connect(self, address: Address, limit_ms: int) -> None:
+        """Connects, unless a shutdown ends the attempt, as it does on Linux."""
+        self._attempt = asyncio.current_task()
+        try:
+            await self._sockets.network.connect(address, lambda: self, deadline_ms=limit_ms)
+        except asyncio.CancelledError:
+            if not self._is_shut:
+                raise
+            raise ConnectionResetError(errno.ECONNRESET, "Connection reset by peer") from None
+        finally:
+            self._attempt = None
 
     def recv_into(self, buffer: memoryview) -> int:
         if not self._sockets.threads.wait_for(self.is_readable, self._timeout_s, self.changed):
@@ -135,6 +147,8 @@ class Socket(asyncio.Protocol):
 
     def shutdown(self, how: int) -> None:
         self._is_shut = True
+        if self._attempt is not None and self._transport is None:
+            self._attempt.cancel()
         if how == Sockets.SHUT_RDWR:
             self.eof_received()
         self._connected().write_eof()
