@@ -27,6 +27,7 @@ MEMBER_SEEDS ?= 2000
 CLUSTER_MEMBER_SEEDS ?= 500
 MACHINE_SEEDS ?= 1000
 BLOCK_SEEDS ?= 20000
+PIPELINE_SEEDS ?= 300
 FUZZ ?= 30
 FUZZ_SEED ?= 0
 CHAOS ?= 600
@@ -54,7 +55,7 @@ export HDFSD_PORCUPINE ?= $(abspath $(PORCUPINE))
 export HDFSD_BOOKKEEPER_LIB ?= $(abspath $(HADOOP)/bookkeeper)
 
 .PHONY: help setup lint lint-rust check test test-packages test-sim test-python test-python-cluster \
-  test-soak soak sim sim-part sim-blocks sim-journal sim-members sim-machines sim-pairs sim-remember fuzz chaos interop interop-setup apps \
+  test-soak soak sim sim-part sim-blocks sim-pipelines sim-journal sim-members sim-machines sim-pairs sim-remember fuzz chaos interop interop-setup apps \
   compiled test-compiled wheels deb bench bench-check bench-slopes bench-journal $(EXPERIMENTS) demo docs site \
   bench-outages bench-repairs bench-failover bench-lock-outages lock clean
 
@@ -70,6 +71,7 @@ help:
 	@echo "make sim      SEEDS=$(SEEDS) seeds of a simulated cluster with all causes of failovers"
 	@echo "make sim-part     CI_SEEDS=$(CI_SEEDS) of these seeds"
 	@echo "make sim-blocks   BLOCK_SEEDS=$(BLOCK_SEEDS) seeds with DataNodes, writers and readers"
+	@echo "make sim-pipelines PIPELINE_SEEDS=$(PIPELINE_SEEDS) seeds of open files under short faults"
 	@echo "make sim-journal  JOURNAL_SEEDS=$(JOURNAL_SEEDS) seeds of JournalNodes with competing writers"
 	@echo "make sim-members  MEMBER_SEEDS=$(MEMBER_SEEDS) seeds in which the set of JournalNodes changes"
 	@echo "                  (then CLUSTER_MEMBER_SEEDS=$(CLUSTER_MEMBER_SEEDS) such seeds of a whole cluster)"
@@ -192,6 +194,9 @@ sim-part: $(READY)
 
 sim-blocks: $(READY)
 	$(BIN)/hdfsd sim --world blocks --seed $(FIRST_SEED) --seeds $(BLOCK_SEEDS) $(SIM)
+
+sim-pipelines: $(READY)
+	$(BIN)/hdfsd sim --world pipelines --seed $(FIRST_SEED) --seeds $(PIPELINE_SEEDS) $(SIM)
 
 sim-journal: $(READY)
 	$(BIN)/hdfsd sim --world journal --seed $(FIRST_SEED) --seeds $(JOURNAL_SEEDS) $(SIM)
