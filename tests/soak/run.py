@@ -70,6 +70,7 @@ CAMPAIGNS = (
     Campaign("test-python", 4, test_budget),
     Campaign("fuzz", 1, fuzzing),
     Campaign("sim-blocks", 6, seeds("BLOCK_SEEDS")),
+    Campaign("sim-pipelines", 2, seeds("PIPELINE_SEEDS")),
     Campaign("sim", 4, seeds("SEEDS")),
     Campaign("sim-members", 2, seeds("MEMBER_SEEDS", "CLUSTER_MEMBER_SEEDS", commands=2)),
     Campaign("sim-machines", 2, seeds("MACHINE_SEEDS", commands=2)),
