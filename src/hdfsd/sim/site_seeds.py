@@ -297,6 +297,7 @@ def run_seed(
         options=options,
     )
     world = SimWorld(f"site world {seed}", disk_faults=mix.disk)
+    world.fabric.backs_off = True
     if watch is not None:
         watch(world)
     run = SiteRun(world, mix, dice.fork("faults"), episodes)

@@ -11,9 +11,13 @@ from pathlib import Path
 import pytest
 
 from hdfsd.base.errors import ConnectFailed, HdfsdError
+from hdfsd.cli.inspect.stop_locks import LockQuestions
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.settings.failover import FailoverSettings
+from hdfsd.config.settings.security import SecuritySettings
 from hdfsd.daemons import failover
+from hdfsd.doctor.collector import members
+from hdfsd.doctor.ensembles import Ensemble
 from hdfsd.io.locks.choose import coordination_of
 from hdfsd.io.locks.zookeeper import ZooKeeperCoordination
 from tests.support.certificates import authority, issue
@@ -157,6 +161,18 @@ def test_formatting_through_the_command(secure: SecureZooKeeper) -> None:
     assert run("trust.p12", "client.p12") == 0
     assert run("trust.p12", "client.p12") == failover.FORMAT_DENIED
     assert run("others.pem", "client.p12") == failover.NO_LOCK_SERVICE
+
+
+def test_ok_to_stop_sees_the_quorum_only_with_a_session(secure: SecureZooKeeper) -> None:
+    def ask(trust: str, timeout_ms: int) -> Ensemble | None:
+        conf = Configuration.parse([], secure.options(trust, "client.p12"))
+        questions = LockQuestions(SecuritySettings(), str.__eq__, timeout_ms)
+        return asyncio.run(questions.election(conf, members(conf)[0].namenodes[0].addresses, ()))
+
+    assert ask("trust.p12", 30_000) == Ensemble("ZooKeeper", 1, {HOST}, [(HOST, HOST)], [])
+    untrusted = ask("others.pem", 500)
+    assert untrusted is not None
+    assert "no server answers" in untrusted.doubt
 
 
 def test_plain_against_tls_says_what_to_look_at(secure: SecureZooKeeper) -> None:
