@@ -191,9 +191,10 @@ class NameNodeProxy:
             except HdfsdError as error:
                 is_old = isinstance(error, RemoteFault) and error.message == OLD_CONNECTION
                 if is_old and failovers + retries < self._backoff.attempts_max:
-                    # The NameNode closes the old connection at a retry, so a pause gains nothing.
+                    if isinstance(error, StandbyError):
+                        await self._clients[targets[0]].disconnect("the connection is too old")
                     retries += 1
-                    continue
+                    continue  # A new connection needs no pause.
                 decision = decide(error, retry)
                 if decision.action is Action.FAIL or self._has_no_other(error):
                     raise

@@ -35,11 +35,9 @@ from hdfsd.wire.services import CLIENT_PROTOCOL, Method
 log = logging.getLogger(__name__)
 
 EARLY_BYTES_PER_TIMEOUT = 4
-ACTIVE_CLOSE_S = 0.1
-"""The time from an active NameNode's refusal to the end of an old connection. Its client sleeps
-then, after it has tried the other NameNodes."""
 STANDBY_CLOSE_S = 12.0
-"""The same time for a standby. Java's client closes an idle connection itself after 10 s."""
+"""The time from a standby's refusal to the end of a connection whose term has ended. Java's client
+closes an idle connection itself after 10 s."""
 
 
 class PeerServer(Protocol):
@@ -332,10 +330,11 @@ class Peer:
             self._close_old()
             return
         self.outbox.add(failure_frame(*ids, StandbyError(fault.message)))
-        delay_s = ACTIVE_CLOSE_S if fault.message == OLD_CONNECTION else STANDBY_CLOSE_S
-        key = "close", delay_s
-        if self.connection is not None and key not in self._disconnect_listeners:
-            self.on_disconnect(key, self._loop.call_later(delay_s, self._close_old).cancel)
+        if fault.message == OLD_CONNECTION:
+            # The client now tries the other NameNodes and sleeps. A later end could hit its retry.
+            self._loop.call_soon(self._close_old)
+        elif self.connection is not None and Term not in self._disconnect_listeners:
+            self.on_disconnect(Term, self._loop.call_later(STANDBY_CLOSE_S, self._close_old).cancel)
 
     def _close_old(self) -> None:
         transport = self.outbox.transport
