@@ -39,8 +39,8 @@ TIMEOUTS = (
     "hdfsd.ha.standby.hold.timeout",
 )
 JOURNAL_PORT = 8485
-BACK_OFF_S = 28.0
-"""Linux doubles its pauses from 0.2 s, so it retransmits after about 26 s and next after 53 s."""
+SHORT_BACK_OFF_S, LONG_BACK_OFF_S = 8.0, 28.0
+"""Cuts that end early in a pause of TCP: Linux retransmits after about 7, 13, 26 and 53 s."""
 TICK_S = 0.05
 
 
@@ -209,7 +209,7 @@ def journals_fail_in_turn(run: Rounds) -> None:
     run.clients.command("write off")
     run.outlast(CALL)
     with run.cut("m3", others("m3"), JOURNAL_PORT):
-        run.wait(BACK_OFF_S)
+        run.wait(LONG_BACK_OFF_S)
     run.clients.command("write on")
     run.rest()
     with run.killed(run.standby, "journalnode"):
@@ -247,6 +247,13 @@ def client_misses_two_failovers(run: Rounds) -> None:
     run.wait(time.monotonic() - began_s)
 
 
+def client_retries_overtake_calls(run: Rounds) -> None:
+    """A retry on a new connection arrives before TCP retransmits the call on the closed one."""
+    with run.cut(CLIENT, [run.active]):
+        run.wait(SHORT_BACK_OFF_S)
+    run.wait(SHORT_BACK_OFF_S)
+
+
 def any_two_faults(run: Rounds) -> None:
     for _ in range(2):
         machine = run.dice.choice([run.active, run.active, run.standby, "m3"])
@@ -273,5 +280,6 @@ ROUNDS = (
     active_loses_journals,
     idle_active_is_deposed,
     client_misses_two_failovers,
+    client_retries_overtake_calls,
     *[any_two_faults] * 3,
 )
