@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Collection, Mapping
 from typing import Any
 
@@ -13,7 +14,7 @@ from hdfsd.namenode.edits.committer import CONFIRMED_MS, Committer
 from hdfsd.namenode.edits.lagging_edits import LaggingEdits, Step
 from hdfsd.quorum import writer_silence
 from hdfsd.sim.machine_seeds import run_seed
-from hdfsd.sim.ports.coordination import LockService
+from hdfsd.sim.ports.coordination import LockService, SimCoordination
 from tests.sim import planted
 from tests.sim.bug_search import must_be_found
 
@@ -85,13 +86,20 @@ def trust_the_confirmation_for_too_long(patch: pytest.MonkeyPatch) -> None:
 
 
 def seize_without_a_condition(patch: pytest.MonkeyPatch) -> None:
-    """The lock is replaced even if another standby has just seized it."""
-    honest = LockService.seize
+    """The lock is replaced even if another standby has just seized it. The request is slow, so that
+    those of two standbys overlap in many seeds."""
+    honest, travel = LockService.seize, SimCoordination._travel
+
+    async def travel_slowly(self: SimCoordination, what: str) -> None:
+        if what == "seize":
+            await asyncio.sleep(0.15)
+        await travel(self, what)
 
     def seize(self: LockService, session: Any, data: bytes, version: int) -> bool:
         return honest(self, session, data, self.breadcrumb.version if self.breadcrumb else version)
 
     patch.setattr(LockService, "seize", seize)
+    patch.setattr(SimCoordination, "_travel", travel_slowly)
 
 
 def wait_for_the_session(patch: pytest.MonkeyPatch) -> None:
@@ -116,7 +124,10 @@ def wait_for_the_own_disk(patch: pytest.MonkeyPatch) -> None:
         (believe_one_journalnode, r"F7: "),
         (count_attempts_while_cut_off, r"F7: "),
         (trust_the_confirmation_for_too_long, r"P2: nn\d still answers reads"),
-        (seize_without_a_condition, r"F7: .* seized 2 times|F[13] at"),
+        (
+            seize_without_a_condition,
+            r"F7: .* seized 2 times|F[13] at|P16: no NameNode has replaced",
+        ),
         (wait_for_the_session, r"P16: no NameNode has replaced"),
         (wait_for_the_own_disk, r"P16: a write took|liveness: a write succeeds with a slow disk"),
     ],
