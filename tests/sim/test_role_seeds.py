@@ -8,7 +8,7 @@ from hdfsd.namenode.ha import lifecycle
 from hdfsd.rpc.terms import Terms
 from hdfsd.sim.role_seeds import run_seed
 from tests.sim.bug_search import must_be_found
-from tests.sim.planted import Plant
+from tests.sim.planted import Plant, go_on_whoever_wrote_meanwhile
 
 pytestmark = pytest.mark.sim
 
@@ -36,6 +36,7 @@ def test_a_seed_passes(seed: int) -> None:
         (serve_without_awaiting_the_predecessor, r"P2 at .* returns \d+ after"),
         (trust_connections_from_before_a_step_down, r"P4 at .* returns \d+ after"),
         (serve_queued_requests_after_a_failure, r"P4 at .* while it exits"),
+        (go_on_whoever_wrote_meanwhile, r"P[124]\b"),
     ],
     ids=lambda value: getattr(value, "__name__", ""),
 )
