@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 import subprocess
 import sys
 from pathlib import Path
@@ -24,7 +25,9 @@ def test_all_campaigns_run_and_are_summed_up(
     assert run.main(["--minutes", "45", "--seed", "12", "--make", str(make)]) == code
     summary = capsys.readouterr().out.partition("have covered this:")[2]
     assert summary.count("7 of 7 seeds hold") == len(run.CAMPAIGNS)
-    assert "chaos CHAOS=378 SEED=12" in summary
+    share = run.CAMPAIGNS[0].weight / sum(campaign.weight for campaign in run.CAMPAIGNS)
+    (seconds,) = re.findall(r"chaos CHAOS=(\d+) SEED=12", summary)
+    assert int(seconds) == pytest.approx(45 * 60 * share / 2, abs=1)
     assert ("fuzz: FAILED" in summary) == bool(code)
 
 
