@@ -43,7 +43,7 @@ WITH_RETURN = ("active-power", "active-freeze", "active-reboot")
 """The causes whose repair is printed even if nothing happens during it."""
 PAGE_CAUSES = (
     *("active-power", "datanode-power", "active-reboot", "slow-disk", "packet-loss"),
-    *("namenode-killed", "namenode-frozen", "both-killed", "graceful"),
+    *("namenode-killed", "namenode-frozen", "both-killed", "journals-cut", "graceful"),
 )
 """The causes that the page shows. The others are only printed."""
 
