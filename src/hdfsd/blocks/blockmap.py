@@ -92,6 +92,11 @@ class WrittenReplica:
     """Whether the DataNode has reported the replica; until then it is only expected there."""
     length: int = 0
     """The length in its last report."""
+    registrations: int = field(init=False, compare=False)
+    """The DataNode's number of registrations when the replica was last expected or reported."""
+
+    def __post_init__(self) -> None:
+        self.registrations = self.storage.node.registrations
 
 
 @dataclass(frozen=True, slots=True)
@@ -137,6 +142,7 @@ class UnderConstruction:
                 if gen_stamp >= replica.gen_stamp or state != ReplicaState.RBW:
                     replica.storage, replica.gen_stamp, replica.state = storage, gen_stamp, state
                     replica.reported, replica.length = True, length
+                    replica.registrations = storage.node.registrations
                 return
         self.replicas.append(
             WrittenReplica(storage, gen_stamp, state, reported=True, length=length)
@@ -602,6 +608,18 @@ class BlockMap:
         if construction is None:
             return self.holders(row)
         return [replica.storage for replica in construction.replicas]
+
+    def present(self, row: int) -> list[Storage]:
+        """Works like `expected`, but leaves out failed storages, corrupt replicas, and replicas
+        that a restarted DataNode has not reported again."""
+        found = self.holders(row)
+        if (construction := self.open.get(row)) is not None:
+            found = [
+                one.storage
+                for one in construction.replicas
+                if one.registrations == one.storage.node.registrations or one.storage in found
+            ]
+        return [one for one in found if not (one.failed or self.is_corrupt(row, one))]
 
     def good_holders(self, row: int) -> list[Storage]:
         """Returns the storages with a finalized replica that is not known to be corrupt."""

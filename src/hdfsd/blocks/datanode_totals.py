@@ -140,5 +140,4 @@ def _is_open_on_one_node(blocks: BlockManager, row: int) -> bool:
     table = blocks.blocks
     if row not in table.open or row in table.layouts or table.replication(row) < 2:
         return False
-    working = [storage.node for storage in table.expected(row) if not storage.failed]
-    return sum(map(blocks.datanodes.is_heard, working)) == 1
+    return sum(blocks.datanodes.is_heard(one.node) for one in table.present(row)) == 1

@@ -5,8 +5,9 @@ from __future__ import annotations
 from collections.abc import Collection, Generator
 from dataclasses import dataclass
 
-from hdfsd.blocks.datanodes import DataNode, Storage
+from hdfsd.blocks.datanodes import DataNode
 from hdfsd.blocks.manager import BlockManager
+from hdfsd.config.second_replica import pipeline_min
 
 STEP_BLOCKS = 500
 
@@ -40,7 +41,8 @@ def stop_impact(
         if node not in leaving
         and node.xfer_address not in doubted
         and node.has_reported
-        and not (node.quiet or node.in_maintenance or datanodes.is_silent(node))
+        and datanodes.is_heard(node)
+        and not node.in_maintenance
     }
     impact = StopImpact(len(staying), sum(map(_takes_blocks, staying)))
     impact.unreported = sum(not node.has_reported for node in leaving)
@@ -72,7 +74,8 @@ def stop_impact(
 
 
 def _pipeline_min(replication: int) -> int:
-    return 2 if replication >= 3 else 1
+    """Asks for a second replica also where the site does not require one."""
+    return pipeline_min(replication, is_required=True)
 
 
 def _takes_blocks(node: DataNode) -> bool:
@@ -82,12 +85,9 @@ def _takes_blocks(node: DataNode) -> bool:
 def _is_readable(manager: BlockManager, row: int, staying: Collection[DataNode]) -> bool:
     blocks = manager.blocks
 
-    def is_good(part: int, storage: Storage) -> bool:
-        is_surplus = storage.index in manager.redundancy.excess.storages(blocks.block_id(part))
-        return not (storage.failed or is_surplus or blocks.is_corrupt(part, storage))
-
     def stays(part: int) -> bool:
-        return any(one.node in staying and is_good(part, one) for one in blocks.expected(part))
+        surplus = manager.redundancy.excess.storages(blocks.block_id(part))
+        return any(one.node in staying and one.index not in surplus for one in blocks.present(part))
 
     if (layout := blocks.layout(row)) is None:
         return stays(row)

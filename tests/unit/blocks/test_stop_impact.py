@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import pytest
 
+from hdfsd.blocks.datanode_totals import totals_of
 from hdfsd.blocks.stop_impact import stop_impact
+from hdfsd.wire.replica_state import ReplicaState
 from tests.support.steps import finished
 from tests.unit.blocks.conftest import block
 from tests.unit.blocks.striped.arrange import INODE, Groups
@@ -27,6 +29,16 @@ def test_a_replica_must_stay_on_a_running_datanode(is_open):
     assert impact(world, "a", doubted="b").unreadable == 1
     world.node("b").quiet = True
     assert impact(world, "a").unreadable == 1
+
+
+@pytest.mark.parametrize("is_lost", [False, True])
+def test_a_restarted_datanode_must_report_its_open_replica_again(is_lost):
+    world, written = Groups(3, stored=False), block(0, 0, 1001)
+    world.manager.edits.add_block(INODE, written, 3, True, [world.storage(n) for n in "ab"])
+    world.register("b")
+    world.full_report("b", [] if is_lost else [(written, ReplicaState.RWR)])
+    assert impact(world, "a").unreadable == is_lost
+    assert finished(totals_of(world.manager, world.now_ms)).open_on_one_node == is_lost
 
 
 def test_a_group_needs_as_many_good_units_as_it_has_data_units():
