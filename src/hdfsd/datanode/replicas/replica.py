@@ -165,8 +165,8 @@ def is_left_behind(existing: Replica, copy: Block) -> bool:
 
 
 def outranks(existing: Replica, copy: Block) -> bool:
-    """Returns whether a client continues with the replica that it has left behind, and not with
-    the copy. Such a replica was finalized, or got a newer stamp in a set-up that then failed."""
+    """Returns whether this DataNode keeps its own replica and discards the arriving copy. It does
+    so if its replica is finalized, or got a newer stamp in a set-up that then failed."""
     if existing.corrupt:
         return False
     if existing.state is ReplicaState.FINALIZED:

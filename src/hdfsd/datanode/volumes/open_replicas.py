@@ -450,21 +450,23 @@ class OpenReplicas:
     def _end(self, opened: OpenReplica, event: ReplicaEvent, *, sync: bool) -> Replica:
         if sync and not opened.files.is_durable:
             opened.files.sync()
-        removed: list[str] = []
         with self._lock:
             self._check_owner(opened)
-            if opened.beside is not None:
-                self._replicas.require_unchanged(opened.beside)
-                removed = self._replicas.remove(opened.beside)
-            old = opened.replica
+            old, beside, extends = opened.replica, opened.beside, False
             new = old.after(event).with_lengths(old.on_disk, old.on_disk)
-            self._replicas.volume_of(old).move(old, new)
+            if beside is not None:
+                self._replicas.require_unchanged(beside)
+                extends = new.state is ReplicaState.RBW and new.on_disk > beside.on_disk
+            self._replicas.volume_of(old).move(old, new, data_first=extends)
             self._replicas.set(new)
             opened.replica = new
             self._release(opened)
         if sync:
             self._replicas.volume_of(new).sync_names(new)
-        delete_files(removed)
+        if beside is not None:  # Its files may go only now that the copy survives a crash.
+            with self._lock:
+                removed = self._replicas.remove_copy(beside)
+            delete_files(removed)
         return new
 
     def close(self, opened: OpenReplica, *, discard: bool = False) -> None:

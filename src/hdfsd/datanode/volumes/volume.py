@@ -352,16 +352,20 @@ class Volume:
         files.on_timed = self.timer_of(self.path)
         return files
 
-    def move(self, old: Replica, new: Replica) -> None:
+    def move(self, old: Replica, new: Replica, *, data_first: bool = False) -> None:
         """Renames the files of a replica to match its new state and stamp. Raises OSError after
-        restoring the old names. If a crash comes between the two renames, `load` completes them."""
+        restoring the old names. If a crash comes between the two renames, `load` completes them.
+
+        Use `data_first` to overwrite a shorter unfinished replica: its checksums still cover the
+        start of the longer data, but the new checksums would not fit its data."""
         old_paths, new_paths = self.paths_of(old), self.paths_of(new)
         with self.reporting_errors(old.block_id):
             if new.state is ReplicaState.FINALIZED:
                 _make_subdirs(os.path.dirname(new_paths[0]))
             # The meta file goes first: a finalized block file without one
             # would not count as a replica.
-            _rename_together(zip(reversed(old_paths), reversed(new_paths), strict=True))
+            renames = list(zip(old_paths, new_paths, strict=True))
+            _rename_together(renames if data_first else reversed(renames))
 
     def adopt(self, copy: tuple[str, str], replica: Replica) -> None:
         """Makes a block file and a meta file of this volume the files of a finalized replica, in

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from contextlib import closing
 from dataclasses import replace
 from typing import Any
@@ -9,8 +10,10 @@ from typing import Any
 import pytest
 
 from hdfsd.base.ids import Block
+from hdfsd.datanode.volumes.replica_loader import replicas_in
 from hdfsd.wire.messages import data_transfer
 from hdfsd.wire.packets import Stage, Status
+from hdfsd.wire.replica_state import ReplicaState
 from tests.support.waiting import wait_for
 
 DATA = bytes(range(250)) * 4
@@ -60,6 +63,24 @@ def test_a_copy_never_replaces_a_later_replica(lab: Any, stage: Stage, is_finali
     wait_for("the copy's end", lambda: not node.store.open_replicas.writers())
     assert node.store.find(block.block_id) == before
     assert lab.read(node, block, 0, len(DATA)).data == DATA
+
+
+@pytest.mark.parametrize("copied", [600, 1000])
+def test_a_crash_after_any_rename_keeps_the_acknowledged_bytes(
+    lab: Any, monkeypatch: pytest.MonkeyPatch, copied: int
+) -> None:
+    node, block, rename, kept = lab.start(), lab.block(), os.rename, []
+    leave_behind(lab, node, block, DATA[:700])
+
+    def rename_and_load(source: str, target: str) -> None:
+        rename(source, target)
+        places = (v.directory_of(block.block_id, ReplicaState.RBW) for v in node.store.volumes)
+        found = [one for place in places for one in replicas_in(place, "", ReplicaState.RWR)]
+        kept.append(max((one.on_disk for one in found), default=0))
+
+    monkeypatch.setattr(os, "rename", rename_and_load)
+    transfer(lab, node, block, DATA[:copied], Stage.TRANSFER_RBW)
+    assert min(kept) == min(700, copied)
 
 
 def test_a_repeated_creation_gives_all_replicas_its_new_stamp(lab: Any) -> None:
