@@ -15,7 +15,8 @@ rule would therefore end its stream at every failure."""
 
 def requires_second_replica(conf: Configuration) -> bool:
     """Returns whether the rule applies. The files of hdfsd 0.4.0 lack its key, so they are
-    recognised by their short time-outs, unless they were made for a single DataNode."""
+    recognised by another key that they all set. With a default replication of 1, they were probably
+    made for a single DataNode."""
     if is_set(conf, SECOND_REPLICA_KEY):
         return conf.get_bool(SECOND_REPLICA_KEY)
     return conf.get_bool("hdfsd.short-timeouts.ignored") and conf.get_int("dfs.replication") > 1

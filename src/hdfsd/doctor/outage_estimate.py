@@ -132,7 +132,7 @@ def _served_at_ms(conf: Configuration, at_ms: float, takeover_ms: int, *, is_hel
     return math.inf
 
 
-def advice_lines(conf: Configuration, *, is_hadoops: bool = False) -> list[str]:
+def advice_lines(conf: Configuration, *, is_hadoops: bool = False, datanodes: int = 0) -> list[str]:
     """Returns the estimate for each nameservice, the settings that would shorten it, and those
     that keep acknowledged bytes on two machines. Invalid values give no advice, because a rule
     reports them."""
@@ -141,8 +141,8 @@ def advice_lines(conf: Configuration, *, is_hadoops: bool = False) -> list[str]:
     changes = {key: value for key, value in wanted.items() if conf.get(key) != value}
     is_shortened = False
     try:
-        if conf.get_int("dfs.replication") < 2:  # The cluster may have a single DataNode.
-            changes.pop(SECOND_REPLICA_KEY, None)
+        if conf.get_int("dfs.replication") < 2 and datanodes < 2:
+            changes.pop(SECOND_REPLICA_KEY, None)  # A single DataNode could take no such file.
         safety = _safety_advice(conf, changes, is_hadoops=is_hadoops)
         for service in filter(None, nameservice_ids(conf)):
             scoped = conf.scoped(service, "")
@@ -179,9 +179,9 @@ def _safety_advice(conf: Configuration, changes: dict[str, str], *, is_hadoops: 
     )
     if requires_second_replica(conf) and not is_hadoops:
         text = (
-            "NameNodes of hdfsd 0.4.0 let writers continue on a single DataNode. Later releases"
-            " require two with these files. To keep that whatever else you change, add this to"
-            " hdfs-site.xml:"
+            "With these files, NameNodes of hdfsd 0.5.0 or later keep synced bytes on two machines;"
+            " upgrade older ones. Add this to hdfs-site.xml, so that the protection does not"
+            " depend on hdfsd.short-timeouts.ignored:"
         )
     return ["", text, *(f"  {key}={changes[key]}" for key in keys)]
 

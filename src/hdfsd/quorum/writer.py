@@ -31,7 +31,7 @@ IDLE_HEARTBEAT_S = 1.0
 REFUSED_S = 2.0
 """The pause before a journal that answers but can't take part is tried again."""
 SILENT_MS = 600
-"""The time after which a returned journal replaces one that accepts no connections."""
+"""The time in which a JournalNode must accept a connection, or else a returned one replaces it."""
 
 
 class QuorumWriter:

@@ -26,7 +26,9 @@ def ask(site: InitSite, *hosts: str) -> tuple[int, set[str]]:
 
 
 def until_yes(site: InitSite, host: str) -> None:
-    assert output_of(site.run("ok-to-stop", "--wait", "120", host)).startswith("Yes")
+    assert (
+        output_of(site.run("ok-to-stop", "--wait", "120", host)).splitlines()[-1].startswith("Yes")
+    )
 
 
 @pytest.mark.parametrize("lock", [ZOOKEEPER, ETCD])

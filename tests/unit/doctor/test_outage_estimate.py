@@ -103,4 +103,7 @@ def test_the_files_of_the_former_release_get_the_settings_for_a_second_replica()
     assert advice_lines(site({**HA, **former}))[-1] == f"  {SECOND_REPLICA_KEY}=true"
     with_hadoop = advice_lines(site({**HA, **former}), is_hadoops=True)
     assert with_hadoop[-2:] == [f"  {BEST_EFFORT_KEY}=false", f"  {MIN_REPLICATION_KEY}=2"]
-    assert "single DataNode" not in " ".join(advice_lines(site({**HA, **RECOMMENDED})))
+    assert SECOND_REPLICA_KEY not in " ".join(advice_lines(site({**HA, **RECOMMENDED})))
+    unprotected = site({**HA, **former, "dfs.replication": "1"})
+    assert "on a single DataNode" in advice_lines(unprotected, datanodes=3)[-2]
+    assert SECOND_REPLICA_KEY not in " ".join(advice_lines(unprotected, datanodes=1))

@@ -43,7 +43,7 @@ class SecondReplica:
         """Raises IOFault for a rebuilt pipeline that is too short. The block then keeps its
         generation stamp, so the replicas of the former pipeline stay valid."""
         if self.is_missing(replication, len(set(node_uuids))):
-            raise IOFault(_refusal(path, "the client has not replaced the others"))
+            raise IOFault(_refusal(path, "the others have failed, and none could replace them"))
 
     def for_new_block(
         self, path: str, block_size: int, policy: BlockStoragePolicy, excluded: Collection[str]

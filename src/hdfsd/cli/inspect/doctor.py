@@ -126,8 +126,10 @@ def main(arguments: Sequence[str]) -> int:
         if options.as_json
         else "\n".join(as_text(cluster, findings))
     )
-    for line in () if options.as_json else advice_lines(conf, is_hadoops=cluster.is_hadoops):
-        print(line)
+    if not options.as_json:
+        datanodes = len(list(cluster.datanodes()))
+        for line in advice_lines(conf, is_hadoops=cluster.is_hadoops, datanodes=datanodes):
+            print(line)
     if not (options.as_json or options.offline):
         print(f"\n{native.describe()}", flush=True)
     if was_refused(cluster):

@@ -90,12 +90,16 @@ def main(arguments: Sequence[str]) -> int:
 
 def _ask(conf: Configuration, options: _Arguments) -> list[Reason]:
     end_s = time.monotonic() + options.wait_s
+    announced: set[str] = set()
     logging.disable(logging.WARNING)  # The reasons already name each server that does not answer.
     try:
         while True:
             reasons = uvloop.run(survey(conf, options.hosts, options.timeout_s))
             if not reasons or time.monotonic() >= end_s:
                 return reasons
+            if not options.as_json and (area := reasons[0].area) not in announced:
+                announced.add(area)
+                print(f"Waiting: [{area}] {reasons[0].text}", file=sys.stderr)
             time.sleep(PAUSE_S)
     finally:
         logging.disable(logging.NOTSET)

@@ -2,7 +2,7 @@
 
 Both ends of the path must agree several times in a row: the NameNode reports that the JournalNodes
 do not confirm it, and right afterwards a majority of them reports that no writer calls. A stalled
-NameNode reports nothing, and a JournalNode with a stalled disk does not miss its writer.
+NameNode reports nothing, and a JournalNode with a stalled disk reports no silence.
 
 The NameNode gives up nothing by reporting, so it carries on if no standby takes the lock.
 """
@@ -42,7 +42,7 @@ class CutSuspicion:
 
     def testified(self, silent_ms: int | None, now_ms: int, *, has_reported: bool) -> None:
         """Records the silence that a quorum confirms, or None if no quorum has answered.
-        `has_reported` says whether the NameNode has missed the JournalNodes just before."""
+        `has_reported` says whether the NameNode has just reported that no quorum confirms it."""
         if silent_ms is None:
             self.doubt(now_ms)
         left_ms = self._limit_ms - (silent_ms or 0)
