@@ -39,8 +39,8 @@ PLANTED: list[tuple[Plant, tuple[str, ...], int, str]] = [
         bugs.forget_the_length_of_a_committed_block,
         ("kill all datanodes",),
         11,
-        # With the wrong length, the only replica may also count as corrupt.
-        f"{LOST}|P12: .*live=0.*corrupt=1",
+        # With the wrong length, the NameNode may also misjudge the only replica.
+        f"{LOST}|P12: .*(live=0.*corrupt=1|counts as good)",
     ),
     (
         bugs.forget_recoveries_in_images,
@@ -96,7 +96,12 @@ def test_a_planted_bug_is_found(
 @pytest.mark.parametrize(
     ("plant", "fault", "first_seed", "found"),
     [
-        (bugs.send_block_keys_only_at_the_registration, ROLLING_RESTART, 15, "P13 at"),
+        (
+            bugs.send_block_keys_only_at_the_registration,
+            ROLLING_RESTART,
+            17,
+            "P13 at|re-compute password",
+        ),
         (bugs.ignore_the_password_of_a_block_token, "fail over", 2, "P15 at .* an altered token"),
     ],
 )

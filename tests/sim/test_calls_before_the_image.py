@@ -42,11 +42,13 @@ async def rename_across_restarts(cluster: Cluster, jump_ms: int, proxy: NameNode
     assert not rename.done()
 
     # Of the two JournalNodes that run from now on, only jn3 has the rename.
-    for name in (f"{active}/namenode", f"{standby}/namenode", "jn2/journalnode"):
+    for name in (f"{active}/namenode", f"{standby}/namenode", f"{standby}/zkfc", "jn2/journalnode"):
         stop(cluster, name)
     cluster.machines[standby].clock.wall_skew_ms += jump_ms
     for name in ("jn1/journalnode", f"{standby}/namenode"):
         cluster.nodes[name].may_run.set()
+    await asyncio.sleep(10)  # The NameNode tries to read the calls before it is elected.
+    cluster.nodes[f"{standby}/zkfc"].may_run.set()
     answer = await rename
     assert cluster.loaded_txid(standby) == rename_txid
     assert answer.result, "the rename was executed twice"
