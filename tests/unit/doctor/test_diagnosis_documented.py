@@ -138,7 +138,10 @@ ELECTIONS: Mapping[str, str] = {
 OUTAGES: Mapping[str, str] = {
     "its process ends": "namenode-unreachable",
     "its machine loses many packets": "datanode-stale",
-    "its lost machine leaves no such evidence": "namenode-unreachable controller-unreachable",
+    "it is cut off from the JournalNodes": "namenode-unreachable",
+    "its lost machine leaves no such evidence, or no standby can serve at once": (
+        "namenode-unreachable controller-unreachable"
+    ),
     "its machine is lost, or it ends together with its controller": (
         "namenode-unreachable controller-unreachable"
     ),
@@ -147,7 +150,9 @@ OUTAGES: Mapping[str, str] = {
     "its disk is full, or no name directory can be written": (
         "namenode-unhealthy name-directory-failed"
     ),
-    "it loses the majority of the JournalNodes": "journal-without-majority",
+    "it loses the majority of the JournalNodes, and no standby takes over early": (
+        "journal-without-majority"
+    ),
     "its shared directory does not answer": "directory-hangs",
     "its controller ends, freezes or loses the lock service": (
         "controller-unreachable controller-without-session"

@@ -42,7 +42,9 @@ def test_both_can_be_forced_to_be_active() -> None:
 
     async def scenario(process: Process) -> None:
         writer = small.cluster.checker.writer
-        await small.operators.make_all_active(process)
+        operator = small.outside.start("operator", small.operators.make_all_active)
+        # The deposed NameNode may restart and be elected again before the operator's call returns.
+        await until(lambda: small.cluster.checker.writer != writer or not operator.running)
         assert small.cluster.checker.writer != writer
 
     small.play(scenario)
