@@ -217,6 +217,12 @@ class Platter:
         for content in (file.data, file.durable):
             if offset < len(content):
                 content[offset] ^= 1 << offset % 8
+        # A power failure may replay these writes, which must not repair the bit.
+        for number, (start, data) in enumerate(file.unsynced):
+            if data is not None and start <= offset < start + len(data):
+                flipped = bytearray(data)
+                flipped[offset - start] ^= 1 << offset % 8
+                file.unsynced[number] = start, bytes(flipped)
 
     # -- names
 
