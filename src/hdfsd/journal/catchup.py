@@ -14,8 +14,10 @@ moment (P1). Hadoop's own sync (HDFS-16690) formats from the first peer and vote
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping, Sequence
+from bisect import bisect_left
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass
+from itertools import accumulate
 
 from hdfsd.base.ids import Address, Epoch, StorageInfo, TxId
 from hdfsd.journal.maintenance import AdoptStorage
@@ -79,9 +81,9 @@ def plan(
             if segment.last_txid is not None:
                 ends = offers.setdefault(segment.first_txid, {})
                 ends.setdefault(segment.last_txid, []).append(address)
-    wanted, divergent = [], []
+    wanted, divergent, finalized = [], [], _Finalized(ours.values())
     for first in sorted(offers):
-        cause = _conflict(first, offers[first], ours)
+        cause = _conflict(first, offers[first], finalized)
         if cause is not None:
             divergent.append(cause)
             continue
@@ -97,28 +99,33 @@ def plan(
     return SyncPlan(tuple(wanted), tuple(divergent))
 
 
-def _conflict(
-    first: TxId, ends: Mapping[TxId, Sequence[Address]], ours: Mapping[TxId, Segment]
-) -> str | None:
+class _Finalized:
+    """A journal's finalized segments, sorted so that a search does not visit all of them."""
+
+    def __init__(self, segments: Iterable[Segment]) -> None:
+        self._ranges = sorted(
+            (one.first_txid, one.last_txid)
+            for one in segments
+            if one.finalized and one.last_txid is not None
+        )
+        # The ends are not sorted if the segments overlap each other, but their maximum is.
+        self._reached = list(accumulate((last for _, last in self._ranges), max))
+
+    def overlapping(self, first: TxId, last: TxId) -> list[tuple[TxId, TxId]]:
+        start, end = bisect_left(self._reached, first), bisect_left(self._ranges, (last + 1,))
+        return [one for one in self._ranges[start:end] if one[1] >= first]
+
+
+def _conflict(first: TxId, ends: Mapping[TxId, Sequence[Address]], ours: _Finalized) -> str | None:
     if len(ends) > 1:
         copies = ", ".join(f"{first}..{last} on {_names(at)}" for last, at in sorted(ends.items()))
         return f"finalized copies of segment {first} differ: {copies}"
     ((last, at),) = ends.items()
-    for mine in ours.values():
-        if (
-            not mine.finalized
-            or mine.last_txid is None
-            or (mine.first_txid, mine.last_txid)
-            == (
-                first,
-                last,
-            )
-        ):
-            continue
-        if mine.first_txid <= last and first <= mine.last_txid:
+    for own_first, own_last in ours.overlapping(first, last):
+        if (own_first, own_last) != (first, last):
             return (
                 f"finalized segment {first}..{last} on {_names(at)} overlaps the local segment"
-                f" {mine.first_txid}..{mine.last_txid}"
+                f" {own_first}..{own_last}"
             )
     return None
 

@@ -181,3 +181,28 @@ def test_gaps_and_stale_segments_count_until_the_peers_have_settled_them() -> No
     wanted = segments_of((1, 10, True), (11, 20, True), (21, 30, True)).values()
     assert catchup.lacking_txns(ours, wanted) == 20
     assert [catchup.continues(ours, TxId(first)) for first in (1, 21, 23)] == [True, True, False]
+
+
+def test_every_overlap_is_found_even_among_overlapping_local_segments() -> None:
+    ranges = list(itertools.combinations_with_replacement(range(1, 7), 2))
+    for one, other, (first, last) in itertools.product(ranges, repeat=3):
+        own = ours(finalized(*one), finalized(*other))
+        wanted = any(
+            mine != finalized(first, last) and mine.first_txid <= last and first <= mine.last_txid
+            for mine in own.values()
+        )
+        steps = catchup.plan(own, None, {A: view(finalized(first, last))}, 0)
+        assert bool(steps.divergent) == wanted
+
+
+def test_a_round_reads_each_segment_only_a_few_times() -> None:
+    reads = itertools.count()
+
+    class Counted(Segment):
+        def __getattribute__(self, name: str) -> object:
+            next(reads)
+            return super().__getattribute__(name)
+
+    segments = [Counted(TxId(first), TxId(first + 1), True) for first in range(1, 1000, 2)]
+    assert catchup.plan(ours(*segments), None, {A: view(*segments)}, 0) == catchup.SyncPlan((), ())
+    assert next(reads) < 20 * len(segments)
