@@ -6,7 +6,9 @@ They come from the journals' memory if a majority agrees there, and otherwise fr
 from __future__ import annotations
 
 import logging
+from collections import deque
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from typing import Any
 
 from hdfsd.base.errors import (
@@ -34,6 +36,10 @@ log = logging.getLogger(__name__)
 
 READ_AHEAD_BYTES = 16 << 20
 """The maximum number of bytes that are read ahead from each copy of an unfinished segment."""
+REPLY_BYTES = 4 << 20
+"""The size that a reply from a journal's memory should not exceed."""
+RECENT_SEGMENTS = 16
+"""The newest segments are looked up one by one, because the journals may have them in memory."""
 
 
 class QuorumReader:
@@ -46,6 +52,13 @@ class QuorumReader:
         """The finalized segment that is being read."""
         self._ahead: EditsChunk | None = None
         """Durable transactions of an unfinished segment that were read but not returned yet."""
+        self._following: deque[Source] = deque()
+        """The finalized segments after the one that is being read. They never change, so a reader
+        of many old segments needs only one manifest."""
+        self._txn_bytes = 1
+        """The mean size of the transactions that were returned last."""
+        self._server: NodeId | None = None
+        """The journal that has served the last finalized segment."""
 
     async def manifest(
         self, since_txid: TxId, in_progress_ok: bool = False
@@ -64,6 +77,12 @@ class QuorumReader:
         return await self._channels.following(lambda: newest_txid(self._channels))
 
     async def edits(self, since_txid: TxId, max_txns: int = 5000) -> EditsChunk:
+        chunk = await self._next_chunk(since_txid, max_txns)
+        if chunk.count:
+            self._txn_bytes = max(1, len(chunk.data) // chunk.count)
+        return chunk
+
+    async def _next_chunk(self, since_txid: TxId, max_txns: int) -> EditsChunk:
         ahead, self._ahead = self._ahead, None
         if ahead is not None and ahead.first_txid == since_txid:
             return self._first_of(ahead, max_txns)
@@ -75,6 +94,8 @@ class QuorumReader:
     async def _from_journals(self, since_txid: TxId, max_txns: int) -> EditsChunk:
         self._ahead = None
         await self._close_stream()
+        if (known := await self._from_following(since_txid, max_txns)) is not None:
+            return known
         is_joint = self._channels.membership.is_joint
         chunk = None if is_joint else await self._from_memory(since_txid, max_txns)
         return await self._from_segments(since_txid, max_txns) if chunk is None else chunk
@@ -95,11 +116,24 @@ class QuorumReader:
             log.warning("%s can't be read further, trying other sources: %s", stream.url, error)
             return None
 
+    async def _from_following(self, since_txid: TxId, max_txns: int) -> EditsChunk | None:
+        """Reads the next segment from the journal that has served the previous one. Returns None
+        if a new manifest is needed, which also shows which journals still answer."""
+        if self._following and self._server in self._channels.by_journal:
+            source = self._following.popleft()
+            if source.segment.first_txid == since_txid and self._server in source.journals:
+                with suppress(QuorumLost):
+                    only = Source(source.segment, (self._server,))
+                    return await self._from_finalized(only, since_txid, max_txns)
+        self._following.clear()
+        return None
+
     async def _from_memory(self, since_txid: TxId, max_txns: int) -> EditsChunk | None:
         """Reads the journals' caches with getJournaledEdits. Returns None if no majority can answer
         or the copies differ."""
         channels = self._channels
         timeout_ms, majority = channels.settings.select_streams_ms, channels.majority
+        max_txns = min(max_txns, max(1, REPLY_BYTES // self._txn_bytes))
         request = qjournal.GetJournaledEditsRequestProto(sinceTxId=since_txid, maxTxns=max_txns)
         replies = channels.read_all("getJournaledEdits", request, timeout_ms)
         votes = await channels.collect(
@@ -146,7 +180,7 @@ class QuorumReader:
                 )
                 raise CorruptData("the journal", None, held)
             return EditsChunk(since_txid, 0, b"", NAMENODE_LAYOUT_VERSION)
-        source = sources[0]
+        source, self._following = sources[0], deque(sources[1:-RECENT_SEGMENTS])
         if source.segment.finalized:
             return await self._from_finalized(source, since_txid, max_txns)
         return await self._from_unfinished(source, since_txid, max_txns)
@@ -158,6 +192,7 @@ class QuorumReader:
                 self._stream = await self._open_stream(journal, source.segment)
                 chunk = await _take(self._stream, since_txid, max_txns)
                 if chunk is not None:
+                    self._server = journal
                     return chunk
             except (HdfsdError, OSError) as error:
                 if isinstance(error, InvariantBroken):

@@ -6,6 +6,7 @@ import asyncio
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
+from unittest.mock import AsyncMock
 
 import pytest
 
@@ -13,6 +14,7 @@ from hdfsd.base.errors import CorruptData
 from hdfsd.base.ids import TxId
 from hdfsd.ports.journal import SegmentInfo
 from hdfsd.quorum.fetch import SegmentStream
+from hdfsd.quorum.manifests import read_manifests
 from tests.support.edit_frames import frame, frames
 from tests.support.real.journal_rig import SETTINGS, Rig, play, read_all, settled, write
 
@@ -152,3 +154,47 @@ def test_a_reader_changes_its_source_when_a_copy_fails(tmp_path: Path) -> None:
         assert await read_all(rig.journal(), max_txns=4) == frames(1, 10)
 
     play(tmp_path, story, tailing=False)
+
+
+@pytest.mark.parametrize("lost", range(3))
+def test_old_segments_need_one_manifest_and_survive_a_lost_journal(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, lost: int
+) -> None:
+    manifests = AsyncMock(wraps=read_manifests)
+    monkeypatch.setattr("hdfsd.quorum.reader.read_manifests", manifests)
+    monkeypatch.setattr("hdfsd.quorum.reader.RECENT_SEGMENTS", 1)
+
+    async def story(rig: Rig) -> None:
+        journal = await rig.writer()
+        for txid in range(1, 13):
+            await write(journal, txid, txid)
+            await journal.finalize_segment(TxId(txid), TxId(txid))
+            await journal.start_segment(TxId(txid + 1))
+        await write(journal, 13, 13)
+        await settled(journal)
+        reader = rig.journal()
+        for txid in range(1, 6):
+            assert (await reader.edits(TxId(txid))).data == frame(txid)
+        assert manifests.call_count == 1
+        await rig.stop(lost)
+        assert await read_all(reader, 6) == frames(6, 13)
+        assert await read_all(reader, 2) == frames(2, 13)
+
+    play(tmp_path, story, tailing=False)
+
+
+def test_large_transactions_come_in_shorter_replies(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("hdfsd.quorum.reader.REPLY_BYTES", 3 * len(frame(1)))
+
+    async def story(rig: Rig) -> None:
+        journal, reader = await rig.writer(), rig.journal()
+        await write(journal, 1, 9)
+        await settled(journal)
+        await reader.edits(TxId(1), 1)
+        chunk = await reader.edits(TxId(2))
+        assert (chunk.data, chunk.is_end) == (frames(2, 4), False)
+        assert await read_all(reader, 5) == frames(5, 9)
+
+    play(tmp_path, story)
