@@ -6,8 +6,8 @@ Source: docs/reference/protocol.md#edit-segments; Hadoop's EditLogFileInputStrea
 from __future__ import annotations
 
 import struct
-from collections.abc import Iterator
-from dataclasses import dataclass
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass, replace
 
 from hdfsd.base.errors import CorruptData
 from hdfsd.base.ids import NAMENODE_LAYOUT_VERSION, TxId
@@ -121,6 +121,35 @@ def scan(data: bytes, where: str, last_txid_max: int | None = None) -> Scan:
         return Scan(layout_version, None, None, 0, offset, damage)
     count = last_txid - first_txid + 1
     return Scan(layout_version, TxId(first_txid), TxId(last_txid), count, offset, damage)
+
+
+def scan_in_pieces(
+    read: Callable[[int, int], bytes], where: str, piece_bytes: int = 4 << 20
+) -> Scan:
+    """Works like `scan`, but holds only a piece of the file in memory, or all that follows the last
+    good op. `read` takes an offset and a length."""
+    head = read(0, HEADER_BYTES)
+    layout_version, start = read_header(head, where)
+    found, is_at_end = Scan(layout_version, None, None, 0, start, None), False
+    while not is_at_end:
+        data = read(found.end_offset, piece_bytes)
+        part, shift = scan(head[:start] + data, where), found.end_offset - start
+        if found.last_txid is not None and part.first_txid not in (None, found.last_txid + 1):
+            cause = f"txid {part.first_txid} instead of {found.last_txid + 1}"
+            return replace(found, damage=CorruptData(where, found.end_offset, cause))
+        damage = part.damage
+        found = Scan(
+            layout_version,
+            found.first_txid if found.op_count else part.first_txid,
+            part.last_txid if part.op_count else found.last_txid,
+            found.op_count + part.op_count,
+            part.end_offset + shift,
+            damage and CorruptData(where, (damage.offset or 0) + shift, damage.cause),
+        )
+        is_at_end = len(data) < piece_bytes
+        if not part.op_count:  # The next op may be longer than the piece.
+            piece_bytes *= 2
+    return found
 
 
 def _next_frame(data: bytes, offset: int, layout_version: int, where: str) -> tuple[int, int]:

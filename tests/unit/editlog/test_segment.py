@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import struct
+from dataclasses import replace
 from zlib import crc32
 
 import pytest
@@ -138,3 +139,15 @@ def test_a_segment_of_a_layout_without_lengths() -> None:
     found = scan(data[:-1], "s")
     assert (found.op_count, found.end_offset) == (0, 4)
     assert found.damage is not None
+
+
+@pytest.mark.parametrize("piece_bytes", [1, 17, 40, 1000])
+def test_a_scan_in_pieces_equals_a_whole_one(piece_bytes: int) -> None:
+    def essence(found: segment.Scan) -> object:
+        return replace(found, damage=None), found.damage and found.damage.offset
+
+    whole = segment.header() + b"".join(map(segment.empty_frames, (1, 3, 5)))
+    tails = (b"", b"\xff" * 99, b"\xff" * 99 + b"x", segment.empty_frames(9))
+    for data in (whole[:end] + tail for end in range(8, len(whole) + 1) for tail in tails):
+        found = segment.scan_in_pieces(lambda at, n, d=data: d[at : at + n], "f", piece_bytes)
+        assert essence(found) == essence(segment.scan(data, "f"))

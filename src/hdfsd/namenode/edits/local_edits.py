@@ -210,9 +210,10 @@ class LocalEdits:
 
     async def _recover(self, current: str, name: str, first_txid: TxId) -> None:
         path = f"{current}/{name}"
-        data = self._disk.read(path, limit=self._disk.size(path))
         try:
-            scanned = segment.scan(data, path)
+            scanned = segment.scan_in_pieces(
+                lambda offset, limit: self._disk.read(path, offset=offset, limit=limit), path
+            )
         except CorruptData as error:
             log.error("renaming an unreadable segment to %s.corrupt: %s", name, error)
             await self._disk.rename(path, f"{path}.corrupt")
