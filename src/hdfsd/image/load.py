@@ -30,7 +30,7 @@ from hdfsd.namespace.state import inode_records, usage
 from hdfsd.namespace.state.inode import BATCH_ROWS, COLUMNS_FROM
 from hdfsd.namespace.state.retained import EcPolicyRecord, layout_of_schema, schema_in
 from hdfsd.namespace.state.tree import Namespace
-from hdfsd.wire.integers import int64
+from hdfsd.wire.integers import int32, int64
 from hdfsd.wire.messages import client_namenode, hdfs
 from hdfsd.wire.messages import fsimage as pb
 
@@ -147,7 +147,7 @@ def _load_secrets(reader: ImageReader, namespace: Namespace) -> None:
     for message in reader.messages(sections.SECRET_MANAGER):
         if isinstance(message, pb.SecretManagerSection):
             retained.delegation_key_id = message.currentId
-            retained.delegation_sequence_number = message.tokenSequenceNumber
+            retained.delegation_sequence_number = int32(message.tokenSequenceNumber)
         elif isinstance(message, pb.SecretManagerSection.DelegationKey):
             key = message.key if message.HasField("key") else None
             retained.delegation_keys[message.id] = DelegationKey(
@@ -155,14 +155,14 @@ def _load_secrets(reader: ImageReader, namespace: Namespace) -> None:
             )
         else:
             token = cast("pb.SecretManagerSection.PersistToken", message)
-            retained.delegation_tokens[token.sequenceNumber] = (
+            retained.delegation_tokens[int32(token.sequenceNumber)] = (
                 DelegationTokenIdentifier(
                     token.owner,
                     token.renewer,
                     token.realUser,
                     int64(token.issueDate),
                     int64(token.maxDate),
-                    token.sequenceNumber,
+                    int32(token.sequenceNumber),
                     token.masterKeyId,
                 ),
                 int64(token.expiryDate),

@@ -16,7 +16,7 @@ from hdfsd.namespace.state import inode_records
 from hdfsd.namespace.state.inode import COLUMNS_FROM, DIRECTORY, FileRow
 from hdfsd.namespace.state.pending_recovery import machine_in_image
 from hdfsd.namespace.state.tree import Namespace
-from hdfsd.wire.integers import uint64
+from hdfsd.wire.integers import uint32, uint64
 from hdfsd.wire.messages import client_namenode
 from hdfsd.wire.messages import fsimage as pb
 
@@ -129,7 +129,7 @@ def _secrets(namespace: Namespace) -> Iterator[bytes]:
     yield delimited(
         section(
             currentId=retained.delegation_key_id,
-            tokenSequenceNumber=retained.delegation_sequence_number,
+            tokenSequenceNumber=uint32(retained.delegation_sequence_number),
             numKeys=len(retained.delegation_keys),
             numTokens=len(retained.delegation_tokens),
         )
@@ -146,7 +146,7 @@ def _secrets(namespace: Namespace) -> Iterator[bytes]:
                 realUser=token.real_user,
                 issueDate=uint64(token.issue_date),
                 maxDate=uint64(token.max_date),
-                sequenceNumber=token.sequence_number,
+                sequenceNumber=uint32(token.sequence_number),
                 masterKeyId=token.master_key_id,
                 expiryDate=uint64(expiry_date),
             )

@@ -172,15 +172,16 @@ def test_a_saved_namespace_loads_unchanged(namespace: Namespace, codec: str) -> 
     assert saved(again, codec) == data
 
 
-def test_records_beside_the_tree_come_back() -> None:
+@pytest.mark.parametrize("number", [3, -(2**31)])
+def test_records_beside_the_tree_come_back(number: int) -> None:
     namespace = fresh()
     kept = namespace.retained
     schema = ErasureCodingPolicy("rs", 4, 2, 65536, (("k", "v"),))
     kept.ec_policies["RS-4-2-64k"] = EcPolicyRecord(64, "RS-4-2-64k", EC_ENABLED, schema)
-    token = DelegationTokenIdentifier("ann", "yarn", "root", 1, 2, 3, 4)
+    token = DelegationTokenIdentifier("ann", "yarn", "root", 1, 2, number, 4)
     kept.delegation_keys = {4: DelegationKey(4, 99, b"k"), 5: DelegationKey(5, 98, None)}
-    kept.delegation_tokens = {3: (token, 77)}
-    kept.delegation_key_id, kept.delegation_sequence_number = 5, 3
+    kept.delegation_tokens = {number: (token, 77)}
+    kept.delegation_key_id, kept.delegation_sequence_number = 5, number
     kept.cache_pools = {
         "p": CachePool("p", "ann", "staff", 0o750, 2**63 - 1, 99, 3),
         "bare": CachePool("bare", None, None, None, None, None, None),

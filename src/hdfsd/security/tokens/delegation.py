@@ -13,6 +13,7 @@ import hmac
 from collections.abc import Callable
 from dataclasses import dataclass
 from datetime import datetime, timedelta
+from itertools import count
 
 from hdfsd.base.errors import AccessControl, IllegalArgument, InvalidToken
 from hdfsd.base.tokens import DelegationKey, DelegationTokenIdentifier, Token
@@ -24,6 +25,7 @@ from hdfsd.security.tokens.encoding import (
     printable,
     write_identifier,
 )
+from hdfsd.wire.integers import int32, uint32
 
 DAY_MS = 86_400_000
 SCAN_INTERVAL_MS = 3_600_000
@@ -77,7 +79,14 @@ class DelegationState:
     def add_token(self, token: DelegationTokenIdentifier, expiry: int) -> None:
         number = token.sequence_number
         self.delegation_tokens[number] = (token, expiry)
-        self.delegation_sequence_number = max(self.delegation_sequence_number, number)
+        # The numbers wrap like Java's int, so their difference says which one is newer.
+        if int32(uint32(number - self.delegation_sequence_number)) > 0:
+            self.delegation_sequence_number = number
+
+    def next_number(self) -> int:
+        """Returns the next sequence number that no current token has."""
+        numbers = (int32(uint32(one)) for one in count(self.delegation_sequence_number + 1))
+        return next(one for one in numbers if one not in self.delegation_tokens)
 
     def extend_token(self, token: DelegationTokenIdentifier, expiry: int) -> None:
         """Records a renewal. Hadoop's edits may renew or cancel a token that is already gone."""
@@ -120,7 +129,7 @@ class TokenRules:
             real_user,
             now_ms,
             _after(now_ms, self.lifetimes.max_lifetime_ms),
-            self.state.delegation_sequence_number + 1,
+            self.state.next_number(),
             self.state.delegation_key_id,
         )
         return token, self._expiry(token, now_ms)

@@ -131,3 +131,12 @@ def test_expired_tokens_are_removed(issuer: MemoryIssuer, token: Token) -> None:
 def test_a_huge_name_is_refused(issuer: MemoryIssuer) -> None:
     with pytest.raises(IllegalArgument, match="at most 800 bytes"):
         issuer.issue("alice", "r" * 801, 0)
+
+
+def test_sequence_numbers_wrap_and_skip_those_in_use(issuer: MemoryIssuer, token: Token) -> None:
+    for last, wanted in ((2**31 - 2, [2**31 - 1, -(2**31), 1 - 2**31]), (-2, [-1, 0, 2])):
+        issuer.state.delegation_sequence_number = last
+        tokens = [issuer.issue("bob", "yarn", 0) for _ in wanted]
+        assert [parse_identifier(one.identifier).sequence_number for one in tokens] == wanted
+        assert issuer.state.delegation_sequence_number == wanted[-1]
+        assert {issuer.renew(one, "yarn", 1) for one in (token, *tokens)} == {1001}
