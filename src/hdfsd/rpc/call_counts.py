@@ -11,7 +11,7 @@ from collections.abc import Generator, Mapping
 
 USERS_MAX = 1_000
 OTHERS = "others"
-"""The name under which all users after the first USERS_MAX are counted."""
+"""The name for the users that have lost their tables to more recent ones, or have got none."""
 KEPT_MS = 25 * 60_000
 """The longest window of Hadoop's TopUserOpCounts."""
 STEP_COUNTS = 5_000
@@ -35,6 +35,9 @@ class MethodCounts:
 class UserCounts(dict[str, MethodCounts]):
     """The counts of one user, by the name of the method."""
 
+    connections = 0
+    """The number of open connections that count into this table."""
+
     def __missing__(self, method: str) -> MethodCounts:
         made = self[method] = MethodCounts()
         return made
@@ -45,6 +48,7 @@ class UserCounts(dict[str, MethodCounts]):
             total.calls += counts.calls
             total.failures += counts.failures
             total.nanos += counts.nanos
+            total.noted_calls += counts.noted_calls
 
 
 class NativeCounts:
@@ -81,11 +85,21 @@ class CallCounts:
         """The time of each tick, with the calls since the previous tick."""
 
     def of_user(self, user: str) -> UserCounts:
-        found = self._users.get(user)
+        """Returns a user's table. A caller that keeps it must raise its `connections`."""
+        found = self._users.pop(user, None)
         if found is None:
-            name = user if len(self._users) < USERS_MAX else OTHERS
-            found = self._users.setdefault(name, UserCounts())
+            if len(self._users) - (OTHERS in self._users) >= USERS_MAX and not self._make_room():
+                return self._users.setdefault(OTHERS, UserCounts())
+            found = UserCounts()
+        self._users[user] = found  # The most recent user comes last.
         return found
+
+    def _make_room(self) -> bool:
+        """Adds the least recent user without a connection to OTHERS, if there is such a user."""
+        idle = (name for name, one in self._users.items() if not one.connections and name != OTHERS)
+        if (name := next(idle, None)) is not None:
+            self._users.setdefault(OTHERS, UserCounts()).include(self._users.pop(name))
+        return name is not None
 
     def add(self, user: str, method: str, nanos: int, *, failed: bool) -> None:
         """Counts a call that did not arrive on a connection."""

@@ -104,6 +104,8 @@ class Peer:
         self._disconnect_listeners[key] = listener
 
     def disconnected(self) -> None:
+        if self.connection is not None and self.counts is not None:
+            self.counts.connections -= 1
         self.connection = None
         while self._long_calls:
             self._long_calls.popitem()[1].cancel()
@@ -151,6 +153,7 @@ class Peer:
         if self.connection is not None:
             self.connection.begin_calls()
         self.counts = self._server.counts.of_user(self._core.caller.user)
+        self.counts.connections += self.connection is not None
         return self.counts
 
     def defer(self, call: Call | HeldRun, count: int) -> None:

@@ -62,3 +62,18 @@ def test_calls_without_a_connection() -> None:
     counts.add("alice", "getListing", 7, failed=True)
     found = counts.methods()["getListing"]
     assert (found.calls, found.failures, found.nanos) == (2, 1, 12)
+
+
+def test_a_new_user_replaces_an_idle_one_but_not_a_connected_one() -> None:
+    counts = CallCounts()
+    connected = counts.of_user("connected")
+    connected.connections += 1
+    for number in range(2 * USERS_MAX):
+        called(counts, f"user{number}", "mkdirs", 1)
+    counts.tick(0)
+    called(counts, "new", "mkdirs", 300)
+    connected["mkdirs"].calls += 7
+    counts.tick(2 * SECOND_MS)
+    found = finished(counts.recent(2 * SECOND_MS, SECOND_MS))
+    assert found == {("new", "mkdirs"): 300, ("connected", "mkdirs"): 7}
+    assert counts.methods()["mkdirs"].calls == 2 * USERS_MAX + 307
