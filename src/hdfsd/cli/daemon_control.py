@@ -20,6 +20,7 @@ from hdfsd.base.errors import ConfigError
 from hdfsd.cli.shell_options import ShellOptions
 from hdfsd.io.java_properties import system_user
 from hdfsd.io.process.background_start import STARTED_DESCRIPTOR
+from hdfsd.io.process.logs import ROLLING_APPENDER
 from hdfsd.minicluster.processes import ProcessId
 
 RUNNING, DEAD, NOT_RUNNING = 0, 1, 3
@@ -102,8 +103,7 @@ def _process(pid_file: Path, command: str) -> ProcessId | None:
 def _start(options: ShellOptions, environment: dict[str, str], pid_file: Path, output: Path) -> int:
     command = options.rest[0]
     niceness = _number(environment, "HADOOP_NICENESS", os.nice(0))
-    if level := options.log_level or environment.get("HADOOP_DAEMON_ROOT_LOGGER"):
-        environment["HADOOP_ROOT_LOGGER"] = level
+    environment["HADOOP_ROOT_LOGGER"] = _root_logger(options.log_level, environment)
     for variable, path in (("HADOOP_PID_DIR", pid_file), ("HADOOP_LOG_DIR", output)):
         with suppress(OSError):
             path.parent.mkdir(parents=True, exist_ok=True)
@@ -133,6 +133,13 @@ def _start(options: ShellOptions, environment: dict[str, str], pid_file: Path, o
         return 0
     said = output.read_text("utf-8", "replace").strip().rpartition("\n")[2]
     raise ConfigError(f"the daemon has ended; see {output}: {said}")
+
+
+def _root_logger(option: str | None, environment: Mapping[str, str]) -> str:
+    """Returns the daemon's LEVEL,APPENDER. Its log rotates unless the site names an appender."""
+    level, _, appenders = environment.get("HADOOP_DAEMON_ROOT_LOGGER", "").partition(",")
+    general = environment.get("HADOOP_ROOT_LOGGER") or environment.get("HADOOP_LOGLEVEL", "")
+    return f"{option or level or general.partition(',')[0]},{appenders or ROLLING_APPENDER}"
 
 
 def _spawn(words: list[str], environment: Mapping[str, str], output: Path) -> tuple[int, int]:

@@ -65,7 +65,7 @@ def test_start_status_and_stop(unit: Unit) -> None:
     assert unit.ask("start --loglevel DEBUG journalnode", HADOOP_NICENESS="19").returncode == 0
     pid = int(unit.pid_file.read_text())
     assert (os.getsid(pid), os.getpriority(os.PRIO_PROCESS, pid)) == (pid, 19)
-    assert b"HADOOP_ROOT_LOGGER=DEBUG" in Path(f"/proc/{pid}/environ").read_bytes()
+    assert b"HADOOP_ROOT_LOGGER=DEBUG,RFA" in Path(f"/proc/{pid}/environ").read_bytes()
     wait_for("the JournalNode listens", lambda: is_listening(unit.port))
     assert unit.ask("status journalnode").returncode == 0
     again = unit.ask("start journalnode")

@@ -8,6 +8,7 @@ import os
 import socket
 import sys
 import threading
+from contextlib import suppress
 from datetime import UTC, datetime
 from stat import S_ISREG
 from types import TracebackType
@@ -22,6 +23,8 @@ log = logging.getLogger(__name__)
 FORMAT = "%(asctime)s %(levelname)s %(name)s: %(message)s"
 FORMAT_VARIABLE = "HDFSD_LOG_FORMAT"
 STANDARD_OUTPUTS = (1, 2)
+ROLLING_APPENDER, BYTES_MAX, BACKUPS_MAX = "RFA", 256 << 20, 20
+"""The name of the appender with which Hadoop's daemons rotate their logs, and its limits."""
 
 _files: dict[int, str] = {}
 """The log files that this process writes, by descriptor."""
@@ -48,6 +51,19 @@ class _JsonFormatter(logging.Formatter):
             more["stack"] = record.stack_info
         moment = datetime.fromtimestamp(record.created, UTC)
         return _json_line(moment, record.levelname, record.name, record.getMessage(), **more)
+
+
+class _RollingHandler(logging.FileHandler):
+    """A handler that rotates its file by size. Unlike that of the standard library, it keeps its
+    descriptor, which `reopen_logs` needs."""
+
+    def flush(self) -> None:
+        super().flush()
+        with suppress(OSError):  # The log then goes on in the same file.
+            if self.stream is not None and os.fstat(self.stream.fileno()).st_size >= BYTES_MAX:
+                if _path_of(self.stream.fileno()) == os.path.realpath(self.baseFilename):
+                    rotate(self.baseFilename, BACKUPS_MAX)
+                _reopen(self.stream.fileno(), self.baseFilename)
 
 
 def _json_line(moment: datetime, level: str, logger: str, message: str, **more: str) -> str:
@@ -106,9 +122,11 @@ def log_to_directory(daemon: str) -> str | None:
     who = os.environ.get("HADOOP_IDENT_STRING") or system_user()
     name = os.environ.get("HADOOP_LOGFILE") or f"hadoop-{who}-{daemon}-{socket.gethostname()}.log"
     path = os.path.abspath(os.path.join(directory, name))
+    appenders = map(str.strip, os.environ.get("HADOOP_ROOT_LOGGER", "").upper().split(",")[1:])
+    kind = _RollingHandler if ROLLING_APPENDER in appenders else logging.FileHandler
     try:
         os.makedirs(directory, exist_ok=True)
-        handler = logging.FileHandler(path, encoding="utf-8", errors="backslashreplace")
+        handler = kind(path, encoding="utf-8", errors="backslashreplace")
     except OSError as error:
         raise ConfigError(f"HADOOP_LOG_DIR: {path} can't be written: {error.strerror}") from error
     _log_to(handler, logging.root.level)
@@ -135,7 +153,7 @@ def copy_to_log(lines: str) -> None:
             handler.acquire()
             try:
                 handler.stream.write(lines)
-                handler.stream.flush()
+                handler.flush()
             finally:
                 handler.release()
 
@@ -154,12 +172,26 @@ def reopen_logs() -> None:
     """Continues in new files after the log files were renamed (logrotate)."""
     for descriptor, path in _files.items():
         try:
-            new = open_log(path)
+            _reopen(descriptor, path)
         except OSError as error:
             log.error("%s can't be opened again: %s", path, error.strerror)
-            continue
-        os.dup2(new, descriptor, inheritable=descriptor in STANDARD_OUTPUTS)
-        os.close(new)
+
+
+def _reopen(descriptor: int, path: str) -> None:
+    new = open_log(path)
+    os.dup2(new, descriptor, inheritable=descriptor in STANDARD_OUTPUTS)
+    os.close(new)
+
+
+def rotate(path: str, backups_max: int) -> None:
+    """Renames a log to PATH.1, and each older one to the next number. Raises OSError."""
+    for number in range(backups_max, 1, -1):
+        with suppress(FileNotFoundError):
+            os.replace(f"{path}.{number - 1}", f"{path}.{number}")
+    if backups_max:
+        os.replace(path, f"{path}.1")
+    else:
+        os.unlink(path)
 
 
 def open_log(path: str) -> int:

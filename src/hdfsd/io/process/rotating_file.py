@@ -8,9 +8,8 @@ from __future__ import annotations
 import fcntl
 import os
 from collections.abc import Sequence
-from contextlib import suppress
 
-from hdfsd.io.process.logs import open_log
+from hdfsd.io.process.logs import open_log, rotate
 
 CHUNKS_MAX = 1024
 """The most buffers that one writev accepts (IOV_MAX)."""
@@ -60,18 +59,9 @@ class RotatingFile:
         fcntl.flock(self._descriptor, fcntl.LOCK_EX)
         try:
             if self._size() is not None:
-                self._rotate()
+                rotate(self._path, self._backups_max)
         finally:
             fcntl.flock(self._descriptor, fcntl.LOCK_UN)
         former, self._descriptor = self._descriptor, open_log(self._path)
         self._identity, self._ends_within_line = os.fstat(self._descriptor), False
         os.close(former)
-
-    def _rotate(self) -> None:
-        for number in range(self._backups_max, 1, -1):
-            with suppress(FileNotFoundError):
-                os.replace(f"{self._path}.{number - 1}", f"{self._path}.{number}")
-        if self._backups_max:
-            os.replace(self._path, f"{self._path}.1")
-        else:
-            os.unlink(self._path)

@@ -163,3 +163,19 @@ def test_an_unknown_format_is_named(
     monkeypatch.setenv("HDFSD_LOG_FORMAT", "xml")
     set_up_logging()
     assert "HDFSD_LOG_FORMAT='xml' is ignored: write text or json" in capsys.readouterr().err
+
+
+def test_the_rolling_appender_keeps_the_newest_files(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    variables = {"LOG_DIR": str(tmp_path), "LOGFILE": "log", "ROOT_LOGGER": "INFO,RFA"}
+    for name, value in variables.items():
+        monkeypatch.setenv(f"HADOOP_{name}", value)
+    monkeypatch.setattr(logs, "BYTES_MAX", 200)
+    monkeypatch.setattr(logs, "BACKUPS_MAX", 2)
+    log_to_directory("namenode")
+    for number in range(7):
+        log.error("%100d", number)
+        reopen_logs()
+    found = {one.name: one.read_text().split()[4::5] for one in tmp_path.iterdir()}
+    assert found == {"log": ["6"], "log.1": ["4", "5"], "log.2": ["2", "3"]}
