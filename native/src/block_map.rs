@@ -3,7 +3,7 @@
 use pyo3::prelude::*;
 
 use crate::column::Column;
-use crate::objects::Object;
+use crate::objects::{Object, call};
 use crate::outcome::{Outcome, present, require};
 use crate::tree::{Row, SideTable};
 
@@ -13,6 +13,8 @@ const PAGE_BITS: u32 = 10;
 
 pub struct BlockMap<'py> {
     pages: SideTable<'py>,
+    /// Python's `IdIndex`, which also finds the ids that are in no page.
+    index: Object<'py>,
     pub stamps: Column<'py, i64>,
     pub lengths: Column<'py, i64>,
     pub states: Column<'py, u8>,
@@ -27,9 +29,11 @@ pub struct BlockMap<'py> {
 impl<'py> BlockMap<'py> {
     /// Creates the view from the result of Python's `BlockMap.tables`.
     pub fn of(tables: &Object<'py>) -> PyResult<Self> {
-        let (pages, stamps, lengths, states, slots, extra, corrupt, open) = tables.extract()?;
+        let (pages, stamps, lengths, states, slots, extra, corrupt, open, index) =
+            tables.extract()?;
         Ok(Self {
             pages: SideTable(pages),
+            index,
             stamps: Column::of(stamps)?,
             lengths: Column::of(lengths)?,
             states: Column::of(states)?,
@@ -41,8 +45,15 @@ impl<'py> BlockMap<'py> {
     /// Returns the row of a block. Declines a block that is unknown or unusual, or has a random id.
     pub fn row(&self, block_id: i64) -> Outcome<Row> {
         let id = present(usize::try_from(block_id).ok())?;
-        let page = Column::<i32>::of(present(self.pages.get(id >> PAGE_BITS)?)?)?;
-        let row = present(usize::try_from(page.get(id % page.len()) - 1).ok())?;
+        let mut found = 0;
+        if let Some(page) = self.pages.get(id >> PAGE_BITS)? {
+            let page = Column::<i32>::of(page)?;
+            found = page.get(id % page.len());
+        }
+        if found == 0 {
+            found = call!(self.index, get(id)).extract()?;
+        }
+        let row = present(usize::try_from(found - 1).ok())?;
         for table in &self.unusual {
             require(!table.has(row)?)?;
         }

@@ -40,7 +40,15 @@ def add(manager: BlockManager, columns: BlockColumns) -> None:
     )
     # The pages contain row + 1.
     numbers = np.arange(rows.start + 1, rows.stop + 1, dtype=np.int32)
-    added = set_rows(columns.ids, numbers, PAGE_BITS, blocks.page, blocks.extended_page, 0)
+    added = set_rows(
+        columns.ids,
+        numbers,
+        PAGE_BITS,
+        blocks.page,
+        blocks.extended_page,
+        0,
+        scattered=blocks.sequential.scattered,
+    )
     ensure("B1", added, "a block is in the map already, or belongs to two files")
     newest = BlockId(int(columns.ids.max())), 0, GenStamp(int(columns.stamps.max()))
     manager.edits.note_block(Block(*newest))

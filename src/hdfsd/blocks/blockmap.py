@@ -20,6 +20,7 @@ from enum import Enum, IntEnum
 from functools import cache
 
 from hdfsd.base import native
+from hdfsd.base.containers.id_index import IdIndex
 from hdfsd.base.errors import ensure
 from hdfsd.base.ids import FIRST_BLOCK_ID, Block, BlockId, GenStamp, InodeId
 from hdfsd.blocks.datanodes import DataNode, Storage
@@ -32,8 +33,7 @@ WIDTH = 3
 PAGE_BITS = 10
 PAGE_MASK = (1 << PAGE_BITS) - 1
 SEQUENTIAL_END = FIRST_BLOCK_ID + (1 << 40)
-"""The end of the sequential ids. They are dense and are looked up in pages; older, random ids are
-looked up in a dict."""
+"""The end of the sequential ids. Older, random ids are looked up in a dict."""
 NO_ROW = -1
 SAFE = 0x80
 """A flag in the column of states: the block is complete and has enough replicas to count towards
@@ -202,8 +202,9 @@ class BlockMap:
         empty. Empty slots come last in their row."""
         self._extra: dict[int, list[int]] = {}
         self._free: list[int] = []
-        self._pages: dict[int, array[int]] = {}
-        self._page_counts: dict[int, int] = {}
+        self.sequential = IdIndex(PAGE_BITS, empty=0)
+        """The row + 1 of each block with a sequential id."""
+        self._pages = self.sequential.pages
         self._others: dict[int, int] = {}
         self.layouts: dict[int, Layout] = {}
         """The layout of each block group, by row."""
@@ -243,16 +244,16 @@ class BlockMap:
     def row(self, block_id: int) -> int:
         """Returns the row of a block, or NO_ROW if the block is not in the map."""
         if FIRST_BLOCK_ID <= block_id < SEQUENTIAL_END:
-            page = self._pages.get(block_id >> PAGE_BITS)
-            return page[block_id & PAGE_MASK] - 1 if page is not None else NO_ROW
+            page = self._pages.get(block_id >> PAGE_BITS)  # Most blocks are found without a call.
+            found = 0 if page is None else page[block_id & PAGE_MASK]
+            return (found or self.sequential.get(block_id)) - 1
         return self._others.get(block_id, NO_ROW)
 
     def replica_row(self, block_id: int) -> int:
         """Works like `row`, but also finds the units of groups. An old block with a random id may
         lie within a group's range of ids, so an exact match takes precedence."""
         if FIRST_BLOCK_ID <= block_id < SEQUENTIAL_END:
-            page = self._pages.get(block_id >> PAGE_BITS)
-            return page[block_id & PAGE_MASK] - 1 if page is not None else NO_ROW
+            return self.sequential.get(block_id) - 1
         row = self._others.get(block_id, NO_ROW)
         if row != NO_ROW and row not in self.layouts:
             return row
@@ -392,7 +393,7 @@ class BlockMap:
         if not FIRST_BLOCK_ID <= block_id < SEQUENTIAL_END:
             self._others[block_id] = row
             return
-        self.extended_page(block_id >> PAGE_BITS, 1)[block_id & PAGE_MASK] = row + 1
+        self.sequential.put(block_id, row + 1)
 
     def page(self, number: int) -> array[int] | None:
         """Returns a page, which holds row + 1 for each id from `number << PAGE_BITS` on, and 0 for
@@ -402,23 +403,13 @@ class BlockMap:
     def extended_page(self, number: int, added: int) -> array[int]:
         """Returns a page, which is created if necessary, and counts `added` new ids in it. The
         caller must then enter their rows."""
-        page = self._pages.get(number)
-        if page is None:
-            page = self._pages[number] = array("i", bytes(4 << PAGE_BITS))
-            self._page_counts[number] = 0
-        self._page_counts[number] += added
-        return page
+        return self.sequential.extended_page(number, added)
 
     def _unindex(self, block_id: int) -> None:
         if not FIRST_BLOCK_ID <= block_id < SEQUENTIAL_END:
             del self._others[block_id]
             return
-        number = block_id >> PAGE_BITS
-        self._page_counts[number] -= 1
-        if self._page_counts[number]:
-            self._pages[number][block_id & PAGE_MASK] = 0
-        else:
-            del self._pages[number], self._page_counts[number]
+        self.sequential.delete(block_id)
 
     # --- groups --------------------------------------------------------------------------------
 
@@ -504,7 +495,7 @@ class BlockMap:
     def tables(self) -> tuple[object, ...]:
         """Returns the tables that the native extension works on (native/src/block_map.rs)."""
         columns = (self._stamps, self._lengths, self._states, self._slots)
-        return self._pages, *columns, self._extra, self.corrupt, self.open
+        return self._pages, *columns, self._extra, self.corrupt, self.open, self.sequential
 
     def block(self, row: int) -> Block:
         return Block(self.block_id(row), self._lengths[row], self.gen_stamp(row))

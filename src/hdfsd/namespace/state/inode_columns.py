@@ -38,14 +38,15 @@ class InodeColumns:
 
 def indexed_rows(ns: Namespace) -> Iterator[NDArray[np.int64]]:
     """Yields the rows of the index by ascending id, in batches."""
-    pages = [page for _, page in sorted(ns.index.pages.items())]
     waiting = np.zeros(0, np.int64)
-    for page in pages:
-        rows = np.frombuffer(page, np.int32)
+    for run in ns.index.runs():
+        rows = np.frombuffer(run, np.int32)
         waiting = np.concatenate((waiting, rows[rows != NO_ROW]))
-        if len(waiting) >= BATCH_ROWS or page is pages[-1]:
+        if len(waiting) >= BATCH_ROWS:
             yield waiting
             waiting = waiting[:0]
+    if len(waiting):
+        yield waiting
 
 
 def restore(ns: Namespace, columns: InodeColumns) -> bool:
@@ -55,7 +56,13 @@ def restore(ns: Namespace, columns: InodeColumns) -> bool:
     rows = np.arange(len(ns.ids), len(ns.ids) + len(used), dtype=np.int32)
     pages = ns.index
     if not set_rows(
-        columns.ids[used], rows[used], PAGE_BITS, pages.pages.get, pages.extended_page, NO_ROW
+        columns.ids[used],
+        rows[used],
+        PAGE_BITS,
+        pages.pages.get,
+        pages.extended_page,
+        NO_ROW,
+        scattered=pages.scattered,
     ):
         return False
     ns.names.extend(columns.names)

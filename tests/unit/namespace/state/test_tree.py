@@ -39,9 +39,9 @@ def test_rows_and_pages_of_ids_are_given_back(world: Any) -> None:
     assert len(ns.ids) <= rows + 21
     ns.last_inode_id = InodeId(ns.last_inode_id + 100_000)
     world.mkdir("/far")
-    assert len(ns.index.pages) == 2
+    assert (len(ns.index.pages), len(list(ns.index.runs()))) == (1, 2)
     world.do(mutate.delete, "/far", True)
-    assert len(ns.index.pages) == 1
+    assert len(list(ns.index.runs())) == 1
 
 
 def test_the_directory_cache_forgets_renamed_and_deleted_trees(world: Any) -> None:

@@ -1,0 +1,87 @@
+"""Core. An index of sequential ids whose memory follows the number of ids that are still in use.
+
+New ids are consecutive, so they lie in pages, which are arrays with a slot for each id. Most files
+are deleted sooner or later. A page that has become thin is therefore dissolved into `scattered`,
+which is slower but has no gaps. An id is either in its page or in `scattered`.
+"""
+
+from __future__ import annotations
+
+from array import array
+from collections.abc import Iterator
+
+from hdfsd.base.containers.sorted_ids import SortedIds
+
+THIN_BITS = 3
+"""A page is thin when less than an eighth of it is used. So an id costs at most 32 bytes."""
+_ID_END = 1 << 63
+
+
+class IdIndex:
+    def __init__(self, page_bits: int, empty: int) -> None:
+        """`empty` is the value of an unused id."""
+        self.pages: dict[int, array[int]] = {}
+        self.scattered = SortedIds()
+        self._bits, self._mask, self._empty = page_bits, (1 << page_bits) - 1, empty
+        self._empty_page = array("i", [empty]) * (1 << page_bits)
+        self._used: dict[int, int] = {}
+        self._used_min = 1 << (page_bits - THIN_BITS)
+        self._filling: int | None = None
+        """The number of the page that was created last. It stays even while it is thin."""
+        self._last_added: int | None = None
+
+    def get(self, key: int) -> int:
+        value = self.pages.get(key >> self._bits, self._empty_page)[key & self._mask]
+        return self.scattered.get(key, value) if value == self._empty else value
+
+    def put(self, key: int, value: int) -> None:
+        """Adds a new id. Only an id that follows the previous one starts a page."""
+        number = key >> self._bits
+        if number in self.pages or self._last_added in (None, key - 1):
+            self.extended_page(number, 1)[key & self._mask] = value
+        else:
+            self.scattered.add_all((key,), (value,))
+        self._last_added = key
+
+    def extended_page(self, number: int, added: int) -> array[int]:
+        """Returns a page, in which the caller must set `added` new ids before any other call."""
+        page = self.pages.get(number)
+        if page is None:
+            former, self._filling = self._filling, number
+            if former in self._used and self._used[former] < self._used_min:
+                self._dissolve(former)
+            page = self.pages[number] = self._empty_page[:]
+            self._used[number] = 0
+        self._used[number] += added
+        return page
+
+    def delete(self, key: int) -> None:
+        """Removes an id. Raises KeyError if it is not there."""
+        number, slot = key >> self._bits, key & self._mask
+        page = self.pages.get(number, self._empty_page)
+        if page[slot] == self._empty:
+            self.scattered.remove(key)
+            return
+        page[slot] = self._empty
+        used = self._used[number] = self._used[number] - 1
+        if used < self._used_min and (number != self._filling or not used):
+            self._dissolve(number)
+
+    def _dissolve(self, number: int) -> None:
+        page, first, empty = self.pages.pop(number), number << self._bits, self._empty
+        if self._used.pop(number):
+            keys = [key for key, value in enumerate(page, first) if value != empty]
+            self.scattered.add_all(keys, [page[key - first] for key in keys])
+
+    def runs(self) -> Iterator[array[int]]:
+        """Yields all values by ascending id, in arrays that may also contain the empty value."""
+        end = -_ID_END
+        for number, page in sorted(self.pages.items()):
+            first, merged = number << self._bits, page[:]
+            yield from (values for _, values in self.scattered.between(end, first))
+            end = first + len(page)
+            for keys, values in self.scattered.between(first, end):
+                for key, value in zip(keys, values, strict=True):
+                    merged[key - first] = value
+            yield merged
+        yield from (values for _, values in self.scattered.between(end, _ID_END))
