@@ -50,6 +50,11 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations: {summary: "{{ $labels.instance }} has hardly any space for edits: it will store no more."}
+      - alert: HdfsdCertificateExpires
+        expr: hdfsd_certificate_expiry_time_seconds - time() < 30 * 86400
+        for: 1h
+        labels: {severity: warning}
+        annotations: {summary: "The certificate of {{ $labels.instance }} expires within 30 days."}
       - alert: HdfsdMissingBlocks
         expr: hdfsd_namenode_blocks{state="missing"} > 0
         for: 5m

@@ -21,6 +21,7 @@ from hdfsd.io.files.shared_files import RealSharedFiles
 from hdfsd.io.http.server_and_client import RealHttpClient, RealHttpServer
 from hdfsd.io.network import TcpNetwork
 from hdfsd.io.process.diagnostics import RealDiagnostics
+from hdfsd.io.process.process_figures import this_process
 from hdfsd.io.randomness import RealDice
 from hdfsd.io.security.group_mapping import cached_groups
 from hdfsd.io.security.login import RealLogin, client_login, keytab_login
@@ -111,6 +112,7 @@ def ports_with_conf_page(
     trusted, own = ClientTls(conf), None
     if any(isinstance(address, TlsAddress) for address in addresses):
         own = server_tls(conf, server)
+    this_process().certificate_end_ms = own.certificate_end_ms if own else lambda: None
     if own is not None and isinstance(addresses[0], TlsAddress):
         trusted.context("")  # The other daemons need TLS too, so a bad trust store must fail now.
     pages = DaemonPages(conf, RealDiagnostics(), cached_groups(conf).of, readiness_now)

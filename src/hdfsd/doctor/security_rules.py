@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 
-from hdfsd.doctor.description import Cluster, Reply
+from hdfsd.config.fields import DAY_MS
+from hdfsd.doctor.description import Cluster, Page, Reply, number
 from hdfsd.doctor.findings import Finding, critical, warning
 from hdfsd.security.kerberos.causes import Cause, cause_of
 
@@ -15,6 +16,7 @@ OF_CERTIFICATES = frozenset(
 )
 """The causes that concern only web pages."""
 NAMES_MAX = 5
+WARNING_DAYS, CRITICAL_DAYS = 30, 7
 
 
 def authentication_failed(cluster: Cluster) -> Iterator[Finding]:
@@ -32,9 +34,28 @@ def authentication_failed(cluster: Cluster) -> Iterator[Finding]:
         if cause in OF_THE_USER:
             yield warning("your login", problem, cause.cure)
         else:
-            more = f" and {len(replies) - NAMES_MAX} more" * (len(replies) > NAMES_MAX)
             finding = warning if cause in OF_CERTIFICATES else critical
-            yield finding(", ".join([*replies][:NAMES_MAX]) + more, problem, cause.cure)
+            yield finding(_some_of([*replies]), problem, cause.cure)
+
+
+def certificate_expires(cluster: Cluster) -> Iterator[Finding]:
+    """Reports the certificates that running daemons present, grouped by their last day."""
+    names: dict[int, list[str]] = {}
+    for name, reply in cluster.replies():
+        if isinstance(reply.value, Page):
+            if end_ms := number(reply.value.bean("hdfsd:type=Certificate"), "NotAfter"):
+                names.setdefault(max(0, end_ms - cluster.wall_ms) // DAY_MS + 1, []).append(name)
+    for days in sorted(days for days in names if days <= WARNING_DAYS):
+        yield (critical if days <= CRITICAL_DAYS else warning)(
+            _some_of(names[days]),
+            f"the certificate expires within {days} day(s); checkpoints and WebHDFS then fail",
+            "put a new certificate into the key store (docs/operators/tls.md)",
+        )
+
+
+def _some_of(names: Sequence[str]) -> str:
+    more = f" and {len(names) - NAMES_MAX} more" * (len(names) > NAMES_MAX)
+    return ", ".join(names[:NAMES_MAX]) + more
 
 
 def lacks_ticket(reply: Reply[object]) -> bool:
@@ -61,4 +82,4 @@ def _without_cure(text: str, cause: Cause) -> str:
     return text.replace(f": {cause.cure}", "").removesuffix(f"; {cause.cure}")
 
 
-RULES = (keytab_unusable, authentication_failed, doubtful_access_rule)
+RULES = (keytab_unusable, authentication_failed, certificate_expires, doubtful_access_rule)

@@ -47,6 +47,8 @@ class ProcessFigures:
     architecture: str
     python: str
     """The implementation and version, such as `CPython 3.11.7`."""
+    certificate_end_ms: int | None = None
+    """The time at which the web server's certificate expires, or None without TLS."""
 
 
 class Process(Protocol):

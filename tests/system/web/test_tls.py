@@ -4,8 +4,11 @@ makes."""
 from __future__ import annotations
 
 import json
+import ssl
 import subprocess
 from collections.abc import Callable
+from contextlib import closing
+from http.client import HTTPSConnection
 from pathlib import Path
 from typing import Any
 
@@ -15,6 +18,7 @@ from tests.support.real.deployments import defined
 from tests.support.real.mini_cluster import MiniCluster, StartCluster
 from tests.support.real.ports import HOST
 from tests.support.waiting import wait_for
+from tests.system import monitoring_files
 from tests.system.tls_page import make_certificates
 
 pytestmark = pytest.mark.system
@@ -59,6 +63,20 @@ def test_curl_reaches_every_daemon_with_tls_only(cluster: MiniCluster, certifica
     for address in addresses:
         assert beans(f"https://{address}")
         assert beans(f"http://{address}") is None
+
+
+def test_every_daemon_shows_the_end_of_its_certificate(
+    cluster: MiniCluster, certificates: Path
+) -> None:
+    trusted = ssl.create_default_context(cafile=certificates / "ca.pem")
+    metric = "hdfsd_certificate_expiry_time_seconds"
+    assert metric in " ".join(monitoring_files.alert_queries())
+    for address in (row["http"] for row in cluster.status() if row["http"]):
+        with closing(HTTPSConnection(address, context=trusted)) as connection:
+            connection.request("GET", "/metrics")
+            end_s = ssl.cert_time_to_seconds(connection.sock.getpeercert()["notAfter"])
+            page = connection.getresponse().read().decode()
+        assert float(page.partition(f"\n{metric} ")[2].split()[0]) == end_s
 
 
 def test_the_tools_use_it(cluster: MiniCluster, tmp_path: Path) -> None:

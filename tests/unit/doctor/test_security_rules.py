@@ -29,12 +29,25 @@ def told(message: str) -> KerberosFailed:
     return KerberosFailed(explained("can't log in", message))
 
 
+def with_certificate(days: float) -> Cluster:
+    page = next(HEALTHY.namenodes()).page
+    bean = {"hdfsd:type=Certificate": {"NotAfter": HEALTHY.wall_ms + int(days * 86_400_000)}}
+    longer = replace(page.value, beans={**page.value.beans, **bean})
+    return namenode_with(HEALTHY, 0, page=replace(page, value=longer))
+
+
+@pytest.mark.parametrize(("days", "found"), [(31, []), (8, ["WARNING"]), (1, ["CRITICAL"])])
+def test_a_certificate_gets_more_urgent(days: int, found: list[str]) -> None:
+    assert [one.severity.name for one in diagnose(with_certificate(days))] == found
+
+
 KEYTABS = {"NameNode nn1": Cause.OTHER_HOST.told("can't log in", "the keytab has nn/b@R")}
 CASES: Mapping[str, Case] = {
     "authentication-failed": (
         failing(told("Clock skew too great"), "status", "datanodes", "page"),
         "nn1, nn2: can't log in: the clocks of the client, the server and the KDC differ too much",
     ),
+    "certificate-expires": (with_certificate(29.5), "nn1: the certificate expires within 30 day"),
     "doubtful-access-rule": (
         replace(HEALTHY, machine=replace(HEALTHY.machine, doubtful_rules=["k is no rule"])),
         "k is no rule",

@@ -8,6 +8,7 @@ import platform
 import resource
 import socket
 import time
+from collections.abc import Callable
 from functools import cache
 from pathlib import Path
 from typing import Any
@@ -32,6 +33,7 @@ class RealProcess:
         self._started_wall_ms = time.time_ns() // 1_000_000 - _age_ms()
         self._collected_ns = [0] * GENERATIONS
         self._began_ns = 0
+        self.certificate_end_ms: Callable[[], int | None] = lambda: None
         gc.callbacks.append(self._measure)
 
     def _measure(self, phase: str, info: dict[str, Any]) -> None:
@@ -67,6 +69,7 @@ class RealProcess:
             processors=os.cpu_count() or 1,
             system=system.sysname,
             system_version=system.release,
+            certificate_end_ms=self.certificate_end_ms(),
             architecture=system.machine,
             python=f"{platform.python_implementation()} {platform.python_version()}",
         )

@@ -34,11 +34,17 @@ EXPIRES_SOON = timedelta(days=30)
 VERSION_OF = {"TLSv1.2": ssl.TLSVersion.TLSv1_2, "TLSv1.3": ssl.TLSVersion.TLSv1_3}
 
 
-def server_context(settings: ServerTlsSettings) -> ssl.SSLContext:
+class ServerContext(ssl.SSLContext):
+    certificate_end: datetime
+
+
+def server_context(settings: ServerTlsSettings) -> ServerContext:
     """Builds a server's TLS context. Raises ConfigError, which names the key and the file, if a
     store is unusable or the certificate has expired."""
-    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-    _check_validity(settings.keystore, _load_own(context, settings.keystore))
+    context = ServerContext(ssl.PROTOCOL_TLS_SERVER)
+    certificate = _load_own(context, settings.keystore)
+    _check_validity(settings.keystore, certificate)
+    context.certificate_end = _validity(settings.keystore, certificate)[1]
     if settings.truststore is not None:
         _trust(context, settings.truststore)
         context.verify_mode = ssl.CERT_REQUIRED

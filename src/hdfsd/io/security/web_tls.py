@@ -85,6 +85,10 @@ class CurrentContext(ssl.SSLContext):
         made: ssl.SSLObject = self.newest.value.wrap_bio(*arguments, **options)
         return made
 
+    def certificate_end_ms(self) -> int:
+        """Returns when the certificate in use expires, in milliseconds since 1970."""
+        return int(self.newest.value.certificate_end.timestamp()) * 1000
+
     async def follow_stores(self) -> None:
         """Uses changed key stores for new connections, until it is cancelled."""
         while self.newest.reload_s:

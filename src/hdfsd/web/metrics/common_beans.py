@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 
 from prometheus_client import ProcessCollector
+from prometheus_client.core import GaugeMetricFamily, Metric
+from prometheus_client.registry import Collector
 
 from hdfsd.ports.clock import Clock
 from hdfsd.ports.process_figures import Process
@@ -13,6 +15,23 @@ from hdfsd.web.metrics.beans import Bean
 from hdfsd.web.metrics.process_beans import process_beans
 from hdfsd.web.metrics.rpc_beans import RpcBeans
 from hdfsd.web.metrics.rpc_metrics import RpcMetrics
+
+
+class _Certificate(Collector):
+    """The end of the certificate that the web server presents now."""
+
+    def __init__(self, process: Process) -> None:
+        self._process = process
+
+    def attributes(self) -> dict[str, int]:
+        return {"NotAfter": self._process.figures().certificate_end_ms or 0}
+
+    def collect(self) -> Iterator[Metric]:
+        yield GaugeMetricFamily(
+            "hdfsd_certificate_expiry_time_seconds",
+            "The time at which the web server's certificate expires, since 1970",
+            value=self.attributes()["NotAfter"] / 1000,
+        )
 
 
 class CommonBeans:
@@ -34,11 +53,18 @@ class CommonBeans:
         """Whether the daemon runs with Kerberos."""
         self.servers = servers
         self._rpc = RpcBeans(service, servers, clock)
-        self.host_name = process.figures().host_name
-        self.collectors = (RpcMetrics(servers), ProcessCollector(registry=None))
+        figures = process.figures()
+        self.host_name = figures.host_name
+        self._certificates = [_Certificate(process)] if figures.certificate_end_ms else []
+        self.collectors = (
+            RpcMetrics(servers),
+            ProcessCollector(registry=None),
+            *self._certificates,
+        )
 
     def __call__(self) -> list[Bean]:
-        return [*self._rpc(), *process_beans(self._service, self._process.figures)]
+        own = [Bean("hdfsd:type=Certificate", one.attributes) for one in self._certificates]
+        return [*self._rpc(), *process_beans(self._service, self._process.figures), *own]
 
     @property
     def threads(self) -> int:
