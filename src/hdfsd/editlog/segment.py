@@ -114,7 +114,8 @@ def scan(data: bytes, where: str, last_txid_max: int | None = None) -> Scan:
             elif txid != last_txid + 1:
                 raise CorruptData(where, offset, f"txid {txid} instead of {last_txid + 1}")
         except CorruptData as error:
-            damage = error
+            # The error's traceback would keep `data` in memory until a garbage collection.
+            damage = CorruptData(error.where, error.offset, error.cause)
             break
         last_txid, offset = txid, end
     if first_txid is None:

@@ -93,12 +93,13 @@ def test_the_extension_and_python_process_a_report_alike(
     assert with_extension == history(worlds, seed)
 
 
+@pytest.mark.parametrize("step", [1, 1000], ids=["dense ids", "sparse ids"])
 def test_the_extension_takes_a_whole_ordinary_report(
-    worlds: Any, monkeypatch: pytest.MonkeyPatch
+    worlds: Any, monkeypatch: pytest.MonkeyPatch, step: int
 ) -> None:
     world = worlds(active=False)
     world.add_node("a", report=False)
-    written = [world.add_block(number) for number in range(BLOCKS)]
+    written = [world.add_block(number * step) for number in range(BLOCKS)]
     monkeypatch.delattr(reconcile.Reconciler, "_is_known")
     world.full_report("a", written)
     blocks: BlockMap = world.manager.blocks

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import struct
+import tracemalloc
 from dataclasses import replace
 from zlib import crc32
 
@@ -151,3 +152,15 @@ def test_a_scan_in_pieces_equals_a_whole_one(piece_bytes: int) -> None:
     for data in (whole[:end] + tail for end in range(8, len(whole) + 1) for tail in tails):
         found = segment.scan_in_pieces(lambda at, n, d=data: d[at : at + n], "f", piece_bytes)
         assert essence(found) == essence(segment.scan(data, "f"))
+
+
+def test_a_scan_in_pieces_keeps_no_earlier_piece() -> None:
+    data = segment.header() + b"".join(map(segment.empty_frames, range(1, 20_000, 2)))
+    tracemalloc.start()
+    try:
+        found = segment.scan_in_pieces(lambda at, size: data[at : at + size], "f", 10_000)
+        _, peak = tracemalloc.get_traced_memory()
+    finally:
+        tracemalloc.stop()
+    assert (found.last_txid, found.damage) == (20_000, None)
+    assert peak < len(data) / 2
