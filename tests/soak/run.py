@@ -113,6 +113,9 @@ def main(arguments: Sequence[str]) -> int:
         print(f"{outcome.target}: {verdict} in {outcome.seconds:.0f} s")
         print("".join(f"  {line}\n" for line in outcome.covered), end="")
     print(repeat)
+    lines = "\n".join(line for outcome in outcomes for line in outcome.covered)
+    left_out = sum(map(int, re.findall(r"(\d+) skipped", lines)))
+    print(f"{left_out} tests were left out, for lack of time or of a program.")
     return 0 if all(outcome.has_passed for outcome in outcomes) else 1
 
 

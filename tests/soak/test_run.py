@@ -20,7 +20,8 @@ def test_all_campaigns_run_and_are_summed_up(
     tmp_path: Path, capsys: pytest.CaptureFixture[str], failing: str, code: int
 ) -> None:
     make = tmp_path / "make"
-    make.write_text(f'#!/bin/sh\necho "7 of 7 seeds hold, $*"\ntest "$1" != {failing}\n')
+    output = "7 of 7 seeds hold, $*\n= 4 passed, 3 skipped in 1.5s ="
+    make.write_text(f'#!/bin/sh\necho "{output}"\ntest "$1" != {failing}\n')
     make.chmod(0o755)
     assert run.main(["--minutes", "45", "--seed", "12", "--make", str(make)]) == code
     summary = capsys.readouterr().out.partition("have covered this:")[2]
@@ -29,6 +30,7 @@ def test_all_campaigns_run_and_are_summed_up(
     (seconds,) = re.findall(r"chaos CHAOS=(\d+) SEED=12", summary)
     assert int(seconds) == pytest.approx(45 * 60 * share / 2, abs=1)
     assert ("fuzz: FAILED" in summary) == bool(code)
+    assert summary.splitlines()[-1].startswith(f"{3 * len(run.CAMPAIGNS)} tests were left out")
 
 
 def test_every_campaign_is_a_target() -> None:
