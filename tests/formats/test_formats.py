@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import hashlib
 import json
+import shutil
 import time
 from collections import Counter
 from collections.abc import Callable, Iterator
@@ -27,6 +28,7 @@ from hdfsd.namespace.apply import apply
 from hdfsd.namespace.state.inode import Permission
 from hdfsd.namespace.state.tree import Namespace
 from hdfsd.ports.coordination import Breadcrumb
+from tests.formats import copies
 from tests.formats.features import ARCHIVE, FILES, POLICY, PORT_BASE
 from tests.support.archives import unpack
 from tests.support.image_records import records
@@ -144,6 +146,30 @@ def test_striped_files_zones_and_a_changed_journal_open(
     assert len(json.loads(cluster.must("journal", "members", "--json"))["members"]) == 3
     fs.pipe_file("/zone/striped/new", b"new")
     assert fs.cat_file("/zone/striped/new") == b"new"
+
+
+@pytest.mark.system
+@pytest.mark.parametrize("backup", copies.BACKUPS)
+@pytest.mark.parametrize(
+    "archive", sorted(HERE.glob(f"*/{copies.ARCHIVE}")), ids=lambda p: p.parent.name
+)
+def test_a_backup_is_restored_and_its_mirror_continues(
+    archive: Path, backup: str, tmp_path: Path, start_own_cluster: Callable[..., Any]
+) -> None:
+    unpack(archive, tmp_path)
+    cluster = start_own_cluster("--port-base", str(cluster_ports(40)[0]), directory=tmp_path)
+    roles = {one.id: one.role for one in (*cluster.api.namenodes, *cluster.api.journalnodes)}
+    for name in roles:
+        cluster.api[name].kill()
+    for name, role in roles.items():
+        shutil.rmtree(tmp_path / "data" / name)
+        words = (*copies.backup_words(tmp_path, backup), "--role", role, "--yes")
+        cluster.must("--config", str(cluster.conf_dir / name), "backup", "restore", *words)
+    cluster.api.heal()
+    assert not any(cluster.api.fs.exists(f"/target/{name}") for name in copies.PENDING)
+    cluster.must(*copies.MIRROR)
+    wanted = copies.MIRRORED | copies.PENDING
+    assert {name: cluster.api.fs.cat_file(f"/target/{name}") for name in wanted} == wanted
 
 
 def await_closed(cluster: Any, path: str) -> None:

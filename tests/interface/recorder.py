@@ -1,7 +1,7 @@
 """Adapter. What users' programs rely on, asked from outside: a running cluster and its commands.
 
-The files `recorded-1.json` to `recorded-3.json` hold the answers of the releases 7ccf253, b957bb6c
-and 315cea63. Whatever is in them stays. A release adds a file of its own:
+The files `recorded-1.json` to `recorded-4.json` hold the answers of the releases 7ccf253, b957bb6c,
+315cea63 and 52888e77. Whatever is in them stays. A release adds a file of its own:
 
     python -m tests.interface.recorder > tests/interface/recorded-N.json
 """

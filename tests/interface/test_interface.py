@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import json
+import re
 import urllib.request
+from itertools import filterfalse
 from pathlib import Path
 from typing import Any
 
@@ -15,6 +17,8 @@ from tests.interface.recorder import Interface, interface_of
 pytestmark = [pytest.mark.system, pytest.mark.timeout(300)]
 
 RECORDED = sorted(Path(__file__).parent.glob("recorded-*.json"))
+OF_THE_EXTENSION = re.compile(r"Native(Answered|Declined)$|hdfsd_rpc_native_calls_total")
+"""These counters exist only once the optional extension has been offered such a call."""
 
 
 @pytest.fixture(scope="module")
@@ -25,7 +29,10 @@ def offered(cluster: Any) -> Interface:
 @pytest.mark.parametrize("path", RECORDED, ids=lambda path: path.stem)
 def test_what_a_release_offered_is_still_there(path: Path, offered: Interface) -> None:
     recorded = json.loads(path.read_text())
-    lost = {part: sorted(set(names) - offered[part]) for part, names in recorded.items()}
+    lost = {
+        part: sorted(filterfalse(OF_THE_EXTENSION.search, set(names) - offered[part]))
+        for part, names in recorded.items()
+    }
     assert {part: names for part, names in lost.items() if names} == {}
 
 
@@ -39,4 +46,4 @@ def test_every_daemon_names_the_version_of_hadoop_first(cluster: Any) -> None:
 
 
 def test_all_releases_are_recorded() -> None:
-    assert {"recorded-1", "recorded-2", "recorded-3"} <= {path.stem for path in RECORDED}
+    assert {f"recorded-{number}" for number in range(1, 5)} <= {path.stem for path in RECORDED}
