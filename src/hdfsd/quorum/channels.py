@@ -89,7 +89,7 @@ class JournalChannels:
         self.known = known or KnownMembers()
         self.configured = tuple(addresses)
         self.former_writer: FormerWriter | None = None
-        """What the JournalNodes knew about earlier writers when they promised the epoch."""
+        """The evidence about earlier writers that came with the promises of the epoch."""
         self.is_pinned = False
         """Whether a writer uses the channels, so that only this writer may change the set."""
         self._following = 0

@@ -69,7 +69,7 @@ class HolderWatch:
         """The NameNode whose machine is watched."""
         self._suspicion = Suspicion(limit_ms, yield_ms)
         self._testimony = Testimony({}, None)
-        """What the JournalNodes said last."""
+        """The latest answer of the JournalNodes."""
         self._holder_changed = asyncio.Event()
         self._is_suspicious = asyncio.Event()
         self._is_erratic = asyncio.Event()
