@@ -1,4 +1,4 @@
-"""Core. What the JournalNodes that promise a new epoch know about earlier writers (P2).
+"""Core. Sums up what the JournalNodes that promise a new epoch know about earlier writers (P2).
 
 A writer's confirmation needs a majority, so at least one of these JournalNodes took part in the
 last one. That confirmation began before the latest time at which any of them heard a writer.

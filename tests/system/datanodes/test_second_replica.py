@@ -1,4 +1,4 @@
-"""What each kind of file survives when DataNodes fail under its writer."""
+"""These tests check which DataNode failures each kind of file survives while it is written."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What the stop of some DataNodes would do to each kind of block."""
+"""These tests check how stopping some DataNodes would affect each kind of block."""
 
 from __future__ import annotations
 

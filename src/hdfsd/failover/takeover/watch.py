@@ -52,7 +52,7 @@ class HolderWatch:
         yield_ms: int,
         namenodes: NameNodeQuestions | None = None,
     ) -> None:
-        """Without `namenodes`, only the holder's machine and the JournalNodes are consulted."""
+        """If `namenodes` is None, the watch asks only the holder's machine and the JournalNodes."""
         self._namenodes = namenodes
         self._cut = CutSuspicion(limit_ms + yield_ms)
         self._is_cleared = False
