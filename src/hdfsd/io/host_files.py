@@ -22,7 +22,7 @@ from hdfsd.blocks.host_lists import (
 )
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.site_encoding import plain_text
-from hdfsd.io.java_addresses import all_ips
+from hdfsd.io.java_addresses import all_ips, look_up_all
 from hdfsd.io.small_files import read_small
 
 log = logging.getLogger(__name__)
@@ -51,8 +51,8 @@ def read_host_lists(conf: Configuration) -> HostLists:
 def _entries(conf: Configuration, key: str) -> tuple[list[HostEntry], list[str]]:
     """Returns the entries of a plain file, and the hosts in it that can't be resolved."""
     found, unresolved = [], []
-    for word in words_of(_text_of(conf, key)):
-        host, entry = _resolved(key, word, ANY_PORT)
+    words = words_of(_text_of(conf, key))
+    for host, entry in look_up_all(lambda word: _resolved(key, word, ANY_PORT), words):
         if entry is None:
             unresolved.append(host)
         else:
@@ -68,8 +68,8 @@ def _combined(conf: Configuration) -> HostLists:
         listed = properties_of(_text_of(conf, key))
     except ValueError as error:
         raise ConfigError(f"{key}={conf.get(key)}: {error}") from error
-    for one in listed:
-        host, entry = _resolved(key, one.hostName, one.port)
+    resolved = look_up_all(lambda one: _resolved(key, one.hostName, one.port), listed)
+    for one, (host, entry) in zip(listed, resolved, strict=True):
         if entry is None:
             unresolved.append((host, one))
         else:

@@ -6,11 +6,25 @@ from __future__ import annotations
 import asyncio
 import ipaddress
 import socket
+from collections.abc import Callable, Iterable
+from concurrent.futures import ThreadPoolExecutor
+from typing import TypeVar
 
 from hdfsd.base.ids import Address
 
 LOOK_UP_S = 1.0
 """The time limit for looking up a name that is only displayed."""
+LOOK_UPS_AT_ONCE = 32
+
+T = TypeVar("T")
+R = TypeVar("R")
+
+
+def look_up_all(look_up: Callable[[T], R], hosts: Iterable[T]) -> list[R]:
+    """Runs a function that asks the name service for many hosts at once, and keeps their order.
+    An old cluster lists hundreds of retired machines, for which the service often answers late."""
+    with ThreadPoolExecutor(LOOK_UPS_AT_ONCE, "look-up") as pool:
+        return list(pool.map(look_up, hosts))
 
 
 def host_name(host: str) -> str:

@@ -11,6 +11,7 @@ import pytest
 from hdfsd.base.errors import ConfigError
 from hdfsd.config.configuration import Configuration
 from hdfsd.io.host_files import read_host_lists
+from tests.support.waiting import PATIENCE_S
 
 NAMES = {"dn1": ["10.0.0.1"], "two-cards": ["10.0.0.2", "10.0.1.2"], "localhost": ["127.0.0.1"]}
 
@@ -36,6 +37,21 @@ def lists_in(directory: Path, encoding: str = "utf-8", **texts: str):  # type: i
             (directory / name).write_text(texts[name], encoding)
             keys[key] = str(directory / name)
     return read_host_lists(Configuration.parse([], keys))
+
+
+def test_slow_names_of_retired_machines_do_not_add_up(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
+) -> None:
+    retired = [f"retired{number}" for number in range(10)]
+    all_asked = threading.Barrier(len(retired), timeout=PATIENCE_S)
+
+    def look_up(*_: object, **__: object) -> None:
+        all_asked.wait()
+        raise socket.gaierror
+
+    monkeypatch.setattr(socket, "getaddrinfo", look_up)
+    lists_in(tmp_path, exclude="\n".join(retired))
+    assert caplog.text.count("can't be resolved") == len(retired)
 
 
 def test_names_and_addresses(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:

@@ -14,7 +14,7 @@ from hdfsd.base.java.formats import date_text, share_text, size_with_text
 from hdfsd.base.units import rough_duration
 from hdfsd.cli.common.daemon_calls import Command, active_namenode, default_hdfs
 from hdfsd.fs.filesystems import FileSystems, HdfsFileSystem
-from hdfsd.io.java_addresses import host_name
+from hdfsd.io.java_addresses import host_name, look_up_all
 from hdfsd.wire.admin_states import ADMIN_STATES
 from hdfsd.wire.leaving_progress import LeavingProgress
 from hdfsd.wire.messages import Message, client_namenode, hdfs
@@ -59,8 +59,8 @@ def run_report(filesystems: FileSystems, words: Sequence[str]) -> None:
         title, nodes = _nodes(ask, word)
         if nodes or wanted:
             print(f"{title} datanodes ({len(nodes)}):\n")
-        for node in nodes:
-            print(f"{node_text(node)}\n\n")
+        for text in look_up_all(node_text, nodes):
+            print(f"{text}\n\n")
 
 
 def json_report(filesystems: FileSystems, words: Sequence[str]) -> object:
@@ -258,8 +258,8 @@ def _node_json(node: hdfs.DatanodeInfoProto) -> Mapping[str, object]:
 def run_topology(filesystems: FileSystems, words: Sequence[str]) -> None:
     for rack, nodes in _racks(filesystems).items():
         print(f"Rack: {rack}")
-        for node in nodes:
-            name = host_name(node.id.ipAddr)
+        names = look_up_all(host_name, (node.id.ipAddr for node in nodes))
+        for node, name in zip(nodes, names, strict=True):
             print(f"   {_name(node)} ({name}) {ADMIN_STATES[node.adminState]}")
         print()
 
