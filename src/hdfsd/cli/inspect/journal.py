@@ -171,7 +171,7 @@ def main(arguments: Sequence[str]) -> int:
         sources = sources_of(parsed, conf)
         is_live = any(isinstance(source, LiveJournal) for source in sources)
         ports = ports_of(conf, journal_reader_login(conf) if is_live else None)
-        contents = uvloop.run(_read(conf, sources, ports, follows=not parsed.sources))
+        contents = uvloop.run(_read(conf, sources, ports, parsed))
     except (_UsageError, ConfigError) as error:
         print(f"hdfsd journal: {error}\n{USAGE}", file=sys.stderr)
         return BAD_ARGUMENTS
@@ -182,11 +182,12 @@ def main(arguments: Sequence[str]) -> int:
 
 
 async def _read(
-    conf: Configuration, sources: Sequence[Source], ports: RealPorts, *, follows: bool
+    conf: Configuration, sources: Sequence[Source], ports: RealPorts, parsed: Arguments
 ) -> list[JournalContent]:
-    """Reads the journals. With `follows`, the stored members replace the listed JournalNodes."""
+    """Reads the journals. If the command names none, the stored members replace the configured
+    JournalNodes."""
     live = [source for source in sources if isinstance(source, LiveJournal)]
-    if follows and live:
+    if live and not parsed.sources:
         journal = JournalAddress(
             nodes=tuple(one.address for one in live), journal_id=live[0].journal_id
         )
@@ -194,7 +195,7 @@ async def _read(
         if why := record.mismatch(journal.nodes, journal.journal_id):
             print(f"hdfsd journal: reading the present members, because {why}", file=sys.stderr)
         sources = [LiveJournal(node, journal.journal_id) for node in record.members]
-    return await read_journals(sources, ports.user, ports)
+    return await read_journals(sources, ports.user, ports, only_end=parsed.command == "recover")
 
 
 # -- verify ----------------------------------------------------------------------------------

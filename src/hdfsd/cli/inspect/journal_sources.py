@@ -60,12 +60,15 @@ Source = JournalDirectory | LiveJournal
 
 
 async def read_journals(
-    sources: Sequence[Source], user: str, ports: RealPorts
+    sources: Sequence[Source], user: str, ports: RealPorts, *, only_end: bool = False
 ) -> list[JournalContent]:
     """Reads all journals concurrently. A journal that can't be read has the reason in its
-    `error`. If all of them refuse the caller, that error is raised instead."""
+    `error`. If all of them refuse the caller, that error is raised instead. With `only_end`, a
+    live JournalNode is read only back to its newest segment that has a transaction."""
     try:
-        found = await asyncio.gather(*(_read_source(source, ports, user) for source in sources))
+        found = await asyncio.gather(
+            *(_read_source(source, ports, user, only_end) for source in sources)
+        )
     finally:
         await ports.http_client.close()
     refusals = [refusal for _, refusal in found if refusal is not None]
@@ -75,13 +78,13 @@ async def read_journals(
 
 
 async def _read_source(
-    source: Source, ports: RealPorts, user: str
+    source: Source, ports: RealPorts, user: str, only_end: bool
 ) -> tuple[JournalContent, RemoteFault | None]:
     """Returns a journal, and the error if its JournalNode has refused the caller."""
     if isinstance(source, JournalDirectory):
         return await asyncio.to_thread(read_directory, source.path), None
     try:
-        return await _read_live(source, ports, user), None
+        return await _read_live(source, ports, user, only_end), None
     except InvariantBroken:
         raise
     except (HdfsdError, OSError) as error:
@@ -236,15 +239,19 @@ def _read_accepted(current: str) -> dict[TxId, AcceptedRecovery]:
 # -- live JournalNodes -----------------------------------------------------------------------
 
 
-async def _read_live(live: LiveJournal, ports: RealPorts, user: str) -> JournalContent:
+async def _read_live(
+    live: LiveJournal, ports: RealPorts, user: str, only_end: bool
+) -> JournalContent:
     client = RpcClient(ports.network, live.address, QJOURNAL_PROTOCOL, user=user, dice=ports.dice)
     try:
-        return await _read_with(client, live, ports)
+        return await _read_with(client, live, ports, only_end)
     finally:
         await client.close()
 
 
-async def _read_with(client: RpcClient, live: LiveJournal, ports: RealPorts) -> JournalContent:
+async def _read_with(
+    client: RpcClient, live: LiveJournal, ports: RealPorts, only_end: bool
+) -> JournalContent:
     journal = NodeId(str(live.address))
     jid = qjournal.JournalIdProto(identifier=live.journal_id)
     formatted = await client.call(
@@ -268,7 +275,8 @@ async def _read_with(client: RpcClient, live: LiveJournal, ports: RealPorts) -> 
         timeout_ms=REQUEST_MS,
     )
     reports: list[SegmentReport] = []
-    for log in manifest.manifest.logs:
+    # The newest come first, so that a purge during a long reading does not look like a gap.
+    for log in reversed(manifest.manifest.logs):
         last = None if log.isInProgress else TxId(log.endTxId)
         name = (
             files.inprogress_name(log.startTxId)
@@ -279,6 +287,8 @@ async def _read_with(client: RpcClient, live: LiveJournal, ports: RealPorts) -> 
         report = await _fetch(ports, base, live.journal_id, file)
         if report is not None:
             reports.append(report)
+            if only_end and report.end_txid is not None:
+                break
     numbers = {key: value for key, value in bean.items() if isinstance(value, int)}
     committed = numbers.get("CommittedTxId")
     return JournalContent(
@@ -288,7 +298,7 @@ async def _read_with(client: RpcClient, live: LiveJournal, ports: RealPorts) -> 
         writer_epoch=Epoch(numbers["LastWriterEpoch"]) if "LastWriterEpoch" in numbers else None,
         committed_txid=TxId(committed) if committed is not None and committed > 0 else None,
         accepted=None,
-        segments=tuple(reports),
+        segments=tuple(reversed(reports)),
     )
 
 

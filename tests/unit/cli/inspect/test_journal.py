@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import json
+import re
 import shutil
 from collections.abc import Awaitable, Callable
 from pathlib import Path
@@ -21,6 +22,7 @@ from hdfsd.daemons.journalnode import JournalNodeDaemon
 from hdfsd.daemons.real_ports import RealPorts
 from hdfsd.editlog import ops
 from hdfsd.editlog.codec import encode
+from hdfsd.io.http.server_and_client import RealHttpClient
 from hdfsd.journal import layout
 from hdfsd.quorum.channels import JournalChannels
 from hdfsd.quorum.journal import QuorumJournal
@@ -233,6 +235,26 @@ def test_live_journals(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> No
     assert "is only visible in its" in out
     assert "The segment would end at txid 9" in out
     assert "not formatted" in out
+
+
+@pytest.mark.parametrize(
+    ("words", "expected"), [(["verify"], ["6", "1"]), (["recover", "--dry-run"], ["6"])]
+)
+def test_segments_are_fetched_newest_first_and_only_if_needed(
+    words: list[str], expected: list[str], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    fetched, request = [], RealHttpClient.request
+
+    async def recording(client: RealHttpClient, method: str, url: str, **options: Any) -> object:
+        fetched.extend(re.findall(r"segmentTxId=(\d+)", url))
+        return await request(client, method, url, **options)
+
+    async def look(addresses: list[str]) -> None:
+        monkeypatch.setattr(RealHttpClient, "request", recording)
+        assert await asyncio.to_thread(main, [*words, "--journal", "ns1", addresses[0]]) == 0
+
+    with_quorum(tmp_path, look)
+    assert fetched == expected
 
 
 def test_a_journal_that_is_down(journals: list[str], capsys: pytest.CaptureFixture[str]) -> None:
