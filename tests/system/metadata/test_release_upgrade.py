@@ -1,4 +1,4 @@
-"""A cluster goes from the first release to today's and back, one daemon after the other, while
+"""A cluster goes from an earlier release to today's and back, one daemon after the other, while
 clients write. Nothing is lost and no write fails."""
 
 from __future__ import annotations
@@ -14,6 +14,7 @@ from contextlib import contextmanager
 
 import pytest
 
+from hdfsd import __version__
 from hdfsd.fs.filesystems import FileSystems
 from hdfsd.io.site import configuration_of
 from hdfsd.minicluster.processes import is_listening
@@ -23,10 +24,10 @@ from tests.support.real.mini_cluster import PATIENT, MiniCluster, clusters
 from tests.support.waiting import wait_for
 from tests.system.witnesses import Watch, ask_active
 
-pytestmark = [pytest.mark.system, pytest.mark.soak]
+pytestmark = pytest.mark.system
 
-FIRST_RELEASE = "7ccf253"
-DATANODES = 2
+FIRST_RELEASE, LAST_RELEASE = "7ccf253", "52888e77"
+DATANODES = 3
 BLOCK_BYTES = 1 << 20
 PACKETS = 8
 """How many packets of 64 KiB the client takes before the first of them is written."""
@@ -37,25 +38,25 @@ def git(*words: str) -> subprocess.CompletedProcess[bytes]:
     return subprocess.run(["git", "-C", str(ROOT), *words], capture_output=True, check=False)
 
 
-@pytest.fixture(scope="module")
-def old_release(tmp_path_factory: pytest.TempPathFactory) -> Mapping[str, str]:
-    """The environment in which `hdfsd` is that of the first release."""
-    archive = git("archive", FIRST_RELEASE)
+@pytest.fixture
+def old_release(commit: str, tmp_path_factory: pytest.TempPathFactory) -> Mapping[str, str]:
+    """The environment in which `hdfsd` is that of a commit."""
+    archive = git("archive", commit)
     if archive.returncode:
         reason = archive.stderr.decode().strip()
-        pytest.skip(f"no commit {FIRST_RELEASE} here ({reason}); try git fetch --unshallow")
+        pytest.skip(f"no commit {commit} here ({reason}); try git fetch --unshallow")
     source = tmp_path_factory.mktemp("release")
     subprocess.run(["tar", "-x", "-C", str(source)], input=archive.stdout, check=True)
     subprocess.run([sys.executable, "hatch_build.py"], cwd=source, check=True)
     return {"PYTHONPATH": str(source / "src")}
 
 
-@pytest.fixture(scope="module")
+@pytest.fixture
 def cluster(
     old_release: Mapping[str, str], tmp_path_factory: pytest.TempPathFactory
 ) -> Iterator[MiniCluster]:
-    """Started by the first release, whose launcher also starts its daemons again. That release
-    has no --owner."""
+    """A cluster of the old release, whose launcher also starts its daemons again. The first
+    release has no --owner."""
     with clusters(lambda: tmp_path_factory.mktemp("cluster"), PATIENT, has_owner=False) as start:
         with pytest.MonkeyPatch.context() as patched:
             for name, value in old_release.items():
@@ -97,7 +98,7 @@ class Client:
 
     def _small(self, filesystems: FileSystems) -> None:
         number = 0
-        while not self._stop.is_set():
+        while not self._stop.wait(0.02):
             number += 1
             data = os.urandom(100_000)
             self._write(f"/small/{number}", iter([data]), filesystems)
@@ -202,14 +203,24 @@ class Exchange:
             exchange(f"dn{index + 1}")
 
 
-def test_there_and_back(cluster: MiniCluster) -> None:
+@pytest.mark.parametrize(
+    ("commit", "goes_back"),
+    [
+        (LAST_RELEASE, False),
+        pytest.param(LAST_RELEASE, True, marks=pytest.mark.soak),
+        pytest.param(FIRST_RELEASE, True, marks=pytest.mark.soak),
+    ],
+)
+def test_an_upgrade_under_a_writer(cluster: MiniCluster, goes_back: bool) -> None:
     client = Client(cluster)
     with Watch(cluster) as watch:
         exchange = Exchange(cluster, watch, client)
         with client.writing():
             client.wait_for_more()
+            assert f"hdfsd {__version__}," not in cluster.log("nn1")
             exchange.all(exchange.upgrade)
-            exchange.all(exchange.downgrade)
+            if goes_back:
+                exchange.all(exchange.downgrade)
         assert client.failures == []
         assert "/large" in client.digests
         client.assert_all_there()
