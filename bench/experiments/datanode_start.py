@@ -8,23 +8,19 @@ to make, and their directories are in the page cache.
 from __future__ import annotations
 
 import argparse
-import os
 from pathlib import Path
 
 from bench.experiments.datanode_memory import resident_mib
 from bench.report import pages
 from bench.report.figures import markdown
 from bench.servers.cpu_time import cpu_s
-from bench.servers.many_files import BLOCK_FILE_BYTES, FIRST_BLOCK, FIRST_STAMP, ManyFiles
+from bench.servers.many_files import BLOCK_FILE_BYTES, ManyFiles, block_of
 from bench.servers.single_datanode import REPORTED, DataNode
 from bench.servers.single_namenode import HdfsdSide
-from hdfsd.base.ids import BlockId, GenStamp
-from hdfsd.datanode.replicas import layout
-from hdfsd.wire.checksum import ChunkChecksum
+from tests.support.aged.storage import write_replicas
 
 PART = "datanode-start"
 COLUMNS = ("reported after, s", "CPU, s", "peak memory, MiB", "with a scan and three reports, MiB")
-LINKS_PER_FILE = 1000
 SCANNED = {"Hadoop": "Total blocks: ", "hdfsd": "the directory scan is complete"}
 """The words that Hadoop logs after a directory scan, and hdfsd after that of each volume."""
 
@@ -32,21 +28,8 @@ SCANNED = {"Hadoop": "Total blocks: ", "hdfsd": "the directory scan is complete"
 def lay_replicas(volume: Path, numbers: range) -> None:
     """Gives a formatted volume the replicas of these files of `ManyFiles`."""
     (finalized,) = volume.glob("current/BP-*/current/finalized")
-    for name in {layout.subdirs(BlockId(FIRST_BLOCK + number)) for number in numbers}:
-        (finalized / name).mkdir(parents=True)
-    data, checksum = bytes(BLOCK_FILE_BYTES), ChunkChecksum()
-    for count, number in enumerate(numbers):
-        block_id, stamp = BlockId(FIRST_BLOCK + number), GenStamp(FIRST_STAMP + number)
-        directory = f"{finalized}/{layout.subdirs(block_id)}"
-        block = f"{directory}/{layout.block_name(block_id)}"
-        meta = f"{directory}/{layout.meta_name(block_id, stamp)}"
-        if count % LINKS_PER_FILE == 0:
-            Path(block).write_bytes(data)
-            Path(meta).write_bytes(checksum.meta_header() + checksum.crcs(data))
-            first_block, first_meta = block, meta
-        else:
-            os.link(first_block, block)
-            os.link(first_meta, meta)
+    blocks = (block_of(number, BLOCK_FILE_BYTES) for number in numbers)
+    write_replicas(finalized, blocks, bytes(BLOCK_FILE_BYTES))
 
 
 def measure(side: str, node: DataNode, replicas: int) -> list[str]:

@@ -83,13 +83,13 @@ class ManyFiles:
 
     def _last_ops(self) -> Iterator[EditOp]:
         for number in range(self.count, self.total):
-            yield self._add(number, (_block(number, 0),), f"bench-{number}")
+            yield self._add(number, (block_of(number, 0),), f"bench-{number}")
         yield ops.SetGenstampV2Op(FIRST_STAMP + self.total)
         yield ops.AllocateBlockIdOp(FIRST_BLOCK + self.total)
         yield ops.EndLogSegmentOp()
 
     def _closed_file(self, number: int) -> tuple[EditOp, EditOp]:
-        blocks = (_block(number, BLOCK_FILE_BYTES),) if number < self.blocks else ()
+        blocks = (block_of(number, BLOCK_FILE_BYTES),) if number < self.blocks else ()
         close = ops.CloseOp(0, self.path(number), *_ATTRIBUTES, blocks, _STATUS)
         return self._add(number, (), "bench"), close
 
@@ -124,7 +124,7 @@ _STATUS = PermissionStatus(USER, "supergroup", 0o644)
 _ATTRIBUTES = 3, NOW_MS, NOW_MS, BLOCK_BYTES
 
 
-def _block(number: int, length: int) -> Block:
+def block_of(number: int, length: int) -> Block:
     return Block(BlockId(FIRST_BLOCK + number), length, GenStamp(FIRST_STAMP + number))
 
 
