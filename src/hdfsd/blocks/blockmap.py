@@ -98,6 +98,10 @@ class WrittenReplica:
     def __post_init__(self) -> None:
         self.registrations = self.storage.node.registrations
 
+    def block(self, block_id: BlockId) -> Block:
+        """Returns the block with the length and the generation stamp of this replica."""
+        return Block(block_id, self.length, GenStamp(self.gen_stamp))
+
 
 @dataclass(frozen=True, slots=True)
 class RecoveryAttempt:

@@ -72,8 +72,8 @@ class Storage:
         self.scan: RowSet | None = None
         """The rows seen by the full report being processed."""
         self.deleted_replicas: PagedDict[Deletion] = PagedDict()
-        """Replicas whose blocks were deleted while another NameNode was active. If that NameNode
-        has not deleted them, this one will."""
+        """Replicas of deleted blocks and outdated replicas, which were found while this NameNode
+        gave no commands. If no other NameNode has deleted them, this one will."""
         self.report_count = 0
         self.contents_stale = True
         """Whether there has been no full report since this NameNode became active (P5). The
@@ -151,6 +151,7 @@ class DataNode:
         "capacity_lost",
         "connected",
         "disallowed",
+        "dropped_deletions",
         "failed_locations",
         "failed_volumes",
         "host",
@@ -254,6 +255,9 @@ class DataNode:
         """The serialised `info`. It is valid only while that is not None."""
         self.recoveries: dict[BlockId, None] = {}
         self.invalidate = Deletions()
+        self.dropped_deletions = False
+        """Whether this NameNode has lost the active role with unfinished deletions for the node,
+        and has got no full report since, which would show what is left of them."""
 
     @property
     def xfer_address(self) -> str:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import OrderedDict
 from collections.abc import Iterator
 from itertools import islice
 
@@ -21,7 +22,7 @@ class Deletions:
     """The deletions of one DataNode, by block id. Postponed deletions have a separate queue of the
     same priority."""
 
-    __slots__ = ("_again", "_later", "_next")
+    __slots__ = ("_again", "_later", "_next", "_unconfirmed")
 
     def __init__(self) -> None:
         self._next: PagedDict[Deletion] = PagedDict()
@@ -30,6 +31,14 @@ class Deletions:
         self._again: PagedDict[Deletion] = PagedDict()
         """The deletions that were postponed since `_later` was filled. Their turn comes when
         `_later` is empty. In a single dict, the first pages could keep the others waiting."""
+        self._unconfirmed: OrderedDict[BlockId, tuple[Deletion, int, int]] = OrderedDict()
+        """The deletions that the DataNode has not reported yet, with the time from which they are
+        awaited and the number of commands so far. They do not count as queued."""
+
+    @property
+    def is_settled(self) -> bool:
+        """Whether no deletion is queued or unconfirmed."""
+        return not (self._unconfirmed or any(self._queues))
 
     def __len__(self) -> int:
         return sum(map(len, self._queues))
@@ -57,6 +66,27 @@ class Deletions:
     def discard(self, block_id: BlockId) -> None:
         for queue in self._queues:
             queue.discard(block_id)
+        self.stop_awaiting(block_id)
+
+    def await_report(self, block_id: BlockId, deletion: Deletion, now_ms: int, sent: int) -> None:
+        """Keeps a deletion for `take_overdue`. `sent` is the number of its commands so far."""
+        self.stop_awaiting(block_id)
+        self._unconfirmed[block_id] = deletion, now_ms, sent
+
+    def stop_awaiting(self, block_id: BlockId) -> None:
+        self._unconfirmed.pop(block_id, None)
+
+    def take_overdue(self, before_ms: int, limit: int) -> list[tuple[BlockId, Deletion, int]]:
+        """Removes and returns deletions that have been awaited since before this time, each with
+        the number of its commands."""
+        taken = []
+        for block_id, (deletion, since_ms, sent) in islice(self._unconfirmed.items(), limit):
+            if since_ms >= before_ms:
+                break
+            taken.append((block_id, deletion, sent))
+        for block_id, _, _ in taken:
+            del self._unconfirmed[block_id]
+        return taken
 
     def absorb(self, others: PagedDict[Deletion]) -> None:
         """Moves all entries of `others` here and leaves `others` empty."""
@@ -83,5 +113,6 @@ class Deletions:
     def take_all(self) -> list[PagedDict[Deletion]]:
         """Removes and returns all entries, because the caller has to free them in steps."""
         taken = list(self._queues)
+        self._unconfirmed.clear()
         self._next, self._later, self._again = PagedDict(), PagedDict(), PagedDict()
         return taken

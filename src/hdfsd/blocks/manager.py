@@ -188,6 +188,7 @@ class BlockManager:
         self.reconciler.mark_unfinished_units(is_active=self.lifecycle.sends_commands)
         if self.lifecycle.sends_commands:
             yield from self.reconciler.delete_abandoned_replicas()
+            self.lifecycle.find_dropped_deletions(now_ms)
             self.redundancy.expire_pending(now_ms)
             yield from self.redundancy.rescan_postponed()
         if self.lifecycle.sends_commands:

@@ -84,7 +84,7 @@ class Reconciler:
             self.queued_messages.add(storage, block, state)
             return
         if row == NO_ROW:
-            self._redundancy.removals.invalidate(storage.node, block)
+            self._redundancy.removals.delete(storage, block)
             return
         if self._redundancy.removals.is_invalidated(storage.node, block):
             return
@@ -93,6 +93,8 @@ class Reconciler:
             self.queued_messages.add(storage, block, state)
             return
         self.queued_messages.drop(storage, block.block_id)
+        storage.deleted_replicas.discard(block.block_id)
+        storage.node.invalidate.stop_awaiting(block.block_id)
         if bad is not None:
             self._redundancy.mark_corrupt(row, storage, block, bad)
         elif self._is_being_written(row, state):
@@ -132,6 +134,7 @@ class Reconciler:
             return
         self.queued_messages.drop(storage, block.block_id)
         storage.deleted_replicas.discard(block.block_id)
+        storage.node.invalidate.stop_awaiting(block.block_id)
         if row != NO_ROW:
             self.remove_replica(row, storage)
             # The NameNode may have ordered this deletion while the replica was on another disk of
@@ -281,12 +284,18 @@ class Reconciler:
                 for replica in construction.replicas:
                     if replica.reported:
                         self._redundancy.groups.unfinished.note(part, replica.storage)
-            if construction.outdated and not self.standby:
-                block_id = self._blocks.block_id(part)
-                self._abandoned_replicas += [
-                    (block_id, old) for old in construction.abandoned_replicas()
-                ]
+            self.note_abandoned(part)
         self._blocks.set_state(row, BlockState.COMPLETE)
+
+    def note_abandoned(self, row: int) -> None:
+        """Call this before a block becomes complete, which ends the record of its pipelines."""
+        construction = self._blocks.open[row]
+        for old in construction.abandoned_replicas() if construction.outdated else ():
+            block_id = self._blocks.block_id(row)
+            if self.standby:
+                self._redundancy.removals.delete(old.storage, old.block(block_id))
+            else:
+                self._abandoned_replicas.append((block_id, old))
 
     def mark_unfinished_units(self, *, is_active: bool) -> None:
         """Marks units of block groups as corrupt if their writers have left them unfinished for too
@@ -303,7 +312,11 @@ class Reconciler:
         waiting, self._abandoned_replicas = self._abandoned_replicas, []
         for number, (block_id, old) in enumerate(waiting, 1):
             row, storage = self._blocks.replica_row(block_id), old.storage
-            if row != NO_ROW and self._blocks.is_complete(row) and not storage.failed:
+            if row == NO_ROW:
+                self._redundancy.removals.delete_unfinished(storage, old.block(block_id))
+            elif not self._blocks.is_complete(row):
+                self._blocks.open[row].outdated.insert(0, old)
+            elif not storage.failed:
                 holders = [holder.node.uuid for holder in self._blocks.holders(row)]
                 if storage.node.registered and storage.node.uuid not in holders:
                     replica = replace(self._blocks.block(row), gen_stamp=GenStamp(old.gen_stamp))

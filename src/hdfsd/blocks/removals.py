@@ -27,6 +27,10 @@ from hdfsd.config.settings.blocks import BlockSettings
 STEP_BLOCKS = 1_000
 """The number of blocks that are checked in one step."""
 REMEMBERED_MOVES_MAX = 100_000
+CONFIRMATION_HEARTBEATS = 20
+"""The number of heartbeat intervals after which an unconfirmed deletion is ordered again (P22)."""
+COMMANDS_MAX = 3
+"""How often one deletion is ordered. A DataNode that lacks the replica never confirms it."""
 
 
 class DeletionDecision(Enum):
@@ -103,6 +107,7 @@ class Removals:
         self._excess.clear()
         self.postponed.clear()
         for node in self._datanodes.nodes():
+            node.dropped_deletions |= not node.invalidate.is_settled
             self.cancel_work(node)
 
     # --- queued deletions ----------------------------------------------------------------------
@@ -123,13 +128,24 @@ class Removals:
         return waiting is not None and waiting[1] == block.gen_stamp
 
     def delete(self, storage: Storage, block: Block) -> None:
-        """Queues the deletion of a replica whose block was deleted. A standby remembers it until
-        the DataNode reports the deletion, or until it becomes active itself."""
+        """Queues the deletion of a replica that is outdated, or whose block was deleted. A NameNode
+        that gives no commands remembers it until the DataNode reports the deletion, or until it
+        gives commands itself (P22)."""
         if self._ledger.populating:
             self.invalidate(storage.node, block)
         else:
             now_ms = self._datanodes.now_ms
             storage.deleted_replicas[block.block_id] = (block.num_bytes, block.gen_stamp, now_ms)
+
+    def delete_unfinished(self, storage: Storage, block: Block) -> None:
+        """Works like `delete`, but first gives the replica's writer time to finish. The writer then
+        learns from the NameNode that its file is gone, instead of blaming the DataNodes."""
+        if not self._ledger.populating:
+            self.delete(storage, block)
+        elif storage.node.alive:
+            now_ms = self._datanodes.now_ms
+            deletion = block.num_bytes, block.gen_stamp, now_ms
+            storage.node.invalidate.await_report(block.block_id, deletion, now_ms, 0)
 
     def requeue_deletions(self, storage: Storage) -> Iterator[None]:
         """Call this at the end of a storage's full report. Deletions of replicas that it still has
@@ -291,8 +307,8 @@ class Removals:
 
     def take_invalidations(self, node: DataNode) -> list[Block]:
         """Takes at most `invalidate_limit` replicas that the node must delete now."""
-        taken = []
-        for block_id, deletion in node.invalidate.take(self._settings.invalidate_limit):
+        taken, limit = self._repeat_unconfirmed(node), self._settings.invalidate_limit
+        for block_id, deletion in node.invalidate.take(limit - len(taken)):
             length, gen_stamp, since_ms = deletion
             block = Block(block_id, length, gen_stamp)
             decision = self._decide_deletion(node, block, since_ms)
@@ -300,7 +316,29 @@ class Removals:
                 node.invalidate.postpone(block_id, deletion)
             elif decision is DeletionDecision.DELETE:
                 taken.append(block)
+                node.invalidate.await_report(block_id, deletion, self._datanodes.now_ms, 1)
+            else:
+                self._keep(node, block)
         return taken
+
+    def _repeat_unconfirmed(self, node: DataNode) -> list[Block]:
+        """Returns the deletions whose commands may have been lost, if they are still safe."""
+        settings, now_ms, repeated = self._settings, self._datanodes.now_ms, []
+        before_ms = now_ms - CONFIRMATION_HEARTBEATS * settings.heartbeat_interval_ms
+        overdue = node.invalidate.take_overdue(before_ms, settings.invalidate_limit)
+        for block_id, deletion, sent in overdue:
+            block = Block(block_id, *deletion[:2])
+            row = self._blocks.replica_row(block_id)
+            good = None if row == NO_ROW else self._good_replica(row, node, block.gen_stamp)
+            # A site's own time-out for surplus replicas applies instead (LateDeletions).
+            if good and (self._excess.on_added or good.index not in self._excess.storages(block_id)):
+                continue
+            if self._decide_deletion(node, block, before_ms) is DeletionDecision.DELETE:
+                repeated.append(block)
+                sent += 1
+            if sent < COMMANDS_MAX:
+                node.invalidate.await_report(block_id, deletion, now_ms, sent)
+        return repeated
 
     def _decide_deletion(self, node: DataNode, block: Block, since_ms: int) -> DeletionDecision:
         """Checks whether enough other replicas are on running DataNodes (P5). A heartbeat from
@@ -320,10 +358,15 @@ class Removals:
             return DeletionDecision.DELETE
         if self._can_replace(row, confirmed, node):
             return DeletionDecision.WAIT
-        self._excess.discard(block.block_id, excess_replica)
-        self._postpone(block.block_id, [excess_replica])
-        self._ledger.requeue(row)
         return DeletionDecision.KEEP
+
+    def _keep(self, node: DataNode, block: Block) -> None:
+        """Lets a replica that was chosen as surplus count again."""
+        row = self._blocks.replica_row(block.block_id)
+        if storage := self._good_replica(row, node, block.gen_stamp):
+            self._excess.discard(block.block_id, storage)
+            self._postpone(block.block_id, [storage])
+            self._ledger.requeue(row)
 
     def _can_replace(self, row: int, others: list[DataNode], node: DataNode) -> bool:
         """Returns whether the other nodes are enough, and in enough racks, without this one (B3).

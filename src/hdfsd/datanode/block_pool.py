@@ -239,5 +239,6 @@ class BlockPool:
             self._directory_scanner.stop()
         self._cache.close()
         self.store.lazy_writer.stop()
+        self.store.duplicates.stop()
         if self._block_scanner is not None:
             await asyncio.to_thread(self._block_scanner.stop)

@@ -146,6 +146,7 @@ class BlockEdits:
                 self._reconciler.check_unit_lengths(row)
                 self._reconciler.complete(row)
             else:
+                self._reconciler.note_abandoned(row)
                 self._blocks.set_state(row, BlockState.COMPLETE)
             self.drop_source(construction)
         self._reconciler.replay(new.block_id)
@@ -197,21 +198,29 @@ class BlockEdits:
                 continue
             row = self._blocks.require_row(block_id)
             for part in self._blocks.parts(row):
-                block = self._blocks.block(part)
-                for storage in self._blocks.holders(part):
-                    mark = self._blocks.corrupt_mark(part, storage)
-                    replica = (
-                        block
-                        if mark is None
-                        else replace(block, gen_stamp=GenStamp(mark.gen_stamp))
-                    )
-                    self._redundancy.removals.delete(storage, replica)
-                self._redundancy.forget(block.block_id)
-                self._reconciler.queued_messages.take(block.block_id)
+                self._delete_replicas(part)
             construction = self._blocks.open.get(row)
             self._blocks.remove(row)
             if construction is not None:
                 self.drop_source(construction)
+
+    def _delete_replicas(self, row: int) -> None:
+        """Orders the deletion of all known replicas of a block, also unfinished and outdated ones
+        (P22). Of several records about one DataNode, the last one applies."""
+        block, removals = self._blocks.block(row), self._redundancy.removals
+        if (construction := self._blocks.open.get(row)) is not None:
+            for written in (*construction.outdated, *construction.replicas):
+                removals.delete_unfinished(written.storage, written.block(block.block_id))
+        for storage in self._blocks.holders(row):
+            mark = self._blocks.corrupt_mark(row, storage)
+            replica = block if mark is None else replace(block, gen_stamp=GenStamp(mark.gen_stamp))
+            removals.delete(storage, replica)
+        self._redundancy.forget(block.block_id)
+        for message in self._reconciler.queued_messages.take(block.block_id):
+            if message.state is None:
+                message.storage.deleted_replicas.discard(block.block_id)
+            elif self._reconciler.standby:
+                removals.delete(message.storage, message.block)
 
     def set_replication(self, block_ids: Sequence[BlockId], replication: int) -> None:
         """Sets the replication of the blocks, and of the old block of an unfinished

@@ -16,6 +16,7 @@ FIRST_DATANODE_MS = 10_000
 with their next heartbeat, and a failover may come first."""
 LATE_REPORTS_MS = 10_000
 """The time after a failover within which the incremental reports of earlier writes are expected."""
+DROPPED_DELETIONS_MS = 30_000
 
 
 class BlockLifecycle:
@@ -70,6 +71,15 @@ class BlockLifecycle:
             for node in self._datanodes.live():
                 for storage in node.storages.values():
                     storage.want_report_if_stale()
+
+    def find_dropped_deletions(self, now_ms: int) -> None:
+        """Requests full reports from the DataNodes whose deletions this NameNode dropped at the end
+        of its last term (P22). It waits until the urgent work of the failover is done."""
+        if now_ms - self._active_since_ms >= DROPPED_DELETIONS_MS:
+            for node in self._datanodes.live():
+                if node.dropped_deletions:
+                    for storage in node.writable():
+                        storage.want_report_if_stale()
 
     def stop_following(self) -> None:
         """Call this when no more edits will be applied: it drops the queued reports and keeps no

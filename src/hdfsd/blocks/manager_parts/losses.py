@@ -55,6 +55,8 @@ class Losses:
     def remove_lost_replicas(self) -> Iterator[None]:
         while self.storages:
             storage = self.storages.pop()
+            if storage.failed or not storage.node.alive:
+                storage.deleted_replicas.clear()
             for number, row in enumerate(storage.rows, 1):
                 if storage.node.alive and not storage.failed:
                     break  # The storage is back, and will send a full report.

@@ -67,6 +67,7 @@ class ReplicaReports:
         node.info = None
         if context.curRpc >= context.totalRpcs - 1:
             self._leases.release(node.uuid)
+            node.dropped_deletions = False
         self._lifecycle.check_safe_mode(max(now_ms, self._datanodes.now_ms))
         if self._lifecycle.active and not any(s.contents_stale for s in node.storages.values()):
             node.report_wanted = False

@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from enum import Enum
 
 from hdfsd.base.ids import GenStamp
-from hdfsd.datanode.replicas.replica import Replica
+from hdfsd.datanode.replicas.replica import Replica, preference
 from hdfsd.wire.replica_state import ReplicaState
 
 
@@ -73,6 +73,18 @@ def compare(files: BlockFiles, replica: Replica | None, storage_id: str) -> Reco
         reason = f"the block file has {files.data_bytes} of {replica.on_disk} bytes"
         return Reconciliation(ReconcileAction.MARK_CORRUPT, reason)
     return _NOTHING
+
+
+def judge_duplicate(copy: Replica, replica: Replica | None) -> ReconcileAction:
+    """Decides about a further copy of a block beside the replica in use. Even an outdated copy
+    stays while the replica is unfinished or corrupt, because it may have the only good data."""
+    if replica is None:
+        return ReconcileAction.ADOPT
+    if replica.state is not ReplicaState.FINALIZED:
+        return ReconcileAction.NOTHING
+    if preference(copy) > preference(replica):
+        return ReconcileAction.NOTHING if copy.corrupt else ReconcileAction.ADOPT
+    return ReconcileAction.NOTHING if replica.corrupt else ReconcileAction.DELETE_COPY
 
 
 def _unknown(files: BlockFiles) -> Reconciliation:

@@ -39,6 +39,8 @@ class ReplicaMap:
         """The schedule for reading corrupt replicas again."""
         self.lost_open: set[BlockId] = set()
         """The unfinished replicas of failed volumes that no recovery has asked for yet."""
+        self.duplicates: dict[BlockId, tuple[Replica, ...]] = {}
+        """The further copies of blocks, which are neither served nor reported."""
         self.in_memory: dict[BlockId, Replica] = {}
         """The good finalized replicas of RAM_DISK volumes, the least recently used first."""
         self.memory_changed = threading.Event()
@@ -128,17 +130,29 @@ class ReplicaMap:
     def _add_loaded(self, replicas: Iterable[Replica]) -> None:
         for replica in replicas:
             known = self._replicas.get(replica.block_id)
-            # A crash between a copy and a deletion may leave two replicas of one block.
             if known is None:
                 self.set(replica)
                 continue
             worse = known
-            if self._rank(replica) > self._rank(known):
+            is_arriving = known.state is ReplicaState.TEMPORARY
+            if not is_arriving and self._rank(replica) > self._rank(known):
                 self.set(replica)
             else:
                 worse = replica
             if self.volume_of(worse).is_transient:
                 delete_files(self.remove_copy(worse))
+            else:
+                self.add_duplicate(worse)
+
+    def add_duplicate(self, copy: Replica) -> None:
+        self.forget_duplicate(copy)
+        self.duplicates[copy.block_id] = (*self.duplicates.get(copy.block_id, ()), copy)
+
+    def forget_duplicate(self, copy: Replica) -> None:
+        """Forgets the block's duplicate in the directory of this copy, and leaves its files."""
+        place, known = (copy.storage_id, copy.state), self.duplicates.pop(copy.block_id, ())
+        if others := tuple(one for one in known if (one.storage_id, one.state) != place):
+            self.duplicates[copy.block_id] = others
 
     def _rank(self, replica: Replica) -> tuple[object, ...]:
         return *preference(replica), not self.volume_of(replica).is_transient
@@ -207,6 +221,9 @@ class ReplicaMap:
         self.lost_open |= {
             r.block_id for r in lost.objects if r.state is not ReplicaState.FINALIZED
         }
+        for copy in list(itertools.chain.from_iterable(self.duplicates.values())):
+            if copy.storage_id == storage_id:
+                self.forget_duplicate(copy)
         for block_id, *_ in lost.entries():
             self._forget(block_id, self._volumes[storage_id])
         return len(lost)

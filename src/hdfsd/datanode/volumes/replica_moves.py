@@ -2,7 +2,7 @@
 
 A move takes no replica away from its readers and writers. It makes a verified and durable copy,
 and switches to it only if the replica is still unchanged. A crash leaves one complete copy or two,
-and the directory scanner deletes the second. Source: Hadoop's FsDatasetImpl.moveBlock.
+and `duplicates` deletes the second. Source: Hadoop's FsDatasetImpl.moveBlock.
 """
 
 from __future__ import annotations

@@ -32,6 +32,7 @@ from hdfsd.datanode.replicas.space import Reservation
 from hdfsd.datanode.replicas.volume_health import VolumeFailure
 from hdfsd.datanode.volumes.corrupt_replicas import CorruptReplicas
 from hdfsd.datanode.volumes.disk_hang import lock_or_exit
+from hdfsd.datanode.volumes.duplicates import DuplicateCleaner
 from hdfsd.datanode.volumes.lazy_writer import LazyWriter
 from hdfsd.datanode.volumes.local_recovery import LocalRecovery
 from hdfsd.datanode.volumes.open_replicas import OpenReplicas, Writer
@@ -122,6 +123,7 @@ class Store:
             reserve_memory=self._reserve_memory,
         )
         self.corrupt_replicas = CorruptReplicas(self._replicas, listener)
+        self.duplicates = DuplicateCleaner(self._replicas, listener, self._is_busy)
         self._recovery = LocalRecovery(
             self._replicas, self.open_replicas, self.corrupt_replicas, listener
         )
@@ -223,6 +225,7 @@ class Store:
         )
         self._namespace = namespace
         self.lazy_writer.start()
+        self.duplicates.start()
 
     def _attach_volume(
         self, namespace: NamespaceInfo, volume: Volume
@@ -333,6 +336,7 @@ class Store:
                     store._replicas.add_volume(part, replicas)
                 if store._namespace is not None:
                     store.lazy_writer.start()
+                    store.duplicates.start()
         log.info("%s is now in use, with %d replicas", volume.path, sum(map(len, loaded)))
 
     def _load(self, volume: Volume) -> ReplicaListing:
@@ -365,15 +369,17 @@ class Store:
         scanner. Raises OSError."""
         removed: list[str] = []
         with self._replicas.lock:
-            is_busy = block_id in self.moves.switching or self.open_replicas.get(block_id)
-            if volume.failed or is_busy:
+            if volume.failed or self._is_busy(block_id):
                 return Reconciliation(ReconcileAction.NOTHING)
             files, known = volume.finalized_files(block_id), self._replicas.get(block_id)
             finding = compare(files, known, volume.storage_id)
-            if finding.action is ReconcileAction.DELETE_COPY and not self._keeps(known):
-                return Reconciliation(ReconcileAction.NOTHING)
-            if finding.action is ReconcileAction.ADOPT:
+            if finding.action is ReconcileAction.DELETE_COPY:
+                self._replicas.add_duplicate(volume.finalized_replica(block_id, files))
+            elif finding.action is ReconcileAction.ADOPT:
+                if known is not None and known.storage_id != volume.storage_id:
+                    self._replicas.add_duplicate(known)
                 known = volume.finalized_replica(block_id, files)
+                self._replicas.forget_duplicate(known)
                 self._replicas.set(known)
                 self._notify(known, BlockStatus.RECEIVED)
                 if known.corrupt:
@@ -383,22 +389,16 @@ class Store:
             elif finding.action is ReconcileAction.FORGET and known is not None:
                 removed = self._replicas.remove(known)
                 self._notify(known, BlockStatus.DELETED)
-            elif finding.action in (ReconcileAction.DELETE_META, ReconcileAction.DELETE_COPY):
+            elif finding.action is ReconcileAction.DELETE_META:
                 for path in volume.finalized_paths(block_id, files):
                     os.unlink(path)
         delete_files(removed)
+        self.duplicates.resolve(block_id)
+        self.duplicates.start()
         return finding
 
-    def _keeps(self, replica: Replica | None) -> bool:
-        """Returns whether the replica's files match its record and are on a disk, so that a second
-        copy may be deleted. Their names are synced, which a killed move may not have done."""
-        if replica is None or (volume := self._replicas.volume_of(replica)).is_transient:
-            return False
-        files = volume.finalized_files(replica.block_id)
-        if compare(files, replica, replica.storage_id).action is not ReconcileAction.NOTHING:
-            return False
-        volume.sync_names(replica)
-        return True
+    def _is_busy(self, block_id: BlockId) -> bool:
+        return block_id in self.moves.switching or self.open_replicas.get(block_id) is not None
 
     # -- replicas
 
@@ -441,6 +441,11 @@ class Store:
             if current is None or current.gen_stamp != block.gen_stamp:
                 return
             removed = self._replicas.remove(current, trash=True)
+            for copy in self._replicas.duplicates.get(block.block_id, ()):
+                # A newer copy stays. It becomes the replica, and the NameNode decides about it.
+                if copy.gen_stamp <= block.gen_stamp:
+                    self._replicas.forget_duplicate(copy)
+                    removed += self._replicas.remove_copy(copy)
             self._notify(current, BlockStatus.DELETED)
         delete_files(removed)
 

@@ -263,6 +263,19 @@ class BlockChecker:
                 return obstacle
         return ""
 
+    def leftover(self, state: NameNodeState) -> str:
+        """Describes the first replica on a disk that the active NameNode does not count (P22)."""
+        blocks = state.blocks.blocks
+        for node in self._cluster.disks:
+            seen = set()
+            for replica in self.replicas_on(node):
+                row = blocks.replica_row(replica.block_id)
+                holders = [] if row == NO_ROW else [one.node.host for one in blocks.holders(row)]
+                if node not in holders or replica.block_id in seen:
+                    return f"P22: {node} keeps {replica.meta_path}, which no NameNode counts"
+                seen.add(replica.block_id)
+        return ""
+
     def _unfinished_block(self, state: NameNodeState, row: int, good: GoodNodes) -> str:
         manager, blocks = state.blocks, state.blocks.blocks
         live = manager.datanodes.live()

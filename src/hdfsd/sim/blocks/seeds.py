@@ -68,6 +68,7 @@ CALM = ((ROLLING_RESTART,), (ROLLING_STOP,))
 STRIPED_CHANCE = 0.2
 SUSPICION_CHANCE = 0.4
 BACKLOG_CHANCE = 0.02
+RARE_SCANS_CHANCE = 0.5
 LAYOUTS = (
     Layout("xor", 2, 1, CELL_BYTES),
     Layout("rs", 2, 2, CELL_BYTES),
@@ -252,6 +253,8 @@ def run_seed(
         mix = replace(mix, options=mix.options | suspicion_checks.OPTIONS)
     if open_deletions or (not only and dice.fork("open files").chance(OPEN_DELETIONS_CHANCE)):
         mix = replace(mix, deletes_open_files=True)
+    if dice.fork("directory scans").chance(RARE_SCANS_CHANCE):
+        mix = replace(mix, options=mix.options | {"dfs.datanode.directoryscan.interval": "21600"})
     world = SimWorld(f"world of blocks {seed}")
     if watch is not None:
         watch(world)
@@ -380,7 +383,7 @@ class BlockRun:
             return f"{still_open[0].path} is still open"
         if (state := self.cluster.active_state()) is None:
             return "no NameNode is active"
-        if obstacle := self._checker.unfinished(state):
+        if obstacle := self._checker.unfinished(state) or self._checker.leftover(state):
             return obstacle
         for file in [*writer.files, *(f for files in writer.snapshots.values() for f in files)]:
             if failure := client.read(file)[1]:

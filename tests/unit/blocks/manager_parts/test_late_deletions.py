@@ -28,7 +28,7 @@ def after(world, ms):
 @pytest.mark.parametrize(
     ("settings", "timeout_ms", "counts"),
     [
-        ({}, 3_600_000, [0, 0]),
+        ({}, 60_000, [3, 0]),
         ({"excess_timeout_ms": 60_000}, 60_000, [3, 0]),
         ({"excess_timeout_ms": -1_000}, 3_600_000, [3, 0]),
         ({"excess_checks_max": 2}, 3_600_000, [2, 1]),
@@ -46,4 +46,6 @@ def test_a_replica_that_is_no_longer_surplus_is_left_alone(worlds):
     world.deleted("a" if world.storage("a").index == index else "b", gone)
     world.manager.edits.remove_blocks([removed.block_id])
     world.commanded_deletions("a", "b")
+    for name in "ab":
+        world.deleted(name, removed)
     assert after(world, 60_000) == [late.block_id]
