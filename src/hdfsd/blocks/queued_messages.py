@@ -5,6 +5,7 @@ Behaviour: Hadoop's PendingDataNodeMessages.
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Collection, Iterator
 from dataclasses import dataclass
 
@@ -35,6 +36,7 @@ class QueuedMessages:
 
     def __init__(self) -> None:
         self._by_block: dict[BlockId, dict[int, QueuedMessage]] = {}
+        self._by_storage: defaultdict[int, set[BlockId]] = defaultdict(set)
         self.count = 0
         self.size_bytes = 0
         """The total size of the queued replicas."""
@@ -62,6 +64,7 @@ class QueuedMessages:
         self.last_number += 1
         message = QueuedMessage(storage, block, state, self.last_number)
         messages[storage.index] = message
+        self._by_storage[storage.index].add(block.block_id)
         self.count += 1
         self.size_bytes += message.size_bytes
         if block.block_id < 0:
@@ -72,6 +75,7 @@ class QueuedMessages:
         messages = self._by_block.get(block_id)
         message = None if messages is None else messages.pop(storage.index, None)
         if message is not None:
+            self._by_storage[storage.index].remove(block_id)
             self.count -= 1
             self.size_bytes -= message.size_bytes
             if block_id < 0:
@@ -81,7 +85,7 @@ class QueuedMessages:
 
     def drop_up_to(self, number: int, storage: Storage) -> Iterator[None]:
         """Drops the storage's messages up to this number. Yields after each block (P7)."""
-        for block_id in list(self._by_block):
+        for block_id in list(self._by_storage[storage.index]):
             message = self._by_block.get(block_id, {}).get(storage.index)
             if message is not None and message.number <= number:
                 self.drop(storage, block_id)
@@ -89,6 +93,8 @@ class QueuedMessages:
 
     def take(self, block_id: BlockId) -> list[QueuedMessage]:
         messages = list(self._by_block.pop(block_id, {}).values())
+        for message in messages:
+            self._by_storage[message.storage.index].remove(block_id)
         self.count -= len(messages)
         size_bytes = sum(message.size_bytes for message in messages)
         self.size_bytes -= size_bytes
@@ -99,12 +105,12 @@ class QueuedMessages:
     def take_all(self) -> list[QueuedMessage]:
         taken = [message for messages in self._by_block.values() for message in messages.values()]
         self._by_block.clear()
+        self._by_storage.clear()
         self.count = self.size_bytes = self.unit_bytes = 0
         return taken
 
     def forget(self, node: DataNode) -> None:
         """Drops all messages of a dead or replaced node."""
-        storages = list(node.storages.values())
-        for block_id in list(self._by_block):
-            for storage in storages:
+        for storage in node.storages.values():
+            for block_id in list(self._by_storage[storage.index]):
                 self.drop(storage, block_id)

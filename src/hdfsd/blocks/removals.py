@@ -150,8 +150,8 @@ class Removals:
     def requeue_deletions(self, storage: Storage) -> Iterator[None]:
         """Call this at the end of a storage's full report. Deletions of replicas that it still has
         are queued again, because the command may have been lost."""
-        for number, block_id in enumerate(list(self._excess.by_block), 1):
-            self.requeue_deletion(storage, BlockId(block_id))
+        for number, block_id in enumerate(self._excess.blocks_on(storage), 1):
+            self.requeue_deletion(storage, block_id)
             if number % STEP_BLOCKS == 0:
                 yield
 
@@ -331,7 +331,9 @@ class Removals:
             row = self._blocks.replica_row(block_id)
             good = None if row == NO_ROW else self._good_replica(row, node, block.gen_stamp)
             # A site's own time-out for surplus replicas applies instead (LateDeletions).
-            if good and (self._excess.on_added or good.index not in self._excess.storages(block_id)):
+            if good and (
+                self._excess.on_added or good.index not in self._excess.storages(block_id)
+            ):
                 continue
             if self._decide_deletion(node, block, before_ms) is DeletionDecision.DELETE:
                 repeated.append(block)

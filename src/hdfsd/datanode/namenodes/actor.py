@@ -57,9 +57,13 @@ LOST_MACHINE_MS = 3_000
 LOSSY_REPEATS_MIN = 6
 """The number of retransmitted TCP segments from which a link counts as lossy. A single interruption
 causes fewer."""
-CHANGES_MAX = 1_000_000
+CHANGES_MAX = 100_000
 """The number of changes that are kept for a NameNode that does not answer. Beyond that, a full
 report is cheaper."""
+CHANGES_PER_REPORT = 1_000
+"""The size of an incremental report, which holds the event loops of both daemons (P7)."""
+STEP_REPLICAS = 10_000
+"""The number of replicas of a full report that are encoded before other tasks get a turn."""
 ERROR_REPORT_MS = 2_000
 """Deadline of an error report: a DataNode that has to stop waits no longer for it."""
 COMMANDS_MAX = 10_000
@@ -438,13 +442,15 @@ class Actor:
     # -- reports
 
     async def _report_changes(self, registered: datanode.DatanodeRegistrationProto) -> None:
-        changes, types = self._pending.take(), self._dataset.storage_types()
-        request = messages.incremental_report(registered, self._pool_id(), changes, types)
-        try:
-            await self._call("blockReceivedAndDeleted", request)
-        except HdfsdError:
-            self._pending.put_back(changes)
-            raise
+        """Sends the changes that are pending now, in as many calls as necessary."""
+        for _ in range(0, len(self._pending.changes), CHANGES_PER_REPORT):
+            changes, types = self._pending.take(CHANGES_PER_REPORT), self._dataset.storage_types()
+            request = messages.incremental_report(registered, self._pool_id(), changes, types)
+            try:
+                await self._call("blockReceivedAndDeleted", request)
+            except HdfsdError:
+                self._pending.put_back(changes)
+                raise
 
     async def _report_corrupt(self, registered: datanode.DatanodeRegistrationProto) -> None:
         corrupt = list(self._corrupt)
@@ -497,14 +503,14 @@ class Actor:
         lease_id, self._lease_id = self._lease_id, 0
         storages, listed = self._storages(), dict(self._dataset.replicas_by_storage())
         self._pending.keep_moved(listed)
-        reports = [self._storage_report(one, listed.pop(one.storage_id, [])) for one in storages]
-        total = sum(report.numberOfBlocks for report in reports)
-        whole = total < self._settings.split_threshold
-        calls = [reports] if whole else [[report] for report in reports]
         self._reports_sent += 1
         # The report is recorded before it is sent, so that another report requested meanwhile is
         # still sent.
         self._schedule.full_report_sent(self._clock.now_ms())
+        reports = [await self._encode(one, listed.pop(one.storage_id, [])) for one in storages]
+        total = sum(report.numberOfBlocks for report in reports)
+        whole = total < self._settings.split_threshold
+        calls = [reports] if whole else [[report] for report in reports]
         try:
             await self._send_reports(registered, calls, lease_id)
         except InvalidReportLease:
@@ -516,14 +522,29 @@ class Actor:
         self.contact.reported(self._clock.wall_ms(), total)
         log.info("sent a full block report to %s: %d replicas", self.node, total)
 
+    async def _encode(
+        self, storage: StorageUsage, replicas: list[Replica] | ReplicaListing
+    ) -> datanode.StorageBlockReportProto:
+        """Builds the report of one storage in steps."""
+        await asyncio.sleep(0)
+        first, *others = ReplicaListing.of(replicas).pieces(STEP_REPLICAS)
+        report = self._storage_report(storage, first)
+        for piece in filter(None, others):
+            await asyncio.sleep(0)
+            part = self._storage_report(storage, piece)
+            report.numberOfBlocks += part.numberOfBlocks
+            report.blocksBuffers.extend(part.blocksBuffers)
+        return report
+
     def _storage_report(
         self, storage: StorageUsage, replicas: list[Replica] | ReplicaListing
     ) -> datanode.StorageBlockReportProto:
-        """Builds the report of one storage, and queues new corruption reports for its corrupt
-        replicas. A full report can't mark a replica as corrupt, and the NameNode may have lost the
+        """Builds a report of these replicas, and queues new corruption reports for the corrupt
+        ones. A full report can't mark a replica as corrupt, and the NameNode may have lost the
         earlier corruption report in a restart, or ignored it because the block was unknown then."""
         for replica in ReplicaListing.of(replicas).objects:
-            if replica.corrupt:
+            # The replica may have been read again since an earlier step.
+            if replica.corrupt and (self._dataset.find(replica.block_id) or replica).corrupt:
                 self.replica_corrupt(replica.block, replica.storage_id)
         return messages.storage_report(storage, replicas)
 

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from dataclasses import dataclass, field, replace
+from itertools import islice
 
 from hdfsd.base import native
 from hdfsd.base.ids import BlockId
@@ -49,8 +50,10 @@ class PendingChanges:
                 if former != storage_id and replica.storage_id == storage_id:
                     listed.setdefault(former, []).append(replica)
 
-    def take(self) -> list[BlockChange]:
-        """Removes and returns all changes, oldest first."""
+    def take(self, limit: int | None = None) -> list[BlockChange]:
+        """Removes and returns the changes, oldest first, but no more than `limit`."""
+        if limit is not None and limit < len(self.changes):
+            return [self.changes.pop(key) for key in list(islice(self.changes, limit))]
         taken = list(self.changes.values())
         self.changes.clear()
         return taken
@@ -60,8 +63,10 @@ class PendingChanges:
         same blocks take precedence."""
         newer = self.changes
         self.changes = {(c.storage_id, c.block.block_id): c for c in taken}
-        for change in newer.values():
-            self.add(change)
+        block_ids = {block_id for _, block_id in self.changes}
+        for key in [key for key in newer if key[1] in block_ids]:
+            self.add(newer.pop(key))
+        self.changes.update(newer)
 
 
 @dataclass(slots=True)

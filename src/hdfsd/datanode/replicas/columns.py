@@ -120,6 +120,19 @@ class ReplicaListing:
         others = ((r.block_id, r.on_disk, r.gen_stamp, r.base_state) for r in self.objects)
         return chain(*(columns.entries() for columns in self.columns.values()), others)
 
+    def pieces(self, size: int) -> Iterator[ReplicaListing]:
+        """Divides the listing into at least one piece. Each has about `size` replicas."""
+        piece, count = ReplicaListing(), 0
+        for key, columns in self.columns.items():
+            piece.columns[key] = columns
+            if (count := count + len(columns)) >= size:
+                yield piece
+                piece, count = ReplicaListing(), 0
+        piece.objects = self.objects[:size]
+        yield piece
+        for start in range(size, len(self.objects), size):
+            yield ReplicaListing(self.objects[start : start + size])
+
     def select(self, block_ids: set[BlockId]) -> list[Replica]:
         """Returns the listed replicas of these blocks."""
         found = [replica for replica in self.objects if replica.block_id in block_ids]

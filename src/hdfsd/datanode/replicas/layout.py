@@ -18,6 +18,9 @@ LAZY_PERSIST = "lazypersist"
 TMP = "tmp"
 TRASH = "trash"
 SUBDIR = "subdir"
+SUBDIRS = frozenset(f"{SUBDIR}{number}" for number in range(32))
+"""The directories of each level below `finalized`. No replica can be served from any other, such as
+those of the 256 x 256 that Hadoop had before 2.8."""
 PREVIOUS = "previous"
 FINALIZED_TMP = "finalized.tmp"
 ROLLING_UPGRADE_MARKER = "RollingUpgradeInProgress"

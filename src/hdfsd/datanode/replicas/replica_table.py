@@ -75,7 +75,7 @@ class ReplicaTable:
 
     def remove_storage(self, storage_id: str) -> ReplicaListing:
         """Removes and returns the replicas of a volume."""
-        removed = self.listings()[storage_id]
+        removed = self.listing(storage_id)
         for replica in removed.objects:
             del self._objects[replica.block_id]
         for key in removed.columns:
@@ -84,6 +84,14 @@ class ReplicaTable:
             if replica.storage_id == storage_id:
                 del self._in_use[replica.block_id]
         return removed
+
+    def listing(self, storage_id: str) -> ReplicaListing:
+        """Returns one entry of `listings`, without visiting the columns of the other volumes."""
+        directories = sorted(self._columns.items())
+        return ReplicaListing(
+            [replica for replica in self._objects.values() if replica.storage_id == storage_id],
+            {key: shares[storage_id] for key, shares in directories if storage_id in shares},
+        )
 
     def listings(self) -> defaultdict[str, ReplicaListing]:
         """Returns a snapshot of all replicas by storage id. It copies no columns."""

@@ -16,6 +16,8 @@ class RereadSchedule:
     def __init__(self) -> None:
         self._due: dict[BlockId, tuple[int, int]] = {}
         """The time at which to read each replica again, and the pause before that time."""
+        self._first_ms = 0
+        """The time before which no replica is due. The block scanner asks before every block."""
 
     def __contains__(self, block_id: BlockId) -> bool:
         return block_id in self._due
@@ -23,11 +25,15 @@ class RereadSchedule:
     def add(self, block_id: BlockId, now_ms: int) -> None:
         """Schedules a replica. One that was added before keeps its time."""
         self._due.setdefault(block_id, (now_ms + PAUSE_MS_MIN, PAUSE_MS_MIN))
+        self._first_ms = min(self._first_ms, now_ms + PAUSE_MS_MIN)
 
     def discard(self, block_id: BlockId) -> None:
         self._due.pop(block_id, None)
 
     def due(self, now_ms: int) -> list[BlockId]:
+        if now_ms < self._first_ms:
+            return []
+        self._first_ms = min((at_ms for at_ms, _ in self._due.values()), default=0)
         return [block_id for block_id, (at_ms, _) in self._due.items() if at_ms <= now_ms]
 
     def begin(self, block_id: BlockId, now_ms: int) -> bool:

@@ -108,7 +108,8 @@ class VolumeScan:
         self._settings = settings
         self._stopping = stopping
         self._cursor = ScanCursor.begin(_wall_ms())
-        self._listing: tuple[str, Sequence[str], float] = ("", (), 0)
+        self._listings: dict[int, tuple[str, Sequence[str], float]] = {}
+        """The path, the names and the time of the last listing at each depth."""
         self._unlisted: Counter[str] = Counter()
         """How often each directory could not be listed in this period."""
         self._due_s = {} if due_s is None else due_s
@@ -152,6 +153,7 @@ class VolumeScan:
                 return
             self._cursor = ScanCursor.begin(_wall_ms())
             self._unlisted.clear()
+            self._listings.clear()
             log.info("%s: a scan of all blocks begins", self._volume.path)
         reached = self._cursor.advance(self._names)
         if reached.entry is None:
@@ -181,10 +183,11 @@ class VolumeScan:
 
     def _names(self, directory: str, subdirectory: str) -> Sequence[str]:
         path = os.path.join(directory, subdirectory)
-        listed, names, at = self._listing
-        if not subdirectory or path != listed or time.monotonic() - at > LISTED_MS / 1000:
+        depth = bool(directory) + bool(subdirectory)
+        listed, names, at = self._listings.get(depth, (None, (), 0))
+        if path != listed or time.monotonic() - at > LISTED_MS / 1000:
             names = self._list(directory, subdirectory)
-            self._listing = (path, names, time.monotonic())
+            self._listings[depth] = (path, names, time.monotonic())
         return names
 
     def _list(self, directory: str, subdirectory: str) -> Sequence[str]:

@@ -10,9 +10,9 @@ from __future__ import annotations
 import logging
 import os
 import threading
+from collections.abc import Callable
 from contextlib import closing
 from dataclasses import replace
-from collections.abc import Callable
 
 from hdfsd.base.errors import CorruptData
 from hdfsd.base.ids import BlockId

@@ -54,13 +54,16 @@ def write_durably(path: str, data: bytes) -> None:
     sync_directory(os.path.dirname(path))
 
 
-def blocks_in(directory: str) -> dict[BlockId, BlockFiles]:
+def blocks_in(directory: str, prefix: str = "blk_") -> dict[BlockId, BlockFiles]:
     """Returns the block and meta files in a directory; of several meta files, only the newest. The
-    result is empty if the directory does not exist. Raises OSError."""
+    result is empty if the directory does not exist. Only names with the prefix are examined. Raises
+    OSError."""
     found: dict[BlockId, BlockFiles] = {}
     try:
         with os.scandir(directory) as entries:
             for entry in entries:
+                if not entry.name.startswith(prefix):
+                    continue
                 with contextlib.suppress(FileNotFoundError):  # The file may be deleted meanwhile.
                     _add_entry(found, entry)
     except FileNotFoundError:

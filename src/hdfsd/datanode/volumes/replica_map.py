@@ -66,17 +66,16 @@ class ReplicaMap:
     def of_storage(self, storage_id: str) -> ReplicaListing:
         """Returns the replicas of a volume, without copies that are still being received. They are
         equal to those of `find`, but only the latter serve for `require_unchanged`."""
-        return self.by_storage().get(storage_id, ReplicaListing())
+        with self.lock:
+            self._update_growing()
+            return _without_temporary(self._replicas.listing(storage_id))
 
     def by_storage(self) -> dict[str, ReplicaListing]:
         """Returns `of_storage` of all volumes at one moment."""
         with self.lock:
             self._update_growing()
             listings = self._replicas.listings()
-            found = {storage_id: listings[storage_id] for storage_id in self._volumes}
-        for one in found.values():
-            one.objects = [r for r in one.objects if r.base_state is not ReplicaState.TEMPORARY]
-        return found
+            return {one: _without_temporary(listings[one]) for one in self._volumes}
 
     @staticmethod
     def now_ms() -> int:
@@ -247,6 +246,11 @@ class ReplicaMap:
             else:
                 del self.in_memory[replica.block_id]
             self.memory_changed.set()
+
+
+def _without_temporary(listing: ReplicaListing) -> ReplicaListing:
+    listing.objects = [r for r in listing.objects if r.base_state is not ReplicaState.TEMPORARY]
+    return listing
 
 
 def delete_files(paths: Sequence[str]) -> None:

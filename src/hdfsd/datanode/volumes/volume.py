@@ -536,12 +536,11 @@ class Volume:
         """Yields the directories of finalized replicas. Raises OSError for a directory that can't
         be read, because its blocks must not be treated as deleted."""
         top = os.path.join(self._pool, layout.CURRENT, layout.FINALIZED)
-        for directory, below, _ in os.walk(top, onerror=_raise):
-            yield directory
-            if directory != top:
-                # The layout ends at the second level, whose many files only the caller lists.
-                yield from (os.path.join(directory, name) for name in below)
-                below.clear()
+        yield top
+        for first in sorted(layout.SUBDIRS.intersection(os.listdir(top))):
+            yield (directory := f"{top}/{first}")
+            for second in sorted(layout.SUBDIRS.intersection(os.listdir(directory))):
+                yield f"{directory}/{second}"
 
     def finalized_names(self, directory: str, subdirectory: str) -> Sequence[str]:
         """Returns the names in a directory below `finalized`, sorted, for the block scanner's
@@ -553,7 +552,7 @@ class Volume:
             return ()
         if subdirectory:
             return sorted(name for name in names if layout.parse_block_name(name) is not None)
-        return sorted(name for name in names if name.startswith(layout.SUBDIR))
+        return sorted(layout.SUBDIRS.intersection(names))
 
     def load_cursor(self) -> ScanCursor | None:
         """Returns the saved position of the block scanner, or None if there is none that can be
@@ -583,7 +582,7 @@ class Volume:
         OSError."""
         directory = self.directory_of(block_id, ReplicaState.FINALIZED)
         with self.reporting_errors(block_id):
-            return blocks_in(directory).get(block_id, BlockFiles())
+            return blocks_in(directory, layout.block_name(block_id)).get(block_id, BlockFiles())
 
     def finalized_paths(self, block_id: BlockId, files: BlockFiles) -> list[str]:
         """Returns the paths of these files."""
