@@ -189,7 +189,11 @@ def sync_no_parent_directories(patch: MonkeyPatch) -> None:
 
 
 def keep_the_first_of_two_replicas(patch: MonkeyPatch) -> None:
-    patch.setattr(replica_map, "preference", lambda replica: (replica.gen_stamp, -replica.state))
+    def preference(replica: Any) -> tuple[int, int]:
+        return replica.gen_stamp, -replica.state
+
+    patch.setattr(replica_map, "preference", preference)
+    patch.setattr("hdfsd.datanode.replicas.reconcile.preference", preference)
 
 
 def drop_the_whole_last_chunk_after_a_crash(patch: MonkeyPatch) -> None:

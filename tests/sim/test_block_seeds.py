@@ -70,7 +70,7 @@ PLANTED: list[tuple[Plant, tuple[str, ...], int, str]] = [
     (bugs.keep_hadoops_list_of_replicas, ("hadoop in between",), 0, "Hadoop would believe"),
     (bugs.sync_no_names_at_hsync, POWER, 5, LOST),
     (bugs.sync_no_parent_directories, POWER, 3, LOST),
-    (bugs.keep_the_first_of_two_replicas, ("half a copy",), 0, "P8 at|P11 at|P12: "),
+    (bugs.keep_the_first_of_two_replicas, ("half a copy",), 0, "P5 at|P8 at|P11 at|P12: "),
     (bugs.drop_the_whole_last_chunk_after_a_crash, ("kill datanode at a step",), 11, LOST),
     (bugs.grant_more_than_the_site_allows, (BACKLOG,), 5, r"P18: dn\d runs \d+ copies"),
     (bugs.ask_for_repairs_only_at_regular_heartbeats, (BACKLOG,), 5, "P18: the repairs took"),

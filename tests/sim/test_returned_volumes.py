@@ -10,12 +10,11 @@ from hdfsd.blocks.removals import Removals
 from hdfsd.datanode.volumes.duplicates import DuplicateCleaner
 from hdfsd.sim.blocks.checks import BlockChecker
 from hdfsd.sim.blocks.cluster import VOLUMES
+from hdfsd.sim.blocks.seeds import RARE_SCANS
 from hdfsd.wire.messages import client_namenode as pb
 from tests.sim.scripted_cluster import DATA, Stage, play
 
 pytestmark = pytest.mark.sim
-
-SETTINGS = {"dfs.datanode.directoryscan.interval": "21600"}
 
 
 def return_a_volume(stage: Stage) -> None:
@@ -63,7 +62,7 @@ def forget_deletions_as_a_standby(patch: pytest.MonkeyPatch) -> None:
 
 
 def test_only_needed_replicas_stay() -> None:
-    play("returned volume", SETTINGS, return_a_volume)
+    play("returned volume", RARE_SCANS, return_a_volume)
 
 
 @pytest.mark.parametrize(
@@ -74,4 +73,4 @@ def test_a_planted_bug_is_found(
 ) -> None:
     plant(monkeypatch)
     with pytest.raises(AssertionError, match="P22: dn1 keeps"):
-        play("returned volume", SETTINGS, return_a_volume)
+        play("returned volume", RARE_SCANS, return_a_volume)

@@ -59,6 +59,17 @@ def test_a_standby_remembers_a_replica_that_its_pipeline_has_left(worlds, catche
     assert world.commanded_deletions("a", "b") == ([] if catches_up else [old.block_id])
 
 
+def test_a_replica_that_an_append_leaves_out_is_deleted(world):
+    old, new = with_nodes(world).add_block(), world.block(0, stamp=1002)
+    for name in "ab":
+        world.received(name, old)
+    world.manager.edits.reopen_block(old.block_id, [world.storage("a")])
+    world.manager.edits.update_block(16386, old, new, True)
+    world.received("a", new)
+    world.tick()
+    assert world.commanded_deletions("b") == [old.block_id]
+
+
 def test_an_unconfirmed_deletion_is_ordered_three_times(world):
     deleted_block(world)
     assert [len(later(world)) for _ in range(4)] == [1, 1, 1, 0]

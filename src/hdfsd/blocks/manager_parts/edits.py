@@ -8,7 +8,14 @@ from dataclasses import replace
 from typing import NamedTuple
 
 from hdfsd.base.ids import FIRST_BLOCK_ID, Block, BlockId, GenStamp, InodeId, is_legacy
-from hdfsd.blocks.blockmap import NO_ROW, SEQUENTIAL_END, BlockMap, BlockState, UnderConstruction
+from hdfsd.blocks.blockmap import (
+    NO_ROW,
+    SEQUENTIAL_END,
+    BlockMap,
+    BlockState,
+    UnderConstruction,
+    WrittenReplica,
+)
 from hdfsd.blocks.datanodes import Storage
 from hdfsd.blocks.manager_parts.lifecycle import BlockLifecycle
 from hdfsd.blocks.manager_parts.writes import BlockWrites
@@ -254,13 +261,13 @@ class BlockEdits:
     def _set_block(self, row: int, block: Block) -> None:
         """Sets length and generation stamp. After a new stamp, only replicas that are known to be
         finalized with it still count (BlockManager.removeStaleReplicas)."""
-        restamped = self._blocks.gen_stamp(row) != block.gen_stamp
+        before = self._blocks.gen_stamp(row)
         self._blocks.set_block(row, block)
-        if restamped:
+        if before != block.gen_stamp:
             for part in self._blocks.parts(row):
-                self._drop_outdated(part, block.gen_stamp)
+                self._drop_outdated(part, before, block.gen_stamp)
 
-    def _drop_outdated(self, row: int, gen_stamp: GenStamp) -> None:
+    def _drop_outdated(self, row: int, before: GenStamp, gen_stamp: GenStamp) -> None:
         construction = self._blocks.open.get(row)
         written = construction.replicas if construction is not None else []
         current = {
@@ -270,6 +277,12 @@ class BlockEdits:
         }
         for storage in self._blocks.holders(row):
             if storage.index not in current:
+                if all(replica.storage.node is not storage.node for replica in written):
+                    # No pipeline has this replica, so nothing else records that it is outdated.
+                    mark = self._blocks.corrupt_mark(row, storage)
+                    stamp = before if mark is None else mark.gen_stamp
+                    if stamp < gen_stamp:
+                        written.append(WrittenReplica(storage, stamp, reported=True))
                 self._reconciler.remove_replica(row, storage)
         if construction is not None:
             construction.drop_outdated(gen_stamp)

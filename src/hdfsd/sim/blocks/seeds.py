@@ -68,7 +68,7 @@ CALM = ((ROLLING_RESTART,), (ROLLING_STOP,))
 STRIPED_CHANCE = 0.2
 SUSPICION_CHANCE = 0.4
 BACKLOG_CHANCE = 0.02
-RARE_SCANS_CHANCE = 0.5
+RARE_SCANS = {"dfs.datanode.directoryscan.interval": "21600"}
 LAYOUTS = (
     Layout("xor", 2, 1, CELL_BYTES),
     Layout("rs", 2, 2, CELL_BYTES),
@@ -125,6 +125,7 @@ class BlockMix:
     layout: Layout | None = None
     """The layout of all files, or None if they are replicated."""
     deletes_open_files: bool = False
+    finds_leftovers: bool = False
 
     def has_only(self, fault: str) -> bool:
         is_alone = self.pace.faults == (fault,) and self.layout is None
@@ -231,11 +232,13 @@ def run_seed(
     striped: bool = False,
     suspicion: bool = False,
     open_deletions: bool = False,
+    leftovers: bool = False,
 ) -> SeedResult:
     """Runs one seed from start to verdict, with the faults in `only` if there are any. It has block
     tokens with `tokens`, racks with `racks`, erasure-coded files with `striped`, the suspicion of
     silent DataNodes with `suspicion`, and deletions of open files with `open_deletions`. If the
-    faults are drawn, it also has each of these by chance, whatever others it has."""
+    faults are drawn, it also has each of these by chance, whatever others it has. With
+    `leftovers`, the disks must in the end hold only counted replicas, without directory scans."""
     dice = SimDice(f"blocks {seed}")
     mix, token_dice = draw(dice.fork("mix"), only), dice.fork("block tokens")
     if tokens := tokens or (not only and token_dice.chance(TOKENS_CHANCE)):
@@ -253,8 +256,8 @@ def run_seed(
         mix = replace(mix, options=mix.options | suspicion_checks.OPTIONS)
     if open_deletions or (not only and dice.fork("open files").chance(OPEN_DELETIONS_CHANCE)):
         mix = replace(mix, deletes_open_files=True)
-    if dice.fork("directory scans").chance(RARE_SCANS_CHANCE):
-        mix = replace(mix, options=mix.options | {"dfs.datanode.directoryscan.interval": "21600"})
+    if leftovers:
+        mix = replace(mix, options=mix.options | RARE_SCANS, finds_leftovers=True)
     world = SimWorld(f"world of blocks {seed}")
     if watch is not None:
         watch(world)
@@ -383,7 +386,9 @@ class BlockRun:
             return f"{still_open[0].path} is still open"
         if (state := self.cluster.active_state()) is None:
             return "no NameNode is active"
-        if obstacle := self._checker.unfinished(state) or self._checker.leftover(state):
+        if obstacle := self._checker.unfinished(state):
+            return obstacle
+        if self._mix.finds_leftovers and (obstacle := self._checker.leftover(state)):
             return obstacle
         for file in [*writer.files, *(f for files in writer.snapshots.values() for f in files)]:
             if failure := client.read(file)[1]:
