@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import posixpath
+from collections.abc import Iterator
 
 from hdfsd.ports.disk import BytesLike
 
@@ -53,6 +54,9 @@ class MemoryDisk:
 
     def is_dir(self, path: str) -> bool:
         return path in self.directories
+
+    def scan(self, path: str) -> Iterator[str]:
+        return iter(self.list(path))
 
     def list(self, path: str) -> list[str]:
         if path not in self.directories:

@@ -17,6 +17,7 @@ Each request of QJournalProtocol adds effects in the order in which they must be
 from __future__ import annotations
 
 from collections.abc import Sequence
+from itertools import takewhile
 
 from hdfsd.base.errors import (
     CorruptData,
@@ -56,6 +57,7 @@ from hdfsd.wire.messages import Message, hdfs_server, qjournal
 from hdfsd.wire.storage_info import from_storage_message
 
 ASSERTION_ERROR = "java.lang.AssertionError"
+DESCRIBED_SEGMENTS = 10
 
 
 _JOURNAL_RESPONSE = qjournal.JournalResponseProto()
@@ -178,7 +180,7 @@ class Acceptor:
         # accepted for it earlier is obsolete.
         self.drop_accepted(first, effects)
         effects.append(OpenSegment(first, request.layoutVersion))
-        self.state.segments[first] = Segment(first, None, False)
+        self.state.put(Segment(first, None, False))
         # Starting the segment again empties it, which may remove a durable first transaction.
         self.durable_txid = self.state.highest_txid
         # The writer epoch is persisted after OpenSegment has emptied the file: otherwise a crash in
@@ -233,7 +235,7 @@ class Acceptor:
         self._check_request(request.reqInfo, effects)
         keep = TxId(request.minTxIdToKeep)
         effects.append(PurgeBelow(keep, self.open_first))
-        for segment in tuple(self.state.segments.values()):
+        for segment in list(takewhile(lambda s: s.first_txid < keep, self.state.segments.values())):
             end = segment.last_txid if segment.finalized else segment.first_txid
             if end is not None and end < keep and segment.first_txid != self.open_first:
                 del self.state.segments[segment.first_txid]
@@ -298,7 +300,7 @@ class Acceptor:
         self.state.accepted[first] = accepted
         if fetch:
             effects.append(InstallFetched(first, epoch))
-            self.state.segments[first] = Segment(first, last, False)
+            self.state.put(Segment(first, last, False))
             self.durable_txid = self.state.highest_txid
         return qjournal.AcceptRecoveryResponseProto()
 
@@ -357,7 +359,7 @@ class Acceptor:
         txid."""
         self.check_formatted()
         chosen = []
-        for segment in self.in_order():
+        for segment in self.state.since(since_txid):
             if segment.finalized:
                 if segment.last_txid is not None and segment.last_txid >= since_txid:
                     chosen.append(segment)
@@ -385,7 +387,9 @@ class Acceptor:
     def describe(self) -> str:
         """Describes the epochs, segments and accepted recoveries in one line."""
         parts = [f"promised={self.state.promised} writer={self.state.writer_epoch}"]
-        for segment in self.in_order():
+        if (older := len(self.state.segments) - DESCRIBED_SEGMENTS) > 0:
+            parts.append(f"{older} older segments from txid {next(iter(self.state.segments))}")
+        for segment in self.in_order()[-DESCRIBED_SEGMENTS:]:
             open_mark = " open" if segment.first_txid == self.open_first else ""
             last = "empty" if segment.last_txid is None else segment.last_txid
             kind = "finalized" if segment.finalized else f"in progress{open_mark}"
@@ -585,7 +589,7 @@ class Acceptor:
         return segment
 
     def _newest_with_transactions(self, effects: list[Effect]) -> Segment | None:
-        for segment in reversed(self.in_order()):
+        for segment in reversed(self.state.since(files.TXID_MAX)):
             if segment.last_txid is not None:
                 return segment
             self._segment_unless_empty(segment.first_txid, effects)
@@ -596,7 +600,7 @@ class Acceptor:
             effects.append(DropAccepted(first))
 
     def in_order(self) -> list[Segment]:
-        return [self.state.segments[first] for first in sorted(self.state.segments)]
+        return list(self.state.segments.values())
 
     def out_of_sync(self, text: str) -> JournalOutOfSync:
         return JournalOutOfSync(f"{text} ; journal id: {self.journal_id}")

@@ -17,7 +17,7 @@ from __future__ import annotations
 from bisect import bisect_left
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass
-from itertools import accumulate
+from itertools import accumulate, pairwise
 
 from hdfsd.base.ids import Address, Epoch, StorageInfo, TxId
 from hdfsd.journal.maintenance import AdoptStorage
@@ -214,6 +214,22 @@ def still_missing(
         if end >= until_txid:
             return None
     return f"transactions up to {until_txid} are not finalized yet"
+
+
+def compared_txid(views: Iterable[PeerView], open_first: TxId | None) -> TxId:
+    """Returns the txid at which the next comparison may begin, after a round that has fetched all
+    that it wanted from all peers. A slow peer may still finalize segments after its last one, and
+    the open segment was not fetched."""
+    ends = [max((one.last_txid or 0 for one in view.finalized), default=0) for view in views]
+    return TxId(min(ends if open_first is None else [*ends, open_first], default=0))
+
+
+def from_first_gap(segments: Sequence[Segment]) -> Sequence[Segment]:
+    """Drops the leading segments that are finalized and directly followed by the next one."""
+    for place, (one, following) in enumerate(pairwise(segments)):
+        if not one.finalized or one.last_txid != following.first_txid - 1:
+            return segments[place:]
+    return segments[-1:]
 
 
 def gap_txns(ours: Mapping[TxId, Segment], settled_txid: TxId) -> int:

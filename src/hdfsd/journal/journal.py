@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
+from bisect import bisect_left
 from collections import deque
 from collections.abc import Awaitable, Callable, Generator
 from dataclasses import dataclass
@@ -23,6 +24,7 @@ from hdfsd.journal.cache import EditsCache
 from hdfsd.journal.effects import (
     Append,
     FetchSegment,
+    InstallSynced,
     NoteCommitted,
     OpenSegment,
     Refuse,
@@ -126,6 +128,8 @@ class HostedJournal:
         self.failure = ""
         """Why the journal can't be opened; empty if it is open or no attempt was made."""
         self._gap_txns = 0
+        self._gapless_txid = INVALID_TXID
+        """The txid before which the segments need not be searched for gaps again."""
         self._lacking_txns = 0
         self._lagging_since_ms: int | None = None
         self._heard_ms = store.clock.now_ms()
@@ -166,6 +170,7 @@ class HostedJournal:
         if self._acceptor is None:
             self._acceptor = Acceptor(self.journal_id, self.store.root, state)
             self._acceptor.configured = self.configured
+            self._gapless_txid = INVALID_TXID
             self.count_missing()
             if state.storage is not None:
                 log.info("journal %s: %s", self.journal_id, self._acceptor.describe())
@@ -182,10 +187,25 @@ class HostedJournal:
     def count_missing(self) -> None:
         """Counts the transactions of missed segments. Call it when the segments or the results of
         the syncer have changed."""
-        segments, status = self.acceptor.state.segments, self.sync_status
-        self._gap_txns = catchup.gap_txns(segments, status.settled_txid)
-        self._lacking_txns = catchup.lacking_txns(segments, status.wanted)
+        wanted = self.sync_status.wanted
+        self._lacking_txns = catchup.lacking_txns(self.acceptor.state.segments, wanted)
+        self._count_gaps()
+
+    def _count_gaps(self) -> None:
+        state, settled_txid = self.acceptor.state, self.sync_status.settled_txid
+        recent = catchup.from_first_gap(state.since(max(self._gapless_txid, settled_txid)))
+        self._gapless_txid = recent[0].first_txid if recent else INVALID_TXID
+        self._gap_txns = catchup.gap_txns({one.first_txid: one for one in recent}, settled_txid)
         self.note_lag()
+
+    def _note_installed(self, segment: Segment) -> None:
+        """Deducts a copied segment from the lag. Counting all wanted segments again after each
+        would make a long catch-up quadratic."""
+        self._gapless_txid = min(self._gapless_txid, segment.first_txid)
+        wanted = self.sync_status.wanted
+        place = bisect_left(wanted, segment.first_txid, key=lambda one: one.first_txid)
+        if segment in wanted[place : place + 1]:
+            self._lacking_txns -= catchup.lacking_txns({}, [segment])
 
     @property
     def has_gap(self) -> bool:
@@ -334,6 +354,8 @@ class HostedJournal:
                     self._cache.clear()
                 if isinstance(effect, OpenSegment) and self._cache is not None:
                     self._cache.drop_from(effect.first_txid)
+                if isinstance(effect, InstallSynced):
+                    self._note_installed(Segment(effect.first_txid, effect.last_txid, True))
                 await self.store.execute(effect)
                 if isinstance(effect, Rollback):
                     self._discard_state()
@@ -355,13 +377,17 @@ class HostedJournal:
 
     def _note_segments(self, method: str) -> None:
         if method in REPLACING:
-            self.sync_status.settled_txid = INVALID_TXID
+            self.sync_status.settled_txid = self._gapless_txid = INVALID_TXID
         if method in (*REPLACING, "purge_logs"):
             self.sync_status.wanted = ()
-        self.count_missing()
+        if method == "install_segment":
+            self._count_gaps()
+        else:
+            self.count_missing()
         first = self.acceptor.open_first
         if method == "start_log_segment" and first is not None:
-            if self.has_gap or not catchup.continues(self.acceptor.state.segments, first):
+            recent = {one.first_txid: one for one in self.acceptor.state.since(first)}
+            if self.has_gap or not catchup.continues(recent, first):
                 self.on_gap()
 
     def _append_group(self) -> Waits:

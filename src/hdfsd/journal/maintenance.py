@@ -98,7 +98,7 @@ def install_segment(acceptor: Acceptor, request: InstallSegment, effects: list[E
     first, last = request.first_txid, request.last_txid
     if acceptor.open_first is not None and first <= acceptor.open_first <= last:
         raise acceptor.out_of_sync(f"Segment {acceptor.open_first} is being written")
-    for other in acceptor.in_order():
+    for other in acceptor.state.since(first):
         if not other.finalized or other.last_txid is None:
             continue
         if (other.first_txid, other.last_txid) == (first, last):
@@ -112,7 +112,7 @@ def install_segment(acceptor: Acceptor, request: InstallSegment, effects: list[E
     twin = acceptor.state.segments.get(first)
     if twin is not None:
         effects.append(SetAside(twin, ".stale"))
-    acceptor.state.segments[first] = Segment(first, last, True)
+    acceptor.state.put(Segment(first, last, True))
     # A finalized segment is decided, so an earlier accepted recovery is obsolete (J3).
     acceptor.drop_accepted(first, effects)
     acceptor.durable_txid = max(acceptor.durable_txid, last)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Mapping
 from html import unescape
 from typing import Any
 from urllib.parse import quote, urlsplit
@@ -16,12 +17,14 @@ from hdfsd.ports.network import Network
 from hdfsd.ports.randomness import Dice
 from hdfsd.rpc.client import RpcClient
 from hdfsd.storage.journal_members import WRITER_SILENCE, details_in, record_in
+from hdfsd.storage.long_lists import in_steps
 from hdfsd.wire.integers import int64
 from hdfsd.wire.messages import Message, qjournal
 from hdfsd.wire.services import INTER_QJOURNAL_PROTOCOL, QJOURNAL_PROTOCOL
 from hdfsd.wire.storage_info import from_storage_message
 
 MANIFEST_SEGMENTS_MAX = 1_000_000
+NEWEST_SEGMENTS = 100
 REFUSAL_BYTES_MAX = 1 << 16
 _FOREIGN = StorageInfo(NAMENODE_LAYOUT_VERSION, 0, 0, "hdfsd-asks-who-you-are")
 _IDENTITY = re.compile(r"This node has namespaceId '(-?\d+) and clusterId '([^']+)'")
@@ -52,11 +55,14 @@ class Peer:
             for protocol in (INTER_QJOURNAL_PROTOCOL, QJOURNAL_PROTOCOL)
         )
 
-    async def read_segments(self) -> PeerView:
+    async def read_segments(
+        self, since_txid: int = 0, known: Mapping[TxId, Segment] | None = None
+    ) -> PeerView:
         """Reads the peer's manifest. Raises HdfsdError if the peer is unreachable or not formatted,
-        or its answer is invalid."""
+        or its answer is invalid. The view leaves out the `known` segments, except among the newest
+        NEWEST_SEGMENTS."""
         request = qjournal.GetEditLogManifestRequestProto(
-            jid=self._jid(), sinceTxId=0, inProgressOk=True
+            jid=self._jid(), sinceTxId=since_txid, inProgressOk=True
         )
         reply = await self._inter.call(
             "getEditLogManifestFromJournal", request, deadline_ms=self._timeout_ms
@@ -64,15 +70,21 @@ class Peer:
         rows = reply.manifest.logs
         if len(rows) > MANIFEST_SEGMENTS_MAX:
             raise IOFault(f"{self.address}: the manifest has too many segments: {len(rows)}")
-        if any(not 0 < row.startTxId <= row.endTxId for row in rows if not row.isInProgress):
-            raise IOFault(f"{self.address}: the manifest has a segment with invalid txids")
+        finalized, highest, old_count = [], 0, len(rows) - NEWEST_SEGMENTS
+        async for batch in in_steps(enumerate(rows)):
+            for place, row in batch:
+                first, last = row.startTxId, row.endTxId
+                highest = max(highest, last)
+                if row.isInProgress:
+                    continue
+                if not 0 < first <= last:
+                    raise IOFault(f"{self.address}: the manifest has a segment with invalid txids")
+                own = known.get(first) if known and place < old_count else None
+                if own is None or not own.finalized or own.last_txid != last:
+                    finalized.append(Segment(first, last, True))
         return PeerView(
-            finalized=tuple(
-                Segment(TxId(row.startTxId), TxId(row.endTxId), True)
-                for row in rows
-                if not row.isInProgress
-            ),
-            highest_txid=TxId(max((row.endTxId for row in rows), default=0)),
+            finalized=tuple(finalized),
+            highest_txid=TxId(highest),
             committed=TxId(int64(reply.manifest.committedTxnId)),
             http_url=self._http_url(reply.fromURL, reply.httpPort),
         )

@@ -5,7 +5,7 @@ Requests that change a journal go through its queue; reads are answered at once.
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Iterable
 from functools import partial
 from typing import TypeVar
 
@@ -14,8 +14,10 @@ from hdfsd.base.ids import TxId
 from hdfsd.journal.journal import HostedJournal
 from hdfsd.journal.membership import Survey
 from hdfsd.journal.node import JournalNode
+from hdfsd.journal.state import Segment
 from hdfsd.rpc.server import DEFERRED, Call, Deferred
 from hdfsd.storage.journal_members import LAST_TXID, WRITER_SILENCE, attach, details_in
+from hdfsd.storage.long_lists import STEP_ITEMS, in_steps
 from hdfsd.wire.integers import uint64
 from hdfsd.wire.messages import Message, hdfs_server, qjournal
 from hdfsd.wire.storage_info import storage_message
@@ -167,10 +169,13 @@ class JournalService:
     def get_edit_log_manifest(
         self, request: qjournal.GetEditLogManifestRequestProto, call: Call
     ) -> Message | Awaitable[Message]:
-        def answer(journal: HostedJournal) -> qjournal.GetEditLogManifestResponseProto:
-            return _with_record(journal, self._manifest(journal, request))
+        journal = self._node.journal(request.jid.identifier)
 
-        return self._ask(request.jid, answer)
+        async def after_opening() -> Message:
+            answer = await _open_and_ask(journal, partial(self._manifest, request=request))
+            return answer if isinstance(answer, Message) else await answer
+
+        return self._manifest(journal, request) if journal.is_open else after_opening()
 
     def get_edit_log_manifest_from_journal(
         self, request: qjournal.GetEditLogManifestRequestProto, call: Call
@@ -214,20 +219,29 @@ class JournalService:
 
     def _manifest(
         self, journal: HostedJournal, request: qjournal.GetEditLogManifestRequestProto
-    ) -> qjournal.GetEditLogManifestResponseProto:
+    ) -> Message | Awaitable[Message]:
         acceptor = journal.acceptor
         reply = qjournal.GetEditLogManifestResponseProto(
             httpPort=self._node.http_address.port, fromURL=self._node.http_url
         )
         manifest: hdfs_server.RemoteEditLogManifestProto = reply.manifest
         manifest.committedTxnId = uint64(acceptor.state.committed)
-        for segment in acceptor.manifest(TxId(request.sinceTxId), request.inProgressOk):
-            manifest.logs.add(
-                startTxId=segment.first_txid,
-                endTxId=segment.last_txid,
-                isInProgress=not segment.finalized,
-            )
-        return reply
+        segments = acceptor.manifest(TxId(request.sinceTxId), request.inProgressOk)
+        _with_record(journal, reply)
+
+        def add(some: Iterable[Segment]) -> Message:
+            for one in some:
+                manifest.logs.add(
+                    startTxId=one.first_txid, endTxId=one.last_txid, isInProgress=not one.finalized
+                )
+            return reply
+
+        async def add_in_steps() -> Message:
+            async for some in in_steps(segments):
+                add(some)
+            return reply
+
+        return add(segments) if len(segments) < STEP_ITEMS else add_in_steps()
 
     def _note_writer(self, info: qjournal.RequestInfoProto, call: Call) -> None:
         journal = self._node.journal(info.journalId.identifier)

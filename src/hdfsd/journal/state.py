@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 
 from hdfsd.base.ids import INVALID_TXID, Epoch, StorageInfo, TxId
+from hdfsd.editlog.files import TXID_MAX
 from hdfsd.storage import upgrade_states as upgrade
 from hdfsd.storage.journal_members import Membership
 
@@ -54,6 +55,7 @@ class JournalState:
     writer_epoch: Epoch = NO_EPOCH
     committed: TxId = INVALID_TXID
     segments: dict[TxId, Segment] = field(default_factory=dict)
+    """The segments in the order of their first txids, which `put` maintains."""
     accepted: dict[TxId, Accepted] = field(default_factory=dict)
     has_current: bool = False
     siblings: frozenset[str] = frozenset()
@@ -69,6 +71,27 @@ class JournalState:
     place: Place | None = None
     """The stored membership, or None if the set of JournalNodes was never changed."""
 
+    def __post_init__(self) -> None:
+        self.segments = dict(sorted(self.segments.items()))
+
+    def put(self, segment: Segment) -> None:
+        """Adds or replaces a segment, in time proportional to the number of newer ones."""
+        segments, newer = self.segments, []
+        while segments and next(reversed(segments)) > segment.first_txid:
+            newer.append(segments.popitem())
+        segments[segment.first_txid] = segment
+        segments.update(reversed(newer))
+
+    def since(self, txid: int) -> list[Segment]:
+        """Returns the last finalized segment that ends before `txid`, and all segments after it.
+        The older ones are not visited."""
+        found = []
+        for segment in reversed(self.segments.values()):
+            found.append(segment)
+            if segment.finalized and (segment.last_txid or 0) < txid:
+                break
+        return found[::-1]
+
     @property
     def membership(self) -> Membership | None:
         return None if self.place is None else self.place.record
@@ -81,5 +104,5 @@ class JournalState:
     @property
     def highest_txid(self) -> TxId:
         """The last transaction of the newest segment that is not empty; 0 if there is none."""
-        ends = (s.last_txid for s in self.segments.values() if s.last_txid is not None)
+        ends = (s.last_txid for s in self.since(TXID_MAX) if s.last_txid is not None)
         return max(ends, default=TxId(0))

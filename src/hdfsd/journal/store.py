@@ -47,6 +47,7 @@ from hdfsd.ports.clock import Clock
 from hdfsd.ports.disk import AppendFile, Disk, DiskLock, ReadFile
 from hdfsd.ports.http import HttpClient
 from hdfsd.storage import upgrade_states as upgrade
+from hdfsd.storage.long_lists import select
 from hdfsd.storage.version_file import date_comment
 from hdfsd.wire.messages import qjournal
 
@@ -142,8 +143,9 @@ class JournalStore:
         if layout.MEMBERS in names:
             where = f"{self.current}/{layout.MEMBERS}"
             state.place = layout.parse_place(self._read_small(layout.MEMBERS), where)
-        await self._roll_forward(names, state)
-        state.segments = await self._read_segments()
+        if await self._roll_forward(names, state):
+            names = self._disk.list(self.current)
+        state.segments = await self._read_segments(names)
         return state
 
     def _read_version(self, directory: str) -> StorageInfo:
@@ -187,8 +189,11 @@ class JournalStore:
             )
         return found
 
-    async def _roll_forward(self, names: list[str], state: JournalState) -> None:
-        """Completes an acceptRecovery that was persisted but whose segment was not installed."""
+    async def _roll_forward(self, names: list[str], state: JournalState) -> bool:
+        """Completes an acceptRecovery that was persisted but whose segment was not installed.
+        Returns False if no recovery was accepted, so that no file can have changed."""
+        if not state.accepted:
+            return False
         finalized = {s.first_txid for s in _segment_files(names) if not s.in_progress}
         for name in names:
             fetched = layout.parse_fetched(name)
@@ -199,10 +204,11 @@ class JournalStore:
                 target = files.inprogress_name(fetched[0])
                 log.info("rolling forward half-completed synchronization: %s -> %s", name, target)
                 await self._disk.rename(f"{self.current}/{name}", f"{self.current}/{target}")
+        return True
 
-    async def _read_segments(self) -> dict[TxId, Segment]:
+    async def _read_segments(self, names: list[str]) -> dict[TxId, Segment]:
         found: dict[TxId, Segment] = {}
-        for file in _segment_files(self._disk.list(self.current)):
+        for file in _segment_files(names):
             if file.last_txid is not None:
                 found[file.first_txid] = Segment(file.first_txid, file.last_txid, True)
             elif file.first_txid not in found:
@@ -373,7 +379,8 @@ class JournalStore:
 
     async def _purge(self, min_txid: TxId, open_first: TxId | None) -> None:
         spared = None if open_first is None else files.inprogress_name(open_first)
-        for name in self._disk.list(self.current):
+        names = self._disk.scan(self.current)
+        for name in sorted(await select(names, lambda some: files.skip_retained(some, min_txid))):
             if layout.purged(name, min_txid) and name != spared:
                 await self._disk.remove(f"{self.current}/{name}")
         for name in self._disk.list(f"{self.current}/{layout.PAXOS}"):

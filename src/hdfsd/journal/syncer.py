@@ -2,7 +2,7 @@
 
 One round requests the manifest of every peer, fetches the segments that journal.catchup selects,
 and installs them through the journal's own queue. Hadoop's JournalNodeSyncer asks one peer per
-interval.
+interval. After a complete round, the next one asks only for the newer segments.
 """
 
 from __future__ import annotations
@@ -16,17 +16,21 @@ from typing import Any, TypeVar
 
 from hdfsd.base.errors import HdfsdError, LinkError
 from hdfsd.base.ids import INVALID_TXID, Address, StorageInfo, TxId
+from hdfsd.editlog.files import TXID_MAX
 from hdfsd.journal import catchup
 from hdfsd.journal.catchup import PeerView, Wanted
 from hdfsd.journal.journal import HostedJournal
 from hdfsd.journal.maintenance import CaughtUp
 from hdfsd.journal.node import JournalNode
 from hdfsd.journal.peers import Peer, reason_of
+from hdfsd.journal.state import JournalState
 
 log = logging.getLogger(__name__)
 
 RETURN_CHECK_MS = 500
 """The pause between attempts to connect to an absent peer, and the time limit of each."""
+FULL_ROUND_EVERY = 720
+"""The number of rounds after which the old segments are compared again; a day by default."""
 
 T = TypeVar("T")
 
@@ -37,6 +41,15 @@ class SyncOptions:
     """The value of dfs.journalnode.sync.interval."""
     may_format: bool
     """The value of dfs.journalnode.enable.sync.format."""
+
+
+@dataclass(frozen=True, slots=True)
+class _Compared:
+    """The result of a complete round: this state has what these peers have before `txid`."""
+
+    state: JournalState
+    peers: frozenset[Address]
+    txid: TxId
 
 
 class JournalSyncer:
@@ -58,6 +71,7 @@ class JournalSyncer:
         self._options = options
         self._make_peer = make_peer
         self._turn = 0
+        self._compared: _Compared | None = None
         self._absent: list[Address] = []
         """The peers that the last round could not reach."""
         self._last_logged: dict[str, str] = {}
@@ -149,8 +163,21 @@ class JournalSyncer:
 
     # A formatted journal
 
+    def _first_to_compare(self, journal: HostedJournal, peers: Mapping[Address, Peer]) -> int:
+        """Returns the txid from which the peers' segments are needed. It is 0 after the journal
+        was reloaded, formatted or cut back, because old segments may be missing then."""
+        if self._turn % FULL_ROUND_EVERY == 0 or journal.sync_status.settled_txid < 0:
+            self._compared = None
+        last = self._compared
+        if last is None or last.state is not journal.acceptor.state or last.peers != set(peers):
+            return 0
+        return last.txid
+
     async def _fetch_missing(self, journal: HostedJournal, peers: Mapping[Address, Peer]) -> bool:
-        found = await _ask_all(peers, lambda peer: peer.read_segments())
+        before, since_txid = journal.acceptor.state, self._first_to_compare(journal, peers)
+        found = await _ask_all(peers, lambda peer: peer.read_segments(since_txid, before.segments))
+        if not journal.is_open or journal.acceptor.state is not before:
+            return False  # The views leave out segments that the journal may no longer have.
         self._absent = [address for address, error in found if isinstance(error, LinkError)]
         views = {a: view for a, view in found if isinstance(view, PeerView)}
         for address, error in found:
@@ -163,7 +190,10 @@ class JournalSyncer:
                 self._last_logged.pop(str(address), None)
         state, status = journal.acceptor.state, journal.sync_status
         status.peers_committed = max((v.committed for v in views.values()), default=INVALID_TXID)
-        steps = catchup.plan(state.segments, journal.acceptor.open_first, views, self._turn)
+        offered = (one.first_txid for view in views.values() for one in view.finalized)
+        ours = {one.first_txid: one for one in state.since(min(offered, default=TXID_MAX))}
+        open_first = journal.acceptor.open_first
+        steps = catchup.plan(ours, open_first, views, self._turn)
         status.divergent = steps.divergent
         for cause in steps.divergent:
             self._log_change(cause, f"journal {self.journal_id}: {cause}", level=logging.ERROR)
@@ -180,6 +210,9 @@ class JournalSyncer:
             async with journal.fetching:
                 await journal.store.clear_fetched()
         complete &= await self._end_learning(journal, views, len(peers) + 1)
+        if complete and not steps.divergent:
+            txid = catchup.compared_txid(views.values(), open_first)
+            self._compared = _Compared(state, frozenset(peers), txid)
         status.rounds += 1
         journal.note_lag()
         return complete and not journal.has_gap

@@ -12,6 +12,7 @@ in them; DiskFull (an OSError with errno ENOSPC) when there is no space left.
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from typing import Protocol
 
 BytesLike = bytes | bytearray | memoryview
@@ -75,6 +76,11 @@ class Disk(Protocol):
 
     def list(self, path: str) -> list[str]:
         """Returns the names in a directory, sorted."""
+        ...
+
+    def scan(self, path: str) -> Iterator[str]:
+        """Yields the names in a directory in any order, while it reads them. A file that is created
+        or renamed meanwhile may be left out."""
         ...
 
     def size(self, path: str) -> int: ...

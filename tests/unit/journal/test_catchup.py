@@ -206,3 +206,12 @@ def test_a_round_reads_each_segment_only_a_few_times() -> None:
     segments = [Counted(TxId(first), TxId(first + 1), True) for first in range(1, 1000, 2)]
     assert catchup.plan(ours(*segments), None, {A: view(*segments)}, 0) == catchup.SyncPlan((), ())
     assert next(reads) < 20 * len(segments)
+
+
+def test_the_next_comparison_covers_the_slowest_peer_and_the_open_segment() -> None:
+    views = [
+        catchup.PeerView((Segment(TxId(1), last, True),), last, last, "")
+        for last in (TxId(9), TxId(20))
+    ]
+    assert catchup.compared_txid(views, None) == 9
+    assert catchup.compared_txid(views, TxId(5)) == 5

@@ -14,3 +14,12 @@ def test_an_empty_segment_does_not_count() -> None:
         TxId(6): Segment(TxId(6), None, False),
     }
     assert state.highest_txid == 5
+
+
+def test_segments_stay_in_order_and_old_ones_are_skipped() -> None:
+    state = JournalState()
+    for first in (7, 1, 9, 3, 5, 3):
+        state.put(Segment(TxId(first), TxId(first + 1), first != 5))
+    assert list(state.segments) == [1, 3, 5, 7, 9]
+    assert [one.first_txid for one in state.since(8)] == [3, 5, 7, 9]
+    assert [one.first_txid for one in state.since(99)] == [9]

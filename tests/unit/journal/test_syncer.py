@@ -463,3 +463,31 @@ def test_a_missed_segment_is_lag_while_no_peer_supplies_it(tmp_path: Path) -> No
         assert rig.segments(2) == rig.segments(0)
 
     play(tmp_path, story)
+
+
+def test_old_segments_are_compared_again_only_after_a_reload(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    asked: list[int] = []
+    read_segments = Peer.read_segments
+
+    async def noted(peer: Peer, since_txid: int, known: Any) -> Any:
+        asked.append(since_txid)
+        return await read_segments(peer, since_txid, known)
+
+    async def story(rig: Rig) -> None:
+        for index in range(3):
+            await rig.furnish(index, *written(1, 2), *written(3, 4), *written(5, 6))
+            await rig.start(index, enable_sync=str(index == 2).lower())
+        await until(lambda: len(asked) >= 4)
+        assert asked[:4] == [0, 0, 6, 6]
+        (rig.current(2) / f"edits_{3:019}-{4:019}").unlink()
+        rig.journal(2)._discard_state()
+        await until(lambda: rig.has_fetched_one(2))
+        assert rig.segments(2) == rig.segments(0)
+        assert rig.journal(2).lag_txns == 0
+
+    monkeypatch.setattr(Peer, "read_segments", noted)
+    monkeypatch.setattr("hdfsd.journal.peers.NEWEST_SEGMENTS", 1)
+    monkeypatch.setattr("hdfsd.journal.service.STEP_ITEMS", 2)
+    play(tmp_path, story)

@@ -12,7 +12,7 @@ import fcntl
 import os
 import shutil
 import socket
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from contextlib import suppress
 from functools import partial
 from time import perf_counter
@@ -176,6 +176,11 @@ class RealDisk:
 
     def list(self, path: str) -> list[str]:
         return sorted(os.listdir(path))
+
+    def scan(self, path: str) -> Iterator[str]:
+        with os.scandir(path) as entries:
+            for entry in entries:
+                yield entry.name
 
     def size(self, path: str) -> int:
         return os.stat(path).st_size

@@ -374,6 +374,9 @@ class SimDisk:
     def list(self, path: str) -> list[str]:
         return sorted(self.platter.directory(path).entries)
 
+    def scan(self, path: str) -> Iterator[str]:
+        return reversed(self.list(path))
+
     def size(self, path: str) -> int:
         return len(self.platter.file(path).data)
 

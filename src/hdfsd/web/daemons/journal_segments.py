@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from heapq import nlargest
+from itertools import islice
 from typing import Any
 
 from hdfsd.journal.journal import HostedJournal
@@ -15,7 +15,7 @@ def segment_attributes(journal: HostedJournal) -> dict[str, Any]:
     """Returns the attributes that list a journal's segments. `LastTxId` is null in a segment
     without a transaction."""
     segments = journal.acceptor.state.segments if journal.is_open else {}
-    newest = nlargest(SEGMENTS_MAX, segments)
+    newest = islice(reversed(segments), SEGMENTS_MAX)
     return {
         "Directory": journal.store.root,
         "SegmentCount": len(segments),

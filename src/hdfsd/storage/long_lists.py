@@ -1,0 +1,27 @@
+"""Driver. Works through long lists of files or segments without holding the event loop (P7)."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import AsyncIterator, Callable, Iterable
+from itertools import islice
+from typing import TypeVar
+
+T = TypeVar("T")
+R = TypeVar("R")
+
+STEP_ITEMS = 2_000
+
+
+async def in_steps(items: Iterable[T]) -> AsyncIterator[list[T]]:
+    """Yields the items in batches, and lets other tasks run after each full batch."""
+    rest = iter(items)
+    while batch := list(islice(rest, STEP_ITEMS)):
+        yield batch
+        if len(batch) == STEP_ITEMS:
+            await asyncio.sleep(0)
+
+
+async def select(items: Iterable[T], choose: Callable[[list[T]], Iterable[R]]) -> list[R]:
+    """Calls `choose` for each batch of the items, and joins the results."""
+    return [one async for batch in in_steps(items) for one in choose(batch)]
