@@ -25,6 +25,11 @@ def test_fresh_seeds() -> None:
         assert sum(result.counts[what] for result in results) > least
 
 
+def test_readers_that_keep_their_listings(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("hdfsd.shared_dir.reader.LONG_LISTING", 0)
+    assert {seed: failure for seed in range(30) if (failure := run_seed(seed).failure)} == {}
+
+
 def test_same_seed_same_digest() -> None:
     assert run_seed(5).digest == run_seed(5).digest
     assert run_seed(5).digest != run_seed(6).digest

@@ -26,11 +26,12 @@ from hdfsd.config.settings.namenode import NameNodeSettings
 from hdfsd.config.settings.security import Role
 from hdfsd.daemons.real_ports import RealPorts, journal_reader_login, ports_of
 from hdfsd.editlog import segment
-from hdfsd.editlog.frames import offset_of
+from hdfsd.editlog.frames import FrameScanner, offset_of
 from hdfsd.io.security.login import keytab_login
 from hdfsd.namenode.edits.shared_journal import open_journal
 from hdfsd.ports.journal import EditsChunk, JournalReader
 from hdfsd.secondary.primary import PrimaryNameNode, image_query, segment_query
+from hdfsd.secondary.signature import Segment
 from hdfsd.storage.name_version import VERSION
 from hdfsd.storage.upgrade_states import CURRENT
 
@@ -191,13 +192,9 @@ async def _from_namenode(
         if one.first_txid > txid + 1:
             break
         if one.last_txid > txid:
-            data, where = await _download(source, segment_query(one)), f"segment {one.first_txid}"
-            scan = segment.scan(data, where, one.last_txid)
-            if (scan.first_txid, scan.last_txid) != (one.first_txid, one.last_txid):
-                raise scan.damage or CorruptData(where, None, "it is incomplete")
-            frames = data[segment.HEADER_BYTES : scan.end_offset]
-            frames = frames[offset_of(frames, one.first_txid, txid + 1) :]
-            yield EditsChunk(TxId(txid + 1), one.last_txid - txid, frames, scan.layout_version)
+            async with aclosing(_from_segment(source, one, txid)) as chunks:
+                async for chunk in chunks:
+                    yield chunk
             txid = one.last_txid
     if txid < goal:
         has_gap = any(one.last_txid > txid for one in finalized)
@@ -206,6 +203,25 @@ async def _from_namenode(
             f"{f', and {barrier}' if barrier else ''}: try again"
             f" {'after the next checkpoint' if has_gap else 'outside of safe mode'}"
         )
+
+
+async def _from_segment(
+    source: _Source, one: Segment, txid: TxId
+) -> AsyncGenerator[EditsChunk, None]:
+    """Yields a segment's edits after `txid` while they arrive. Raises CorruptData."""
+    scanner = FrameScanner(f"segment {one.first_txid}")
+    async with source.node.download(source.info.storage, segment_query(one)) as (_, content):
+        async for piece in content:
+            run = scanner.feed(piece)
+            if run is None or scanner.first_txid != one.first_txid:
+                continue
+            if (last := min(run.last_txid, one.last_txid)) > txid:
+                begin, end = (offset_of(run.data, run.first_txid, n + 1) for n in (txid, last))
+                layout_version = scanner.layout_version or 0
+                yield EditsChunk(TxId(txid + 1), last - txid, run.data[begin:end], layout_version)
+                txid = last
+    if txid < one.last_txid:
+        raise scanner.damage or CorruptData(scanner.where, None, "it is incomplete")
 
 
 async def _store(

@@ -17,12 +17,16 @@ from hdfsd.bookkeeper.ledger_edits import WINDOW, EditsParser, entry_of, last_tx
 from hdfsd.bookkeeper.ledger_store import LedgerMissing
 from hdfsd.bookkeeper.ledgers import Ledger
 from hdfsd.bookkeeper.segments import Segment
+from hdfsd.editlog.files import TXID_MAX
 from hdfsd.editlog.frames import Run, offset_of
 from hdfsd.ports import journal_content
 from hdfsd.ports.journal import EditsChunk, SegmentInfo
+from hdfsd.ports.journal_content import EditsGone
 
 ATTEMPTS = 5
 """The number of attempts to find a segment while other processes close and delete segments."""
+LISTED_SEGMENTS = 256
+"""The number of closed segments that a reader looks up at once."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -44,10 +48,12 @@ class BookKeeperReader:
         self._read_namespace = namespace
         self._is_checked = False
         self._place: _Place | None = None
+        self._listed: list[Segment] = []
+        """The segments of the last lookup. A closed one is valid as long as its ledger exists."""
 
     async def newest_txid(self) -> TxId:
         async with self._reading():
-            for segment in reversed(await self._store.segments()):
+            for segment in reversed(await self._store.segments(TXID_MAX)):
                 last_txid = await self._last_txid(segment)
                 if last_txid is not None:
                     return last_txid
@@ -58,7 +64,7 @@ class BookKeeperReader:
     ) -> Sequence[SegmentInfo]:
         found: list[SegmentInfo] = []
         async with self._reading():
-            for segment in await self._store.segments():
+            for segment in await self._store.segments(since_txid):
                 last_txid = await self._last_txid(segment)
                 if last_txid is not None:
                     is_open = segment.last_txid is None
@@ -134,9 +140,10 @@ class BookKeeperReader:
     async def _following(self, place: _Place) -> _Place | None:
         """Returns where more transactions may be after those that could be read, or None if there
         is no such place yet."""
-        current = [
-            s for s in await self._store.segments() if s.ledger_id == place.segment.ledger_id
-        ]
+        current = [place.segment]
+        if place.segment.last_txid is None and not await self._store.is_open(place.segment):
+            listed = await self._store.segments(place.segment.first_txid, 1)
+            current = [s for s in listed if s.ledger_id == place.segment.ledger_id]
         if not current or (current[0].last_txid or place.next_txid) < place.next_txid:
             return await self._find(place.next_txid)
         newer = await self._with_new_metadata(replace(place, segment=current[0]))
@@ -157,15 +164,16 @@ class BookKeeperReader:
     async def _find(self, txid: TxId) -> _Place | None:
         """Finds the place of a transaction. Returns None if it has not been written yet, and raises
         CorruptData if it is no longer there."""
-        for _ in range(ATTEMPTS):
-            segments = await self._store.segments()
+        for attempt in range(ATTEMPTS):
+            segments = [s for s in self._listed if s.first_txid <= txid <= (s.last_txid or 0)]
+            if attempt or not segments:
+                segments = self._listed = await self._store.segments(txid, LISTED_SEGMENTS)
             holding = [s for s in segments if s.first_txid <= txid <= (s.last_txid or txid)]
             if not holding:
-                if segments and segments[-1].first_txid > txid:
-                    cause = (
-                        f"begins with txid {segments[0].first_txid}, and {txid} is in no segment"
-                    )
-                    raise CorruptData(self._store.path, None, cause)
+                if later := [s for s in segments if s.first_txid > txid]:
+                    first = later[0].first_txid
+                    cause = f"begins with txid {first}, and {txid} is in no segment"
+                    raise EditsGone(self._store.path, cause, first if later[0].last_txid else None)
                 return None
             with suppress(LedgerMissing):
                 segment = holding[-1]

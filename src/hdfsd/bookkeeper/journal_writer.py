@@ -23,6 +23,7 @@ from hdfsd.bookkeeper.ledger_writer import RETRY_S, LedgerWriter, reachable, too
 from hdfsd.bookkeeper.ledgers import Ledger
 from hdfsd.bookkeeper.quorums import Quorums
 from hdfsd.bookkeeper.segments import Segment
+from hdfsd.editlog.files import TXID_MAX
 from hdfsd.ports.journal import JournalHealth
 from hdfsd.ports.journal_content import refusal_after_move
 
@@ -85,7 +86,7 @@ class BookKeeperWriter:
                 raise StorageError(refusal_after_move(successor.decode(errors="replace")))
             await store.claim()
             self._epoch = store.epoch
-            for segment in await store.segments():
+            for segment in await store.segments(TXID_MAX):
                 last = max(last, segment.last_txid or await self._close_former(segment))
         except _FAILURES as error:
             raise self._fail("recovery", error) from error
@@ -188,8 +189,7 @@ class BookKeeperWriter:
         try:
             upgraded = await store.before_upgrade()
             kept_txid = upgraded.last_txid if upgraded is not None else 0
-            closed = [s for s in await store.segments() if s.last_txid is not None]
-            await store.delete([s for s in closed if kept_txid < (s.last_txid or 0) < min_txid])
+            await store.delete(await store.ending_between(kept_txid, min_txid))
         except _FAILURES as error:
             log.warning("can't delete segments before transaction %d: %s", min_txid, error)
 
@@ -326,7 +326,7 @@ class BookKeeperWriter:
         """Deletes the segments from `first_txid` on (ports.journal.DiscardingJournal)."""
         store = self._client.store
         try:
-            found = await store.segments()
+            found = await store.segments(first_txid)
             doomed = [s for s in found if (s.last_txid or s.first_txid) >= first_txid]
             if doomed and doomed[0].first_txid < first_txid:
                 raise IOFault(f"{store.path}: {doomed[0].name} straddles txid {first_txid}")

@@ -23,6 +23,7 @@ from hdfsd.bookkeeper.segments import BeforeUpgrade, Segment
 from hdfsd.ports.journal_content import check_namespace
 from hdfsd.ports.randomness import Dice
 from hdfsd.ports.znodes import Create, Delete, Replace, Step, Znode, Znodes
+from hdfsd.storage.long_lists import select
 
 log = logging.getLogger(__name__)
 
@@ -210,9 +211,23 @@ class LedgerStore:
 
     # Segments
 
-    async def segments(self) -> list[Segment]:
-        """Returns all segments, sorted by first txid."""
+    async def segments(self, since_txid: int = 0, closed_max: int | None = None) -> list[Segment]:
+        """Returns the segments that `segments.names_from` chooses, sorted by first txid."""
         names = await self._znodes.children(self._segments)
+        return await self._named(segments.names_from(names, since_txid, closed_max))
+
+    async def ending_between(self, after_txid: int, before_txid: int) -> list[Segment]:
+        """Returns the closed segments that end between two txids, sorted by first txid."""
+        names = await self._znodes.children(self._segments)
+        return await self._named(
+            await select(names, lambda some: segments.names_between(some, after_txid, before_txid))
+        )
+
+    async def is_open(self, segment: Segment) -> bool:
+        """Returns whether a segment is still open, without listing all segments."""
+        return segment.last_txid is None and await self._segment(segment.name) == segment
+
+    async def _named(self, names: Sequence[str]) -> list[Segment]:
         found = {name: self._closed[name] for name in names if name in self._closed}
         new = [name for name in names if name not in found]
         for name, segment in zip(new, await asyncio.gather(*map(self._segment, new)), strict=True):

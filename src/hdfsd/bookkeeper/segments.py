@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
+from heapq import nsmallest
 from typing import TypeVar
 
 from google.protobuf import text_format
@@ -14,6 +16,7 @@ from hdfsd.wire.storage_info import from_namespace_message, namespace_message
 
 OPEN_PREFIX, CLOSED_PREFIX = "inprogress_", "edits_"
 JOURNAL_LAYOUT = -1
+_CLOSED_LENGTH = len(CLOSED_PREFIX) + 2 * 18 + 1
 
 M = TypeVar("M", bound=Message)
 
@@ -41,6 +44,25 @@ class Segment:
                 lastTxId=self.last_txid,
             )
         )
+
+
+def names_from(names: Sequence[str], since_txid: int, closed_max: int | None = None) -> list[str]:
+    """Chooses the open segments, the newest closed one, and the first `closed_max` closed ones that
+    reach `since_txid`. Only names are compared, so that no znode is read in vain."""
+    # Closed names have the same length, and sort like their txids, until a txid has 19 digits.
+    closed = [name for name in names if len(name) == _CLOSED_LENGTH]
+    bound = f"{min(since_txid, 10**18 - 1):018d}"
+    reaching = [name for name in closed if name[-18:] >= bound]
+    chosen = reaching if closed_max is None else nsmallest(closed_max, reaching)
+    if closed and (newest := max(closed)) not in chosen:
+        chosen.append(newest)
+    return [*chosen, *(name for name in names if len(name) != _CLOSED_LENGTH)]
+
+
+def names_between(names: Iterable[str], after_txid: int, before_txid: int) -> list[str]:
+    """Chooses the closed segments that end between two txids."""
+    ends = ((name, name.rpartition("_")[2]) for name in names if name.startswith(CLOSED_PREFIX))
+    return [name for name, end in ends if end.isdecimal() and after_txid < int(end) < before_txid]
 
 
 def decode(data: bytes, where: str) -> Segment:

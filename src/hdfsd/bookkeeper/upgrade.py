@@ -11,6 +11,7 @@ from hdfsd.base.ids import NamespaceInfo, TxId
 from hdfsd.bookkeeper.journal import BookKeeperJournal
 from hdfsd.bookkeeper.ledger_store import PREVIOUS, VERSION, LedgerStore
 from hdfsd.bookkeeper.segments import BeforeUpgrade, decode_version, encode_version
+from hdfsd.editlog.files import TXID_MAX
 from hdfsd.storage.upgrade_states import check_can_roll_back
 
 
@@ -44,7 +45,7 @@ class BookKeeperUpgrade:
                 " first"
             )
         await self._store.claim()
-        ends = [segment.last_txid or 0 for segment in await self._store.segments()]
+        ends = [segment.last_txid or 0 for segment in await self._store.segments(TXID_MAX)]
         before = BeforeUpgrade(TxId(max(ends, default=0)), await self._version())
         await self._store.set_content(**{PREVIOUS: before.encode()})
 

@@ -16,28 +16,28 @@ from hdfsd.bookkeeper.ledgers import Ledger
 from hdfsd.bookkeeper.quorums import write_set
 from hdfsd.bookkeeper.segments import Segment
 from hdfsd.editlog import segment as segment_file
+from hdfsd.ports.journal_content import Collect, in_memory
 
 
 async def whole_segments(
-    client: LedgerClient, since_txid: TxId
+    client: LedgerClient, since_txid: TxId, collect: Collect = in_memory
 ) -> AsyncIterator[tuple[TxId, str, bytes]]:
     """Yields the last txid, a name and the file content of each closed segment that reaches
     `since_txid`. Raises IOFault if a bookie that may have an entry does not answer."""
-    for segment in await client.store.segments():
+    for segment in await client.store.segments(since_txid):
         if segment.last_txid is not None and segment.last_txid >= since_txid:
             where = f"{client.store.path}/{segment.name} (ledger {segment.ledger_id})"
-            yield segment.last_txid, where, await _content(client, segment)
+            yield segment.last_txid, where, await collect(_content(client, segment))
 
 
-async def _content(client: LedgerClient, segment: Segment) -> bytes:
+async def _content(client: LedgerClient, segment: Segment) -> AsyncIterator[bytes]:
     try:
         ledger = await client.store.ledger(segment.ledger_id)
     except LedgerMissing:
-        return b""
-    parts = [segment_file.header(segment.layout_version)]
+        return
+    yield segment_file.header(segment.layout_version)
     for entry_id in range(ledger.metadata.lastEntryId + 1):
-        parts.append(await _entry(client, ledger, entry_id))
-    return b"".join(parts)
+        yield await _entry(client, ledger, entry_id)
 
 
 async def _entry(client: LedgerClient, ledger: Ledger, entry_id: int) -> bytes:

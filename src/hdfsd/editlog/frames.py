@@ -101,11 +101,12 @@ class FrameScanner:
     def _take_frames(self, buffer: bytes, start: int) -> Run | None:
         position, before = start, self.last_txid
         base = self.end_offset - start
-        if before is not None:
-            position, next_txid = _walk(buffer, start, before + 1)
+        if before is None:
+            position += self._frame_size(buffer, position, base)
+        if self.last_txid is not None:
+            position, next_txid = walk(buffer, position, self.last_txid + 1)
             self.last_txid = TxId(next_txid - 1)
-        # This loop handles the frames that `_walk` did not accept, or all frames while no txid is
-        # known.
+        # This loop finds out why `walk` has stopped.
         while (size := self._frame_size(buffer, position, base)) > 0:
             position += size
         self.end_offset = base + position
@@ -158,7 +159,7 @@ class FrameScanner:
 
 def check_run(data: bytes, first_txid: int, count: int) -> None:
     """Raises CorruptData unless `data` is `count` whole, valid frames from `first_txid` on."""
-    position, next_txid = _walk(data, 0, first_txid)
+    position, next_txid = walk(data, 0, first_txid)
     found = next_txid - first_txid
     if position == len(data) and found == count:
         return
@@ -168,7 +169,7 @@ def check_run(data: bytes, first_txid: int, count: int) -> None:
     raise CorruptData("edits", position, cause)
 
 
-def _walk(data: bytes, position: int, txid: int) -> tuple[int, int]:
+def walk(data: bytes, position: int, txid: int) -> tuple[int, int]:
     """Returns (offset, txid) after the valid frames at `position`, the first of which must have
     `txid`.
 

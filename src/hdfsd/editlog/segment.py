@@ -6,6 +6,7 @@ Source: docs/reference/protocol.md#edit-segments; Hadoop's EditLogFileInputStrea
 from __future__ import annotations
 
 import struct
+from collections import deque
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
 
@@ -22,10 +23,12 @@ from hdfsd.editlog.codec import (
     encode,
     frame_end,
 )
+from hdfsd.editlog.frames import FRAME_BYTES_MAX, walk
 from hdfsd.editlog.ops import OPCODE_INVALID, EditOp, EndLogSegmentOp, StartLogSegmentOp
 
 HEADER_BYTES = 8
 PREALLOCATION_BYTES = 1 << 20
+PIECE_BYTES = 4 << 20
 PADDING = b"\xff"
 _LAYOUT_WITH_FLAGS = -50
 _LAYOUT_VERSION_MIN = -1000
@@ -118,6 +121,10 @@ def scan(data: bytes, where: str, last_txid_max: int | None = None) -> Scan:
             damage = CorruptData(error.where, error.offset, error.cause)
             break
         last_txid, offset = txid, end
+        if 0 < txid == first_txid < 1 << 62 and layout_version <= LAYOUT_WITH_LENGTH:
+            end, next_txid = walk(data, offset, txid + 1)  # This is much faster than the loop.
+            if last_txid_max is None or next_txid <= last_txid_max + 1:
+                last_txid, offset = next_txid - 1, end
     if first_txid is None:
         return Scan(layout_version, None, None, 0, offset, damage)
     count = last_txid - first_txid + 1
@@ -125,20 +132,43 @@ def scan(data: bytes, where: str, last_txid_max: int | None = None) -> Scan:
 
 
 def scan_in_pieces(
-    read: Callable[[int, int], bytes], where: str, piece_bytes: int = 4 << 20
+    read: Callable[[int, int], bytes],
+    where: str,
+    piece_bytes: int = PIECE_BYTES,
+    last_txid_max: int | None = None,
 ) -> Scan:
-    """Works like `scan`, but holds only a piece of the file in memory, or all that follows the last
-    good op. `read` takes an offset and a length."""
+    """Works like `scan`, but holds only a piece of the file in memory."""
+    return deque(pieces(read, where, piece_bytes, last_txid_max), maxlen=1)[0][0]
+
+
+def pieces(
+    read: Callable[[int, int], bytes],
+    where: str,
+    piece_bytes: int = PIECE_BYTES,
+    last_txid_max: int | None = None,
+) -> Iterator[tuple[Scan, bytes]]:
+    """Splits a segment file. `read` takes an offset and a length.
+
+    Yields the scan so far with each piece. A piece has the file's header and the next good ops, or
+    is empty. Only the last scan can have damage. Raises CorruptData for a bad header.
+    """
     head = read(0, HEADER_BYTES)
     layout_version, start = read_header(head, where)
     found, is_at_end = Scan(layout_version, None, None, 0, start, None), False
     while not is_at_end:
-        data = read(found.end_offset, piece_bytes)
-        part, shift = scan(head[:start] + data, where), found.end_offset - start
+        data = head[:start] + read(found.end_offset, piece_bytes)
+        part, shift = scan(data, where, last_txid_max), found.end_offset - start
         if found.last_txid is not None and part.first_txid not in (None, found.last_txid + 1):
             cause = f"txid {part.first_txid} instead of {found.last_txid + 1}"
-            return replace(found, damage=CorruptData(where, found.end_offset, cause))
-        damage = part.damage
+            yield replace(found, damage=CorruptData(where, found.end_offset, cause)), b""
+            return
+        is_at_end = len(data) - start < piece_bytes
+        if part.last_txid is None:  # The next op may be longer than the piece.
+            is_at_end |= part.damage is not None and piece_bytes >= FRAME_BYTES_MAX
+            piece_bytes *= 2
+        elif last_txid_max is not None:
+            is_at_end |= part.last_txid >= last_txid_max
+        damage = part.damage if is_at_end else None
         found = Scan(
             layout_version,
             found.first_txid if found.op_count else part.first_txid,
@@ -147,10 +177,8 @@ def scan_in_pieces(
             part.end_offset + shift,
             damage and CorruptData(where, (damage.offset or 0) + shift, damage.cause),
         )
-        is_at_end = len(data) < piece_bytes
-        if not part.op_count:  # The next op may be longer than the piece.
-            piece_bytes *= 2
-    return found
+        data = data[: part.end_offset] if part.op_count else b""
+        yield found, data
 
 
 def _next_frame(data: bytes, offset: int, layout_version: int, where: str) -> tuple[int, int]:

@@ -1,12 +1,28 @@
-"""Core. Checks and manifests that shared directories and BookKeeper journals have in common."""
+"""Core. Checks, manifests and helpers that several kinds of journal have in common."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable
 
-from hdfsd.base.errors import StorageError
+from hdfsd.base.errors import CorruptData, StorageError
 from hdfsd.base.ids import NamespaceInfo, TxId
 from hdfsd.ports.journal import SegmentInfo
+
+Collect = Callable[[AsyncIterator[bytes]], Awaitable[bytes]]
+"""A function that joins the pieces of a segment, in memory or in a mapped file."""
+
+
+class EditsGone(CorruptData):
+    """The error that a journal no longer has a transaction. `next_txid` is the start of the next
+    finalized segment, if there is one."""
+
+    def __init__(self, where: str, cause: str, next_txid: TxId | None) -> None:
+        super().__init__(where, None, cause)
+        self.next_txid = next_txid
+
+
+async def in_memory(pieces: AsyncIterator[bytes]) -> bytes:
+    return b"".join([piece async for piece in pieces])
 
 
 def check_namespace(journal: str, found: NamespaceInfo, expected: NamespaceInfo) -> None:

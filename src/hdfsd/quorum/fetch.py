@@ -2,12 +2,17 @@
 
 from __future__ import annotations
 
+import logging
 from collections.abc import AsyncIterator
 
 from hdfsd.base.errors import CorruptData, IOFault, LinkError
 from hdfsd.base.ids import TxId
 from hdfsd.editlog.frames import FrameScanner, Run, offset_of
 from hdfsd.ports.http import HttpClient, HttpReply
+from hdfsd.ports.journal import EditsChunk
+from hdfsd.quorum.durable_edits import durable_tail
+
+log = logging.getLogger(__name__)
 
 
 class SegmentStream:
@@ -72,6 +77,13 @@ class SegmentStream:
                 raise
         return Run(since_txid, count, b"".join(pieces)) if count else None
 
+    def put_back(self, run: Run) -> None:
+        """Makes `take` return its last transactions again."""
+        if self._ready is not None:
+            run = Run(run.first_txid, run.count + self._ready.count, run.data + self._ready.data)
+        if run.count:
+            self._ready, self.next_txid = run, run.first_txid
+
     def _cut(self, run: Run, first_txid: TxId, max_txns: int) -> Run:
         last = min(run.last_txid, self.last_txid, TxId(first_txid + max_txns - 1))
         start = offset_of(run.data, run.first_txid, first_txid)
@@ -100,3 +112,50 @@ class SegmentStream:
         if self._reply is not None:
             await self._reply.close()
             self._reply = self._chunks = None
+
+
+class ComparedStreams:
+    """The copies of an unfinished segment, which are read side by side and only once. A single copy
+    may come from a writer that has been replaced, so `needed` of them must agree (Q5)."""
+
+    def __init__(self, needed: int, bytes_max: int) -> None:
+        self.streams: list[SegmentStream] = []
+        self.next_txid: TxId | None = None
+        """The txid at which `take` can continue, or None if it can't."""
+        self._needed = needed
+        self._bytes_max = bytes_max
+
+    async def take(self, since_txid: TxId, max_txns: int) -> EditsChunk | None:
+        """Returns the next transactions that enough copies agree on, or None if there are none."""
+        self.next_txid, runs, layout_version = None, {}, 0
+        for stream in self.streams:
+            try:
+                run = await stream.take_many(since_txid, max_txns, self._bytes_max)
+            except (LinkError, CorruptData) as error:
+                log.debug("%s can't be read from txid %s on: %s", stream.url, since_txid, error)
+                continue
+            if run is not None:
+                runs[stream], layout_version = run, stream.layout_version
+        agreed = durable_tail(since_txid, list(runs.values()), self._needed).run
+        for stream in list(self.streams):
+            run = runs.get(stream)
+            if (
+                agreed is not None
+                and agreed.last_txid < stream.last_txid
+                and run is not None
+                and run.data.startswith(agreed.data)
+            ):
+                rest = run.data[len(agreed.data) :]
+                stream.put_back(Run(TxId(agreed.last_txid + 1), run.count - agreed.count, rest))
+            else:
+                self.streams.remove(stream)
+                await stream.close()
+        if agreed is None:
+            return None
+        self.next_txid = TxId(agreed.last_txid + 1)
+        return EditsChunk(since_txid, agreed.count, agreed.data, layout_version)
+
+    async def close(self) -> None:
+        self.next_txid = None
+        while self.streams:
+            await self.streams.pop().close()

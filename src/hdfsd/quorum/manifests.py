@@ -19,6 +19,9 @@ LAST_ANSWERS_MS = 500
 SILENT_MS = 100
 """How much longer a reader waits for the remaining journals if it has another way to read. The
 machine of a silent journal may be down, and then no error arrives."""
+FIRST_SEGMENTS = 1_000
+"""The number of segments of each manifest that a reader looks at, so that it never holds the event
+loop for long."""
 
 
 async def read_manifests(
@@ -29,7 +32,8 @@ async def read_manifests(
     first_only: bool = False,
 ) -> Mapping[NodeId, Sequence[RemoteSegment]]:
     """Returns the manifests of at least a majority, which is needed to prove an unfinished segment.
-    With `first_only`, only the segment that holds `since_txid` matters. Raises QuorumLost."""
+    With `first_only`, only the segment that holds `since_txid` matters, and long manifests are cut
+    short. Raises QuorumLost."""
     request = qjournal.GetEditLogManifestRequestProto(
         sinceTxId=since_txid, inProgressOk=in_progress_ok
     )
@@ -39,12 +43,14 @@ async def read_manifests(
     if votes.verdict is not VoteResult.WON:
         silent = f"no answer in {timeout_ms} ms"
         raise QuorumLost(f"getEditLogManifest({since_txid})", votes.reasons(silent))
+    count_max = FIRST_SEGMENTS if first_only else None
     if in_progress_ok:
         # One copy proves a finalized segment; the others are read if that copy is damaged.
-        sources = durable_edits.chain(since_txid, _segments(votes), channels.copies_needed)
-        proven = first_only and bool(sources) and sources[0].segment.finalized
+        oldest = _segments(votes, FIRST_SEGMENTS) if first_only else {}
+        sources = durable_edits.chain(since_txid, oldest, channels.copies_needed)
+        proven = bool(sources) and sources[0].segment.finalized
         await channels.collect_more(votes, replies, SILENT_MS if proven else LAST_ANSWERS_MS)
-    return _segments(votes)
+    return _segments(votes, count_max)
 
 
 async def newest_txid(channels: JournalChannels) -> TxId:
@@ -54,11 +60,11 @@ async def newest_txid(channels: JournalChannels) -> TxId:
     return durable_edits.newest_txid(manifests, channels.copies_needed)
 
 
-def _segments(votes: Tally[Any]) -> dict[NodeId, Sequence[RemoteSegment]]:
+def _segments(votes: Tally[Any], count_max: int | None) -> dict[NodeId, Sequence[RemoteSegment]]:
     return {
         journal: [
             RemoteSegment(TxId(s.startTxId), TxId(s.endTxId), finalized=not s.isInProgress)
-            for s in answer.manifest.logs
+            for s in answer.manifest.logs[:count_max]
         ]
         for journal, answer in votes.answers.items()
     }

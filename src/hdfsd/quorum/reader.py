@@ -20,21 +20,22 @@ from hdfsd.base.errors import (
     RemoteFault,
 )
 from hdfsd.base.ids import NAMENODE_LAYOUT_VERSION, NodeId, TxId
-from hdfsd.editlog.frames import Run, offset_of
+from hdfsd.editlog.frames import Run
 from hdfsd.editlog.segment import HEADER_BYTES, read_header
 from hdfsd.ports.http import HttpClient
 from hdfsd.ports.journal import EditsChunk, SegmentInfo
+from hdfsd.ports.journal_content import EditsGone
 from hdfsd.quorum import durable_edits
 from hdfsd.quorum.channels import JournalChannels, is_decided
 from hdfsd.quorum.durable_edits import RemoteSegment, Source
-from hdfsd.quorum.fetch import SegmentStream
+from hdfsd.quorum.fetch import ComparedStreams, SegmentStream
 from hdfsd.quorum.manifests import LAST_ANSWERS_MS, SILENT_MS, newest_txid, read_manifests
 from hdfsd.quorum.tally import Tally, VoteResult
 from hdfsd.wire.messages import qjournal
 
 log = logging.getLogger(__name__)
 
-READ_AHEAD_BYTES = 16 << 20
+READ_AHEAD_BYTES = 4 << 20
 """The maximum number of bytes that are read ahead from each copy of an unfinished segment."""
 REPLY_BYTES = 4 << 20
 """The size that a reply from a journal's memory should not exceed."""
@@ -50,8 +51,8 @@ class QuorumReader:
         self._http = http
         self._stream: SegmentStream | None = None
         """The finalized segment that is being read."""
-        self._ahead: EditsChunk | None = None
-        """Durable transactions of an unfinished segment that were read but not returned yet."""
+        self._copies: ComparedStreams | None = None
+        """The unfinished segment that is being read."""
         self._following: deque[Source] = deque()
         """The finalized segments after the one that is being read. They never change, so a reader
         of many old segments needs only one manifest."""
@@ -83,16 +84,12 @@ class QuorumReader:
         return chunk
 
     async def _next_chunk(self, since_txid: TxId, max_txns: int) -> EditsChunk:
-        ahead, self._ahead = self._ahead, None
-        if ahead is not None and ahead.first_txid == since_txid:
-            return self._first_of(ahead, max_txns)
         chunk = await self._from_open_stream(since_txid, max_txns)
         if chunk is not None:
             return chunk
         return await self._channels.following(lambda: self._from_journals(since_txid, max_txns))
 
     async def _from_journals(self, since_txid: TxId, max_txns: int) -> EditsChunk:
-        self._ahead = None
         await self._close_stream()
         if (known := await self._from_following(since_txid, max_txns)) is not None:
             return known
@@ -107,6 +104,8 @@ class QuorumReader:
     async def _from_open_stream(self, since_txid: TxId, max_txns: int) -> EditsChunk | None:
         """Returns the next piece of the segment that is being read, or None if another source must
         be opened."""
+        if self._copies is not None and self._copies.next_txid == since_txid:
+            return await self._copies.take(since_txid, max_txns)
         stream = self._stream
         if stream is None or stream.next_txid != since_txid:
             return None
@@ -178,7 +177,8 @@ class QuorumReader:
                     f"the journals hold txids up to {newest}, but not {since_txid}. A NameNode"
                     " whose image is that old needs `hdfsd namenode -bootstrapStandby`"
                 )
-                raise CorruptData("the journal", None, held)
+                firsts = (s.first_txid for some in manifests.values() for s in some if s.finalized)
+                raise EditsGone("the journal", held, min(firsts, default=None))
             return EditsChunk(since_txid, 0, b"", NAMENODE_LAYOUT_VERSION)
         source, self._following = sources[0], deque(sources[1:-RECENT_SEGMENTS])
         if source.segment.finalized:
@@ -210,46 +210,16 @@ class QuorumReader:
         )
 
     async def _from_unfinished(self, source: Source, since_txid: TxId, max_txns: int) -> EditsChunk:
-        """Reads an unfinished segment by comparing several copies, because a single copy may come
-        from a writer that has been replaced.
-
-        Each download starts at the beginning of the segment. To keep the total time linear, it also
-        fetches as many further transactions as it has to skip, and keeps them for later calls.
-        """
-        wanted = max(max_txns, since_txid - source.segment.first_txid)
-        reasons: dict[str, str] = {}
-        runs, layout_version = [], NAMENODE_LAYOUT_VERSION
+        copies = self._copies = ComparedStreams(self._channels.copies_needed, READ_AHEAD_BYTES)
         for journal in source.journals:
             try:
-                stream = await self._open_stream(journal, source.segment)
-                try:
-                    run = await stream.take_many(since_txid, wanted, READ_AHEAD_BYTES)
-                finally:
-                    await stream.close()
-            except (RemoteFault, LinkError, CorruptData) as error:
-                reasons[journal] = str(error)
-                continue
-            if run is not None:
-                runs.append(run)
-                layout_version = stream.layout_version
-        tail = durable_edits.durable_tail(since_txid, runs, self._channels.copies_needed)
-        if tail.run is None:
-            log.debug(
-                "no majority agrees on the open segment from txid %s on: %s", since_txid, reasons
-            )
-            return EditsChunk(since_txid, 0, b"", layout_version)
-        chunk = EditsChunk(since_txid, tail.run.count, tail.run.data, layout_version)
-        return self._first_of(chunk, max_txns)
-
-    def _first_of(self, chunk: EditsChunk, count: int) -> EditsChunk:
-        """Returns the first `count` transactions of a chunk, and keeps the rest for the next
-        call."""
-        if chunk.count <= count:
-            return chunk
-        next_txid, layout = TxId(chunk.first_txid + count), chunk.layout_version
-        end = offset_of(chunk.data, chunk.first_txid, next_txid)
-        self._ahead = EditsChunk(next_txid, chunk.count - count, chunk.data[end:], layout)
-        return EditsChunk(chunk.first_txid, count, chunk.data[:end], layout)
+                copies.streams.append(await self._open_stream(journal, source.segment))
+            except (RemoteFault, LinkError) as error:
+                log.debug("%s does not serve the open segment: %s", journal, error)
+        chunk = await copies.take(since_txid, max_txns)
+        if chunk is None:
+            log.debug("no majority agrees on the open segment from txid %s on", since_txid)
+        return chunk or EditsChunk(since_txid, 0, b"", NAMENODE_LAYOUT_VERSION)
 
     async def _open_stream(self, journal: NodeId, segment: RemoteSegment) -> SegmentStream:
         channels = self._channels
@@ -264,6 +234,8 @@ class QuorumReader:
         return stream
 
     async def _close_stream(self) -> None:
+        if self._copies is not None:
+            await self._copies.close()
         if self._stream is not None:
             await self._stream.close()
             self._stream = None

@@ -7,9 +7,10 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 
-from hdfsd.base.errors import HdfsdError, IOFault
+from hdfsd.base.errors import HdfsdError, IOFault, StorageError
 from hdfsd.base.ids import NodeId, TxId
 from hdfsd.ports.http import HttpClient
+from hdfsd.ports.journal_content import Collect, in_memory
 from hdfsd.quorum.channels import JournalChannels
 from hdfsd.quorum.manifests import read_manifests
 
@@ -31,7 +32,11 @@ async def finalized_segments(
 
 
 async def fetch_copies(
-    channels: JournalChannels, http: HttpClient, first_txid: TxId, journals: Sequence[NodeId]
+    channels: JournalChannels,
+    http: HttpClient,
+    first_txid: TxId,
+    journals: Sequence[NodeId],
+    collect: Collect = in_memory,
 ) -> list[tuple[str, bytes]]:
     """Returns the URL and content of each copy of a segment. Raises IOFault if no copy can be
     fetched."""
@@ -41,7 +46,9 @@ async def fetch_copies(
             first_txid, channels.namespace.storage, in_progress_ok=False
         )
         try:
-            copies.append((url, await _fetch(channels, http, url)))
+            copies.append((url, await _fetch(channels, http, url, collect)))
+        except StorageError:
+            raise  # A full disk on this machine is no reason to give up a journal's copy.
         except (HdfsdError, OSError) as error:
             failures.append(str(error))
     if not copies:
@@ -51,7 +58,7 @@ async def fetch_copies(
     return copies
 
 
-async def _fetch(channels: JournalChannels, http: HttpClient, url: str) -> bytes:
+async def _fetch(channels: JournalChannels, http: HttpClient, url: str, collect: Collect) -> bytes:
     settings = channels.settings
     reply = await http.request(
         "GET", url, connect_ms=settings.http_connect_ms, read_ms=settings.http_read_ms
@@ -59,6 +66,6 @@ async def _fetch(channels: JournalChannels, http: HttpClient, url: str) -> bytes
     try:
         if reply.status != HTTP_OK:
             raise IOFault(f"{url}: HTTP {reply.status} {reply.reason}")
-        return b"".join([chunk async for chunk in reply.chunks()])
+        return await collect(reply.chunks())
     finally:
         await reply.close()

@@ -6,6 +6,7 @@ machine. It counts as damaged when it stays wrong for longer than any cache of a
 
 from __future__ import annotations
 
+from bisect import bisect_right
 from collections.abc import Sequence
 from dataclasses import dataclass
 
@@ -18,7 +19,14 @@ from hdfsd.ports import journal_content
 from hdfsd.ports.clock import Clock
 from hdfsd.ports.journal import EditsChunk, SegmentInfo
 from hdfsd.ports.shared_files import Find, Names, Read, SharedFiles
-from hdfsd.shared_dir.segments import COMMITTED, MOVED, DurableEnd, readable, segments_of
+from hdfsd.shared_dir.segments import (
+    COMMITTED,
+    MOVED,
+    DurableEnd,
+    readable,
+    recent_names,
+    segments_of,
+)
 from hdfsd.storage.name_version import VERSION, parse_version
 from hdfsd.storage.upgrade_states import CURRENT
 
@@ -31,6 +39,17 @@ READ_ATTEMPTS_MAX = 5
 LATE_MS = 60_000
 """How late this machine may see what another one did: the longest time for which an NFS client
 keeps attributes and names by default (acregmax, acdirmax)."""
+LONG_LISTING = 100
+"""The number of names from which a listing is kept, because it costs more than to check it."""
+
+
+@dataclass(frozen=True, slots=True)
+class _Listing:
+    """The segments that the directory had at `listed_ms`, and its recorded end at that time."""
+
+    segments: Sequence[files.SegmentFile]
+    end: DurableEnd
+    listed_ms: int
 
 
 @dataclass(frozen=True, slots=True)
@@ -59,6 +78,7 @@ class DirectoryReader:
         self._clock = clock
         self._late_ms = late_ms
         self._position: _Position | None = None
+        self._listing: _Listing | None = None
         self._seems_damaged: tuple[str, int] | None = None
         """The apparent damage, and the time at which it was first seen."""
 
@@ -68,14 +88,18 @@ class DirectoryReader:
     async def manifest(
         self, since_txid: TxId, in_progress_ok: bool = False
     ) -> Sequence[SegmentInfo]:
-        return journal_content.manifest(await self._readable(), since_txid, in_progress_ok)
+        return journal_content.manifest(
+            await self._readable(since_txid), since_txid, in_progress_ok
+        )
 
     async def newest_txid(self) -> TxId:
         return max((info.last_txid for info in await self._readable()), default=TxId(0))
 
     async def edits(self, since_txid: TxId, max_txns: int = 5000) -> EditsChunk:
         for _ in range(READ_ATTEMPTS_MAX):
-            infos = await self._readable()
+            infos = await self._from_listing(since_txid)
+            if infos is None:
+                infos = await self._readable(since_txid)
             holding = [i for i in infos if i.first_txid <= since_txid <= i.last_txid]
             if not holding:
                 newest = max((info.last_txid for info in infos), default=TxId(0))
@@ -87,7 +111,7 @@ class DirectoryReader:
             try:
                 return await self._from_segment(holding[-1], since_txid, max_txns)
             except FileNotFoundError:
-                continue
+                self._listing = None
             except OSError as error:
                 raise self._unreadable(str(error)) from error
         raise self._unreadable("a segment was renamed during each attempt: try again")
@@ -105,8 +129,39 @@ class DirectoryReader:
             raise error
         raise self._unreadable(f"{error}; this machine may see the rest later")
 
-    async def _readable(self) -> list[SegmentInfo]:
-        """Returns the segments in order, with the open one as far as it is known to be durable."""
+    async def _from_listing(self, since_txid: TxId) -> list[SegmentInfo] | None:
+        """Returns the durable part of the segment at `since_txid` without listing the directory.
+        Returns None if the last listing may be outdated: every roll and every recovery renames the
+        open segment, and hdfsd's also change the segment of the recorded end."""
+        known, current = self._listing, self._current
+        if known is None or self._clock.now_ms() - known.listed_ms >= self._late_ms:
+            return None
+        place = bisect_right(known.segments, since_txid, key=lambda one: one.first_txid)
+        if not place:
+            return None
+        segment = known.segments[place - 1]
+        if segment.last_txid is not None:
+            return readable([segment], known.end) if since_txid <= segment.last_txid else None
+        if place < len(known.segments):
+            return None
+        try:
+            version, recorded, _ = await self._files.run(
+                Find(f"{current}/{VERSION}"),
+                Find(f"{current}/{COMMITTED}"),
+                Read(f"{current}/{segment.name}", 0, 1),
+            )
+            self._check_namespace(version)
+        except (FileNotFoundError, StorageError, CorruptData):
+            return None
+        except OSError as error:
+            raise self._unreadable(str(error)) from error
+        end = DurableEnd.parse(recorded)
+        is_same = end == known.end or end.segment_txid == segment.first_txid
+        return readable([segment], end) if is_same else None
+
+    async def _readable(self, since_txid: int = files.TXID_MAX) -> list[SegmentInfo]:
+        """Returns the segments from `since_txid` on, and at least the newest, in order. The open
+        one is included as far as it is known to be durable."""
         current = self._current
         try:
             # The recorded end is read before the names, so that it can't belong to a segment that
@@ -119,7 +174,10 @@ class DirectoryReader:
             self._check_namespace(version)
         except (OSError, StorageError, CorruptData) as error:
             raise self._unreadable(str(error)) from error
-        return readable(segments_of(names), DurableEnd.parse(end))
+        segments = segments_of(recent_names(names, since_txid))
+        listing = _Listing(segments, DurableEnd.parse(end), self._clock.now_ms())
+        self._listing = listing if len(names) >= LONG_LISTING else None
+        return readable(segments, listing.end)
 
     def _check_namespace(self, version: bytes | None) -> None:
         """Raises StorageError if the directory belongs to another namespace."""

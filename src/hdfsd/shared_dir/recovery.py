@@ -35,6 +35,7 @@ from hdfsd.shared_dir.segments import (
     left_over,
     missing_end,
     moved_aside,
+    recent_names,
     segments_of,
 )
 from hdfsd.storage.upgrade_states import SEEN_TXID
@@ -105,6 +106,7 @@ async def _read_unfinished(
     recorded, seen, names = await as_writer(
         Find(f"{current}/{COMMITTED}"), Find(f"{current}/{SEEN_TXID}"), Names(current)
     )
+    names = recent_names(names)
     end, segments = DurableEnd.parse(recorded), segments_of(names)
     last = max((s.last_txid for s in segments if s.last_txid is not None), default=TxId(0))
     for name in left_over(names):

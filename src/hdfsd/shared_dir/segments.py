@@ -75,6 +75,15 @@ def successor_in(data: bytes) -> str:
     return data.partition(b"\n")[0].removeprefix(b"#").decode(errors="replace")
 
 
+def recent_names(names: Sequence[str], since_txid: int = files.TXID_MAX) -> list[str]:
+    """Drops the finalized segments that end before `since_txid` from sorted names. The newest one
+    stays, because it shows how far the journal reaches, and so do those after an open segment."""
+    others = files.segments_in(names, files.TXID_MAX)
+    newest = next((s for s in map(files.parse_segment, reversed(names)) if s and s.last_txid), None)
+    firsts = [segment.first_txid for segment in (*others, newest) if segment is not None]
+    return files.skip_finalized(names, min([since_txid, *firsts]))
+
+
 def segments_of(names: Iterable[str]) -> list[SegmentFile]:
     """Returns the segments sorted by first txid. A finalized segment replaces an open one with the
     same first txid."""

@@ -287,7 +287,7 @@ class DirectoryJournal(DirectoryReader):
         self._check_not_failed("purge")
         try:
             (names,) = await self._files.run(Names(self._current))
-            for segment in segments_of(names):
+            for segment in segments_of(files.skip_retained(names, min_txid)):
                 if segment.last_txid is not None and segment.last_txid < min_txid:
                     await self._files.run(Remove(f"{self._current}/{segment.name}"))
         except OSError as error:

@@ -6,6 +6,7 @@ import asyncio
 from collections.abc import Callable, Coroutine
 from dataclasses import replace
 from typing import Any
+from unittest.mock import Mock
 
 import pytest
 
@@ -303,5 +304,33 @@ def test_after_a_move_nobody_becomes_the_writer_until_it_is_formatted() -> None:
         late = rig.journal()
         await late.format(INFO, force=True)
         assert await late.recover() == 0
+
+    play(story)
+
+
+def test_old_segments_are_neither_listed_nor_read_in_vain() -> None:
+    def watched(rig: Rig) -> tuple[BookKeeperJournal, Mock]:
+        journal = rig.journal()
+        znodes = journal._store._znodes = Mock(wraps=journal._store._znodes)
+        return journal, znodes
+
+    async def story(rig: Rig) -> None:
+        journal = await rig.writer()
+        for txid in map(TxId, range(1, 41)):
+            await write_each(journal, txid, txid)
+            await journal.finalize_segment(txid, txid)
+            await journal.start_segment(TxId(txid + 1))
+        reader, znodes = watched(rig)
+        for txid in map(TxId, range(1, 41)):
+            assert (await reader.edits(txid)).data == deletions(txid, txid)
+        for _ in range(10):
+            assert not (await reader.edits(TxId(41))).count
+        assert znodes.children.call_count == 2
+        successor, znodes = watched(rig)
+        assert await successor.recover() == 40
+        await successor.purge(TxId(3))
+        assert znodes.get.call_count < 20
+        with pytest.raises(CorruptData, match="begins with txid 3"):
+            await reader.edits(TxId(2))
 
     play(story)

@@ -85,7 +85,7 @@ def test_a_long_unfinished_segment_is_not_fetched_again_for_each_piece(
         await settled(journal)
         reader = rig.journal()
         assert await read_all(reader, max_txns=2) == frames(1, 64)
-        assert len(fetched) <= 3 * 6
+        assert len(fetched) == 3
         for txid in (40, 42, 7):
             assert (await reader.edits(TxId(txid), 2)).data == frames(txid, txid + 1)
 

@@ -3,7 +3,7 @@ directories."""
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from typing import Protocol
 
 from hdfsd.base.errors import CorruptData, NotBuilt
@@ -32,8 +32,15 @@ class EditsTarget(Protocol):
 
 
 async def copy_segment(target: EditsTarget, path: str, data: bytes, end_txid: TxId | None) -> None:
-    """Copies one segment file in batches of bounded size."""
-    scanned = segment.scan(data, path, end_txid)
+    """Copies a segment that is in memory."""
+    await copy_file(target, path, lambda offset, limit: data[offset : offset + limit], end_txid)
+
+
+async def copy_file(
+    target: EditsTarget, path: str, read: Callable[[int, int], bytes], end_txid: TxId | None
+) -> None:
+    """Copies one segment file in batches of bounded size. `read` takes an offset and a length."""
+    scanned = segment.scan_in_pieces(read, path, last_txid_max=end_txid)
     first, last = scanned.first_txid, scanned.last_txid
     if first is None or last is None:
         return
@@ -41,7 +48,7 @@ async def copy_segment(target: EditsTarget, path: str, data: bytes, end_txid: Tx
     # Split into batches, because a whole segment may exceed the size limit of a request.
     scanner = FrameScanner(path)
     for offset in range(0, scanned.end_offset, COPIED_BYTES):
-        run = scanner.feed(data[offset : min(offset + COPIED_BYTES, scanned.end_offset)])
+        run = scanner.feed(read(offset, min(COPIED_BYTES, scanned.end_offset - offset)))
         if run is not None:
             await target.write(run.first_txid, run.count, run.data)
     await target.finalize_segment(first, last)

@@ -2,13 +2,19 @@
 
 Without HA they are in the edits directories. With HA they are in the shared journal, of which only
 finalized segments are read, as in Hadoop: the next active NameNode closes the last one.
+A repair searches damaged segments at any offset, so it maps their files instead of loading them.
 """
 
 from __future__ import annotations
 
+import mmap
+import os
+import tempfile
 from collections.abc import AsyncIterator, Iterator, Sequence
 from dataclasses import dataclass
+from typing import IO, cast
 
+from hdfsd.base.errors import StorageError
 from hdfsd.base.ids import NamespaceInfo, TxId
 from hdfsd.bookkeeper.whole_segments import whole_segments
 from hdfsd.config.nameservices import BookKeeperAddress, SharedDirectory
@@ -45,7 +51,7 @@ async def segments_from(
     elif isinstance(journal, BookKeeperAddress):
         ledgers = open_ledgers(journal, settings, info, ports)
         try:
-            async for last_txid, name, content in whole_segments(ledgers.client, txid):
+            async for last_txid, name, content in whole_segments(ledgers.client, txid, _spooled):
                 yield DamagedSegment(last_txid, [(name, content)])
         finally:
             await ledgers.close()
@@ -53,7 +59,7 @@ async def segments_from(
         channels = open_channels(journal, settings, info, ports, user)
         try:
             for (first, last), nodes in (await finalized_segments(channels, txid)).items():
-                copies = await fetch_copies(channels, ports.http_client, first, nodes)
+                copies = await fetch_copies(channels, ports.http_client, first, nodes, _spooled)
                 yield DamagedSegment(last, copies)
         finally:
             await channels.close()
@@ -75,5 +81,29 @@ def _from_directories(
     for first in sorted(paths):
         last = ends[first]
         if last is None or last >= txid:
-            copies = [(path, disk.read(path, limit=disk.size(path))) for path in paths[first]]
+            copies = [(path, _content(path)) for path in paths[first]]
             yield DamagedSegment(last, copies)
+
+
+def _content(path: str) -> bytes:
+    with open(path, "rb") as file:
+        return _mapped(file)
+
+
+async def _spooled(pieces: AsyncIterator[bytes]) -> bytes:
+    """Maps a download through a temporary file. Raises StorageError if that can't be written."""
+    try:
+        with tempfile.TemporaryFile() as file:
+            async for piece in pieces:
+                file.write(piece)
+            file.flush()
+            return _mapped(file)
+    except OSError as error:
+        raise StorageError(f"can't copy a segment into $TMPDIR: {error}") from error
+
+
+def _mapped(file: IO[bytes]) -> bytes:
+    """Returns a mapping that outlives the open file. Its slices are bytes."""
+    if file.seek(0, os.SEEK_END) == 0:
+        return b""
+    return cast(bytes, mmap.mmap(file.fileno(), 0, access=mmap.ACCESS_READ))

@@ -8,7 +8,7 @@ Nothing is overwritten before the source is known to be complete, and to be anot
 from __future__ import annotations
 
 import sys
-from collections.abc import AsyncIterator, Iterator
+from collections.abc import AsyncIterator, Callable, Iterator
 from contextlib import asynccontextmanager
 from dataclasses import replace
 from itertools import zip_longest
@@ -25,8 +25,8 @@ from hdfsd.config.nameservices import LOCAL, SHARED_EDITS, parse_shared_edits
 from hdfsd.config.settings.namenode import NameNodeSettings
 from hdfsd.daemons.namenode.copied_edits import (
     OwnDirectories,
+    copy_file,
     copy_journal,
-    copy_segment,
     needed_segments,
 )
 from hdfsd.daemons.namenode.edits_location import (
@@ -166,7 +166,7 @@ class _Move:
             if not await self._format(journal, last_txid):
                 return False
             for path, end_txid in ends.items():
-                await copy_segment(journal, path, _read(self._ports.disk, path), end_txid)
+                await copy_file(journal, path, _reader(self._ports.disk, path), end_txid)
             if last_txid and not ends:
                 # No NameNode becomes active on a journal that ends before its image.
                 await write_empty_segment(journal, first_txid)
@@ -241,8 +241,8 @@ class _Move:
         return True
 
 
-def _read(disk: Disk, path: str) -> bytes:
-    return disk.read(path, limit=disk.size(path))
+def _reader(disk: Disk, path: str) -> Callable[[int, int], bytes]:
+    return lambda offset, limit: disk.read(path, offset=offset, limit=limit)
 
 
 def _own_segments(disk: Disk, storage: NameStorage) -> Iterator[tuple[str, TxId]]:
@@ -268,7 +268,7 @@ def _ends_without_gap(disk: Disk, storage: NameStorage, first_txid: TxId) -> dic
     for path, end_txid in _own_segments(disk, storage):
         if end_txid < first_txid:
             continue
-        scanned = segment.scan(_read(disk, path), path, end_txid)
+        scanned = segment.scan_in_pieces(_reader(disk, path), path, last_txid_max=end_txid)
         if scanned.first_txid is None or scanned.last_txid is None:
             continue
         if scanned.layout_version > LAYOUT_WITH_LENGTH:
