@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import logging
+from collections.abc import Iterable
 
 from hdfsd.base.errors import HdfsdError
 from hdfsd.base.ids import NamespaceInfo, TxId
 from hdfsd.editlog import files
+from hdfsd.namenode.storage.stored_segments import Stored
 from hdfsd.ports.disk import Disk
 from hdfsd.secondary.primary import PrimaryNameNode, image_query, segment_query
 from hdfsd.secondary.signature import Segment
@@ -50,13 +52,14 @@ class MissingEdits:
         if not any(segment.first_txid <= first_txid for segment in segments):
             await self.fetch_image()
             raise ImageNeeded(f"the NameNode has no edits from transaction {first_txid} on")
+        stored = self._stored_from(min(segment.first_txid for segment in segments))
         for segment in segments:
             if self._storage.segment_path(segment) is None:
                 query = segment_query(segment)
                 async with self._primary.download(self._info, query) as (file, content):
                     await self._storage.receive_segment(segment, content, size=file.size)
                 log.info("fetched the edits %s", segment)
-            await self._remove_parts(segment)
+            await self._remove_parts(segment, stored.get(segment.first_txid, ()))
 
     async def fetch_image(self) -> None:
         """Stores the newest image of the NameNode."""
@@ -67,13 +70,17 @@ class MissingEdits:
                 txid, content, size=offered.size, md5_hex=offered.md5_hex
             )
 
-    async def _remove_parts(self, whole: Segment) -> None:
-        """Removes what had arrived of this segment before."""
+    def _stored_from(self, txid: TxId) -> dict[TxId, list[Stored]]:
+        """Returns all copies of the segments that reach `txid`, by their first txid."""
+        stored: dict[TxId, list[Stored]] = {}
         for directory in self._storage.edits_dirs:
             current = f"{directory}/{CURRENT}"
-            for name in self._disk.list(current):
-                found = files.parse_segment(name)
-                if found is None or found.first_txid != whole.first_txid:
-                    continue
-                if found.last_txid is None or found.last_txid < whole.last_txid:
-                    await self._disk.remove(f"{current}/{name}")
+            for found in files.segments_in(self._disk.list(current), txid):
+                stored.setdefault(found.first_txid, []).append((found, f"{current}/{found.name}"))
+        return stored
+
+    async def _remove_parts(self, whole: Segment, copies: Iterable[Stored]) -> None:
+        """Removes what had arrived of this segment before."""
+        for found, path in copies:
+            if found.last_txid is None or found.last_txid < whole.last_txid:
+                await self._disk.remove(path)

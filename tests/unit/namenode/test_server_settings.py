@@ -66,7 +66,7 @@ def test_replicas_are_deleted_only_after_the_delay(keys: dict[str, str], delay_s
 @pytest.mark.parametrize(
     ("keys", "segments"),
     [
-        ({}, []),
+        ({}, [13]),
         ({"dfs.namenode.edit.log.autoroll.multiplier.threshold": "2"}, []),
         ({"dfs.namenode.edit.log.autoroll.multiplier.threshold": "0.5"}, [13]),
         ({"dfs.namenode.edit.log.autoroll.check.interval.ms": "100000"}, [13]),

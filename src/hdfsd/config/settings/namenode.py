@@ -15,7 +15,6 @@ from hdfsd.config.fields import (
     directory_mode,
     directory_of,
     is_accepted,
-    is_set,
     keyed_values,
     own_timeout_ms,
     required_directories,
@@ -101,14 +100,9 @@ class AutoRollSettings:
     segment_txns_max: int
 
     @classmethod
-    def from_configuration(cls, conf: Configuration) -> AutoRollSettings | None:
-        """Returns None unless the user has set one of the keys."""
+    def from_configuration(cls, conf: Configuration) -> AutoRollSettings:
         key = "dfs.namenode.edit.log.autoroll.multiplier.threshold"
-        if not (
-            is_set(conf, key) or is_set(conf, "dfs.namenode.edit.log.autoroll.check.interval.ms")
-        ):
-            return None
-        txns = conf.get_float(key) * conf.get_int("dfs.namenode.checkpoint.txns")
+        txns = conf.get_float(key) * max(1, conf.get_int("dfs.namenode.checkpoint.txns"))
         if not 0 <= txns < math.inf:
             raise conf.bad_value(key, "a number that is not negative, such as 0.5")
         return cls(segment_txns_max=int(txns), **keyed_values(cls, conf))

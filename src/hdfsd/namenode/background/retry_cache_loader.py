@@ -3,18 +3,28 @@
 Replies are kept in memory and in the journal, but not in images. A NameNode that starts from a
 recent image and takes over at once would execute a retried call twice if its first execution is in
 the image; Hadoop's NameNode does so. Therefore the journal is read backwards, as far as the
-lifetime of a reply reaches.
+lifetime of a reply reaches. The edits of a quiet cluster contain no times, so their age is
+estimated from the number of rolls.
 """
 
 from __future__ import annotations
 
 import logging
 from collections.abc import Callable
+from contextlib import suppress
 
-from hdfsd.base.errors import CorruptData, HdfsdError, InvariantBroken, RetriableError
+from hdfsd.base.errors import (
+    CorruptData,
+    HdfsdError,
+    InvariantBroken,
+    LinkError,
+    QuorumLost,
+    RemoteFault,
+    RetriableError,
+)
 from hdfsd.base.ids import TxId
 from hdfsd.editlog import codec
-from hdfsd.editlog.ops import EditOp, TimesOp
+from hdfsd.editlog.ops import EditOp, StartLogSegmentOp, TimesOp
 from hdfsd.namenode.state.state import RETRY_ENTRIES_MAX, NameNodeState
 from hdfsd.ports.clock import Clock
 from hdfsd.ports.journal import JournalReader
@@ -24,14 +34,24 @@ log = logging.getLogger(__name__)
 FIRST_TXNS = 5_000
 """The number of transactions in the first read. The range is then doubled until its first edits are
 old enough."""
+PROBED_TXNS, FIRST_SEGMENTS = 256, 8
+"""If the last PROBED_TXNS transactions fill more than FIRST_SEGMENTS segments, the first read takes
+only that many, because each segment costs a request."""
+ROLL_PERIOD_MS = 120_000
+UNPLANNED_ROLLS = 20
+"""The allowance for the rolls of failovers, checkpoints and operators during a reply's lifetime."""
 
 
 class RecentCalls:
     """Restores the retry cache when a NameNode starts. If a part of the journal is unreadable then,
     it reads that part when the NameNode takes over, after the journal's recovery."""
 
-    def __init__(self, state: NameNodeState, clock: Clock, life_ms: int) -> None:
+    def __init__(
+        self, state: NameNodeState, clock: Clock, life_ms: int, roll_period_ms: int = -1
+    ) -> None:
         self._state, self._clock, self._life_ms = state, clock, life_ms
+        period_ms = ROLL_PERIOD_MS if roll_period_ms < 0 else max(1, roll_period_ms)
+        self._rolls_max = UNPLANNED_ROLLS + 2 * life_ms // period_ms
         self._unread_txid: TxId | None = None
         self._expiry_ms: int | None = None
         """The monotonic time by which all calls in the image have expired, or None until
@@ -56,6 +76,7 @@ class RecentCalls:
             now_ms=self._clock.now_ms(),
             last_txid=last_txid,
             on_unreadable=unread.append,
+            rolls_max=self._rolls_max,
         )
         log.info("restored the retry cache from %d transactions before the image", count)
         self._unread_txid = max(unread, default=None)
@@ -69,9 +90,11 @@ async def load_recent_calls(
     now_ms: int,
     last_txid: TxId | None = None,
     on_unreadable: Callable[[TxId], None] = lambda txid: None,
+    rolls_max: int = RETRY_ENTRIES_MAX,
 ) -> int:
     """Reads the journal backwards to `since_wall_ms`, from `last_txid` or else from the last
-    transaction of the namespace. Returns the number of transactions that were read.
+    transaction of the namespace. Returns the number of transactions that were read. Edits count as
+    old once `rolls_max` segments without any time follow them.
 
     Reading ends early at a transaction that the journal does not serve. Unless the journal reports
     a lasting loss with CorruptData, `on_unreadable` gets the id, because a later read may succeed:
@@ -80,14 +103,14 @@ async def load_recent_calls(
     """
     if last_txid is None:
         last_txid = state.applied_txid
-    next_txid, count = TxId(last_txid + 1), FIRST_TXNS
+    next_txid, count, undated = TxId(last_txid + 1), await _first_count(reader, last_txid), 0
     gone_txid = 0  # The newest transaction known to be missing; bisection finds the others.
     is_asked_again = may_return = False
     while next_txid > gone_txid + 1 and last_txid - next_txid < RETRY_ENTRIES_MAX:
         half_txid = (gone_txid + next_txid) // 2 if gone_txid else 1
         first_txid = TxId(max(half_txid, next_txid - count))
         try:
-            oldest_ms = await _restore_chunk(state, reader, (first_txid, next_txid), now_ms)
+            oldest_ms, rolls = await _restore_chunk(state, reader, (first_txid, next_txid), now_ms)
         except InvariantBroken:
             raise
         except HdfsdError as error:
@@ -100,7 +123,8 @@ async def load_recent_calls(
             continue
         is_asked_again = False
         count, next_txid = last_txid + 1 - first_txid, first_txid
-        if oldest_ms is not None and oldest_ms < since_wall_ms:
+        undated = undated + rolls if oldest_ms is None else 0
+        if undated >= rolls_max or (oldest_ms is not None and oldest_ms < since_wall_ms):
             return last_txid + 1 - next_txid
     if gone_txid:
         log.info("the journal does not serve the calls before transaction %d", next_txid)
@@ -109,13 +133,25 @@ async def load_recent_calls(
     return last_txid + 1 - next_txid
 
 
+async def _first_count(reader: JournalReader, last_txid: TxId) -> int:
+    """Returns the number of transactions for the first read."""
+    if last_txid > PROBED_TXNS:
+        with suppress(CorruptData, LinkError, QuorumLost, RemoteFault):  # The read will tell.
+            found = await reader.manifest(TxId(last_txid - PROBED_TXNS))
+            firsts = [one.first_txid for one in found if one.first_txid <= last_txid]
+            if len(firsts) > FIRST_SEGMENTS:
+                return last_txid + 1 - firsts[-FIRST_SEGMENTS]
+    return FIRST_TXNS
+
+
 async def _restore_chunk(
     state: NameNodeState, reader: JournalReader, txids: tuple[TxId, TxId], now_ms: int
-) -> int | None:
+) -> tuple[int | None, int]:
     """Restores the calls in the transactions from `txids[0]` up to, but not including, `txids[1]`.
-    Returns their earliest time."""
+    Returns their earliest time, and the number of segments that begin among them."""
     next_txid, end_txid = txids
     oldest_ms: int | None = None
+    rolls = 0
     while next_txid < end_txid:
         chunk = await reader.edits(next_txid, end_txid - next_txid)
         where = f"the journal's transactions from {next_txid}"
@@ -124,9 +160,10 @@ async def _restore_chunk(
         for op, txid in codec.iter_ops(chunk.data, chunk.layout_version, 0, where):
             if next_txid <= txid < end_txid:
                 state.recall(op, TxId(txid), now_ms)
+                rolls += type(op) is StartLogSegmentOp
                 oldest_ms = _time_of(op) if oldest_ms is None else oldest_ms
         next_txid = TxId(chunk.last_txid + 1)
-    return oldest_ms
+    return oldest_ms, rolls
 
 
 def _time_of(op: EditOp) -> int | None:

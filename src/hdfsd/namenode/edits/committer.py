@@ -255,11 +255,13 @@ class Committer:
             for flush in self._flushes:
                 flush.done.cancel()
 
-    async def watch(self) -> None:
-        """Renews the confirmation by the journals before it expires, until cancelled."""
+    async def watch(self, on_period: Callable[[], None] = lambda: None) -> None:
+        """Renews the confirmation by the journals before it expires, until cancelled. It also calls
+        `on_period` each time that it wakes up."""
         period_ms = self._valid_ms * CONFIRM_MS // CONFIRMED_MS
         while True:
             await asyncio.sleep(period_ms / 1000)
+            on_period()
             if self._clock.now_ms() - self._confirmed_ms >= period_ms:
                 await self._confirm()
                 self._release()

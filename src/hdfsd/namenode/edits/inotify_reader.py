@@ -16,6 +16,7 @@ from hdfsd.editlog import codec
 from hdfsd.editlog.frames import offset_of
 from hdfsd.namespace.query.inotify_events import events_of
 from hdfsd.ports.journal import EditsChunk, SegmentInfo
+from hdfsd.ports.journal_content import EditsGone
 from hdfsd.wire.messages import inotify
 
 READ_TXNS = 5000
@@ -117,8 +118,9 @@ class EventReader:
                 self._source = self._open_source()
             try:
                 chunk = await self._source.edits(txid, READ_TXNS)
-            except (CorruptData, QuorumLost):
-                first_txid = await self._first_left(self._source, txid, durable_txid)
+            except (CorruptData, QuorumLost) as error:
+                known = error.next_txid if isinstance(error, EditsGone) else None
+                first_txid = known or await self._first_left(self._source, txid, durable_txid)
                 if first_txid == txid:
                     raise
                 chunk = await self._source.edits(first_txid, READ_TXNS)

@@ -11,6 +11,7 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections.abc import Iterator, Sequence
+from contextlib import closing
 from dataclasses import dataclass
 
 from hdfsd.base.errors import CorruptData, HdfsdError
@@ -203,7 +204,7 @@ class LocalEdits:
         """
         for directory in self._storage.edits_dirs:
             current = f"{directory}/{CURRENT}"
-            for name in self._disk.list(current):
+            for name in sorted(files.skip_finalized(self._disk.scan(current))):
                 found = files.parse_segment(name)
                 if found is not None and found.last_txid is None:
                     await self._recover(current, name, found.first_txid)
@@ -229,9 +230,16 @@ class LocalEdits:
     # --- reading ---
 
     def read_from(self, first_txid: TxId) -> Iterator[tuple[str, bytes, TxId | None]]:
-        """Yields the path, content and last txid of the longest copy of every segment that reaches
-        `first_txid`. A segment that a recovery closed may have a torn tail after its last txid."""
-        for found, path in self._storage.segments():
-            if found.last_txid is None or found.last_txid >= first_txid:
-                data = self._disk.read(path, limit=self._disk.size(path))
-                yield path, data, found.last_txid
+        """Yields the path, a piece and the last txid of the longest copy of each segment, for the
+        pieces that reach `first_txid`. Each piece begins with the segment's header.
+
+        Raises CorruptData after the last good op of a damaged segment. The torn tail of a segment
+        that a recovery has closed is ignored.
+        """
+        for found, path in self._storage.segments(first_txid):
+            with closing(self._disk.open_to_read(path)) as file:
+                for scan, data in segment.pieces(file.read_at, path, last_txid_max=found.last_txid):
+                    if data and (scan.last_txid or 0) >= first_txid:
+                        yield path, data, found.last_txid
+                    if scan.damage is not None:
+                        raise scan.damage

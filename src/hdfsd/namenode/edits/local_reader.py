@@ -3,17 +3,19 @@
 from __future__ import annotations
 
 import asyncio
+from bisect import bisect_right
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from hdfsd.base.errors import CorruptData
 from hdfsd.base.ids import NAMENODE_LAYOUT_VERSION, TxId
 from hdfsd.editlog.frames import FrameScanner, offset_of
 from hdfsd.editlog.segment import HEADER_BYTES
 from hdfsd.namenode.storage.name_directories import NameStorage
+from hdfsd.namenode.storage.stored_segments import Stored
 from hdfsd.ports import journal_content
 from hdfsd.ports.disk import Disk
 from hdfsd.ports.journal import EditsChunk, SegmentInfo
+from hdfsd.ports.journal_content import EditsGone
 
 READ_BYTES = 1 << 20
 
@@ -35,6 +37,8 @@ class LocalReader:
         self._disk = disk
         self._storage = storage
         self._place: _Place | None = None
+        self._listed: list[Stored] = []
+        """The result of the last listing, which serves until a file has lost its name."""
 
     async def manifest(
         self, since_txid: TxId, in_progress_ok: bool = False
@@ -42,18 +46,39 @@ class LocalReader:
         """Lists the segments. The open segment is given a last txid that is never reached."""
         infos = [
             SegmentInfo(s.first_txid, s.last_txid or TxId(1 << 62), s.in_progress)
-            for s, _ in self._storage.segments()
+            for s, _ in self._storage.segments(since_txid)
         ]
         return journal_content.manifest(infos, since_txid, in_progress_ok)
 
     async def edits(self, since_txid: TxId, max_txns: int = 5000) -> EditsChunk:
         """Reads at most `max_txns` transactions from one segment. Raises CorruptData if the
         directories no longer hold `since_txid`."""
-        for segment, path in self._storage.segments():
-            if segment.first_txid <= since_txid <= (segment.last_txid or since_txid):
-                return await self._from(path, segment.first_txid, since_txid, max_txns)
-        where = "the edits directories"
-        raise CorruptData(where, None, f"no segment holds transaction {since_txid}")
+        found = self._holding(since_txid)
+        if found is None:
+            self._listed = await self._storage.segments_in_steps(since_txid)
+            found = self._holding(since_txid)
+        if found is None:  # A roll may have hidden the segment from the listing in steps.
+            self._listed = self._storage.segments(since_txid)
+            found = self._holding(since_txid)
+        if found is None:
+            later = (s.first_txid for s, _ in self._listed if not s.in_progress)
+            cause = f"no segment holds transaction {since_txid}"
+            raise EditsGone("the edits directories", cause, next(later, None))
+        segment, path = found
+        listed, self._listed = self._listed, []
+        chunk = await self._from(path, segment.first_txid, since_txid, max_txns)
+        if chunk.count:  # Otherwise another directory may have a longer copy by now.
+            self._listed = listed
+        return chunk
+
+    def _holding(self, txid: TxId) -> Stored | None:
+        """Returns the listed segment with this transaction, if its file is still in use."""
+        place = bisect_right(self._listed, txid, key=lambda one: one[0].first_txid)
+        if not place:
+            return None
+        segment, path = found = self._listed[place - 1]
+        is_used = path.rsplit("/", 2)[0] in self._storage.edits_dirs and self._disk.exists(path)
+        return found if is_used and txid <= (segment.last_txid or txid) else None
 
     async def close(self) -> None:
         """Does nothing, because the reader keeps no files open."""

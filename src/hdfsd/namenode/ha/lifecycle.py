@@ -20,7 +20,7 @@ from hdfsd.base.errors import (
     ensure,
 )
 from hdfsd.base.ids import TxId
-from hdfsd.config.settings.namenode import AutoRollSettings, NameNodeSettings
+from hdfsd.config.settings.namenode import NameNodeSettings
 from hdfsd.editlog.ops import EditOp
 from hdfsd.namenode.background.image_saver import Images
 from hdfsd.namenode.background.monitors import Monitors
@@ -151,8 +151,12 @@ class Lifecycle:
         self._former_writer: FormerWriter | None = None
         self._replayed: int | None = None
         """The number of transactions that the current transition has replayed."""
-        self._recent_calls = RecentCalls(state, clock, settings.retry_cache_expiry_ms)
+        self._recent_calls = RecentCalls(
+            state, clock, settings.retry_cache_expiry_ms, settings.tail.log_roll_period_ms
+        )
         self._has_caught_up = False
+        self._length_checked_ms: int | None = None
+        """When the open segment's length was last checked; None while a long one is rolled."""
         self._committer: Committer | None = None
         self.images = Images(
             settings=settings.checkpoint,
@@ -523,27 +527,33 @@ class Lifecycle:
         self._state.applied_txid = committer.last_txid
         self._state.log = self._committer = committer
         self._tasks.start("commit", committer.run())
-        self._tasks.start("confirm", committer.watch())
+        self._length_checked_ms = self._clock.now_ms()
+        self._tasks.start("confirm", committer.watch(partial(self._check_length, committer)))
         if self._writer is not None:
             self._tasks.start("rejoin", self._roll_for_returned_journals(self._writer))
-        if self._settings.auto_roll is not None:
-            rolls = self._roll_long_segments(committer, self._settings.auto_roll)
-            self._tasks.start("auto roll", rolls)
 
     async def _write_seen_txid(self, txid: TxId) -> None:
         write = partial(self._storage.write_seen_txid, txid)
         await (write() if self._lagging is None else self._lagging.in_order(write))
 
-    async def _roll_long_segments(self, committer: Committer, auto_roll: AutoRollSettings) -> None:
+    def _check_length(self, committer: Committer) -> None:
         """Rolls the edit log when neither a standby nor a checkpoint has done so for many
         transactions."""
-        while True:
-            await asyncio.sleep(auto_roll.check_interval_ms / 1000)
-            count = committer.last_txid - committer.segment_first_txid + 1
-            is_long = committer.may_end_segment and count > auto_roll.segment_txns_max
-            if is_long and self._state.is_serving:
-                log.info("rolling the edit log: its open segment has %d transactions", count)
-                await self.images.roll_edits()
+        limits, last_ms = self._settings.auto_roll, self._length_checked_ms
+        now_ms = self._clock.now_ms()
+        if limits is None or last_ms is None or now_ms - last_ms < limits.check_interval_ms:
+            return
+        self._length_checked_ms = now_ms
+        count = committer.last_txid - committer.segment_first_txid + 1
+        if committer.may_end_segment and count > limits.segment_txns_max:
+            log.info("rolling the edit log: its open segment has %d transactions", count)
+            self._length_checked_ms = None
+            self._tasks.start("auto roll", self._roll_long_segment())
+
+    async def _roll_long_segment(self) -> None:
+        if self._state.is_serving:
+            await self.images.roll_edits()
+        self._length_checked_ms = self._clock.now_ms()
 
     async def _roll_for_returned_journals(self, writer: JournalWriter) -> None:
         """Rolls the edit log whenever a journal returns, so that journals can be restarted one

@@ -131,14 +131,14 @@ class PeerService:
             storageInfo=storage_message(info.storage),
         )
 
-    def get_edit_log_manifest(
+    async def get_edit_log_manifest(
         self, request: namenode.GetEditLogManifestRequestProto, call: Call
     ) -> namenode.GetEditLogManifestResponseProto:
         """Returns the finalized segments in the local directories."""
         if not self._storage.edits_dirs:
             raise StandbyError("this NameNode has no local edits: every edits directory has failed")
         logs = []
-        for segment, _ in self._storage.segments():
+        for segment, _ in await self._storage.segments_in_steps(request.sinceTxId):
             if segment.last_txid is not None and segment.last_txid >= request.sinceTxId:
                 logs.append(
                     hdfs_server.RemoteEditLogProto(

@@ -23,7 +23,7 @@ async def remove_leftovers(disk: Disk, directories: Iterable[str]) -> None:
     for directory in directories:
         current = f"{directory}/{CURRENT}"
         if disk.is_dir(current):
-            for name in list(_leftovers(disk.list(current))):
+            for name in list(_leftovers(sorted(files.skip_finalized(disk.scan(current))))):
                 log.info("deleting %s/%s, which was never finished", current, name)
                 await disk.remove(f"{current}/{name}")
 

@@ -20,8 +20,10 @@ from hdfsd.base.ids import NamespaceInfo, TxId
 from hdfsd.editlog import files
 from hdfsd.namenode.storage.image_check import CheckImage
 from hdfsd.namenode.storage.image_receiver import Announced, IncomingImage
+from hdfsd.namenode.storage.stored_segments import Stored, list_segments, longest, purge_segments
 from hdfsd.ports.disk import Disk, DiskLock
 from hdfsd.ports.forked_writer import SnapshotLost, SnapshotWriter, WrittenFile
+from hdfsd.storage.long_lists import STEP_ITEMS, select
 from hdfsd.storage.name_version import (
     VERSION,
     in_current_layout,
@@ -99,6 +101,9 @@ class NameStorage:
         self._configured = tuple(image_dirs), tuple(edits_dirs)
         self.failed_dirs: dict[str, str] = {}
         self._locks: dict[str, DiskLock] = {}
+        self._image_names: dict[str, set[str]] = {}
+        """The ordinary images in each `current` that is too long to be listed at every roll. Only
+        this process adds images while it holds the lock."""
         self.being_written: dict[TxId, str] = {}
         """The images that are being received or saved, each with its sender. The sender of a saved
         image is empty."""
@@ -138,6 +143,7 @@ class NameStorage:
                 ) from error
 
     def unlock(self) -> None:
+        self.forget_images()
         if self._kept is not None:
             self._kept.close()
             self._kept = None
@@ -253,7 +259,7 @@ class NameStorage:
         found: dict[int, StoredImage] = {}
         for directory in list(self.image_dirs):
             try:
-                names = self._disk.list(_current(directory))
+                names = self._names_of(kind, _current(directory))
             except OSError as error:
                 self.set_aside(directory, str(error))
                 self.require_one()
@@ -264,6 +270,20 @@ class NameStorage:
                     path = f"{_current(directory)}/{name}"
                     found.setdefault(image.txid, StoredImage(image.txid, path))
         return [found[txid] for txid in sorted(found, reverse=True)]
+
+    def _names_of(self, kind: str, current: str) -> list[str]:
+        known = self._image_names.get(current) if kind == IMAGE else None
+        if known and all(self._disk.exists(f"{current}/{name}") for name in known):
+            return sorted(known)
+        names = self._disk.list(current)
+        found = [image.name for image in _images_in(names) if image.kind == kind]
+        if kind == IMAGE and self._locks and (known or len(names) >= STEP_ITEMS):
+            self._image_names[current] = set(found)
+        return found
+
+    def forget_images(self) -> None:
+        """Makes `images` list the directories again, after another class has added an image."""
+        self._image_names.clear()
 
     def newest_image_txid(self) -> TxId | None:
         images = self.images()
@@ -429,6 +449,8 @@ class NameStorage:
                     # The last directory stays in use: without the image there is space for edits.
                     raise StorageError(f"{current}: no space left for the image {name}") from error
                 raise
+            finally:
+                self._image_names.get(current, set()).add(name)
 
         await self._in_each(self.image_dirs, publish)
 
@@ -489,6 +511,7 @@ class NameStorage:
         await self._in_each(self.image_dirs, lambda d: self._remove_image(_current(d), name))
 
     async def _remove_image(self, current: str, name: str) -> None:
+        self._image_names.get(current, set()).discard(name)
         await self._disk.remove(f"{current}/{name}")
         await self._disk.remove(f"{current}/{files.md5_name(name)}")
 
@@ -515,66 +538,35 @@ class NameStorage:
             await self._kept.drop()
             self._kept = None
         for directory in self.image_dirs:
-            await self._purge_images(_current(directory), kept[-1].txid)
-            await self._purge_unfinished(_current(directory), images[0].txid)
+            await self._purge_images(_current(directory), kept[-1].txid, images[0].txid)
         needed = kept[-1].txid + 1
         first_txid = TxId(max(0, needed - retention.extra_edits_txns))
         for directory in self.edits_dirs:
-            first_txid = await self._purge_edits(
-                _current(directory), needed, first_txid, retention.extra_segments_max
+            first_txid = await purge_segments(
+                self._disk, _current(directory), needed, first_txid, retention.extra_segments_max
             )
         return first_txid
 
-    async def _purge_images(self, current: str, oldest_kept: TxId) -> None:
-        for name in self._disk.list(current):
-            image = files.parse_image(name)
-            if (
-                image is not None
-                and image.kind == IMAGE
-                and image.txid < oldest_kept
-                and (self._check is None or image.txid != self.last_loaded)
-            ):
-                await self._remove_image(current, name)
+    async def _purge_images(self, current: str, oldest_kept: TxId, newest: TxId) -> None:
+        """Deletes old images, and the unfinished images of processes that have died."""
+        images = await select(self._disk.scan(current), _images_in)
+        for image in sorted(images, key=lambda image: (image.kind, image.txid)):
+            if image.kind == IMAGE and image.txid < oldest_kept:
+                if self._check is None or image.txid != self.last_loaded:
+                    await self._remove_image(current, image.name)
+            elif image.kind == UNFINISHED and image.txid < newest:
+                if image.txid not in self.being_written:
+                    await self._disk.remove(f"{current}/{image.name}")
 
-    async def _purge_unfinished(self, current: str, newest: TxId) -> None:
-        """Deletes unfinished images of processes that have died."""
-        for name in self._disk.list(current):
-            image = files.parse_image(name)
-            if (
-                image is not None
-                and image.kind == UNFINISHED
-                and image.txid < newest
-                and image.txid not in self.being_written
-            ):
-                await self._disk.remove(f"{current}/{name}")
+    def segments(self, since_txid: int = 0) -> list[Stored]:
+        """Returns the edit segments that reach `since_txid` in order, each with the path of its
+        longest copy. A directory that failed for a while lacks some. Raises OSError."""
+        names = {d: self._disk.list(_current(d)) for d in self.edits_dirs}
+        return longest({d: files.segments_in(some, since_txid) for d, some in names.items()})
 
-    async def _purge_edits(
-        self, current: str, needed: int, first_txid: TxId, extra_segments_max: int
-    ) -> TxId:
-        segments = [s for name in self._disk.list(current) if (s := files.parse_segment(name))]
-        segments.sort(key=lambda s: s.first_txid)
-        extra = [s for s in segments if s.last_txid is not None and s.last_txid < needed]
-        ends = [
-            s.last_txid for s in extra if s.first_txid >= first_txid and s.last_txid is not None
-        ]
-        surplus = len(ends) - extra_segments_max
-        if surplus > 0:
-            first_txid = TxId(ends[surplus - 1] + 1)
-        for segment in extra:
-            if segment.last_txid is not None and segment.last_txid < first_txid:
-                await self._disk.remove(f"{current}/{segment.name}")
-        return first_txid
-
-    def segments(self) -> list[tuple[files.SegmentFile, str]]:
-        """Returns the edit segments in order, each with the path of its longest copy. A directory
-        that failed for a while lacks some. Raises OSError."""
-        found = files.longest_copies(
-            (segment, _current(directory))
-            for directory in self.edits_dirs
-            for name in self._disk.list(_current(directory))
-            if (segment := files.parse_segment(name))
-        )
-        return [(segment, f"{current}/{segment.name}") for segment, current in found]
+    async def segments_in_steps(self, since_txid: int) -> list[Stored]:
+        """Works like `segments`, but may leave out a segment that is finalized meanwhile."""
+        return await list_segments(self._disk, self.edits_dirs, since_txid)
 
     # --- failing directories ---
 
@@ -606,6 +598,7 @@ class NameStorage:
         """Stops using the directory (Hadoop's NNStorage.reportErrorsOnDirectory)."""
         log.error("%s %s is no longer used: %s. %s", self.KIND, directory, reason, self.REMEDY)
         self.failed_dirs[directory] = reason
+        self.forget_images()
         self.image_dirs = [d for d in self.image_dirs if d != directory]
         self.edits_dirs = [d for d in self.edits_dirs if d != directory]
 
@@ -642,3 +635,7 @@ class NameStorage:
 
 def _current(directory: str) -> str:
     return f"{directory}/{CURRENT}"
+
+
+def _images_in(names: Sequence[str]) -> list[files.ImageFile]:
+    return [one for name in names if name.startswith(IMAGE) and (one := files.parse_image(name))]

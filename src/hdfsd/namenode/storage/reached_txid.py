@@ -34,7 +34,7 @@ def reached_txid(disk: Disk, storage: NameStorage) -> TxId:
     seen = 0
     for directory in storage.all_dirs:
         with suppress(OSError):  # The next write sets a failed directory aside.
-            names += disk.list(f"{directory}/{CURRENT}")
+            names += disk.scan(f"{directory}/{CURRENT}")
             one = NameStorage(disk=disk, image_dirs=[directory], edits_dirs=[])
             seen = max(seen, one.read_seen_txid())
     # The first transaction of a segment is recorded before it is durable.

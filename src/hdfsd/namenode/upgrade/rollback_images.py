@@ -99,6 +99,7 @@ class RollbackImages:
                     line = files.md5_line(digest, name).encode()
                     await self._disk.write_atomic(f"{current}/{files.md5_name(name)}", line)
                     await self._disk.rename(f"{current}/{image.name}", f"{current}/{name}")
+                    self._storage.forget_images()
                 await self._remove(current, image.name)
 
     async def remove(self, *, below_txid: TxId | None = None) -> None:
@@ -116,5 +117,5 @@ class RollbackImages:
         return [f"{directory}/{CURRENT}" for directory in self._storage.image_dirs]
 
     def _in(self, current: str) -> list[files.ImageFile]:
-        found = map(files.parse_image, self._disk.list(current))
+        found = map(files.parse_image, files.skip_finalized(self._disk.list(current)))
         return [image for image in found if image is not None and image.kind == ROLLBACK]

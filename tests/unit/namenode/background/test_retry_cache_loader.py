@@ -11,11 +11,11 @@ import pytest
 from hdfsd.base.errors import CorruptData, InvariantBroken, QuorumLost
 from hdfsd.base.ids import NAMENODE_LAYOUT_VERSION, TxId
 from hdfsd.editlog import codec
-from hdfsd.editlog.ops import DeleteOp, EditOp, TimesOp
+from hdfsd.editlog.ops import DeleteOp, EditOp, StartLogSegmentOp, TimesOp
 from hdfsd.namenode.background import retry_cache_loader
 from hdfsd.namenode.background.retry_cache_loader import RecentCalls, load_recent_calls
 from hdfsd.namenode.state.state import NameNodeState
-from hdfsd.ports.journal import EditsChunk
+from hdfsd.ports.journal import EditsChunk, SegmentInfo
 from tests.support.fakes.small_namenode import CLIENT, new_state, settings
 
 LAST = 100
@@ -147,3 +147,26 @@ def test_there_may_be_nothing_before_the_image(monkeypatch: pytest.MonkeyPatch) 
     reader = Reader()
     assert look_back(monkeypatch, reader, 0, last=0)[1] == 0
     assert reader.asked == []
+
+
+@pytest.mark.parametrize(("age_ms", "segments"), [(None, 32), (700_000, 8), (0, 200)])
+def test_few_small_segments_are_read_unless_they_are_recent(
+    age_ms: int | None, segments: int
+) -> None:
+    asked: list[TxId] = []
+
+    async def manifest(since_txid: TxId) -> list[SegmentInfo]:
+        return [SegmentInfo(TxId(n), TxId(n + 1), False) for n in range(since_txid | 1, 400, 2)]
+
+    async def edits(txid: TxId, max_txns: int) -> EditsChunk:
+        asked.append(txid)
+        op = TimesOp("/f", 7, 7) if age_ms is None else DeleteOp("/f", 10**9 - age_ms, CLIENT, txid)
+        data = codec.encode(StartLogSegmentOp(), txid) + codec.encode(op, txid + 1)
+        return EditsChunk(txid, 2, data, NAMENODE_LAYOUT_VERSION)
+
+    state = new_state(settings(ha=True))
+    state.applied_txid = TxId(400)
+    clock: Any = SimpleNamespace(now_ms=lambda: 5, wall_ms=lambda: 10**9)
+    reader: Any = SimpleNamespace(manifest=manifest, edits=edits)
+    asyncio.run(RecentCalls(state, clock, 600_000).restore(reader, is_recovered=False))
+    assert len(asked) == segments

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from unittest.mock import Mock
+
 import pytest
 
 from hdfsd.base.errors import CorruptData
@@ -58,5 +60,19 @@ def test_a_deleted_segment_is_reported() -> None:
         assert await reader.manifest(TxId(1), in_progress_ok=True) == []
         left = await reader.manifest(TxId(oldest.last_txid + 1), in_progress_ok=True)
         assert left[0].in_progress
+
+    on_virtual_time(story, ha=False)
+
+
+def test_one_listing_serves_all_segments(monkeypatch: pytest.MonkeyPatch) -> None:
+    async def story(made: LivingNameNode) -> None:
+        await made.lifecycle.start()
+        for _ in range(10):
+            await made.lifecycle.images.roll_edits()
+        monkeypatch.setattr(made.ports.disk, "list", listings := Mock(wraps=made.ports.disk.list))
+        reader = LocalReader(made.ports.disk, made.storage)
+        for first in range(1, 21, 2):
+            assert txids(await reader.edits(TxId(first))) == [first, first + 1]
+        assert listings.call_count == 1
 
     on_virtual_time(story, ha=False)
