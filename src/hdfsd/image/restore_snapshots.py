@@ -10,8 +10,6 @@ Raises CorruptData when the image contradicts itself.
 
 from __future__ import annotations
 
-from array import array
-from bisect import insort
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple, TypeVar
 
@@ -20,7 +18,6 @@ from hdfsd.base.ids import Block
 from hdfsd.image.saved_snapshots import cut
 from hdfsd.namespace.state import inode_records, snapshot_copies
 from hdfsd.namespace.state import snapshot_history as history
-from hdfsd.namespace.state.children import name_order
 from hdfsd.namespace.state.containing_snapshots import newest_snapshot
 from hdfsd.namespace.state.inode import (
     DIRECTORY,
@@ -97,8 +94,6 @@ class SnapshotRestorer:
         """The inode id and the number of blocks in the last state, by the newest row of each inode
         with versions."""
         self._snapshot_ids: set[int] = set()
-        self._snapshot_names: set[tuple[int, str]] = set()
-        """Inode id of the directory and name of each snapshot."""
 
     # ---- snapshots
 
@@ -118,11 +113,10 @@ class SnapshotRestorer:
                 f"snapshot {snapshot_id} occurs twice, or its id is not below the counter"
                 f" {ns.snapshots.counter}"
             )
-        if (inode_id, name) in self._snapshot_names:
+        if record.named(name) is not None:
             raise _corrupt(f"two snapshots of inode {inode_id} have the name {name!r}")
         self._snapshot_ids.add(snapshot_id)
-        self._snapshot_names.add((inode_id, name))
-        insort(record.snapshots, Snapshot(snapshot_id, name), key=lambda each: each.snapshot_id)
+        record.add(Snapshot(snapshot_id, name))
         ns.snapshots.count += 1
 
     # ---- references
@@ -193,14 +187,14 @@ class SnapshotRestorer:
         ns = self._namespace
         row = self._directory(inode_id)
         record = inode_records.directory_record(ns, row)
-        children: Sequence[int] = ns.children.rows.get(row, ())
+        newer = row
         found: dict[int, list[Version]] = {}
         for diff, member in self._placed(row, diffs):
             record = diff.record or record
-            children = self._children_before(row, member, children, diff)
             copy = snapshot_copies.copy_identity(ns, member)
             inode_records.fill(ns, copy, record)
-            ns.children.set_all(copy, array("i", children))
+            self._restore_children(row, member, diff, newer=newer, copy=copy)
+            newer = copy
             if (quotas := inode_records.quotas_of(record)).is_any:
                 ns.snapshots.copied_quotas[copy] = quotas
             found.setdefault(member, []).append((diff.snapshot_id, copy))
@@ -236,28 +230,29 @@ class SnapshotRestorer:
         ns = self._namespace
         self._block_counts.setdefault(row, (ns.ids[row], ns.blocks.count(row)))
 
-    def _children_before(
-        self, row: int, member: int, newer: Sequence[int], diff: DirectoryDiff
-    ) -> list[int]:
-        """Returns the rows of the children in a state, derived from those in the state that
-        followed."""
+    def _restore_children(
+        self, row: int, member: int, diff: DirectoryDiff, *, newer: int, copy: int
+    ) -> None:
+        """Gives a copy its children, derived from those of the state that followed it."""
         ns = self._namespace
-        names = {ns.names[child]: child for child in newer}
+        changes: dict[bytes, int] = {}
         for name in diff.created:
-            if names.pop(name, NO_ROW) == NO_ROW:
+            if name in changes or ns.children.find(newer, name) == NO_ROW:
                 raise _corrupt(
                     f"the created list of inode {ns.ids[row]} has {name!r}, which is not a child"
                 )
+            changes[name] = NO_ROW
         deleted = [self._deleted_child(row, member, inode_id) for inode_id in diff.deleted]
         deleted += [self._deleted_reference(member, index) for index in diff.deleted_references]
         for child in deleted:
-            names[ns.names[child]] = child
-        if len(names) != diff.children_count:
+            changes[ns.names[child]] = child
+            ns.snapshots.unlinked_after.setdefault(child, diff.snapshot_id)
+        ns.children.copy_changed(newer, copy, changes)
+        if (count := len(ns.children.rows.get(copy, ()))) != diff.children_count:
             raise _corrupt(
-                f"inode {ns.ids[row]} has {len(names)} children in snapshot"
+                f"inode {ns.ids[row]} has {count} children in snapshot"
                 f" {diff.snapshot_id}, not {diff.children_count}"
             )
-        return [names[name] for name in sorted(names, key=name_order)]
 
     def _deleted_child(self, row: int, member: int, inode_id: int) -> int:
         ns = self._namespace
@@ -290,6 +285,7 @@ class SnapshotRestorer:
         deleted = self._all_deleted()
         self._add_last_versions(deleted)
         self._set_snapshot_ids()
+        snapshots.unlinked_after.clear()
         snapshots.forget_containing()
         self._record_grown_blocks(set(deleted))
         # Children are emptied before their parents, as when a tree is deleted.

@@ -7,6 +7,7 @@ to its present place.
 
 from __future__ import annotations
 
+from collections import ChainMap
 from collections.abc import Iterator, Sequence
 
 from hdfsd.base.ids import Block
@@ -14,7 +15,6 @@ from hdfsd.image import saved_snapshots
 from hdfsd.image.inodes import InodePacker, add_blocks
 from hdfsd.image.sections import delimited
 from hdfsd.namespace.state import attributes, inode_records
-from hdfsd.namespace.state.children import name_order
 from hdfsd.namespace.state.inode import DIRECTORY, FILE
 from hdfsd.namespace.state.tree import Namespace
 from hdfsd.wire.messages import fsimage as pb
@@ -95,8 +95,7 @@ class SnapshotSaver:
             )
         )
         for row in rows:
-            own = snapshots.directories[row].snapshots
-            for snapshot in sorted(own, key=lambda found: name_order(found.name.encode())):
+            for snapshot in snapshots.directories[row].by_name:
                 copy = snapshots.version_at(row, snapshot.snapshot_id)
                 root = self._packer.inode(inode_records.directory_record(ns, copy))
                 root.name = snapshot.name.encode()
@@ -154,7 +153,7 @@ class SnapshotSaver:
             return
         yield delimited(_Entry(type=_Entry.FILEDIFF, inodeId=ns.ids[row], numOfDiff=len(versions)))
         newer = saved_snapshots.last_blocks(ns, row)
-        real = ns.snapshots.grown_blocks | {block.block_id: block for block in newer}
+        real = ChainMap({int(block.block_id): block for block in newer}, ns.snapshots.grown_blocks)
         # Hadoop needs the blocks in every diff of a renamed file, because changes at the new place
         # do not update a diff that belongs to the old place.
         moved = row in ns.snapshots.renamed_from

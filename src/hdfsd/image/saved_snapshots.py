@@ -6,6 +6,7 @@ state of a deleted inode is the one that its newest snapshot contains.
 
 from __future__ import annotations
 
+from bisect import bisect_left
 from collections.abc import Iterator, Sequence
 from heapq import merge
 
@@ -68,6 +69,8 @@ def last_blocks(ns: Namespace, row: int) -> tuple[Block, ...]:
 def difference(older: Sequence[int], newer: Sequence[int]) -> tuple[list[int], list[int]]:
     """Compares two lists of children, and returns the rows that were created and the rows that were
     deleted."""
+    if older == newer:
+        return [], []
     before, after = set(older), set(newer)
     return [row for row in newer if row not in before], [row for row in older if row not in after]
 
@@ -97,10 +100,16 @@ def destination_snapshot(ns: Namespace, row: int, known: dict[int, int] | None =
     directory, name = ns.parents[row], ns.names[row]
     missing = NO_SNAPSHOT
     for member in reversed(ns.snapshots.earlier_rows(directory)):
-        for snapshot_id, copy in ns.snapshots.versions.get(member, ()):
-            if ns.children.find(copy, name) == row:
-                return missing if missing != NO_SNAPSHOT else CURRENT
-            missing = snapshot_id
+        versions = ns.snapshots.versions.get(member, ())
+        end = len(versions)
+        if ns.is_deleted(row):  # Later versions of the directory no longer have the row.
+            end = min(end, bisect_left(versions, (ns.snapshots.versions[row][-1][0],)) + 1)
+        at = bisect_left(versions, True, 0, end, key=lambda v: ns.children.find(v[1], name) == row)
+        if at < end:
+            missing = versions[at - 1][0] if at else missing
+            return missing if missing != NO_SNAPSHOT else CURRENT
+        if versions:
+            missing = versions[-1][0]
     if missing != NO_SNAPSHOT:
         return missing
     latest = _latest_above(ns, directory, {} if known is None else known)

@@ -444,7 +444,7 @@ def _cut(ns: Namespace, op: ops.TruncateOp, row: int, last: Block, less: int) ->
     assert op.truncate_block is not None
     cut_to = last.num_bytes - less
     in_place = op.truncate_block.block_id == last.block_id
-    ns.open_files[row].recovery = PendingRecovery(cut_to, None if in_place else last)
+    ns.set_recovery(row, PendingRecovery(cut_to, None if in_place else last))
     if in_place:
         return (BlockReopened(_id(ns, row), last, cut_to),)
     copy = replace(op.truncate_block, num_bytes=cut_to)
@@ -506,7 +506,7 @@ def _reassign_lease(ns: Namespace, op: ops.ReassignLeaseOp, now_ms: int) -> Sequ
     if record is None:
         raise _mismatch(op, f"{op.path} is not under construction")
     record.client_name = op.new_holder
-    record.recovery = record.recovery or PendingRecovery()
+    ns.set_recovery(row, record.recovery or PendingRecovery())
     ns.leases.remove(_id(ns, row))
     ns.leases.add(op.new_holder, _id(ns, row), now_ms)
     return _NOTHING
@@ -765,7 +765,7 @@ def _rename_snapshot(ns: Namespace, op: ops.RenameSnapshotOp, now_ms: int) -> Se
     row, record = _snapshottable(ns, op, op.snapshot_root)
     snapshot = _named(op, record, op.snapshot_old_name)
     if op.snapshot_new_name != op.snapshot_old_name:
-        snapshot.name = op.snapshot_new_name
+        record.rename(snapshot, op.snapshot_new_name)
         # Only the snapshot's version of the directory gets the new time, not the directory itself.
         ns.mtimes[ns.snapshots.version_at(row, snapshot.snapshot_id)] = op.mtime
     return _NOTHING

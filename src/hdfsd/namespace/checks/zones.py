@@ -38,7 +38,8 @@ def zone_at(ns: Namespace, at: Resolved) -> int:
 
 def current_zones(ns: Namespace) -> list[int]:
     """Returns the roots of the zones that exist outside of snapshots, by ascending inode id."""
-    return sorted(filter(ns.is_current, ns.zones), key=ns.ids.__getitem__)
+    inode_ids = set(map(ns.ids.__getitem__, ns.zones))  # A zone's snapshot copies share its id.
+    return [row for row in map(ns.row_of, sorted(inode_ids)) if row in ns.zones]
 
 
 def is_reencrypting(zone: Zone) -> bool:

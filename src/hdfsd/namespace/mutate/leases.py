@@ -138,7 +138,7 @@ def release_lease(ns: Namespace, now_ms: int, inode_id: InodeId, blocks: BlockSt
 
 def files_in_recovery(ns: Namespace) -> list[InodeId]:
     """Returns the open files whose recovery this NameNode or another one has started."""
-    return [InodeId(ns.ids[row]) for row, record in ns.open_files.items() if record.recovery]
+    return sorted(InodeId(ns.ids[row]) for row in ns.recovering)
 
 
 def repeat_recovery(ns: Namespace, now_ms: int, inode_id: InodeId, blocks: BlockStates) -> EditPlan:

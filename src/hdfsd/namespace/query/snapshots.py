@@ -45,7 +45,7 @@ def snapshots(ns: Namespace, who: Principal, path: str) -> hdfs.SnapshotListingP
     at = resolve_readable(ns, who, path)
     record = snapshottable(ns, at)
     answer = hdfs.SnapshotListingProto()
-    for snapshot in sorted(record.snapshots, key=lambda s: name_order(s.name.encode())):
+    for snapshot in record.by_name:
         entry = answer.snapshotListing.add(
             snapshotID=snapshot.snapshot_id,
             parent_fullpath=at.path.encode(),

@@ -6,6 +6,7 @@ is None. (FSDirStatAndListingOp; for ACLs and xattrs the reads of FSDirAclOp and
 
 from __future__ import annotations
 
+from bisect import bisect_right
 from collections.abc import Collection, Generator, Sequence
 from functools import lru_cache
 from typing import NamedTuple
@@ -41,7 +42,7 @@ from hdfsd.namespace.mutate.attributes import (
 )
 from hdfsd.namespace.query import tree_counts
 from hdfsd.namespace.state import attributes, usage
-from hdfsd.namespace.state.children import comes_before, name_order
+from hdfsd.namespace.state.children import name_order
 from hdfsd.namespace.state.former_paths import cost_of, search_below
 from hdfsd.namespace.state.inode import (
     DIRECTORY,
@@ -53,7 +54,7 @@ from hdfsd.namespace.state.inode import (
     Permission,
 )
 from hdfsd.namespace.state.retained import EcPolicyRecord
-from hdfsd.namespace.state.snapshot import CURRENT
+from hdfsd.namespace.state.snapshot import CURRENT, Snapshot
 from hdfsd.namespace.state.storage_policy import (
     QUOTA_STORAGE_TYPES,
     STORAGE_TYPE_COUNT,
@@ -398,19 +399,16 @@ def _virtual_listing(ns: Namespace, at: Resolved, start_after: bytes) -> Listing
 def _snapshots(ns: Namespace, directory: int, start_after: bytes) -> Listing:
     """Lists the `.snapshot` of a snapshottable directory: its snapshots by name, each with the
     attributes that the directory had."""
-    by_name = sorted(
-        ((s.name.encode(), s.snapshot_id) for s in ns.snapshots.directories[directory].snapshots),
-        key=lambda named: name_order(named[0]),
-    )
-    left = [named for named in by_name if not start_after or comes_before(start_after, named[0])]
-    chosen = left[: ns.limits.list_limit]
-    rows = [ns.snapshots.version_at(directory, snapshot_id) for _, snapshot_id in chosen]
+    by_name = ns.snapshots.directories[directory].by_name
+    first = bisect_right(by_name, name_order(start_after), key=Snapshot.name_key)
+    chosen = by_name[first : first + ns.limits.list_limit]
+    rows = [ns.snapshots.version_at(directory, snapshot.snapshot_id) for snapshot in chosen]
     statuses = [_status(ns, row, 0) for row in rows]
-    for status, (name, _) in zip(statuses, chosen, strict=True):
-        status.path = name
+    for status, snapshot in zip(statuses, chosen, strict=True):
+        status.path = snapshot.name.encode()
         # Hadoop's listing also shows the current number of children.
         status.childrenNum = len(ns.children.rows.get(directory, ()))
-    return Listing(statuses, rows, len(left) - len(chosen))
+    return Listing(statuses, rows, len(by_name) - first - len(chosen))
 
 
 def _policy(ns: Namespace, at: Resolved) -> int:

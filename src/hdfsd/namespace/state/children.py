@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from array import array
 from bisect import bisect_left
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from itertools import islice
 from operator import lt
 
@@ -157,5 +157,20 @@ class Children:
         if directory in self.rows:
             self.rows[to] = self.rows[directory][:]
         if directory in self._beyond_ascii:
+            self._beyond_ascii.add(to)
+        self._seen_directory = NO_ROW
+
+    def copy_changed(self, directory: int, to: int, changes: Mapping[bytes, int]) -> None:
+        """Works like `copy`, but gives each name in `changes` that row, or none for NO_ROW."""
+        old, new, done = self.rows.get(directory, array("i")), array("i"), 0
+        for name in sorted(changes, key=name_order):
+            at = self.index_from(directory, name)
+            new += old[done:at]
+            if changes[name] != NO_ROW:
+                new.append(changes[name])
+            done = at + (at < len(old) and self._names[old[at]] == name)
+        if rows := new + old[done:]:
+            self.rows[to] = rows
+        if directory in self._beyond_ascii or not b"".join(changes).isascii():
             self._beyond_ascii.add(to)
         self._seen_directory = NO_ROW

@@ -3,7 +3,7 @@
 A snapshot contains a row if it is one of the row's own, or if it contains a row of the parent inode
 that has this child in it. The answers for directories are kept in `SnapshotManager.containing`, so
 that a row costs the same at any depth. They stay valid while the tree changes, because snapshots
-do not change.
+do not change. An answer consists of spans, so its size does not grow with the number of snapshots.
 """
 
 from __future__ import annotations
@@ -11,7 +11,7 @@ from __future__ import annotations
 from bisect import bisect_left
 
 from hdfsd.namespace.state.inode import DIRECTORY, NO_ROW
-from hdfsd.namespace.state.snapshot import CURRENT, NO_SNAPSHOT, SnapshotIds
+from hdfsd.namespace.state.snapshot import CURRENT, NO_SNAPSHOT, Snapshot, Span, Spans
 from hdfsd.namespace.state.tree import Namespace
 
 
@@ -20,16 +20,19 @@ def newest_snapshot(ns: Namespace, row: int, below: int = CURRENT) -> int:
     NO_SNAPSHOT."""
     if not ns.snapshots.count:
         return NO_SNAPSHOT
-    known = ns.snapshots.containing
-    ids = known.get(row)
-    if ids is None:
-        holders = _holders(ns, row)
-        for holder in holders:
-            if holder not in known:
-                _learn(ns, holder)
-        ids = _derive(ns, row, holders)
-    at = bisect_left(ids, below)
-    return ids[at - 1] if at else NO_SNAPSHOT
+    known, directories = ns.snapshots.containing, ns.snapshots.directories
+    newest = NO_SNAPSHOT
+    if (own := directories.get(row)) is not None and (end := own.count_below(below)):
+        newest = own.snapshots[end - 1].snapshot_id
+    for holder in _holders(ns, row):
+        if holder not in known:
+            _learn(ns, holder)
+        for root, start, end in known[holder]:
+            record = directories[root]
+            older = (root, start, min(end, record.count_below(below)))
+            if (last := _last_with_child(ns, holder, row, older)) is not None:
+                newest = max(newest, record.snapshots[last].snapshot_id)
+    return newest
 
 
 def is_in_snapshot(ns: Namespace, row: int, snapshot_id: int) -> bool:
@@ -68,33 +71,63 @@ def _learn(ns: Namespace, directory: int) -> None:
                 waiting.append(holder)
     while waiting:
         row = waiting.pop()
-        ids = _derive(ns, row, _holders(ns, row))
-        if len(ids) > len(known[row]):
-            known[row] = snapshots.shared_ids.setdefault(ids, ids)
+        spans = _derive(ns, row, known[row])
+        if spans != known[row]:
+            known[row] = snapshots.shared_ids.setdefault(spans, spans)
             waiting += dependents[row]
 
 
-def _derive(ns: Namespace, row: int, holders: list[int]) -> SnapshotIds:
-    """Returns the snapshots that contain a row, given those that contain its holders."""
-    own = ns.snapshots.directories.get(row)
-    ids: SnapshotIds = () if own is None else tuple([each.snapshot_id for each in own.snapshots])
-    for holder in holders:
-        more = _with_child(ns, holder, row)
-        if more:
-            ids = tuple(sorted({*ids, *more})) if ids else more
-    return ids
+def _derive(ns: Namespace, row: int, so_far: Spans) -> Spans:
+    """Adds the snapshots that contain a row to `so_far`, given those that contain its holders."""
+    found = list(so_far)
+    if (own := ns.snapshots.directories.get(row)) is not None and own.snapshots:
+        found.append((row, 0, len(own.snapshots)))
+    for holder in _holders(ns, row):
+        for span in ns.snapshots.containing[holder]:
+            if (part := _with_child(ns, holder, row, span)) is not None:
+                found.append(part)
+    merged: list[Span] = []
+    for root, start, end in sorted(found):
+        if merged and merged[-1][0] == root and merged[-1][2] >= start:
+            merged[-1] = (root, merged[-1][1], max(merged[-1][2], end))
+        else:
+            merged.append((root, start, end))
+    return tuple(merged)
 
 
-def _with_child(ns: Namespace, holder: int, row: int) -> SnapshotIds:
-    """Returns the snapshots of a directory in which it has the row as a child. The row was linked
+def _with_child(ns: Namespace, holder: int, row: int, span: Span) -> Span | None:
+    """Returns the part of a span in which a directory has the row as a child. The row was linked
     there once and unlinked at most once, so these snapshots are consecutive."""
-    ids = ns.snapshots.containing[holder]
-    end = len(ids)
-    while end and not has_child(ns, holder, ids[end - 1], row):
-        if end == len(ids) and ns.children.find(holder, ns.names[row]) == row:
-            return ()  # The row was linked after the newest snapshot.
-        end -= 1
-    if end <= 1 or has_child(ns, holder, ids[0], row):
-        return ids[:end]
-    start = bisect_left(ids, True, 1, end - 1, key=lambda each: has_child(ns, holder, each, row))
-    return ids[start:end]
+    last = _last_with_child(ns, holder, row, span)
+    if last is None:
+        return None
+    root, start, _ = span
+    snapshots = ns.snapshots.directories[root].snapshots
+
+    def has_row(snapshot: Snapshot) -> bool:
+        return has_child(ns, holder, snapshot.snapshot_id, row)
+
+    if start < last and not has_row(snapshots[start]):
+        start = bisect_left(snapshots, True, start + 1, last, key=has_row)
+    return root, start, last + 1
+
+
+def _last_with_child(ns: Namespace, holder: int, row: int, span: Span) -> int | None:
+    """Returns the index of the span's last snapshot in which a directory has the row as a child.
+
+    If the span's last snapshot lacks the row, the row was linked later or unlinked earlier. An
+    unlinked row has a version for the newest snapshot that contains it (S1), so only one other
+    snapshot has to be examined."""
+    root, start, end = span
+    if start >= end:
+        return None
+    record = ns.snapshots.directories[root]
+    if has_child(ns, holder, record.snapshots[end - 1].snapshot_id, row):
+        return end - 1
+    versions = ns.snapshots.versions.get(row)
+    if not versions:
+        return None
+    last = record.count_below(ns.snapshots.unlinked_after.get(row, versions[-1][0]) + 1) - 1
+    if start <= last < end - 1 and has_child(ns, holder, record.snapshots[last].snapshot_id, row):
+        return last
+    return None

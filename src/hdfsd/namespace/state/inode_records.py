@@ -117,7 +117,8 @@ def restore_file(ns: Namespace, record: FileRow) -> None:
         machine, recovery = parse_machine(record.writer[1])
         machine, last_open = parse_machine_after(machine, ns.blocks.last(row))
         ns.open_file(row, record.writer[0], machine, last_open, 0)
-        ns.open_files[row].recovery = recovery
+        if recovery is not None:
+            ns.set_recovery(row, recovery)
 
 
 def restore_directory(ns: Namespace, record: DirectoryRow) -> None:

@@ -9,11 +9,13 @@ finds and drops them.
 
 from __future__ import annotations
 
-from bisect import bisect_left
+from bisect import bisect_left, insort
 from dataclasses import dataclass, field
+from operator import attrgetter
 
 from hdfsd.base.containers.paged_dict import PagedDict
 from hdfsd.base.ids import Block, BlockId
+from hdfsd.namespace.state.children import name_order
 from hdfsd.namespace.state.inode import Quotas
 from hdfsd.namespace.state.pending_recovery import UnfinishedBlock
 
@@ -30,8 +32,11 @@ QUOTA_MAX = 1 << 16
 
 Version = tuple[int, int]
 """A snapshot id and the row of a snapshot copy."""
-SnapshotIds = tuple[int, ...]
-"""Ids in ascending order."""
+Span = tuple[int, int, int]
+"""Consecutive snapshots of one directory: its row, and the start and end of a slice of its list."""
+Spans = tuple[Span, ...]
+"""A set of snapshots. Its spans are sorted, and no two of them touch."""
+_ID_OF = attrgetter("snapshot_id")
 
 
 @dataclass(slots=True)
@@ -41,6 +46,10 @@ class Snapshot:
     snapshot_id: int
     name: str
 
+    def name_key(self) -> bytes:
+        """Returns the key by which listings sort snapshots."""
+        return name_order(self.name.encode(errors="surrogatepass"))
+
 
 @dataclass(slots=True)
 class SnapshottableDirectory:
@@ -49,10 +58,40 @@ class SnapshottableDirectory:
 
     quota: int
     snapshots: list[Snapshot] = field(default_factory=list)
-    """The snapshots, oldest first."""
+    """The snapshots, oldest first. Only the methods of this class change them."""
+    by_name: list[Snapshot] = field(init=False, repr=False, compare=False)
+    """The same snapshots, sorted by name."""
+
+    def __post_init__(self) -> None:
+        self.by_name = sorted(self.snapshots, key=Snapshot.name_key)
 
     def named(self, name: str) -> Snapshot | None:
-        return next((snapshot for snapshot in self.snapshots if snapshot.name == name), None)
+        at = self._place_of(name)
+        return next((one for one in self.by_name[at : at + 1] if one.name == name), None)
+
+    def _place_of(self, name: str) -> int:
+        key = Snapshot(NO_SNAPSHOT, name).name_key()
+        return bisect_left(self.by_name, key, key=Snapshot.name_key)
+
+    def count_below(self, snapshot_id: int) -> int:
+        """Returns the number of snapshots with a lower id."""
+        snapshots = self.snapshots
+        if snapshots and snapshots[-1].snapshot_id < snapshot_id:
+            return len(snapshots)
+        return bisect_left(snapshots, snapshot_id, key=_ID_OF)
+
+    def add(self, snapshot: Snapshot) -> None:
+        self.snapshots.insert(self.count_below(snapshot.snapshot_id), snapshot)
+        insort(self.by_name, snapshot, key=Snapshot.name_key)
+
+    def remove(self, snapshot: Snapshot) -> None:
+        del self.snapshots[self.count_below(snapshot.snapshot_id)]
+        del self.by_name[self._place_of(snapshot.name)]
+
+    def rename(self, snapshot: Snapshot, name: str) -> None:
+        self.remove(snapshot)
+        snapshot.name = name
+        self.add(snapshot)
 
 
 class SnapshotManager:
@@ -104,10 +143,13 @@ class SnapshotManager:
         left behind."""
         self.unused_rows: dict[int, None] = {}
         """Deleted directories that have lost their last former child, and wait to be freed."""
-        self.containing: PagedDict[SnapshotIds] = PagedDict()
+        self.unlinked_after: dict[int, int] = {}
+        """The id of the parent's last version that has each former child. It has entries only while
+        an image is loaded, until the children's own versions have the right ids."""
+        self.containing: PagedDict[Spans] = PagedDict()
         """A cache of the snapshots that contain each directory, by its row
         (`containing_snapshots`)."""
-        self.shared_ids: dict[SnapshotIds, SnapshotIds] = {}
+        self.shared_ids: dict[Spans, Spans] = {}
         """One shared copy of each value of `containing`, because most directories have the same
         value."""
 

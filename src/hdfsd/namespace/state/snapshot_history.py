@@ -9,7 +9,8 @@ freed row by row, in any order and between other changes (`release_version`; S1,
 from __future__ import annotations
 
 from array import array
-from collections.abc import Callable, Iterator, Sequence
+from bisect import bisect_left
+from collections.abc import Callable, Collection, Iterator, Sequence
 
 from hdfsd.base.ids import Block, BlockId, InodeId
 from hdfsd.namespace.state import snapshot_copies, usage
@@ -70,10 +71,20 @@ def snapshottable_below(ns: Namespace, row: int) -> Iterator[tuple[int, Snapshot
     allowed)."""
     if ns.kinds[row] != DIRECTORY:
         return
-    search = ns.search_for((row,))
-    for directory, record in ns.snapshots.snapshottable():
-        if search.covers(directory):
-            yield directory, record
+    directories = ns.snapshots.directories
+    for directory in _at_or_below(ns, row, directories):
+        if directories[directory].quota:
+            yield directory, directories[directory]
+
+
+def _at_or_below(ns: Namespace, directory: int, rows: Collection[int]) -> list[int]:
+    """Returns those of `rows` that are in a directory's tree, by ascending inode id. It walks the
+    tree if that is smaller than `rows`."""
+    if len(rows) > 1 and usage.below(ns, directory).inodes < len(rows):
+        found = filter(rows.__contains__, ns.subtree(directory))
+    else:
+        found = filter(ns.is_current, filter(ns.search_for((directory,)).covers, rows))
+    return sorted(found, key=ns.ids.__getitem__)
 
 
 def tree_at(
@@ -256,10 +267,11 @@ def leave_deleted_row(ns: Namespace, row: int) -> None:
 
 def _replace_child(ns: Namespace, directory: int, row: int, deleted_row: int) -> None:
     name = ns.names[row]
-    for _, copy in ns.snapshots.versions.get(directory, ()):
-        if ns.children.find(copy, name) == row:
-            rows = ns.children.rows[copy]
-            rows[ns.children.index_after(copy, name) - 1] = deleted_row
+    for _, copy in reversed(ns.snapshots.versions.get(directory, ())):
+        rows, at = ns.children.rows.get(copy), ns.children.index_from(copy, name)
+        if rows is None or at == len(rows) or rows[at] != row:
+            return  # This version and all older ones were made before the row was linked.
+        rows[at] = deleted_row
 
 
 def place(ns: Namespace, row: int) -> None:
@@ -376,20 +388,19 @@ def create_snapshot(
     snapshot = Snapshot(snapshots.counter, name)
     snapshots.counter += 1
     snapshots.count += 1
-    record.snapshots.append(snapshot)
+    record.add(snapshot)
     snapshots.forget_containing()
     copy = snapshot_copies.copy_inode(ns, row)
     ns.mtimes[copy] = mtime_ms
     add_version(ns, row, snapshot.snapshot_id, copy)
     if ns.limits.capture_open_files:
-        below = ns.search_for((row,))
-        for file in [file for file in ns.open_files if below.covers(file)]:
+        for file in _at_or_below(ns, row, ns.open_files):
             record_modification_for(ns, file, snapshot.snapshot_id)
 
 
 def delete_snapshot(ns: Namespace, record: SnapshottableDirectory, snapshot: Snapshot) -> None:
     """Deletes a snapshot. Inodes that only it contained are freed later (`release_version`)."""
-    record.snapshots.remove(snapshot)
+    record.remove(snapshot)
     ns.snapshots.count -= 1
     ns.snapshots.forget_containing()
     ns.shape.changes += 1
@@ -401,7 +412,7 @@ def release_version(ns: Namespace, row: int, snapshot_id: int, freed: Freed) -> 
     snapshot that contains the inode, or is dropped when that snapshot already has one."""
     snapshots = ns.snapshots
     versions = snapshots.versions[row]
-    at = next(at for at, (version_id, _) in enumerate(versions) if version_id == snapshot_id)
+    at = bisect_left(versions, (snapshot_id,))
     copy = versions[at][1]
     older = versions[at - 1][0] if at else NO_SNAPSHOT
     next_older = newest_snapshot(ns, row, snapshot_id)
@@ -412,7 +423,7 @@ def release_version(ns: Namespace, row: int, snapshot_id: int, freed: Freed) -> 
         use = usage.of_inode(ns, row)
         freed.note(ns, row)
         if len(versions) > 1:
-            snapshots.versions[row] = (*versions[:at], *versions[at + 1 :])
+            snapshots.versions[row] = versions[:at] + versions[at + 1 :]
         else:
             del snapshots.versions[row]
         freed.blocks += _free_copy(ns, row, copy)

@@ -127,6 +127,8 @@ class Namespace:
         self.blocks = FileBlocks()
         # side tables, by row
         self.open_files: dict[int, OpenRecord] = {}
+        self.recovering: set[int] = set()
+        """The open files that have a pending recovery."""
         self.symlinks: dict[int, bytes] = {}
         self.acls: dict[int, tuple[AclEntry, ...]] = {}
         self.xattrs: dict[int, tuple[XAttr, ...]] = {}
@@ -276,7 +278,12 @@ class Namespace:
         self.open_files[row] = OpenRecord(client, machine, last_open)
         self.leases.add(client, InodeId(self.ids[row]), now_ms)
 
+    def set_recovery(self, row: int, recovery: PendingRecovery) -> None:
+        self.open_files[row].recovery = recovery
+        self.recovering.add(row)
+
     def close_file(self, row: int) -> None:
+        self.recovering.discard(row)
         del self.open_files[row]
         shrink(self.open_files)
         self.leases.remove(InodeId(self.ids[row]))
