@@ -120,14 +120,20 @@ class DataNodeTotals:
         self.usages.append(percentage(own.used, own.capacity, empty=100.0))
 
 
-def totals_of(blocks: BlockManager, now_ms: int) -> Generator[None, None, DataNodeTotals]:
-    """Sums up all DataNodes and open blocks. It works in steps, because there may be thousands."""
+def node_totals(blocks: BlockManager, now_ms: int) -> Generator[None, None, DataNodeTotals]:
+    """Sums up all DataNodes. It works in steps, because there may be thousands."""
     datanodes, totals = blocks.datanodes, DataNodeTotals(dead=len(blocks.decommission.unheard()))
     for number, node in enumerate(datanodes.nodes(), 1):
         if not node.disallowed:
             totals.add(node, stale=datanodes.is_stale(node, now_ms))
         if number % STEP_NODES == 0:
             yield
+    return totals
+
+
+def totals_of(blocks: BlockManager, now_ms: int) -> Generator[None, None, DataNodeTotals]:
+    """Works like `node_totals`, but also examines all open blocks."""
+    totals = yield from node_totals(blocks, now_ms)
     for number, row in enumerate(list(blocks.blocks.open) if blocks.lifecycle.active else (), 1):
         totals.open_on_one_node += _is_open_on_one_node(blocks, row)
         if number % STEP_BLOCKS == 0:

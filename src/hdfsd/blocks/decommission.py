@@ -92,6 +92,8 @@ class Decommission:
         """The DataNodes that have returned to service. Their blocks may have too many replicas
         now."""
         self._next_check_ms = 0
+        self._visited = 0
+        """The number of blocks that were visited since the last pause, for any DataNodes."""
         self.abandoned: list[Storage] = []
         """The storages of dead DataNodes whose maintenance has ended. Their replicas no longer
         count."""
@@ -209,7 +211,7 @@ class Decommission:
         if not self._waiting or now_ms < self._next_check_ms:
             return
         self._next_check_ms = now_ms + self._settings.decommission_interval_ms
-        checked = 0
+        checked = self._visited = 0
         for node in list(self._waiting):
             yield from self._recheck(node)
             if node in self._waiting and not self._waiting[node].blocks:
@@ -232,13 +234,19 @@ class Decommission:
         """Checks the number of replicas of all blocks of the node. Adds the blocks that lack copies
         to `leaving`."""
         for storage in list(node.storages.values()):
-            for number, row in enumerate(storage.rows, 1):
+            for row in storage.rows:
                 if self._blocks.holds(row, storage):  # Otherwise the replica was removed meanwhile.
                     self._redundancy.evaluate(row)
                     if leaving is not None:
                         self._check_block(node, self._blocks.block_id(row), leaving)
-                if number % STEP_BLOCKS == 0:
+                if self._ends_step(1):
                     yield
+
+    def _ends_step(self, blocks: int) -> bool:
+        """Counts visited blocks, and returns whether it is time to pause."""
+        is_full = self._visited + blocks >= STEP_BLOCKS
+        self._visited = 0 if is_full else self._visited + blocks
+        return is_full
 
     def _recheck(self, node: DataNode) -> Iterator[None]:
         """Drops blocks that have enough other replicas by now."""
@@ -246,9 +254,9 @@ class Decommission:
         if before is None:
             return
         leaving = before.anew()
-        for number, block_id in enumerate(before.blocks, 1):
+        for block_id in before.blocks:
             self._check_block(node, block_id, leaving)
-            if number % STEP_BLOCKS == 0:
+            if self._ends_step(1):
                 yield
         if node in self._waiting:
             self._waiting[node] = leaving
@@ -260,6 +268,7 @@ class Decommission:
         yield from self._evaluate(node, leaving)
         if node not in self._waiting:
             return
+        # This walk must not pause: a block that is completed meanwhile would escape both walks.
         for row, construction in self._blocks.open.items():
             for replica in construction.replicas or construction.outdated:
                 if replica.storage.node is node and not self._blocks.holds(row, replica.storage):
@@ -269,6 +278,8 @@ class Decommission:
             del self._waiting[node]
             entering = node.admin_state == _States.ENTERING_MAINTENANCE
             self._set_state(node, _States.IN_MAINTENANCE if entering else _States.DECOMMISSIONED)
+        if self._ends_step(len(self._blocks.open)):
+            yield
 
     def _is_known(self, node: DataNode) -> bool:
         """Returns whether all replicas of the node are in the map. The replicas of a dead node are

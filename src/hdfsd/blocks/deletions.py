@@ -40,13 +40,16 @@ class Deletions:
         """Whether no deletion is queued or unconfirmed."""
         return not (self._unconfirmed or any(self._queues))
 
+    def __bool__(self) -> bool:
+        return bool(self._next or self._later or self._again)
+
     def __len__(self) -> int:
-        return sum(map(len, self._queues))
+        return sum(map(len, self._queues)) if self else 0
 
     @property
     def unit_count(self) -> int:
         """The number of deletions of units of block groups."""
-        return sum(queue.count_below(UNIT_IDS_END) for queue in self._queues)
+        return sum(queue.count_below(UNIT_IDS_END) for queue in self._queues) if self else 0
 
     def ids(self) -> list[BlockId]:
         return [BlockId(block_id) for queue in self._queues for block_id in queue]

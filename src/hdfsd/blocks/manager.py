@@ -169,8 +169,8 @@ class BlockManager:
         """Handles dead nodes, safe mode, timeouts and new replication work. Call this every
         redundancy interval, and finish the steps before the next tick."""
         self.datanodes.now_ms = now_ms
-        if not self.safe_mode.is_startup:
-            self.losses.remove_dead_nodes(now_ms)
+        while not self.safe_mode.is_startup and not self.losses.remove_dead_nodes(now_ms):
+            yield
         self.lifecycle.check_safe_mode(now_ms)
         self.recoveries.reassign_recoveries(now_ms)
         yield from self.losses.remove_lost_replicas()
@@ -189,7 +189,8 @@ class BlockManager:
         if self.lifecycle.sends_commands:
             yield from self.reconciler.delete_abandoned_replicas()
             self.lifecycle.find_dropped_deletions(now_ms)
-            self.redundancy.expire_pending(now_ms)
+            while not self.redundancy.expire_pending(now_ms):
+                yield
             yield from self.redundancy.rescan_postponed()
         if self.lifecycle.sends_commands:
             yield from self._schedule_copies(now_ms)

@@ -90,14 +90,19 @@ class PendingCopies:
     def cancel_node(self, node: DataNode, *, written: bool) -> Iterator[BlockId]:
         """Stops waiting for the copies from and to the node, and yields each affected block. With
         `written`, this includes the replicas from clients' pipelines."""
-        for block_id, pending in list(self._pending.items()):
+        affected = {
+            block_id: pending
+            for block_id, pending in self._pending.items()
+            for target in pending.targets
+            if target.node is node or pending.source is node
+        }
+        for block_id, pending in affected.items():
             if pending.written and not written:
                 continue
             lost = pending.source is node
             kept = [t for t in pending.targets if t.node is not node and not lost]
-            if len(kept) < len(pending.targets):
-                self._set(block_id, pending._replace(targets=kept))
-                yield block_id
+            self._set(block_id, pending._replace(targets=kept))
+            yield block_id
 
     def expire(self, limit_ms: int) -> Iterator[BlockId]:
         """Stops waiting for the blocks that have been pending since `limit_ms`, and yields each."""

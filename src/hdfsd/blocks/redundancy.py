@@ -243,10 +243,15 @@ class Redundancy:
         if row != NO_ROW and self.populating:
             self.requeue(row)
 
-    def expire_pending(self, now_ms: int) -> None:
-        """Puts blocks whose copies never arrived back into the queues."""
-        for block_id in self.pending.expire(now_ms - self._settings.pending_timeout_ms):
+    def expire_pending(self, now_ms: int) -> bool:
+        """Puts some blocks whose copies never arrived back into the queues. Returns True if no such
+        block is left."""
+        overdue = self.pending.expire(now_ms - self._settings.pending_timeout_ms)
+        for number, block_id in enumerate(overdue, 1):
             self.requeue_id(block_id)
+            if number == STEP_BLOCKS:
+                return False
+        return True
 
     def await_copies(
         self, row: int, source: DataNode, targets: Sequence[Storage], now_ms: int

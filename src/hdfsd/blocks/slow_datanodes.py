@@ -50,8 +50,13 @@ class SlowDataNodes:
         rules = self._settings.placement
         if now_ms >= self._next_collection_ms:
             self._next_collection_ms = now_ms + rules.slow_nodes_interval_ms
+            self._forget_old_disks(now_ms)
             found = self.nodes(now_ms) if self._settings.outliers.finds_slow_nodes else []
             self._datanodes.slow_nodes = frozenset(found[: rules.slow_nodes_max])
+
+    def _forget_old_disks(self, now_ms: int) -> None:
+        oldest_ms = now_ms - INTERVALS_VALID * self._settings.outliers.report_ms
+        self._disks = {name: d for name, d in self._disks.items() if d[0] >= oldest_ms}
 
     def _node(self, name: str) -> DataNode | None:
         host, _, port = name.rpartition(":")
@@ -98,8 +103,7 @@ class SlowDataNodes:
         detection is disabled."""
         if self._settings.outliers.disk_percentage <= 0:
             return None
-        oldest_ms = now_ms - INTERVALS_VALID * self._settings.outliers.report_ms
-        self._disks = {name: d for name, d in self._disks.items() if d[0] >= oldest_ms}
+        self._forget_old_disks(now_ms)
         found: list[dict[str, Any]] = [
             {
                 "SlowDiskID": name,

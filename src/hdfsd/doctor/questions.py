@@ -43,6 +43,8 @@ T = TypeVar("T")
 PAGE_BYTES_MAX = 1 << 26
 """The size limit of a page. It is large because Hadoop's NameNode lists all its DataNodes in
 /jmx."""
+UNUSED_BEAN = "Hadoop:service=NameNode,name=SnapshotInfo"
+"""A bean that no rule needs, and that has megabytes in a cluster with many snapshots."""
 HTTP_OK = 200
 NOT_SET = ("default", "core-default.xml", "hdfs-default.xml")
 """The sources of values that nobody has set."""
@@ -244,7 +246,9 @@ class Questions:
     async def page(self, address: Address) -> Reply[Page]:
         async def ask() -> Page:
             asked_ms = self.clock.wall_ms()
-            data, headers, answered_ms = await self._get(f"{url_of(address)}/jmx", "*/*")
+            data, headers, answered_ms = await self._get(
+                f"{url_of(address)}/jmx", "*/*", without=UNUSED_BEAN
+            )
             beans = {str(bean["name"]): bean for bean in data["beans"]}
             return Page(beans, _clock_ahead(headers.get("date"), asked_ms, answered_ms))
 

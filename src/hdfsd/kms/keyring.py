@@ -51,7 +51,7 @@ class Keyring:
 
     def loaded(self, content: bytes) -> Keyring:
         """Returns the keyring that a file contains. Raises BadStore."""
-        return self._with(jceks.entries(content, self.password))
+        return self._with(jceks.entries(content, self.password, self.entries))
 
     @property
     def content(self) -> bytes:

@@ -32,11 +32,17 @@ class Losses:
         self.storages: list[Storage] = []
         """Failed storages and those of dead nodes, whose replicas must be removed from the map."""
 
-    def remove_dead_nodes(self, now_ms: int) -> None:
+    def remove_dead_nodes(self, now_ms: int) -> bool:
+        """Removes some of the nodes that have died. Returns True if no such node is left."""
+        cost = 0
         for node in self._datanodes.newly_dead(now_ms):
+            if cost >= STEP_LOST:
+                return False
+            cost += 1 + self._redundancy.pending.count  # Each node's copies are searched for.
             self._datanodes.expired_count += 1
             reason = f"no heartbeat for {(now_ms - node.last_update_ms) // 1000} s"
             self.remove_node(node, reason, keeps_replicas=node.in_maintenance)
+        return True
 
     def remove_node(self, node: DataNode, reason: str, *, keeps_replicas: bool = False) -> None:
         if node.alive:
@@ -53,13 +59,15 @@ class Losses:
                 self.storages.append(storage)
 
     def remove_lost_replicas(self) -> Iterator[None]:
+        removed = 0
         while self.storages:
             storage = self.storages.pop()
             if storage.failed or not storage.node.alive:
                 storage.deleted_replicas.clear()
-            for number, row in enumerate(storage.rows, 1):
+            for row in storage.rows:
                 if storage.node.alive and not storage.failed:
                     break  # The storage is back, and will send a full report.
                 self._reconciler.remove_replica(row, storage)
-                if number % STEP_LOST == 0:
+                removed += 1
+                if removed % STEP_LOST == 0:
                     yield

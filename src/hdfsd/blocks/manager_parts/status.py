@@ -97,8 +97,10 @@ class BlockStatus:
         row = self._blocks.require_row(block_id)
         if row in self._blocks.layouts:
             return not self._redundancy.census(row).is_lost
-        wanted = max(1, min(self._settings.replication_min, self._datanodes.live_count()))
-        return self._redundancy.counts(row).live >= wanted
+        live = self._redundancy.counts(row).live
+        return live > 0 and (
+            live >= self._settings.replication_min or live >= self._datanodes.live_count()
+        )
 
     def is_unwritten(self, block_id: BlockId) -> bool:
         """Returns whether no DataNode has a replica of a block under construction. Edits do not

@@ -64,6 +64,8 @@ class Monitors:
         """Why this NameNode should not be active (NameNodeResourceChecker); None if it may."""
         self._unhealthy_since_ms = 0
         self._has_logged_future = False
+        self._has_wanted_reports = False
+        """Whether this round of leases has asked for reports, which visits every storage."""
 
     async def watch_blocks(self) -> None:
         """Handles dead DataNodes, safe mode and replication in every state; commands are
@@ -124,19 +126,23 @@ class Monitors:
         client was told to wait, and may not call again (invariant P12). And it recovers the blocks
         that snapshots hold of files that were deleted while they were written (S4).
         """
-        namespace, blocks = self._state.namespace, self._state.blocks
         while True:
             await asyncio.sleep(self._settings.limits.lease.recheck_ms / 1000)
-            if blocks.safe_mode.active:
-                continue
-            await self._release_all(mutate.files_in_recovery(namespace), mutate.repeat_recovery)
-            for block_id in list(namespace.snapshots.unfinished_blocks):
-                self._carry_out(mutate.recover_unfinished(namespace, block_id, blocks.status))
-                log_events(self._state, self._clock.now_ms())
-                await asyncio.sleep(0)
-            for holder in namespace.leases.hard_expired(self._clock.now_ms()):
-                blocks.events.add(LEASE_EXPIRED, holder)
-                await self._release_all(namespace.leases.files_of(holder), mutate.release_lease)
+            if not self._state.blocks.safe_mode.active:
+                await self.check_leases()
+
+    async def check_leases(self) -> None:
+        """Runs one round of `watch_leases`."""
+        namespace, blocks = self._state.namespace, self._state.blocks
+        self._has_wanted_reports = False
+        await self._release_all(mutate.files_in_recovery(namespace), mutate.repeat_recovery)
+        for block_id in list(namespace.snapshots.unfinished_blocks):
+            self._carry_out(mutate.recover_unfinished(namespace, block_id, blocks.status))
+            log_events(self._state, self._clock.now_ms())
+            await asyncio.sleep(0)
+        for holder in namespace.leases.hard_expired(self._clock.now_ms()):
+            blocks.events.add(LEASE_EXPIRED, holder)
+            await self._release_all(namespace.leases.files_of(holder), mutate.release_lease)
 
     async def _release_all(self, inode_ids: Iterable[InodeId], make_plan: MakePlan) -> None:
         for inode_id in inode_ids:
@@ -153,7 +159,9 @@ class Monitors:
         if not state.namespace.has(inode_id) or state.namespace.writer_of(inode_id) is None:
             return
         last_blocks = state.namespace.blocks_of(inode_id)[-1:]
-        if any(not state.blocks.status.location_count(last.block_id) for last in last_blocks):
+        is_located = all(state.blocks.status.location_count(last.block_id) for last in last_blocks)
+        if not is_located and not self._has_wanted_reports:
+            self._has_wanted_reports = True
             state.blocks.lifecycle.want_current_reports(self._clock.now_ms())
         plan = make_plan(state.namespace, self._clock.wall_ms(), inode_id, state.blocks.status)
         self._carry_out(plan)

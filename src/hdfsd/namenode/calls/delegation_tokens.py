@@ -6,6 +6,7 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections import deque
+from collections.abc import Generator
 
 from hdfsd.base.errors import InvalidToken, IOFault, RetriableError
 from hdfsd.base.tokens import DelegationTokenIdentifier, Token
@@ -13,6 +14,7 @@ from hdfsd.config.settings.delegation_tokens import DelegationTokenSettings
 from hdfsd.config.settings.token_signing import TokenSigning
 from hdfsd.editlog import ops
 from hdfsd.namenode.calls.handler_context import HandlerContext
+from hdfsd.namenode.state.background_work import run_in_steps
 from hdfsd.ports.login import Login
 from hdfsd.rpc.caller import Caller
 from hdfsd.security.sasl import AuthMethod, TokenOwner
@@ -114,25 +116,25 @@ class DelegationTokens:
                 self._roll_key()
                 if context.clock.now_ms() >= next_scan_ms:
                     next_scan_ms = context.clock.now_ms() + scan_interval_ms
-                    await self._remove_expired()
+                    await run_in_steps(self.remove_expired(), context.state)
 
-    async def _remove_expired(self) -> None:
+    def remove_expired(self) -> Generator[None, None, None]:
+        """Cancels the expired tokens in steps."""
         context, now_ms = self._context, self._context.clock.wall_ms()
         expired = self._rules.expired(now_ms)
         if expired:
             log.info("removing %d expired delegation tokens", len(expired))
-        for first in range(0, len(expired), REMOVALS_PER_STEP):
-            if not context.state.is_serving:
-                return
+        while expired and context.state.is_serving:
             context.commit(
                 [
                     ops.CancelDelegationTokenOp(token)
-                    for token in expired[first : first + REMOVALS_PER_STEP]
+                    for token in expired[:REMOVALS_PER_STEP]
                     # A token may have been renewed or cancelled since the first step.
                     if (self._rules.state.expiry_of(token) or now_ms) < now_ms
                 ]
             )
-            await asyncio.sleep(0)
+            del expired[:REMOVALS_PER_STEP]  # Freeing all tokens at the end would take long.
+            yield
 
     def _roll_key(self) -> None:
         assert self._login is not None

@@ -73,9 +73,11 @@ def _digest(body: bytes, password: str) -> bytes:
     return sha1(password.encode("utf-16-be") + WHITENER + body, usedforsecurity=False).digest()
 
 
-def entries(content: bytes, password: str) -> dict[str, Entry]:
-    """Returns the entries by alias. They are still sealed, because opening one takes time. Raises
-    BadStore."""
+def entries(
+    content: bytes, password: str, known: Mapping[str, Entry] | None = None
+) -> dict[str, Entry]:
+    """Returns the entries by alias. They are still sealed, because opening one takes time. Those
+    that are the same as in `known` are not parsed again. Raises BadStore."""
     if content[: len(MAGIC)] != MAGIC:
         raise BadStore("not a JCEKS store")
     check(content, password)
@@ -90,7 +92,10 @@ def entries(content: bytes, password: str) -> dict[str, Entry]:
         if kind != SECRET_KEY:
             raise BadStore(f"entry {alias!r} is a key or a certificate, not a password")
         start = reader.position
-        reader.value_of_stream()
+        if known and alias in known and content.startswith(known[alias].sealed, start):
+            reader.take(len(known[alias].sealed))
+        else:
+            reader.value_of_stream()
         found[alias] = Entry(made_ms, content[start : reader.position])
     return found
 

@@ -30,6 +30,8 @@ from hdfsd.wire.integers import int32, uint32
 DAY_MS = 86_400_000
 SCAN_INTERVAL_MS = 3_600_000
 """The time between two searches for expired tokens."""
+REMOVALS_PER_ISSUE = 1_000
+"""The most expired tokens that MemoryIssuer removes when it issues a token."""
 RECENT_KEYS = 8
 """The number of keys that are kept even if no token uses them. Hadoop's NameNode may log a token
 after the key that replaces the token's own."""
@@ -246,6 +248,7 @@ class MemoryIssuer:
         self._rules = TokenRules(self.state, lifetimes, kind, signing or TokenSigning())
         self._random = random
         self._next_scan_ms = 0
+        self._expired: list[DelegationTokenIdentifier] = []
 
     def issue(
         self, owner: str, renewer: str, now_ms: int, *, real_user: str = "", service: str = ""
@@ -253,8 +256,11 @@ class MemoryIssuer:
         """Returns a new token. `renewer` is a short name, or empty if nobody may renew."""
         if now_ms >= self._next_scan_ms:
             self._next_scan_ms = now_ms + SCAN_INTERVAL_MS
-            for expired in self._rules.expired(now_ms):
-                self.state.remove_token(expired)
+            self._expired = self._rules.expired(now_ms)
+        for token in self._expired[-REMOVALS_PER_ISSUE:]:
+            if (self.state.expiry_of(token) or 0) < now_ms:  # It may have been renewed since.
+                self.state.remove_token(token)
+        del self._expired[-REMOVALS_PER_ISSUE:]
         if key := self._rules.due_key(now_ms, self._random):
             self.state.add_key(key)
         identifier, expiry = self._rules.next_token(owner, renewer, real_user, now_ms)

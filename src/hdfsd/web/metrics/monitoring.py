@@ -81,12 +81,14 @@ class _Pages:
 
     async def jmx(self, request: HttpRequest) -> HttpResponse:
         """Serves /jmx like JMXJsonServlet: all beans, those that match the pattern `qry`, or the
-        attribute that `get` names as BEAN::ATTRIBUTE.
+        attribute that `get` names as BEAN::ATTRIBUTE. The parameter `without`, which Hadoop
+        ignores, names a bean to leave out.
 
         Invalid requests also get status 200, which Hadoop has already sent when it finds the error.
         As in Hadoop, `callback` has no effect, so no other site can run the answer as a script.
         """
         wanted, attribute = request.query.get("qry", ""), None
+        without = request.query.get("without")
         if "get" in request.query:
             parts = request.query["get"].rstrip(":").split("::")
             if len(parts) != 2:
@@ -95,12 +97,12 @@ class _Pages:
 
         async def collect() -> bytes:
             selects = selector(wanted)
-            chosen = [bean for bean in self._beans() if selects(bean.key)]
+            chosen = [bean for bean in self._beans() if selects(bean.key) and bean.name != without]
             shown = [text async for text in self._texts(chosen, attribute)]
             listed = f"[ {', '.join(shown)} ]" if shown else "[ ]"
             return f'{{\n  "beans" : {listed}\n}}'.encode()
 
-        body = await self._answers.get((request.path, wanted, attribute), collect)
+        body = await self._answers.get((request.path, wanted, attribute, without), collect)
         return HttpResponse(200, _JSON, body)
 
     async def prom(self, request: HttpRequest) -> HttpResponse:

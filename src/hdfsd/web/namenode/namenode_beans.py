@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Generator, Sequence
+from collections.abc import Generator, Iterable, Sequence
+from itertools import chain
 from typing import Any
 
 from hdfsd.base.java.formats import percentage
@@ -170,11 +171,11 @@ class NameNodeBeans:
         def in_state(state: _States.AdminState) -> list[tuple[DataNode, Any]]:
             return [(node, why) for node, why in leaving if node.admin_state == state]
 
-        shown = {
+        shown: dict[str, Iterable[tuple[str, datanode_lists.Row]]] = {
             "LiveNodes": ((name_of(n), lists.live_row(n, now_ms)) for n in live),
-            "DeadNodes": (
-                *((name_of(n), lists.dead_row(n, now_ms)) for n in dead),
-                *(lists.unheard_row(info, now_ms) for info in decommission.unheard()),
+            "DeadNodes": chain(
+                ((name_of(n), lists.dead_row(n, now_ms)) for n in dead),
+                (lists.unheard_row(info, now_ms) for info in decommission.unheard()),
             ),
             "DecomNodes": (
                 (name_of(n), lists.decommissioning_row(n, why, now_ms))

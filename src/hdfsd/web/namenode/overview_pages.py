@@ -7,7 +7,7 @@ import json
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from typing import Any
 
-from hdfsd.blocks.datanode_totals import totals_of
+from hdfsd.blocks.datanode_totals import node_totals
 from hdfsd.config.configuration import Configuration
 from hdfsd.namenode.state.state import NameNodeState
 from hdfsd.ports.clock import Clock
@@ -73,7 +73,7 @@ class HistoryPage:
 
     async def _sample(self) -> Sample:
         blocks, is_active = self._state.blocks, self._state.is_active
-        space = (await in_steps(totals_of(blocks, self._clock.now_ms()))).space
+        space = (await in_steps(node_totals(blocks, self._clock.now_ms()))).space
         counts = [server.counts for server in self._servers]
         methods = [method for one in counts for method in one.methods().items()]
         of_clients = PROTOCOLS[CLIENT_PROTOCOL].methods

@@ -6,6 +6,7 @@ from __future__ import annotations
 import json
 import math
 from collections.abc import Generator, Mapping, Sequence
+from json.encoder import encode_basestring
 from typing import Any
 
 from hdfsd.base.java.numbers import java_double
@@ -31,7 +32,7 @@ class LongText(str):
 
 
 def encoded_part(text: str) -> str:
-    return json.dumps(text, ensure_ascii=False)[1:-1]
+    return encode_basestring(text)[1:-1]
 
 
 def object_text(value: Mapping[str, Any], depth: int) -> Generator[None, None, str]:
@@ -52,10 +53,12 @@ def object_text(value: Mapping[str, Any], depth: int) -> Generator[None, None, s
 
 def json_text(value: Any, depth: int = 0) -> str:
     """Formats a value. `depth` is the indentation of the line on which the value begins."""
-    if isinstance(value, Mapping):
-        return _object({key: json_text(below, depth + 1) for key, below in value.items()}, depth)
     if isinstance(value, str):
         return _string(value)
+    if type(value) is int:
+        return str(value)
+    if isinstance(value, Mapping):
+        return _object({key: json_text(below, depth + 1) for key, below in value.items()}, depth)
     if isinstance(value, Sequence):
         return _array([json_text(one, depth) for one in value])
     if isinstance(value, float):
@@ -78,4 +81,4 @@ def _array(items: Sequence[str]) -> str:
 
 
 def _string(text: str) -> str:
-    return text.quoted if isinstance(text, LongText) else json.dumps(text, ensure_ascii=False)
+    return text.quoted if isinstance(text, LongText) else encode_basestring(text)
