@@ -57,3 +57,8 @@ def lines_by_step(start: Callable[[], Iterable[object]]) -> list[int]:
     finally:
         sys.settrace(before)
     return counts
+
+
+def lines_of(work: Callable[..., object], *arguments: object) -> int:
+    """Calls a function, and returns how many lines of Python it has executed."""
+    return sum(lines_by_step(lambda: [work(*arguments)]))

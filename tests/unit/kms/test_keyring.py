@@ -10,6 +10,7 @@ from hdfsd.base.errors import IllegalArgument, IOFault
 from hdfsd.kms.keyring import Keyring
 from hdfsd.ports.key_provider import KeyMetadata, KeyOptions, KeyVersion
 from hdfsd.security.keystores.jceks import BadStore
+from tests.support.deep_trees import lines_of
 
 HADOOPS = (Path(__file__).parents[2] / "golden/data/keystores/kms.jceks").read_bytes()
 EMPTY, PLAIN = Keyring("here", "none"), KeyOptions()
@@ -81,3 +82,11 @@ def test_names_that_could_not_be_used_are_refused(name: str) -> None:
 def test_unusable_options_are_refused(options: KeyOptions, cause: str) -> None:
     with pytest.raises(IllegalArgument, match=cause):
         created(EMPTY, "a", options)
+
+
+def test_a_reload_parses_only_the_changed_entries() -> None:
+    keys = created(EMPTY, "k")
+    keys = replace(keys, entries=keys.entries | {f"o@{n}": keys.entries["k@0"] for n in range(50)})
+    rolled = keys.rolled("k", None, secrets.token_bytes, 6)
+    assert keys.loaded(rolled.content).entries == rolled.entries
+    assert lines_of(keys.loaded, rolled.content) < lines_of(EMPTY.loaded, rolled.content) / 4

@@ -21,6 +21,8 @@ from hdfsd.namespace.state.tree import Namespace
 
 _ROWS_PER_SNAPSHOT_INODE = 8
 """Cost, in rows, of an inode that a snapshot contains or may contain."""
+_VERSIONS_PER_ROW = 8
+"""The number of an inode's versions that can be compared for the cost of one row."""
 _LEVELS_PER_ROW = 16
 """The number of ancestors whose totals can be updated for the cost of one row."""
 
@@ -116,8 +118,9 @@ def _release_one(ns: Namespace, freed: Freed) -> int:
     if rows:
         row = rows.last()
         del rows[row]
+        cost = 1 + len(snapshots.versions[row]) // _VERSIONS_PER_ROW
         history.release_version(ns, row, snapshot_id, freed)
-        return 1
+        return cost
     del snapshots.rows_by_snapshot[snapshot_id], snapshots.deleted_snapshots[snapshot_id]
     return 0
 

@@ -9,6 +9,7 @@ import pytest
 from hdfsd.base.errors import AccessControl, IllegalArgument, InvalidToken
 from hdfsd.base.tokens import Token
 from hdfsd.security.tokens.delegation import (
+    DAY_MS,
     RECENT_KEYS,
     SCAN_INTERVAL_MS,
     MemoryIssuer,
@@ -140,3 +141,14 @@ def test_sequence_numbers_wrap_and_skip_those_in_use(issuer: MemoryIssuer, token
         assert [parse_identifier(one.identifier).sequence_number for one in tokens] == wanted
         assert issuer.state.delegation_sequence_number == wanted[-1]
         assert {issuer.renew(one, "yarn", 1) for one in (token, *tokens)} == {1001}
+
+
+def test_an_issue_removes_only_some_expired_tokens(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("hdfsd.security.tokens.delegation.REMOVALS_PER_ISSUE", 3)
+    issuer, later_ms = MemoryIssuer("kind", TokenLifetimes(), bytes), 2 * DAY_MS
+    tokens = [issuer.issue("alice", "yarn", 0) for _ in range(6)]
+    issuer.issue("alice", "yarn", later_ms)
+    assert list(issuer.state.delegation_tokens) == [1, 2, 3, 7]
+    issuer.renew(tokens[0], "yarn", later_ms)
+    issuer.issue("alice", "yarn", later_ms)
+    assert list(issuer.state.delegation_tokens) == [1, 7, 8]

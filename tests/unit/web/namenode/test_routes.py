@@ -8,6 +8,7 @@ from typing import Any
 
 import pytest
 
+from hdfsd.doctor.questions import UNUSED_BEAN
 from hdfsd.namenode.state.allowed_calls import HAState
 from hdfsd.ports.http import Handler, HttpRequest, HttpResponse
 from hdfsd.web.namenode.routes import NameNodePages
@@ -189,5 +190,13 @@ def test_webhdfs_is_served_where_there_is_one() -> None:
         assert found.body == b"PUT /webhdfs/v1/d"
         assert (await ask(made, "/isActive", webhdfs=webhdfs)).status == 405
         assert (await ask(made, path)).status == 404
+
+    play(story)
+
+
+def test_the_doctor_can_leave_out_the_list_of_snapshots() -> None:
+    async def story(made: LivingNameNode) -> None:
+        fewer = await beans(made, without=UNUSED_BEAN)
+        assert (await beans(made)).keys() - fewer.keys() == {UNUSED_BEAN}
 
     play(story)
