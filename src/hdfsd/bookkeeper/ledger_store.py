@@ -14,6 +14,7 @@ import logging
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import replace
+from functools import partial
 
 from hdfsd.base.errors import CorruptData, OutcomeUnknown, QuorumLost, StorageError
 from hdfsd.base.ids import Epoch, NamespaceInfo, TxId
@@ -214,7 +215,8 @@ class LedgerStore:
     async def segments(self, since_txid: int = 0, closed_max: int | None = None) -> list[Segment]:
         """Returns the segments that `segments.names_from` chooses, sorted by first txid."""
         names = await self._znodes.children(self._segments)
-        return await self._named(segments.names_from(names, since_txid, closed_max))
+        choose = partial(segments.names_from, since_txid=since_txid, closed_max=closed_max)
+        return await self._named(choose(await select(names, choose)))
 
     async def ending_between(self, after_txid: int, before_txid: int) -> list[Segment]:
         """Returns the closed segments that end between two txids, sorted by first txid."""

@@ -225,20 +225,14 @@ class InvariantChecker:
     def edits_returned(self, journal: str, since_txid: int, count: int, data: bytes) -> None:
         """Checks that the edits that a JournalNode returns to a reader are durable there (P6),
         unless they were purged."""
-        names = self.platters[journal].directory(self.current_dir).entries
-        segments = {name: files.parse_segment(name) for name in names}
-        firsts = [segment.first_txid for segment in segments.values() if segment is not None]
-        if since_txid + count - 1 < min(firsts, default=0):
-            return
-        durable = [
-            self.platters[journal].file(f"{self.current_dir}/{name}").durable
-            for name, segment in segments.items()
-            if segment is not None
-        ]
-        last = offset_of(data, since_txid, since_txid + count - 1)
-        if journal != self.corrupted_journal and not any(
-            data[last:] in content for content in durable
-        ):
+        platter, last_txid = self.platters[journal], since_txid + count - 1
+        frame, firsts = data[offset_of(data, since_txid, last_txid) :], []
+        for name in reversed(platter.directory(self.current_dir).entries):  # The newest come first.
+            if (segment := files.parse_segment(name)) is not None:
+                if frame in platter.file(f"{self.current_dir}/{name}").durable:
+                    return
+                firsts.append(segment.first_txid)
+        if journal != self.corrupted_journal and last_txid >= min(firsts, default=0):
             what = f"{journal} shows {since_txid}..{since_txid + count - 1}, not durable"
             self.report_violation("P6", what)
 
