@@ -55,7 +55,7 @@ export HDFSD_PORCUPINE ?= $(abspath $(PORCUPINE))
 export HDFSD_BOOKKEEPER_LIB ?= $(abspath $(HADOOP)/bookkeeper)
 
 .PHONY: help setup lint lint-rust check test test-packages test-sim test-python test-python-cluster \
-  test-soak soak sim sim-part sim-blocks sim-pipelines sim-journal sim-members sim-machines sim-pairs sim-remember fuzz chaos interop interop-setup apps \
+  test-soak soak sim sim-part sim-blocks sim-pipelines sim-journal sim-quiet sim-members sim-machines sim-pairs sim-remember fuzz chaos interop interop-setup apps \
   compiled test-compiled wheels deb bench bench-check bench-slopes bench-journal $(EXPERIMENTS) demo docs site \
   bench-outages bench-repairs bench-failover bench-lock-outages lock clean
 
@@ -72,6 +72,7 @@ help:
 	@echo "make sim-part     CI_SEEDS=$(CI_SEEDS) of these seeds"
 	@echo "make sim-blocks   BLOCK_SEEDS=$(BLOCK_SEEDS) seeds with DataNodes, writers and readers"
 	@echo "make sim-pipelines PIPELINE_SEEDS=$(PIPELINE_SEEDS) seeds of open files under short faults"
+	@echo "make sim-quiet    30 quiet days of a simulated cluster with the default retention"
 	@echo "make sim-journal  JOURNAL_SEEDS=$(JOURNAL_SEEDS) seeds of JournalNodes with competing writers"
 	@echo "make sim-members  MEMBER_SEEDS=$(MEMBER_SEEDS) seeds in which the set of JournalNodes changes"
 	@echo "                  (then CLUSTER_MEMBER_SEEDS=$(CLUSTER_MEMBER_SEEDS) such seeds of a whole cluster)"
@@ -197,6 +198,9 @@ sim-blocks: $(READY)
 
 sim-pipelines: $(READY)
 	$(BIN)/hdfsd sim --world pipelines --seed $(FIRST_SEED) --seeds $(PIPELINE_SEEDS) $(SIM)
+
+sim-quiet: $(READY)
+	$(BIN)/python -m tests.sim.quiet_days $(FIRST_SEED)
 
 sim-journal: $(READY)
 	$(BIN)/hdfsd sim --world journal --seed $(FIRST_SEED) --seeds $(JOURNAL_SEEDS) $(SIM)

@@ -65,6 +65,7 @@ def chaos(seconds: float, seed: int) -> list[str]:
 CAMPAIGNS = (
     # Those that may overrun come first, so that the simulator can make up for them.
     Campaign("chaos", 14, chaos),
+    Campaign("sim-quiet", 3, lambda _, seed: [f"FIRST_SEED={seed}"]),  # It ignores its time.
     Campaign("apps", 4, test_budget),
     Campaign("test-soak", 10, test_budget),
     Campaign("test-python", 4, test_budget),

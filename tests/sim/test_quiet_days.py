@@ -1,0 +1,46 @@
+"""A short variant of the quiet month, and planted bugs that it must find."""
+
+from __future__ import annotations
+
+from unittest.mock import AsyncMock
+
+import pytest
+
+from hdfsd.journal.syncer import JournalSyncer
+from hdfsd.namenode.edits.committer import Committer
+from tests.sim.planted import Plant
+from tests.sim.quiet_days import QuietCluster
+
+pytestmark = pytest.mark.sim
+
+
+def pass_short_days(patch: pytest.MonkeyPatch) -> None:
+    patch.setattr("hdfsd.namenode.storage.name_directories.STEP_ITEMS", 50)
+    QuietCluster(patch, "quiet", retained=100, day_hours=8).run(2)
+
+
+def never_purge_the_journals(patch: pytest.MonkeyPatch) -> None:
+    patch.setattr(Committer, "purge", AsyncMock())
+
+
+def compare_all_segments_in_each_sync(patch: pytest.MonkeyPatch) -> None:
+    patch.setattr(JournalSyncer, "_first_to_compare", lambda *_: 0)
+
+
+def test_a_quiet_cluster_stays_bounded(monkeypatch: pytest.MonkeyPatch) -> None:
+    pass_short_days(monkeypatch)
+
+
+@pytest.mark.parametrize(
+    ("plant", "failure"),
+    [
+        (never_purge_the_journals, "segments:"),
+        pytest.param(compare_all_segments_in_each_sync, "manifests:", marks=pytest.mark.soak),
+    ],
+)
+def test_a_planted_bug_is_found(
+    monkeypatch: pytest.MonkeyPatch, plant: Plant, failure: str
+) -> None:
+    plant(monkeypatch)
+    with pytest.raises(AssertionError, match=failure):
+        pass_short_days(monkeypatch)
