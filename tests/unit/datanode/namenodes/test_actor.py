@@ -19,6 +19,7 @@ from hdfsd.base.errors import (
     UnregisteredNode,
 )
 from hdfsd.base.ids import Address, Block, BlockId, GenStamp, NamespaceInfo, NodeId
+from hdfsd.blocks.reports import replicas_of
 from hdfsd.config.settings.block_tokens import BlockTokenSettings
 from hdfsd.config.settings.datanode import ActorSettings
 from hdfsd.datanode.namenodes import messages
@@ -823,3 +824,26 @@ def test_unreachable_namenodes_are_retried_without_limit() -> None:
         await asyncio.gather(task, return_exceptions=True)
 
     asyncio.run(run())
+
+
+def test_large_reports_are_divided_and_lose_nothing(monkeypatch: pytest.MonkeyPatch) -> None:
+    ids = [BlockId(number) for number in range(5)]
+    replicas = [Replica(one, BLOCK.gen_stamp, ReplicaState.FINALIZED, 5, 5, "DS-1") for one in ids]
+    monkeypatch.setattr(Replicas, "replicas", lambda dataset, storage_id: replicas)
+    monkeypatch.setattr("hdfsd.datanode.namenodes.actor.STEP_REPLICAS", 2)
+    monkeypatch.setattr("hdfsd.datanode.namenodes.actor.CHANGES_PER_REPORT", 2)
+
+    async def act(scene: Scene) -> None:
+        await scene.one.wait(lambda: "report" in scene.one.names())
+        (report,) = scene.one.last("report").reports
+        assert len(report.blocksBuffers) == 3
+        assert [block_id for block_id, *_ in replicas_of(report)] == ids
+        scene.one.failures["changes"] = [IOFault("from the test")]
+        for replica in replicas:
+            scene.nameservice.replica_changed(BlockChange.of(replica, BlockStatus.RECEIVED))
+        await scene.one.wait(lambda: scene.one.names().count("changes") == 4)
+        calls = [request.blocks[0] for name, request in scene.one.calls if name == "changes"]
+        sent = [[line.block.blockId for line in call.blocks] for call in calls]
+        assert sent == [[0, 1], [0, 1], [2, 3], [4]]
+
+    play(act)

@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from hdfsd.base.ids import BlockId, GenStamp
-from hdfsd.datanode.replicas.columns import ReplicaColumns, fits_columns
+from hdfsd.datanode.replicas.columns import ReplicaColumns, ReplicaListing, fits_columns
 from hdfsd.datanode.replicas.replica import Replica
 from hdfsd.wire.replica_state import ReplicaState
 
@@ -30,3 +30,14 @@ def test_a_change_leaves_the_former_columns_alone() -> None:
 def test_an_unusual_replica_does_not_fit(change: dict[str, Any]) -> None:
     assert fits_columns(GOOD)
     assert not fits_columns(replace(GOOD, **change))
+
+
+def test_the_pieces_of_a_listing_have_each_replica_once() -> None:
+    replicas = [
+        Replica(BlockId(number << 8), GenStamp(1), ReplicaState.FINALIZED, 1, 1, "s")
+        for number in range(8)
+    ]
+    columns = [ReplicaColumns.of("s", [replica]) for replica in replicas[:5]]
+    pieces = list(ReplicaListing(replicas[5:], {one.key: one for one in columns}).pieces(2))
+    assert [len(piece) for piece in pieces] == [2, 2, 3, 1]
+    assert [replica for piece in pieces for replica in piece] == replicas

@@ -173,3 +173,17 @@ def test_a_scan_with_a_damaged_position_starts_at_the_first_block(node: Any, sta
     scanner = start(node)
     wait_for_end(node)
     assert scanner.counts().verified == len(IDS)
+
+
+def test_only_the_directories_of_the_layout_are_listed_and_each_once(
+    node: Any, start: Start, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    (volume,), (top,) = node.volumes, node.files("current/finalized")
+    for first in (0, 255):
+        for second in range(40):
+            (top / f"subdir{first}/subdir{second}").mkdir(parents=True, exist_ok=True)
+    listed, names = [], volume.finalized_names
+    monkeypatch.setattr(volume, "finalized_names", lambda *at: listed.append(at) or names(*at))
+    start(node)
+    wait_for_end(node)
+    assert len(listed) == len(list(volume.finalized_directories())) == 2 + 32
