@@ -12,6 +12,7 @@ import re
 import shutil
 from collections.abc import Iterator
 from contextlib import closing
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -129,6 +130,9 @@ storagepolicies -getStoragePolicy -path @/warm/cell
 snapshotDiff @ s1 s2
 dfsadmin -listOpenFiles
 """
+SNAPSHOT_TIME = re.compile(r"^(d.*) [\d-]{10} \d\d:\d\d(?= @/\.snapshot/s\d/)", re.MULTILINE)
+"""The time of a directory in a snapshot, where Hadoop shows that of a later change to its entries
+(docs/users/snapshots.md)."""
 COMMANDS = """
 ec -listCodecs
 ec -addPolicies -policyFile LOCAL/policies.xml
@@ -285,7 +289,10 @@ def looks(cluster: MixedCluster, top: str) -> dict[str, Outcome]:
     for path, parts in FILES.items():
         with client.read(top + path) as file:
             assert file.read() == b"".join(CONTENTS[part] for part in parts), path
-    return transcript(cluster, by(HADOOP), LOOKS, top)
+    found = transcript(cluster, by(HADOOP), LOOKS, top)
+    return {
+        line: replace(one, out=SNAPSHOT_TIME.sub(r"\1", one.out)) for line, one in found.items()
+    }
 
 
 def saved(cluster: MixedCluster, namenode: str) -> dict[str, list[str]]:
