@@ -92,7 +92,8 @@ class _FullCluster(Cluster):
             more = {} if machine.name in JOURNALNODES else {name: image, f"{name}.md5": digest}
             entries = machine.platter.directory(_current(machine.name)).entries
             for file, data in (edits | more).items():
-                entries[file] = File(bytearray(data), bytearray(data))
+                # Each machine gets its own copy of the name, as with the files that replace these.
+                entries[file.encode().decode()] = File(bytearray(data), bytearray(data))
             machine.platter.make_durable(_current(machine.name))
         await self.restart_journalnodes(1_000)
 
@@ -156,15 +157,7 @@ class QuietCluster:
         for _ in range(self._day_hours):
             await self._change(proxy)
             await asyncio.sleep(HOUR_S)
-        # The simulator's own records would look like a leak.
-        cluster.checker._ends.clear()
-        cluster.checker._written.clear()
-        for platter in cluster.checker.platters.values():
-            never_synced = platter.file(f"{JOURNAL_DIR}/{COMMITTED_TXID}")
-            never_synced.sync(never_synced.change_count)
-        for lane in loop.lanes:
-            lane.tasks = {task: None for task in lane.tasks if not task.done()}
-        gc.collect()
+        self._drop_records()
         stored = [
             one.platter.directory(_current(name)).entries for name, one in cluster.machines.items()
         ]
@@ -177,6 +170,21 @@ class QuietCluster:
             listed_names=self._work["list"],
             manifest_rows=self._work["manifest"],
         )
+
+    def _drop_records(self) -> None:
+        """Frees what the simulator itself has collected, which would look like a leak."""
+        cluster, fabric = self._cluster, self._cluster.world.fabric
+        for pipe in list(fabric._pipes):
+            if pipe.sender.is_closing() and pipe.receiver.is_closing():
+                fabric.leave(pipe)
+        cluster.checker._ends.clear()
+        cluster.checker._written.clear()
+        for platter in cluster.checker.platters.values():
+            never_synced = platter.file(f"{JOURNAL_DIR}/{COMMITTED_TXID}")
+            never_synced.sync(never_synced.change_count)
+        for lane in cluster.world.loop.lanes:
+            lane.tasks = {task: None for task in lane.tasks if not task.done()}
+        gc.collect()
 
     def _check(self, day: Day, first: Day) -> None:
         """Compares a day with its limits, and with the first ordinary day."""
