@@ -10,7 +10,7 @@ from hdfsd.blocks.removals import Removals
 from hdfsd.datanode.volumes.duplicates import DuplicateCleaner
 from hdfsd.sim.blocks.checks import BlockChecker
 from hdfsd.sim.blocks.cluster import VOLUMES
-from hdfsd.sim.blocks.seeds import RARE_SCANS
+from hdfsd.sim.blocks.seeds import RARE_SCANS, run_seed
 from hdfsd.wire.messages import client_namenode as pb
 from tests.sim.scripted_cluster import DATA, Stage, play
 
@@ -74,3 +74,11 @@ def test_a_planted_bug_is_found(
     plant(monkeypatch)
     with pytest.raises(AssertionError, match="P22: dn1 keeps"):
         play("returned volume", RARE_SCANS, return_a_volume)
+
+
+@pytest.mark.soak
+@pytest.mark.parametrize("seed", range(12))
+def test_random_faults_leave_no_replicas_behind(seed: int) -> None:
+    faults = ("failed volume", "fail over", "kill datanode", "kill the active")
+    result = run_seed(seed, only=faults, striped=seed % 4 == 3, open_deletions=True, leftovers=True)
+    assert result.failure == ""
