@@ -92,8 +92,10 @@ class _FullCluster(Cluster):
             more = {} if machine.name in JOURNALNODES else {name: image, f"{name}.md5": digest}
             entries = machine.platter.directory(_current(machine.name)).entries
             for file, data in (edits | more).items():
-                # Each machine gets its own copy of the name, as with the files that replace these.
-                entries[file.encode().decode()] = File(bytearray(data), bytearray(data))
+                # Each file has its own name and time in memory, like the one that will replace it.
+                entries[file.encode().decode()] = File(
+                    bytearray(data), bytearray(data), mtime_ms=machine.clock.wall_ms()
+                )
             machine.platter.make_durable(_current(machine.name))
         await self.restart_journalnodes(1_000)
 
@@ -195,7 +197,8 @@ class QuietCluster:
         assert self._retained < day.segments <= segments_max, f"segments: {day}"
         assert day.images <= 3, f"images: {day}"
         assert day.tasks <= first.tasks + 20, f"tasks: {day} after {first}"
-        assert day.allocations <= first.allocations + 10_000, f"memory: {day} after {first}"
+        # A segment that was written takes a few more objects than one that was loaded.
+        assert day.allocations <= first.allocations + 15_000, f"memory: {day} after {first}"
         assert day.callbacks <= 1.2 * first.callbacks, f"callbacks: {day} after {first}"
         # A purge lists three journals once, and two name directories twice.
         names_max = 7 * (hours // CHECKPOINT_HOURS + 1) * (segments_max + 20)
