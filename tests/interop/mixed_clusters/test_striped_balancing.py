@@ -21,6 +21,8 @@ from tests.support.waiting import PATIENCE_S, wait_for
 pytestmark = [pytest.mark.interop, pytest.mark.soak, pytest.mark.timeout(600)]
 
 SATISFIER = "org.apache.hadoop.hdfs.server.sps.ExternalStoragePolicySatisfier"
+UNIT_HAS_MOVED = '"java.util.Map.get(Object)" is null'
+"""The error of fsck in Hadoop's NameNode when a unit moves while its group is being listed."""
 UNIT_BYTES, GROUPS = 128 << 10, 12
 DATA = random.Random(1).randbytes(GROUPS * 3 * UNIT_BYTES - UNIT_BYTES // 2)
 SETTINGS = {
@@ -129,7 +131,10 @@ def test_our_tools_on_hadoops_cluster(hadoop: Hadoop) -> None:
 
         def wait_until_only_on(kind: str) -> None:
             def is_settled() -> bool:
-                text = shell.must("fsck", "/data", "-files", "-blocks", "-locations")
+                answer = shell.run("fsck", "/data", "-files", "-blocks", "-locations")
+                if UNIT_HAS_MOVED in (text := answer.out):
+                    return False
+                assert answer.code == 0, answer
                 return text.count(f",{kind}]") == text.count("WithStorage[") == 3 * groups
 
             cluster.processes.wait_for(f"one copy of each unit on {kind}", is_settled)
