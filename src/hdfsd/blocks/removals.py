@@ -29,6 +29,8 @@ STEP_BLOCKS = 1_000
 REMEMBERED_MOVES_MAX = 100_000
 CONFIRMATION_HEARTBEATS = 20
 """The number of heartbeat intervals after which an unconfirmed deletion is ordered again (P22)."""
+WRITER_GRACE_MS = 60_000
+"""How long the writer of a deleted file may continue its block, even with short heartbeats."""
 COMMANDS_MAX = 3
 """How often one deletion is ordered. A DataNode that lacks the replica never confirms it."""
 
@@ -335,7 +337,8 @@ class Removals:
                 self._excess.on_added or good.index not in self._excess.storages(block_id)
             ):
                 continue
-            if self._decide_deletion(node, block, before_ms) is DeletionDecision.DELETE:
+            is_due = sent or now_ms - deletion[2] >= WRITER_GRACE_MS
+            if is_due and self._decide_deletion(node, block, before_ms) is DeletionDecision.DELETE:
                 repeated.append(block)
                 sent += 1
             if sent < COMMANDS_MAX:

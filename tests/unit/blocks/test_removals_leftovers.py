@@ -92,10 +92,12 @@ def test_a_deletion_is_not_repeated_when_the_other_replica_is_lost(world):
     assert later(world) == []
 
 
-def test_the_unfinished_replica_of_a_deleted_file_goes_after_a_while(world):
+def test_the_unfinished_replica_of_a_deleted_file_goes_after_a_while(worlds):
+    world = worlds(heartbeat_interval_ms=100)
     what = with_nodes(world).add_block(open_=True)
     world.change("a", world.RECEIVING, what)
     world.manager.edits.remove_blocks([what.block_id])
+    world.now_ms += 10_000
     assert world.commanded_deletions("a") == []
     assert later(world) == [what.block_id]
 
