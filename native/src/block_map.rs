@@ -1,20 +1,21 @@
 //! A view of Python's `blocks.blockmap.BlockMap`, for blocks of the ordinary kind.
 
+use std::hint::black_box;
+
 use pyo3::prelude::*;
 
 use crate::column::Column;
-use crate::objects::{Object, call};
+use crate::id_index::IdIndex;
+use crate::objects::Object;
 use crate::outcome::{Outcome, present, require};
 use crate::tree::{Row, SideTable};
 
-/// The same values as `blockmap.WIDTH` and `blockmap.PAGE_BITS`.
+/// The same value as `blockmap.WIDTH`.
 pub const WIDTH: usize = 3;
-const PAGE_BITS: u32 = 10;
 
 pub struct BlockMap<'py> {
-    pages: SideTable<'py>,
-    /// Python's `IdIndex`, which also finds the ids that are in no page.
-    index: Object<'py>,
+    /// The row + 1 of each block.
+    index: IdIndex<'py>,
     pub stamps: Column<'py, i64>,
     pub lengths: Column<'py, i64>,
     pub states: Column<'py, u8>,
@@ -29,11 +30,9 @@ pub struct BlockMap<'py> {
 impl<'py> BlockMap<'py> {
     /// Creates the view from the result of Python's `BlockMap.tables`.
     pub fn of(tables: &Object<'py>) -> PyResult<Self> {
-        let (pages, stamps, lengths, states, slots, extra, corrupt, open, index) =
-            tables.extract()?;
+        let (index, stamps, lengths, states, slots, extra, corrupt, open) = tables.extract()?;
         Ok(Self {
-            pages: SideTable(pages),
-            index,
+            index: IdIndex::of(&index)?,
             stamps: Column::of(stamps)?,
             lengths: Column::of(lengths)?,
             states: Column::of(states)?,
@@ -45,15 +44,10 @@ impl<'py> BlockMap<'py> {
     /// Returns the row of a block. Declines a block that is unknown or unusual, or has a random id.
     pub fn row(&self, block_id: i64) -> Outcome<Row> {
         let id = present(usize::try_from(block_id).ok())?;
-        let mut found = 0;
-        if let Some(page) = self.pages.get(id >> PAGE_BITS)? {
-            let page = Column::<i32>::of(page)?;
-            found = page.get(id % page.len());
-        }
-        if found == 0 {
-            found = call!(self.index, get(id)).extract()?;
-        }
-        let row = present(usize::try_from(found - 1).ok())?;
+        let row = present(usize::try_from(self.index.get(id)? - 1).ok())?;
+        // With sparse ids, each of these reads misses the cache. Here the misses overlap.
+        let slot = self.slots.get(row * WIDTH);
+        black_box((self.stamps.get(row), self.lengths.get(row), self.states.get(row), slot));
         for table in &self.unusual {
             require(!table.has(row)?)?;
         }

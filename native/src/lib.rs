@@ -14,6 +14,7 @@ mod edits;
 mod frames;
 mod gathering;
 mod helpers;
+mod id_index;
 mod input;
 mod journal;
 mod listing;
@@ -66,6 +67,7 @@ fn _native(module: &Bound<PyModule>) -> PyResult<()> {
     module.add_function(wrap_pyfunction!(client::call_frame, module)?)?;
     module.add_function(wrap_pyfunction!(client::split_replies, module)?)?;
     module.add_function(wrap_pyfunction!(frames::walk_frames, module)?)?;
+    module.add_function(wrap_pyfunction!(id_index::find_ids, module)?)?;
     module.add_function(wrap_pyfunction!(replay::replay, module)?)?;
     module.add_function(wrap_pyfunction!(requests::split_calls, module)?)?;
     module.add_function(wrap_pyfunction!(reads::get_file_info, module)?)?;

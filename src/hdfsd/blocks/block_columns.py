@@ -44,7 +44,7 @@ def add(manager: BlockManager, columns: BlockColumns) -> None:
         columns.ids,
         numbers,
         PAGE_BITS,
-        blocks.page,
+        blocks.sequential.pages.get,
         blocks.extended_page,
         0,
         scattered=blocks.sequential.scattered,

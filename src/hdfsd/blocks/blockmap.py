@@ -250,14 +250,16 @@ class BlockMap:
         if FIRST_BLOCK_ID <= block_id < SEQUENTIAL_END:
             page = self._pages.get(block_id >> PAGE_BITS)  # Most blocks are found without a call.
             found = 0 if page is None else page[block_id & PAGE_MASK]
-            return (found or self.sequential.get(block_id)) - 1
+            return (found or self.sequential.scattered.get(block_id, 0)) - 1
         return self._others.get(block_id, NO_ROW)
 
     def replica_row(self, block_id: int) -> int:
         """Works like `row`, but also finds the units of groups. An old block with a random id may
         lie within a group's range of ids, so an exact match takes precedence."""
         if FIRST_BLOCK_ID <= block_id < SEQUENTIAL_END:
-            return self.sequential.get(block_id) - 1
+            page = self._pages.get(block_id >> PAGE_BITS)
+            found = 0 if page is None else page[block_id & PAGE_MASK]
+            return (found or self.sequential.scattered.get(block_id, 0)) - 1
         row = self._others.get(block_id, NO_ROW)
         if row != NO_ROW and row not in self.layouts:
             return row
@@ -499,7 +501,7 @@ class BlockMap:
     def tables(self) -> tuple[object, ...]:
         """Returns the tables that the native extension works on (native/src/block_map.rs)."""
         columns = (self._stamps, self._lengths, self._states, self._slots)
-        return self._pages, *columns, self._extra, self.corrupt, self.open, self.sequential
+        return self.sequential, *columns, self._extra, self.corrupt, self.open
 
     def block(self, row: int) -> Block:
         return Block(self.block_id(row), self._lengths[row], self.gen_stamp(row))

@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import dataclass
 
-from hdfsd.base.ids import NAMENODE_LAYOUT_VERSION
+from hdfsd.base.containers.id_index import THIN_BITS
+from hdfsd.base.ids import FIRST_BLOCK_ID, NAMENODE_LAYOUT_VERSION, ROOT_INODE_ID
 from hdfsd.erasure.layout import BUILT_IN, Layout
 from hdfsd.erasure.policies import CODERS
 from hdfsd.image import sections
@@ -17,6 +18,8 @@ from hdfsd.wire.messages import fsimage as pb
 MIB_PER_MILLION_FILES = 171.4
 MIB_PER_MILLION_REPLICAS = 21.5 / 3
 """The slopes of docs/reference/scale.md, whose files have one block with three replicas."""
+SPARSE_ID_BYTES = 8
+"""The memory that a scattered id needs beyond one in a full page (base.containers.id_index)."""
 
 
 @dataclass(slots=True)
@@ -32,6 +35,9 @@ class Survey:
     unknown_codecs: tuple[str, ...] = ()
     """The erasure coding policies that files use and that hdfsd has no codec for."""
     is_upgrading: bool = False
+    inode_ids: int = 0
+    block_ids: int = 0
+    """The ids that the namespace has ever given out, also to files that are deleted now."""
 
     @property
     def is_older(self) -> bool:
@@ -43,7 +49,13 @@ class Survey:
         """The memory beyond that of an empty NameNode. The measured slope does not separate a file
         from its block, so the larger of both numbers counts."""
         files = max(self.inodes, self.blocks) * MIB_PER_MILLION_FILES
-        return round((files + self.replicas * MIB_PER_MILLION_REPLICAS) / 1e6 * 2**20)
+        gaps = _gap_bytes(self.inodes, self.inode_ids) + _gap_bytes(self.blocks, self.block_ids)
+        return gaps + round((files + self.replicas * MIB_PER_MILLION_REPLICAS) / 1e6 * 2**20)
+
+
+def _gap_bytes(used: int, given: int) -> int:
+    """Returns the cost of evenly spread unused ids. In a page, each of them takes 4 bytes."""
+    return used * SPARSE_ID_BYTES if given > used << THIN_BITS else 4 * max(0, given - used)
 
 
 def survey(reader: ImageReader) -> Survey:
@@ -54,6 +66,9 @@ def survey(reader: ImageReader) -> Survey:
         for message in reader.messages(name):
             if isinstance(message, pb.NameSystemSection):
                 found.is_upgrading = message.HasField("rollingUpgradeStartTime")
+                found.block_ids = message.lastAllocatedBlockId - FIRST_BLOCK_ID + 1
+            elif isinstance(message, pb.INodeSection):
+                found.inode_ids = message.lastInodeId - ROOT_INODE_ID + 1
             elif isinstance(message, pb.INodeSection.INode):
                 found.inodes += 1
                 file, blocks = message.file, len(message.file.blocks)

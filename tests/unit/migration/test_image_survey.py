@@ -4,11 +4,15 @@ from __future__ import annotations
 
 import gzip
 from pathlib import Path
+from sys import getsizeof
 
 import pytest
 
+from hdfsd.image.load import load
 from hdfsd.image.sections import ImageReader
 from hdfsd.migration.image_survey import MIB_PER_MILLION_FILES, Survey, survey
+from tests.support.fakes.small_namenode import new_state, settings
+from tests.support.spaced_images import spaced_image
 
 ROOT = Path(__file__).parents[3]
 GOLDEN = ROOT / "tests/golden/data"
@@ -34,3 +38,19 @@ def test_the_memory_is_that_of_the_page_on_scale() -> None:
     assert row.split("|")[2].endswith(f"/ {10 * MIB_PER_MILLION_FILES:,.0f} ")
     large = Survey(-67, inodes=10**8, blocks=10**8, replicas=3 * 10**8)
     assert f"{large.memory_bytes / 2**30:.1f} GiB" in page
+
+
+def test_the_estimate_includes_what_sparse_ids_cost() -> None:
+    inodes = 20_000
+    image, state = spaced_image(inodes, 1000), new_state(settings())
+    load(image, state.namespace, "image")
+    list(state.load_blocks_in_steps())
+    index_bytes = 0
+    for index in (state.namespace.index, state.blocks.blocks.sequential):
+        chunks = [part for chunk in index.scattered.chunks for part in chunk]
+        index_bytes += sum(map(getsizeof, (*chunks, *index.pages.values())))
+    sparse = survey(ImageReader(image, "image"))
+    dense = Survey(-67, sparse.inodes, sparse.blocks, sparse.replicas)
+    in_full_pages = 2 * 4 * inodes
+    more = sparse.memory_bytes - dense.memory_bytes
+    assert more == pytest.approx(index_bytes - in_full_pages, rel=0.15)

@@ -14,6 +14,8 @@ from hdfsd.base.containers.sorted_ids import SortedIds
 
 THIN_BITS = 3
 """A page is thin when less than an eighth of it is used. So an id costs at most 32 bytes."""
+_MISSES_MAX = 32
+"""The number of ids in a row that must ask for a page before it is created."""
 _ID_END = 1 << 63
 
 
@@ -28,20 +30,30 @@ class IdIndex:
         self._used_min = 1 << (page_bits - THIN_BITS)
         self._filling: int | None = None
         """The number of the page that was created last. It stays even while it is thin."""
-        self._last_added: int | None = None
+        self._missed = (0, 0)
+        """The missing page of the latest ids that `put` has scattered, and their number."""
+        self.tables = self.pages, page_bits, empty, self.scattered.firsts, self.scattered.chunks
+        """The parts that the extension reads (native/src/id_index.rs)."""
 
     def get(self, key: int) -> int:
         value = self.pages.get(key >> self._bits, self._empty_page)[key & self._mask]
         return self.scattered.get(key, value) if value == self._empty else value
 
     def put(self, key: int, value: int) -> None:
-        """Adds a new id. Only an id that follows the previous one starts a page."""
+        """Adds a new id."""
         number = key >> self._bits
-        if number in self.pages or self._last_added in (None, key - 1):
+        if number in self.pages or self._deserves_page(number):
             self.extended_page(number, 1)[key & self._mask] = value
         else:
             self.scattered.add_all((key,), (value,))
-        self._last_added = key
+
+    def _deserves_page(self, number: int) -> bool:
+        """Returns whether a page is likely to fill. A page for the few consecutive blocks of one
+        old file would only have to be dissolved again."""
+        misses = self._missed[1] + 1 if self._missed[0] == number else 1
+        self._missed = number, misses
+        follows_dense_page = self._used.get(number - 1, 0) >= self._used_min
+        return follows_dense_page or self._filling is None or misses >= _MISSES_MAX
 
     def extended_page(self, number: int, added: int) -> array[int]:
         """Returns a page, in which the caller must set `added` new ids before any other call."""

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from array import array
-from collections.abc import Callable
-from itertools import compress, pairwise
+from collections.abc import Callable, Iterator
+from itertools import chain
 
 import numpy as np
 from numpy.typing import NDArray
@@ -36,26 +36,26 @@ def set_rows(
             return False
     numbers = ids >> page_bits
     slots = ids & ((1 << page_bits) - 1)
-    bounds = [*np.flatnonzero(np.diff(numbers, prepend=-1)).tolist(), len(ids)]
-    parts = [(int(numbers[start]), slice(start, end)) for start, end in pairwise(bounds)]
-    for number, part in parts:
-        page = find(number)
-        if page is not None and (np.frombuffer(page, np.int32)[slots[part]] != empty).any():
+    starts = np.flatnonzero(np.diff(numbers, prepend=-1))
+    counts = np.diff(starts, append=len(ids))
+
+    def parts(chosen: NDArray[np.bool_]) -> Iterator[tuple[int, slice]]:
+        for start, count in zip(starts[chosen].tolist(), counts[chosen].tolist(), strict=True):
+            yield int(numbers[start]), slice(start, start + count)
+
+    has_page = np.fromiter(map(bool, map(find, numbers[starts].tolist())), np.bool_)
+    for number, part in parts(has_page):
+        if (np.asarray(find(number))[slots[part]] != empty).any():
             return False
-    if scattered is not None and len(ids):
-        if _has_any(scattered, ids, empty):
+    is_thin = np.zeros(len(starts), np.bool_)
+    if scattered is not None:
+        if scattered.has_any(array("q", ids.tobytes())):
             return False
-        counts = np.diff(bounds)
-        is_thin = counts < 1 << (page_bits - THIN_BITS)
-        chosen = np.repeat(is_thin, counts)
-        scattered.add_all(ids[chosen].tolist(), rows[chosen].tolist())
-        parts = list(compress(parts, ~is_thin))
-    for number, part in parts:
+        is_thin = ~has_page & (counts < 1 << (page_bits - THIN_BITS))
+        alone = np.repeat(is_thin, counts)
+        scattered.add_all(array("q", ids[alone].tobytes()), array("i", rows[alone].tobytes()))
+    # A new page may dissolve an old one, so the old pages are filled first.
+    for number, part in chain(parts(has_page), parts(~has_page & ~is_thin)):
         page = extend(number, part.stop - part.start)
         np.frombuffer(page, np.int32)[slots[part]] = rows[part]
     return True
-
-
-def _has_any(scattered: SortedIds, ascending: NDArray[np.int64], empty: int) -> bool:
-    overlaps = any(scattered.between(int(ascending[0]), int(ascending[-1]) + 1))
-    return overlaps and any(scattered.get(key, empty) != empty for key in ascending.tolist())

@@ -20,21 +20,33 @@ class PagedDict(Generic[V]):
     """A mapping whose keys are integers close to one another, such as rows and ids. Iteration
     visits the pages in the order of their creation, and the entries of each page in turn."""
 
-    __slots__ = ("_pages",)
+    __slots__ = ("_count", "_count_below", "_limit", "_pages")
 
     def __init__(self) -> None:
         self._pages: dict[int, dict[int, V]] = {}
         """The pages, by page number. No page is empty."""
+        # Sparse ids have almost a page each, so counting must not visit the pages.
+        self._count = self._count_below = 0
+        self._limit = -(1 << 63)
+        """The latest argument of `count_below`, whose result is kept up to date."""
 
     def __bool__(self) -> bool:
         return bool(self._pages)
 
     def __len__(self) -> int:
-        return sum([len(page) for page in self._pages.values()])
+        return self._count
 
     def count_below(self, limit: int) -> int:
         """Counts the keys below `limit`, which has to be the first key of a page."""
-        return sum([len(page) for at, page in self._pages.items() if at < limit >> _PAGE_BITS])
+        if limit != self._limit:
+            self._limit, end = limit, limit >> _PAGE_BITS
+            self._count_below = sum([len(page) for at, page in self._pages.items() if at < end])
+        return self._count_below
+
+    def _count_in_page(self, number: int, change: int) -> None:
+        self._count += change
+        if number < self._limit >> _PAGE_BITS:
+            self._count_below += change
 
     def __iter__(self) -> Iterator[int]:
         return chain.from_iterable(self._pages.values())
@@ -50,11 +62,18 @@ class PagedDict(Generic[V]):
         page = self._pages.get(key >> _PAGE_BITS)
         if page is None:
             page = self._pages[key >> _PAGE_BITS] = {}
+        if key not in page:
+            self._count += 1
+            if key < self._limit:
+                self._count_below += 1
         page[key] = value
 
     def __delitem__(self, key: int) -> None:
         page = self._pages[key >> _PAGE_BITS]
         del page[key]
+        self._count -= 1
+        if key < self._limit:
+            self._count_below -= 1
         if not page:
             del self._pages[key >> _PAGE_BITS]
 
@@ -98,6 +117,7 @@ class PagedDict(Generic[V]):
     def copy(self) -> PagedDict[V]:
         copied: PagedDict[V] = PagedDict()
         copied._pages = {number: page.copy() for number, page in self._pages.items()}
+        copied._count = self._count
         return copied
 
     def absorb(self, other: PagedDict[V]) -> None:
@@ -106,14 +126,20 @@ class PagedDict(Generic[V]):
             known = self._pages.get(number)
             if known is None:
                 self._pages[number] = page
+                self._count_in_page(number, len(page))
             else:
+                before = len(known)
                 known.update(page)
+                self._count_in_page(number, len(known) - before)
         other._pages = {}
+        other._count = other._count_below = 0
 
     def drop_page(self) -> None:
         """Removes the entries of one page, because freeing millions at once takes long. Raises
         KeyError if the dict is empty."""
-        self._pages.popitem()
+        number, page = self._pages.popitem()
+        self._count_in_page(number, -len(page))
 
     def clear(self) -> None:
         self._pages.clear()
+        self._count = self._count_below = 0

@@ -8,70 +8,88 @@ from collections.abc import Iterator, Sequence
 
 CHUNK_IDS = 1024
 """The length of a new chunk. A chunk is split at twice this length, which bounds an insertion."""
-RUN_IDS_MIN = 64
-"""The fewest added ids that get chunks of their own."""
 
 
 class SortedIds:
     """The entries lie in sorted arrays, which are called chunks. No chunk is empty."""
 
     def __init__(self) -> None:
-        self._firsts: list[int] = []
-        self._chunks: list[tuple[array[int], array[int]]] = []
+        self.firsts = array("q")
+        """The first id of each chunk."""
+        self.chunks: list[tuple[array[int], array[int]]] = []
 
     def get(self, key: int, default: int) -> int:
-        if number := bisect_right(self._firsts, key):
-            ids, values = self._chunks[number - 1]
+        if number := bisect_right(self.firsts, key):
+            ids, values = self.chunks[number - 1]
             at = bisect_right(ids, key) - 1
             if ids[at] == key:
                 return values[at]
         return default
 
-    def add_all(self, keys: Sequence[int], values: Sequence[int]) -> None:
-        """Adds ids that are new and ascending."""
-        is_behind = not self._chunks or (
-            len(keys) >= RUN_IDS_MIN and keys[0] > self._chunks[-1][0][-1]
-        )
-        if not is_behind:
-            for key, value in zip(keys, values, strict=True):
-                self._insert(key, value)
-            return
-        for start in range(0, len(keys), CHUNK_IDS):
-            part = slice(start, start + CHUNK_IDS)
-            self._firsts.append(keys[start])
-            self._chunks.append((array("q", keys[part]), array("i", values[part])))
+    def has_any(self, keys: Sequence[int]) -> bool:
+        """Returns whether any of these ascending ids is there."""
+        start = 0
+        while self.chunks and start < len(keys):
+            end = self._gap(keys, start)[2]
+            if end == start:
+                return True
+            start = end
+        return False
 
-    def _insert(self, key: int, value: int) -> None:
-        number = max(0, bisect_right(self._firsts, key) - 1)
-        ids, values = self._chunks[number]
-        at = bisect_left(ids, key)
-        ids.insert(at, key)
-        values.insert(at, value)
-        self._firsts[number] = ids[0]
-        if len(ids) >= 2 * CHUNK_IDS:
-            self._firsts.insert(number + 1, ids[CHUNK_IDS])
-            self._chunks.insert(number + 1, (ids[CHUNK_IDS:], values[CHUNK_IDS:]))
-            self._chunks[number] = ids[:CHUNK_IDS], values[:CHUNK_IDS]
+    def add_all(self, keys: Sequence[int], values: Sequence[int]) -> None:
+        """Adds ids that are new and ascending. Those in the same gap are inserted at once."""
+        new_ids, new_values, start = array("q", keys), array("i", values), 0
+        if keys and not self.chunks:
+            self._replace(0, new_ids, new_values)
+            return
+        while start < len(keys):
+            number, at, end = self._gap(keys, start)
+            if end == start:
+                raise KeyError(keys[start])
+            ids, known = self.chunks[number]
+            ids[at:at], known[at:at] = new_ids[start:end], new_values[start:end]
+            if not at or len(ids) >= 2 * CHUNK_IDS:
+                self._replace(number, ids, known)
+            start = end
+
+    def _gap(self, keys: Sequence[int], start: int) -> tuple[int, int, int]:
+        """Returns the chunk and the position for `keys[start]`, and the end of the keys that are
+        below the id at that position."""
+        number = bisect_right(self.firsts, keys[start], 1) - 1
+        ids = self.chunks[number][0]
+        if (at := bisect_left(ids, keys[start])) < len(ids):
+            return number, at, bisect_left(keys, ids[at], start)
+        if number + 1 < len(self.firsts):
+            return number, at, bisect_left(keys, self.firsts[number + 1], start)
+        return number, at, len(keys)
+
+    def _replace(self, number: int, ids: array[int], values: array[int]) -> None:
+        """Replaces a chunk by as many chunks of equal length as these entries need."""
+        size = -(-len(ids) // max(1, len(ids) // CHUNK_IDS))
+        self.firsts[number : number + 1] = ids[::size]
+        self.chunks[number : number + 1] = [
+            (ids[at : at + size], values[at : at + size]) for at in range(0, len(ids), size)
+        ]
 
     def remove(self, key: int) -> None:
         """Removes an id. Raises KeyError if it is not there."""
-        if (number := bisect_right(self._firsts, key) - 1) < 0:
+        if (number := bisect_right(self.firsts, key) - 1) < 0:
             raise KeyError(key)
-        ids, values = self._chunks[number]
+        ids, values = self.chunks[number]
         if ids[at := bisect_right(ids, key) - 1] != key:
             raise KeyError(key)
         del ids[at], values[at]
         if not ids:
-            del self._firsts[number], self._chunks[number]
+            del self.firsts[number], self.chunks[number]
             return
-        self._firsts[number] = ids[0]
+        self.firsts[number] = ids[0]
         if len(ids).bit_count() == 1:  # An array keeps its memory when single items are deleted.
-            self._chunks[number] = ids[:], values[:]
+            self.chunks[number] = ids[:], values[:]
 
     def between(self, start: int, end: int) -> Iterator[tuple[array[int], array[int]]]:
         """Yields the ids from `start` up to, but without, `end`, with their values, in runs."""
-        first = max(0, bisect_right(self._firsts, start) - 1)
-        for ids, values in self._chunks[first : bisect_left(self._firsts, end)]:
+        first = max(0, bisect_right(self.firsts, start) - 1)
+        for ids, values in self.chunks[first : bisect_left(self.firsts, end)]:
             part = slice(bisect_left(ids, start), bisect_left(ids, end))
             if part.start < part.stop:
                 yield ids[part], values[part]

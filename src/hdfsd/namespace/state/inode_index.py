@@ -5,6 +5,7 @@ from __future__ import annotations
 from array import array
 from collections.abc import Iterable, Iterator
 
+from hdfsd.base import native
 from hdfsd.base.containers.id_index import IdIndex
 from hdfsd.namespace.state.inode import NO_ROW
 
@@ -18,19 +19,16 @@ class InodeIndex(IdIndex):
 
     def find(self, inode_id: int) -> int:
         """Returns the row of an inode, or NO_ROW when the id is unknown."""
-        return self.get(inode_id)
+        page = self.pages.get(inode_id >> PAGE_BITS)  # Most inodes are found without a call.
+        if page is not None and (row := page[inode_id & _MASK]) >= 0:
+            return row
+        return self.scattered.get(inode_id, NO_ROW)
 
     def find_all(self, inode_ids: Iterable[int]) -> array[int]:
-        """Returns the row of each id, with NO_ROW for unknown ids. An image's load spends much time
-        here, so the pages are read without a call for each id."""
-        page_of, nothing, scattered = self.pages.get, self._empty_page, self.scattered.get
-        rows = [
-            scattered(one, row)
-            if (row := page_of(one >> PAGE_BITS, nothing)[one & _MASK]) < 0
-            else row
-            for one in inode_ids
-        ]
-        return array("i", rows)
+        """Returns the row of each id, with NO_ROW for unknown ids."""
+        if native.AVAILABLE:
+            return array("i", native.extension.find_ids(self, list(inode_ids)))
+        return array("i", map(self.find, inode_ids))
 
     def add(self, inode_id: int, row: int) -> None:
         self.put(inode_id, row)

@@ -10,6 +10,7 @@ from collections.abc import Sequence
 import numpy as np
 import pytest
 
+from hdfsd.base import native
 from hdfsd.base.containers.id_index import IdIndex
 from hdfsd.base.containers.id_pages import set_rows
 
@@ -42,6 +43,28 @@ def test_random_changes(seed: int) -> None:
                 model.difference_update(chosen)
         assert list(map(index.get, keys)) == [key - FIRST if key in model else -1 for key in keys]
         assert [FIRST + row for run in index.runs() for row in run if row >= 0] == sorted(model)
+
+
+@pytest.mark.skipif(not native.AVAILABLE, reason="the extension is missing")
+@pytest.mark.parametrize("count", [0, 1, 2, 5000])
+def test_the_extension_finds_unevenly_spread_ids(count: int) -> None:
+    dice, index = random.Random(count), IdIndex(5, -1)
+    keys = sorted({FIRST + int(dice.random() ** 6 * 2**30) for _ in range(count)})
+    assert load(index, 5, keys)
+    asked = [0, 2**63, 2**64 - 1, *(key + step for key in keys for step in (-1, 0, 1))]
+    found = np.frombuffer(native.extension.find_ids(index, asked), np.int32)
+    assert found.tolist() == list(map(index.get, asked))
+
+
+def test_only_long_runs_of_ids_get_pages() -> None:
+    index = IdIndex(10, -1)
+    for file in range(100):
+        for block in range(3):
+            index.put(10_000 * file + block, 1)
+    assert list(index.pages) == [0]
+    for key in range(1 << 20, (1 << 20) + 2048):
+        index.put(key, 1)
+    assert [page.count(1) for page in index.pages.values()] == [993, 1024]
 
 
 def from_an_image(index: IdIndex) -> None:

@@ -29,6 +29,7 @@ def test_it_has_what_a_dict_has(steps: list[tuple[str, int]]) -> None:
         else:
             del paged[key], plain[key]
         assert dict(paged.items()) == plain
+        assert paged.count_below(PAGE) == sum(one < PAGE for one in plain)
         assert set(paged) == set(plain)
         assert sorted(paged.values()) == sorted(plain.values())
         assert (len(paged), bool(paged)) == (len(plain), bool(plain))
@@ -64,6 +65,16 @@ def test_one_takes_all_of_another() -> None:
     assert not other
     other[2] = 0
     assert one[2] == 2
+
+
+def test_counting_visits_no_page() -> None:
+    one, other = filled(1, 2, PAGE), filled(2, 3, -1, 3 * PAGE, -2 * PAGE)
+    assert (one.count_below(PAGE), other.count_below(PAGE)) == (2, 4)
+    one.absorb(other)
+    one.drop_page()
+    assert len(one.copy()) == 6
+    del one._pages
+    assert (len(one), one.count_below(PAGE), len(other), other.count_below(PAGE)) == (6, 4, 0, 0)
 
 
 def test_it_goes_page_by_page() -> None:

@@ -13,11 +13,11 @@ from hdfsd.base.containers.sorted_ids import SortedIds
 @pytest.mark.parametrize("seed", range(5))
 def test_random_changes(monkeypatch: pytest.MonkeyPatch, seed: int) -> None:
     monkeypatch.setattr(sorted_ids, "CHUNK_IDS", 2)
-    monkeypatch.setattr(sorted_ids, "RUN_IDS_MIN", 2)
     dice, ids, model, keys = random.Random(seed), SortedIds(), {}, range(-20, 60)
     for step in range(300):
         chosen = {dice.choice(keys) for _ in range(dice.randrange(6))}
         new = sorted(chosen - model.keys())
+        assert ids.has_any(sorted(chosen)) == (len(new) < len(chosen))
         ids.add_all(new, [step] * len(new))
         model |= dict.fromkeys(new, step)
         for key in chosen.difference(new):
