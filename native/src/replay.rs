@@ -12,8 +12,6 @@ use crate::outcome::{Outcome, attempted, present, require};
 use crate::retry_cache::{Answer, RetryCache};
 use crate::tree::Place;
 
-const TIME_UNCHANGED: i64 = -1;
-
 /// The values of `standby.replay.Edits`.
 #[derive(FromPyObject)]
 pub struct Edits<'py> {
@@ -108,7 +106,7 @@ impl Replay<'_, '_> {
                 let tree = &mut editor.tree;
                 for (times, time_ms) in [(&mut tree.mtimes, mtime_ms), (&mut tree.atimes, atime_ms)]
                 {
-                    if time_ms != TIME_UNCHANGED {
+                    if time_ms >= 0 {
                         times.set(row, time_ms);
                     }
                 }

@@ -26,6 +26,12 @@ const LAZY_PERSIST: u32 = 0x10;
 const USER_WRITE_EXECUTE: u16 = 0o300;
 const NEW_DIRECTORIES_MAX: usize = 8;
 
+/// The same values as in `editlog.limits`.
+const BLOCK_BYTES_MAX: i64 = (1 << 48) - 1;
+const REPLICATION_MAX: i64 = (1 << 11) - 1;
+/// The same value as in `rpc.repeats`.
+const CLIENT_ID_BYTES: usize = 16;
+
 /// The values of `namenode.calls.native_calls.Writing`.
 #[derive(FromPyObject)]
 pub struct Writing<'py> {
@@ -83,7 +89,7 @@ struct Writer<'py> {
 
 impl Handler for Writer<'_> {
     fn handle(&mut self, call: &Call, response: &mut Vec<u8>) -> Outcome {
-        require(!self.given.retry.knows(call.id))?;
+        require(call.id.client.len() == CLIENT_ID_BYTES && !self.given.retry.knows(call.id))?;
         match &*self.given.method {
             "create" => return self.create(call, response),
             "mkdirs" => self.mkdirs(call)?,
@@ -110,7 +116,8 @@ impl Writer<'_> {
             (present(request.replication)?, present(request.block_size)?);
         let limits = &self.limits;
         require(request.flags() & (CREATE | LAZY_PERSIST) == CREATE)?;
-        require(block_size >= limits.block_size_min.max(0))?;
+        require((limits.block_size_min.max(0)..=BLOCK_BYTES_MAX).contains(&block_size))?;
+        require((0..=REPLICATION_MAX).contains(&replication.into()))?;
         require((limits.replication_min..=limits.replication_max).contains(&replication.into()))?;
         let (mut place, parents) = self.resolve_new(call, request.src(), request.create_parent)?;
         self.check_new_name(&place)?;
@@ -184,6 +191,7 @@ impl Writer<'_> {
         path: &'a str,
         create_parent: Option<bool>,
     ) -> Outcome<(Place<'a>, Vec<&'a str>)> {
+        require(self.editor.last_inode_id < i64::MAX - NEW_DIRECTORIES_MAX as i64)?;
         let (place, mut parents) = self.first_missing(path)?;
         parents.pop();
         require((present(create_parent)? && self.given.has_room.is_none()) || parents.is_empty())?;
@@ -326,7 +334,7 @@ impl Writer<'_> {
         require(request.last.is_none() == old.is_empty())?;
         if let (Some(last), Some(given)) = (blocks.last_mut(), &request.last) {
             require((given.id, given.stamp) == (Some(last.id), Some(last.stamp)))?;
-            require(given.length() >= 0 && last.stamp >= 0)?;
+            require((0..=BLOCK_BYTES_MAX).contains(&given.length()) && last.stamp >= 0)?;
             last.length = given.length();
         }
         let (own, layout) = (tree.permission(row)?, tree.layout(row)?);

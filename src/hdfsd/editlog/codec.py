@@ -88,9 +88,9 @@ def encode(op: EditOp, txid: int) -> bytes:
     """
     try:
         fields = _ENCODERS[type(op)](op)
+        frame = _HEAD.pack(op.OPCODE, len(fields) + 12, txid) + fields
     except (struct.error, OverflowError, ValueError, TypeError) as error:
         raise IllegalArgument(f"{op.NAME} does not fit into the edit log: {error}") from error
-    frame = _HEAD.pack(op.OPCODE, len(fields) + 12, txid) + fields
     if len(frame) > OP_BYTES_MAX - CHECKSUM_BYTES:
         raise IllegalArgument(
             f"{op.NAME} takes {len(frame)} bytes; an edit log op has at most {OP_BYTES_MAX}"

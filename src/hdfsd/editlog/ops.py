@@ -280,7 +280,7 @@ class ClearNSQuotaOp(EditOp):
 
 @_op(13, "OP_TIMES", xml_length=True)
 class TimesOp(EditOp):
-    """Sets the modification and access times. -1 leaves a time unchanged."""
+    """Sets the modification and access times. A negative time leaves the old one unchanged."""
 
     path: str = _field("utf8", "PATH")
     mtime: int = _field("i64", "MTIME")

@@ -45,8 +45,8 @@ class InodePacker:
             file.erasureCodingPolicyID = layout.ec_policy_id
         else:
             file.replication = layout.replication
-        file.modificationTime = row.mtime_ms
-        file.accessTime = row.atime_ms
+        file.modificationTime = row.mtime_ms & UINT64_MAX
+        file.accessTime = row.atime_ms & UINT64_MAX
         file.preferredBlockSize = layout.block_size
         file.permission = self.permission(row.permission)
         file.storagePolicyID = layout.storage_policy_id
@@ -61,7 +61,7 @@ class InodePacker:
             file.xAttrs.CopyFrom(self._strings.xattrs(row.xattrs))
 
     def directory(self, directory: pb.INodeSection.INodeDirectory, row: DirectoryRow) -> None:
-        directory.modificationTime = row.mtime_ms
+        directory.modificationTime = row.mtime_ms & UINT64_MAX
         directory.nsQuota = row.namespace_quota & UINT64_MAX
         directory.dsQuota = row.space_quota & UINT64_MAX
         directory.permission = self.permission(row.permission)
@@ -78,8 +78,8 @@ class InodePacker:
     def _symlink(self, symlink: pb.INodeSection.INodeSymlink, row: SymlinkRow) -> None:
         symlink.permission = self.permission(row.permission)
         symlink.target = row.target
-        symlink.modificationTime = row.mtime_ms
-        symlink.accessTime = row.atime_ms
+        symlink.modificationTime = row.mtime_ms & UINT64_MAX
+        symlink.accessTime = row.atime_ms & UINT64_MAX
 
     def permission(self, index: int) -> int:
         """Returns the packed form of a permission, by its index in the namespace."""
@@ -122,8 +122,8 @@ class InodeUnpacker:
             name,
             self.permission(file.permission),
             self.layout(layout),
-            file.modificationTime,
-            file.accessTime,
+            int64(file.modificationTime),
+            int64(file.accessTime),
             blocks,
             acl,
             xattrs,
@@ -137,7 +137,7 @@ class InodeUnpacker:
             InodeId(inode_id),
             name,
             self.permission(directory.permission),
-            directory.modificationTime,
+            int64(directory.modificationTime),
             self._strings.acl(directory.acl) if directory.HasField("acl") else (),
             self._strings.xattrs(directory.xAttrs) if directory.HasField("xAttrs") else (),
             int64(directory.nsQuota),
@@ -155,8 +155,8 @@ class InodeUnpacker:
             InodeId(inode_id),
             name,
             self.permission(symlink.permission),
-            symlink.modificationTime,
-            symlink.accessTime,
+            int64(symlink.modificationTime),
+            int64(symlink.accessTime),
             symlink.target,
         )
 

@@ -146,12 +146,12 @@ def _load_secrets(reader: ImageReader, namespace: Namespace) -> None:
     retained = namespace.retained
     for message in reader.messages(sections.SECRET_MANAGER):
         if isinstance(message, pb.SecretManagerSection):
-            retained.delegation_key_id = message.currentId
+            retained.delegation_key_id = int32(message.currentId)
             retained.delegation_sequence_number = int32(message.tokenSequenceNumber)
         elif isinstance(message, pb.SecretManagerSection.DelegationKey):
             key = message.key if message.HasField("key") else None
-            retained.delegation_keys[message.id] = DelegationKey(
-                message.id, int64(message.expiryDate), key
+            retained.delegation_keys[int32(message.id)] = DelegationKey(
+                int32(message.id), int64(message.expiryDate), key
             )
         else:
             token = cast("pb.SecretManagerSection.PersistToken", message)
@@ -163,7 +163,7 @@ def _load_secrets(reader: ImageReader, namespace: Namespace) -> None:
                     int64(token.issueDate),
                     int64(token.maxDate),
                     int32(token.sequenceNumber),
-                    token.masterKeyId,
+                    int32(token.masterKeyId),
                 ),
                 int64(token.expiryDate),
             )

@@ -128,7 +128,7 @@ def _secrets(namespace: Namespace) -> Iterator[bytes]:
     section = pb.SecretManagerSection
     yield delimited(
         section(
-            currentId=retained.delegation_key_id,
+            currentId=uint32(retained.delegation_key_id),
             tokenSequenceNumber=uint32(retained.delegation_sequence_number),
             numKeys=len(retained.delegation_keys),
             numTokens=len(retained.delegation_tokens),
@@ -136,7 +136,9 @@ def _secrets(namespace: Namespace) -> Iterator[bytes]:
     )
     for key in retained.delegation_keys.values():
         yield delimited(
-            section.DelegationKey(id=key.key_id, expiryDate=uint64(key.expiry_date), key=key.key)
+            section.DelegationKey(
+                id=uint32(key.key_id), expiryDate=uint64(key.expiry_date), key=key.key
+            )
         )
     for token, expiry_date in retained.delegation_tokens.values():
         yield delimited(
@@ -147,7 +149,7 @@ def _secrets(namespace: Namespace) -> Iterator[bytes]:
                 issueDate=uint64(token.issue_date),
                 maxDate=uint64(token.max_date),
                 sequenceNumber=uint32(token.sequence_number),
-                masterKeyId=token.master_key_id,
+                masterKeyId=uint32(token.master_key_id),
                 expiryDate=uint64(expiry_date),
             )
         )

@@ -49,6 +49,7 @@ from hdfsd.namespace.state.pending_recovery import PendingRecovery
 from hdfsd.namespace.state.snapshot import NO_SNAPSHOT, QUOTA_MAX, Snapshot, SnapshottableDirectory
 from hdfsd.namespace.state.snapshot_history import Freed
 from hdfsd.namespace.state.storage_policy import with_policy
+from hdfsd.namespace.state.stored_names import names_in_acl
 from hdfsd.namespace.state.tree import Namespace
 
 _NOTHING: tuple[Effect, ...] = ()
@@ -546,11 +547,11 @@ def _set_owner(ns: Namespace, op: ops.SetOwnerOp, now_ms: int) -> Sequence[Effec
 
 def _times(ns: Namespace, op: ops.TimesOp, now_ms: int) -> Sequence[Effect]:
     row = _row(ns, op, op.path)
-    if op.mtime != -1 or not is_shared(ns, row, ACCESS_TIMES):
+    if op.mtime >= 0 or not is_shared(ns, row, ACCESS_TIMES):
         history.record_modification(ns, row)
-    if op.mtime != -1:
+    if op.mtime >= 0:
         ns.mtimes[row] = op.mtime
-    if op.atime != -1:
+    if op.atime >= 0:
         ns.atimes[row] = op.atime
     return _NOTHING
 
@@ -627,6 +628,7 @@ def _set_acl(ns: Namespace, op: ops.SetAclOp, now_ms: int) -> Sequence[Effect]:
         stored, mode = (), acl.removed(ns.acls.get(row, ()), mode)
     if stored:
         ns.acls[row] = stored
+        ns.stored_names.add(names_in_acl(stored))
     else:
         ns.acls.pop(row, None)
     ns.perms[row] = ns.intern_permission(user, group, mode)

@@ -8,7 +8,7 @@ from typing import Concatenate, ParamSpec, TypeVar, cast
 
 from hdfsd.base.errors import IOFault, RemoteFault, RetriableError, SafeModeFault
 from hdfsd.base.ids import Block, BlockId, GenStamp
-from hdfsd.editlog.ops import EditOp
+from hdfsd.editlog.ops import NO_CALL_ID, NO_CLIENT_ID, EditOp
 from hdfsd.namenode.calls.block_access import BlockAccess
 from hdfsd.namenode.calls.rack_lookups import RackLookups
 from hdfsd.namenode.state.allowed_calls import RULES, refusal
@@ -20,6 +20,7 @@ from hdfsd.namespace.mutate import RequestInfo
 from hdfsd.namespace.state.tree import Namespace
 from hdfsd.ports.clock import Clock
 from hdfsd.rpc.connection import Caller
+from hdfsd.rpc.repeats import CLIENT_ID_BYTES
 from hdfsd.rpc.server import Call
 from hdfsd.wire.messages import Message, hdfs
 from hdfsd.wire.methods import Category
@@ -74,11 +75,13 @@ class HandlerContext:
     def request(self, call: Call) -> RequestInfo:
         """Returns the data about a call that `namespace.mutate` needs."""
         clock = self.clock
+        # Hadoop can't replay an edit with another client id, and the retry cache ignores such ids.
+        has_ids = len(call.client_id) == CLIENT_ID_BYTES
         return RequestInfo(
             self.who(call.caller),
             clock.wall_ms(),
-            call.client_id,
-            call.call_id,
+            call.client_id if has_ids else NO_CLIENT_ID,
+            call.call_id if has_ids else NO_CALL_ID,
             clock.now_ms(),
             call.found,
         )

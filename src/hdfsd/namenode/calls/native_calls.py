@@ -127,6 +127,8 @@ def _change(context: HandlerContext, method: str, run: Run) -> Answered:
         return NONE_ANSWERED
     if ns.limits.policies.default_policy == "LAZY_PERSIST":
         return NONE_ANSWERED  # The extension does not copy this policy into new files.
+    if ns.stored_names.is_any_full:
+        return NONE_ANSWERED
     writing = Writing(
         method,
         ns,

@@ -18,6 +18,7 @@ from hdfsd.base.errors import IOFault, NotReplicatedYet, RetriableError, Unregis
 from hdfsd.base.ids import Block, InodeId
 from hdfsd.blocks.manager_parts.second_replica import DataNodeAwaited
 from hdfsd.editlog import ops
+from hdfsd.editlog.limits import check_block_length
 from hdfsd.namenode.background.file_keys import FileKeys
 from hdfsd.namenode.calls.checks import serves, with_checks
 from hdfsd.namenode.calls.event_log import LEASE_OPS, log_events, note_lease_recovery
@@ -239,7 +240,7 @@ class ClientFiles:
     ) -> client_namenode.AddBlockResponseProto:
         context = self._context
         state = context.state
-        previous = self._own_block(request.previous) if request.HasField("previous") else None
+        previous = self._written_block(request.previous) if request.HasField("previous") else None
         new = mutate.add_block(
             state.namespace,
             context.request(call),
@@ -367,7 +368,7 @@ class ClientFiles:
     ) -> client_namenode.CompleteResponseProto:
         context = self._context
         state = context.state
-        last = self._own_block(request.last) if request.HasField("last") else None
+        last = self._written_block(request.last) if request.HasField("last") else None
         file = mutate.complete_check(
             state.namespace,
             request.src,
@@ -434,7 +435,7 @@ class ClientFiles:
         self, request: client_namenode.UpdatePipelineRequestProto, call: Call
     ) -> client_namenode.UpdatePipelineResponseProto:
         context = self._context
-        old, new = self._own_block(request.oldBlock), self._own_block(request.newBlock)
+        old, new = self._own_block(request.oldBlock), self._written_block(request.newBlock)
         owner, blocks = self._owner_of(old), context.state.blocks
         uuids = [node.datanodeUuid for node in request.newNodes]
         file = mutate.check_pipeline(context.state.namespace, request.clientName, owner, old)
@@ -488,6 +489,11 @@ class ClientFiles:
                 f"Block pool of {extended.poolId} does not match the expected block pool {own}"
             )
         return block_of(extended)
+
+    def _written_block(self, extended: hdfs.ExtendedBlockProto) -> Block:
+        """Works like `_own_block` for a block whose length will be stored."""
+        check_block_length(extended.numBytes)
+        return self._own_block(extended)
 
     def _owner_of(self, block: Block) -> InodeId:
         inode_id = self._context.state.blocks.status.inode_of(block.block_id)

@@ -12,6 +12,7 @@ from collections.abc import Awaitable
 from hdfsd.base.errors import IOFault, StandbyError
 from hdfsd.base.ids import Block, GenStamp
 from hdfsd.blocks.events import RECOVERY_DONE
+from hdfsd.editlog.limits import check_block_length
 from hdfsd.namenode.calls.admission import Admission
 from hdfsd.namenode.calls.checks import serves
 from hdfsd.namenode.calls.event_log import log_events
@@ -232,6 +233,8 @@ class DatanodeService:
                 f"The recovery id {request.newGenStamp} does not match current recovery id "
                 f"{recovery_id} for block {reported}"
             )
+        if not request.deleteBlock:
+            check_block_length(request.newLength)
         agreed = Block(stored.block_id, request.newLength, GenStamp(request.newGenStamp))
         if not is_open:
             ops = ops_to_finish(stored.block_id, None if request.deleteBlock else agreed)

@@ -18,6 +18,7 @@ from hdfsd.blocks.manager import BlockManager
 from hdfsd.config.settings.caching import CachingSettings
 from hdfsd.config.settings.namenode import NameNodeSettings
 from hdfsd.editlog import codec
+from hdfsd.editlog.limits import check_loadable
 from hdfsd.editlog.ops import NO_CALL_ID, NO_CLIENT_ID, EditOp
 from hdfsd.namenode.state.allowed_calls import HAState
 from hdfsd.namenode.state.caching import Caching
@@ -183,8 +184,9 @@ class NameNodeState:
                 )
 
     def commit(self, ops: Iterable[EditOp], now_ms: int) -> None:
-        """Applies and logs each op. Raises StandbyError unless this NameNode is active, and
-        IllegalArgument for an op that can't be encoded or is too large; then none is applied."""
+        """Applies and logs each op. Raises StandbyError unless this NameNode is active. Raises
+        IllegalArgument or IOFault, and applies nothing, if an op does not fit into the log or an
+        image."""
         log = self.log
         if log is None:
             raise StandbyError(
@@ -197,6 +199,9 @@ class NameNodeState:
                     f"{op.NAME} takes {len(frame)} bytes in the edit log, and the shared journal"
                     f" accepts at most {log.op_bytes_max}: divide the request"
                 )
+            check_loadable(op, frame)
+            if self.namespace.stored_names.is_any_full:
+                self.namespace.stored_names.check(op)
         for op, frame in encoded:
             self._apply(op, now_ms)
             self.applied_txid = log.append(frame)

@@ -107,7 +107,8 @@ def set_owner(
 def set_times(
     ns: Namespace, request: RequestInfo, path: str, mtime_ms: int, atime_ms: int
 ) -> list[EditOp]:
-    """Returns the op that sets the times of an inode. -1 leaves a time as it is."""
+    """Returns the op that sets the times of an inode. A negative time leaves the old one."""
+    mtime_ms, atime_ms = max(mtime_ms, -1), max(atime_ms, -1)
     if not ns.limits.access_time_precision_ms and atime_ms != -1:
         raise IOFault(
             "Access time for hdfs is not configured.  Please set"

@@ -22,8 +22,10 @@ from hdfsd.base.errors import (
     Unsupported,
 )
 from hdfsd.base.ids import Block, BlockId, GenStamp, InodeId
+from hdfsd.base.java.formats import LONG_MAX
 from hdfsd.config.settings.storage_policies import NO_PROVIDED
 from hdfsd.editlog import ops
+from hdfsd.editlog.limits import BLOCK_BYTES_MAX, FILE_BLOCKS_MAX, check_block_length, check_range
 from hdfsd.editlog.ops import AclEntry, EditOp, PermissionStatus
 from hdfsd.erasure.layout import UNITS_MAX, group_id
 from hdfsd.namespace.apply import blocks_up_to
@@ -70,6 +72,9 @@ from hdfsd.namespace.state.storage_policy import LAZY_PERSIST_ID, PROVIDED_ID, U
 from hdfsd.namespace.state.tree import Namespace
 from hdfsd.namespace.state.usage import Use
 from hdfsd.wire.storage_policies import POLICY_BY_NAME, BlockStoragePolicy
+
+_FILE_BYTES_MAX = LONG_MAX - BLOCK_BYTES_MAX
+"""The longest file that may get more blocks. Its last block can then still grow."""
 
 # ---- create
 
@@ -359,7 +364,7 @@ def _check_progress(file: OpenFile, blocks: BlockStates, committed_allowed: int)
 def _new_block(
     ns: Namespace, file: OpenFile, previous: Block | None, length: int, blocks: BlockStates
 ) -> NewBlock:
-    limit = ns.limits.blocks_per_file_max
+    limit = min(ns.limits.blocks_per_file_max, FILE_BLOCKS_MAX)
     if len(file.blocks) >= limit:
         raise IOFault(
             "File has reached the limit on maximum number of blocks"
@@ -372,12 +377,13 @@ def _new_block(
         else:
             more = usage.of_bytes(ns, row, 0, size * file.striping.units)
         quota.verify(ns, ns.parents[row], more)
-    block_id = ns.last_block_id + 1 if file.striping is None else _next_group_id(ns, blocks)
+    block_id = _next_block_id(ns, blocks) if file.striping is None else _next_group_id(ns, blocks)
     block = Block(BlockId(block_id), 0, GenStamp(ns.gen_stamp + 1))
     logged: tuple[Block, ...] = (block,)
     if file.blocks:
         committed = previous or file.blocks[-1]
         length += committed.num_bytes - file.blocks[-1].num_bytes
+        check_range("file length", length, _FILE_BYTES_MAX)
         logged = (committed, block)
     made = (
         ops.AllocateBlockIdOp(block.block_id),
@@ -389,12 +395,23 @@ def _new_block(
     return NewBlock(file, made, block, length, False)
 
 
+def _next_block_id(ns: Namespace, blocks: BlockStates) -> int:
+    """Returns the id for a new block. It skips the random ids of blocks from before Hadoop 2, which
+    only a namespace with a limit for their generation stamps has."""
+    block_id = ns.last_block_id + 1
+    while ns.gen_stamp_v1_limit and blocks.stored(BlockId(block_id)):
+        block_id += 1
+    return block_id
+
+
 def _next_group_id(ns: Namespace, blocks: BlockStates) -> int:
     """Returns the id for a new block group: the start of the next range of unused ids. Blocks from
     before Hadoop 2 have random ids, so each id of the range is checked."""
     first = group_id(ns.last_striped_block_id) + UNITS_MAX
     while any(blocks.stored(BlockId(first + index)) for index in range(UNITS_MAX)):
         first += UNITS_MAX
+    if first >= 0:
+        raise IOFault("All negative block group IDs are used: write replicated files instead")
     return first
 
 
@@ -458,6 +475,7 @@ def fsync(
     file = check_lease(ns, path, client_name, inode_id, request.who)
     blocks = file.blocks
     if last_block_length > 0 and blocks:
+        check_block_length(last_block_length)
         blocks = (*blocks[:-1], replace(blocks[-1], num_bytes=last_block_length))
     return [ops.UpdateBlocksOp(file.path, blocks)]
 
@@ -620,7 +638,7 @@ def truncate(
             f" truncate size: {new_length}."
         )
     copies = copies or ns.retained.rolling_upgrade_start_ms is not None
-    return _truncation(ns, request, row, client, new_length, copies)
+    return _truncation(ns, request, row, client, new_length, blocks, copies=copies)
 
 
 def _cut_on(ns: Namespace, row: int, last: Block, cut_to: int, blocks: BlockStates) -> EditPlan:
@@ -635,7 +653,14 @@ def _cut_on(ns: Namespace, row: int, last: Block, cut_to: int, blocks: BlockStat
 
 
 def _truncation(
-    ns: Namespace, request: RequestInfo, row: int, client: Client, new_length: int, copies: bool
+    ns: Namespace,
+    request: RequestInfo,
+    row: int,
+    client: Client,
+    new_length: int,
+    blocks: BlockStates,
+    *,
+    copies: bool,
 ) -> EditPlan:
     found = ns.blocks.of(row)
     kept, size = blocks_up_to(found, new_length)
@@ -651,7 +676,7 @@ def _truncation(
     made: list[EditOp] = [ops.SetGenstampV2Op(recovery_id)]
     if copies or history.is_block_in_snapshot(ns, row, kept - 1):
         # A snapshot or a rollback needs the old block, so a shorter copy replaces it.
-        cut = recovered = Block(BlockId(ns.last_block_id + 1), length, recovery_id)
+        cut = recovered = Block(BlockId(_next_block_id(ns, blocks)), length, recovery_id)
         made.insert(0, ops.AllocateBlockIdOp(cut.block_id))
     made.append(ops.TruncateOp(path, client[0], client[1], new_length, request.now_ms, cut))
     recovery = Recovery(InodeId(ns.ids[row]), recovered, recovery_id, length)
@@ -674,6 +699,8 @@ def concat(
     rows = [_check_concat_source(ns, request, row, at, source) for source in sources]
     if len(set(rows)) < len(rows):
         raise HadoopIllegalArgument("concat: at least two of the source files are the same")
+    check_range("number of blocks", sum(map(ns.blocks.count, (row, *rows))), FILE_BLOCKS_MAX)
+    check_range("file length", sum(map(ns.blocks.length, (row, *rows))), _FILE_BYTES_MAX)
     _verify_concat(ns, row, rows)
     directory = at.path.rpartition("/")[0]
     paths_in_tree = tuple(f"{directory}/{ns.names[source].decode()}" for source in rows)

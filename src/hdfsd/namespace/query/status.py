@@ -61,6 +61,7 @@ from hdfsd.namespace.state.storage_policy import (
     TYPE_OF_ORDINAL,
 )
 from hdfsd.namespace.state.tree import Namespace
+from hdfsd.wire.integers import UINT64_MAX
 from hdfsd.wire.messages import acl, client_namenode, hdfs, xattr
 
 _READ_EXECUTE = READ | EXECUTE
@@ -157,8 +158,8 @@ def _status(
         flags |= _SNAPSHOT_ENABLED
     layout = ns.layouts[ns.layout_of[row]] if kind == FILE else None
     status.CopyFrom(_template(kind, ns.permissions[ns.perms[row]], layout, policy_id, flags))
-    status.modification_time = ns.mtimes[row]
-    status.access_time = ns.atimes[row]
+    status.modification_time = ns.mtimes[row] & UINT64_MAX
+    status.access_time = ns.atimes[row] & UINT64_MAX
     status.fileId = ns.ids[row]
     if layout is not None:
         status.length = ns.blocks.length(row)

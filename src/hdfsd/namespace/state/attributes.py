@@ -16,6 +16,7 @@ from hdfsd.namespace.state.storage_policy import (
     asks_satisfier,
     policy_of_xattrs,
 )
+from hdfsd.namespace.state.stored_names import XATTR
 from hdfsd.namespace.state.tree import Namespace
 from hdfsd.wire.messages import hdfs
 from hdfsd.wire.storage_policies import POLICY_BY_ID, POLICY_BY_NAME, BlockStoragePolicy
@@ -196,6 +197,7 @@ def set_xattrs(ns: Namespace, row: int, xattrs: tuple[XAttr, ...]) -> None:
         ns.satisfier_queue[row] = None
     if xattrs:
         ns.xattrs[row] = xattrs
+        ns.stored_names.add([(XATTR, one.name) for one in xattrs])
     else:
         ns.xattrs.pop(row, None)
     if ns.kinds[row] == DIRECTORY:

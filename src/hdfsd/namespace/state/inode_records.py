@@ -33,6 +33,7 @@ from hdfsd.namespace.state.pending_recovery import (
     parse_machine_after,
 )
 from hdfsd.namespace.state.storage_policy import STORAGE_TYPE_COUNT
+from hdfsd.namespace.state.stored_names import names_in_acl
 from hdfsd.namespace.state.tree import Namespace, OpenRecord
 
 # ---- saving
@@ -140,6 +141,7 @@ def fill(ns: Namespace, row: int, record: FileRow | DirectoryRow) -> None:
     ns.mtimes[row] = record.mtime_ms
     if record.acl:
         ns.acls[row] = record.acl
+        ns.stored_names.add(names_in_acl(record.acl))
     if record.xattrs:
         set_xattrs(ns, row, record.xattrs)
     if isinstance(record, FileRow):

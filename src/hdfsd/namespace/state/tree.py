@@ -52,6 +52,7 @@ from hdfsd.namespace.state.lease import Leases
 from hdfsd.namespace.state.pending_recovery import PendingRecovery
 from hdfsd.namespace.state.retained import Retained
 from hdfsd.namespace.state.snapshot import SnapshotManager, SnapshottableDirectory
+from hdfsd.namespace.state.stored_names import GROUP, USER, StoredNames
 from hdfsd.wire.messages import hdfs
 
 _CACHED_DIRECTORIES_MAX = 1 << 16
@@ -113,6 +114,7 @@ class Namespace:
         self.layouts: list[FileLayout] = []
         self._permission_index: dict[Permission, int] = {}
         self._layout_index: dict[FileLayout, int] = {}
+        self.stored_names = StoredNames()
         # columns
         self.ids = array("q")
         self.parents = array("i")
@@ -261,6 +263,7 @@ class Namespace:
         if index is None:
             index = self._permission_index[permission] = len(self.permissions)
             self.permissions.append(permission)
+            self.stored_names.add(((USER, user), (GROUP, group)))
         return index
 
     def intern_layout(self, layout: FileLayout) -> int:

@@ -71,23 +71,24 @@ class DelegationState:
     def add_key(self, key: DelegationKey) -> None:
         """Adds a master key, and forgets the old keys that no token uses."""
         keys = self.delegation_keys
+        if not keys or _wrapped(key.key_id - self.delegation_key_id) > 0:
+            self.delegation_key_id = key.key_id
         keys[key.key_id] = key
-        self.delegation_key_id = max(self.delegation_key_id, key.key_id)
         if len(keys) > RECENT_KEYS:
             used = {token.master_key_id for token, _ in self.delegation_tokens.values()}
-            for key_id in set(sorted(keys)[:-RECENT_KEYS]) - used:
+            by_age = sorted(keys, key=lambda one: _wrapped(one - self.delegation_key_id))
+            for key_id in set(by_age[:-RECENT_KEYS]) - used:
                 del keys[key_id]
 
     def add_token(self, token: DelegationTokenIdentifier, expiry: int) -> None:
         number = token.sequence_number
         self.delegation_tokens[number] = (token, expiry)
-        # The numbers wrap like Java's int, so their difference says which one is newer.
-        if int32(uint32(number - self.delegation_sequence_number)) > 0:
+        if _wrapped(number - self.delegation_sequence_number) > 0:
             self.delegation_sequence_number = number
 
     def next_number(self) -> int:
         """Returns the next sequence number that no current token has."""
-        numbers = (int32(uint32(one)) for one in count(self.delegation_sequence_number + 1))
+        numbers = map(_wrapped, count(self.delegation_sequence_number + 1))
         return next(one for one in numbers if one not in self.delegation_tokens)
 
     def extend_token(self, token: DelegationTokenIdentifier, expiry: int) -> None:
@@ -116,7 +117,8 @@ class TokenRules:
         if current is not None and current.key and current.expiry_date >= last_token_ends:
             return None
         expiry = _after(last_token_ends, self.lifetimes.key_update_ms)
-        return DelegationKey(state.delegation_key_id + 1, expiry, random(self.signing.key_bytes))
+        key_id = _wrapped(state.delegation_key_id + 1)
+        return DelegationKey(key_id, expiry, random(self.signing.key_bytes))
 
     def next_token(
         self, owner: str, renewer: str, real_user: str, now_ms: int
@@ -285,6 +287,11 @@ def require_password(owner: TokenOwner, token: Token) -> None:
     if not hmac.compare_digest(owner.password, token.password):
         described = describe_identifier(parse_identifier(token.identifier))
         raise InvalidToken(f"token ({described}) is invalid, password doesn't match")
+
+
+def _wrapped(number: int) -> int:
+    """Wraps a number like Java's int. A wrapped difference says which of two ids is newer."""
+    return int32(uint32(number))
 
 
 def _after(time_ms: int, duration_ms: int) -> int:

@@ -152,3 +152,11 @@ def test_an_issue_removes_only_some_expired_tokens(monkeypatch: pytest.MonkeyPat
     issuer.renew(tokens[0], "yarn", later_ms)
     issuer.issue("alice", "yarn", later_ms)
     assert list(issuer.state.delegation_tokens) == [1, 7, 8]
+
+
+def test_key_ids_wrap_and_the_newest_keys_stay() -> None:
+    issuer = MemoryIssuer("kind", TokenLifetimes(), bytes)
+    issuer.state.delegation_key_id = 2**31 - 9
+    for now_ms in range(0, 20 * 10**9, 10**9):
+        assert issuer.verify(issuer.issue("ann", "", now_ms), now_ms)
+    assert list(issuer.state.delegation_keys) == list(range(-(2**31) + 4, -(2**31) + 12))
