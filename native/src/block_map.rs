@@ -43,11 +43,24 @@ impl<'py> BlockMap<'py> {
 
     /// Returns the row of a block. Declines a block that is unknown or unusual, or has a random id.
     pub fn row(&self, block_id: i64) -> Outcome<Row> {
-        let id = present(usize::try_from(block_id).ok())?;
-        let row = present(usize::try_from(self.index.get(id)? - 1).ok())?;
-        // With sparse ids, each of these reads misses the cache. Here the misses overlap.
-        let slot = self.slots.get(row * WIDTH);
-        black_box((self.stamps.get(row), self.lengths.get(row), self.states.get(row), slot));
+        self.ordinary(self.index.get(block_id as usize)? - 1)
+    }
+
+    /// Returns the rows of a few blocks, with -1 for those that are not in the index. It also
+    /// brings the rows into the cache, because those of an old cluster's report are far apart.
+    pub fn rows(&self, ids: impl ExactSizeIterator<Item = i64>) -> PyResult<Vec<i32>> {
+        let mut rows = self.index.get_all(ids.map(|id| id as usize))?;
+        rows.iter_mut().for_each(|row| *row -= 1);
+        for row in rows.iter().filter_map(|row| usize::try_from(*row).ok()) {
+            let slot = self.slots.get(row * WIDTH);
+            black_box((self.stamps.get(row), self.lengths.get(row), self.states.get(row), slot));
+        }
+        Ok(rows)
+    }
+
+    /// Declines a result of `rows` whose block is unknown or unusual.
+    pub fn ordinary(&self, row: i32) -> Outcome<Row> {
+        let row = present(usize::try_from(row).ok())?;
         for table in &self.unusual {
             require(!table.has(row)?)?;
         }

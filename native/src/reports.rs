@@ -1,14 +1,17 @@
 //! Processes the ordinary replicas of a full block report. Twin:
 //! `blocks.reconcile.Reconciler.full_report`.
 
+use std::iter::successors;
+
 use prost::encoding::decode_varint;
 use pyo3::prelude::*;
 use pyo3::types::{PyBytes, PyList};
 
 use crate::block_map::{BlockMap, WIDTH};
 use crate::column::packed;
+use crate::id_index::BATCH_IDS;
 use crate::objects::{Object, attr};
-use crate::outcome::{Outcome, attempted, present, require};
+use crate::outcome::{Outcome, attempted, require};
 use crate::tree::Row;
 
 /// The same value as `ReplicaState.FINALIZED`.
@@ -46,13 +49,39 @@ pub fn take_replicas<'py>(
         became_safe: 0,
     };
     let (mut rest, mut rows) = (data.get(start..).unwrap_or_default(), vec![]);
-    while rows.len() < report.rules.count_max {
-        let mut after = rest;
-        let Some(row) = attempted(report.take(&mut after))? else { break };
-        rows.push(row as u32);
-        rest = after;
+    'report: loop {
+        // The batches grow, so that an early decline wastes little work.
+        let count = BATCH_IDS.min(rows.len() + 1).min(report.rules.count_max - rows.len());
+        let replicas = successors(first_replica(rest), |one| first_replica(one.rest));
+        let batch = Vec::from_iter(replicas.take(count));
+        if batch.is_empty() {
+            break;
+        }
+        for (replica, row) in batch.iter().zip(report.blocks.rows(batch.iter().map(|one| one.id))?)
+        {
+            let Some(row) = attempted(report.take(replica, row))? else { break 'report };
+            rows.push(row as u32);
+            rest = replica.rest;
+        }
     }
     Ok((data.len() - rest.len(), packed(storage.py(), &rows), report.became_safe))
+}
+
+/// A finalized replica, and the part of the report after it.
+struct Replica<'a> {
+    id: i64,
+    length: i64,
+    stamp: i64,
+    rest: &'a [u8],
+}
+
+fn first_replica(mut rest: &[u8]) -> Option<Replica<'_>> {
+    let mut field = || decode_varint(&mut rest).ok();
+    let (zigzag, length, stamp, state) = (field()?, field()?, field()?, field()?);
+    let id = (zigzag >> 1) as i64 ^ -((zigzag & 1) as i64);
+    let replica = Replica { id, length: length as i64, stamp: stamp.try_into().ok()?, rest };
+    // Python handles flags in the upper bits of the length, and of the state.
+    (state == FINALIZED && length >> 48 == 0).then_some(replica)
 }
 
 struct Report<'py> {
@@ -66,20 +95,14 @@ struct Report<'py> {
 }
 
 impl Report<'_> {
-    /// Takes the next replica if it is finalized and equals its complete block, and returns its
-    /// row.
-    fn take(&mut self, input: &mut &[u8]) -> Outcome<Row> {
-        let mut field = || present(decode_varint(input).ok());
-        let (zigzag, length, stamp, state) = (field()?, field()?, field()?, field()?);
-        // Python handles flags in the upper bits of the length, and of the state.
-        require(state == FINALIZED && length >> 48 == 0 && stamp >> 63 == 0)?;
-        let id = (zigzag >> 1) as i64 ^ -((zigzag & 1) as i64);
-        let row = self.blocks.row(id)?;
-        require(self.blocks.stamps.get(row) == stamp as i64)?;
-        require(self.blocks.lengths.get(row) == length as i64)?;
+    /// Takes a replica if it equals its complete block, and returns its row.
+    fn take(&mut self, &Replica { id, length, stamp, .. }: &Replica, row: i32) -> Outcome<Row> {
+        let row = self.blocks.ordinary(row)?;
+        require(self.blocks.stamps.get(row) == stamp)?;
+        require(self.blocks.lengths.get(row) == length)?;
         require(!self.rules.queued.is_truthy()? || !self.rules.queued.contains(id)?)?;
         if !self.blocks.holders(row).any(|holder| holder == self.index) {
-            require(self.rules.may_add && stamp as i64 <= self.rules.stamp_max)?;
+            require(self.rules.may_add && stamp <= self.rules.stamp_max)?;
             self.add(row)?;
         }
         Ok(row)

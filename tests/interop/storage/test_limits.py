@@ -10,7 +10,8 @@ import pytest
 from hdfsd.base import native
 from hdfsd.editlog.ops import TimesOp
 from hdfsd.namespace.state.tree import Namespace
-from tests.interop.hadoop import Hadoop
+from tests.interop.clusters import running_server
+from tests.interop.hadoop import HDFSD, Hadoop
 from tests.interop.image_trees import hadoop_on, loaded, made_name_dir, newest_image
 from tests.support.extreme_calls import EXAMPLES, FIRST_TXID, OldNameNode, image_of
 
@@ -59,3 +60,16 @@ def test_hadoop_loads_what_was_accepted(hadoop: Hadoop, source: str) -> None:
     assert contents(theirs) == contents(ours)
     assert theirs.retained.delegation_tokens == ours.retained.delegation_tokens
     assert theirs.snapshots.counter == ours.snapshots.counter
+
+
+def test_a_checkpoint_after_extreme_commands_of_hadoops_shell(hadoop: Hadoop) -> None:
+    with running_server(hadoop, HDFSD, {}) as cluster:
+        shell = cluster.shell
+        shell.must("dfs", "-touchz", "/f")
+        before = shell.must("dfs", "-stat", "%X %Y", "/f")
+        shell.must("dfs", "-touch", "-t", "19600101:000000", "/f")
+        assert "invalid block size" in shell.run("dfs", "-Ddfs.blocksize=256t", "-touchz", "/g").err
+        cluster.save("nn")
+        cluster.kill("nn")
+        cluster.start("nn")
+        assert shell.must("dfs", "-stat", "%X %Y", "/f") == before

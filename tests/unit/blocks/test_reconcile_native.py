@@ -8,6 +8,7 @@ from typing import Any
 import pytest
 
 from hdfsd.base import native
+from hdfsd.base.containers.sorted_ids import SortedIds
 from hdfsd.base.errors import IOFault
 from hdfsd.base.ids import BlockId
 from hdfsd.blocks import reconcile
@@ -104,3 +105,14 @@ def test_the_extension_takes_a_whole_ordinary_report(
     world.full_report("a", written)
     blocks: BlockMap = world.manager.blocks
     assert blocks.safe_count == world.storage("a").rows.count == BLOCKS
+
+
+def test_sparse_ids_need_no_lookup_in_python(worlds: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+    world, numbers = worlds(active=False), random.Random(0).sample(range(2**33), 300)
+    world.add_node("a", report=False)
+    for number in numbers:
+        world.add_block(number)
+    request = world.report_request("a", [(world.FIRST + one, 100, 1001, 0) for one in numbers])
+    monkeypatch.delattr(SortedIds, "get")
+    list(world.manager.reports.process_report(request, world.now_ms, 0))
+    assert world.manager.blocks.safe_count == len(numbers)

@@ -243,7 +243,7 @@ def relative(image: Parts) -> None:
             r"inode 16387 has an invalid value \(KeyError",
         ),
         (
-            lambda i: setattr(inode(i, 2).file, "modificationTime", 2**63),
+            lambda i: inode(i, 2).file.blocks.add(blockId=9, genStamp=2**63),
             r"inode 16387 has an invalid value \(OverflowError",
         ),
         (
