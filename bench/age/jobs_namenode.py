@@ -12,6 +12,7 @@ from hdfsd.base.ids import Block, BlockId, GenStamp
 from hdfsd.base.paths import ZONE_XATTR
 from hdfsd.base.tokens import DelegationKey, DelegationTokenIdentifier
 from hdfsd.blocks.datanode_totals import node_totals
+from hdfsd.blocks.events import WINDOW_MS
 from hdfsd.blocks.host_lists import HostEntry, HostLists
 from hdfsd.editlog import ops
 from hdfsd.editlog.ops import XATTR_RAW, CacheDirective, CachePool, XAttr
@@ -105,7 +106,8 @@ def _open_files(node: DrivenNameNode) -> Iterator[JobCost]:
     node.add_nodes(*live, *(f"retired{number}" for number in range(retired)))
     node.wait(blocks.settings.dead_after_ms + 1, live)
     list(blocks.tick(node.clock.ms))
-    blocks.events.take(node.clock.ms)
+    for later_ms in (0, WINDOW_MS):  # Otherwise a later job would log these deaths.
+        blocks.events.take(node.clock.ms + later_ms)
     size = f"{len(live):,} live and {retired:,} retired DataNodes"
     yield node.tick("check of DataNodes and blocks", size)
     for one in blocks.datanodes.live():

@@ -7,12 +7,14 @@ from dataclasses import replace
 
 import pytest
 
+from hdfsd.base.errors import SnapshotFault
 from hdfsd.base.ids import Block, BlockId, GenStamp, TxId
 from hdfsd.base.paths import ZONE_XATTR
 from hdfsd.editlog import ops
 from hdfsd.image.load import load
 from hdfsd.image.save import save
 from hdfsd.image.sections import ImageHeader
+from hdfsd.namespace import mutate
 from hdfsd.namespace.apply import apply
 from hdfsd.namespace.checks.permission import Principal
 from hdfsd.namespace.checks.zones import XATTR_RAW, Zone, current_zones
@@ -67,6 +69,15 @@ def block(length: int, number: int = 1) -> Block:
 @pytest.mark.parametrize("work", WORKS)
 def test_a_call_costs_the_same_with_many_snapshots(work: str) -> None:
     assert lines_of(WORKS[work], aged(MANY)) < 1.5 * lines_of(WORKS[work], aged(FEW))
+
+
+def test_a_small_tree_with_a_snapshot_is_protected_among_many_snapshottable_ones() -> None:
+    tree = aged(FEW)
+    tree.mkdir("/above")
+    tree.mkdir("/above/kept")
+    tree.snapshot("/above/kept")
+    with pytest.raises(SnapshotFault, match="/above/kept is snapshottable"):
+        mutate.delete(tree.ns, mutate.RequestInfo(Principal("alice"), 1), "/above", True)
 
 
 def test_the_cost_of_loading_is_proportional_to_the_snapshots() -> None:

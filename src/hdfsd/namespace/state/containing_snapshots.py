@@ -22,6 +22,10 @@ def newest_snapshot(ns: Namespace, row: int, below: int = CURRENT) -> int:
         return NO_SNAPSHOT
     known, directories = ns.snapshots.containing, ns.snapshots.directories
     newest = NO_SNAPSHOT
+    if below == CURRENT and (spans := known.get(row)) is not None:
+        for root, _, end in spans:
+            newest = max(newest, directories[root].snapshots[end - 1].snapshot_id)
+        return newest
     if (own := directories.get(row)) is not None and (end := own.count_below(below)):
         newest = own.snapshots[end - 1].snapshot_id
     for holder in _holders(ns, row):
@@ -29,7 +33,7 @@ def newest_snapshot(ns: Namespace, row: int, below: int = CURRENT) -> int:
             _learn(ns, holder)
         for root, start, end in known[holder]:
             record = directories[root]
-            older = (root, start, min(end, record.count_below(below)))
+            older = (root, start, end if below == CURRENT else min(end, record.count_below(below)))
             if (last := _last_with_child(ns, holder, row, older)) is not None:
                 newest = max(newest, record.snapshots[last].snapshot_id)
     return newest
@@ -86,6 +90,8 @@ def _derive(ns: Namespace, row: int, so_far: Spans) -> Spans:
         for span in ns.snapshots.containing[holder]:
             if (part := _with_child(ns, holder, row, span)) is not None:
                 found.append(part)
+    if len(found) < 2:
+        return tuple(found)
     merged: list[Span] = []
     for root, start, end in sorted(found):
         if merged and merged[-1][0] == root and merged[-1][2] >= start:

@@ -20,6 +20,8 @@ from hdfsd.namespace.state.inode import DIRECTORY, FILE, NO_ROW
 from hdfsd.namespace.state.snapshot import NO_SNAPSHOT, Snapshot, SnapshottableDirectory
 from hdfsd.namespace.state.tree import Namespace
 
+_FEW_ROWS = 8
+"""The number of rows up to which a search from each is quicker than finding a tree's size."""
 UNUSED_AT_ONCE = 16
 """The number of nested deleted directories that are freed together."""
 
@@ -80,7 +82,7 @@ def snapshottable_below(ns: Namespace, row: int) -> Iterator[tuple[int, Snapshot
 def _at_or_below(ns: Namespace, directory: int, rows: Collection[int]) -> list[int]:
     """Returns those of `rows` that are in a directory's tree, by ascending inode id. It walks the
     tree if that is smaller than `rows`."""
-    if len(rows) > 1 and usage.below(ns, directory).inodes < len(rows):
+    if len(rows) > _FEW_ROWS and usage.below(ns, directory).inodes < len(rows):
         found = filter(rows.__contains__, ns.subtree(directory))
     else:
         found = filter(ns.is_current, filter(ns.search_for((directory,)).covers, rows))
