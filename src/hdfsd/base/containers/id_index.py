@@ -30,6 +30,8 @@ class IdIndex:
         self._used_min = 1 << (page_bits - THIN_BITS)
         self._filling: int | None = None
         """The number of the page that was created last. It stays even while it is thin."""
+        self._emptying: int | None = None
+        """The thin page of the latest deletion. It stays too, because a deleted tree empties it."""
         self._missed = (0, 0)
         """The missing page of the latest ids that `put` has scattered, and their number."""
         self.tables = self.pages, page_bits, empty, self.scattered.firsts, self.scattered.chunks
@@ -60,8 +62,7 @@ class IdIndex:
         page = self.pages.get(number)
         if page is None:
             former, self._filling = self._filling, number
-            if former in self._used and self._used[former] < self._used_min:
-                self._dissolve(former)
+            self._dissolve_if_thin(former)
             page = self.pages[number] = self._empty_page[:]
             self._used[number] = 0
         self._used[number] += added
@@ -76,7 +77,14 @@ class IdIndex:
             return
         page[slot] = self._empty
         used = self._used[number] = self._used[number] - 1
-        if used < self._used_min and (number != self._filling or not used):
+        if not used:
+            self._dissolve(number)
+        elif used < self._used_min and number != self._emptying:
+            former, self._emptying = self._emptying, number
+            self._dissolve_if_thin(former)
+
+    def _dissolve_if_thin(self, number: int | None) -> None:
+        if number in self._used and number != self._filling and self._used[number] < self._used_min:
             self._dissolve(number)
 
     def _dissolve(self, number: int) -> None:

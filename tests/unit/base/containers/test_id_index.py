@@ -67,6 +67,15 @@ def test_only_long_runs_of_ids_get_pages() -> None:
     assert [page.count(1) for page in index.pages.values()] == [993, 1024]
 
 
+def test_deletions_in_order_scatter_no_ids() -> None:
+    index, keys = IdIndex(5, -1), range(FIRST, FIRST + 128)
+    load(index, 5, keys)
+    for key in keys:
+        index.delete(key)
+        assert not index.scattered.chunks
+    assert not index.pages
+
+
 def from_an_image(index: IdIndex) -> None:
     load(index, 10, range(FIRST, FIRST + 1000 * KEPT, 1000))
 
