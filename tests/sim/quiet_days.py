@@ -160,6 +160,8 @@ class QuietCluster:
             await self._change(proxy)
             await asyncio.sleep(HOUR_S)
         self._drop_records()
+        allocations = sys.getallocatedblocks()
+        await asyncio.sleep(30)  # A purge may be running, with all names in memory.
         stored = [
             one.platter.directory(_current(name)).entries for name, one in cluster.machines.items()
         ]
@@ -167,7 +169,7 @@ class QuietCluster:
             segments=max(sum(name.startswith("edits") for name in names) for names in stored),
             images=max(sum(bool(files.parse_image(name)) for name in names) for names in stored),
             tasks=sum(len(lane.tasks) for lane in loop.lanes),
-            allocations=sys.getallocatedblocks(),
+            allocations=min(allocations, sys.getallocatedblocks()),
             callbacks=loop._steps - steps,
             listed_names=self._work["list"],
             manifest_rows=self._work["manifest"],
