@@ -22,6 +22,9 @@ from hdfsd.wire.messages import inotify
 READ_TXNS = 5000
 STEP_TXNS = 500
 """The number of transactions that are translated without yielding to the event loop."""
+READS_MAX = 100
+"""The number of reads after which an answer ends, because each old segment needs its own read. An
+answer without events goes on: Hadoop's client doubles its pause after every empty one."""
 IDLE_S = 60
 """Without calls for this long, the connections to the journal are closed."""
 NONE_READ = -1
@@ -86,8 +89,9 @@ class EventReader:
     async def _fill(
         self, answer: inotify.EventsListProto, next_txid: TxId, durable_txid: TxId
     ) -> None:
-        events = 0
-        while next_txid <= durable_txid:
+        events = reads = 0
+        while next_txid <= durable_txid and (reads < READS_MAX or not events):
+            reads += 1
             chunk = await self._chunk_with(next_txid, durable_txid)
             if chunk is None:
                 return

@@ -9,7 +9,7 @@ import pytest
 from hdfsd.base.errors import QuorumLost
 from hdfsd.base.ids import TxId
 from hdfsd.editlog.ops import ConcatDeleteOp, DeleteOp, SetQuotaOp, StartLogSegmentOp
-from hdfsd.namenode.edits.inotify_reader import EventReader
+from hdfsd.namenode.edits.inotify_reader import READS_MAX, EventReader
 from hdfsd.ports.journal import SegmentInfo
 from hdfsd.wire.messages import inotify
 from tests.support.fakes.memory_journal import JournalContent, MemoryJournal
@@ -71,6 +71,15 @@ def test_an_answer_has_a_limited_number_of_events() -> None:
         (6, 8, 9, [(6, 1), (7, 1), (8, 1)]),
         (9, 9, 9, [(9, 1)]),
     ]
+
+
+@pytest.mark.parametrize(("quiet_txns", "last_txid"), [(0, READS_MAX), (150, 151)])
+def test_an_answer_with_an_event_does_not_read_all_small_segments(
+    quiet_txns: int, last_txid: int, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("hdfsd.namenode.edits.inotify_reader.READ_TXNS", 1)
+    content = filled(*[StartLogSegmentOp()] * quiet_txns, *DELETES * 50)
+    assert asyncio.run(reader(content).read(TxId(1))).lastTxid == last_txid
 
 
 def test_only_durable_edits_are_read() -> None:
