@@ -63,7 +63,7 @@ def write_history(history: History, cluster: Path, shared: Path | None = None) -
         claim = shared / "current/hdfsd-writer"
         claim.write_text(re.sub(r"^\d+", str(history.epochs), claim.read_text()))
     write_images(history.namespace(time.time_ns() // 10**6), history.image_txids, names)
-    _write_segments(history, names, journals)
+    _write_segments(history, [*names, *journals])
     for finalized in directories("datanode", "current/BP-*/current/finalized"):
         write_replicas(finalized, map(history.block, range(history.files)), CONTENT)
         if history.has_all_subdirectories:
@@ -105,16 +105,14 @@ def write_replicas(finalized: Path, blocks: Iterable[Block], data: bytes) -> Non
             os.link(first_meta, meta)
 
 
-def _write_segments(history: History, names: Sequence[Path], journals: Sequence[Path]) -> None:
-    """Gives the journals all segments, and each NameNode those of the epochs in which it wrote."""
-    _delete([*names, *journals], "edits_*")
-    segments = list(history.segments())
-    for number, (first, last, edits) in enumerate(segments):
-        epoch = number * history.epochs // len(segments)
-        own = names[epoch % len(names)] / files.finalized_name(first, last)
-        own.write_bytes(segment.header() + edits)
-        for journal in journals:
-            os.link(own, f"{journal}/{own.name}")
+def _write_segments(history: History, directories: Sequence[Path]) -> None:
+    _delete(directories, "edits_*")
+    for first, last, edits in history.segments():
+        name = files.finalized_name(first, last)
+        original, *copies = (f"{directory}/{name}" for directory in directories)
+        Path(original).write_bytes(segment.header() + edits)
+        for copy in copies:
+            os.link(original, copy)
 
 
 def _delete(directories: Iterable[Path], pattern: str) -> None:
