@@ -90,6 +90,7 @@ help:
 	@echo "make bench-check    the same, and fail if a ratio is worse than in the last full run"
 	@echo "make bench-outages  how long applications stand still when a machine fails (needs root)"
 	@echo "make bench-slopes   costs from 10,000 to 10 M files, and up to 2,000 connections"
+	@echo "make bench-age      a cluster of ten years against a new one, and all periodic jobs"
 	@echo "make bench-journal  compare only the JournalNodes, with the same writers"
 	@echo "make bench-NAME     one program of bench/experiments, such as bench-heavy-calls"
 	@echo "make docs     write the generated pages under docs/"
@@ -338,7 +339,7 @@ bench bench-outages bench-repairs bench-slopes bench-journal $(EXPERIMENTS): $(B
 bench-copies: $(RCLONE) $(HADOOP)/distcp/.complete
 
 FURTHER_TABLES := $(addprefix bench-,journal serial-reads large-blocks datanode-start large-pair slopes \
-  copies mirror-lag outages)
+  copies mirror-lag outages age)
 
 bench:
 	@scripts/need /usr/lib/$$(uname -m)-linux-gnu/libisal.so.2 libisal2 "Hadoop's native coder"

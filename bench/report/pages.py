@@ -12,6 +12,7 @@ from bench.report.machine_facts import ROOT, brief_facts, is_plain_installation
 
 BENCHMARKS = ROOT / "docs/reference/benchmarks.md"
 SCALE = ROOT / "docs/reference/scale.md"
+JOBS = ROOT / "docs/reference/jobs.md"
 
 
 def require_plain_installation(page: Path) -> None:
