@@ -206,6 +206,9 @@ class Reconciler:
         # prove that the block is known. For an unknown block, the id decides.
         if row != NO_ROW or is_legacy(block, self.legacy_limit):
             return False
+        # An append hides that an old block's id is random, so the highest id may be far too high.
+        if self.legacy_limit and block.gen_stamp == self.gen_stamp_seen:
+            return True
         if block.block_id < 0:
             return group_id(block.block_id) > self.group_id_seen
         return block.block_id > self.block_id_seen

@@ -251,6 +251,18 @@ def test_a_random_id_does_not_make_later_blocks_known(standby):
     assert standby.holders(ahead) == ["a"]
 
 
+def test_an_appended_block_with_a_random_id_does_not_doom_new_replicas(standby):
+    standby.manager.edits.set_legacy_limit(GenStamp(1001))
+    standby.add_block(2**60, stamp=1001)
+    standby.manager.edits.update_gen_stamp(1002)
+    ahead = standby.block(1, stamp=1002)
+    standby.received("a", ahead)
+    standby.add_block(1, stamp=1002)
+    standby.activate()
+    standby.full_report("a", [ahead])
+    assert standby.holders(ahead) == ["a"]
+
+
 def test_a_longer_finalized_replica_waits_for_the_close(standby):
     what = standby.add_block(1, stamp=1002, length=0, open_=True)
     standby.manager.edits.update_block(16387, what, standby.block(1, 50, 1002), True)
