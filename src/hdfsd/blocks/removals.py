@@ -32,7 +32,7 @@ CONFIRMATION_HEARTBEATS = 20
 WRITER_GRACE_MS = 60_000
 """How long the writer of a deleted file may continue its block, even with short heartbeats."""
 COMMANDS_MAX = 3
-"""How often one deletion is ordered. A DataNode that lacks the replica never confirms it."""
+"""The most commands for one deletion, because a DataNode without the replica never confirms it."""
 
 
 class DeletionDecision(Enum):
@@ -324,7 +324,8 @@ class Removals:
         return taken
 
     def _repeat_unconfirmed(self, node: DataNode) -> list[Block]:
-        """Returns the deletions whose commands may have been lost, if they are still safe."""
+        """Returns the deletions whose commands may have been lost, if they are still safe, and
+        those of `delete_unfinished` whose writers have had their time."""
         settings, now_ms, repeated = self._settings, self._datanodes.now_ms, []
         before_ms = now_ms - CONFIRMATION_HEARTBEATS * settings.heartbeat_interval_ms
         overdue = node.invalidate.take_overdue(before_ms, settings.invalidate_limit)
@@ -332,7 +333,8 @@ class Removals:
             block = Block(block_id, *deletion[:2])
             row = self._blocks.replica_row(block_id)
             good = None if row == NO_ROW else self._good_replica(row, node, block.gen_stamp)
-            # A site's own time-out for surplus replicas applies instead (LateDeletions).
+            # A good replica is skipped if it is no longer surplus, or if LateDeletions repeats its
+            # deletion after the time-out that the site has configured.
             if good and (
                 self._excess.on_added or good.index not in self._excess.storages(block_id)
             ):

@@ -312,7 +312,7 @@ def write_blocks_compact(value: tuple[Block, ...]) -> bytes:
     out = [write_vlong(len(value))]
     num_bytes = gen_stamp = 0
     for block in value:
-        # Only the id is stored whole, but all three numbers must have 64 bits.
+        # Packing all three numbers checks that each fits into 64 bits. Only the id is kept.
         out.append(_PACKED_BLOCK.pack(block.block_id, block.num_bytes, block.gen_stamp)[:8])
         out.append(write_vlong(block.num_bytes - num_bytes))
         out.append(write_vlong(block.gen_stamp - gen_stamp))

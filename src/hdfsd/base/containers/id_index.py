@@ -15,7 +15,7 @@ from hdfsd.base.containers.sorted_ids import SortedIds
 THIN_BITS = 3
 """A page is thin when less than an eighth of it is used. So an id costs at most 32 bytes."""
 _MISSES_MAX = 32
-"""The number of ids in a row that must ask for a page before it is created."""
+"""The number of successive additions to the range of a missing page after which it is created."""
 _ID_END = 1 << 63
 
 

@@ -213,7 +213,8 @@ class BlockEdits:
 
     def _delete_replicas(self, row: int) -> None:
         """Orders the deletion of all known replicas of a block, also unfinished and outdated ones
-        (P22). Of several records about one DataNode, the last one applies."""
+        (P22). A queue keeps only the last generation stamp for each block, so the most recent
+        information about a replica is used last."""
         block, removals = self._blocks.block(row), self._redundancy.removals
         if (construction := self._blocks.open.get(row)) is not None:
             for written in (*construction.outdated, *construction.replicas):

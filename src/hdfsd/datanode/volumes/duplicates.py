@@ -115,10 +115,11 @@ class DuplicateCleaner:
             self._replicas.forget_duplicate(copy)
             removed = self._replicas.remove_copy(copy)
         delete_files(removed)
-        log.info("deleted the duplicate %s on %s", copy.describe(), copy.storage_id)
+        log.info("deleted the duplicate %s", copy.describe())
 
     def _adopt(self, copy: Replica, replica: Replica | None, found: Replica | None) -> None:
-        """Uses the copy instead of `replica`, whose verified state is `found`."""
+        """Verifies the copy, and uses it instead of `replica` if it is still the better one.
+        `found` is `replica` with any damage that the caller has found in it."""
         replicas, new = self._replicas, self._verified(copy)
         exists = all(map(os.path.exists, replicas.volume_of(copy).paths_of(copy)))
         with replicas.lock:
@@ -140,4 +141,4 @@ class DuplicateCleaner:
             self._listener.replica_changed(change)
             if new.corrupt and is_final:
                 self._listener.replica_corrupt(new.block, new.storage_id, new.corrupt)
-        log.warning("the duplicate %s on %s is now in use", new.describe(), new.storage_id)
+        log.warning("the duplicate %s is now in use", new.describe())
