@@ -4,6 +4,9 @@ from __future__ import annotations
 
 import pytest
 
+from hdfsd.blocks.blockmap import CorruptReason
+from hdfsd.datanode.namenodes.messages import incremental_report
+from hdfsd.datanode.replicas.block_change import BlockChange, BlockStatus
 from hdfsd.wire.messages import datanode
 
 OVERDUE_MS = 61_000
@@ -68,6 +71,17 @@ def test_a_replica_that_an_append_leaves_out_is_deleted(world):
     world.received("a", new)
     world.tick()
     assert world.commanded_deletions("b") == [old.block_id]
+
+
+def test_a_good_duplicate_does_not_inherit_the_mark_of_a_corrupt_replica(world):
+    world.add_node("a", storages=2)
+    world.received("a", what := world.add_block())
+    row = world.manager.blocks.row(what.block_id)
+    world.manager.redundancy.mark_corrupt(row, world.storage("a"), what, CorruptReason.REPORTED)
+    change = BlockChange("a-s1", BlockStatus.RECEIVED, what, was_corrupt=True, moved_from="a-s0")
+    report = incremental_report(world.registrations["a"], "", [change], {"a-s1": "DISK"})
+    world.manager.reports.received_and_deleted(report, world.now_ms)
+    assert (world.counts(what).live, world.counts(what).corrupt) == (1, 0)
 
 
 def test_an_unconfirmed_deletion_is_ordered_three_times(world):

@@ -222,6 +222,7 @@ class Actor:
         self._pending.add(change)
         if change.was_corrupt:
             self._corrupt.pop((change.storage_id, change.block), None)
+            self._corrupt.pop((change.moved_from, change.block), None)
 
     def replica_corrupt(self, block: Block, storage_id: str) -> None:
         """Queues a corrupt replica to be reported."""

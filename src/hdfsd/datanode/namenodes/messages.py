@@ -184,6 +184,8 @@ def incremental_report(
             part = request.blocks.add(storageUuid=change.storage_id, storage=storage)
             parts[change.storage_id] = part
         if change.was_corrupt:
+            if change.moved_from:  # The NameNode must first move its record to this storage.
+                part.blocks.add(block=block_message(change.block), status=int(change.status))
             # A NameNode drops its mark of a corrupt replica only together with the replica
             # (BlockManager.removeStoredBlock).
             part.blocks.add(block=block_message(change.block), status=int(BlockStatus.DELETED))

@@ -34,7 +34,7 @@ class BlockChange:
     block: Block
     delete_hint: str = ""
     was_corrupt: bool = False
-    """Whether the replica was reported as corrupt before but has turned out to be good."""
+    """Whether the replica may have been reported as corrupt before, but is known to be good now."""
     moved_from: str = ""
     """The storage of the same DataNode that had the replica before, if any."""
 

@@ -137,7 +137,8 @@ class DuplicateCleaner:
             change = BlockChange.of(new, status)
             if found is not None:
                 replicas.add_duplicate(found)
-                change = replace(change, moved_from=found.storage_id)
+                is_repaired = is_final and bool(found.corrupt) and not new.corrupt
+                change = replace(change, moved_from=found.storage_id, was_corrupt=is_repaired)
             self._listener.replica_changed(change)
             if new.corrupt and is_final:
                 self._listener.replica_corrupt(new.block, new.storage_id, new.corrupt)

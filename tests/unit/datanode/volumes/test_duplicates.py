@@ -61,6 +61,7 @@ def test_a_duplicate_replaces_a_replica_with_unnoticed_damage(node: Any) -> None
     load_and_resolve(node)
     assert list(node.root.rglob(f"blk_{ID}")) == [good]
     node.listener.wait_for(BlockStatus.RECEIVED, ID)
+    assert node.listener.changes[-1].was_corrupt
 
 
 @pytest.mark.parametrize("directory", ["rbw", FINALIZED])
