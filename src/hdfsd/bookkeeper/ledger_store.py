@@ -28,6 +28,8 @@ from hdfsd.storage.long_lists import select
 
 log = logging.getLogger(__name__)
 
+READS_AT_ONCE = 256
+"""The number of znodes that are requested together. Thousands would time out in the queue."""
 ATTEMPTS = 10
 """How often a change is tried while others change the same znodes."""
 FACTORY = "org.apache.bookkeeper.meta.HierarchicalLedgerManagerFactory"
@@ -232,9 +234,10 @@ class LedgerStore:
     async def _named(self, names: Sequence[str]) -> list[Segment]:
         found = {name: self._closed[name] for name in names if name in self._closed}
         new = [name for name in names if name not in found]
-        for name, segment in zip(new, await asyncio.gather(*map(self._segment, new)), strict=True):
-            if segment is not None:
-                found[name] = segment
+        for start in range(0, len(new), READS_AT_ONCE):
+            some = new[start : start + READS_AT_ONCE]
+            read = await asyncio.gather(*map(self._segment, some))
+            found |= {name: one for name, one in zip(some, read, strict=True) if one is not None}
         self._closed = {name: known for name, known in found.items() if known.last_txid is not None}
         return sorted(found.values(), key=lambda segment: segment.first_txid)
 

@@ -64,7 +64,7 @@ def test_the_pages(old_cluster: MiniCluster, page: Any) -> None:
             with urlopen(f"{daemon.http_url}/{path}", timeout=PATIENCE_S) as reply:
                 assert reply.read()
     for tab, text in (
-        ("overview", "The cluster is healthy"),
+        ("overview", "none missing"),
         ("datanode", "127.77.0.1"),
         ("snapshot", "/data/d0"),
     ):
