@@ -95,6 +95,8 @@ class EventReader:
             chunk = await self._chunk_with(next_txid, durable_txid)
             if chunk is None:
                 return
+            if chunk.first_txid > next_txid and answer.firstTxid != NONE_READ:
+                return  # A client notices a gap only at the start of an answer.
             next_txid = TxId(max(next_txid, chunk.first_txid))
             if answer.firstTxid == NONE_READ:
                 answer.firstTxid = next_txid
@@ -120,18 +122,23 @@ class EventReader:
         if chunk is None or not chunk.first_txid <= txid <= chunk.last_txid:
             if self._source is None:
                 self._source = self._open_source()
-            try:
-                chunk = await self._source.edits(txid, READ_TXNS)
-            except (CorruptData, QuorumLost) as error:
-                known = error.next_txid if isinstance(error, EditsGone) else None
-                first_txid = known or await self._first_left(self._source, txid, durable_txid)
-                if first_txid == txid:
-                    raise
-                chunk = await self._source.edits(first_txid, READ_TXNS)
+            chunk = await self._oldest_from(self._source, txid, durable_txid)
             if not chunk.count:
                 return None
             self._chunk = chunk
         return chunk
+
+    async def _oldest_from(self, source: EditsSource, txid: TxId, durable_txid: TxId) -> EditsChunk:
+        """Skips deleted transactions, also those that a running purge deletes meanwhile."""
+        while True:
+            try:
+                return await source.edits(txid, READ_TXNS)
+            except (CorruptData, QuorumLost) as error:
+                known = error.next_txid if isinstance(error, EditsGone) else None
+                first_txid = known or await self._first_left(source, txid, durable_txid)
+                if first_txid <= txid:
+                    raise
+                txid = first_txid
 
     async def _first_left(self, source: EditsSource, txid: TxId, durable_txid: TxId) -> TxId:
         """Returns the first transaction from `txid` on that is in a segment. Old segments are

@@ -10,7 +10,8 @@ from hdfsd.base.errors import QuorumLost
 from hdfsd.base.ids import TxId
 from hdfsd.editlog.ops import ConcatDeleteOp, DeleteOp, SetQuotaOp, StartLogSegmentOp
 from hdfsd.namenode.edits.inotify_reader import READS_MAX, EventReader
-from hdfsd.ports.journal import SegmentInfo
+from hdfsd.ports.journal import EditsChunk, SegmentInfo
+from hdfsd.ports.journal_content import EditsGone
 from hdfsd.wire.messages import inotify
 from tests.support.fakes.memory_journal import JournalContent, MemoryJournal
 
@@ -96,6 +97,20 @@ def test_deleted_edits_are_skipped(first_left: int) -> None:
     content.frames = {txid: f for txid, f in content.frames.items() if txid >= first_left}
     answer = asyncio.run(reader(content).read(TxId(1)))
     assert (answer.firstTxid, answer.lastTxid) == (first_left, 8)
+
+
+def test_a_purge_that_overtakes_the_reader_shows_as_a_gap() -> None:
+    content = filled(*DELETES)
+
+    class Purged(StrictJournal):
+        async def edits(self, since_txid: TxId, max_txns: int = 5000) -> EditsChunk:
+            if since_txid in (3, 4):
+                raise EditsGone("the journal", "it was purged", TxId(since_txid + 1))
+            return await super().edits(since_txid, 1)
+
+    for since_txid, expected in ((1, (1, 2)), (3, (5, 8))):
+        events = EventReader(lambda: Purged(content), 1000, lambda: content.newest)
+        assert summary(asyncio.run(events.read(TxId(since_txid))))[:2] == expected
 
 
 def test_an_unreadable_journal_is_an_error() -> None:
