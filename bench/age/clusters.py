@@ -92,7 +92,9 @@ def _writes(clusters: Sequence[Cluster], seconds: float) -> Iterator[Comparison]
     with ThreadPoolExecutor(len(clusters)) as pool:
         times = list(pool.map(times_ms, clusters))
     what = f"… writing a small file, 99th percentile of {seconds / 60:g} minutes, ms"
-    yield Comparison(what, *(quantiles(one, n=100, method="inclusive")[-1] for one in times), TARGET)
+    yield Comparison(
+        what, *(quantiles(one, n=100, method="inclusive")[-1] for one in times), TARGET
+    )
     yield Comparison("… the slowest of those writes, ms", *map(max, times))
 
 

@@ -15,6 +15,7 @@ import pytest
 
 from bench import journal, outages, run, slopes
 from bench.experiments import (
+    age,
     copies,
     datanode_start,
     large_blocks,
@@ -183,8 +184,9 @@ def test_each_generated_part_of_the_pages_has_exactly_one_writer(tmp_path: Path)
             *(part for name in run.TABLES for part in run.page_parts(name, FULL, *both)),
             *(one.PART for one in (journal, outages, copies, mirror_lag)),
         ],
+        pages.JOBS: [age.JOBS_PART],
         pages.SCALE: [
-            *(one.PART for one in (datanode_start, large_blocks, large_pair, serial_reads)),
+            *(one.PART for one in (age, datanode_start, large_blocks, large_pair, serial_reads)),
             *(name for names in slopes.PAGE_TABLES.values() for name in names),
         ],
     }

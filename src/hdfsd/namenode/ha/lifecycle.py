@@ -539,13 +539,13 @@ class Lifecycle:
     def _check_length(self, committer: Committer) -> None:
         """Rolls the edit log when neither a standby nor a checkpoint has done so for many
         transactions."""
-        limits, last_ms = self._settings.auto_roll, self._length_checked_ms
+        auto_roll, last_ms = self._settings.auto_roll, self._length_checked_ms
         now_ms = self._clock.now_ms()
-        if limits is None or last_ms is None or now_ms - last_ms < limits.check_interval_ms:
+        if auto_roll is None or last_ms is None or now_ms - last_ms < auto_roll.check_interval_ms:
             return
         self._length_checked_ms = now_ms
         count = committer.last_txid - committer.segment_first_txid + 1
-        if committer.may_end_segment and count > limits.segment_txns_max:
+        if committer.may_end_segment and count > auto_roll.segment_txns_max:
             log.info("rolling the edit log: its open segment has %d transactions", count)
             self._length_checked_ms = None
             self._tasks.start("auto roll", self._roll_long_segment())
