@@ -14,7 +14,7 @@ class JobCost:
     job: str
     """The daemon and its job, such as "JournalNode: sync with its peers"."""
     size: str
-    """What the job was measured with, such as "100,000 segments"."""
+    """This text names the size of the input, such as "100,000 segments"."""
     round_time: float
     longest_hold: float
     """The longest time for which the daemon's event loop could do nothing else."""

@@ -59,7 +59,7 @@ PERIODS = {
 
 @dataclass(frozen=True)
 class Day:
-    """What a cluster holds at the end of a day, and what it has done during the day."""
+    """This record counts what a cluster holds after a day, and the work of that day."""
 
     segments: int
     """The number of segments in the fullest directory; `images` is counted likewise."""

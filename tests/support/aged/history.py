@@ -18,7 +18,7 @@ CONTENT = b"ten years\n"
 DIRECTORIES = 100
 SEGMENT_EDITS = 4
 SEGMENTS_PER_CHECKPOINT = 30
-"""By default, the log is rolled every two minutes, and an image is saved every hour."""
+"""A standby rolls the log every two minutes by default, and saves an image every hour."""
 RECENT_SEGMENTS = SEGMENTS_PER_CHECKPOINT * 3 // 2
 """The segments after the older image. The newer image is half an hour old."""
 NUMBERS_LEFT = 3

@@ -60,7 +60,7 @@ class SnapshottableDirectory:
     snapshots: list[Snapshot] = field(default_factory=list)
     """The snapshots, oldest first. Only the methods of this class change them."""
     by_name: list[Snapshot] = field(init=False, repr=False, compare=False)
-    """The same snapshots, sorted by name."""
+    """This list holds the same snapshots, sorted by name."""
 
     def __post_init__(self) -> None:
         self.by_name = sorted(self.snapshots, key=Snapshot.name_key)
