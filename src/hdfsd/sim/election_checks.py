@@ -11,7 +11,8 @@ An operator who forces a NameNode to be active bypasses F2 and F3, so they are n
 mix includes that. Both checks ignore a NameNode that began to become active when its controller did
 not hold the lock: as in Hadoop, a request to become active may be executed late, after another
 connection asked the NameNode to be standby. No breadcrumb names it then; the epoch of the next
-writer fences it.
+writer fences it. Such a request may also arrive when its controller has won the lock again, so each
+breadcrumb excuses one epoch.
 """
 
 from __future__ import annotations
@@ -40,11 +41,14 @@ class ElectionChecker:
         self._rightful: dict[str, bool] = {}
         """Whether each NameNode's controller has held the lock since the NameNode began to become
         active."""
+        self._awaited: set[str] = set()
+        """The NameNodes that have got no epoch since their controller wrote its last breadcrumb."""
         cluster.locks.on_claim = self._claimed
         cluster.checker.on_new_writer = self._epoch_granted
         cluster.on_image = self._wrote_image
 
     def _claimed(self, claim: Claim) -> None:
+        self._awaited.add(claim.machine)
         if not claim.holds_lock:
             self._report_violation("F1", f"{claim.machine} writes its breadcrumb without the lock")
         if not self._fencing_kills or self._forced:
@@ -69,11 +73,15 @@ class ElectionChecker:
         takes_ms = cluster.machines[name].clock.now_ms() - began_ms
         held_ms = (cluster.world.loop.time() - cluster.locks.held_since_s) * 1000
         self._rightful[name] = cluster.locks.holding_machine == name and takes_ms <= held_ms + 1
+        was_awaited = name in self._awaited
+        self._awaited.discard(name)
         if self._forced or not self._rightful[name]:
             return
         crumb = cluster.locks.breadcrumb
         named = decode(crumb.data, "the breadcrumb").namenodeId if crumb else "nobody"
-        if named != name:
+        if named != name and was_awaited:
+            self._rightful[name] = False
+        elif named != name:
             self._report_violation(
                 "F3", f"{name} has a new epoch, and the breadcrumb names {named}"
             )
