@@ -172,6 +172,8 @@ def test_backup_and_restore(old_cluster: MiniCluster, journal: str, tmp_path: Pa
     for daemon in lost:
         shutil.rmtree(daemon.dirs[0])
         run_on(old_cluster, daemon.id, "backup", "restore", *backup, "--role", daemon.role, "--yes")
+    if journal == "file":
+        shutil.rmtree(old_cluster.directory.parent / "edits/current")
     if journal != "qjournal":
         run_on(old_cluster, "nn1", "namenode", "-initializeSharedEdits", "-force")
     old_cluster.up()
