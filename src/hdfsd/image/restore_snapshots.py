@@ -194,6 +194,8 @@ class SnapshotRestorer:
             copy = snapshot_copies.copy_identity(ns, member)
             inode_records.fill(ns, copy, record)
             self._restore_children(row, member, diff, newer=newer, copy=copy)
+            if member in found:
+                ns.children.share_if_equal(copy, newer)
             newer = copy
             if (quotas := inode_records.quotas_of(record)).is_any:
                 ns.snapshots.copied_quotas[copy] = quotas

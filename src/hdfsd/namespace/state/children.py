@@ -160,6 +160,11 @@ class Children:
             self._beyond_ascii.add(to)
         self._seen_directory = NO_ROW
 
+    def share_if_equal(self, copy: int, neighbour: int) -> None:
+        """Lets two successive snapshot copies of a directory use one list, if theirs are equal."""
+        if (rows := self.rows.get(neighbour)) is not None and rows == self.rows.get(copy):
+            self.rows[copy] = rows
+
     def copy_changed(self, directory: int, to: int, changes: Mapping[bytes, int]) -> None:
         """Works like `copy`, but gives each name in `changes` that row, or none for NO_ROW."""
         old, new, done = self.rows.get(directory, array("i")), array("i"), 0

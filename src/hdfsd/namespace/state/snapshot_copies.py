@@ -22,6 +22,8 @@ def copy_inode(ns: Namespace, row: int) -> int:
             _limit_last_block(ns, row, copy)
     elif kind == DIRECTORY:
         ns.children.copy(row, copy)
+        if versions := ns.snapshots.versions.get(row):
+            ns.children.share_if_equal(copy, versions[-1][1])
         if row in ns.directory_policies:
             ns.directory_policies[copy] = ns.directory_policies[row]
         if row in ns.directory_ec_policies:

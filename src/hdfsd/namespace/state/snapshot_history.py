@@ -271,7 +271,8 @@ def _replace_child(ns: Namespace, directory: int, row: int, deleted_row: int) ->
     name = ns.names[row]
     for _, copy in reversed(ns.snapshots.versions.get(directory, ())):
         rows, at = ns.children.rows.get(copy), ns.children.index_from(copy, name)
-        if rows is None or at == len(rows) or rows[at] != row:
+        # A list that is shared with the newer version has the deleted row already.
+        if rows is None or at == len(rows) or rows[at] not in (row, deleted_row):
             return  # This version and all older ones were made before the row was linked.
         rows[at] = deleted_row
 
