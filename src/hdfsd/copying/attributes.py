@@ -3,26 +3,37 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from typing import TYPE_CHECKING
 
-from hdfsd.base.errors import FileNotFound
+from hdfsd.base.errors import FileNotFound, HdfsdError
 from hdfsd.base.paths import ZONE_XATTR
 from hdfsd.client.new_file import FLAGS, NewFile
 from hdfsd.client.xattr_texts import xattr_name
 from hdfsd.copying.handles import ClusterHandle, Handle, HdfsHandle, ShellHandle, plain_file
-from hdfsd.copying.places import Place
-from hdfsd.copying.rules import Kept, Rules
+from hdfsd.copying.rules import Kept, Rules, attributes_to_set
 from hdfsd.fs.filesystem_types import FileStatus
 from hdfsd.fs.zones import plain_zone
 from hdfsd.wire.messages import erasure_coding, xattr
 
+if TYPE_CHECKING:
+    from hdfsd.copying.places import Place  # The import would slow down the shell.
 
-class Attributes:
+
+class HandleAttributes:
     """The attributes that one file or directory passes on to its copy. One thread uses it."""
 
-    def __init__(self, rules: Rules, source: Place, status: FileStatus, target: Place) -> None:
-        self._rules, self._status, self._is_raw = rules, status, source.is_raw
-        self._umask = target.clients.filesystems.settings.umask
-        self._source, self._target = source.handle, target.handle
+    def __init__(
+        self,
+        rules: Rules,
+        source: Handle,
+        status: FileStatus,
+        target: Handle,
+        *,
+        is_raw: bool = False,
+        umask: int = 0o077,
+    ) -> None:
+        self._rules, self._status, self._is_raw, self._umask = rules, status, is_raw, umask
+        self._source, self._target = source, target
         self._kept = rules.kept.intersection(self._source.supported, self._target.supported)
         if Kept.ACL in self._kept:
             self._kept |= {Kept.MODE}
@@ -63,38 +74,47 @@ class Attributes:
 
     def apply(self, present: FileStatus | None = None) -> None:
         """Sets the attributes that differ. `present` is the target's status, if it is known."""
-        target, status, kept = self._target, self._status, self._kept
         if self._lacks_xattrs:
             self._copy_xattrs()
-        if not kept or not isinstance(target, ShellHandle):
-            return
-        files, path, present = target.filesystem, target.path, present or self._present()
-        is_replicated = not (status.is_directory or status.erasure_coding or present.erasure_coding)
-        if Kept.REPLICATION in kept and is_replicated and present.replication != status.replication:
+        if self._kept:
+            self._set(self._kept, present or self._present())
+
+    def impose(self) -> None:
+        """Sets the attributes without a look at the target, as Hadoop's shell does. Raises
+        HdfsdError for an attribute that the target can't store."""
+        self._set(self._rules.kept, None)
+        for one in xattrs_of(self._source).values() if Kept.XATTRS in self._rules.kept else ():
+            if one.namespace != xattr.XAttrProto.RAW:
+                _in_cluster(self._target).attributes.set_xattr(self._target.path, one)
+
+    def _set(self, kept: frozenset[Kept], present: FileStatus | None) -> None:
+        assert isinstance(self._target, ShellHandle), "no other handle supports attributes"
+        files, path, status = self._target.filesystem, self._target.path, self._status
+        due = attributes_to_set(kept, status, present)
+        if Kept.REPLICATION in due:
             files.set_replication(path, status.replication)
         # The times come before the mode, which may take away the permission to set them.
-        if Kept.TIMES in kept and present.modified_ms != status.modified_ms:
+        if Kept.TIMES in due:
             files.set_times(path, status.modified_ms, status.accessed_ms)
-        has_acls = Kept.ACL in kept and (status.has_acl or present.has_acl)
-        if has_acls:
-            self._copy_acl(present)
-        if Kept.MODE in kept and (has_acls or present.mode != status.mode):
-            files.set_mode(path, status.mode)
-        owner = status.owner if Kept.OWNER in kept and present.owner != status.owner else None
-        group = status.group if Kept.GROUP in kept and present.group != status.group else None
+        owner = status.owner if Kept.OWNER in due else None
+        group = status.group if Kept.GROUP in due else None
         if owner or group:
             files.set_owner(path, owner, group)
+        if Kept.MODE in due:
+            files.set_mode(path, status.mode)
+        if Kept.ACL in due:
+            self._copy_acl(present)
 
     def _present(self) -> FileStatus:
         if (present := self._target.status()) is None:
             raise FileNotFound(f"File does not exist: {self._target.path}")
         return present
 
-    def _copy_acl(self, present: FileStatus) -> None:
+    def _copy_acl(self, present: FileStatus | None) -> None:
         source, target = _in_cluster(self._source), _in_cluster(self._target)
         wanted = source.attributes.acl(source.path, self._status.mode)
-        if wanted != target.attributes.acl(target.path, present.mode):
-            if present.is_directory:
+        if present is None or wanted != target.attributes.acl(target.path, self._status.mode):
+            if present and present.is_directory:
                 # An ACL without default entries would leave the old ones in place.
                 target.attributes.remove_default_acl(target.path)
             target.attributes.set_acl(target.path, wanted)
@@ -111,6 +131,14 @@ class Attributes:
         self._lacks_xattrs = False
 
 
+class Attributes(HandleAttributes):
+    """The attributes that one place passes on to another."""
+
+    def __init__(self, rules: Rules, source: Place, status: FileStatus, target: Place) -> None:
+        is_raw, umask = source.is_raw, target.clients.filesystems.settings.umask
+        super().__init__(rules, source.handle, status, target.handle, is_raw=is_raw, umask=umask)
+
+
 def xattrs_of(handle: Handle) -> dict[str, xattr.XAttrProto]:
     """Returns the extended attributes of a path by name, in the form that a copy gets."""
     found = {xattr_name(one): one for one in _in_cluster(handle).attributes.xattrs(handle.path)}
@@ -121,5 +149,9 @@ def xattrs_of(handle: Handle) -> dict[str, xattr.XAttrProto]:
 
 
 def _in_cluster(handle: Handle) -> ClusterHandle:
-    assert isinstance(handle, ClusterHandle), "only these handles support ACLs and xattrs"
+    if not isinstance(handle, ClusterHandle):
+        root = handle.filesystem.uri.removesuffix("/") if isinstance(handle, ShellHandle) else ""
+        raise HdfsdError(
+            f"{root}{handle.path}: only files in HDFS have ACLs and extended attributes"
+        )
     return handle

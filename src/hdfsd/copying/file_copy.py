@@ -17,6 +17,7 @@ import google_crc32c
 from hdfsd.base.errors import HdfsdError, IOFault, LinkError
 from hdfsd.copying.attributes import Attributes
 from hdfsd.copying.places import Place, is_foreign
+from hdfsd.copying.replacement import write_copy
 from hdfsd.copying.rules import Action, Rules
 from hdfsd.copying.tally import Stopped, Tally, reading, reason_of
 from hdfsd.datanode.transfer.limits import Throttle
@@ -46,7 +47,7 @@ class FileCopier:
             if action is Action.APPEND and not self._append(source, status, target):
                 action = Action.COPY
             if action is Action.COPY:
-                self._copy_with_retries(source, status, target)
+                self._copy_with_retries(source, status, target, present)
             elif self._rules.update or not source.is_raw:
                 # A raw file's attributes include its key, which fits only the same stored bytes.
                 unchanged = present if action is Action.SKIP else None
@@ -59,6 +60,8 @@ class FileCopier:
         self, source: Place, status: FileStatus, target: Place, present: FileStatus
     ) -> Action:
         rules = self._rules
+        if rules.may_be_unfinished(status, present) and not target.handle.writes_atomically:
+            raise HdfsdError(f"{target} is shorter and may be unfinished; -update replaces it")
         if not rules.update:
             return Action.COPY if rules.overwrite else Action.SKIP
         action = rules.action_if_equal(status, present)
@@ -91,34 +94,32 @@ class FileCopier:
             return False
         return True
 
-    def _copy_with_retries(self, source: Place, status: FileStatus, target: Place) -> None:
+    def _copy_with_retries(
+        self, source: Place, status: FileStatus, target: Place, present: FileStatus | None
+    ) -> None:
+        in_place = self._rules.writes_in_place(present, is_atomic=target.handle.writes_atomically)
         for _ in range(ATTEMPTS - 1):
             try:
-                return self._copy(source, status, target)
+                return self._copy(source, status, target, in_place)
             except IOFault as error:
                 log.info("copying %s again: %s", source, reason_of(error))
-        return self._copy(source, status, target)
+        return self._copy(source, status, target, in_place)
 
-    def _copy(self, source: Place, status: FileStatus, target: Place) -> None:
-        temporary = target.parent / f"{self._prefix}{secrets.token_hex(8)}"
-        written = target if self._rules.direct else temporary
-        attributes = Attributes(self._rules, source, status, written)
+    def _copy(self, source: Place, status: FileStatus, target: Place, in_place: bool) -> None:
+        written = target if in_place else target.parent / f"{self._prefix}{secrets.token_hex(8)}"
+        attributes, handle = Attributes(self._rules, source, status, written), written.handle
         with reading():
             new = attributes.new_file()
-        self._crc = self._length = 0
-        try:
-            written.handle.write(self._chunks(source, status), new)
+
+        def finish() -> None:
             self._verify(source, written)
             attributes.apply()
-            if written is temporary:
+            if not in_place:
                 self._tally.check_replacement(target)
-                temporary.handle.move(target.handle, overwrite=True)
-        except (HdfsdError, OSError) as error:
-            # With -direct, the old target may still be intact if no byte has been written.
-            if not isinstance(error, LinkError) and (written is temporary or self._length):
-                with suppress(HdfsdError, OSError):
-                    written.handle.delete()
-            raise
+
+        self._crc, self._length, handle.expected_length = 0, 0, status.length
+        chunks, final = self._chunks(source, status), handle if in_place else target.handle
+        write_copy(chunks, new, handle, final, finish=finish, is_tidied_later=not in_place)
 
     def _chunks(self, source: Place, status: FileStatus) -> Iterator[bytes]:
         """Yields the rest of the source, and adds it to the expected checksum and length."""

@@ -1,11 +1,13 @@
-"""Adapter. Paths in the file systems that fsspec knows, such as S3."""
+"""Adapter. Paths in the file systems that fsspec knows. S3 has `s3_handles`."""
 
 from __future__ import annotations
 
+import logging
 import posixpath
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager, suppress
 from datetime import datetime
+from functools import cache
 from typing import Any
 
 from hdfsd.base.errors import ConfigError, HdfsdError, IOFault
@@ -14,12 +16,14 @@ from hdfsd.copying.handles import Handle
 from hdfsd.fs.filesystem_types import FileStatus
 from hdfsd.fs.local_filesystem import chunks_of
 
+log = logging.getLogger(__name__)
+
 _TIME_KEYS = ("mtime", "LastModified", "last_modified")
 """The names under which implementations of fsspec report the modification time."""
 
 
 @contextmanager
-def _library_errors() -> Iterator[None]:
+def library_errors() -> Iterator[None]:
     """Converts exceptions to IOFault, because each implementation has classes of its own."""
     try:
         yield
@@ -33,25 +37,26 @@ class FsspecHandle(Handle):
     def __init__(self, root: str, path: str) -> None:
         from fsspec.core import url_to_fs  # The import would slow down all other copies.
 
-        with _library_errors():
+        with library_errors():
             try:
                 # The path is added afterwards, because fsspec would parse a `::` or `?` in it.
                 self._files, top = url_to_fs(f"{root}/", use_listings_cache=False)
             except (ValueError, ImportError) as error:
                 scheme = root.partition(":")[0]
                 raise ConfigError(f'No FileSystem for scheme "{scheme}": {error}') from error
+        self._root, self._bucket = root, top.partition("/")[0]
         self.path = (top.rstrip("/") + path).rstrip("/") or "/"
 
-    @_library_errors()
+    @library_errors()
     def status(self) -> FileStatus | None:
         with suppress(FileNotFoundError):
-            return _status_of(self._files.info(self.path))
+            return status_of(self._files.info(self.path))
         return None
 
     def entries(self) -> Iterator[FileStatus]:
-        with _library_errors():
+        with library_errors():
             listed = self._files.ls(self.path, detail=True)
-        for entry in map(_status_of, listed):
+        for entry in map(status_of, listed):
             if entry.name in (".", ".."):
                 raise IOFault(f"{entry.path} would be copied to a place outside the target")
             # An object store may list the directory's own marker.
@@ -59,22 +64,26 @@ class FsspecHandle(Handle):
                 yield entry
 
     def read(self, start: int = 0) -> Iterator[bytes]:
-        with _library_errors(), self._files.open(self.path, "rb") as file:
+        with library_errors(), self._files.open(self.path, "rb") as file:
             if start:
                 file.seek(start)
             yield from chunks_of(file)
 
-    @_library_errors()
+    @library_errors()
     def write(self, chunks: Iterator[bytes], new: NewFile) -> None:
         with self._files.open(self.path, "wb") as file:
             for chunk in chunks:
                 file.write(chunk)
 
-    @_library_errors()
+    @library_errors()
     def make_directory(self, mode: int = 0o777) -> None:
+        if self._bucket and not self._files.exists(self._bucket):
+            raise HdfsdError(f"The bucket {self._bucket} does not exist")
         self._files.makedirs(self.path, exist_ok=True)
+        if not self._files.isdir(self.path):
+            _warn_of_empty_directories(self._root)
 
-    @_library_errors()
+    @library_errors()
     def move(self, target: Handle, *, overwrite: bool = False) -> None:
         """Renames a file."""
         from fsspec import AbstractFileSystem
@@ -86,7 +95,7 @@ class FsspecHandle(Handle):
         else:
             self._files.mv(self.path, target.path)
 
-    @_library_errors()
+    @library_errors()
     def delete(self) -> None:
         # `rm` would take `*` and `[` in a name for a pattern, and delete other files.
         if not self._files.isdir(self.path):
@@ -101,7 +110,12 @@ class FsspecHandle(Handle):
                 self._files.rmdir(directory)
 
 
-def _status_of(info: Mapping[str, Any]) -> FileStatus:
+@cache
+def _warn_of_empty_directories(root: str) -> None:
+    log.warning("%s can't store empty directories, so the copy lacks them", root)
+
+
+def status_of(info: Mapping[str, Any]) -> FileStatus:
     time = next((info[key] for key in _TIME_KEYS if key in info), 0)
     seconds = time.timestamp() if isinstance(time, datetime) else time
     modified_ms = int(seconds * 1000) if isinstance(seconds, int | float) else 0

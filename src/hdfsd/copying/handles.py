@@ -20,11 +20,16 @@ from hdfsd.copying.rules import Kept
 from hdfsd.fs import local_checksums
 from hdfsd.fs.attributes import FileAttributes
 from hdfsd.fs.filesystem_types import FileStatus, FileSystem, must_be_utf8, status_or_none
-from hdfsd.fs.filesystems import HdfsFileSystem
+from hdfsd.fs.filesystems import HdfsFileSystem, LocalFileSystem
+from hdfsd.fs.view_filesystem import ViewFileSystem
 from hdfsd.fs.webhdfs.filesystem import WebHdfsAttributes, WebHdfsFileSystem
 from hdfsd.wire.checksum import ChecksumType, ChunkChecksum
 
 _PLAIN = frozenset({Kept.OWNER, Kept.GROUP, Kept.MODE, Kept.TIMES})
+
+
+class StrayKeys(IOFault):
+    """Some keys of an object store are no paths. A listing raises this after all other entries."""
 
 
 class Handle(ABC):
@@ -32,6 +37,10 @@ class Handle(ABC):
 
     supported: Collection[Kept] = ()
     """The attributes that this kind of file system has."""
+    writes_atomically = False
+    """Whether a failed or interrupted `write` leaves the old file as it was."""
+    expected_length = 0
+    """About how many bytes `write` will get. The writer of a large file must set it."""
     path: str
 
     @abstractmethod
@@ -49,6 +58,10 @@ class Handle(ABC):
     @abstractmethod
     def delete(self) -> None:
         """Deletes the file or the tree, if it exists."""
+
+    def discard(self) -> None:
+        """Deletes the file that a failed copy has written."""
+        self.delete()
 
     def append(self, chunks: Iterator[bytes], *, syncs_blocks: bool) -> None:
         raise NotBuilt(f"{self.path}: this file system can't append")
@@ -85,7 +98,8 @@ class ShellHandle(Handle):
         return self.filesystem.read(self.path, Span(start))
 
     def write(self, chunks: Iterator[bytes], new: NewFile) -> None:
-        self.filesystem.write(self.path, chunks, True)
+        overwrite, lazy = (bool(new.flags & FLAGS[name]) for name in ("OVERWRITE", "LAZY_PERSIST"))
+        self.filesystem.write(self.path, chunks, overwrite, lazy_persist=lazy)
 
     def append(self, chunks: Iterator[bytes], *, syncs_blocks: bool) -> None:
         self.filesystem.append(self.path, chunks, False)
@@ -98,6 +112,11 @@ class ShellHandle(Handle):
 
     def delete(self) -> None:
         self.filesystem.delete(self.path, True)
+
+    def discard(self) -> None:
+        # A local target may be a pipe or a device.
+        if not isinstance(self.filesystem, LocalFileSystem) or os.path.isfile(self.path):
+            self.filesystem.delete(self.path, False)
 
 
 class LocalHandle(ShellHandle):
@@ -176,6 +195,19 @@ class HdfsHandle(ClusterHandle):
         found = None if self.is_being_written() else self.filesystem.checksum(self.path)
         named = found and re.search(r"-([1-9]\d*)?(CRC32C?)$", found.algorithm)
         return ChunkChecksum(ChecksumType[named[2]], int(named[1] or 512)) if named else None
+
+
+def handle_of(filesystem: FileSystem, path: str) -> ShellHandle:
+    """Returns the handle of a path in the file system that stores it."""
+    if isinstance(filesystem, ViewFileSystem):
+        if not filesystem.is_mounted(path):
+            return ShellHandle(filesystem, path)
+        filesystem, path = filesystem.mounted(path, "open")
+    if isinstance(filesystem, HdfsFileSystem):
+        return HdfsHandle(filesystem, path)
+    if isinstance(filesystem, WebHdfsFileSystem):
+        return WebHandle(filesystem, path)
+    return LocalHandle(filesystem, path)
 
 
 def plain_file(umask: int, mode: int = 0o666, *, syncs_blocks: bool = False) -> NewFile:

@@ -18,13 +18,12 @@ from hdfsd.copying.handles import (
     HdfsHandle,
     LocalHandle,
     ShellHandle,
-    WebHandle,
+    handle_of,
 )
+from hdfsd.copying.s3_handles import S3_ROOTS, S3Handle
 from hdfsd.fs.filesystem_types import FileStatus
 from hdfsd.fs.filesystems import FileSystems, HdfsFileSystem
 from hdfsd.fs.mount_table import is_within
-from hdfsd.fs.view_filesystem import ViewFileSystem
-from hdfsd.fs.webhdfs.filesystem import WebHdfsFileSystem
 
 OWN_SCHEMES = ("", "file", "hdfs", "viewfs", "webhdfs", "swebhdfs")
 
@@ -109,17 +108,9 @@ class Place:
     def handle(self) -> Handle:
         """Returns the calling thread's access to this path."""
         if is_foreign(f"{self.root}/"):
-            return FsspecHandle(self.root, self.path)
-        filesystem, path = self.clients.filesystems.of(f"{self.root}/"), self.path
-        if isinstance(filesystem, ViewFileSystem):
-            if not filesystem.is_mounted(path):
-                return ShellHandle(filesystem, path)
-            filesystem, path = filesystem.mounted(path, "open")
-        if isinstance(filesystem, HdfsFileSystem):
-            return HdfsHandle(filesystem, path)
-        if isinstance(filesystem, WebHdfsFileSystem):
-            return WebHandle(filesystem, path)
-        return LocalHandle(filesystem, path)
+            kind = S3Handle if self.root.startswith(S3_ROOTS) else FsspecHandle
+            return kind(self.root, self.path)
+        return handle_of(self.clients.filesystems.of(f"{self.root}/"), self.path)
 
     @property
     def hdfs(self) -> HdfsFileSystem:

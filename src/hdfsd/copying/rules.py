@@ -29,6 +29,23 @@ class Kept(Enum):
     ERASURE_CODING = "e"
 
 
+def attributes_to_set(
+    kept: frozenset[Kept], source: FileStatus, target: FileStatus | None
+) -> frozenset[Kept]:
+    """Returns the kept attributes in which a target may differ. None is an unknown target."""
+    old = target or source
+    has_replicas = not (source.is_directory or source.erasure_coding or old.erasure_coding)
+    differs = {
+        Kept.REPLICATION: has_replicas and (not target or old.replication != source.replication),
+        Kept.TIMES: not target or old.modified_ms != source.modified_ms,
+        Kept.OWNER: not target or old.owner != source.owner,
+        Kept.GROUP: not target or old.group != source.group,
+        Kept.MODE: not target or old.mode != source.mode,
+        Kept.ACL: source.has_acl or old.has_acl,
+    }
+    return frozenset(filter(differs.get, kept | {Kept.MODE} if Kept.ACL in kept else kept))
+
+
 class Action(Enum):
     SKIP = auto()
     APPEND = auto()
@@ -66,6 +83,15 @@ class Rules:
         if source.is_directory and (self.update or self.overwrite or source.path == "/"):
             return False
         return not is_alone or (target is not None and target.is_directory)
+
+    def writes_in_place(self, present: FileStatus | None, *, is_atomic: bool) -> bool:
+        """Returns whether a copy is written under its final name. An older copy must outlast a
+        source that fails half-way, so only an atomic write may replace it directly."""
+        return self.direct and (present is None or is_atomic)
+
+    def may_be_unfinished(self, source: FileStatus, target: FileStatus) -> bool:
+        """Returns whether a target that would be skipped unseen may be left by a killed run."""
+        return self.direct and not (self.update or self.overwrite) and target.length < source.length
 
     def action_if_equal(self, source: FileStatus, target: FileStatus) -> Action:
         """Returns what `-update` does with a target whose bytes equal the source's first bytes."""

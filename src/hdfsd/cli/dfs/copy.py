@@ -24,7 +24,7 @@ from hdfsd.cli.common.paths_and_commands import (
 from hdfsd.cli.common.valued_options import before_end
 from hdfsd.cli.dfs.copy_base import CopyCommand
 from hdfsd.cli.dfs.destination import CommandWithDestination
-from hdfsd.cli.dfs.file_copy import PLAIN_ATTRIBUTES, Attribute, CopyOptions
+from hdfsd.cli.dfs.file_copy import PLAIN_ATTRIBUTES, Attribute
 from hdfsd.fs.filesystems import FileSystems, chunks_of
 
 THREAD_COUNT = Option("-t", Argument("<thread count>"))
@@ -40,9 +40,7 @@ class Cp(CopyCommand):
     def options(self, words: Sequence[str]) -> list[str]:
         rest, kept = _take_attributes(words)
         chosen = self.parse(rest, without=PRESERVE)
-        self.take_thread_options(chosen)
-        self.overwrite, self.recursive = "f" in chosen, True
-        self.copying = CopyOptions(overwrite=self.overwrite, direct="d" in chosen, kept=kept)
+        self.take_copy_options(chosen, kept)
         self.take_remote_destination(chosen.arguments)
         return chosen.arguments
 
@@ -69,14 +67,7 @@ class Put(CopyCommand):
 
     def options(self, words: Sequence[str]) -> list[str]:
         chosen = self.parse(words)
-        self.take_thread_options(chosen)
-        self.overwrite, self.recursive = "f" in chosen, True
-        self.copying = CopyOptions(
-            overwrite=self.overwrite,
-            direct="d" in chosen,
-            lazy_persist="l" in chosen,
-            kept=PLAIN_ATTRIBUTES if "p" in chosen else frozenset(),
-        )
+        self.take_copy_options(chosen)
         self.take_remote_destination(chosen.arguments)
         return chosen.arguments
 
@@ -105,14 +96,7 @@ class Get(CopyCommand):
 
     def options(self, words: Sequence[str]) -> list[str]:
         chosen = self.parse(words)
-        self.take_thread_options(chosen)
-        self.overwrite, self.recursive = "f" in chosen, True
-        self.copying = CopyOptions(
-            overwrite=self.overwrite,
-            verify="ignoreCrc" not in chosen,
-            with_checksums="crc" in chosen,
-            kept=PLAIN_ATTRIBUTES if "p" in chosen else frozenset(),
-        )
+        self.take_copy_options(chosen)
         self.take_local_destination(chosen.arguments)
         return chosen.arguments
 

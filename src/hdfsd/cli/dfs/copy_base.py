@@ -10,6 +10,7 @@ from contextlib import contextmanager
 from dataclasses import replace
 from functools import partial
 
+from hdfsd.base.errors import HdfsdError
 from hdfsd.cli.common.interruptions import cleaning_up_at_signals
 from hdfsd.cli.common.paths_and_commands import Item, Options, PathError
 from hdfsd.cli.common.valued_options import integer
@@ -17,6 +18,9 @@ from hdfsd.cli.dfs.copy_progress import CopyProgress
 from hdfsd.cli.dfs.copy_threads import CopyThreads
 from hdfsd.cli.dfs.destination import CommandWithDestination
 from hdfsd.cli.dfs.file_copy import (
+    COPYING_SUFFIX,
+    PLAIN_ATTRIBUTES,
+    Attribute,
     CopyOptions,
     keep_attributes,
     prepare_directory,
@@ -35,14 +39,27 @@ WAITING_MAX = 1024
 
 
 class CopyCommand(CommandWithDestination):
-    """A command that copies. Subclasses set `copying` and call `take_thread_options`."""
+    """A command that copies. Subclasses call `take_copy_options`."""
 
     copying: CopyOptions
+    deletes_sources = False
     thread_count: int | None = None
     waiting_max = WAITING_MAX
     in_new_directory = False
     """Whether this command created the destination, which therefore has no older entries."""
     _threads: CopyThreads | None = None
+
+    def take_copy_options(self, chosen: Options, kept: frozenset[Attribute] = frozenset()) -> None:
+        self.take_thread_options(chosen)
+        self.overwrite, self.recursive = "f" in chosen, True
+        self.copying = CopyOptions(
+            overwrite=self.overwrite,
+            direct="d" in chosen,
+            lazy_persist="l" in chosen,
+            verify="ignoreCrc" not in chosen,
+            with_checksums="crc" in chosen,
+            kept=PLAIN_ATTRIBUTES if "p" in chosen else kept,
+        )
 
     def take_thread_options(self, chosen: Options) -> None:
         """Applies `-t` and `-q`. Fewer than one thread means one, and a queue size below one is
@@ -96,7 +113,8 @@ class CopyCommand(CommandWithDestination):
         ):
             copy(self.filesystems)
         else:
-            self._threads.submit(target.path, copy)
+            # One file's name may be another's temporary name, so they must not run together.
+            self._threads.submit(target.path.replace(COPYING_SUFFIX, ""), copy)
 
     def copy(self, source: Item, target: Item, is_known: bool, filesystems: FileSystems) -> None:
         """Copies one file with the connections of the calling thread. `is_known` says that the
@@ -106,6 +124,9 @@ class CopyCommand(CommandWithDestination):
         if not is_known:
             target.refresh()
         refuse_one_raw(source, target)
+        # As in Hadoop, a file may be rewritten under its own URI.
+        if self.overwrite and (self.deletes_sources or source.uri != target.uri):
+            _refuse_same_file(filesystems, source, target)
         span = Span(verify=self.copying.verify)
         self.write(source.filesystem.read(source.path, span), target, source)
         keep_attributes(source, target, self.copying.kept)
@@ -139,3 +160,13 @@ class CopyCommand(CommandWithDestination):
             keep_attributes(directory, target, self.copying.kept)
         finally:
             self.destination, self.in_new_directory = outer, was_new
+
+
+def _refuse_same_file(filesystems: FileSystems, source: Item, target: Item) -> None:
+    if target.status and target.status.modified_ms == source.need().modified_ms:
+        from hdfsd.copying.places import Clients  # The import would slow down all other copies.
+
+        clients = Clients(filesystems.conf)
+        clients.filesystems = filesystems
+        if clients.place(source.uri).resolved().contains(clients.place(target.uri).resolved()):
+            raise HdfsdError(f"`{source.text}' to `{target.uri}': are identical")

@@ -1,26 +1,24 @@
-"""Adapter. Copies one file under a temporary name first, so that a failed or interrupted copy
-leaves nothing under the final name."""
+"""Adapter. The shell's options, names and messages for the copies that `hdfsd.copying` makes."""
 
 from __future__ import annotations
 
-import contextlib
-from collections.abc import Callable, Collection, Iterator
+from collections.abc import Collection, Iterator
 from dataclasses import dataclass
 from enum import Enum
-from functools import partial
+from itertools import chain
 
-from hdfsd.base.errors import HdfsdError
+from hdfsd.base.paths import RESERVED_RAW as RAW
 from hdfsd.base.paths import ZONE_XATTR
 from hdfsd.cli.common.paths_and_commands import Item, PathError
-from hdfsd.cli.dfs.file_attributes import attributes_of
+from hdfsd.client.new_file import FLAGS, NewFile
+from hdfsd.copying.attributes import HandleAttributes, xattrs_of
+from hdfsd.copying.handles import ShellHandle, handle_of
+from hdfsd.copying.replacement import write_copy
+from hdfsd.copying.rules import Kept, Rules
 from hdfsd.fs import local_checksums
 from hdfsd.fs.filesystems import HdfsFileSystem, LocalFileSystem
-from hdfsd.fs.zones import plain_zone
-from hdfsd.wire.messages import xattr
 
 COPYING_SUFFIX = "._COPYING_"
-RAW = "/.reserved/raw"
-"""The path below which files show the attributes and bytes that encryption zones hide."""
 
 
 class Attribute(Enum):
@@ -51,18 +49,6 @@ class CopyOptions:
     kept: frozenset[Attribute] = frozenset()
 
 
-class _Chunks:
-    """The data of a copy, with a record of whether the target has been opened for it."""
-
-    def __init__(self, chunks: Iterator[bytes]) -> None:
-        self.were_asked_for = False
-        self._chunks = chunks
-
-    def __iter__(self) -> Iterator[bytes]:
-        self.were_asked_for = True
-        yield from self._chunks
-
-
 def write_file(
     chunks: Iterator[bytes], target: Item, options: CopyOptions, source: Item | None = None
 ) -> None:
@@ -70,93 +56,50 @@ def write_file(
     deletes the partial file."""
     if target.exists and (target.is_directory or not options.overwrite):
         raise PathError(target.text, "File exists")
-    written = target if options.direct else target.sibling(COPYING_SUFFIX)
-    give_key = partial(_set_xattrs, written, _raw_xattrs(source) if source else [])
+    written = final = ShellHandle(target.filesystem, target.path)
+    # A target with the source's time may be the source itself under another address.
+    may_be_source = (
+        source and target.status and source.need().modified_ms == target.status.modified_ms
+    )
+    if may_be_source or not options.direct:
+        written = ShellHandle(target.filesystem, target.path + COPYING_SUFFIX)
+        if source and written.path.endswith(f"/{source.need().name}"):
+            written.path += COPYING_SUFFIX  # The source may be what an earlier copy has left.
+    elif target.exists:
+        chunks = chain([next(chunks, b"")], chunks)  # An unreadable source spares the old file.
+    flags = FLAGS["OVERWRITE"] if options.overwrite or not options.direct else 0
+    new = NewFile(flags | (FLAGS["LAZY_PERSIST"] if options.lazy_persist else 0), 0o666, 0o666)
+    key = _attributes(source, written).apply if source and source.path.startswith(RAW) else None
     # Without its key, a file reads as ciphertext, so the key precedes the data. WebHDFS may create
     # the file only when the data arrives.
-    is_key_first = isinstance(written.filesystem, HdfsFileSystem)
-    data = _Chunks(_after(give_key, chunks) if is_key_first else chunks)
-    try:
-        _write(iter(data), written, options)
-        if not is_key_first:
-            give_key()
-        if not options.direct:
-            # Readers always find the old or the new file; Hadoop's shell deletes the old one first.
-            target.filesystem.move(written.path, target.path, overwrite=options.overwrite)
-    except BaseException:
-        # With `direct`, an error before the first byte is about the file that was there before.
-        if data.were_asked_for or not options.direct:
-            # The deletion may fail too, for example in safe mode: report the first error.
-            with contextlib.suppress(HdfsdError, OSError):
-                target.filesystem.delete(written.path, False)
-        raise
+    begin = key if isinstance(target.filesystem, HdfsFileSystem) else None
+    write_copy(chunks, new, written, final, begin=begin, finish=key, overwrite=options.overwrite)
     if options.with_checksums and isinstance(target.filesystem, LocalFileSystem):
         local_checksums.write(target.path)
 
 
-def _after(first: Callable[[], None], chunks: Iterator[bytes]) -> Iterator[bytes]:
-    first()
-    yield from chunks
-
-
-def _write(chunks: Iterator[bytes], target: Item, options: CopyOptions) -> None:
-    overwrite = options.overwrite or not options.direct
-    target.filesystem.write(target.path, chunks, overwrite, lazy_persist=options.lazy_persist)
-
-
 def keep_attributes(source: Item, target: Item, kept: Collection[Attribute]) -> None:
     """Gives the target the attributes of its source, other than the raw xattrs."""
-    if not kept:
-        return
-    status, filesystem = source.need(), target.filesystem
-    if Attribute.TIMES in kept:
-        filesystem.set_times(target.path, status.modified_ms, status.accessed_ms)
-    if Attribute.OWNER in kept:
-        filesystem.set_owner(target.path, status.owner, status.group)
-    if Attribute.PERMISSION in kept or Attribute.ACL in kept:
-        filesystem.set_mode(target.path, status.mode)
-    if Attribute.ACL in kept and status.has_acl:
-        old, old_path = attributes_of(source, "open")
-        new, new_path = attributes_of(target, "setAcl")
-        new.set_acl(new_path, old.acl(old_path, status.mode))
-    if Attribute.XATTRS in kept:
-        _set_xattrs(target, [one for one in _xattrs(source) if not _is_raw(one)])
+    if letters := "".join(one.value for one in kept):
+        _attributes(source, target, letters.replace("o", "ug")).impose()
 
 
 def prepare_directory(source: Item, target: Item) -> None:
     """Gives a directory the raw xattrs of its source. This must precede the copies into it, because
     only files in a zone can have keys. Raises PathError if older entries would change zones."""
-    attributes = _raw_xattrs(source)
-    for zone in (one for one in attributes if one.name == ZONE_XATTR):
-        zone.value = plain_zone(zone.value)
-        present = [plain_zone(one.value) for one in _raw_xattrs(target) if one.name == ZONE_XATTR]
-        if zone.value in present:
-            attributes = [one for one in attributes if one is not zone]
-        elif target.children():
-            raise PathError(
-                target.text,
-                "Directory is not empty, so it can't become a copy of an encryption zone",
-            )
-    _set_xattrs(target, attributes)
+    if source.path.startswith(RAW):
+        handles = (handle_of(one.filesystem, one.path) for one in (source, target))
+        zone, present = (xattrs_of(one).get(f"raw.{ZONE_XATTR}") for one in handles)
+        if zone not in (None, present) and target.children():
+            reason = "Directory is not empty, so it can't become a copy of an encryption zone"
+            raise PathError(target.text, reason)
+        _attributes(source, target).prepare_directory()
 
 
-def _is_raw(attribute: xattr.XAttrProto) -> bool:
-    return attribute.namespace == xattr.XAttrProto.RAW
-
-
-def _raw_xattrs(item: Item) -> list[xattr.XAttrProto]:
-    return list(filter(_is_raw, _xattrs(item))) if item.path.startswith(RAW) else []
-
-
-def _xattrs(item: Item) -> list[xattr.XAttrProto]:
-    attributes, path = attributes_of(item, "getXAttrs")
-    return attributes.xattrs(path)
-
-
-def _set_xattrs(item: Item, values: Collection[xattr.XAttrProto]) -> None:
-    for value in values:
-        attributes, path = attributes_of(item, "setXAttr")
-        attributes.set_xattr(path, value)
+def _attributes(source: Item, target: Item | ShellHandle, letters: str = "") -> HandleAttributes:
+    old, new = (handle_of(one.filesystem, one.path) for one in (source, target))
+    rules = Rules(kept=frozenset(map(Kept, letters)))
+    return HandleAttributes(rules, old, source.need(), new, is_raw=source.path.startswith(RAW))
 
 
 def refuse_one_raw(source: Item, target: Item) -> None:

@@ -32,6 +32,7 @@ class MoveFromLocal(Put):
         DESTINATION,
         least=1,
     )
+    deletes_sources = True
 
     def options(self, words: Sequence[str]) -> list[str]:
         if THREAD_COUNT.name in words:

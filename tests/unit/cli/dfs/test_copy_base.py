@@ -103,3 +103,37 @@ def test_thread_options(capsys: Capture) -> None:
     found = capsys.readouterr().err.splitlines()
     assert found[0] == '-get: For input string: "many"'
     assert "-cp: No attribute for z" in found
+
+
+@pytest.mark.parametrize(
+    ("line", "code"),
+    [
+        ("-cp -f -d tree/0/00 tree/0/00", 0),
+        ("-cp -f tree/0/00 alias/00", 1),
+        ("-cp -f -d tree/0/00 alias", 1),
+        ("-moveFromLocal -f tree/0/00 tree/0/00", 1),
+        ("-moveFromLocal -f tree/0/00 alias", 1),
+    ],
+)
+def test_a_copy_onto_itself_loses_nothing(
+    home: Path, capsys: Capture, line: str, code: int
+) -> None:
+    (home / "alias").symlink_to("tree/0")
+    (home / "tree/0/00").write_bytes(bytes(1 << 20))
+    before = tree(home / "tree")
+    assert main(line.split()) == code
+    assert capsys.readouterr().err.count("are identical") == code
+    assert tree(home / "tree") == before
+
+
+def test_a_source_may_have_the_temporary_name_of_its_target(home: Path) -> None:
+    (home / "f._COPYING_").write_text("half")
+    assert main(["-cp", "f._COPYING_", "f"]) == 0
+    assert [path.read_text() for path in home.glob("f*")] == ["half", "half"]
+
+
+def test_an_unreadable_source_spares_the_target_of_a_direct_copy(home: Path) -> None:
+    (home / "tree/0/.00.crc").write_text("damaged")
+    os.utime(home / "tree/0/00", (1, 1))
+    assert main(["-cp", "-f", "-d", "tree/0/00", "tree/0/03"]) == 1
+    assert (home / "tree/0/03").read_text() == "3"

@@ -1,0 +1,35 @@
+"""What `-direct` does with older copies."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+from hdfsd.cli.distcp.command import main
+from hdfsd.fs import local_checksums
+
+
+@pytest.mark.parametrize("scheme", ["file", "local"])
+@pytest.mark.parametrize("readable_bytes", [0, 1 << 19])
+def test_an_unreadable_source_spares_its_copy(
+    tmp_path: Path, scheme: str, readable_bytes: int
+) -> None:
+    source, copy = tmp_path / "source", tmp_path / "copy"
+    source.write_bytes(bytes(readable_bytes) + b"good")
+    local_checksums.write(str(source))
+    source.write_bytes(bytes(readable_bytes) + b"evil")
+    copy.write_bytes(b"old")
+    assert main(["-overwrite", "-direct", "-i", f"file://{source}", f"{scheme}://{copy}"]) == 0
+    assert copy.read_bytes() == b"old"
+    assert not list(tmp_path.glob(".distcp*"))
+
+
+def test_the_rest_of_a_killed_run_does_not_pass_for_a_copy(tmp_path: Path) -> None:
+    (tmp_path / "f").write_text("whole")
+    (tmp_path / "copy").mkdir()
+    (tmp_path / "copy/f").write_text("wh")
+    words = ["-direct", f"file://{tmp_path}/f", f"file://{tmp_path}/copy"]
+    assert main(words) == 25
+    assert main(["-update", *words]) == 0
+    assert (tmp_path / "copy/f").read_text() == "whole"
