@@ -50,6 +50,12 @@ class Changes:
         """Returns the later paths of all entries that were created, modified or renamed."""
         return self.created | self.modified | self.destinations
 
+    @property
+    def departures(self) -> dict[str, str | None]:
+        """Returns the entries that leave their paths, each with its later path, or with None if it
+        is deleted."""
+        return {**dict.fromkeys(self.deleted), **self.moves}
+
     def later(self, path: str) -> str:
         """Returns where the renames take an earlier path."""
         for above in upwards(path):

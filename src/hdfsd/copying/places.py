@@ -2,21 +2,19 @@
 
 from __future__ import annotations
 
-import os
 import posixpath
 import threading
 from collections.abc import Callable, Iterator
+from contextlib import suppress
 from dataclasses import dataclass, field
 
 from hdfsd.base import paths, uris
-from hdfsd.base.errors import ConfigError
+from hdfsd.base.errors import AccessControl, ConfigError
 from hdfsd.config.configuration import Configuration
 from hdfsd.copying.fsspec_handles import FsspecHandle
 from hdfsd.copying.handles import (
-    ClusterHandle,
     Handle,
     HdfsHandle,
-    LocalHandle,
     ShellHandle,
     handle_of,
 )
@@ -89,21 +87,6 @@ class Place:
         """Returns this directory in one of its snapshots, or itself for the name ""."""
         return self / paths.SNAPSHOT_DIRECTORY / name if name else self
 
-    def contains(self, other: Place) -> bool:
-        """Returns whether `other` is this place or below it, also under another URI."""
-        ours, theirs = self.handle, other.handle
-        if isinstance(ours, LocalHandle) and isinstance(theirs, LocalHandle):
-            return is_within(os.path.realpath(other.path), os.path.realpath(self.path))
-        if self.root == other.root or not is_within(other.path, self.path):
-            return is_within(other.path, self.path)
-        # Two URIs lead to one cluster if they show this directory with the same time. For equal
-        # paths that proves nothing, because an earlier copy may have kept the time.
-        in_clusters = isinstance(ours, ClusterHandle) and isinstance(theirs, ClusterHandle)
-        if not in_clusters or self.path == other.path:
-            return False
-        one, same = ours.status(), other.at(self.path).status()
-        return one is not None and same is not None and 0 < one.modified_ms == same.modified_ms
-
     @property
     def handle(self) -> Handle:
         """Returns the calling thread's access to this path."""
@@ -151,3 +134,9 @@ class Place:
                 yield path, entry
                 if entry.is_directory:
                     levels.append((path, list_entries(self / path)))
+
+
+def readable_entries(directory: Place) -> Iterator[FileStatus]:
+    """Lists a directory, or yields nothing if the user may not do that."""
+    with suppress(AccessControl, PermissionError):
+        yield from directory.handle.entries()

@@ -9,18 +9,21 @@ from __future__ import annotations
 
 import hashlib
 import posixpath
-from collections.abc import Container, Iterable, Iterator
-from dataclasses import replace
+from collections.abc import Callable, Container, Iterable, Iterator
+from dataclasses import dataclass, replace
 from itertools import islice
 
 from hdfsd.base.errors import AccessControl, IOFault
 from hdfsd.base.paths import RESERVED_RAW
 from hdfsd.copying.attributes import Attributes
+from hdfsd.copying.change_filter import ChangeFilter
 from hdfsd.copying.changes import Changes
-from hdfsd.copying.places import Place
+from hdfsd.copying.places import Place, readable_entries
+from hdfsd.copying.rules import Rules
 from hdfsd.copying.tally import COPY, DELETE, RENAME
 from hdfsd.copying.tree_copy import TreeCopy
 from hdfsd.fs.filesystem_types import FileStatus
+from hdfsd.fs.mount_table import is_within
 from hdfsd.fs.zones import all_zones, zone_of
 
 SEARCHED_MAX = 500_000
@@ -48,7 +51,7 @@ def with_hidden_moves(changes: Changes, before: Place, after: Place) -> Changes:
 
 def _files(top: Place, trees: Iterable[str], skipped: Container[str]) -> Iterator[tuple[int, str]]:
     for tree in sorted(trees):
-        for path, status in top.walk(tree, skipped.__contains__):
+        for path, status in top.walk(tree, skipped.__contains__, readable_entries):
             if not status.is_directory:
                 yield status.file_id, path
 
@@ -71,9 +74,28 @@ def status_at(place: Place) -> FileStatus | None:
         return None
 
 
+def change_filter(rules: Rules, source: Place, target: Place) -> ChangeFilter:
+    """Returns the filter for the changes that lead from the snapshot `target` to `source`."""
+    trees = _Tree(source, readable_entries), _Tree(target, lambda one: one.handle.entries())
+    return ChangeFilter(lambda path: rules.excludes(str(source / path)), *trees)
+
+
+@dataclass(frozen=True)
+class _Tree:
+    top: Place
+    list_entries: Callable[[Place], Iterator[FileStatus]]
+
+    def is_directory(self, path: str) -> bool | None:
+        return status.is_directory if (status := status_at(self.top / path)) else None
+
+    def children(self, path: str) -> Iterator[tuple[str, bool]]:
+        return ((one.name, one.is_directory) for one in self.list_entries(self.top / path))
+
+
 class Replay:
     """The steps that give `target` the state of `source`. They raise HdfsdError, except that the
-    failures of single files go to the copy's tally."""
+    failures of single files go to the copy's tally. If the copy has filters, the changes must be
+    the plan of a `change_filter`."""
 
     def __init__(self, copy: TreeCopy, changes: Changes, source: Place, target: Place) -> None:
         self._copy, self._tally, self._changes = copy, copy.tally, changes
@@ -82,7 +104,7 @@ class Replay:
     def describe(self) -> None:
         """Reports the steps to the tally, without changing anything."""
         created = set(self._changes.created)
-        for old, new in sorted(self._departures().items()):
+        for old, new in sorted(self._changes.departures.items()):
             if new is None:
                 self._tally.add(DELETE, self._target / old)
             elif status_at(self._target / old) is None:
@@ -94,18 +116,9 @@ class Replay:
             if is_new or not status.is_directory:
                 self._tally.add(COPY, self._source / path, str(self._target / path))
 
-    def _departures(self) -> dict[str, str | None]:
-        """Returns the entries that leave their paths, each with its new path, or with None if it
-        is deleted. A move to an excluded path counts as a deletion, and excluded paths are never
-        deleted."""
-        changes = self._changes
-        moves = {old: new for old, new in changes.moves.items() if not self._is_excluded(new)}
-        paths = (*changes.deleted, *changes.moves)
-        return {old: moves.get(old) for old in paths if old in moves or not self._is_excluded(old)}
-
     def detach(self) -> None:
         # Children come before their parents, while their earlier paths are still valid.
-        for old, new in sorted(self._departures().items(), reverse=True):
+        for old, new in sorted(self._changes.departures.items(), reverse=True):
             self._tally.check()
             place = self._target / old
             if new is None:
@@ -116,15 +129,13 @@ class Replay:
 
     def attach(self) -> None:
         for new, old in sorted((new, old) for old, new in self._changes.moves.items()):
-            if self._is_excluded(new):
-                continue
             self._tally.check()
             place = self._target / new
             place.parent.handle.make_directory()
             if (parked := self._parking(old, place)).status() is not None:
                 parked.handle.move(place.handle)
                 self._tally.add(RENAME, self._target / old, str(place))
-            elif place.status() is None and not self._is_excluded(old):
+            elif place.status() is None:
                 self._give_up_move(old, new)
 
     def _give_up_move(self, old: str, new: str) -> None:
@@ -134,7 +145,7 @@ class Replay:
         if status is not None and status.is_directory:
             raise IOFault(f"{top / old} can't be moved to {top / new}, which is in another zone")
         zones = (top.at(zone.path) for zone in all_zones(top.hdfs.call_active))
-        for directory in (top, *filter(top.contains, zones)):
+        for directory in (top, *(zone for zone in zones if is_within(zone.path, top.path))):
             (directory / parked_name(self._copy.job, old)).handle.delete()
 
     def _parking(self, earlier_path: str, place: Place) -> Place:
@@ -144,7 +155,7 @@ class Replay:
         if top.is_raw or ((parent := place.parent.status()) and parent.is_encrypted):
             prefix = RESERVED_RAW if top.is_raw else ""
             zone = zone_of(top.hdfs.call_active, place.parent.path.removeprefix(prefix))
-            if zone is not None and top.contains(top.at(prefix + zone)):
+            if zone is not None and is_within(prefix + zone, top.path):
                 top = top.at(prefix + zone)
         return top / parked_name(self._copy.job, earlier_path)
 

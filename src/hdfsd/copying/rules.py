@@ -70,12 +70,24 @@ class Rules:
     trusts_times: bool = True
     """Whether a file in an object store counts as current if it is newer than its source."""
     filters: tuple[re.Pattern[str], ...] = ()
+    stand_in: tuple[str, str] | None = None
+    """The URI of the snapshot that a diff reads, and that of the source as it was given."""
     workers: int = 20
     bytes_per_s: int = 0
     """The bandwidth of each worker, or 0 for no limit."""
 
     def excludes(self, uri: str) -> bool:
-        return any(pattern.fullmatch(uri) for pattern in self.filters)
+        """Returns whether a filter matches a URI. In a diff, it may match with or without the
+        snapshot's name. A filter that matches the snapshot itself, such as one for names with a
+        leading dot, must match both forms, or it would exclude everything."""
+        if self.stand_in is None:
+            return any(pattern.fullmatch(uri) for pattern in self.filters)
+        read, given = (top.rstrip("/") for top in self.stand_in)
+        forms = uri, given + uri.removeprefix(read)
+        return any(
+            (all if pattern.fullmatch(read) else any)(map(pattern.fullmatch, forms))
+            for pattern in self.filters
+        )
 
     def keeps_name(self, source: FileStatus, target: FileStatus | None, *, is_alone: bool) -> bool:
         """Returns whether a source lands inside the target under its own name. Otherwise the

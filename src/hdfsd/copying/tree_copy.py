@@ -11,17 +11,18 @@ import queue
 import threading
 from collections.abc import Callable, Container, Iterator
 from contextlib import AbstractContextManager, closing, contextmanager, suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from itertools import islice
 from typing import Self
 
 from hdfsd.base.errors import IOFault
+from hdfsd.copying.aliases import is_linked
 from hdfsd.copying.attributes import Attributes
 from hdfsd.copying.file_copy import FileCopier
 from hdfsd.copying.places import Clients, Place
 from hdfsd.copying.rules import Rules
 from hdfsd.copying.shared_clients import SharedClients
-from hdfsd.copying.tally import DELETE, MKDIR, Stopped, Tally, Unreadable, reading
+from hdfsd.copying.tally import MKDIR, Tally, Unreadable, reading
 from hdfsd.fs.filesystem_types import FileStatus
 
 LISTED_MAX = 10_000
@@ -86,7 +87,7 @@ class TreeCopy:
         return self.tally.recording_failure(place, ignores_unreadable=self.rules.ignores_unreadable)
 
     @contextmanager
-    def _searching(self, source: Place) -> Iterator[None]:
+    def searching(self, source: Place) -> Iterator[None]:
         """Records the failure of a directory. An excluded one need not be readable."""
         ignored = [Unreadable] if self.rules.excludes(str(source)) else []
         with self.recording_failure(source), suppress(*ignored):
@@ -119,7 +120,7 @@ class TreeCopy:
         directory is searched too, and is created only for a child that is not excluded."""
         is_walked, is_excluded = False, self.rules.excludes(str(directory.source))
         directory.gets_attributes &= not is_excluded
-        with self._searching(directory.source):
+        with self.searching(directory.source):
             find = None if is_excluded else self._prepare(directory)
             for status in _source_entries(directory.source):
                 source, target = directory.source / status.name, directory.target / status.name
@@ -178,6 +179,8 @@ class TreeCopy:
     def _work(self) -> None:
         _schedule_as_batch()
         copier = FileCopier(self.rules, self.tally, self._prefix)
+        # An append to a link would also change the other file, which may be a source.
+        replacer = FileCopier(replace(self.rules, append=False), self.tally, self._prefix)
         self._clients.filesystems = self._shared.for_worker()
         with closing(self._clients):
             while (file := self._files.get()) is not None:
@@ -185,7 +188,9 @@ class TreeCopy:
                 with self.recording_failure(file.source):
                     self.tally.check()
                     _require_same_kind(file)
-                    copier.update(file.source, file.status, file.target, file.present)
+                    may_grow = self.rules.append and file.present is not None
+                    chosen = replacer if may_grow and is_linked(file.target) else copier
+                    chosen.update(file.source, file.status, file.target, file.present)
                 self._finish(file.parent)
                 self._files.task_done()
 
@@ -203,49 +208,6 @@ class TreeCopy:
                     self._attributes(directory).apply()
             directory = directory.parent
 
-    def prune(self, target: Place, origin_of: Callable[[str], Place | None]) -> None:
-        """Deletes the entries below `target` whose sources are missing, unless a filter excludes
-        them. `origin_of` returns the source of a child of `target` by its name."""
-
-        def find(name: str) -> FileStatus | None:
-            origin = origin_of(name)
-            return origin.status() if origin else None
-
-        levels = [self._prune(target, origin_of, find)]
-        while levels:
-            if (pair := next(levels[-1], None)) is None:
-                levels.pop()
-            else:
-                levels.append(self._prune_copy(*pair))
-
-    def _prune_copy(self, source: Place, target: Place) -> Iterator[tuple[Place, Place]]:
-        with self._searching(source):
-            known = {one.name: one for one in islice(_source_entries(source), LISTED_MAX)}
-            deletions = self.tally.events[DELETE]
-            yield from self._prune(target, source.__truediv__, _lookup(source, known))
-            has_changed = self.tally.events[DELETE] > deletions and not self.rules.dry_run
-            if has_changed and (status := source.status()):
-                Attributes(self.rules, source, status, target).apply()
-
-    def _prune(
-        self, target: Place, origin_of: Callable[[str], Place | None], find: Lookup
-    ) -> Iterator[tuple[Place, Place]]:
-        """Prunes one directory, and yields the source and the target of each subdirectory."""
-        for entry in target.handle.entries():
-            self.tally.check()
-            child, origin = target / entry.name, origin_of(entry.name)
-            if origin is None or (found := find(entry.name)) is None:
-                if self.rules.excludes(str(child)) or self.rules.excludes(str(origin or child)):
-                    continue
-                if origin is not None and origin.parent.status() is None:
-                    raise Stopped(f"the source {origin.parent} has vanished")
-                with self.recording_failure(child):
-                    if not self.rules.dry_run:
-                        child.handle.delete()
-                    self.tally.add(DELETE, child)
-            elif entry.is_directory and found.is_directory and not entry.is_link:
-                yield origin, child
-
 
 def _schedule_as_batch() -> None:
     """Tells Linux that this thread need not interrupt others when it wakes up. It would mostly
@@ -258,6 +220,12 @@ def _schedule_as_batch() -> None:
 def _source_entries(directory: Place) -> Iterator[FileStatus]:
     with reading():
         yield from directory.handle.entries()
+
+
+def source_lookup(directory: Place) -> Lookup:
+    """Returns a function that finds the entries of a source. Raises Unreadable."""
+    listed = islice(_source_entries(directory), LISTED_MAX)
+    return _lookup(directory, {entry.name: entry for entry in listed})
 
 
 def _lookup(directory: Place, known: dict[str, FileStatus]) -> Lookup:

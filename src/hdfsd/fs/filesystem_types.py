@@ -36,7 +36,7 @@ class FileStatus:
     """Whether this is a mount point in a listing of viewfs, which is neither a file nor a
     directory."""
     file_id: int = field(default=0, compare=False)
-    """The id of the inode, which a rename keeps. Only `hdfs://` supplies it."""
+    """The id of the inode, which a rename keeps. Only `hdfs://` and WebHDFS supply it."""
     is_encrypted: bool = field(default=False, compare=False)
     """Whether the path is in an encryption zone. Only `hdfs://` supplies it."""
 

@@ -54,6 +54,16 @@ class ViewFileSystem:
     def mounted_filesystems(self) -> list[StoringFileSystem]:
         return list(dict.fromkeys(self._filesystem_of(one.target) for one in self._table.mounts))
 
+    def entrances_below(self, path: str) -> list[str]:
+        """Returns the paths below a directory at which a walk enters a link or the fallback."""
+        found = {link.path for link in self._table.links_below(path)} - {path}
+        internal = [path] if self._table.is_internal(path) else []
+        for directory in internal:
+            children = {child.path for child in self.children(directory)}
+            internal.extend(filter(self._table.is_internal, children))
+            found.update(filter(self.is_mounted, children))
+        return sorted(found)
+
     def trash_in_mount(self, path: str) -> str:
         """Returns the user's trash for a path, as a path of the same mount."""
         mount = self.mount(path, "delete")

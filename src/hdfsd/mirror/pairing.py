@@ -8,6 +8,7 @@ from contextlib import contextmanager
 from dataclasses import replace
 
 from hdfsd.base.errors import AccessControl, SnapshotFault
+from hdfsd.copying.aliases import overlap_of
 from hdfsd.copying.places import Place
 from hdfsd.copying.rules import Rules
 from hdfsd.copying.tally import reason_of
@@ -114,7 +115,7 @@ def _choose_state(source: Place, place: Place) -> tuple[State, bool]:
 def _check_sides(source: Place, place: Place) -> None:
     if place.path == "/":
         raise NeedsOperator("the target can't be the root, because the state is kept beside it")
-    if source.contains(place) or place.contains(source):
+    if overlap_of(source, place):
         raise NeedsOperator(f"{source} and {place} must not contain each other")
     if not (status := source.status()) or not status.is_directory:
         raise NeedsOperator(f"{source} is not a directory")

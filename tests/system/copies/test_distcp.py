@@ -18,7 +18,7 @@ from hdfsd.copying.handles import HdfsHandle
 from hdfsd.copying.job import Job, Request
 from hdfsd.copying.places import Place
 from hdfsd.copying.rules import Rules
-from hdfsd.copying.tally import Stopped, Tally
+from hdfsd.copying.tally import Tally
 from hdfsd.testing import Cluster
 from tests.support.real.commands import HDFSD, run_hdfsd
 from tests.support.real.processes import Process
@@ -121,11 +121,19 @@ def test_the_dry_run_of_a_diff_obeys_the_filters(top: Place, run: Run, tmp_path:
     assert contents(top / "dst") == {"b": b""}
 
 
-def test_a_vanished_source_deletes_nothing(top: Place) -> None:
-    with tree_copy.TreeCopy(top.clients, Rules(), Tally(), "job") as copy:
-        with pytest.raises(Stopped, match="has vanished"):
-            copy.prune(top / "src", (top / "gone").__truediv__)
-    assert contents(top / "src") == FILES
+def test_no_address_lets_a_copy_change_its_source(
+    hdfs_cluster: Cluster, top: Place, run: Run
+) -> None:
+    before, address = described(top), str(hdfs_cluster.active.address)
+    table = f"-Dfs.viewfs.mounttable.t.link./in=hdfs://{address}@"
+    for alias in (
+        f"hdfs://localhost:{address.rpartition(':')[2]}@",
+        hdfs_cluster.webhdfs_url.replace("http", "webhdfs") + "@",
+        "viewfs://t/in",
+    ):
+        assert "itself" in run(f"distcp {table} -overwrite -direct @/src {alias}/src", 255)
+        assert "itself" in run(f"distcp {table} -update -append {alias}/src/a @/src/a", 255)
+    assert described(top) == before
 
 
 def test_a_damaged_copy_never_gets_its_name(top: Place, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -164,9 +164,11 @@ class CopyCommand(CommandWithDestination):
 
 def _refuse_same_file(filesystems: FileSystems, source: Item, target: Item) -> None:
     if target.status and target.status.modified_ms == source.need().modified_ms:
-        from hdfsd.copying.places import Clients  # The import would slow down all other copies.
+        # These imports would slow down all other copies.
+        from hdfsd.copying.aliases import overlap_of
+        from hdfsd.copying.places import Clients
 
         clients = Clients(filesystems.conf)
         clients.filesystems = filesystems
-        if clients.place(source.uri).resolved().contains(clients.place(target.uri).resolved()):
+        if overlap_of(clients.place(source.uri), clients.place(target.uri)).holds_target:
             raise HdfsdError(f"`{source.text}' to `{target.uri}': are identical")

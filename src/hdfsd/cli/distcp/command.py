@@ -6,7 +6,7 @@ import logging
 import re
 import sys
 import tempfile
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, closing
 from dataclasses import replace
 
@@ -18,12 +18,15 @@ from hdfsd.base.globs import (
 )
 from hdfsd.base.java.patterns import java_pattern
 from hdfsd.cli.common.interruptions import cleaning_up_at_signals
+from hdfsd.cli.distcp.keys import FILTERS_FILE_KEY, PATTERN_KEY, TIMES_KEY, check_keys, unused_keys
 from hdfsd.cli.distcp.options import SYNTAX, WITHOUT_EFFECT, Given, parse, request_of
 from hdfsd.cli.distcp.output import Report, progress_bar
+from hdfsd.config.configuration import Configuration
 from hdfsd.config.site_encoding import plain_text
 from hdfsd.copying.handles import plain_file
-from hdfsd.copying.job import FAILED, Job, Refused
+from hdfsd.copying.job import Job
 from hdfsd.copying.places import Clients, Place
+from hdfsd.copying.refusals import FAILED, Refused
 from hdfsd.copying.tally import reason_of
 from hdfsd.fs.local_filesystem import chunks_of
 from hdfsd.fs.matching import matching
@@ -37,7 +40,6 @@ Usage: hdfsd distcp [OPTIONS] SOURCE... TARGET
 Copies between hdfs, viewfs, webhdfs, swebhdfs, file and the file systems of fsspec.
 {SYNTAX.help_table()}
 Exit codes: 0 done, 25 failed, 252 no xattrs, 253 no ACLs, 254 duplicate names, 255 wrong use."""
-TIMES_KEY = "distcp.update.modification.time"
 LOG_NAME = "part-m-00000"
 
 
@@ -49,9 +51,9 @@ def main(arguments: Sequence[str]) -> int:
     try:
         conf, words = configuration_of(arguments, anywhere=True)
         given, paths = parse(words)
+        check_keys(conf, given)
         unused = [option.name for option in WITHOUT_EFFECT if option.name in given]
-        unused += [key for key, _ in conf.set_keys() if key.startswith(("distcp.", "fs.s3a."))]
-        for name in (one for one in unused if one != TIMES_KEY):
+        for name in unused + unused_keys(conf):
             log.warning("%s has no effect on hdfsd distcp", name)
         with cleaning_up_at_signals(), closing(Clients(conf)) as clients:
             return _copy(clients, given, paths)
@@ -68,7 +70,7 @@ def _copy(clients: Clients, given: Given, paths: Sequence[str]) -> int:
     request = request_of(given)
     rules = replace(
         request.rules,
-        filters=_filters(*given["-filters"]) if "-filters" in given else (),
+        filters=tuple(_filters(clients.filesystems.conf, given)),
         trusts_times=clients.filesystems.conf.get_bool(TIMES_KEY, True),
     )
     texts = _listed_sources(clients.place(*given["-f"])) if "-f" in given else paths[:-1]
@@ -118,15 +120,24 @@ def _listed_sources(listing: Place) -> list[str]:
     return lines
 
 
-def _filters(name: str) -> tuple[re.Pattern[str], ...]:
+def _filters(conf: Configuration, given: Given) -> Iterator[re.Pattern[str]]:
+    """Yields the filters of the option and those of the keys."""
+    if text := conf.get(PATTERN_KEY):
+        yield _pattern(PATTERN_KEY, text)
+    option = "".join(given.get("-filters", ()))
+    for origin, name in (("-filters", option), (FILTERS_FILE_KEY, conf.get(FILTERS_FILE_KEY))):
+        try:
+            lines = _lines(name, read_small(name)) if name else []
+        except OSError as error:
+            raise Refused(f"{origin} {name}: {error.strerror}") from None
+        yield from (_pattern(f"{origin} {name}", line) for line in lines)
+
+
+def _pattern(origin: str, text: str) -> re.Pattern[str]:
     try:
-        return tuple(map(java_pattern, _lines(name, read_small(name))))
+        return java_pattern(text)
     except re.error as error:
-        raise Refused(
-            f"-filters {name}: {error.pattern!r} is no regular expression: {error}"
-        ) from None
-    except OSError as error:
-        raise Refused(f"-filters {name}: {error.strerror}") from None
+        raise Refused(f"{origin}: {text!r} is no regular expression: {error}") from None
 
 
 def _lines(name: str, content: bytes) -> list[str]:

@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 
 from hdfsd.base.command_syntax import Argument, Option, Source, Syntax
-from hdfsd.copying.job import Refused, Request
+from hdfsd.copying.job import Request
+from hdfsd.copying.refusals import Refused
 from hdfsd.copying.rules import WORKERS_MAX, Kept, Rules
 
 _PATH, _NUMBER = Argument("<path>", Source.PATHS), Argument("<n>")

@@ -44,6 +44,7 @@ def file_status(row: Any, path: str) -> FileStatus:
         block_size=int(row["blockSize"]),
         has_acl=bool(row.get("aclBit")),
         erasure_coding=row.get("ecPolicy", ""),
+        file_id=int(row.get("fileId", 0)),
     )
 
 

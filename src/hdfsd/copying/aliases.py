@@ -1,0 +1,190 @@
+"""Adapter. Asks file systems whether a source and a target are the same place, or nested."""
+
+from __future__ import annotations
+
+import hashlib
+import os
+import posixpath
+from contextlib import suppress
+from functools import cache
+
+from hdfsd.base.errors import AccessControl, HdfsdError, IOFault, ParentNotDirectory, RemoteFault
+from hdfsd.base.paths import RESERVED_INODES, RESERVED_RAW, SNAPSHOT_DIRECTORY
+from hdfsd.copying.handles import ClusterHandle, HdfsHandle, LocalHandle, ShellHandle, plain_file
+from hdfsd.copying.overlap import APART, IDENTICAL, Likeness, Overlap, Sighting, compare, splits
+from hdfsd.copying.places import Place, is_foreign
+from hdfsd.copying.tally import reason_of
+from hdfsd.fs.filesystem_types import FileStatus
+from hdfsd.wire.messages import client_namenode
+
+LOCAL = "file:"
+
+
+def overlap_of(source: Place, target: Place) -> Overlap:
+    """Returns how a single source lies to a target. Raises HdfsdError or OSError."""
+    name = hashlib.sha256(ascii([str(source), str(target)]).encode()).hexdigest()[:12]
+    return Aliases(target, name).overlap(source)
+
+
+class Aliases:
+    """Recognises one target under other URIs. If reading can't tell two directories apart, an empty
+    file is created in the target's, and looked for in the other. Methods raise HdfsdError or
+    OSError."""
+
+    def __init__(self, target: Place, job: str, *, dry_run: bool = False) -> None:
+        self._target, self._is_dry = _real(target), dry_run
+        above = (self._target.at(path) for path, _ in splits(self._target.path))
+        self._directory = next(filter(_is_directory, above), self._target)
+        """The target, or the nearest existing directory above it."""
+        self._probe = self._directory / f".distcp.probe.{job}"
+        if not dry_run and visible_status(self._probe):
+            self._probe.handle.delete()  # A killed run has left it.
+        self._is_alias, self._sample = cache(self._ask), cache(_sample)
+
+    def overlap(self, source: Place, status: FileStatus | None = None) -> Overlap:
+        """`status` is that of the source, if it is known."""
+        real, target = _real(source), self._target
+        if real == target:
+            return IDENTICAL
+        if _is_in_snapshot(real):
+            return APART
+        is_directory = status.is_directory if status else _is_directory(real)
+        if target == self._directory:
+            # A source also depends on the directories that hold the links in its path.
+            for place in dict.fromkeys([real, stored(source)]):
+                for above, way in splits(place.path):
+                    if (way or is_directory) and self._is_alias(place.at(above)):
+                        return Overlap(holds_target=not way, source_at=way)
+        if is_directory:
+            ways = (way for _, way in splits(self._directory.path))
+            return Overlap(holds_target=any(self._is_alias(real / way) for way in ways))
+        return IDENTICAL if target.parent == self._directory and self._is_target(real) else APART
+
+    def _is_target(self, file: Place) -> bool:
+        likeness = _likeness(self._target, file)
+        if likeness is Likeness.ALIKE:
+            return file.name == self._target.name and self._is_alias(file.parent)
+        return likeness is Likeness.SAME
+
+    def _ask(self, other: Place) -> bool:
+        """Returns whether `other` is the target's directory."""
+        ours = self._directory
+        if not _is_directory(other):
+            return False
+        likeness = Likeness.SAME if ours == other else _likeness(ours, other)
+        if likeness is not Likeness.ALIKE:
+            return likeness is Likeness.SAME
+        # An object store lists a directory in one piece, so the other side is sampled first.
+        for one, two in sorted([(ours, other), (other, ours)], key=lambda p: is_foreign(str(p[0]))):
+            path = self._sample(one)
+            if path and _likeness(one / path, two / path) is Likeness.DIFFERENT:
+                return False
+        if self._is_dry:
+            return ours.handle.path == other.handle.path and _sighting(ours) == _sighting(other)
+        try:
+            return self._shows_probe(other)
+        except (RemoteFault, OSError) as error:
+            raise IOFault(
+                f"{other} may be the same directory as {ours}, and the file that would show it"
+                f" can't be written: {reason_of(error)}"
+            ) from error
+
+    def _shows_probe(self, other: Place) -> bool:
+        probe, directory = self._probe.handle, self._directory.handle
+        before = directory.status()
+        try:
+            probe.write(iter(()), plain_file(0o022))
+            _catch_up(other)
+            # A second run of the same command may have deleted the probe too early.
+            return visible_status(other / self._probe.name) is not None or probe.status() is None
+        finally:
+            probe.delete()
+            if before is not None and isinstance(directory, ShellHandle):
+                with suppress(RemoteFault, OSError):
+                    directory.filesystem.set_times(directory.path, before.modified_ms, -1)
+
+
+def stored(place: Place) -> Place:
+    """Returns a place without its mount table, and with one scheme for all local files."""
+    is_local = place.root.lower() == "local://"
+    return Place(place.clients, LOCAL, place.path) if is_local else place.resolved()
+
+
+def visible_status(place: Place) -> FileStatus | None:
+    """Returns the status of a path, or None, also if the way to it is closed."""
+    try:
+        return place.status()
+    except (HdfsdError, OSError) as error:
+        closed = AccessControl, ParentNotDirectory, PermissionError, NotADirectoryError
+        if isinstance(error, closed) or isinstance(error.__cause__, closed):
+            return None
+        raise
+
+
+def is_linked(file: Place) -> bool:
+    """Returns whether an existing file is local, and has another path too."""
+    file = stored(file)
+    return file.root == LOCAL and (os.path.islink(file.path) or os.stat(file.path).st_nlink > 1)
+
+
+def _real(place: Place) -> Place:
+    """Returns the ordinary path of a place, so that its parents are the directories above it."""
+    if (place := stored(place)).root == LOCAL:
+        return place.at(os.path.realpath(place.path))
+    if not isinstance(place.handle, ClusterHandle):
+        return place
+    if place.is_raw:
+        return place.at(place.path.removeprefix(RESERVED_RAW) or "/")
+    number, *names = place.path.removeprefix(f"{RESERVED_INODES}/").split("/")
+    if not number.isdecimal():
+        return place
+    inode, by_id = int(number), place.at(RESERVED_INODES)
+    while (parent := (by_id / f"{inode}/..").status()) and parent.file_id != inode:
+        entries = (by_id / str(parent.file_id)).handle.entries()
+        names[:0] = [one.name for one in entries if one.file_id == inode]
+        inode = parent.file_id
+    return place.at(posixpath.join("/", *names)) if parent else place
+
+
+def _is_in_snapshot(place: Place) -> bool:
+    """Returns whether no copy can change a place. An ordinary directory with the name of the
+    snapshots' directory differs from it by being listed."""
+    above, found, _ = f"{place.path}/".partition(f"/{SNAPSHOT_DIRECTORY}/")
+    if not found or isinstance(place.handle, ClusterHandle):
+        return bool(found)
+    return all(one.name != SNAPSHOT_DIRECTORY for one in place.at(above or "/").handle.entries())
+
+
+def _is_directory(place: Place) -> bool:
+    return (status := visible_status(place)) is not None and status.is_directory
+
+
+def _sample(directory: Place) -> str:
+    """Returns the path of the first entry below a directory that has a length or a time, or ""."""
+    with suppress(RemoteFault, OSError):
+        for path, status in directory.walk():
+            if path and (status.modified_ms or not status.is_directory):
+                return path
+    return ""
+
+
+def _likeness(one: Place, other: Place) -> Likeness:
+    return compare(_sighting(one), _sighting(other), _sighting(one))
+
+
+def _sighting(place: Place) -> Sighting | None:
+    _catch_up(place)
+    if (status := visible_status(place)) is None:
+        return None
+    shown = status.is_directory, status.length, status.modified_ms
+    if not isinstance(place.handle, LocalHandle):
+        return Sighting(*shown, status.file_id)
+    found = os.stat(place.path)
+    return Sighting(*shown, found.st_ino, found.st_dev)
+
+
+def _catch_up(place: Place) -> None:
+    """Keeps an observer from answering with a state that another client has already left."""
+    if isinstance(handle := place.handle, HdfsHandle):
+        with suppress(RemoteFault):  # A NameNode without this call has no observers.
+            handle.filesystem.call_active("msync", client_namenode.MsyncRequestProto())
