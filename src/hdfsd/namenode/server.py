@@ -151,7 +151,7 @@ class NameNodeServer:
         )
         self.state: NameNodeState | None = None
         """The NameNode's state; None until `startup` has loaded it."""
-        self._known_members = KnownMembers(LAST_RECORDS_MS)
+        self.known_members = KnownMembers(LAST_RECORDS_MS)
         self._servers: list[RpcServer] = []
         self._peers: list[RpcClient] = []
         self._ha_peers: list[RpcClient] = []
@@ -219,7 +219,7 @@ class NameNodeServer:
             storage=storage,
             local=local,
             make_journal=self._journal_maker(info),
-            make_writer=lambda: open_writer(settings, info, ports, self._user, self._known_members),
+            make_writer=lambda: open_writer(settings, info, ports, self._user, self.known_members),
             peers=self._peers,
             clock=ports.clock,
             disk=ports.disk,
@@ -383,7 +383,7 @@ class NameNodeServer:
         if self._settings.journal is None:
             return None
         return lambda: open_journal(
-            self._settings, info, self._ports, self._user, self._known_members
+            self._settings, info, self._ports, self._user, self.known_members
         )
 
     def _client(self, address: Address, protocol: str) -> RpcClient:

@@ -49,9 +49,13 @@ class KnownMembers:
         """`patience_ms` is how long a request without a majority waits for further records."""
         self.patience_ms = patience_ms
         self.record: Membership | None = None
+        self.changed = asyncio.Event()
+        """An event that each higher record sets, and that its one listener clears."""
 
     def note(self, record: Membership) -> None:
-        self.record = newest(self.record, record)
+        if newest(self.record, record) is not self.record:
+            self.record = record
+            self.changed.set()
 
 
 class JournalChannels:

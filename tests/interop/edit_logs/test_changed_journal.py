@@ -272,3 +272,18 @@ def test_the_edits_are_not_moved_onto_themselves(hadoop: Hadoop, retired: str) -
     cluster.start("nn1")
     cluster.activate("nn1")
     cluster.hdfsd("dfs", "-mkdir", "/before/x", "/after/x")
+
+
+def test_the_edits_move_on_after_all_journalnodes_were_replaced(hadoop: Hadoop) -> None:
+    cluster = ChangingCluster(hadoop)
+    cluster.create()
+    cluster.hdfsd("journal", "replace", *(name for pair in zip(FIRST, SPARE) for name in pair))
+    cluster.hdfsd("dfs", "-mkdir", "/after")
+    cluster.kill("nn1", "nn2", *FIRST)
+    (shared := cluster.root / "shared").mkdir()
+    cluster.hdfs_site[KEY] = shared.as_uri()
+    cluster.prepare("nn1", "-initializeSharedEdits")
+    cluster.kill(*SPARE)
+    cluster.start("nn1")
+    cluster.activate("nn1")
+    cluster.hdfsd("dfs", "-mkdir", "/after/x")

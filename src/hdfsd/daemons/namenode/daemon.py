@@ -24,6 +24,7 @@ from hdfsd.daemons.namenode.commands import COMMANDS
 from hdfsd.daemons.namenode.edits_location import (
     LAST_RECORD_MS,
     check_location,
+    keep_members,
     keep_progress,
     keep_recorded,
 )
@@ -233,12 +234,14 @@ async def serve(
         service_manager().probe = NameNodeProbe(daemon, settings, ports)
         watch = watch_loop(settings, stalls)
         recording = asyncio.create_task(keep_recorded(daemon, settings, ports.disk))
+        members = asyncio.create_task(keep_members(daemon, settings, ports.disk))
         progress = asyncio.create_task(keep_progress(daemon))
         try:
             async with overview.running():
                 await daemon.run()
         finally:
             recording.cancel()
+            members.cancel()
             progress.cancel()
             watch.stop()
     finally:

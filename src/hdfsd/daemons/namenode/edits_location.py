@@ -3,12 +3,16 @@
 A NameNode that is started with another `dfs.namenode.shared.edits.dir`, or without it, would begin
 with what is there and lose the rest. So it starts only after `-initializeSharedEdits` has moved the
 edits. Hadoop's NameNode neither writes nor reads this record.
+
+After a change of the JournalNodes, a second record names the new ones, because a running NameNode
+keeps the configuration that it started with.
 """
 
 from __future__ import annotations
 
 import asyncio
 import logging
+from contextlib import suppress
 
 from hdfsd.base.errors import ConfigError, HdfsdError
 from hdfsd.base.ids import Address
@@ -27,6 +31,7 @@ from hdfsd.storage.upgrade_states import CURRENT
 
 log = logging.getLogger(__name__)
 
+MEMBERS = f"{LOCATION}-members"
 LOCATION_BYTES_MAX = 1 << 14
 POLL_S = 0.5
 PROGRESS_S = 5
@@ -38,23 +43,29 @@ def configured_location(settings: NameNodeSettings) -> str:
     return settings.shared_edits or LOCAL
 
 
-def recorded_location(settings: NameNodeSettings, disk: Disk) -> str | None:
-    """Returns the recorded location of the edits, or None if nothing is recorded yet."""
-    for path in _paths(settings):
+def recorded_location(settings: NameNodeSettings, disk: Disk, name: str = LOCATION) -> str | None:
+    """Returns the location of the edits in the record of this name, or None without that record."""
+    for path in _paths(settings, name):
         if disk.exists(path):
             return disk.read(path, limit=LOCATION_BYTES_MAX).decode(errors="replace").strip()
     return None
 
 
 async def record_location(settings: NameNodeSettings, disk: Disk, location: str) -> None:
-    for path in _paths(settings):
+    for path in filter(disk.exists, _paths(settings, MEMBERS)):
+        await disk.remove(path)
+    await _write(settings, disk, LOCATION, location)
+
+
+async def _write(settings: NameNodeSettings, disk: Disk, name: str, location: str) -> None:
+    for path in _paths(settings, name):
         if disk.is_dir(path.rpartition("/")[0]):
             await disk.write_atomic(path, f"{location}\n".encode())
 
 
-def _paths(settings: NameNodeSettings) -> list[str]:
+def _paths(settings: NameNodeSettings, name: str = LOCATION) -> list[str]:
     directories = dict.fromkeys([*settings.name_dirs, *settings.edits_dirs])
-    return [f"{directory}/{CURRENT}/{LOCATION}" for directory in directories]
+    return [f"{directory}/{CURRENT}/{name}" for directory in directories]
 
 
 def is_same_journal(one: str, other: str) -> bool:
@@ -108,8 +119,20 @@ async def keep_recorded(daemon: NameNodeServer, settings: NameNodeSettings, disk
         await asyncio.sleep(POLL_S)
     try:
         await record_location(settings, disk, location)
+        daemon.known_members.changed.set()
     except OSError as error:
         log.warning("can't record where the edits are: %s", error)
+
+
+async def keep_members(daemon: NameNodeServer, settings: NameNodeSettings, disk: Disk) -> None:
+    """Records the JournalNodes whenever the NameNode learns of a change."""
+    known, journal = daemon.known_members, settings.journal
+    while isinstance(journal, JournalAddress):
+        await known.changed.wait()
+        known.changed.clear()
+        if known.record is not None:
+            with suppress(OSError):  # The next edit sets a failed directory aside.
+                await _write(settings, disk, MEMBERS, known.record.uri(journal.journal_id))
 
 
 async def keep_progress(daemon: NameNodeServer) -> None:

@@ -30,6 +30,7 @@ from hdfsd.daemons.namenode.copied_edits import (
     needed_segments,
 )
 from hdfsd.daemons.namenode.edits_location import (
+    MEMBERS,
     configured_location,
     have_same_name,
     is_same_journal,
@@ -62,6 +63,9 @@ async def initialize_shared_edits(
                 " directories already. If they are in a shared journal, name it with -from"
             )
         source = LOCAL  # The journal is made anew, for example after its disks were lost.
+    elif not options.source:
+        members = recorded_location(settings, ports.disk, MEMBERS) or source
+        source = members if have_same_name(source, members) else source
     storage = name_storage(settings, ports)
     storage.lock()
     try:
@@ -110,10 +114,12 @@ class _Move:
                 if await old.is_moved():
                     return False
                 last_txid = await old.recover()
-        except QuorumLost:
+        except QuorumLost as error:
             if have_same_name(uri, configured_location(self._settings)) and await self._changed():
                 return True  # The retired JournalNodes were stopped.
-            raise
+            raise HdfsdError(
+                f"{error}. If the journal has other servers by now, name them with -from"
+            ) from error
         try:
             async with self._opened() as target:
                 if await target.newest_txid() != last_txid or await target.is_moved():
