@@ -11,7 +11,7 @@ from pathlib import Path
 from hdfsd.archive.collect import collect
 from hdfsd.archive.folder import Backup, BackupWriter, new_directory
 from hdfsd.archive.manifest import KEYS, KMS_SITE, SITE, Manifest
-from hdfsd.archive.sealing import holds_secret
+from hdfsd.archive.site_secrets import holds_secret, looks_secret, named_secrets
 from hdfsd.archive.verify import Verdict, verify
 from hdfsd.base.errors import HdfsdError
 from hdfsd.base.ids import TxId
@@ -54,6 +54,7 @@ def create(conf: Configuration, request: Request) -> Verdict:
                 f"the backup would contain secrets ({', '.join(secrets)}): name a passphrase for"
                 " its encryption with --passphrase-file"
             )
+        site = _without_secret_files(conf, site, notes)
     with new_directory(request.path) as partial:
         writer, namespaces = BackupWriter(partial, request.passphrase), []
         for nameservice in request.nameservices:
@@ -70,6 +71,20 @@ def create(conf: Configuration, request: Request) -> Verdict:
         writer.finish(Manifest(tuple(namespaces), writer.digests, key_store, tuple(notes)))
         password = None if kms is None else store_password(kms)
         return verify(Backup(partial, request.passphrase), password)
+
+
+def _without_secret_files(
+    conf: Configuration, site: dict[str, bytes], notes: list[str]
+) -> dict[str, bytes]:
+    """Leaves out the files with passwords and tokens, also if they are links of another name."""
+    named, kept = named_secrets(conf, site), {}
+    for name, data in site.items():
+        path = Path(conf.directory or "", os.path.basename(name))
+        if named & {path.name, path.resolve().name} or looks_secret(path.name, data):
+            notes.append(f"{path} is left out: it is a secret, and there is no --passphrase-file")
+        else:
+            kept[name] = data
+    return kept
 
 
 def _kms(conf: Configuration, request: Request) -> Configuration | None:

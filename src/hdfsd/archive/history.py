@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from collections import Counter, deque
+from collections import Counter
 from collections.abc import Callable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass
 from datetime import UTC, datetime
 
+from hdfsd.archive.deletions import Deletions
 from hdfsd.archive.manifest import SavedNamespace
 from hdfsd.base.errors import CorruptData, HdfsdError, InvariantBroken, IOFault
 from hdfsd.base.ids import TxId
@@ -25,7 +26,6 @@ Read = Callable[[str], bytes]
 """A function that returns the checked content of a file of the backup."""
 SHOWN = 10
 _FRAMING = (ops.StartLogSegmentOp, ops.EndLogSegmentOp)
-_DELETIONS = (ops.DeleteOp, ops.DeleteSnapshotOp)
 
 
 @dataclass(frozen=True, slots=True)
@@ -38,7 +38,7 @@ class Proof:
     file_keys: tuple[EncryptedKey, ...]
     """The keys of the first and the last file of each version, with which a key store is tested."""
     deletions: tuple[str, ...]
-    """The last deletions among the replayed edits."""
+    """The last and the largest deletions among the replayed edits."""
     in_rolling_upgrade: bool
     modified_ms: int
     """The newest modification time of any inode, ignoring times after the backup was taken."""
@@ -77,17 +77,16 @@ def prove(saved: SavedNamespace, read: Read, last_txid: TxId) -> Proof:
     if (header.namespace_id, header.txid) != (saved.info.storage.namespace_id, saved.image_txid):
         cause = f"it is the image of namespace {header.namespace_id} at txid {header.txid}"
         raise CorruptData(saved.image_file, None, cause)
-    deletions: deque[tuple[ops.EditOp, TxId]] = deque(maxlen=SHOWN)
+    deletions = Deletions(SHOWN)
     for op, txid in transactions(saved, read):
         if txid > last_txid:
             break
+        deletions.note(namespace, op, txid)
         try:
             apply(namespace, op)
         except InvariantBroken as error:
             cause = f"transaction {txid} does not fit the namespace: {error}"
             raise CorruptData(saved.label, None, cause) from None
-        if isinstance(op, _DELETIONS):
-            deletions.append((op, txid))
     while removal.is_waiting(namespace):
         free_next(namespace)
     first: dict[str, EncryptedKey] = {}
@@ -99,7 +98,7 @@ def prove(saved: SavedNamespace, read: Read, last_txid: TxId) -> Proof:
         namespace.inode_count,
         frozenset((*(zone.keyName for zone in namespace.zones.values()), *first)),
         (*first.values(), *last.values()),
-        tuple(describe(*deletion) for deletion in deletions),
+        tuple(describe(*deletion) for deletion in deletions.chosen()),
         namespace.retained.rolling_upgrade_start_ms is not None,
         max(filter(saved.taken_ms.__ge__, namespace.mtimes), default=0),
     )

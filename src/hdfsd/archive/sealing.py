@@ -5,7 +5,6 @@ A sealed file is a nonce, the ciphertext and a tag. The tag also covers the file
 
 from __future__ import annotations
 
-import re
 from dataclasses import dataclass, field
 
 from cryptography.exceptions import InvalidTag
@@ -17,8 +16,6 @@ from hdfsd.base.errors import CorruptData
 SALT_BYTES, NONCE_BYTES, TAG_BYTES = 16, 12, 16
 PIECE_BYTES = 1 << 24
 """The size of the pieces that the cipher gets, because one call can't take 2 GiB."""
-_STORES = (".jceks", ".jks", ".p12", ".pfx", ".key", ".keystore")
-_SECRET = re.compile(rb"(password|secret|\.auth)\s*(</name>|=)|PRIVATE KEY-----", re.IGNORECASE)
 
 
 @dataclass(frozen=True, slots=True)
@@ -53,8 +50,3 @@ class Seal:
 
 def _pieces(data: memoryview) -> list[memoryview]:
     return [data[start : start + PIECE_BYTES] for start in range(0, len(data), PIECE_BYTES)]
-
-
-def holds_secret(name: str, content: bytes) -> bool:
-    """Returns whether a site file is recognisably a store of keys, or sets a password."""
-    return name.endswith(_STORES) or _SECRET.search(content) is not None

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from hdfsd.archive.sealing import Seal, holds_secret
+from hdfsd.archive.sealing import Seal
 from hdfsd.base.errors import CorruptData
 
 
@@ -16,9 +16,3 @@ def test_only_the_same_key_name_and_bytes_open_a_file() -> None:
     for key, name, damaged in [(b"k" * 32, "a", data), (seal.key, "b", data), (seal.key, "a", b"")]:
         with pytest.raises(CorruptData):
             Seal(key).opened(name, damaged)
-
-
-def test_passwords_and_stores_are_secrets() -> None:
-    assert holds_secret("ssl-server.xml", b"<name>ssl.server.keystore.password</name>")
-    assert holds_secret("credentials.jceks", b"")
-    assert not holds_secret("core-site.xml", b"<name>fs.defaultFS</name>")

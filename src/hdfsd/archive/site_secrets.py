@@ -1,0 +1,54 @@
+"""Core. Recognises the files of a configuration directory that must not be saved in clear."""
+
+from __future__ import annotations
+
+import posixpath
+import re
+from collections.abc import Iterator, Mapping
+from contextlib import suppress
+
+from hdfsd.base.errors import ConfigError
+from hdfsd.config.configuration import Configuration
+from hdfsd.config.keys import is_secret
+from hdfsd.config.site_encoding import plain_text
+
+_STORES = (".jceks", ".jks", ".p12", ".pfx", ".key", ".keystore")
+_SECRET = re.compile(r"(password|secret|\.auth)\s*(</name>|=)|PRIVATE KEY-----", re.IGNORECASE)
+_NAMES_SECRET = re.compile(
+    r"passw|secret|credential|private-key|token\.files|keystore(\.location)?$", re.IGNORECASE
+)
+"""The words by which a key says that it names a secret file, or a file that it is one."""
+_BINARY_STARTS = (b"\xfe\xed\xfe\xed", b"\xce\xce\xce\xce", b"HDTS")
+"""The first bytes of Java's two kinds of key stores, and of Hadoop's token files."""
+
+
+def holds_secret(name: str, content: bytes) -> bool:
+    """Returns whether a site file is recognisably a store of keys, or sets a password."""
+    if name.lower().endswith(_STORES) or _SECRET.search(plain_text(content, "replace")):
+        return True
+    # An ACL is hidden from the pages, but it has only hashes.
+    return any(is_secret(key) and not key.endswith(".acl") for key, _ in _settings(name, content))
+
+
+def named_secrets(conf: Configuration, files: Mapping[str, bytes]) -> set[str]:
+    """Returns the last parts of the paths at which `conf` or any of the files expects a secret."""
+    settings = [(key, one.value) for key, one in conf.set_keys()]
+    settings += [pair for name, content in files.items() for pair in _settings(name, content)]
+    return {
+        posixpath.basename(path.strip().lstrip("@"))
+        for key, value in settings
+        if _NAMES_SECRET.search(key) or is_secret(key)
+        for path in value.split(",")
+    }
+
+
+def looks_secret(name: str, content: bytes) -> bool:
+    """Returns whether a file's own name or its first bytes show that it is a secret."""
+    return _NAMES_SECRET.search(name) is not None or content.startswith(_BINARY_STARTS)
+
+
+def _settings(name: str, content: bytes) -> Iterator[tuple[str, str]]:
+    """Yields the keys and values of a site file, and nothing for any other file."""
+    with suppress(ConfigError):
+        conf = Configuration.parse([(name, content)], find=lambda *_: ("", b"<configuration/>"))
+        yield from ((key, one.value) for key, one in conf.set_keys())
