@@ -25,10 +25,13 @@ from hdfsd.copying.rules import WORKERS_MAX
 from hdfsd.copying.tally import reason_of
 from hdfsd.io.site import configuration_of
 from hdfsd.mirror import pairing
+from hdfsd.mirror.records import Records
 from hdfsd.mirror.rounds import Rounds
 from hdfsd.mirror.service import Service
-from hdfsd.mirror.state import NeedsOperator
+from hdfsd.mirror.state import NeedsOperator, State
 from hdfsd.mirror.target import RULES, now_ms, snapshots_of
+
+log = logging.getLogger(__name__)
 
 NEEDS_OPERATOR = 3
 EPILOG = """See also `hdfsd mirror status --help` and `hdfsd mirror promote --help`. Exit codes: 0
@@ -117,9 +120,9 @@ def main(arguments: Sequence[str]) -> int:
             if command == "status":
                 return _show_status(target, as_json=options.json)
             if command == "promote":
-                _say(
-                    f"{target} is promoted, with the state of {pairing.promote(target, _say).last}."
-                )
+                state = pairing.promote(target, _say)
+                _say(f"{target} is promoted, with the state of {state.last}.")
+                _warn_of_open_files(target, state)
             else:
                 _run(_directory(clients, options.source), target, options)
     except HdfsdError as error:
@@ -155,14 +158,37 @@ def _run(source: Place, place: Place, options: argparse.Namespace) -> None:
             service.serve_metrics(options.metrics)
         if options.once:
             service.catch_up()
+            _warn_of_open_files(place, target.state)
         else:
             service.run(options.interval)
+
+
+def _open_files(target: Place, state: State) -> list[str] | None:
+    """Returns the URIs of the source's files that were open in the last complete state, or None if
+    their list can't be read, as by an ordinary user."""
+    with suppress(HdfsdError):
+        paths = Records(target).open_files(state.last)
+        return [f"{state.source.rstrip('/')}/{path}" for path in sorted(paths)]
+    return None
+
+
+def _warn_of_open_files(target: Place, state: State) -> None:
+    files = _open_files(target, state)
+    if files is None:
+        log.warning("the list of the source's open files can't be read")
+    for file in files or ():
+        log.warning("%s was open, so its copy may lack flushed bytes", one_line(file))
+    if files and not state.is_promoted:
+        log.warning(
+            "before a planned promotion, stop the writers, close each of these files with `hdfsd"
+            " debug recoverLease -path FILE -retries 10`, and run the mirror again"
+        )
 
 
 def _show_status(target: Place, *, as_json: bool) -> int:
     state = pairing.state_of(target)
     lag_s = None if state.is_promoted else state.lag_s(now_ms())
-    kept = state.own(snapshots_of(target))
+    kept, open_files = state.own(snapshots_of(target)), _open_files(target, state)
     facts = {
         "source": state.source,
         "target": str(target),
@@ -173,10 +199,12 @@ def _show_status(target: Place, *, as_json: bool) -> int:
     if state.problem or not (state.last or state.pending):
         facts["state"] = "failed" if state.problem else "new"
     if as_json:
-        print(json.dumps({**facts, "lagSeconds": lag_s, "kept": kept}))
+        print(json.dumps({**facts, "lagSeconds": lag_s, "kept": kept, "openFiles": open_files}))
     else:
         lag = None if lag_s is None else rough_duration(round(lag_s * 1000))
         for name, value in {**facts, "lag": lag, "kept": str(len(kept))}.items():
             if value is not None:
                 _say(f"{name:<9} {value}")
+        for file in open_files or ():
+            _say(f"{'open':<9} {file}")
     return 1 if state.problem else 0

@@ -76,6 +76,15 @@ class Ciphers:
         defaults = (await self._namenode("getServerDefaults", request)).serverDefaults
         return str(defaults.keyProviderUri) or self._settings.key_provider.uri
 
+    async def provider(self) -> KeyProvider:
+        """Returns the client of the KMS. Raises IOFault if there is no KMS."""
+        if self._provider is None:
+            uri = await self.provider_uri()
+            if uri is None or self._make_provider is None:
+                raise IOFault("No KeyProvider is configured, cannot access an encrypted file")
+            self._provider = self._make_provider(uri)
+        return self._provider
+
     async def of(self, info: hdfs.FileEncryptionInfoProto) -> FileCipher:
         """Has the key of a file decrypted. Raises HdfsdError."""
         if (info.suite, info.cryptoProtocolVersion) != (hdfs.AES_CTR_NOPADDING, *VERSIONS):
@@ -83,15 +92,13 @@ class Ciphers:
                 f"the key {info.keyName} has the cipher {hdfs.CipherSuiteProto.Name(info.suite)},"
                 " and hdfsd's client implements only AES_CTR_NOPADDING"
             )
-        if self._provider is None:
-            uri = await self.provider_uri()
-            if uri is None or self._make_provider is None:
-                raise IOFault("No KeyProvider is configured, cannot access an encrypted file")
-            self._provider = self._make_provider(uri)
-        key = EncryptedKey(info.keyName, info.ezKeyVersionName, info.iv, info.key)
-        file_key = await self._provider.decrypt(key)
+        file_key = await (await self.provider()).decrypt(key_in(info))
         check_file_key(file_key, info.iv, info.ezKeyVersionName)  # Hadoop's KMS does not check.
         return FileCipher(file_key, info.iv)
+
+
+def key_in(info: hdfs.FileEncryptionInfoProto) -> EncryptedKey:
+    return EncryptedKey(info.keyName, info.ezKeyVersionName, info.iv, info.key)
 
 
 def provider_for(

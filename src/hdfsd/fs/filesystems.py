@@ -5,10 +5,10 @@ from __future__ import annotations
 
 import os
 import posixpath
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Awaitable, Callable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace
-from typing import Any
+from typing import Any, TypeVar
 
 from hdfsd.base import uris
 from hdfsd.base.errors import AccessControl, ConfigError, FileNotFound, RetryStartFile
@@ -84,6 +84,7 @@ __all__ = [
     "must_be_utf8",
 ]
 
+T = TypeVar("T")
 ALL = (1 << 63) - 1
 CREATE, OVERWRITE = client_namenode.CREATE, client_namenode.OVERWRITE
 APPEND, NEW_BLOCK = client_namenode.APPEND, client_namenode.NEW_BLOCK
@@ -231,6 +232,12 @@ class HdfsFileSystem:
 
     def key_provider_uri(self) -> str | None:
         return self._runner.run(self._ciphers.provider_uri())
+
+    def ask_kms(self, question: Callable[[KeyProvider], Awaitable[T]]) -> T:
+        async def ask() -> T:
+            return await question(await self._ciphers.provider())
+
+        return self._runner.run(ask())
 
     def _cipher_of(self, info: hdfs.FileEncryptionInfoProto) -> FileCipher:
         return self._runner.run(self._ciphers.of(info))

@@ -9,6 +9,7 @@ from __future__ import annotations
 import posixpath
 from collections.abc import Container, Iterator
 from dataclasses import dataclass
+from functools import partial
 
 from hdfsd.copying.attributes import xattrs_of
 from hdfsd.copying.changes import Changes
@@ -16,6 +17,7 @@ from hdfsd.copying.places import Place
 from hdfsd.copying.replay import parked_name, status_at
 from hdfsd.copying.tree_copy import temporary_prefix
 from hdfsd.fs.filesystem_types import FileStatus
+from hdfsd.mirror.comparison import have_same_status, unplanned_removals
 
 
 @dataclass(frozen=True)
@@ -33,10 +35,10 @@ class Audit:
     def differences(self) -> Iterator[str]:
         """Yields the paths at which a finished round has not made the target equal the source."""
         yield from self._unplanned_removals()
-        for path, status in _entries(self.target, self.found):
+        for path, status in touched_entries(self.target, self.found):
             if not self._is_equal(path, status):
                 yield path
-        for path, wanted in _entries(self.source, self.plan, known=self.found.touched):
+        for path, wanted in touched_entries(self.source, self.plan, known=self.found.touched):
             if not self._has_same_status(path, wanted, status_at(self.target / path)):
                 yield path
 
@@ -44,7 +46,7 @@ class Audit:
         """Yields the paths that someone else has changed since an unfinished round began."""
         yield from self._unplanned_removals()
         parked = {parked_name(self.job, old) for old in self.plan.moves}
-        for path, status in _entries(self.target, self.found):
+        for path, status in touched_entries(self.target, self.found):
             is_temporary = status.name.startswith(temporary_prefix(self.job))
             is_moved = path in self.plan.destinations or status.name in parked
             is_modified = path in self.found.modified
@@ -54,16 +56,7 @@ class Audit:
                 yield path
 
     def _unplanned_removals(self) -> Iterator[str]:
-        plan = self.plan
-        for old in self.found.deleted:
-            # A file that is copied again appears as deleted and created.
-            if old not in plan.deleted and old not in plan.moves:
-                later = plan.later(old)
-                if later not in plan.touched or later not in self.found.created:
-                    yield old
-        for old, new in self.found.moves.items():
-            if new != plan.moves.get(old) and posixpath.basename(new) != parked_name(self.job, old):
-                yield old
+        return unplanned_removals(self.plan, self.found, partial(parked_name, self.job))
 
     def _is_equal(self, path: str, status: FileStatus) -> bool:
         source, target = self.source / path, self.target / path
@@ -73,11 +66,7 @@ class Audit:
         return path not in self.found.modified or _extras(source, status) == _extras(target, status)
 
     def _has_same_status(self, path: str, one: FileStatus | None, other: FileStatus | None) -> bool:
-        if one is None or other is None or _rights(one) != _rights(other):
-            return False
-        if one.is_directory or path in self.growing:
-            return True
-        return (one.length, one.modified_ms) == (other.length, other.modified_ms)
+        return have_same_status(one, other, may_grow=path in self.growing)
 
     def _is_beginning(self, path: str, status: FileStatus) -> bool:
         """Returns whether an entry holds nothing that its source lacks."""
@@ -122,7 +111,7 @@ def _begins_with(whole: Place, file: Place, status: FileStatus) -> bool:
     return whole.handle.crc(status.length) == file.handle.crc(status.length)
 
 
-def _entries(
+def touched_entries(
     top: Place, changes: Changes, known: Container[str] = ()
 ) -> Iterator[tuple[str, FileStatus]]:
     """Yields each entry that the changes have touched, and the contents of their new trees.
@@ -132,10 +121,6 @@ def _entries(
             yield from top.walk(path, changes.touched.__contains__)
         elif path not in known and (status := status_at(top / path)):
             yield path, status
-
-
-def _rights(status: FileStatus) -> tuple[object, ...]:
-    return status.is_directory, status.mode, status.owner, status.group, status.has_acl
 
 
 def _extras(place: Place, status: FileStatus) -> tuple[object, ...]:

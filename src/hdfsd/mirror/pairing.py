@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import secrets
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import replace
 
 from hdfsd.base.errors import AccessControl, SnapshotFault
@@ -13,6 +13,7 @@ from hdfsd.copying.places import Place
 from hdfsd.copying.rules import Rules
 from hdfsd.copying.tally import reason_of
 from hdfsd.fs.zones import zone_of
+from hdfsd.mirror.direction import Side, continued_state, reversed_state
 from hdfsd.mirror.lock import Lock
 from hdfsd.mirror.records import Records
 from hdfsd.mirror.state import NeedsOperator, State
@@ -58,6 +59,8 @@ def promote(place: Place, say: Say) -> State:
             target.commit()
             if not target.state.last:
                 raise NeedsOperator(f"{place} has no complete state: its first round is unfinished")
+            if target.state.problem:
+                say(f"The last round has failed: {target.state.problem}")
             _restore(target, say)
             target.save(is_promoted=True, promotions=target.state.promotions + 1)
         return target.state
@@ -80,36 +83,20 @@ def _restore(target: Target, say: Say) -> None:
 
 def _choose_state(source: Place, place: Place) -> tuple[State, bool]:
     """Returns the state for a mirror from `source` to `place`, and whether that mirror is new."""
-    ours = Records(place).load()
-    is_between_rounds = ours and not (ours.is_promoted or ours.pending)
-    if is_between_rounds and ours and ours.last and not _has_snapshot(place, ours.last):
-        raise NeedsOperator(
-            f"{place} lacks its snapshot {ours.last}. To start a new mirror, empty the directory"
-            f" and delete {Records(place).directory}"
-        )
-    if ours is not None and not ours.is_promoted:
-        if ours.source != str(source) and not _has_snapshot(source, ours.last):
-            raise NeedsOperator(f"{place} is already a mirror of {ours.source}")
-        return replace(ours, source=str(source)), False
+    ours, job = _side(place), secrets.token_hex(4)
+    if state := continued_state(str(source), ours, lambda: _side(source).snapshots):
+        return state, False
     _check_sides(source, place)
-    theirs, job = Records(source).load(), secrets.token_hex(4)
-    is_newer = (
-        theirs and theirs.is_promoted and theirs.promotions > (ours.promotions if ours else 0)
-    )
-    if theirs is not None and is_newer and _has_snapshot(place, theirs.last):
-        return replace(theirs, source=str(source), job=job, is_promoted=False), True
-    if ours is not None:
-        raise NeedsOperator(
-            f"{place} has been promoted, so it is no longer a target. To use the path for a new"
-            f" mirror, empty it and delete {Records(place).directory}"
-        )
+    theirs = _side(source)
+    if state := reversed_state(theirs, ours, job):
+        return state, True
     for path, status in place.walk():
         if path not in ("", ZONE_TRASH) or not status.is_directory:
             raise NeedsOperator(
                 f"{place} is not empty ({status.name}), and a new mirror overwrites nothing"
             )
     state = State(source=str(source), job=job, is_raw=_is_raw(source, place), current_ms=now_ms())
-    return replace(state, promotions=theirs.promotions if theirs else 0), True
+    return replace(state, promotions=theirs.state.promotions if theirs.state else 0), True
 
 
 def _check_sides(source: Place, place: Place) -> None:
@@ -132,11 +119,12 @@ def _require_superuser(side: Place) -> None:
         ) from None
 
 
-def _has_snapshot(directory: Place, name: str) -> bool:
-    try:
-        return directory.status() is not None and name in snapshots_of(directory)
-    except SnapshotFault:
-        return False
+def _side(directory: Place) -> Side:
+    records, snapshots = Records(directory), []
+    with suppress(SnapshotFault):
+        if (status := directory.status()) and status.is_directory:
+            snapshots = snapshots_of(directory)
+    return Side(str(directory), str(records.directory), records.load(), snapshots)
 
 
 def _allow_snapshots(directory: Place) -> None:

@@ -34,10 +34,12 @@ class Records:
         self.directory.hdfs.attributes.set_xattr(self.directory.path, value)
 
     def save_open_files(self, snapshot: str, paths: Collection[str]) -> None:
-        """Records the files that were being written when the source took a snapshot."""
-        if paths:
+        """Records the files that were being written when the source last equalled a snapshot."""
+        if self.open_files(snapshot) != frozenset(paths):
             data, new = json.dumps(sorted(paths)).encode(), plain_file(0o077, syncs_blocks=True)
-            (self.directory / f"{_OPEN}{snapshot}").handle.write(iter([data]), new)
+            unfinished = (self.directory / f"{_OPEN}next").handle
+            unfinished.write(iter([data]), new)
+            unfinished.move((self.directory / f"{_OPEN}{snapshot}").handle, overwrite=True)
 
     def open_files(self, snapshot: str) -> frozenset[str]:
         file = (self.directory / f"{_OPEN}{snapshot}").handle

@@ -21,11 +21,13 @@ from hdfsd.copying.tally import Tally
 from hdfsd.mirror.audit import ReplacementGuard
 from hdfsd.mirror.state import NeedsOperator, Step
 from hdfsd.mirror.target import CANDIDATE, Target, now_ms, open_files_in, snapshots_of
+from hdfsd.mirror.zone_keys import ZoneKeys
 
 
 class Rounds:
     def __init__(self, source: Place, target: Target) -> None:
         self._source, self._target = source, target
+        self._keys = ZoneKeys(target.place)
 
     def run_one(self) -> Tally | None:
         """Finishes the interrupted round, or else runs a new one. Returns what it has done, or None
@@ -62,12 +64,16 @@ class Rounds:
         self._clean_up()
         began_ms = now_ms()
         name = target.state.next_name(began_ms)
-        source.hdfs.snapshots.create(source.path, name)
+        # The first list has the files that are closed or renamed just after the snapshot.
         growing = open_files_in(source)
+        source.hdfs.snapshots.create(source.path, name)
+        growing |= open_files_in(source)
         if plan := self._plan(name):
             target.records.save_open_files(name, growing)
             target.save(pending=name, step=Step.DETACH)
         else:
+            # No report shows that a file was opened for an append.
+            target.records.save_open_files(target.state.last, growing)
             target.save(current_ms=began_ms, problem="")
         return plan
 
@@ -90,6 +96,8 @@ class Rounds:
         target, name = self._target, self._target.state.pending
         source = target.stored(self._source).in_snapshot(name)
         growing = target.records.open_files(name)
+        if target.state.is_raw:
+            self._keys.require_for(plan, self._source.in_snapshot(name))
         if is_continued:
             target.refuse(target.audit(plan, source, growing=growing).foreign())
         top = target.stored(target.place)

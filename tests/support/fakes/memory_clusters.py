@@ -36,6 +36,8 @@ class MemoryCluster(HandlerRig):
         self.add_nodes("dn")
         self.data: dict[int, bytes] = {}
         """The bytes of each block, by its id."""
+        self.writers: dict[int, _Writer] = {}
+        """The last writer of each file, by the file's id."""
 
 
 class MemoryClusters:
@@ -105,6 +107,7 @@ class _Writer:
     ) -> None:
         self._world, self._call = world, client.call_active
         self._cluster = world.cluster(client._authority)
+        self._cluster.writers[file_id] = self
         self._file: dict[str, Any] = {
             "src": path,
             "clientName": client.client_name,
@@ -156,6 +159,9 @@ def memory_clusters(keys: dict[str, str] | None = None) -> Iterator[MemoryCluste
         writer.last = block_of(answer.block) if answer.HasField("block") else None
         return writer
 
+    def recover_lease(client: HdfsFileSystem, path: str) -> None:
+        world.cluster(client._authority).writers[client.status(path).file_id].complete()
+
     def content(client: HdfsFileSystem, path: str) -> bytes:
         located, stored = client._located(path), world.cluster(client._authority).data
         blocks = [*located.blocks, *([located.lastBlock] if located.HasField("lastBlock") else [])]
@@ -172,6 +178,7 @@ def memory_clusters(keys: dict[str, str] | None = None) -> Iterator[MemoryCluste
         "_call": lambda client, method, request: world.serve(client._authority, method, request),
         "create": create,
         "reopen": reopen,
+        "recover_lease": recover_lease,
         "read": read,
         "length": lambda client, path: len(content(client, path)),
         "checksum": lambda client, path: None,

@@ -290,6 +290,23 @@ def test_a_writer_in_the_target_stops_the_mirror(pair: Pair) -> None:
         assert "(open a)" in pair.once(code=3)
 
 
+def test_an_open_file_is_named_until_it_is_closed(pair: Pair) -> None:
+    def named() -> list[str]:
+        return list(json.loads(pair.run(f"mirror status --json {pair.target}"))["openFiles"])
+
+    log = pair.source / "log"
+    with log.hdfs.reopen(log.path):
+        assert f"{log} was open" in pair.once()
+        assert named() == [str(log)]
+    assert "was open" not in pair.once()
+    assert named() == []
+    with log.hdfs.reopen(log.path) as writer:
+        writer.write(b" and flushed")
+        writer.flush()
+        pair.round()
+        assert f"{log} was open" in pair.run(f"mirror promote {pair.target}")
+
+
 def test_the_retention_is_remembered(pair: Pair) -> None:
     for options in ("--keep daily=0", "--keep hourly=0", ""):
         put(pair.source, {"a": options.encode()})
@@ -377,7 +394,7 @@ def test_the_drill_of_the_manual(clusters: dict[str, Cluster], tmp_path: Path) -
             daemon.kill()
         follow("after the loss of east")
         assert contents(pair.target) == FILES
-        put(pair.target, {"west": b"new"})
+        put(pair.target, {"west": b"n"})
 
         east.heal()
         assert "has been promoted" in pair.once(code=3)
@@ -385,6 +402,10 @@ def test_the_drill_of_the_manual(clusters: dict[str, Cluster], tmp_path: Path) -
         assert "  created late\n" in pair.run(f"mirror {pair.target} {pair.source}", 3)
         assert "  created late\n" in follow("when east is back")
         assert (pair.source / "b").status().file_id == untouched.file_id
+        killed = pair.target.hdfs.reopen(f"{pair.target.path}/west")
+        killed.write(b"ew")
+        killed.flush()
+        killed.disconnect()
         follow("after stopping the writers in west")
         assert contents(pair.source) == FILES | {"west": b"new"}
         put(pair.source, {"east": b"again"})
