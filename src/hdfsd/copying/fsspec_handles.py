@@ -7,7 +7,6 @@ import posixpath
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager, suppress
 from datetime import datetime
-from functools import cache
 from typing import Any
 
 from hdfsd.base.errors import ConfigError, HdfsdError, IOFault
@@ -44,7 +43,7 @@ class FsspecHandle(Handle):
             except (ValueError, ImportError) as error:
                 scheme = root.partition(":")[0]
                 raise ConfigError(f'No FileSystem for scheme "{scheme}": {error}') from error
-        self._root, self._bucket = root, top.partition("/")[0]
+        self._bucket = top.partition("/")[0]
         self.path = (top.rstrip("/") + path).rstrip("/") or "/"
 
     @library_errors()
@@ -80,8 +79,14 @@ class FsspecHandle(Handle):
         if self._bucket and not self._files.exists(self._bucket):
             raise HdfsdError(f"The bucket {self._bucket} does not exist")
         self._files.makedirs(self.path, exist_ok=True)
+
+    @library_errors()
+    def keep_directory(self) -> None:
         if not self._files.isdir(self.path):
-            _warn_of_empty_directories(self._root)
+            self._warn_of_lost(self.path)
+
+    def _warn_of_lost(self, directory: str) -> None:
+        log.warning("the target can't store the empty directory %r", directory)
 
     @library_errors()
     def move(self, target: Handle, *, overwrite: bool = False) -> None:
@@ -108,11 +113,6 @@ class FsspecHandle(Handle):
             # In an object store, a directory ends with its last file.
             if self._files.exists(directory):
                 self._files.rmdir(directory)
-
-
-@cache
-def _warn_of_empty_directories(root: str) -> None:
-    log.warning("%s can't store empty directories, so the copy lacks them", root)
 
 
 def status_of(info: Mapping[str, Any]) -> FileStatus:

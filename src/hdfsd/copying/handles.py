@@ -59,6 +59,9 @@ class Handle(ABC):
     def delete(self) -> None:
         """Deletes the file or the tree, if it exists."""
 
+    def keep_directory(self) -> None:  # noqa: B027 - only object stores have work to do
+        """Makes a new directory last, even if the copy has put nothing into it."""
+
     def discard(self) -> None:
         """Deletes the file that a failed copy has written."""
         self.delete()

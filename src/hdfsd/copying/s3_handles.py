@@ -22,6 +22,8 @@ from hdfsd.fs.filesystem_types import FileStatus
 from hdfsd.fs.local_filesystem import CHUNK_BYTES
 
 S3_ROOTS = ("s3://", "s3a://")
+WHOLE_COPY_BYTES_MAX = 150 << 20
+"""The size above which the server copies an object in parts, as with s3fs."""
 Fields = dict[str, Any]
 
 
@@ -39,7 +41,7 @@ class S3Handle(FsspecHandle):
         is_directory = False
         # A user may be allowed to read an object, but not to list its bucket.
         with suppress(PermissionError) if found else nullcontext():
-            is_directory = self._has_entries(self._key, 1) or not self._key
+            is_directory = self._has_entries(self._key) or not self._key
         if found and is_directory:
             raise self._stray({self._key: object_keys.AMBIGUOUS})
         return self._status(self._key, found) if found or is_directory else None
@@ -112,11 +114,18 @@ class S3Handle(FsspecHandle):
     @library_errors()
     def make_directory(self, mode: int = 0o777) -> None:
         self._refuse_files_above()
-        self._mark(self._key)
 
-    def _mark(self, directory: str) -> None:
-        if directory:
+    @library_errors()
+    def keep_directory(self) -> None:
+        self._keep(self._key)
+
+    def _keep(self, directory: str) -> None:
+        if directory and not self._has_entries(directory):
             self._call("put_object", prefix_of(directory), Body=b"")
+            if not self._has_entries(directory):
+                # Some gateways, such as rclone, make a file of a marker.
+                self._call("delete_object", prefix_of(directory))
+                self._warn_of_lost(f"{self._bucket}/{directory}")
 
     def _refuse_files_above(self) -> None:
         for key in object_keys.ancestors(prefix_of(self._key)):
@@ -131,7 +140,7 @@ class S3Handle(FsspecHandle):
         length = self._call("head_object", self._key)["ContentLength"]
         size = object_keys.part_bytes(length, self._files.default_block_size)
         source = {"CopySource": {"Bucket": self._bucket, "Key": self._key}}
-        if length <= size:
+        if length <= WHOLE_COPY_BYTES_MAX:
             target._call("copy_object", target._key, **source)
         else:
             parts = ({**source, "CopySourceRange": span} for span in _ranges(0, length, size))
@@ -145,15 +154,16 @@ class S3Handle(FsspecHandle):
     @library_errors()
     def delete(self) -> None:
         if (status := self.status()) is None:
+            # A gateway shows an empty directory only in the listing of its parent.
+            self._call("delete_object", prefix_of(self._key))
             return
-        if not self._has_entries(parent := posixpath.dirname(self._key), 2):
-            self._mark(parent)  # The directory would end with its last entry.
-        if not status.is_directory:
+        if status.is_directory:
+            for page in self._pages(self._key):
+                for one in page.get("Contents", ()):
+                    self._call("delete_object", one["Key"])
+        else:
             self.discard()
-            return
-        for page in self._pages(self._key):
-            for one in page.get("Contents", ()):
-                self._call("delete_object", one["Key"])
+        self._keep(posixpath.dirname(self._key))
 
     def _call(self, method: str, key: str, **fields: Any) -> Any:
         if problem := object_keys.key_problem(key):
@@ -180,13 +190,10 @@ class S3Handle(FsspecHandle):
                 return
             fields["ContinuationToken"] = page["NextContinuationToken"]
 
-    def _has_entries(self, directory: str, count: int) -> bool:
-        """Returns whether a directory has this many entries, including its marker."""
-        for page in self._pages(directory, Delimiter="/", MaxKeys=count):
-            count -= len(page.get("Contents", ())) + len(page.get("CommonPrefixes", ()))
-            if count <= 0:
-                return True
-        return False
+    def _has_entries(self, directory: str) -> bool:
+        """Returns whether a directory has an entry or a marker."""
+        pages = self._pages(directory, Delimiter="/", MaxKeys=1)
+        return any(page.get("Contents") or page.get("CommonPrefixes") for page in pages)
 
     def _status(self, key: str, file: Fields | None) -> FileStatus:
         info = {**file, "type": "file", "size": file["Size"]} if file else {"type": "directory"}

@@ -19,6 +19,7 @@ from hdfsd.base.errors import IOFault
 from hdfsd.copying.aliases import is_linked
 from hdfsd.copying.attributes import Attributes
 from hdfsd.copying.file_copy import FileCopier
+from hdfsd.copying.handles import StrayKeys
 from hdfsd.copying.places import Clients, Place
 from hdfsd.copying.rules import Rules
 from hdfsd.copying.shared_clients import SharedClients
@@ -42,6 +43,7 @@ class _Entry:
     present: FileStatus | None
     parent: _Entry | None = None
     gets_attributes: bool = True
+    is_created: bool = False
     unfinished: int = 1
     """The number of unfinished children, plus one until the entry's own work is done."""
 
@@ -147,6 +149,7 @@ class TreeCopy:
             if directory.present is None:
                 mode = attributes.first_mode() if directory.gets_attributes else 0o777
                 directory.target.handle.make_directory(mode)
+                directory.is_created = True
             if directory.gets_attributes or directory.source.is_raw:
                 attributes.prepare_directory()
         if directory.present is None:
@@ -161,11 +164,12 @@ class TreeCopy:
         """Deletes the temporary files that earlier runs have left in a directory. Returns a
         function that finds the directory's entries."""
         known: dict[str, FileStatus] = {}
-        for entry in directory.handle.entries():
-            if entry.name.startswith(self._prefix) and not self.rules.dry_run:
-                (directory / entry.name).handle.delete()
-            elif len(known) < LISTED_MAX:
-                known[entry.name] = entry
+        with suppress(StrayKeys):  # They are in no copy's way.
+            for entry in directory.handle.entries():
+                if entry.name.startswith(self._prefix) and not self.rules.dry_run:
+                    (directory / entry.name).handle.delete()
+                elif len(known) < LISTED_MAX:
+                    known[entry.name] = entry
         return _lookup(directory, known)
 
     def _hand_over(self, file: _Entry) -> None:
@@ -202,6 +206,10 @@ class TreeCopy:
                 directory.unfinished -= 1
                 if directory.unfinished:
                     return
+            if directory.is_created:
+                with self.recording_failure(directory.source):
+                    self.tally.check()
+                    directory.target.handle.keep_directory()
             if directory.gets_attributes and not self.rules.dry_run:
                 with self.recording_failure(directory.source):
                     self.tally.check()

@@ -48,6 +48,7 @@ def test_s3(hdfs_cluster: Cluster, tmp_path: Path) -> None:
     files = {"small": b"text", "sub/[a]* ü": b"odd", "sub/in parts": DATA}
     with root_of(hdfs_cluster.conf_dir) as root:
         put(root / "source", files)
+        (root / "source/empty").handle.make_directory()  # Its marker must not become a file.
         put(root / "bucket/copy", {"old/extra": b"x", "s*": b"x"})
         with served(hdfs_cluster, "serve S3", tmp_path) as port:
             env = hdfs_cluster.env | {

@@ -163,7 +163,8 @@ class CopyCommand(CommandWithDestination):
 
 
 def _refuse_same_file(filesystems: FileSystems, source: Item, target: Item) -> None:
-    if target.status and target.status.modified_ms == source.need().modified_ms:
+    old, new = source.need(), target.status
+    if new and (old.file_id, old.modified_ms) == (new.file_id, new.modified_ms):
         # These imports would slow down all other copies.
         from hdfsd.copying.aliases import overlap_of
         from hdfsd.copying.places import Clients
