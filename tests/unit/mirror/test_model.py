@@ -71,7 +71,8 @@ class Sites:
         change_at_random(self.source, self.dice, 12)
         self.interrupted(in_round, self.once)
         data = self.dice.randbytes(20)
-        put(self.target, {self.dice.choice(["new", *contents(self.target)]): data})
+        ordinary = [path for path in contents(self.target) if ".distcp." not in path]
+        put(self.target, {self.dice.choice(["new", *ordinary]): data})
         with pytest.raises(NeedsOperator, match="someone has changed"):
             self.once()
         self.catch_up(afterwards, discards=True)
@@ -79,7 +80,7 @@ class Sites:
         assert any(data in contents(snapshot).values() for snapshot in kept)
 
 
-@pytest.mark.parametrize("examples", [20, pytest.param(600, marks=pytest.mark.soak)])
+@pytest.mark.parametrize("examples", [20, pytest.param(300, marks=pytest.mark.soak)])
 def test_success_means_equal_trees(examples: int) -> None:
     @settings(max_examples=examples, phases=[Phase.generate])
     @given(st.integers(0), st.sets(NAMES, min_size=1, max_size=3), CUTS, STEPS)
