@@ -53,7 +53,7 @@ def main(arguments: Sequence[str]) -> int:
         return 2
     options = MountOptions.parse(value for one in scanned for value in one.values)
     os.environ.update(options.environment)
-    # libfuse changes to the root directory, and a keytab is read again for each new ticket.
+    # The mount changes to the root directory, and a keytab is read again for each new ticket.
     for name in filter(os.environ.get, ("HADOOP_CONF_DIR", "KRB5KEYTAB")):
         os.environ[name] = os.path.abspath(os.environ[name])
     if any(one.option == "-f" for one in scanned):
@@ -78,7 +78,7 @@ def _mount(
     except (ImportError, OSError) as error:
         raise ConfigError(
             f"{error}. A mount needs the package fuse3, and the extra `mount` of hdfsd:"
-            ' pip install ".[mount]"'
+            ' apt-get install fuse3 libfuse3-dev pkgconf gcc python3-dev; pip install ".[mount]"'
         ) from None
     from hdfsd.daemons.run_daemon import allow_descriptors
     from hdfsd.mount.users import Users

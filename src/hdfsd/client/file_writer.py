@@ -63,6 +63,10 @@ class FileWriter:
         self._renewal_threads: list[threading.Thread] = []
         self._starting = threading.Lock()
 
+    @property
+    def file_id(self) -> int:
+        return self._file.file_id
+
     def __enter__(self) -> Self:
         RENEWALS.add(self._start_renewals)
         return self

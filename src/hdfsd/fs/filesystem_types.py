@@ -39,6 +39,8 @@ class FileStatus:
     """The id of the inode, which a rename keeps. Only `hdfs://` and WebHDFS supply it."""
     is_encrypted: bool = field(default=False, compare=False)
     """Whether the path is in an encryption zone. Only `hdfs://` supplies it."""
+    is_open: bool = field(default=False, compare=False)
+    """Whether a client is writing the file. Only `hdfs://` supplies it, and only with `located`."""
 
     @property
     def name(self) -> str:

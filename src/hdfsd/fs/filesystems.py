@@ -195,10 +195,14 @@ class HdfsFileSystem:
             if client is not None:
                 await client.close()
 
-    def status(self, path: str) -> FileStatus:
+    def status(self, path: str, *, located: bool = False) -> FileStatus:
+        """With `located`, the NameNode also looks up the blocks, which supplies `is_open`."""
         must_be_utf8(path)
-        request = client_namenode.GetFileInfoRequestProto(src=path)
-        response = self._call("getFileInfo", request)
+        if located:
+            request = client_namenode.GetLocatedFileInfoRequestProto(src=path)
+            response = self._call("getLocatedFileInfo", request)
+        else:
+            response = self._call("getFileInfo", client_namenode.GetFileInfoRequestProto(src=path))
         if not response.HasField("fs"):
             raise NotFound(path)
         return _status_of(response.fs, path)
@@ -206,12 +210,12 @@ class HdfsFileSystem:
     def children(self, path: str) -> list[FileStatus]:
         return list(self.entries(path))
 
-    def entries(self, path: str) -> Iterator[FileStatus]:
+    def entries(self, path: str, *, located: bool = False) -> Iterator[FileStatus]:
         """Yields the children of a directory, and holds only one page of them at a time."""
         start_after = b""
         for _ in range(LISTING_PAGES_MAX):
             request = client_namenode.GetListingRequestProto(
-                src=path, startAfter=start_after, needLocation=False
+                src=path, startAfter=start_after, needLocation=located
             )
             response = self._call("getListing", request)
             if not response.HasField("dirList"):
@@ -640,6 +644,7 @@ def _status_of(row: Any, path: str) -> FileStatus:
         erasure_coding=layout_of(row.ecPolicy).name if row.HasField("ecPolicy") else "",
         file_id=row.fileId,
         is_encrypted=bool(row.flags & hdfs.HdfsFileStatusProto.HAS_CRYPT),
+        is_open=row.HasField("locations") and row.locations.underConstruction,
     )
 
 

@@ -1,140 +1,374 @@
-"""Adapter. Runs `operations` on libfuse 3, through mfusepy.
+"""Adapter. Serves libfuse's low-level interface through pyfuse3.
 
-mfusepy drops the flags of a rename, the descriptor of a truncation and the special values of times,
-so these callbacks are replaced.
+An event loop receives the requests. It answers those that need no waiting, and passes all others to
+threads.
 """
 
 from __future__ import annotations
 
-import ctypes
+import asyncio
 import errno
+import itertools
 import logging
 import os
-import time
-from collections.abc import Callable
-from typing import Any
+import secrets
+import signal
+import stat
+import string
+from collections.abc import Callable, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
+from dataclasses import dataclass, field
+from functools import partial
+from typing import Any, NoReturn, TypeVar
+from urllib.parse import quote
 
-# mfusepy would prefer libfuse 2, and loads the library when it is imported.
-os.environ.setdefault("FUSE_LIBRARY_NAME", "fuse3")
-
-import mfusepy
+import pyfuse3
+import pyfuse3.asyncio
+from pyfuse3 import EntryAttributes, FUSEError, RequestContext
 
 from hdfsd.base.errors import HdfsdError
-from hdfsd.fs.os_errors import os_error
-from hdfsd.mount.operations import Operations
+from hdfsd.base.paths import SNAPSHOT_DIRECTORY
+from hdfsd.fs.filesystem_types import FileStatus
+from hdfsd.fs.os_errors import os_errors
+from hdfsd.mount.attributes import NAMESPACES, Shown
+from hdfsd.mount.inodes import ROOT, Inode
+from hdfsd.mount.operations import FileInfo, Operations
 from hdfsd.mount.options import MountOptions
+from hdfsd.mount.time_limit import within
 from hdfsd.mount.tree import Tree
-from hdfsd.mount.users import Users
+from hdfsd.mount.users import Users, gid_of
 
 log = logging.getLogger(__name__)
+T = TypeVar("T")
 
 THREADS_MAX = 64
 """The number of requests that may wait for the cluster at a time."""
-RENAME_NOREPLACE = 1
-UTIME_NOW, UTIME_OMIT = (1 << 30) - 1, (1 << 30) - 2
-CAP_AUTO_INVAL_DATA, CAP_READDIRPLUS = 1 << 12, 1 << 13
+IO_BYTES = 1 << 20
+"""The size of reads and writes that the mount recommends to programs."""
+UNIT_BYTES = 4096
+DROP_S = 0.5
 _ORDINARY = frozenset(
     (errno.ENOENT, errno.ENODATA, errno.EEXIST, errno.ENOTEMPTY, errno.EXDEV, errno.EPERM)
 )
-"""The errors that programs provoke all the time. All others are logged with their reasons."""
+"""The errors that programs provoke all the time. Others are logged with their reasons."""
+_ORDINARY_FOR = {
+    "open": errno.ESTALE,
+    "getattr": errno.ESTALE,
+    "setxattr": errno.EOPNOTSUPP,
+    "removexattr": errno.EOPNOTSUPP,
+}
 
 
 def serve(
     users: Users, directory: str, options: MountOptions, on_ready: Callable[[], None]
 ) -> bool:
     """Mounts, and serves until an unmount or a signal. Returns False if open files lost data."""
-    tree = Tree(users, lambda: int(mfusepy.fuse_get_context()[0]), options.cache_s)
+    tree = Tree(users.top, options)
     operations = Operations(users, tree, options)
-    is_mounted = False
-
-    def mounted() -> None:
-        nonlocal is_mounted
-        is_mounted = True
-        on_ready()
-
+    # pyfuse3 accepts only ASCII in options.
+    name = quote(users.uri, string.printable).replace("\\", "\\\\").replace(",", "\\,")
+    flags = {f"fsname={name}", "subtype=hdfsd", *options.flags} - {"noforget"}
+    pyfuse3.asyncio.enable()
     try:
-        _Fuse(
-            mounted,
-            operations,
-            directory,
-            fsname=users.uri.replace("\\", "\\\\").replace(",", "\\,"),
-            subtype="hdfsd",
-            attr_timeout=0,
-            max_idle_threads=THREADS_MAX,
-            # Before libfuse 3.12, the number of threads has no limit and no option.
-            max_threads=mfusepy.fuse_version_minor >= 12 and THREADS_MAX,
-            # The kernel would tell every user which names another one has found.
-            entry_timeout=0 if options.is_shared else options.cache_s,
-            **dict.fromkeys(options.flags, True),
-        )
-    except RuntimeError:
-        # libfuse has printed the reason. It also reports the end by a signal in this way.
-        if not is_mounted:
-            raise HdfsdError(f"{directory} could not be mounted") from None
-    return operations.finish_all()
+        asyncio.run(_run(_Requests(users, tree, operations, options, on_ready), directory, flags))
+    finally:
+        is_whole = operations.finish_all()
+    return is_whole
 
 
-class _Fuse(mfusepy.FUSE):  # type: ignore[misc]
-    operations: Operations
+async def _run(requests: _Requests, directory: str, flags: set[str]) -> None:
+    loop = asyncio.get_running_loop()
+    loop.set_default_executor(ThreadPoolExecutor(THREADS_MAX, "hdfsd request"))
+    endings = {signal.SIGTERM, signal.SIGINT, signal.SIGHUP}
+    endings = {one for one in endings if signal.getsignal(one) != signal.SIG_IGN}
+    for number in endings:
+        loop.add_signal_handler(number, pyfuse3.terminate)
+    try:
+        pyfuse3.init(requests, directory, flags)
+    except RuntimeError:  # libfuse has printed the reason.
+        raise HdfsdError(f"{directory} could not be mounted") from None
+    try:
+        os.chdir("/")
+        # With asyncio, pyfuse3 keeps every ended task in memory, so idle tasks must not end.
+        await pyfuse3.main(min_tasks=2 * THREADS_MAX, max_tasks=2 * THREADS_MAX)
+    finally:
+        for number in endings:
+            loop.remove_signal_handler(number)
+        pyfuse3.close()
 
-    def __init__(self, on_ready: Callable[[], None], *arguments: Any, **options: Any) -> None:
-        self._on_ready = on_ready
-        super().__init__(*arguments, raw_fi=True, foreground=True, **options)
 
-    def _wrapper(self, callback: Callable[..., int | None], *arguments: Any) -> int:
-        """Calls any operation, and returns its result or its negative error number."""
-        try:
-            return callback(*arguments) or 0
-        except (HdfsdError, OSError) as raised:
-            path, name = _text(arguments[0] or b""), callback.__name__.removesuffix("_fuse_3")
-            error = raised if isinstance(raised, OSError) else os_error(raised, path)
-            is_probe = name == "access" or (error.errno == errno.EOPNOTSUPP and "xattr" in name)
-            if error.errno not in _ORDINARY and not is_probe:
-                log.warning("%s %r: %r", name, path, error.strerror)
-            return -(error.errno or errno.EIO)
-        except Exception:
-            log.exception("%s has failed", callback.__name__)
-            return -errno.EIO
+@dataclass(slots=True)
+class _Directory:
+    inode: int
+    opener: RequestContext
+    entries: list[tuple[str, FileStatus]] = field(default_factory=list)
 
-    def init_fuse_3(self, connection: Any, config: Any) -> None:
-        # The kernel caches no attributes here. So AUTO_INVAL_DATA would cost a request before each
-        # read, and READDIRPLUS would fetch attributes in vain.
-        connection.contents.want &= ~(CAP_AUTO_INVAL_DATA | CAP_READDIRPLUS)
+
+class _Requests(pyfuse3.Operations):
+    def __init__(
+        self,
+        users: Users,
+        tree: Tree,
+        operations: Operations,
+        options: MountOptions,
+        on_ready: Callable[[], None],
+    ) -> None:
+        super().__init__()
+        self._users, self._tree, self._files, self._on_ready = users, tree, operations, on_ready
+        self._names, self._attributes = operations.names, operations.attributes
+        # The kernel would tell every user which names another one has found.
+        self._names_s = 0 if options.is_shared else options.cache_s
+        # NFS clients must not reach other files with the handles of an earlier mount.
+        self._generation = secrets.randbits(32)
+        self._directories: dict[int, _Directory] = {}
+        self._numbers = itertools.count(1)
+
+    def init(self) -> None:
         self._on_ready()
 
-    def read(self, path: bytes, buffer: Any, size: int, offset: int, info: Any) -> int:
-        address, count = ctypes.addressof(buffer.contents), 0
-        view = memoryview((ctypes.c_char * size).from_address(address)).cast("B")
-        for piece in self.operations.read(_text(path), size, offset, info.contents):
-            view[count : count + len(piece)] = piece
-            count += len(piece)
-        return count
+    def _inode(self, number: int) -> Inode:
+        try:
+            return self._tree.inodes[number]
+        except OSError:
+            raise FUSEError(errno.ESTALE) from None
 
-    def rename_fuse_3(self, old: bytes, new: bytes, flags: int) -> None:
-        if flags & ~RENAME_NOREPLACE:
-            raise OSError(errno.EINVAL, "HDFS can't exchange two names")
-        self.operations.rename(_text(old), _text(new), overwrite=not flags)
+    async def _as(self, ctx: RequestContext, work: Callable[..., T], number: int, *rest: Any) -> T:
+        """Calls `work` in a thread, with the caller's client and an inode."""
+        inode = self._inode(number)
+        path = f"{inode.path}/{rest[0]}" if rest and isinstance(rest[0], str) else inode.path
 
-    def unlink(self, path: bytes) -> None:
-        uid, _, pid = mfusepy.fuse_get_context()
-        self.operations.unlink(_text(path), is_after_close=uid == pid == 0)
+        def request() -> T:
+            with os_errors(path):
+                return work(self._users.of(ctx.uid), inode, *rest)
 
-    def truncate_fuse_3(self, path: bytes, length: int, info: Any) -> None:
-        self.operations.truncate(_text(path), length, info.contents if info else None)
+        return await _in_thread(work.__name__, path, partial(self._tree.despite_moves, request))
 
-    def utimens_fuse_3(self, path: bytes, times: Any, info: Any) -> None:
-        accessed_ms, modified_ms = map(_time_ms, (times.contents.actime, times.contents.modtime))
-        self.operations.utimens(_text(path), accessed_ms, modified_ms)
+    async def _through(self, fh: int, work: Callable[..., T], *rest: Any) -> T:
+        """Calls `work` in a thread, with a descriptor."""
+        descriptor = self._files.descriptors[fh]
+        path = descriptor.file.inode.path
+        return await _in_thread(work.__name__, path, partial(work, descriptor, *rest))
+
+    def _entry(self, shown: Shown) -> EntryAttributes:
+        inode, status, entry = shown.inode, shown.status, EntryAttributes()
+        mode = 0o555 if status.name == SNAPSHOT_DIRECTORY else status.mode
+        entry.st_ino, entry.generation = inode.number, self._generation * (inode.number != ROOT)
+        entry.entry_timeout, entry.attr_timeout = self._names_s, shown.valid_s
+        entry.st_mode = mode | (stat.S_IFDIR if status.is_directory else stat.S_IFREG)
+        entry.st_nlink = 1  # For a directory, this tells `find` that the number is unknown.
+        entry.st_uid, entry.st_gid = self._users.uid_of(status.owner), gid_of(status.group)
+        entry.st_size = status.length
+        entry.st_blksize, entry.st_blocks = IO_BYTES, (status.length + 511) // 512
+        entry.st_atime_ns = (status.accessed_ms or status.modified_ms) * 1_000_000
+        entry.st_mtime_ns = entry.st_ctime_ns = status.modified_ms * 1_000_000
+        return entry
+
+    def _reply(self, shown: Shown) -> EntryAttributes:
+        shown.inode.shown_length = shown.status.length
+        return self._entry(shown)
+
+    # -- attributes
+
+    async def getattr(self, inode: int, ctx: RequestContext) -> EntryAttributes:
+        return self._reply(await self._as(ctx, self._attributes.getattr, inode))
+
+    async def setattr(
+        self,
+        inode: int,
+        attr: EntryAttributes,
+        fields: pyfuse3.SetattrFields,
+        fh: int | None,
+        ctx: RequestContext,
+    ) -> EntryAttributes:
+        if fields.update_size:
+            await self._as(ctx, self._files.truncate, inode, attr.st_size, fh)
+        if fields.update_mode:
+            await self._as(ctx, self._attributes.chmod, inode, attr.st_mode)
+        if fields.update_uid or fields.update_gid:
+            uid = attr.st_uid if fields.update_uid else -1
+            gid = attr.st_gid if fields.update_gid else -1
+            await self._as(ctx, self._attributes.chown, inode, uid, gid)
+        if fields.update_atime or fields.update_mtime:
+            accessed_ms = _time_ms(attr.st_atime_ns) if fields.update_atime else -1
+            modified_ms = _time_ms(attr.st_mtime_ns) if fields.update_mtime else -1
+            await self._as(ctx, self._attributes.utimens, inode, accessed_ms, modified_ms)
+        return await self.getattr(inode, ctx)
+
+    async def access(self, inode: int, mode: int, ctx: RequestContext) -> bool:
+        return await self._as(ctx, self._attributes.access, inode, mode)
+
+    async def statfs(self, ctx: RequestContext) -> pyfuse3.StatvfsData:
+        clusters = await self._as(ctx, self._attributes.capacities, ROOT)
+        data = pyfuse3.StatvfsData()
+        data.f_bsize, data.f_frsize, data.f_namemax = UNIT_BYTES, UNIT_BYTES, 255
+        data.f_blocks = sum(one.total for one in clusters) // UNIT_BYTES
+        data.f_bfree = sum(max(one.total - one.used, 0) for one in clusters) // UNIT_BYTES
+        data.f_bavail = sum(one.remaining for one in clusters) // UNIT_BYTES
+        return data
+
+    async def listxattr(self, inode: int, ctx: RequestContext) -> list[bytes]:
+        return [_bytes(name) for name in await self._as(ctx, self._attributes.xattrs, inode)]
+
+    async def getxattr(self, inode: int, name: bytes, ctx: RequestContext) -> bytes:
+        # The kernel asks for security.capability before each write, which must cost no call.
+        if _text(name).startswith(NAMESPACES):
+            with suppress(KeyError):
+                return (await self._as(ctx, self._attributes.xattrs, inode))[_text(name)]
+        raise FUSEError(errno.ENODATA)
+
+    async def setxattr(self, inode: int, name: bytes, value: bytes, ctx: RequestContext) -> None:
+        await self._as(ctx, self._attributes.setxattr, inode, _text(name), value)
+
+    async def removexattr(self, inode: int, name: bytes, ctx: RequestContext) -> None:
+        await self._as(ctx, self._attributes.removexattr, inode, _text(name))
+
+    # -- names
+
+    async def lookup(self, parent: int, name: bytes, ctx: RequestContext) -> EntryAttributes:
+        return self._reply(await self._as(ctx, self._names.lookup, parent, _text(name)))
+
+    async def forget(self, counts: Sequence[tuple[int, int]]) -> None:
+        for number, count in counts:
+            with suppress(OSError):
+                self._names.forget(self._tree.inodes[number], count)
+
+    async def opendir(self, inode: int, ctx: RequestContext) -> int:
+        self._directories[fh := next(self._numbers)] = _Directory(inode, ctx)
+        return fh
+
+    async def readdir(self, fh: int, start: int, token: pyfuse3.ReaddirToken) -> None:
+        held = self._directories[fh]
+        if start == 0 or not held.entries:
+            held.entries = await self._as(held.opener, self._names.listing, held.inode)
+        for index in range(start, len(held.entries)):
+            name, status = held.entries[index]
+            shown = self._names.listed(self._inode(held.inode), name, status)
+            entry = self._entry(shown)
+            entry.entry_timeout = 0  # The listing may be old by now.
+            if not pyfuse3.readdir_reply(token, _bytes(name), entry, index + 1):
+                self._names.forget(shown.inode)
+                return
+            shown.inode.shown_length = shown.status.length
+            if name in (".", ".."):  # The kernel takes no reference to these.
+                self._names.forget(shown.inode)
+
+    async def releasedir(self, fh: int) -> None:
+        del self._directories[fh]
+
+    async def mkdir(
+        self, parent: int, name: bytes, mode: int, ctx: RequestContext
+    ) -> EntryAttributes:
+        return self._reply(await self._as(ctx, self._names.mkdir, parent, _text(name), mode))
+
+    async def unlink(self, parent: int, name: bytes, ctx: RequestContext) -> None:
+        await self._as(ctx, self._names.remove, parent, _text(name), False)
+
+    async def rmdir(self, parent: int, name: bytes, ctx: RequestContext) -> None:
+        await self._as(ctx, self._names.remove, parent, _text(name), True)
+
+    async def rename(
+        self, parent: int, name: bytes, to: int, new_name: bytes, flags: int, ctx: RequestContext
+    ) -> None:
+        if flags & ~pyfuse3.RENAME_NOREPLACE:  # HDFS can't exchange two names.
+            raise FUSEError(errno.EINVAL)
+        target = self._inode(to), _text(new_name)
+        await self._as(ctx, self._names.rename, parent, _text(name), target, not flags)
+
+    async def mknod(
+        self, parent: int, name: bytes, mode: int, device: int, ctx: RequestContext
+    ) -> EntryAttributes:
+        if not stat.S_ISREG(mode):
+            raise FUSEError(errno.EOPNOTSUPP)
+        info, entry = await self.create(parent, name, mode, os.O_WRONLY | os.O_EXCL, ctx)
+        await self.release(info.fh)
+        return entry
+
+    async def link(self, *_: Any, **__: Any) -> NoReturn:
+        raise FUSEError(errno.EOPNOTSUPP)
+
+    symlink = link
+
+    # -- open files
+
+    async def create(
+        self, parent: int, name: bytes, mode: int, flags: int, ctx: RequestContext
+    ) -> tuple[pyfuse3.FileInfo, EntryAttributes]:
+        info, shown = await self._as(ctx, self._files.create, parent, _text(name), mode, flags)
+        return _file_info(info), self._reply(shown)
+
+    async def open(self, inode: int, flags: int, ctx: RequestContext) -> pyfuse3.FileInfo:
+        info = await self._as(ctx, self._files.open, inode, flags, ctx.pid)
+        file = self._files.descriptors[info.fh].file
+        if file.length != file.inode.shown_length:
+            with suppress(OSError):
+                pyfuse3.invalidate_inode(inode, attr_only=True)
+        return _file_info(info)
+
+    async def read(self, fh: int, offset: int, size: int) -> bytes:
+        if (pieces := self._files.descriptors[fh].read_at_once(offset, size)) is None:
+            pieces = await self._through(fh, self._files.read, offset, size)
+        return b"".join(pieces)
+
+    async def write(self, fh: int, offset: int, data: bytes) -> int:
+        descriptor = self._files.descriptors[fh]
+        try:
+            if not self._files.write_at_once(descriptor, offset, data):
+                await self._through(fh, self._files.write, offset, data)
+        except FUSEError:
+            if descriptor.opening.uses_pages:
+                await _drop_pages(descriptor.file.inode)
+            raise
+        return len(data)
+
+    async def fsync(self, fh: int, only_data: bool) -> None:
+        await self._through(fh, self._files.fsync)
+
+    async def flush(self, fh: int) -> None:
+        await self._through(fh, self._files.flush)
+
+    async def release(self, fh: int) -> None:
+        self._files.descriptors[fh].is_closed = True
+        await self._through(fh, self._files.release)
 
 
-def _text(path: bytes) -> str:
-    return path.decode(errors="surrogateescape")
+async def _in_thread(name: str, path: str, work: Callable[[], T]) -> T:
+    """Raises only FUSEError, because any other exception would end the mount."""
+
+    def run() -> T:
+        try:
+            with os_errors(path):
+                return work()
+        except OSError as error:
+            if error.errno not in _ORDINARY and error.errno != _ORDINARY_FOR.get(name, 0):
+                log.warning("%s %r: %r", name, path or "/", error.strerror)
+            raise FUSEError(error.errno or errno.EIO) from None
+        except Exception:
+            log.exception("%s %r has failed", name, path or "/")
+            raise FUSEError(errno.EIO) from None
+
+    return await asyncio.get_running_loop().run_in_executor(None, run)
 
 
-def _time_ms(spec: Any) -> int:
-    if spec.tv_nsec == UTIME_OMIT:
-        return -1
-    if spec.tv_nsec == UTIME_NOW:
-        return time.time_ns() // 1_000_000
-    # A time that HDFS can't store is clamped, as Linux does for its own file systems.
-    return int(min(max(spec.tv_sec * 1000 + spec.tv_nsec // 1_000_000, 0), (1 << 63) - 1))
+async def _drop_pages(inode: Inode) -> None:
+    """Removes the bytes of a refused write from the page cache, where readers would find them. The
+    wait is limited, because the write keeps a partly filled page locked until it is answered."""
+    with suppress(OSError):
+        await asyncio.to_thread(within, DROP_S, partial(pyfuse3.invalidate_inode, inode.number))
+
+
+def _file_info(info: FileInfo) -> pyfuse3.FileInfo:
+    return pyfuse3.FileInfo(fh=info.fh, direct_io=info.direct_io, keep_cache=False)
+
+
+def _text(name: bytes) -> str:
+    return name.decode(errors="surrogateescape")
+
+
+def _bytes(name: str) -> bytes:
+    return name.encode(errors="surrogateescape")
+
+
+def _time_ms(time_ns: int) -> int:
+    """Clamps a time that HDFS can't store, as Linux does for its own file systems."""
+    return min(max(time_ns // 1_000_000, 0), (1 << 63) - 1)

@@ -1,4 +1,4 @@
-"""Adapter. The writing of one file, which all its descriptors on this machine share.
+"""Adapter. The state and the writing of one file, which all its descriptors on this machine share.
 
 Writes at the end stream to the DataNodes. Any other write starts a `rewrite`. After a failure that
 may have lost accepted bytes, every further write, `fsync` and `close` fails too.
@@ -9,177 +9,231 @@ from __future__ import annotations
 import errno
 import threading
 import time
-from collections.abc import Callable
-from contextlib import suppress
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from dataclasses import dataclass, replace
 from functools import partial
-from typing import TypeVar
 
-from hdfsd.base.errors import HdfsdError
+from hdfsd.base.errors import AccessControl, HdfsdError
 from hdfsd.client.file_writer import FileWriter
-from hdfsd.fs.filesystem_types import FileStatus, status_or_none
+from hdfsd.fs.clusters import Clusters
+from hdfsd.fs.filesystem_types import FileStatus
 from hdfsd.fs.os_errors import os_errors
 from hdfsd.fs.session import Upload
+from hdfsd.mount import rules
+from hdfsd.mount.inodes import Inode
 from hdfsd.mount.options import MountOptions
+from hdfsd.mount.remote import Remote
 from hdfsd.mount.rewrite import Rewrite
+from hdfsd.mount.rules import Way
 from hdfsd.mount.time_limit import within
-from hdfsd.mount.users import Remote
+from hdfsd.mount.tree import Tree
 from hdfsd.mount.write_back import FileKey, WriteBack
 
-T = TypeVar("T")
-
 BUFFER_BYTES = 2 << 20
-GAP_BYTES_MAX = 1 << 30
-"""The longest hole that is filled with zeros, because HDFS has no sparse files."""
 POLL_S = 0.1
 
 
+@dataclass(slots=True, eq=False)
+class Opening:
+    """The facts of one descriptor that decide about its writes."""
+
+    user: Clusters
+    """The client of the user who has opened the file. It serves whoever holds the descriptor."""
+    uses_pages: bool = False
+    """Whether the kernel's page cache is used. Without it, the kernel refuses shared mappings."""
+    foreign_from: int | None = None
+    """The offset from which another client has changed the file since it was opened."""
+
+
 class OpenFile:
-    """The state of a file that is open. Callers hold `lock`, and pass the file's present path.
-    Methods raise OSError or HdfsdError."""
+    """A file that is open. Callers hold `lock`. Methods raise OSError or HdfsdError."""
 
     def __init__(
         self,
-        remote: Remote,
+        tree: Tree,
+        inode: Inode,
+        user: Clusters,
         status: FileStatus,
         options: MountOptions,
         write_back: WriteBack,
-        on_close: Callable[[], None],
     ) -> None:
-        """`on_close` is called whenever the file has been closed in HDFS."""
-        self._write_back, self._on_close = write_back, on_close
-        self.lock = threading.RLock()
-        self.cluster, self.file_id, self.length = remote.hdfs.uri, status.file_id, status.length
-        self.seen_length = status.length
-        """The length that the kernel was given last, up to which it expects data."""
-        self._flushed: dict[tuple[int, int], int] = {}
+        self._tree, self._options, self._write_back = tree, options, write_back
+        self.inode, self.lock = inode, tree.lock_of(inode)
+        remote = tree.remote(status.path, user)
+        self.cluster, self.is_found_by_id = remote.hdfs.uri, remote.is_found_by_id(status)
+        self.openings: list[Opening] = []
+        self.last_status, self.length = status, status.length
+        self.known_until_s = 0.0
+        """The time until which `stat` needs no new status."""
         self.version = 0
         """The number of changes so far, by which readers notice that they are outdated."""
         self.rewrite: Rewrite | None = None
         self.failure: OSError | None = None
-        self._is_striped, self._options = bool(status.erasure_coding), options
-        self._session = remote.session
-        """The session of the user whose writes are unfinished."""
+        self._writer = user
+        """The user whose writes are unfinished."""
         self._upload: Upload | None = None
         self._buffer: list[bytes] = []
         self._buffered = 0
 
     @property
-    def _key(self) -> FileKey:
+    def file_id(self) -> int:
+        assert self.inode.file_id is not None
+        return self.inode.file_id
+
+    @property
+    def key(self) -> FileKey:
         return self.cluster, self.file_id
 
     @property
     def is_being_written(self) -> bool:
         return self._upload is not None or self.rewrite is not None
 
-    def note_flushed(self, status: FileStatus, length: int) -> None:
-        """Records how much a new reader can get. A status lacks the bytes that another client has
-        only flushed, so `stat` shows this length until the status has another length or time."""
-        key = status.length, status.modified_ms
-        if key not in self._flushed:
-            self.version += 1  # Older readers would fill the shared page cache with old bytes.
-        self._flushed = {key: length}
+    def remote(self, user: Clusters) -> Remote:
+        """Returns the file's address. Callers check it with `status`, because even the id of a
+        deleted file leads to its successor while a snapshot has the file."""
+        remote = self._tree.remote(self._tree.whole(self.inode), user)
+        return remote.by_id(self.file_id) if self.is_found_by_id else remote
 
-    def shown_length(self, present_status: Callable[[], FileStatus]) -> int:
-        """Returns the length for `stat`. The caller needs no lock."""
-        if self.is_being_written:
-            length = self.length
-        else:
-            status = present_status()
-            length = max(status.length, self._flushed.get((status.length, status.modified_ms), 0))
-        self.seen_length = length
-        return length
-
-    def begin(self, remote: Remote, writer: FileWriter) -> None:
-        """Takes over the writer of a file that was just created or reopened."""
-        writer.defer_syncs(partial(self._write_back.add, self._key))
-        self._upload = remote.session.upload(remote.path, writer)
-
-    def status(self, remote: Remote) -> FileStatus:
-        """Returns the file's status. Raises OSError if its path now names another file."""
-        status = status_or_none(remote.hdfs, remote.path)
-        if status is None or status.file_id != self.file_id:
+    def status(self, user: Clusters) -> FileStatus:
+        if (status := self._status_or_none(user)) is None:
             raise OSError(errno.ESTALE, "another client has deleted or replaced the file")
         return status
 
-    def write(self, remote: Remote, data: bytes, offset: int | None) -> None:
-        """Writes at an offset, or for None at the end."""
-        self._prepare(remote)
-        limit = self._options.rewrite_bytes_max
-        start = self.length if offset is None else offset
-        end = start + len(data)
-        if start < self.length and self.rewrite is None:
-            self._start_rewrite(remote, self.length)
-        if self.rewrite is not None and (start < self.length or end <= limit):
-            self._run(partial(self.rewrite.write, start, data))
-            self.length = max(self.length, end)
-        else:
-            self._extend(remote, offset)
-            self._add(data)
+    def _status_or_none(self, user: Clusters) -> FileStatus | None:
+        status = self.remote(user).status()
+        return status if status is not None and self.inode.stands_for(status) else None
 
-    def truncate(self, remote: Remote, length: int) -> None:
-        self._prepare(remote)
-        if length > self.length:
-            self._extend(remote, length)
-        elif self.rewrite is not None:
-            self._run(partial(self.rewrite.truncate, length))
-        elif length < self.length or not (self._upload or remote.hdfs.is_closed(remote.path)):
-            self.finish(remote.path)
-            # HDFS can't truncate a striped file. In an encrypted file, new bytes at old offsets
-            # would reuse the key stream.
-            if self._is_striped or self.status(remote).is_encrypted:
-                self._start_rewrite(remote, length)
-                self.finish(remote.path)
-            elif not remote.as_writer(partial(remote.hdfs.truncate, remote.path, length)):
-                self._await_recovery(remote)
-        self.length = length
+    def shown_status(self) -> FileStatus:
+        """Returns the status for `stat`. A file that is deleted or out of reach keeps its last one,
+        so that a reader can't take a part of the file for the whole."""
+        if time.monotonic() >= self.known_until_s:
+            user, limit_s = self.openings[-1].user, self._options.timeout_s
+            try:
+                status = self._status_or_none(user)
+            except AccessControl:
+                status = None
+            if status is None or self.is_being_written:
+                self.observe(status or self.last_status, self.length)
+            else:
+                self.observe(status, self.remote(user).flushed_length(status, limit_s))
+        return replace(self.last_status, length=self.length)
 
-    def _prepare(self, remote: Remote) -> None:
-        self._raise_failure()
-        if remote.session is not self._session:
-            self.finish(remote.path)
-            self._session = remote.session
+    def observe(self, status: FileStatus, length: int) -> None:
+        """Records a new status, and the length that a reader would get."""
         if not self.is_being_written:
-            if not remote.hdfs.is_closed(remote.path) and self._release_lease(remote):
-                self._await_recovery(remote)
-            self.length = self.status(remote).length
+            if (length, status.modified_ms) != (self.length, self.last_status.modified_ms):
+                self.version += 1
+            self._note_length(length)
+        self.last_status, self.known_until_s = status, time.monotonic() + self._options.cache_s
+
+    def _note_length(self, length: int) -> None:
+        """Records the length in HDFS. Only another client can have made it differ."""
+        if length != self.length:
+            for one in self.openings:
+                earlier = length if one.foreign_from is None else one.foreign_from
+                one.foreign_from = min(earlier, length, self.length)
+            self.length = length
+
+    def facts(self, by: Opening) -> rules.Facts:
+        limit, has_copy = self._options.rewrite_bytes_max, self.rewrite is not None
+        return rules.Facts(self.length, limit, has_copy, by.foreign_from, by.uses_pages)
+
+    def begin(self, remote: Remote, writer: FileWriter) -> None:
+        """Takes over the writer of a file that was just created or reopened."""
+        writer.defer_syncs(partial(self._write_back.add, self.key))
+        self._upload = remote.session.upload(remote.path, writer)
+
+    def only_buffers(self, by: Opening, offset: int, size: int) -> bool:
+        """Returns whether `write` would wait for nothing."""
+        is_streaming = self._upload is not None and by.user is self._writer
+        return is_streaming and offset == self.length and self._buffered + size < BUFFER_BYTES
+
+    def write(self, by: Opening, data: bytes, offset: int | None) -> None:
+        """Writes at an offset, or for None at the end."""
+        self._prepare(by.user)
+        start = self.length if offset is None else offset
+        if rules.way_to_write(self.facts(by), start, len(data)) is Way.APPEND:
+            self._extend(offset)
+            self._add(data)
+        else:
+            rewrite = self.rewrite or self._start_rewrite(self.length)
+            with self._risking_bytes():
+                rewrite.write(start, data)
+            self.length = max(self.length, start + len(data))
+
+    def truncate(self, by: Opening, length: int) -> None:
+        self._prepare(by.user)
+        if length == self.length and (self.is_being_written or not self.last_status.is_open):
+            return
+        way = rules.way_to_truncate(self.facts(by), self.last_status, length)
+        if way is Way.APPEND:
+            self._extend(length)
+        elif self.rewrite is not None:
+            with self._risking_bytes():
+                self.rewrite.truncate(length)
+        elif way is Way.REWRITE:
+            self._start_rewrite(length)
+            self.finish()
+        else:
+            self.finish()
+            self.status(by.user)
+            remote = self.remote(by.user)
+            if not remote.as_writer(partial(remote.hdfs.truncate, remote.path, length)):
+                self._await_recovery()
+        self.length, self.known_until_s = length, 0.0
+        if by.foreign_from is not None and length <= by.foreign_from:
+            by.foreign_from = None
+
+    def _prepare(self, user: Clusters) -> None:
+        self._raise_failure()
+        if user is not self._writer:
+            self.finish()
+            self._writer = user
+        if not self.is_being_written:
+            status = self.status(user)
+            if status.is_open and self.remote(user).release_lease(self.file_id):
+                status = self._await_recovery()
+            self.last_status = status
+            self._note_length(max(status.length, self.length) if status.is_open else status.length)
         self.version += 1
 
-    def _await_recovery(self, remote: Remote) -> None:
+    def _await_recovery(self) -> FileStatus:
         end_s = time.monotonic() + self._options.timeout_s
-        while not remote.hdfs.is_closed(remote.path):
+        while (status := self.status(self._writer)).is_open:
             if time.monotonic() > end_s:
                 raise OSError(errno.ETIMEDOUT, "the DataNodes have not recovered the last block")
             time.sleep(POLL_S)
+        return status
 
-    def _start_rewrite(self, remote: Remote, length: int) -> None:
-        if length > self._options.rewrite_bytes_max:
-            raise OSError(errno.EOPNOTSUPP, "only files up to rewrite_limit can be overwritten")
-        self.finish(remote.path)
-        if (status := self.status(remote)).length != self.length:
+    def _start_rewrite(self, length: int) -> Rewrite:
+        self.finish()
+        if (status := self.status(self._writer)).is_open:
+            raise OSError(errno.EBUSY, "another client is writing the file")
+        if status.length != self.length:
             raise OSError(errno.ESTALE, "another client has changed the file")
-        download = partial(Rewrite, remote, status, length)
-        self.rewrite = within(self._options.timeout_s, download)
+        self.rewrite = Rewrite(self.remote(self._writer), status, length, self._options.timeout_s)
+        return self.rewrite
 
-    def _extend(self, remote: Remote, offset: int | None) -> None:
+    def _extend(self, offset: int | None) -> None:
         """Opens the file for appending, and fills it with zeros up to the offset."""
-        if offset is not None and offset - self.length > GAP_BYTES_MAX:
-            raise OSError(errno.EFBIG, "HDFS has no sparse files, and this hole exceeds 1 GiB")
         if self._upload is None:
-            self.finish(remote.path)
+            self.finish()
+            remote = self.remote(self._writer)
             reopen = partial(
                 remote.hdfs.reopen,
                 remote.path,
-                new_block=self._is_striped,
+                new_block=bool(self.last_status.erasure_coding),
                 syncs_blocks=self._options.syncs_blocks,
             )
             self.begin(remote, within(self._options.timeout_s, partial(remote.as_writer, reopen)))
             # Another client may have appended until now, so the length is read again.
             try:
-                self.length = self.status(remote).length
+                self._note_length(self.status(self._writer).length)
                 if offset is not None and offset < self.length:
                     raise OSError(errno.ESTALE, "another client has appended to the file")
             except (OSError, HdfsdError):
-                self.finish(remote.path)
+                self.finish()
                 raise
         while offset is not None and self.length < offset:
             self._add(bytes(min(offset - self.length, BUFFER_BYTES)))
@@ -202,57 +256,51 @@ class OpenFile:
             for step in then:
                 step(writer)
 
-        self._run(partial(self._upload.run, work))
+        with self._risking_bytes():
+            within(self._options.timeout_s, partial(self._upload.run, work))
 
-    def sync(self, path: str) -> None:
+    def sync(self) -> None:
         """Returns when all bytes are on the disks of their DataNodes, and visible to readers."""
-        if self._upload is None or self._is_striped:
-            self.finish(path)  # Only closing a striped file writes its last stripe.
+        if self._upload is None or self.last_status.erasure_coding:
+            self.finish()  # Only closing a striped file writes its last stripe.
         else:
             self._send(partial(FileWriter.flush, sync=True), FileWriter.update_length)
-        self._write_back.sync(self._key, path)
+        self._write_back.sync(self.key, self.remote(self._writer).path)
 
-    def finish(self, path: str) -> None:
+    def finish(self) -> None:
         """Closes the file in HDFS. A later write opens it again."""
         self._raise_failure()
-        if (upload := self._upload) is not None:
-            self._send(lambda writer: upload.close())
-            self._on_close()
-            self._upload = None
-        if (rewrite := self.rewrite) is not None:
-            self.file_id = self._run(partial(rewrite.upload, Remote(self._session, path))).file_id
-            self.version += 1
-            self._on_close()
-            self.rewrite = None
-            rewrite.close()
+        if not self.is_being_written:
+            return
+        self.known_until_s = 0.0
+        with self._tree.changing():
+            if (upload := self._upload) is not None:
+                self._send(lambda writer: upload.close())
+            if self.rewrite is not None:
+                with self._risking_bytes():
+                    self.status(self._writer)
+                    self.inode.file_id = self.rewrite.upload(self.remote(self._writer)).file_id
+                self.rewrite.close()
+        self._upload = self.rewrite = None
+        self.last_status = replace(self.last_status, is_open=False)
 
-    def _run(self, work: Callable[[], T]) -> T:
-        """Does work with accepted bytes. A failure may lose them, so the file stays failed."""
+    @contextmanager
+    def _risking_bytes(self) -> Iterator[None]:
+        """Surrounds work with accepted bytes. A failure may lose them, so the file stays failed."""
         try:
             with os_errors(""):
-                return within(self._options.timeout_s, work)
+                yield
         except Exception as error:
             self.failure = error if isinstance(error, OSError) else OSError(errno.EIO, str(error))
             if self._upload is not None:
                 threading.Thread(target=self._give_up, args=(self._upload,), daemon=True).start()
             self._upload = self.rewrite = None
+            self.known_until_s = 0.0
             raise
 
     def _give_up(self, upload: Upload) -> None:
-        """Lets the NameNode close a failed file. It would otherwise stay open for as long as this
-        user writes any other file, because all of them share one lease."""
         upload.close(complete=False)
-        self._release_lease(Remote(upload.session, upload.path))
-
-    def _release_lease(self, remote: Remote) -> bool:
-        """Starts the file's recovery if a failure has left its lease with this session. Returns
-        whether it did."""
-        with suppress(HdfsdError, OSError):
-            remote.hdfs.require_lease(remote.path, remote.hdfs.client_name)
-            self.status(remote)
-            remote.hdfs.recover_lease(remote.path)
-            return True
-        return False
+        self.remote(self._writer).release_lease(self.file_id)
 
     def _raise_failure(self) -> None:
         if self.failure is not None:

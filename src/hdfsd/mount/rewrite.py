@@ -2,35 +2,53 @@
 
 from __future__ import annotations
 
-import errno
 import posixpath
 import secrets
 import tempfile
-from contextlib import suppress
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
 from dataclasses import replace
+from functools import partial
+from itertools import islice
 
 from hdfsd.base.errors import HdfsdError
-from hdfsd.client.new_file import FLAGS, NewFile
+from hdfsd.client.file_writer import FileWriter
+from hdfsd.copying.attributes import HandleAttributes
+from hdfsd.copying.handles import HdfsHandle
+from hdfsd.copying.rules import Kept, Rules
 from hdfsd.fs.filesystem_types import FileStatus
 from hdfsd.fs.local_filesystem import chunks_of
-from hdfsd.mount.users import Remote
+from hdfsd.fs.session import Upload
+from hdfsd.mount.options import MountOptions
+from hdfsd.mount.remote import Remote
+from hdfsd.mount.rules import require_unchanged
+from hdfsd.mount.time_limit import started, within
+
+RULES = Rules(kept=frozenset(Kept) - {Kept.TIMES, Kept.CHECKSUM_TYPE}, syncs_blocks=True)
+PIECES_PER_STEP = 16
 
 
 class Rewrite:
     """A local copy of a file. Methods raise OSError or HdfsdError."""
 
-    def __init__(self, remote: Remote, original: FileStatus, length: int) -> None:
-        """Downloads the first `length` bytes of the file."""
-        self._original = original
-        self._file = tempfile.TemporaryFile()  # noqa: SIM115 - `close` closes it
-        self._require_unchanged(remote)
+    def __init__(
+        self,
+        remote: Remote,
+        original: FileStatus,
+        length: int,
+        limit_s: float = MountOptions().timeout_s,
+    ) -> None:
+        """Downloads the first `length` bytes of the file. `limit_s` bounds each wait for data."""
+        self._original, self._limit_s = original, limit_s
         # Many programs ignore an error of `close`, so missing rights must fail the write itself.
-        remote.hdfs.check_access(posixpath.dirname(remote.path), "WRITE")
-        if original.owner != remote.hdfs.user:
-            remote.hdfs.set_owner(remote.path, original.owner, None)  # Only a superuser may.
+        require_rights(remote, original)
+        self._file = tempfile.TemporaryFile()  # noqa: SIM115 - `close` closes it
         if length:
-            opened = remote.hdfs.open_ranges(remote.path)
-            self._file.writelines(remote.hdfs.read_range(opened, 0, length))
+            opened = within(limit_s, partial(remote.hdfs.open_ranges, remote.path))
+            stream = remote.hdfs.read_range(opened, 0, length)
+            while pieces := within(limit_s, lambda: list(islice(stream, PIECES_PER_STEP))):
+                self._file.writelines(pieces)
+        require_unchanged(original, remote.hdfs.status(remote.path))
 
     def read(self, offset: int, size: int) -> bytes:
         self._file.seek(offset)
@@ -48,46 +66,60 @@ class Rewrite:
 
     def upload(self, remote: Remote) -> FileStatus:
         """Replaces the file in one step, and keeps its attributes. Returns the new status."""
-        hdfs, status = remote.hdfs, self._require_unchanged(remote)
-        name = f".hdfsd-rewrite.{secrets.token_hex(8)}"
-        temporary = posixpath.join(posixpath.dirname(remote.path), name)
-        flags = FLAGS["CREATE"] | FLAGS["SYNC_BLOCK"]
-        new = NewFile(flags, 0o600, 0o600, create_parent=False, block_size=status.block_size)
-        if status.erasure_coding:
-            new = replace(new, erasure_coding=status.erasure_coding)
-        else:
-            flags |= FLAGS["SHOULD_REPLICATE"]
-            new = replace(new, flags=flags, replication=status.replication)
+        hdfs, name = remote.hdfs, f".hdfsd-rewrite.{secrets.token_hex(8)}"
+        temporary = posixpath.join(remote.directory().path, name)
+
+        def attributes() -> HandleAttributes:
+            require_unchanged(self._original, status := hdfs.status(remote.path))
+            source, target = HdfsHandle(hdfs, remote.path), HdfsHandle(hdfs, temporary)
+            return HandleAttributes(RULES, source, status, target)
+
+        new = replace(attributes().new_file(), create_parent=False)
         try:
-            self._file.seek(0)
-            with hdfs.create(temporary, new) as writer:
-                for chunk in chunks_of(self._file):
-                    writer.write(chunk)
+            self._send(remote.session.upload(temporary, hdfs.create(temporary, new)))
             written = hdfs.status(temporary)
-            _pass_on_attributes(remote, self._require_unchanged(remote), written)
-            hdfs.move(temporary, remote.path, overwrite=True)
+            with _excluding_writers(remote):
+                attributes().apply(written)
+                hdfs.require_lease(remote.path, hdfs.client_name)
+                hdfs.move(temporary, remote.path, overwrite=True)
         except (HdfsdError, OSError):
             with suppress(HdfsdError):
                 hdfs.delete(temporary, False)
             raise
         return written
 
-    def _require_unchanged(self, remote: Remote) -> FileStatus:
-        """Returns the file's status. Raises OSError if another client has written to it."""
-        old, now = self._original, remote.hdfs.status(remote.path)
-        if (old.file_id, old.length, old.modified_ms) != (now.file_id, now.length, now.modified_ms):
-            raise OSError(errno.ESTALE, "another client has changed the file")
-        if not remote.hdfs.is_closed(remote.path):
-            raise OSError(errno.EBUSY, "another client is writing the file")
-        return now
+    def _send(self, upload: Upload) -> None:
+        try:
+            self._file.seek(0)
+            for chunk in chunks_of(self._file):
+                within(self._limit_s, partial(upload.run, partial(_write, chunk)))
+            within(self._limit_s, upload.close)
+        except OSError:
+            started(partial(upload.close, complete=False))
+            raise
 
 
-def _pass_on_attributes(remote: Remote, old: FileStatus, new: FileStatus) -> None:
-    hdfs, attributes = remote.hdfs, remote.hdfs.attributes
-    for attribute in attributes.xattrs(old.path):
-        attributes.set_xattr(new.path, attribute)
-    if old.has_acl or new.has_acl:
-        attributes.set_acl(new.path, attributes.acl(old.path, old.mode))
-    hdfs.set_mode(new.path, old.mode)
-    if (old.owner, old.group) != (new.owner, new.group):
-        hdfs.set_owner(new.path, old.owner, None if old.group == new.group else old.group)
+def _write(chunk: bytes, writer: FileWriter) -> None:
+    writer.write(chunk)
+
+
+def require_rights(remote: Remote, status: FileStatus) -> None:
+    """Raises AccessControl unless the user may replace the file and keep its owner."""
+    remote.directory().require("WRITE")
+    if status.owner != remote.hdfs.user:
+        remote.hdfs.set_owner(remote.path, status.owner, None)  # Only a superuser may.
+
+
+@contextmanager
+def _excluding_writers(remote: Remote) -> Iterator[None]:
+    """Holds the lease of a file while the block replaces it, so that the NameNode refuses all
+    appends and truncations between the last comparison and the rename."""
+    writer = remote.as_writer(partial(remote.hdfs.reopen, remote.path, new_block=True))
+    lease = remote.session.upload(remote.path, writer)
+    try:
+        yield
+    except BaseException:
+        with suppress(OSError):
+            lease.close()
+        raise
+    lease.close(complete=False)

@@ -1,7 +1,6 @@
 """Core. Remembers statuses for a short time, separately for each user.
 
-The kernel's own cache of attributes is turned off. It would show one user's answers to all others,
-and would keep an outdated length after a file is opened.
+The kernel caches only the attributes of open files. It would show one user's answers to all others.
 """
 
 from __future__ import annotations

@@ -14,6 +14,10 @@ T = TypeVar("T")
 def within(limit_s: float, work: Callable[[], T]) -> T:
     """Returns the result of `work`, or raises TimeoutError. The work then goes on in its thread,
     so the caller must not use its objects again."""
+    return result_within(limit_s, started(work))
+
+
+def started(work: Callable[[], T]) -> Future[T]:
     outcome: Future[T] = Future()
 
     def run() -> None:
@@ -22,9 +26,13 @@ def within(limit_s: float, work: Callable[[], T]) -> T:
         except Exception as error:  # noqa: BLE001 - the waiting thread raises it
             outcome.set_exception(error)
 
-    thread = threading.Thread(target=run, name="hdfsd transfer", daemon=True)
-    thread.start()
-    thread.join(limit_s)
-    if not outcome.done():
-        raise OSError(errno.ETIMEDOUT, f"the cluster has not answered in {limit_s:g} s")
+    threading.Thread(target=run, name="hdfsd transfer", daemon=True).start()
+    return outcome
+
+
+def result_within(limit_s: float, outcome: Future[T]) -> T:
+    try:
+        outcome.exception(limit_s)
+    except TimeoutError:
+        raise OSError(errno.ETIMEDOUT, f"the cluster has not answered in {limit_s:g} s") from None
     return outcome.result()

@@ -1,70 +1,99 @@
-"""Adapter. The mounted tree as the caller of the present request sees it."""
+"""Adapter. The paths, statuses and inodes of a mount. Any thread may use them."""
 
 from __future__ import annotations
 
 import errno
+import posixpath
+import threading
 import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
+from dataclasses import replace
+from typing import TypeVar
+from weakref import WeakValueDictionary
 
 from hdfsd.base.paths import SNAPSHOT_DIRECTORY
 from hdfsd.fs.clusters import Clusters
 from hdfsd.fs.filesystem_types import FileStatus, status_or_none
 from hdfsd.fs.view_filesystem import ViewFileSystem
+from hdfsd.mount.inodes import Inode, Inodes
+from hdfsd.mount.options import MountOptions
+from hdfsd.mount.remote import Remote
 from hdfsd.mount.status_cache import StatusCache
-from hdfsd.mount.users import Remote, Users
+
+T = TypeVar("T")
 
 
 class Tree:
-    """The paths and statuses of a mount. Paths are those of FUSE, where `/` is the mount point."""
+    """The mounted tree. Its paths are those of the cluster or the mount table."""
 
-    def __init__(self, users: Users, caller_uid: Callable[[], int], cache_s: float) -> None:
-        self._users, self._caller_uid, self._cache_s = users, caller_uid, cache_s
-        self._cache = StatusCache(cache_s)
-        self.aliases: dict[str, str] = {}
-        """The true path of each open file that libfuse wrongly takes for hidden."""
+    def __init__(self, top: str, options: MountOptions) -> None:
+        self._top, self._cache_s = top.rstrip("/"), options.cache_s
+        self._cache = StatusCache(options.cache_s)
+        self.inodes = Inodes(keeps_named="noforget" in options.flags)
+        self.table_lock = threading.Lock()
+        """The lock for changes of `inodes`. Its holder never waits for anything else."""
+        self._locks: WeakValueDictionary[int, threading.RLock] = WeakValueDictionary()
+        self._moving, self._moves = threading.Lock(), 0
 
-    @property
-    def caller(self) -> Clusters:
-        return self._users.of(self._caller_uid())
+    def lock_of(self, inode: Inode | None) -> threading.RLock:
+        """Returns the lock that orders the requests for one file. Other requests share no lock."""
+        if inode is None or inode.file_id is None:
+            return threading.RLock()
+        with self.table_lock:
+            return self._locks.setdefault(inode.number, threading.RLock())
 
-    def whole(self, path: str) -> str:
-        """Returns the path in the cluster or the mount table."""
+    def whole(self, inode: Inode, name: str = "") -> str:
+        """Returns the last known path of an inode, or the path of a name in a directory."""
         try:
-            path.encode()
+            name.encode()
         except UnicodeError:
             raise OSError(errno.EILSEQ, "HDFS has no names that are not UTF-8") from None
-        return (self._users.top.rstrip("/") + self.aliases.get(path, path)).rstrip("/") or "/"
+        if name and not inode.is_named:
+            raise OSError(errno.ESTALE, "the directory has been deleted")
+        with self.table_lock:
+            return f"{self._top}{inode.path}/{name}".rstrip("/") or "/"
 
-    def remote(self, path: str, user: Clusters | None = None) -> Remote:
-        return Remote(*(user or self.caller).holding(self.whole(path), "change"))
+    def remote(self, path: str, user: Clusters) -> Remote:
+        return Remote(*user.holding(path, "change"))
 
-    def is_stored(self, path: str) -> bool:
+    def is_stored(self, path: str, user: Clusters) -> bool:
         """Returns False for the directories that only lead to mount points or snapshots."""
-        files = self.caller.files
-        if isinstance(files, ViewFileSystem) and not files.is_mounted(self.whole(path)):
+        if isinstance(files := user.files, ViewFileSystem) and not files.is_mounted(path):
             return False
-        return not self.whole(path).endswith(f"/{SNAPSHOT_DIRECTORY}")
+        return not path.endswith(f"/{SNAPSHOT_DIRECTORY}")
 
-    def status(self, path: str, user: Clusters | None = None, *, fresh: bool = False) -> FileStatus:
-        cache, now_s, user, whole = (
-            self._cache,
-            time.monotonic(),
-            user or self.caller,
-            self.whole(path),
-        )
-        status = None if fresh else cache.get(user, whole, now_s)
-        if status is None:
-            if (status := status_or_none(user.files, whole)) is None:
-                raise OSError(errno.ENOENT, "no such file")
-            cache.put(user, status, now_s)
+    def status(self, path: str, user: Clusters, *, fresh: bool = False) -> FileStatus | None:
+        cache, now_s = self._cache, time.monotonic()
+        if not fresh and (status := cache.get(user, path, now_s)):
+            return status
+        if self.is_stored(path, user):
+            status = self.remote(path, user).status()
+        else:
+            status = status_or_none(user.files, path)
+        if status is not None:
+            cache.put(user, status := replace(status, path=path), now_s)
         return status
 
-    def children(self, path: str) -> list[FileStatus]:
-        cache, now_s, user = self._cache, time.monotonic(), self.caller
-        found = user.files.children(self.whole(path))
-        for status in found:
-            cache.put(user, status, now_s)
+    def status_of(self, inode: Inode, user: Clusters, *, fresh: bool = False) -> FileStatus:
+        """Returns the status at an inode's path. Raises ESTALE if the inode is no longer there,
+        after which the kernel looks the path up again and repeats the call."""
+        status = self.status(self.whole(inode), user, fresh=fresh) if inode.is_named else None
+        if status is None or not inode.stands_for(status):
+            self.forget()
+            raise OSError(errno.ESTALE, "the path has been deleted or replaced")
+        return status
+
+    def children(self, path: str, user: Clusters) -> list[FileStatus]:
+        if not self.is_stored(path, user):
+            return user.files.children(path)
+        cache, now_s, remote = self._cache, time.monotonic(), self.remote(path, user)
+        found = []
+        for status in remote.hdfs.entries(remote.path, located=True):
+            if status.path == remote.path:
+                raise OSError(errno.ENOTDIR, "another client has replaced the directory")
+            found.append(replace(status, path=posixpath.join(path, status.name)))
+            cache.put(user, found[-1], now_s)
         return found
 
     @contextmanager
@@ -77,3 +106,22 @@ class Tree:
 
     def forget(self) -> None:
         self._cache = StatusCache(self._cache_s)
+
+    @contextmanager
+    def moving_directory(self) -> Iterator[None]:
+        with self._moving:
+            yield
+            self._moves += 1
+
+    def despite_moves(self, request: Callable[[], T]) -> T:
+        """Repeats a request that has missed its path while this mount renamed a directory."""
+        while True:
+            moves = self._moves
+            try:
+                return request()
+            except OSError as error:
+                if error.errno not in (errno.ENOENT, errno.ESTALE):
+                    raise
+                with self._moving:
+                    if moves == self._moves:
+                        raise

@@ -6,55 +6,21 @@ import errno
 import grp
 import os
 import pwd
-from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import replace
 from functools import lru_cache, partial
-from typing import NamedTuple, TypeVar
 
 from hdfsd.base import uris
-from hdfsd.base.errors import AccessControl, ConfigError
+from hdfsd.base.errors import ConfigError
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.settings.client import ClientSettings
 from hdfsd.fs.clusters import Clusters
-from hdfsd.fs.filesystem_types import status_or_none
-from hdfsd.fs.filesystems import HdfsFileSystem
 from hdfsd.fs.mount_table import MountTable
-from hdfsd.fs.session import Session
 from hdfsd.io.security.login import login_of
 from hdfsd.mount.options import MountOptions
 
-T = TypeVar("T")
-
 NOBODY = 65534
 """The uid and gid of the owners and groups that this machine does not know."""
-
-
-class Remote(NamedTuple):
-    """A path in one cluster, and the session of the user who works on it."""
-
-    session: Session
-    path: str
-
-    @property
-    def hdfs(self) -> HdfsFileSystem:
-        return self.session.hdfs
-
-    def as_writer(self, work: Callable[[], T]) -> T:
-        """Does work that POSIX allows on a read-only file, but HDFS does not: to write through an
-        open descriptor, or to set the times of one's own file. git, tar and rsync rely on that. If
-        the user owns the file, it becomes writable for a moment."""
-        try:
-            return work()
-        except AccessControl:
-            status = status_or_none(self.hdfs, self.path)
-            if status is None or status.owner != self.hdfs.user or status.mode & 0o200:
-                raise
-        self.hdfs.set_mode(self.path, status.mode | 0o200)
-        try:
-            return work()
-        finally:
-            self.hdfs.set_mode(self.path, status.mode)
 
 
 class Users:

@@ -7,6 +7,7 @@ import signal
 import subprocess
 import sys
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
 from pathlib import Path
 
 import pytest
@@ -60,6 +61,17 @@ def test_a_line_of_fstab_mounts_in_the_background(hdfs_cluster: Cluster, tmp_pat
         cat top/file; touch top/new"""
     output = shell(f"unshare -m bash -ec '{script}'", tmp_path, fails=True)
     assert output == "1\nhellotouch: cannot touch 'top/new': Read-only file system\n"
+
+
+def test_sigterm_stores_open_files_and_unmounts(hdfs_cluster: Cluster, tmp_path: Path) -> None:
+    with mounted(hdfs_cluster.env, "/", top := tmp_path / "top") as process:
+        file = os.open(top / "unfinished", os.O_WRONLY | os.O_CREAT)
+        os.write(file, b"data")
+        os.kill(process.pid, signal.SIGTERM)
+        assert (process.wait(), is_mounted(top)) == (0, False)
+        with suppress(OSError):
+            os.close(file)
+    assert hdfs_cluster.fs.cat_file("/unfinished") == b"data"
 
 
 def test_a_failed_mount_says_why(hdfs_cluster: Cluster, tmp_path: Path) -> None:

@@ -3,21 +3,25 @@
 from __future__ import annotations
 
 import errno
+import fcntl
 import mmap
 import os
 import random
 import zipfile
 from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager, suppress
 from pathlib import Path
 
 import duckdb
+import numpy
 import pandas
 import pytest
 
 from hdfsd.testing import Cluster
 from tests.support.real.commands import output_of, run_hdfsd
 from tests.support.real.mounts import mounted, shell
+from tests.support.waiting import wait_for
 
 pytestmark = [pytest.mark.system, pytest.mark.usefixtures("fuse")]
 
@@ -139,11 +143,44 @@ def test_a_small_file_is_rewritten_and_a_large_one_is_left_alone(top: Path) -> N
     large.write_bytes(DATA)
     with open(large, "r+b", buffering=0) as file:
         with failing_with(errno.EOPNOTSUPP):
-            file.write(b"x")
+            file.write(b"x" * 10_000)
         with failing_with(errno.EFBIG):
             file.truncate(1 << 40)
         with mmap.mmap(file.fileno(), 0, access=mmap.ACCESS_READ) as mapped:
             assert mapped[:] == DATA
+
+
+def test_a_mapping_above_the_limit_is_stored(hdfs_cluster: Cluster, top: Path) -> None:
+    expected = bytearray(len(DATA) + 1)
+    for mode, at in (("w+", 0), ("r+", -1)):
+        array = numpy.memmap(top / "plain/array", mode=mode, shape=len(expected))
+        array[at] = expected[at] = 7
+        del array
+        shell("sync plain/array", top)
+        assert (hdfs_cluster.fs.cat_file("/plain/array") == expected) is True
+
+
+def test_a_writer_of_the_same_mount_does_not_prevent_a_mapping(top: Path) -> None:
+    with open(top / "plain/own", "wb", 0) as first:
+        first.write(b"data")
+        assert numpy.memmap(top / "plain/own", mode="w+", shape=2).tobytes() == bytes(2)
+
+
+def test_a_mapping_that_could_not_be_stored_is_refused(hdfs_cluster: Cluster, top: Path) -> None:
+    hdfs_cluster.fs.pipe_file("/plain/of-root", b"data")
+    hdfs_cluster.fs.chmod("/plain/of-root", 0o666)
+    with open(top / "plain/of-root", "r+b") as file:
+        assert file.read() == b"data"
+        with failing_with(errno.ENODEV):
+            mmap.mmap(file.fileno(), 0)
+
+
+def test_a_write_within_a_file_never_becomes_an_append(top: Path) -> None:
+    with open(top / "plain/flags", "ab", 0) as file:
+        file.write(b"data")
+        fcntl.fcntl(file, fcntl.F_SETFL, 0)
+        with failing_with(errno.EOPNOTSUPP):
+            os.pwrite(file.fileno(), b"D", 0)
 
 
 def test_a_rewrite_does_not_overwrite_another_client(hdfs_cluster: Cluster, top: Path) -> None:
@@ -171,6 +208,19 @@ def test_opening_a_file_shows_what_another_client_has_flushed(
 def test_an_open_file_can_be_renamed_and_deleted(top: Path) -> None:
     script = "exec 3>a 4<a; echo 1 >&3; mv a b; echo 2 >&3; rm b; echo 3 >&3; cat <&4"
     assert shell(script, top / "plain") == "1\n2\n3\n"
+    wait_for("the deletion", lambda: not list((top / "plain").glob(".fuse_hidden*")))
+
+
+def test_a_program_works_in_a_directory_that_is_being_renamed(top: Path) -> None:
+    (path := top / "plain/moving0").mkdir()
+    held = os.open(path, os.O_RDONLY)
+    script = "for n in {1..10}; do echo $n >new; mv new file; cat file; rm file; done"
+    with ThreadPoolExecutor() as pool:
+        running = pool.submit(shell, script, Path(f"/proc/{os.getpid()}/fd/{held}"))
+        for number in range(1, 60):
+            path = path.rename(path.with_name(f"moving{number}"))
+    os.close(held)
+    assert running.result().split() == [str(n) for n in range(1, 11)]
 
 
 def test_a_failed_rename_keeps_its_open_target(hdfs_cluster: Cluster, top: Path) -> None:
@@ -201,8 +251,8 @@ def test_another_client_replaces_and_deletes_a_file(hdfs_cluster: Cluster, top: 
     held = os.open(path, os.O_RDONLY)
     hdfs_cluster.fs.pipe_file("/plain/theirs", b"short")
     assert path.read_bytes() == b"short"
-    with failing_with(errno.ESTALE):
-        os.close(held)
+    assert os.fstat(held).st_size == len(DATA)
+    os.close(held)
     hdfs_cluster.fs.rm("/plain/theirs")
     path.write_bytes(b"again")
     assert hdfs_cluster.fs.cat_file("/plain/theirs") == b"again"
