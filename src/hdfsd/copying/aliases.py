@@ -160,7 +160,7 @@ def _is_directory(place: Place) -> bool:
 
 
 def _sample(directory: Place) -> str:
-    """Returns the path of the first entry below a directory that has a length or a time, or ""."""
+    """Returns the path of the first entry below a directory that is a file or has a time, or ""."""
     with suppress(RemoteFault, OSError):
         for path, status in directory.walk():
             if path and (status.modified_ms or not status.is_directory):
@@ -176,7 +176,7 @@ def _sighting(place: Place) -> Sighting | None:
     _catch_up(place)
     if (status := visible_status(place)) is None:
         return None
-    shown = status.is_directory, status.length, status.modified_ms
+    shown = status.is_directory, status.modified_ms
     if not isinstance(place.handle, LocalHandle):
         return Sighting(*shown, status.file_id)
     found = os.stat(place.path)

@@ -21,10 +21,10 @@ class Likeness(Enum):
 
 
 class Sighting(NamedTuple):
-    """What a file system says about an entry. An unknown time or inode is 0."""
+    """What a file system says about an entry. An unknown time or inode is 0. The length is left
+    out, because a mount and a NameNode disagree about that of an open file."""
 
     is_directory: bool
-    length: int
     modified_ms: int
     inode: int = 0
     device: int | None = None
@@ -57,8 +57,8 @@ def compare(before: Sighting | None, other: Sighting | None, after: Sighting | N
             return Likeness.DIFFERENT
         if before.device is not None:
             return Likeness.SAME
-    has_same_shape = (before.is_directory, before.length) == (other.is_directory, other.length)
-    if before != after or (has_same_shape and _may_be_equal(before.modified_ms, other.modified_ms)):
+    has_same_kind = before.is_directory == other.is_directory
+    if before != after or (has_same_kind and _may_be_equal(before.modified_ms, other.modified_ms)):
         return Likeness.ALIKE
     return Likeness.DIFFERENT
 

@@ -21,6 +21,7 @@ from hdfsd.copying.rules import Rules
 from hdfsd.copying.tally import Tally
 from hdfsd.testing import Cluster
 from tests.support.real.commands import HDFSD, run_hdfsd
+from tests.support.real.mounts import mounted
 from tests.support.real.processes import Process
 from tests.support.real.trees import change_at_random, contents, described, put, root_of
 
@@ -134,6 +135,16 @@ def test_no_address_lets_a_copy_change_its_source(
         assert "itself" in run(f"distcp {table} -overwrite -direct @/src {alias}/src", 255)
         assert "itself" in run(f"distcp {table} -update -append {alias}/src/a @/src/a", 255)
     assert described(top) == before
+
+
+@pytest.mark.usefixtures("fuse")
+def test_a_mount_is_another_address(
+    hdfs_cluster: Cluster, top: Place, run: Run, tmp_path: Path
+) -> None:
+    with mounted(hdfs_cluster.env, str(top), tmp_path / "top"):
+        assert "itself" in run(f"distcp -overwrite -direct file://{tmp_path}/top/src @/src", 255)
+        assert "the source" in run(f"distcp -update -delete @/src file://{tmp_path}/top", 255)
+    assert contents(top / "src") == FILES
 
 
 def test_a_damaged_copy_never_gets_its_name(top: Place, monkeypatch: pytest.MonkeyPatch) -> None:

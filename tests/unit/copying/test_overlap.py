@@ -6,7 +6,7 @@ import pytest
 
 from hdfsd.copying.overlap import Likeness, Sighting, compare, splits
 
-HDFS = Sighting(True, 0, 5432, 16400)
+HDFS = Sighting(True, 5432, 16400)
 LOCAL = HDFS._replace(inode=7, device=1)
 
 
@@ -18,9 +18,9 @@ LOCAL = HDFS._replace(inode=7, device=1)
         (HDFS, HDFS._replace(modified_ms=5440), Likeness.DIFFERENT),
         (HDFS, None, Likeness.DIFFERENT),
         (HDFS, LOCAL, Likeness.ALIKE),
-        (HDFS, Sighting(True, 0, 5000), Likeness.ALIKE),
-        (HDFS, Sighting(True, 0, 0), Likeness.ALIKE),
-        (HDFS, Sighting(False, 0, 0), Likeness.DIFFERENT),
+        (HDFS, Sighting(True, 5000), Likeness.ALIKE),
+        (HDFS, Sighting(True, 0), Likeness.ALIKE),
+        (HDFS, Sighting(False, 0), Likeness.DIFFERENT),
         (LOCAL, LOCAL._replace(modified_ms=9), Likeness.SAME),
         (LOCAL, LOCAL._replace(inode=8), Likeness.DIFFERENT),
         (LOCAL, LOCAL._replace(inode=8, device=2), Likeness.ALIKE),
