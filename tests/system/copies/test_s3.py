@@ -353,3 +353,13 @@ def test_other_object_stores_get_no_new_bucket(
     assert "does not exist" in distcp(world.local, "s3://mistyped/d")[1]
     assert distcp("-update", world.local, world.remote)[0] == 0
     assert f"empty directory '{world.bucket}/d/empty'" in caplog.text
+
+
+def test_s3a_is_another_address_of_the_same_objects(world: World) -> None:
+    world.renew(keys := {"a/f": b"1", "b/f": b"2"}, {})
+    source, alias = f"{world.remote}/a", world.remote.replace("s3:", "s3a:")
+    for target in (f"{alias}/a", f"{alias}/a/new", alias):
+        assert distcp("-overwrite", "-direct", "-delete", source, target)[0] == 255
+    assert world.objects() == keys
+    assert distcp("-update", source, f"{alias}/b")[0] == 0
+    assert world.objects() == keys | {"b/f": b"1"}
