@@ -31,6 +31,7 @@ from hdfsd.base.errors import HdfsdError
 from hdfsd.base.paths import SNAPSHOT_DIRECTORY
 from hdfsd.fs.filesystem_types import FileStatus
 from hdfsd.fs.os_errors import os_errors
+from hdfsd.io.process.malloc_tuning import return_large_blocks
 from hdfsd.mount.attributes import NAMESPACES, Shown
 from hdfsd.mount.inodes import ROOT, Inode
 from hdfsd.mount.operations import FileInfo, Operations
@@ -69,6 +70,8 @@ def serve(
     # pyfuse3 accepts only ASCII in options.
     name = quote(users.uri, string.printable).replace("\\", "\\\\").replace(",", "\\,")
     flags = {f"fsname={name}", "subtype=hdfsd", *options.flags} - {"noforget"}
+    # The heap keeps room for the packets in flight, which would each cause page faults otherwise.
+    return_large_blocks(4 * IO_BYTES)
     pyfuse3.asyncio.enable()
     try:
         asyncio.run(_run(_Requests(users, tree, operations, options, on_ready), directory, flags))
@@ -308,6 +311,9 @@ class _Requests(pyfuse3.Operations):
     async def read(self, fh: int, offset: int, size: int) -> bytes:
         if (pieces := self._files.descriptors[fh].read_at_once(offset, size)) is None:
             pieces = await self._through(fh, self._files.read, offset, size)
+        if len(pieces) == 1 and isinstance(packet := pieces[0].obj, bytes):
+            if len(packet) == len(pieces[0]):  # A whole packet needs no copy.
+                return packet
         return b"".join(pieces)
 
     async def write(self, fh: int, offset: int, data: bytes) -> int:

@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import json
+import os
 import socket
 import threading
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from functools import partial
+from pathlib import Path
 
 import pytest
 
@@ -16,6 +18,7 @@ from tests.interop.hadoop import NAMESERVICE, NewHadoop
 from tests.interop.java_shell import JavaShell
 from tests.interop.routers.federation import PROVIDERS, ROUTERS, Federation
 from tests.interop.security.secure_cluster import superuser_variables
+from tests.support.real.mounts import mounted, shell
 from tests.support.real.ports import HOST
 from tests.support.waiting import PATIENCE_S, wait_for
 
@@ -53,6 +56,14 @@ def test_files_are_in_the_nameservice_of_their_mount(fed: Federation) -> None:
     assert "Permission denied" in fed.shell.run("dfs", "-mkdir", "/at/no", user=alice(fed)).err
     assert fed.shell.run("dfs", "-mv", "/a/java", "/b/moved").code == 1
     assert "Live datanodes (2)" in fed.shell.must("dfsadmin", "-report")
+
+
+@pytest.mark.usefixtures("fuse")
+def test_a_mount_tells_the_files_of_the_nameservices_apart(fed: Federation, tmp_path: Path) -> None:
+    with mounted(os.environ, "/", top := tmp_path / "top", f"conf={fed.shell.conf}"):
+        script = """ls . a b >/dev/null; exec 3>a/f 4>b/f; echo one >&3; echo two >&4
+            mv b/f b/g; printf O 1<>a/f; printf T 1<>b/g; cat a/f b/g; rm a/f b/g"""
+        assert shell(script, top) == "One\nTwo\n"
 
 
 @pytest.mark.parametrize("mount", ["/a", "/b"])

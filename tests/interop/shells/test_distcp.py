@@ -166,4 +166,10 @@ def test_a_mount_of_hadoop(conf: Path, top: Place, tmp_path: Path) -> None:
             echo old >d/f; echo one >d/f; echo two >>d/f; cp -a d e
             printf O | dd of=e/f conv=notrunc,fsync status=none; mv e/f g; rm -r d e; cat g"""
         assert shell(script, tmp_path / "top") == "One\ntwo\n"
-    assert contents(top) == {"g": b"One\ntwo\n"}
+        with (
+            mounted(os.environ, str(top), other := tmp_path / "other", f"conf={conf}"),
+            open(tmp_path / "top/g", "r+b", 0) as held,
+        ):
+            shell("mv g rotated; echo new >g", other)
+            held.write(b"ONE")
+    assert contents(top) == {"rotated": b"ONE\ntwo\n", "g": b"new\n"}
