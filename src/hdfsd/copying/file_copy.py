@@ -16,12 +16,14 @@ import google_crc32c
 
 from hdfsd.base.errors import HdfsdError, IOFault, LinkError
 from hdfsd.copying.attributes import Attributes
+from hdfsd.copying.handles import LocalHandle
 from hdfsd.copying.places import Place, is_foreign
 from hdfsd.copying.replacement import write_copy
 from hdfsd.copying.rules import Action, Rules
 from hdfsd.copying.tally import Stopped, Tally, reading, reason_of
 from hdfsd.datanode.transfer.limits import Throttle
 from hdfsd.fs.filesystem_types import FileStatus
+from hdfsd.fs.local_checksums import is_checksum_file
 
 log = logging.getLogger(__name__)
 
@@ -97,6 +99,8 @@ class FileCopier:
     def _copy_with_retries(
         self, source: Place, status: FileStatus, target: Place, present: FileStatus | None
     ) -> None:
+        if is_checksum_file(target.name) and isinstance(target.handle, LocalHandle):
+            log.warning("%r counts as a checksum file: a write of its file deletes it", str(target))
         in_place = self._rules.writes_in_place(present, is_atomic=target.handle.writes_atomically)
         for _ in range(ATTEMPTS - 1):
             try:

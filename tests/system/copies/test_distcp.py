@@ -221,6 +221,15 @@ def test_random_differences_are_applied_and_undone(top: Place, run: Run) -> None
     assert contents(target) == contents(source.in_snapshot("s1"))
 
 
+def test_the_shell_knows_a_file_under_other_addresses(
+    hdfs_cluster: Cluster, top: Place, run: Run
+) -> None:
+    web = hdfs_cluster.webhdfs_url.replace("http", "webhdfs")
+    for root, options in ((f"hdfs://{hdfs_cluster.active.address}", "-f -d"), (web, "-f")):
+        assert "are identical" in run(f"dfs -cp {options} @/src/sub/z {root}@/src/sub", 1)
+    assert contents(top / "src") == FILES
+
+
 def test_failures_are_listed(top: Place, run: Run, tmp_path: Path) -> None:
     (tmp_path / "good").write_text("good")
     (tmp_path / "broken\x1b").symlink_to("nowhere")

@@ -1,4 +1,4 @@
-"""What `-direct` does with older copies."""
+"""What the copy of one file does to the files that its target already has."""
 
 from __future__ import annotations
 
@@ -33,3 +33,11 @@ def test_the_rest_of_a_killed_run_does_not_pass_for_a_copy(tmp_path: Path) -> No
     assert main(words) == 25
     assert main(["-update", *words]) == 0
     assert (tmp_path / "copy/f").read_text() == "whole"
+
+
+def test_a_copy_with_the_name_of_a_checksum_file_is_reported(
+    tmp_path: Path, caplog: pytest.LogCaptureFixture
+) -> None:
+    (tmp_path / "f").touch()
+    assert main([f"file://{tmp_path}/f", f"file://{tmp_path}/.g.crc"]) == 0
+    assert ".g.crc' counts as a checksum file" in caplog.text

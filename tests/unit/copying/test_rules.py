@@ -7,7 +7,7 @@ from dataclasses import replace
 
 import pytest
 
-from hdfsd.copying.rules import Action, Kept, Rules
+from hdfsd.copying.rules import Action, Kept, Rules, attributes_to_set
 from hdfsd.fs.filesystem_types import FileStatus
 
 FILE = FileStatus("/f", False, 10, 0o644, "u", "g", 0, 0, 3, 512, False, "", file_id=1)
@@ -53,3 +53,11 @@ def test_a_filter_must_match_the_whole_uri() -> None:
     rules = Rules(filters=(re.compile(r".*\.tmp"),))
     assert rules.excludes("hdfs://a/b.tmp")
     assert not rules.excludes("hdfs://a/b.tmp2")
+
+
+def test_only_attributes_that_may_differ_are_set() -> None:
+    every, other = frozenset(Kept), replace(FILE, mode=0o600, replication=1, has_acl=True)
+    assert attributes_to_set(every, FILE, FILE) == set()
+    assert attributes_to_set(every, FILE, other) == {Kept.MODE, Kept.REPLICATION, Kept.ACL}
+    assert attributes_to_set(every, DIRECTORY, None) == set(map(Kept, "tugp"))
+    assert attributes_to_set(frozenset({Kept.ACL}), FILE, None) == {Kept.MODE}
