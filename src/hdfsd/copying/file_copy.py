@@ -11,6 +11,7 @@ import secrets
 import sys
 from collections.abc import Iterator
 from contextlib import suppress
+from itertools import chain, islice
 
 import google_crc32c
 
@@ -123,6 +124,7 @@ class FileCopier:
 
         self._crc, self._length, handle.expected_length = 0, 0, status.length
         chunks, final = self._chunks(source, status), handle if in_place else target.handle
+        chunks = _opened(chunks) if in_place else chunks
         write_copy(chunks, new, handle, final, finish=finish, is_tidied_later=not in_place)
 
     def _chunks(self, source: Place, status: FileStatus) -> Iterator[bytes]:
@@ -149,3 +151,8 @@ class FileCopier:
     def _verify(self, source: Place, written: Place) -> None:
         if self._rules.verify and written.handle.crc(self._length) != self._crc:
             raise IOFault(f"Checksum mismatch between {source} and {written}.")
+
+
+def _opened(chunks: Iterator[bytes]) -> Iterator[bytes]:
+    """Reads the first chunk at once, so that no kill leaves an empty copy of an unreadable file."""
+    return chain(list(islice(chunks, 1)), chunks)

@@ -133,6 +133,14 @@ def test_only_a_probe_tells_a_restored_cluster_from_its_original(world: MemoryCl
     assert tree_of(twin) == TREE
 
 
+def test_a_kill_leaves_no_empty_copy_of_an_unreadable_file(world: MemoryClusters) -> None:
+    build(target := world.place(TWIN), {})
+    world.is_lost = lambda uri: True
+    with world.cut_after(1):
+        distcp("-direct", f"{SOURCE}/f", target)
+    assert tree_of(target) == {}
+
+
 def test_a_vanished_source_deletes_nothing(world: MemoryClusters) -> None:
     source, target = world.place(SOURCE), world.place(TWIN)
 
