@@ -10,6 +10,7 @@ from contextlib import AsyncExitStack, aclosing, suppress
 from dataclasses import dataclass, replace
 
 from hdfsd.archive.folder import BackupWriter
+from hdfsd.archive.growing_blocks import ask_for_promise
 from hdfsd.archive.manifest import SavedNamespace
 from hdfsd.base.errors import (
     CorruptData,
@@ -60,6 +61,8 @@ async def collect(
     settings = NameNodeSettings.of_namenode(conf, nameservice, namenode_ids(conf, nameservice)[0])
     ports, notes = ports_of(conf, keytab_login(conf, Role.NAMENODE)), []
     taken_ms = ports.clock.wall_ms()
+    addresses = [one.for_servers for one in namenodes(conf, nameservice)]
+    appends_end = await ask_for_promise(addresses, ports, ports.user)
     async with AsyncExitStack() as stack:
         stack.push_async_callback(ports.http_client.close)
         sources = await _sources(conf, settings, ports, stack)
@@ -68,7 +71,7 @@ async def collect(
         journal_id = (
             settings.journal.journal_id if isinstance(settings.journal, JournalAddress) else ""
         )
-        saved = SavedNamespace(nameservice, info, image_txid, (), taken_ms, journal_id)
+        saved = SavedNamespace(nameservice, info, image_txid, (), taken_ms, journal_id, appends_end)
         writer.add(saved.image_file, image)
         del image
         login = journal_reader_login(conf) if journal_id else None

@@ -26,6 +26,9 @@ class SavedNamespace:
     """A time before which the backup has every acknowledged change."""
     journal_id: str = ""
     """The id of the journal on the JournalNodes; empty for other kinds of journals."""
+    appends_end: int = 0
+    """Below this generation stamp, blocks have only grown since the backup. It is 0 if the
+    NameNodes have not promised that."""
 
     @property
     def label(self) -> str:
@@ -76,6 +79,7 @@ class Manifest:
                     tuple((TxId(int(a)), TxId(int(b))) for a, b in one["segments"]),
                     int(one["taken_ms"]),
                     str(one["journal_id"]),
+                    int(one.get("appends_end", 0)),
                 )
                 for one in found["namespaces"]
             )

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import os
+import shutil
+import time
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import ExitStack
 from dataclasses import dataclass
@@ -11,6 +13,7 @@ from pathlib import Path
 
 from hdfsd.archive.folder import Backup, new_directory, write_private
 from hdfsd.archive.manifest import KEYS, KMS_SITE, SITE, SavedNamespace
+from hdfsd.archive.restore_plan import PARTIAL, data_among, places_to_fill
 from hdfsd.archive.restored_files import Files, journal_files, name_files
 from hdfsd.base.errors import HdfsdError
 from hdfsd.base.ids import TxId
@@ -18,16 +21,16 @@ from hdfsd.config.configuration import Configuration
 from hdfsd.config.settings.journalnode import JournalNodeSettings
 from hdfsd.config.settings.namenode import NameNodeSettings
 from hdfsd.daemons.service_user import require_service_user
-from hdfsd.io.files.disk import LOCK_NAME, RealDisk
+from hdfsd.io.files.disk import RealDisk
+from hdfsd.io.security.key_file import RESTORED_ENDING
 from hdfsd.io.site import is_local_host
+from hdfsd.kms.keyring import first_version_after_restore
 from hdfsd.kms.settings import KmsSettings
 from hdfsd.storage.directory_sync import sync_directory
 from hdfsd.storage.upgrade_states import CURRENT
 
 Stops = Mapping[SavedNamespace, TxId]
 """The namespaces to restore, each with its last transaction."""
-HARMLESS = (LOCK_NAME, "lost+found", "edits.sync")
-PARTIAL = f"{CURRENT}.partial-"
 
 
 @dataclass(frozen=True, slots=True)
@@ -38,40 +41,37 @@ class Target:
     write: Callable[[], None]
     is_storage: bool = False
     """Whether it is a daemon's directory, which may exist while it is empty."""
+    is_done: Callable[[], bool] = bool
+    """The function that says whether the place has exactly what `write` would put there."""
 
     def obstacle(self) -> str:
         """Returns why the place must not be filled, or "" if it may be."""
         if not self.is_storage:
             return f"{self.path} exists" if os.path.lexists(self.path) else ""
-        held = [
-            path.name
-            for path in (self.path.iterdir() if self.path.exists() else ())
-            if path.name not in HARMLESS and not path.name.startswith(PARTIAL)
-            if not (path.is_dir() and not any(path.iterdir()))
-        ]
-        return f"{self.path} contains {', '.join(sorted(held)[:3])}" if held else ""
+        names = data_among(os.listdir(self.path) if self.path.exists() else ())
+        held = [name for name in names if not _is_empty_directory(self.path / name)]
+        return f"{self.path} contains {', '.join(held[:3])}" if held else ""
 
 
 def write_all(targets: Sequence[Target]) -> None:
     """Fills the targets, or none of them if one has data or a running daemon. Raises HdfsdError or
     OSError."""
-    refuse_obstacles(targets)
+    free = refuse_obstacles(targets)
     disk = RealDisk()
     with ExitStack() as locks:
         for target in targets:
             if target.is_storage:
                 target.path.mkdir(0o700, parents=True, exist_ok=True)
                 locks.callback(disk.lock(str(target.path)).release)
-        for target in targets:
+                for interrupted in target.path.glob(f"{PARTIAL}*"):
+                    shutil.rmtree(interrupted)
+        for target in free:
             target.write()
 
 
-def refuse_obstacles(targets: Sequence[Target]) -> None:
-    if found := [obstacle for target in targets if (obstacle := target.obstacle())]:
-        raise HdfsdError(
-            f"{'; '.join(found)}. A restore overwrites nothing, because that may be the only copy"
-            " of newer data: move it away, and keep it until the cluster works again"
-        )
+def refuse_obstacles(targets: Sequence[Target]) -> list[Target]:
+    """Returns the targets that remain to be filled. Raises HdfsdError."""
+    return places_to_fill({one: one.obstacle() for one in targets}, lambda one: one.is_done())
 
 
 def into_directory(backup: Backup, stops: Stops, path: Path) -> list[Target]:
@@ -85,6 +85,8 @@ def into_directory(backup: Backup, stops: Stops, path: Path) -> list[Target]:
                 yield f"{saved.label}/journal/{saved.journal_id}/{CURRENT}/{name}", data
         for folder in (SITE, KMS_SITE, KEYS):
             yield from ((name, backup.read(name)) for name in backup.manifest.files_in(folder))
+        if backup.manifest.key_store:
+            yield f"{backup.manifest.key_store}{RESTORED_ENDING}", _first_key_version()
 
     return [Target(path, partial(_fill, path, files))]
 
@@ -131,6 +133,9 @@ def into_kms(backup: Backup, conf: Configuration) -> list[Target]:
     def write() -> None:
         temporary = path.with_name(f"{path.name}.partial-{os.getpid()}")
         try:
+            write_private(temporary, [_first_key_version()])
+            temporary.replace(f"{path.resolve()}{RESTORED_ENDING}")
+            sync_directory(path.parent)
             write_private(temporary, [backup.read(backup.manifest.key_store)])
             os.link(temporary, path)  # Unlike a rename, this never replaces a file.
         finally:
@@ -141,7 +146,28 @@ def into_kms(backup: Backup, conf: Configuration) -> list[Target]:
 
 
 def _storage(path: Path, files: Callable[[], Files]) -> Target:
-    return Target(path, partial(_fill, path / CURRENT, files), is_storage=True)
+    write, is_done = partial(_fill, path / CURRENT, files), partial(_holds, path / CURRENT, files)
+    return Target(path, write, is_storage=True, is_done=is_done)
+
+
+def _first_key_version() -> bytes:
+    return b"%d\n" % first_version_after_restore(time.time_ns() // 1_000_000)
+
+
+def _is_empty_directory(path: Path) -> bool:
+    return path.is_dir() and not any(path.iterdir())
+
+
+def _holds(path: Path, files: Callable[[], Files]) -> bool:
+    names = set()
+    try:
+        for name, data in files():
+            names.add(name.rstrip("/"))
+            if not name.endswith("/") and (path / name).read_bytes() != data:
+                return False
+        return names == set(os.listdir(path))
+    except OSError:
+        return False
 
 
 def _fill(path: Path, files: Callable[[], Files]) -> None:

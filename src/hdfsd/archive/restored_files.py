@@ -7,11 +7,14 @@ from collections.abc import Iterator
 
 from hdfsd.archive.history import Read
 from hdfsd.archive.manifest import SavedNamespace
+from hdfsd.archive.restore_plan import way_back
 from hdfsd.base.ids import TxId
-from hdfsd.editlog import files, segment
+from hdfsd.editlog import codec, files, ops, segment
 from hdfsd.editlog.frames import offset_of
 from hdfsd.journal import layout
+from hdfsd.quorum.restore_point import restore_segment
 from hdfsd.storage import name_version
+from hdfsd.storage.upgrade_states import RESTORED, SEEN_TXID
 
 Files = Iterator[tuple[str, bytes]]
 """Names with their content. A name that ends with a slash is an empty directory."""
@@ -29,7 +32,8 @@ def name_files(
         yield files.md5_name(name), files.md5_line(digest, name).encode()
     if edits:
         yield from _segments(saved, read, last_txid)
-    yield "seen_txid", b"%d\n" % last_txid
+    yield RESTORED, way_back(saved, read, last_txid).encode()
+    yield SEEN_TXID, b"%d\n" % last_txid
     yield name_version.VERSION, name_version.render_version(saved.info, COMMENT)
 
 
@@ -41,11 +45,12 @@ def journal_files(saved: SavedNamespace, read: Read, last_txid: TxId) -> Files:
 
 
 def _segments(saved: SavedNamespace, read: Read, last_txid: TxId) -> Files:
-    if last_txid == saved.image_txid:
-        # A journal that ends before the image can't continue, so it gets a segment without changes.
-        first, last = last_txid + 1, last_txid + segment.EMPTY_TXNS
-        head = segment.header(name_version.written_layout(saved.info))
-        yield files.finalized_name(first, last), head + segment.empty_frames(first)
+    """Yields the edits up to `last_txid`, and a segment that records the restore."""
+    own = restore_segment(last_txid)
+    edits = ops.StartLogSegmentOp(), way_back(saved, read, last_txid).op, ops.EndLogSegmentOp()
+    frames = (codec.encode(op, txid) for txid, op in enumerate(edits, own.first_txid))
+    head = segment.header(name_version.written_layout(saved.info))
+    yield files.finalized_name(own.first_txid, own.last_txid), head + b"".join(frames)
     for first, last in saved.segments:
         if first > last_txid:
             return

@@ -32,8 +32,8 @@ WIDTH = 3
 """The number of replicas that are kept in the row itself."""
 PAGE_BITS = 10
 PAGE_MASK = (1 << PAGE_BITS) - 1
-SEQUENTIAL_END = FIRST_BLOCK_ID + (1 << 40)
-"""The end of the sequential ids. Older, random ids are looked up in a dict."""
+SEQUENTIAL_END = FIRST_BLOCK_ID + (1 << 53)
+"""The end of the sequential ids, also after a restore. Older, random ids are found in a dict."""
 NO_ROW = -1
 SAFE = 0x80
 """A flag in the column of states: the block is complete and has enough replicas to count towards

@@ -59,6 +59,7 @@ class BlockManager:
         """`racks` maps the IP address or host name of a DataNode to its network location."""
         pool = namespace_info.block_pool_id
         self.settings = settings
+        self.dice = dice
         self.datanodes = datanodes = DataNodeRegistry(settings, namespace_info, racks)
         self.events = datanodes.events
         self.blocks = blocks = BlockMap(datanodes.storages, settings.safe_replication)
@@ -118,7 +119,12 @@ class BlockManager:
             edits=self.edits,
         )
         self.locations = BlockLocations(
-            settings=settings, dice=dice, pool=pool, blocks=blocks, datanodes=datanodes
+            settings=settings,
+            dice=dice,
+            pool=pool,
+            blocks=blocks,
+            datanodes=datanodes,
+            is_discarded=reconciler.is_discarded,
         )
         self.statistics = ClusterStatistics(
             blocks=blocks,

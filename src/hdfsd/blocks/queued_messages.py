@@ -50,6 +50,9 @@ class QueuedMessages:
         """The blocks that have messages."""
         return self._by_block
 
+    def of_block(self, block_id: BlockId) -> list[QueuedMessage]:
+        return list(self._by_block.get(block_id, {}).values())
+
     def close(self) -> None:
         """Call this when no more edits will be applied: it drops all messages and accepts no new
         ones."""

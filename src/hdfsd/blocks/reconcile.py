@@ -3,18 +3,21 @@
 A standby queues reports about edits that it has not applied yet, and never orders a deletion
 (invariant P5). An active NameNode queues replicas "from the future", whose generation stamps it has
 not assigned yet. They mean that it was started with outdated metadata, and it would otherwise
-delete them as orphans. A `row` is a block's row in the block map. Behaviour: Hadoop's
+delete them as orphans. The same holds for the stamps that it has skipped after a restore. A `row`
+is a block's row in the block map. Behaviour: Hadoop's
 BlockManager.processReportedBlock and BlockManagerSafeMode.checkBlocksWithFutureGS.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
+from itertools import chain
 
 from hdfsd.base import native
 from hdfsd.base.errors import UnregisteredNode
 from hdfsd.base.ids import Block, BlockId, GenStamp, is_legacy
+from hdfsd.base.stamp_gaps import StampGap
 from hdfsd.blocks.blockmap import (
     BEING_WRITTEN,
     NO_ROW,
@@ -25,6 +28,7 @@ from hdfsd.blocks.blockmap import (
     WrittenReplica,
 )
 from hdfsd.blocks.datanodes import DataNode, Storage
+from hdfsd.blocks.grown_replicas import GrownReplicas
 from hdfsd.blocks.queued_messages import QueuedMessage, QueuedMessages
 from hdfsd.blocks.redundancy import Redundancy
 from hdfsd.blocks.reports import replicas_of
@@ -50,6 +54,8 @@ class Reconciler:
         self._blocks = blocks
         self._redundancy = redundancy
         self.queued_messages = QueuedMessages()
+        self.grown = GrownReplicas()
+        self._gaps: Sequence[StampGap] = ()
         self.standby = True
         self.gen_stamp_seen = 0
         """The highest generation stamp of the edits applied."""
@@ -71,6 +77,16 @@ class Reconciler:
         """The size of the replicas that are newer than the namespace of an active NameNode."""
         return 0 if self.standby else self.queued_messages.size_bytes
 
+    def set_gaps(self, gaps: Sequence[StampGap]) -> None:
+        """Call this with the skipped stamps of the namespace, whenever they may have changed."""
+        if tuple(gaps) != self._gaps:
+            self._gaps = tuple(gaps)
+            self.replay_messages(self.queued_messages.take_all())
+
+    def is_discarded(self, stamp: int) -> bool:
+        """Returns whether a stamp is from a history that a way back in time has discarded."""
+        return any(stamp in gap for gap in self._gaps)
+
     # --- one replica ---------------------------------------------------------------------------
 
     def process_replica(
@@ -80,8 +96,11 @@ class Reconciler:
         row = self._blocks.replica_row(block.block_id)
         if row != NO_ROW and storage.scan is not None:
             storage.scan.add(row)
+        is_grown = self._gaps and self._note_growth(row, storage, block, state)
         if self._must_wait(block, row):
             self.queued_messages.add(storage, block, state)
+            return
+        if is_grown:
             return
         if row == NO_ROW:
             self._redundancy.removals.delete(storage, block)
@@ -112,6 +131,20 @@ class Reconciler:
         elif self._blocks.is_unit(row):
             self._redundancy.groups.unfinished.note(row, storage)
 
+    def _note_growth(self, row: int, storage: Storage, block: Block, state: int) -> bool:
+        """Returns whether the replica is its block followed by discarded appends. It counts as good
+        then, if it can be read."""
+        self.grown.drop(storage, block.block_id)
+        if row == NO_ROW or not self._blocks.is_complete(row) or self._blocks.is_unit(row):
+            return False
+        if not any(gap.extends(block, self._blocks.block(row)) for gap in self._gaps):
+            return False
+        self.queued_messages.drop(storage, block.block_id)
+        self.grown.add(storage, block, state)
+        if state == ReplicaState.FINALIZED:
+            self.store(row, storage)
+        return True
+
     def replica_received(
         self, storage: Storage, block: Block, delete_hint: DataNode | None
     ) -> None:
@@ -129,6 +162,7 @@ class Reconciler:
     def replica_deleted(self, storage: Storage, block: Block) -> None:
         """Call this when a replica has been deleted (incremental report)."""
         row = self._blocks.replica_row(block.block_id)
+        self.grown.drop(storage, block.block_id)
         if self.standby and self._is_ahead(block, row):
             self.queued_messages.add(storage, block, None)
             return
@@ -152,6 +186,8 @@ class Reconciler:
     def replay(self, block_id: BlockId) -> None:
         """Call this when an edit of the block is applied: it processes the block's queued messages,
         some of which may be queued again."""
+        if self.grown.count:
+            self.replay_messages(self.grown.take(block_id))
         if self.queued_messages.count:
             self.replay_messages(self.queued_messages.take(block_id))
             if block_id < 0:
@@ -194,6 +230,9 @@ class Reconciler:
                 self.process_replica(message.storage, message.block, message.state)
 
     def _must_wait(self, block: Block, row: int) -> bool:
+        for gap in self._gaps:
+            if block.gen_stamp in gap and not (gap.is_accepted or self.accepts_loss):
+                return True
         if self.standby:
             return self._is_ahead(block, row)
         return block.gen_stamp > self.gen_stamp_seen and not self.accepts_loss
@@ -343,7 +382,7 @@ class Reconciler:
         scan = storage.scan = RowSet()
         before = storage.rows.copy()
         missing = storage.deleted_replicas.copy()
-        last_number = self.queued_messages.last_number
+        last_numbers = {one: one.last_number for one in (self.queued_messages, self.grown)}
         budget = STEP_REPLICAS
 
         def take_ordinary(data: bytes, start: int) -> tuple[int, int]:
@@ -384,7 +423,7 @@ class Reconciler:
                 yield
                 _check_current(storage, scan, registration)
                 budget = STEP_REPLICAS
-        for _ in self.queued_messages.drop_up_to(last_number, storage):
+        for _ in chain(*(one.drop_up_to(last, storage) for one, last in last_numbers.items())):
             budget -= 1
             if not budget:
                 yield

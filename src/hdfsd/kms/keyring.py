@@ -20,6 +20,7 @@ from hdfsd.security.keystores import jceks
 from hdfsd.security.keystores.jceks import BadStore, Entry
 
 NAME_MAX = 255
+_YEAR_2025_S = 1_735_689_600
 METADATA_BYTES_MAX = 1 << 16
 _SHORT_BLOCK, _LONG_BLOCK, _BLOCK_BYTES = 0x77, 0x7A, 1024
 _WRITES_ITSELF = 1
@@ -38,6 +39,12 @@ _METADATA = jceks.object_of(
 """The beginning of serialized metadata. Blocks follow, with a length and JSON in them."""
 
 
+def first_version_after_restore(now_ms: int) -> int:
+    """Returns a number above those of all lost versions, unless a key was rolled more than once a
+    second. It fits into Java's int until 2093."""
+    return max(now_ms // 1000 - _YEAR_2025_S, 1 << 20)
+
+
 @dataclass(frozen=True, slots=True)
 class Keyring:
     """The content of a store at one moment. A change returns a new keyring."""
@@ -48,6 +55,9 @@ class Keyring:
     entries: dict[str, Entry] = field(default_factory=dict, repr=False)
     _opened: dict[Entry, KeyMetadata | bytes] = field(default_factory=dict, repr=False)
     """The entries that were opened so far. Opening one of Hadoop's takes 400,000 digests."""
+    first_version: int = 0
+    """The lowest number of a new random version, because lower ones may name lost keys (P23). Given
+    material gets the next number, so that a lost version can be entered again."""
 
     def loaded(self, content: bytes) -> Keyring:
         """Returns the keyring that a file contains. Raises BadStore."""
@@ -121,7 +131,9 @@ class Keyring:
 
     def _version_names(self, name: str) -> list[str]:
         metadata = self.metadata(name)
-        return [f"{name}@{number}" for number in range(metadata.versions if metadata else 0)]
+        parts = (alias.rpartition("@") for alias in self.entries)
+        numbers = sorted(int(n) for key, _, n in parts if key == name.lower() and n.isdecimal())
+        return [f"{name}@{n}" for n in numbers if metadata and n < metadata.versions]
 
     def _with_version(
         self,
@@ -131,7 +143,9 @@ class Keyring:
         random: Callable[[int], bytes],
         now_ms: int,
     ) -> Keyring:
-        material = random(metadata.bits // 8) if material is None else material
+        if material is None:
+            material = random(metadata.bits // 8)
+            metadata = replace(metadata, versions=max(metadata.versions, self.first_version))
         if 8 * len(material) != metadata.bits:
             raise IOFault(
                 f"Wrong key length. Required {metadata.bits}, but got {8 * len(material)}"
@@ -151,7 +165,7 @@ class Keyring:
 
     def _with(self, entries: dict[str, Entry]) -> Keyring:
         known = {one: self._opened[one] for one in entries.values() if one in self._opened}
-        return Keyring(self.place, self.password, entries, known)
+        return replace(self, entries=entries, _opened=known)
 
     def _open(self, alias: str) -> KeyMetadata | bytes | None:
         entry = self.entries.get(alias.lower())

@@ -6,7 +6,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from hdfsd.base.errors import QuorumLost
+from hdfsd.base.errors import JournalNotFormatted, QuorumLost
 from hdfsd.base.ids import NodeId, TxId
 from hdfsd.quorum import durable_edits
 from hdfsd.quorum.channels import JournalChannels
@@ -51,6 +51,23 @@ async def read_manifests(
         proven = bool(sources) and sources[0].segment.finalized
         await channels.collect_more(votes, replies, SILENT_MS if proven else LAST_ANSWERS_MS)
     return _segments(votes, count_max)
+
+
+async def read_all_manifests(
+    channels: JournalChannels,
+) -> tuple[Mapping[NodeId, Sequence[RemoteSegment]], Mapping[str, str]]:
+    """Returns the manifest of every journal that answers, and the errors of the others. A journal
+    that is not formatted has no segments."""
+    request = qjournal.GetEditLogManifestRequestProto(sinceTxId=1, inProgressOk=True)
+    timeout_ms = channels.settings.select_streams_ms
+    replies = channels.read_all("getEditLogManifest", request, timeout_ms)
+    votes = await channels.collect(replies, timeout_ms)
+    found = _segments(votes, None)
+    for journal, reply in replies.items():
+        if reply.done() and isinstance(reply.exception(), JournalNotFormatted):
+            found[journal] = []
+    reasons = votes.reasons(f"no answer in {timeout_ms} ms")
+    return found, {journal: why for journal, why in reasons.items() if journal not in found}
 
 
 async def newest_txid(channels: JournalChannels) -> TxId:

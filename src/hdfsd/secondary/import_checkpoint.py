@@ -13,6 +13,7 @@ from hdfsd.base.errors import CorruptData, StorageError
 from hdfsd.base.ids import TxId
 from hdfsd.editlog import files
 from hdfsd.namenode.storage.name_directories import NameStorage, StoredImage
+from hdfsd.namenode.storage.way_back_marks import mark_way_back
 from hdfsd.ports.disk import Disk
 from hdfsd.secondary.storage import CheckpointStorage
 from hdfsd.storage.name_version import VERSION
@@ -104,6 +105,7 @@ class _Source:
             for name, path in self._segments.items():
                 for directory in arriving.edits_dirs:
                     await self._copy_file(path, f"{directory}/{CURRENT}/{name}")
+            await mark_way_back(self._disk, names)
         log.info("imported %d images and %d segments", len(self._images), len(self._segments))
         return newest
 

@@ -30,6 +30,10 @@ from hdfsd.base.ids import StorageInfo
 
 CURRENT = "current"
 SEEN_TXID = "seen_txid"
+RESTORED = "hdfsd-restored"
+"""The file in `current` that describes a restore, until the shared journal is known to match."""
+WENT_BACK = "hdfsd-went-back"
+"""The file beside `current` that exists from a way back in time until ids have been skipped."""
 BEFORE_FORMAT = "before-format"
 """The former `current` of a JournalNode or SecondaryNameNode that was formatted."""
 PREVIOUS = "previous"

@@ -18,9 +18,12 @@ FITNESS = "hdfsd.namenode.fitness"
 JOURNAL_MEMBERS = "hdfsd.journal.members"
 """Asks a NameNode for its HA state, or to change the JournalNodes. The arguments are `state`, or a
 command of `hdfsd journal` with its addresses. The reply to a command is the membership as JSON."""
+COPY_ON_TRUNCATE = "hdfsd.namenode.copy-on-truncate"
+"""Asks a NameNode whether truncations copy their block; with the argument `begin`, they do from now
+on. If so, the active NameNode replies with the `appends_end` of a backup. Other replies are 0."""
 COVERAGE = (
     f"only hdfsd's own identifiers: {EXPLAIN} and {HAND_OVER} to a controller, {CATCH_UP},"
-    f" {FITNESS} and {JOURNAL_MEMBERS} to a NameNode"
+    f" {FITNESS}, {COPY_ON_TRUNCATE} and {JOURNAL_MEMBERS} to a NameNode"
 )
 """The note about this protocol in docs/reference/coverage.md."""
 UNKNOWN_EXTENSION = 255

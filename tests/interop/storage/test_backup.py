@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from pathlib import Path
 
 import pytest
@@ -10,6 +11,7 @@ import pytest
 from tests.interop.clusters import Cluster, MixedCluster, SingleCluster
 from tests.interop.hadoop import HADOOP, HDFSD, Hadoop, all_of
 from tests.support.real.commands import output_of, run_hdfsd
+from tests.support.waiting import wait_for
 
 pytestmark = [pytest.mark.interop, pytest.mark.soak]
 
@@ -75,3 +77,31 @@ def test_hadoops_namenode_without_ha_starts_from_a_restore(hadoop: Hadoop, tmp_p
         cluster.shell.must("dfs", "-mkdir", "/after")
         cluster.save("nn", leave=False)
         assert "with 3 files" in backup(cluster, "client", "create", tmp_path / "in-safe-mode")
+
+
+@pytest.mark.parametrize("datanode", [HADOOP, HDFSD])
+def test_hadoop_continues_after_skipped_ids_and_an_undone_append(
+    hadoop: Hadoop, tmp_path: Path, datanode: str
+) -> None:
+    with SingleCluster(hadoop, {"nn": HDFSD, "dn": datanode}, {}) as cluster:
+        cluster.create()
+        shell = cluster.shell
+        shell.must("dfs", "-put", "-", "/file", stdin=CONTENT.encode())
+        backup(cluster, "client", "create", tmp_path / "backup")
+        shell.must("dfs", "-appendToFile", "-", "/file", stdin=b"discarded")
+        cluster.kill("nn", "dn")
+        cluster.directory("nn").rename(cluster.root / "old")
+        backup(cluster, "nn", "restore", tmp_path / "backup", "--role", "namenode", "--yes")
+        cluster.start("nn", "dn")
+        wait_for("the replica", lambda: "is HEALTHY" in str(shell.run("fsck", "/")))
+        assert shell.must("dfs", "-cat", "/file") == CONTENT
+        shell.must("dfsadmin", "-safemode", "forceExit")
+        shell.must("dfs", "-appendToFile", "-", "/file", stdin=b"new")
+        for kind in (HADOOP, HDFSD, HADOOP):  # These load the edits, and then each other's images.
+            cluster.kill("nn")
+            cluster.start("nn", kind=kind)
+            cluster.wait_until_writable("nn")
+            shell.must("dfs", "-cp", "-f", "/file", "/copy")
+            assert shell.must("dfs", "-cat", "/copy") == f"{CONTENT}new"
+            assert re.search(r"blk_\d{16}_\d{16}", shell.must("fsck", "/copy", "-files", "-blocks"))
+            cluster.save("nn")

@@ -78,6 +78,8 @@ def test_either_repairs_what_the_other_then_loads(site: Site) -> None:
     hadoops = site.namenode(HADOOP, "-recover", "-force", stdin="y\n")
     assert hadoops.returncode == 0, hadoops.stderr
     assert site.make_directories(HDFSD) == "/a\n/c\n/d\n/f\n"
+    segments = files_in(site.name / "current", "edits_0*")
+    assert any(b"/.hdfsd-skipped-ids-" in segment.read_bytes() for segment in segments)
     assert questions(ours.stderr + ours.stdout) == questions(hadoops.stderr + hadoops.stdout)
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 import shlex
 import shutil
 import subprocess
@@ -141,11 +142,45 @@ def test_a_secure_cluster_with_a_zone_returns_to_the_moment_before_a_deletion(
     assert cluster.must("dfs", "-cat", "/zone/file") == CONTENT
     cluster.must("dfs", "-mkdir", "/after")
 
+    cluster.must("key", "roll", "sales")
+    versions = re.search(r"version: (\d+)", cluster.must("key", "list", "-metadata"))
+    assert versions is not None
+    assert int(versions[1]) > 1 << 20, "the numbers of lost versions are skipped"
+
+    # Without this file, a new key gets the name of an old version, as if there had been no restore.
+    next((cluster.directory / "data/kms").rglob("*.restored")).unlink()
     cluster.must("key", "delete", "sales", "-f")
     cluster.must("key", "create", "sales")
     shutil.rmtree(tmp_path / "monday")
     with pytest.raises(AssertionError, match="has a different key named sales@0"):
         follow("regularly", cluster, "kms", tmp_path)
+
+
+@pytest.mark.soak
+def test_a_journalnode_that_was_restored_to_another_transaction_is_named(
+    start_own_cluster: StartCluster, tmp_path: Path
+) -> None:
+    cluster = start_own_cluster("--journalnodes", "3", "--datanodes", "1")
+    cluster.must("dfs", "-mkdir", "/kept")
+    cluster.must("dfs", "-rm", "-r", "-skipTrash", "/kept")
+    (deletion,) = facts_of(cluster, "create", tmp_path / "backup")["lastDeletions"]
+    for name in (*cluster.ids("namenode"), *cluster.ids("journalnode")):
+        cluster[name].kill()
+        shutil.rmtree(cluster.directory / "data" / name)
+        stop = () if name == "jn3" else ("--before-txid", deletion.split()[1])
+        words = ("restore", str(tmp_path / "backup"), "--role", cluster[name].role, *stop, "--yes")
+        cluster.must("--config", str(cluster.conf_dir / name), "backup", *words)
+    for name in cluster.ids("journalnode"):
+        cluster[name].heal()
+    refused = cluster.run("--config", str(cluster.conf_dir / "nn1"), "namenode")
+    assert refused.returncode == 1
+    assert f"but JournalNode {cluster.address('jn3')} (which ends at" in refused.stderr
+
+    cluster["jn3"].kill()
+    shutil.rmtree(cluster.directory / "data/jn3")
+    cluster.down()
+    cluster.up()
+    cluster.must("dfs", "-mkdir", "/kept/after")
 
 
 @pytest.mark.soak

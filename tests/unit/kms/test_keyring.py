@@ -90,3 +90,13 @@ def test_a_reload_parses_only_the_changed_entries() -> None:
     rolled = keys.rolled("k", None, secrets.token_bytes, 6)
     assert keys.loaded(rolled.content).entries == rolled.entries
     assert lines_of(keys.loaded, rolled.content) < lines_of(EMPTY.loaded, rolled.content) / 4
+
+
+def test_after_a_restore_only_given_material_takes_the_name_of_a_lost_version() -> None:
+    keys = replace(created(EMPTY, "k"), first_version=60_000_000)
+    for material in (bytes(16), None, None):
+        keys = keys.rolled("k", material, secrets.token_bytes, 6)
+    names = ["k@0", "k@1", "k@60000000", "k@60000001"]
+    assert keys.versions("k") == list(map(keys.version, names))
+    assert keys.current("k") == keys.version(names[-1])
+    assert sorted(created(keys.without("k"), "new").entries) == ["new", "new@60000000"]

@@ -139,6 +139,6 @@ def crashing_at(number: int, half_done: float) -> Callable[[SingleNameNode], Awa
         await cluster.run(cluster.nn.start("import", restore))
         await cluster.start()
         disk = SimDisk(platter, loop.world)
-        assert disk.list("/name") == ["current", "in_use.lock"]
+        assert set(disk.list("/name")) - {"hdfsd-went-back"} == {"current", "in_use.lock"}
 
     return story

@@ -223,6 +223,9 @@ class BlockEdits:
             mark = self._blocks.corrupt_mark(row, storage)
             replica = block if mark is None else replace(block, gen_stamp=GenStamp(mark.gen_stamp))
             removals.delete(storage, replica)
+        if self._reconciler.grown.count:
+            for message in self._reconciler.grown.take(block.block_id):
+                removals.delete(message.storage, message.block)
         self._redundancy.forget(block.block_id)
         for message in self._reconciler.queued_messages.take(block.block_id):
             if message.state is None:

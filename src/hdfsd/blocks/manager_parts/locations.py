@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from functools import lru_cache
 
 from hdfsd.base.ids import Block, BlockId
 from hdfsd.blocks import located
-from hdfsd.blocks.blockmap import BlockMap
+from hdfsd.blocks.blockmap import BlockMap, CorruptMark
 from hdfsd.blocks.datanodes import DataNode, DataNodeRegistry, Storage
 from hdfsd.blocks.striped.locating import expected_units, readable_units
 from hdfsd.blocks.striped.messages import Placed, add_unknown_units, located_group
@@ -53,7 +53,9 @@ class BlockLocations:
         pool: str,
         blocks: BlockMap,
         datanodes: DataNodeRegistry,
+        is_discarded: Callable[[int], bool] = lambda stamp: False,
     ) -> None:
+        self._is_discarded = is_discarded
         self._settings = settings
         self._dice = dice
         self._pool = pool
@@ -88,10 +90,17 @@ class BlockLocations:
             if marks:
                 corrupt = len(marks) == len(storages)
                 storages = [s for s in storages if corrupt or s.index not in marks]
+                if corrupt:
+                    storages = [s for s in storages if not self._may_differ(row, marks[s.index])]
         storages = list(filter(_is_offered, storages))
         self._sort_for_reader(storages, reader)
         self._located.fill(answer, self._blocks.block(row), offset, storages, corrupt=corrupt)
         return answer
+
+    def _may_differ(self, row: int, mark: CorruptMark) -> bool:
+        """Returns whether a discarded history may have rewritten a corrupt replica. Its DataNode
+        would serve it, and its checksums would be right."""
+        return mark.gen_stamp > self._blocks.gen_stamp(row) and self._is_discarded(mark.gen_stamp)
 
     def _located_group(self, row: int, offset: int, reader: str | None) -> hdfs.LocatedBlockProto:
         """Locates the units of a group. Readers use the first location of each index."""

@@ -52,6 +52,7 @@ class Losses:
         self._datanodes.node_changed(node)
         self._leases.release(node.uuid)
         self._reconciler.queued_messages.forget(node)
+        self._reconciler.grown.forget(node)
         self._redundancy.node_died(node)
         for storage in node.storages.values():
             storage.clear_statistics()

@@ -101,6 +101,8 @@ class BlockRecoveries:
         for block_id in node.recoveries:
             row = self._blocks.row(block_id)
             construction = self._blocks.open.get(row)
+            if construction is None and block_id in self._reconciler.grown.block_ids:
+                taken += self._reconciler.grown.commands(node, self._blocks.block(row))
             if construction is None or construction.recovery_id is None:
                 continue
             if row in self._blocks.layouts:

@@ -13,6 +13,7 @@ from hdfsd.archive import history, restore
 from hdfsd.archive.create import Request, create
 from hdfsd.archive.folder import Backup
 from hdfsd.archive.manifest import SavedNamespace
+from hdfsd.archive.restore_plan import way_back
 from hdfsd.archive.verify import Verdict, verify
 from hdfsd.base.errors import ConfigError, HdfsdError
 from hdfsd.base.ids import TxId
@@ -213,9 +214,12 @@ def _restore(arguments: Sequence[str], backup: Backup, options: Options) -> None
         proof = history.prove(saved, backup.read, last_txid)
         loss = history.loss(saved, backup.read, last_txid)
         facts = _facts(saved, proof, last_txid)
+        facts["undoesAppends"] = bool(way_back(saved, backup.read, last_txid).appends_end)
         namespaces.append({**facts, "lostEdits": loss.counts, "firstLost": loss.first})
         if not as_json:
             _print_loss(saved, proof, loss, last_txid)
+            if not facts["undoesAppends"]:
+                print("  Lost: the last block of each file that was appended to after that txid.")
     if not stops and not as_json:
         print("Lost: every key and key version that was created after the backup.")
     sys.stdout.flush()

@@ -26,6 +26,8 @@ from hdfsd.namenode.background.loader import load_with_settings
 from hdfsd.namenode.edits.edit_recovery import Choice, Edit, Question, not_applied, read_segment
 from hdfsd.namenode.edits.local_edits import LocalEdits
 from hdfsd.namenode.state.state import NameNodeState
+from hdfsd.namespace.apply import apply
+from hdfsd.namespace.ways_back import WayBack
 
 log = logging.getLogger(__name__)
 
@@ -101,6 +103,7 @@ async def recover(
         if settings.journal is None:
             # Transaction ids are never used twice, even if the last segment is lost.
             last_txid = max(last_txid, storage.read_seen_txid())
+        apply(state.namespace, WayBack().op)
         for _ in state.free_snapshot_states():
             pass
         await storage.save_image(

@@ -45,6 +45,7 @@ from hdfsd.namenode.edits.local_edits import LocalEdits
 from hdfsd.namenode.edits.shared_journal import open_journal, write_empty_segment
 from hdfsd.namenode.storage.name_directories import NameStorage
 from hdfsd.namenode.storage.reached_txid import reached_txid, require_reached
+from hdfsd.namenode.storage.way_back_marks import mark_way_back
 from hdfsd.ports.disk import Disk
 from hdfsd.ports.journal import Journal, LeftJournal
 from hdfsd.quorum.journal import QuorumJournal
@@ -171,6 +172,9 @@ class _Move:
         async with self._opened() as journal:
             if not await self._format(journal, last_txid):
                 return False
+            if recorded_location(self._settings, self._ports.disk) not in (None, LOCAL):
+                # The lost journal may have had edits that this NameNode has not seen.
+                await mark_way_back(self._ports.disk, self._storage)
             for path, end_txid in ends.items():
                 await copy_file(journal, path, _reader(self._ports.disk, path), end_txid)
             if last_txid and not ends:

@@ -15,6 +15,7 @@ import os
 import threading
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
+from dataclasses import replace
 from pathlib import Path
 from typing import TypeVar
 
@@ -26,6 +27,8 @@ from hdfsd.storage.directory_sync import sync_directory
 log = logging.getLogger(__name__)
 
 HAD_KEYS = b"The key store beside this file has had keys.\n"
+RESTORED_ENDING = ".restored"
+"""The ending of the file beside a restored store that has the keyring's `first_version`."""
 T = TypeVar("T")
 
 
@@ -57,7 +60,8 @@ class KeyFile:
     async def change(self, work: Callable[[Keyring], tuple[Keyring, T]]) -> T:
         def run() -> T:
             with self._reported(), self._locked():
-                changed, result = work(self._current(trust_mark=False))
+                keyring = self._current(trust_mark=False)
+                changed, result = work(replace(keyring, first_version=self._first_version()))
                 self._write(changed)
                 self._record_keys(changed)
                 with self._loading:
@@ -65,6 +69,15 @@ class KeyFile:
                 return result
 
         return await asyncio.to_thread(run)
+
+    def _first_version(self) -> int:
+        path = Path(f"{self._path}{RESTORED_ENDING}")
+        try:
+            return int(path.read_bytes())
+        except FileNotFoundError:
+            return 0
+        except ValueError:
+            raise IOFault(f"{path} does not contain the number of a key version") from None
 
     def _create(self) -> None:
         for ending in ("_NEW", "_OLD"):

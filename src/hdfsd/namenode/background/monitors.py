@@ -18,6 +18,7 @@ from hdfsd.namenode.background.reencrypter import Reencrypter
 from hdfsd.namenode.background.trash_emptier import TrashEmptier
 from hdfsd.namenode.calls.event_log import log_events, note_lease_recovery
 from hdfsd.namenode.state.background_work import run_in_steps
+from hdfsd.namenode.state.discarded_history import cut_grown_replicas
 from hdfsd.namenode.state.state import NameNodeState
 from hdfsd.namenode.storage.name_directories import NameStorage
 from hdfsd.namespace import mutate
@@ -140,6 +141,8 @@ class Monitors:
             self._carry_out(mutate.recover_unfinished(namespace, block_id, blocks.status))
             log_events(self._state, self._clock.now_ms())
             await asyncio.sleep(0)
+        if blocks.reconciler.grown.count:
+            await run_in_steps(cut_grown_replicas(self._state, self._clock.now_ms()), self._state)
         for holder in namespace.leases.hard_expired(self._clock.now_ms()):
             blocks.events.add(LEASE_EXPIRED, holder)
             await self._release_all(namespace.leases.files_of(holder), mutate.release_lease)

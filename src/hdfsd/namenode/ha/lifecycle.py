@@ -29,6 +29,7 @@ from hdfsd.namenode.edits.backup_nodes import Subordinates
 from hdfsd.namenode.edits.committer import Committer, confirmation_ms
 from hdfsd.namenode.edits.lagging_edits import LaggingEdits
 from hdfsd.namenode.edits.local_edits import LocalEdits, may_sync_late
+from hdfsd.namenode.edits.restored_journal import require_same_restore
 from hdfsd.namenode.ha.fitness import obstacle_to_serving
 from hdfsd.namenode.ha.held_retries import ANSWER_MS, HeldRetries
 from hdfsd.namenode.ha.observer_reads import ObserverReads
@@ -36,6 +37,7 @@ from hdfsd.namenode.ha.predecessor import await_predecessor
 from hdfsd.namenode.ha.successor import fail_when_replaced
 from hdfsd.namenode.ha.takeover_wait import TakeoverWait
 from hdfsd.namenode.ha.transition import Step, StepRecord, TransitionRecord, steps
+from hdfsd.namenode.state import discarded_history
 from hdfsd.namenode.state.allowed_calls import HAState, check_method, refusal
 from hdfsd.namenode.state.background_work import run_in_steps
 from hdfsd.namenode.state.native_replay import replay_run
@@ -44,8 +46,10 @@ from hdfsd.namenode.state.tasks import Tasks
 from hdfsd.namenode.storage.image_check import checker
 from hdfsd.namenode.storage.name_directories import NameStorage
 from hdfsd.namenode.storage.reached_txid import SeenTxid, require_reached
+from hdfsd.namenode.storage.way_back_marks import WayBackMarks
 from hdfsd.namenode.upgrade.rollback_images import RollbackImages
 from hdfsd.namenode.upgrade.rolling import RollingUpgrade
+from hdfsd.namespace import ways_back
 from hdfsd.namespace.snapshot_sharing import is_choice_unknown
 from hdfsd.ports.clock import Clock
 from hdfsd.ports.disk import Disk
@@ -82,6 +86,7 @@ ACTIVE_TASKS = (
     "file keys",
     "reencryption",
     "claim blocks",
+    "way back",
 )
 FOLLOWING = (HAState.STANDBY, HAState.OBSERVER)
 _ACTIVE, _OBSERVER = HAState.ACTIVE, HAState.OBSERVER
@@ -133,6 +138,7 @@ class Lifecycle:
         self._state = state
         self._storage = storage
         self._seen_txid = SeenTxid(disk, storage)
+        self._marks = WayBackMarks(disk, storage)
         self._local = local
         self._lagging: LaggingEdits | None = None
         self._make_journal = make_journal
@@ -231,6 +237,7 @@ class Lifecycle:
         Safe mode starts to count blocks when the namespace has caught up with the journal: without
         HA at once, otherwise when the journal has been read to its end for the first time.
         """
+        await self._marks.read()
         self._tasks.start("resources", self._monitors.watch_resources())
         self._tasks.start("blocks", self._monitors.watch_blocks())
         self._tasks.start("DataNodes", self._monitors.watch_datanodes())
@@ -350,6 +357,11 @@ class Lifecycle:
             source = self._state.ha_state
             if source is wanted:
                 return
+            if wanted is HAState.ACTIVE:
+                try:
+                    await self._check_restore()
+                except HdfsdError as error:
+                    raise ServiceFailed(str(error)) from error
             if wanted is HAState.ACTIVE and self._deactivations > deactivations:
                 raise ServiceFailed(
                     "This NameNode does not become active: while the request waited for another"
@@ -531,6 +543,15 @@ class Lifecycle:
         self._tasks.start("confirm", committer.watch(partial(self._check_length, committer)))
         if self._writer is not None:
             self._tasks.start("rejoin", self._roll_for_returned_journals(self._writer))
+        if self._marks.went_back or ways_back.is_pending(self._state.namespace):
+            discarded_history.skip_ids(self._state, self._clock.wall_ms())
+            self._tasks.start("way back", self._end_way_back(committer))
+
+    async def _end_way_back(self, committer: Committer) -> None:
+        stamp = self._state.namespace.gen_stamp
+        await committer.durable()
+        await self._marks.clear_went_back()
+        log.info("the namespace went back in time, so its ids continue after %d", stamp)
 
     async def _write_seen_txid(self, txid: TxId) -> None:
         write = partial(self._storage.write_seen_txid, txid)
@@ -658,8 +679,22 @@ class Lifecycle:
         except NotBuilt as error:
             await self._stop_following(error)
 
+    async def _check_restore(self) -> None:
+        """Raises an error unless the shared journal is known to fit a restored NameNode (P24)."""
+        if (way := self._marks.restored) is None:
+            return
+        # A later image means that Hadoop's NameNode has used the directories since the restore.
+        if self._make_journal is not None and self._state.applied_txid <= way.txid:
+            journal = self._make_journal()
+            try:
+                await require_same_restore(journal, way)
+            finally:
+                await journal.close()
+        await self._marks.clear_restored()
+
     async def _restore_calls(self) -> None:
         assert self._reader is not None
+        await self._check_restore()
         await self._recent_calls.restore(self._reader, is_recovered=self._writer is not None)
 
     def _tailer(self, between_steps: Callable[[], Awaitable[None]] | None = None) -> Tailer:

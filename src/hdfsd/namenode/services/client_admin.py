@@ -8,6 +8,7 @@ from hdfsd.base.errors import IOFault
 from hdfsd.namenode.background.image_saver import Images
 from hdfsd.namenode.calls.checks import serves
 from hdfsd.namenode.calls.handler_context import HandlerContext
+from hdfsd.namenode.state import discarded_history
 from hdfsd.namenode.upgrade.pending import PendingUpgrade
 from hdfsd.namenode.upgrade.rolling import RollingUpgrade
 from hdfsd.rpc.server import Call
@@ -66,6 +67,8 @@ class ClientAdmin:
             # Leaving safe mode requires a scan of all blocks. That scan runs later in steps, and
             # this call does not wait for it (P7).
             forced = request.action == client_namenode.SAFEMODE_FORCE_EXIT
+            if forced and context.state.is_active:
+                discarded_history.accept_loss(context.state, context.clock.wall_ms())
             blocks.lifecycle.leave_safe_mode(now_ms, force=forced)
             if blocks.safe_mode.active:
                 log.warning("safe mode can't be left: %s", blocks.safe_mode.message(now_ms))

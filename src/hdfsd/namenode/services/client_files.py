@@ -23,9 +23,10 @@ from hdfsd.namenode.background.file_keys import FileKeys
 from hdfsd.namenode.calls.checks import serves, with_checks
 from hdfsd.namenode.calls.event_log import LEASE_OPS, log_events, note_lease_recovery
 from hdfsd.namenode.calls.handler_context import HandlerContext, block_of
+from hdfsd.namenode.state import discarded_history
 from hdfsd.namenode.state.background_work import repeat
 from hdfsd.namenode.state.write_replies import NO_OFFSET, appended, located
-from hdfsd.namespace import mutate
+from hdfsd.namespace import mutate, ways_back
 from hdfsd.namespace.mutate.zones import KeyNeeded
 from hdfsd.namespace.query import status as query
 from hdfsd.namespace.state.attributes import policy_or_default
@@ -155,7 +156,7 @@ class ClientFiles:
         who = context.request(call)
         client = (request.clientName, call.caller.address)
         namespace, blocks = context.state.namespace, context.state.blocks
-        copies = not context.state.upgrade_finalized
+        copies = not context.state.upgrade_finalized or ways_back.copies_on_truncate(namespace)
         plan = self._carry_out(
             lambda: mutate.truncate(
                 namespace, who, request.src, client, request.newLength, blocks.status, copies=copies
@@ -175,6 +176,8 @@ class ClientFiles:
         context = self._context
         while True:
             plan = make_plan()
+            if plan.ops and isinstance(plan.ops[0], ops.AppendOp):
+                discarded_history.require_cut(context.state, plan.ops[0].path)
             context.commit(plan.ops)
             if plan.ops and isinstance(plan.ops[-1], LEASE_OPS):
                 note_lease_recovery(context.state, plan.ops)

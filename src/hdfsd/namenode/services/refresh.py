@@ -14,13 +14,14 @@ from hdfsd.namenode.calls.checks import serves
 from hdfsd.namenode.calls.handler_context import HandlerContext
 from hdfsd.namenode.calls.refresh_access import Require, everybody
 from hdfsd.namenode.ha.lifecycle import Lifecycle
+from hdfsd.namespace import ways_back
 from hdfsd.quorum.member_change import COMMANDS, MemberChanges
 from hdfsd.quorum.reconnecting_writer import ReconnectingWriter
 from hdfsd.rpc.coverage import partial
 from hdfsd.rpc.impersonation import Impersonation
 from hdfsd.rpc.reconfiguration import answer_extension_call
 from hdfsd.rpc.server import Call, RpcServer
-from hdfsd.wire.extension_ids import CATCH_UP, COVERAGE, FITNESS, JOURNAL_MEMBERS
+from hdfsd.wire.extension_ids import CATCH_UP, COPY_ON_TRUNCATE, COVERAGE, FITNESS, JOURNAL_MEMBERS
 from hdfsd.wire.messages import (
     generic_refresh,
     refresh_authorization_policy,
@@ -48,6 +49,10 @@ class RefreshService:
             return await answer_extension_call(
                 request, JOURNAL_MEMBERS, lambda: self._change_journal(list(request.args))
             )
+        if request.identifier == COPY_ON_TRUNCATE:
+            return await answer_extension_call(
+                request, COPY_ON_TRUNCATE, lambda: self._copy_on_truncate(list(request.args))
+            )
         if request.identifier == FITNESS:
             return await answer_extension_call(request, FITNESS, self._lifecycle.takeover_obstacle)
         return await answer_extension_call(request, CATCH_UP, self._catch_up)
@@ -67,6 +72,13 @@ class RefreshService:
         roll = self._lifecycle.images.roll_edits
         record = await self._changes.run(writer.current, roll, words[0], nodes)
         return json.dumps(record.as_json())
+
+    async def _copy_on_truncate(self, words: Sequence[str]) -> str:
+        state, clock = self._context.state, self._context.clock
+        if state.is_active and words == ["begin"]:
+            state.commit(ways_back.ops_to_copy_on_truncate(state.namespace), clock.now_ms())
+        is_promised = state.is_active and ways_back.copies_on_truncate(state.namespace)
+        return str(ways_back.clock_id(clock.wall_ms()) if is_promised else 0)
 
     async def _catch_up(self) -> str:
         return str(await self._lifecycle.catch_up())

@@ -19,7 +19,7 @@ from hdfsd.config.settings.caching import CachingSettings
 from hdfsd.config.settings.namenode import NameNodeSettings
 from hdfsd.editlog import codec
 from hdfsd.editlog.limits import check_loadable
-from hdfsd.editlog.ops import NO_CALL_ID, NO_CLIENT_ID, EditOp
+from hdfsd.editlog.ops import NO_CALL_ID, NO_CLIENT_ID, EditOp, SetXAttrOp
 from hdfsd.namenode.state.allowed_calls import HAState
 from hdfsd.namenode.state.caching import Caching
 from hdfsd.namenode.state.edit_counts import EditCounts
@@ -33,6 +33,7 @@ from hdfsd.namenode.state.write_replies import (
     packed,
     recalled_from,
 )
+from hdfsd.namespace import ways_back
 from hdfsd.namespace.apply import apply, free_next
 from hdfsd.namespace.state import attributes, removal
 from hdfsd.namespace.state import snapshot_history as history
@@ -155,6 +156,7 @@ class NameNodeState:
         self._load_held_blocks()
         self._load_truncations()
         blocks.edits.update_gen_stamp(namespace.gen_stamp)
+        blocks.reconciler.set_gaps(ways_back.gaps_of(namespace))
 
     def _load_held_blocks(self) -> None:
         """Adds the blocks that only snapshots have, and gives all blocks of a file the highest
@@ -256,6 +258,8 @@ class NameNodeState:
         for effect in apply(self.namespace, op, now_ms):
             self._update_blocks(effect)
         self.blocks.edits.update_gen_stamp(self.namespace.gen_stamp)
+        if type(op) is SetXAttrOp and op.src == "/":
+            self.blocks.reconciler.set_gaps(ways_back.gaps_of(self.namespace))
         if self.on_waiting is not None and removal.is_waiting(self.namespace):
             self.on_waiting()
 

@@ -24,6 +24,7 @@ from hdfsd.namenode.edits.shared_journal import open_journal
 from hdfsd.namenode.state.state import NameNodeState
 from hdfsd.namenode.storage.name_directories import NameStorage
 from hdfsd.namenode.storage.reached_txid import require_reached
+from hdfsd.namenode.storage.way_back_marks import mark_way_back
 from hdfsd.namenode.upgrade import plan as upgrade_plan
 from hdfsd.namenode.upgrade.directories import UpgradeDirectories, name_directories
 from hdfsd.namenode.upgrade.shared_edits import open_shared_upgrade, repair_shared
@@ -210,7 +211,9 @@ class StoppedNameNode:
                 # Our own directories give the clearest reason to refuse.
                 upgrade_plan.to_roll_back(local, shared=shared is not None)
                 can_shared = shared is not None and await shared.can_roll_back(target)
-                await directories.roll_back(upgrade_plan.to_roll_back(local, shared=can_shared))
+                chosen = upgrade_plan.to_roll_back(local, shared=can_shared)
+                await mark_way_back(self.ports.disk, self.storage)
+                await directories.roll_back(chosen)
                 if shared is not None:
                     await shared.roll_back()
             finally:

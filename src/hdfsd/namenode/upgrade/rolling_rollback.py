@@ -24,6 +24,8 @@ from hdfsd.namenode.edits.shared_journal import open_journal, write_empty_segmen
 from hdfsd.namenode.state.state import new_namespace
 from hdfsd.namenode.storage.name_directories import IMAGE, NameStorage, StoredImage
 from hdfsd.namenode.upgrade.rollback_images import RollbackImages
+from hdfsd.namespace.apply import apply
+from hdfsd.namespace.ways_back import WayBack
 from hdfsd.ports.forked_writer import SnapshotWriter
 from hdfsd.ports.journal import DiscardingJournal, EditsChunk, Journal
 from hdfsd.ports.process import ProcessPorts
@@ -104,6 +106,7 @@ class RollingRollback:
         namespace.last_block_id = BlockId(namespace.last_block_id + SKIPPED_IDS)
         last_group_id = namespace.last_striped_block_id + SKIPPED_IDS * UNITS_MAX
         namespace.last_striped_block_id = BlockId(last_group_id)
+        apply(namespace, WayBack().op)
         header = ImageHeader(info.storage.namespace_id, txid)
         await storage.save_image(
             txid,

@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 
 from hdfsd.namenode.state.state import NameNodeState
+from hdfsd.namespace import ways_back
 from hdfsd.ports.clock import Clock
 from hdfsd.rpc.call_counts import MethodCounts, UserCounts
 from hdfsd.rpc.policy import Counted
@@ -49,7 +50,7 @@ class NameNodeActivity:
         self._servers = servers
         self._clock = clock
         self._means = IntervalMeans()
-        self._first_inode_id = state.namespace.last_inode_id
+        self._first_inode_id = _used_inode_ids(state)
         self._first_inode_count = state.namespace.inode_count
 
     def __call__(self) -> list[Bean]:
@@ -82,7 +83,7 @@ class NameNodeActivity:
             methods.include(server.counts.methods())
         state, redundancy = self._state, self._state.blocks.redundancy
         ops = {key: sum(methods[name].calls for name in names) for key, names in FILE_OPS.items()}
-        created = state.namespace.last_inode_id - self._first_inode_id
+        created = max(0, _used_inode_ids(state) - self._first_inode_id)
         edits = state.edit_counts
         progress = {phase["name"]: phase for phase in self._progress()["phases"]}
         return {
@@ -148,3 +149,7 @@ class NameNodeActivity:
             "CacheCleared": 0,
             "CacheUpdated": retry.added_count,
         }
+
+
+def _used_inode_ids(state: NameNodeState) -> int:
+    return state.namespace.last_inode_id - ways_back.skipped_inodes(state.namespace)

@@ -1,0 +1,45 @@
+"""Driver. Compares a restored NameNode with its shared journal before it reads. Enforces P24."""
+
+from __future__ import annotations
+
+from functools import partial
+
+from hdfsd.base.errors import CorruptData, StorageError
+from hdfsd.base.ids import TxId
+from hdfsd.editlog import codec
+from hdfsd.namespace.ways_back import WayBack
+from hdfsd.ports.journal import Journal
+from hdfsd.quorum.journal import QuorumJournal
+from hdfsd.quorum.manifests import read_all_manifests
+from hdfsd.quorum.restore_point import restore_segment, strays
+
+
+async def require_same_restore(journal: Journal, way: WayBack) -> None:
+    """Raises StorageError unless the journal was restored like this NameNode. Raises QuorumLost,
+    LinkError or RemoteFault while that is unknown."""
+    # The second look excuses JournalNodes that have answered before and after a writer's start.
+    others = await _strays(journal, way) and await _strays(journal, way)
+    if others or not await _has_edit(journal, way):
+        raise StorageError(
+            f"this NameNode was restored to transaction {way.txid}, but"
+            f" {others or 'the shared journal'} was restored to another transaction, from another"
+            " backup, or not at all. Stop all NameNodes and JournalNodes, and restore each of them"
+            " from the same backup with the same --before-txid or --before-time"
+        )
+
+
+async def _strays(journal: Journal, way: WayBack) -> str:
+    if not isinstance(journal, QuorumJournal):
+        return ""
+    answers = await journal.channels.following(partial(read_all_manifests, journal.channels))
+    found = sorted(strays(way.txid, *answers).items())
+    return " and ".join(f"JournalNode {name} (which ends at {end})" for name, end in found)
+
+
+async def _has_edit(journal: Journal, way: WayBack) -> bool:
+    txid = TxId(restore_segment(way.txid).first_txid + 1)
+    try:
+        chunk = await journal.edits(txid, 1)
+    except CorruptData:
+        return False
+    return bytes(chunk.data).startswith(codec.encode(way.op, txid))

@@ -1,0 +1,51 @@
+"""Core. What an active NameNode does about a history that was discarded. Enforces P23."""
+
+from __future__ import annotations
+
+from collections.abc import Generator
+
+from hdfsd.base.errors import RetriableError
+from hdfsd.namenode.state.state import NameNodeState
+from hdfsd.namespace import ways_back
+
+KEY_BYTES = 8
+
+
+def skip_ids(state: NameNodeState, wall_ms: int) -> None:
+    secret, reported = state.blocks.dice.token(KEY_BYTES), _reported_stamp(state)
+    state.commit(ways_back.ops_to_skip(state.namespace, wall_ms, secret, reported), 0)
+
+
+def accept_loss(state: NameNodeState, wall_ms: int) -> None:
+    """Records `-safemode forceExit`. Replicas from the future reveal a way back that no command has
+    announced, such as old directories that were copied into place."""
+    if _reported_stamp(state) > state.namespace.gen_stamp:
+        skip_ids(state, wall_ms)
+    state.commit(ways_back.ops_to_accept_loss(state.namespace), 0)
+
+
+def _reported_stamp(state: NameNodeState) -> int:
+    queued = state.blocks.reconciler.queued_messages
+    reports = (one for block_id in queued.block_ids for one in queued.of_block(block_id))
+    return max((one.block.gen_stamp for one in reports), default=0)
+
+
+def cut_grown_replicas(state: NameNodeState, now_ms: int) -> Generator[None, None, None]:
+    """Takes the next step for each block whose replicas still have discarded appends."""
+    namespace, blocks, grown = state.namespace, state.blocks, state.blocks.reconciler.grown
+    for block_id in list(grown.block_ids):
+        yield
+        block, inode_id = blocks.status.stored(block_id), blocks.status.inode_of(block_id)
+        if not (state.is_serving and block and inode_id and block_id in grown.block_ids):
+            continue
+        if ways_back.can_restamp(namespace, row := namespace.row_of(inode_id), block):
+            if cut := grown.advance(block, now_ms, blocks.settings.recovery_timeout_ms):
+                state.commit(ways_back.ops_to_restamp(namespace, row, cut), now_ms)
+
+
+def require_cut(state: NameNodeState, path: str) -> None:
+    """Raises RetriableError if an append to this file would continue after discarded bytes."""
+    if grown := state.blocks.reconciler.grown.block_ids:
+        last = state.namespace.blocks.last(state.namespace.lookup(path))
+        if last is not None and last.block_id in grown:
+            raise RetriableError(f"append: {last} of {path} is being cut to its restored length.")

@@ -1,0 +1,32 @@
+from __future__ import annotations
+
+import pytest
+
+from hdfsd.base.errors import QuorumLost
+from hdfsd.quorum.durable_edits import RemoteSegment
+from hdfsd.quorum.restore_point import restore_segment, strays
+
+RESTORED = [RemoteSegment(1, 10, True), restore_segment(10)]
+BEGUN, CONTINUED = ([*RESTORED, RemoteSegment(14, last, False)] for last in (14, 30))
+
+
+@pytest.mark.parametrize(
+    ("second", "third", "found"),
+    [
+        (RESTORED, RESTORED, {}),
+        (RESTORED, [], {}),
+        (RESTORED, BEGUN, {}),
+        (BEGUN, CONTINUED, {}),
+        (RESTORED, CONTINUED, {"c": 30}),
+        (RESTORED, [RemoteSegment(1, 13, True)], {"c": 13}),
+        (RESTORED, [RemoteSegment(1, 9, True), restore_segment(9)], {"c": 12}),
+    ],
+)
+def test_a_journal_with_another_history_is_named(second, third, found):
+    assert strays(10, {"a": RESTORED, "b": second, "c": third}, {}) == found
+
+
+def test_a_silent_journal_is_awaited_until_a_namenode_has_written():
+    with pytest.raises(QuorumLost, match=r"needs every JournalNode.*c: refused"):
+        strays(10, {"a": RESTORED, "b": RESTORED}, {"c": "refused"})
+    assert strays(10, {"a": CONTINUED, "b": CONTINUED}, {"c": "refused"}) == {}
