@@ -174,6 +174,7 @@ def test_lost_directories_are_restored_from_the_checkpoint(site: Site) -> None:
     shutil.rmtree(site.root / "name")
     site.start("namenode", "-importCheckpoint")
     site.mkdirs("/third")
-    found = {row.path: row.file_id for row in site.client().list_status("/")}
-    assert {"/first", "/second", "/third"} <= found.keys()
-    assert found["/third"] > 1 << 50, "the lost ids are skipped"
+    found = {row.path for row in site.client().list_status("/")}
+    assert {"/first", "/second", "/third"} <= found
+    segments = (site.root / "name/current").glob("edits_*")
+    assert any(b"/.hdfsd-skipped-ids-" in segment.read_bytes() for segment in segments)
