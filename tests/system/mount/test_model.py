@@ -14,6 +14,7 @@ import tempfile
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, closing
 from dataclasses import dataclass, field
+from itertools import pairwise
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -118,6 +119,14 @@ class Held:
     def state(self) -> tuple[bytes, int]:
         return Path(f"/proc/self/fd/{self.local}").read_bytes(), os.fstat(self.local).st_nlink
 
+    def has_had(self, data: bytes) -> bool:
+        """After a truncation in place, a reader may also get later bytes with its old length."""
+        if all(len(old) <= len(new) for old, new in pairwise(self.versions)):
+            return data in self.versions
+        return any(one.startswith(data) for one in self.versions) and len(data) in map(
+            len, self.versions
+        )
+
     def close(self) -> None:
         os.close(self.local)
         os.close(self.real)
@@ -187,11 +196,13 @@ class World:
             return  # A page that can't be read would end this process with SIGBUS.
         real = outcome(ON_FILES[step.verb], file.real, step)
         is_read = step.verb == "read"
-        if file.is_replaced and is_read and real in ("ESTALE", "EIO", *file.versions):
+        if file.is_replaced and is_read and (real in ("ESTALE", "EIO") or file.has_had(real)):
             return
         may_erase = file.is_changed and step.verb in ("pwrite", "ftruncate")
         if real == "ESTALE" and (file.is_replaced or may_erase):
             return
+        if may_erase and isinstance(real, int):
+            step = step._replace(size=real)  # A write may stop before the refused page.
         length = os.fstat(file.local).st_size
         assert real == outcome(ON_FILES[step.verb], file.local, step)
         if step.verb == "map" or (step.verb == "pwrite" and step.offset < length):
