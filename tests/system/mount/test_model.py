@@ -115,6 +115,8 @@ class Held:
     versions: list[bytes] = field(default_factory=list)
     is_changed: bool = False
     is_replaced: bool = False
+    may_vanish: bool = False
+    """Whether the other mount may delete the hidden file at any moment."""
 
     def state(self) -> tuple[bytes, int]:
         return Path(f"/proc/self/fd/{self.local}").read_bytes(), os.fstat(self.local).st_nlink
@@ -123,9 +125,8 @@ class Held:
         """After a truncation in place, a reader may also get later bytes with its old length."""
         if all(len(old) <= len(new) for old, new in pairwise(self.versions)):
             return data in self.versions
-        return any(one.startswith(data) for one in self.versions) and len(data) in map(
-            len, self.versions
-        )
+        has_old_length = len(data) in map(len, self.versions)
+        return has_old_length and any(one[: len(data)] == data for one in self.versions)
 
     def close(self) -> None:
         os.close(self.local)
@@ -170,6 +171,8 @@ class World:
         chosen = own[step.choice % len(own)] if own else None
         if step.verb == "close" and chosen:
             self.held.remove(chosen)
+            for one in self._shared_with(chosen):
+                one.may_vanish |= not os.fstat(one.local).st_nlink
             chosen.close()
         before = [one.state() for one in self.held]
         if step.verb in ON_PATHS:
@@ -192,6 +195,8 @@ class World:
             assert real == outcome(ON_PATHS[step.verb], self.local, step)
 
     def _on_file(self, file: Held, step: Step) -> None:
+        if file.may_vanish and step.verb != "read":
+            return
         if step.verb == "map" and (file.is_changed or file.is_replaced):
             return  # A page that can't be read would end this process with SIGBUS.
         real = outcome(ON_FILES[step.verb], file.real, step)
@@ -206,14 +211,19 @@ class World:
         length = os.fstat(file.local).st_size
         assert real == outcome(ON_FILES[step.verb], file.local, step)
         if step.verb == "map" or (step.verb == "pwrite" and step.offset < length):
-            for one in self.held:
-                if one.mount != file.mount and os.path.sameopenfile(one.local, file.local):
-                    one.is_replaced = True
+            for one in self._shared_with(file):
+                one.is_replaced = True
+
+    def _shared_with(self, file: Held) -> list[Held]:
+        others = (one for one in self.held if one.mount != file.mount)
+        return [one for one in others if os.path.sameopenfile(one.local, file.local)]
 
     def close(self) -> None:
         with ExitStack() as stack:
             for one in self.held:
                 stack.callback(one.close)
+            for one in self.held:
+                os.close(os.dup(one.real))
 
 
 @pytest.fixture(scope="module")
