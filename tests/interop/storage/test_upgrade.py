@@ -82,6 +82,8 @@ def test_shared_directory(hadoop: Hadoop) -> None:
         cluster.prepare("nn1", "-upgradeOnly", kind=upgrading)
         assert previous(cluster) == ["nn1", "shared"], upgrading
         cluster.prepare("nn1", "-rollback", typed="Y\n", kind=other)
+        if other == HDFSD:
+            (cluster.directory("nn1") / "hdfsd-went-back").unlink()  # This mark skips ids.
         assert files(cluster) == before, f"{other} rolled back what {upgrading} upgraded"
 
 
