@@ -20,6 +20,7 @@ from hdfsd.client.block_writer import WritableFile
 from hdfsd.client.file_writer import FileWriter
 from hdfsd.image.save import save
 from hdfsd.image.sections import ImageHeader
+from hdfsd.namenode.background import monitors
 from hdfsd.namenode.ha import lifecycle
 from hdfsd.namenode.state import discarded_history
 from hdfsd.sim.cluster import INFO, JOURNAL_DIR, USER
@@ -200,6 +201,13 @@ def an_accepted_loss_skips_ids(stage: Stage) -> None:
 )
 def test_a_way_back(script: Callable[[Stage], None]) -> None:
     play("restore", {}, script)
+
+
+def test_the_log_names_a_file_whose_append_was_undone(monkeypatch: pytest.MonkeyPatch) -> None:
+    lines: list[str] = []
+    monkeypatch.setattr(monitors.log, "warning", lambda text, *values: lines.append(text % values))
+    play("restore", {}, an_append_waits_for_the_cut)
+    assert any(line.startswith("the restore has undone appends to '/") for line in lines)
 
 
 @pytest.mark.parametrize(

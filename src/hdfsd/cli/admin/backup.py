@@ -218,7 +218,12 @@ def _restore(arguments: Sequence[str], backup: Backup, options: Options) -> None
         namespaces.append({**facts, "lostEdits": loss.counts, "firstLost": loss.first})
         if not as_json:
             _print_loss(saved, proof, loss, last_txid)
-            if not facts["undoesAppends"]:
+            if facts["undoesAppends"]:
+                print(
+                    "  Later appends are undone, and the NameNode's log names each such file. Check"
+                    " those files if a NameNode of Hadoop or of hdfsd 0.4 has been active since."
+                )
+            else:
                 print("  Lost: the last block of each file that was appended to after that txid.")
     if not stops and not as_json:
         print("Lost: every key and key version that was created after the backup.")

@@ -142,7 +142,8 @@ class Monitors:
             log_events(self._state, self._clock.now_ms())
             await asyncio.sleep(0)
         if blocks.reconciler.grown.count:
-            await run_in_steps(cut_grown_replicas(self._state, self._clock.now_ms()), self._state)
+            cuts = cut_grown_replicas(self._state, self._clock.now_ms(), _log_cut)
+            await run_in_steps(cuts, self._state)
         for holder in namespace.leases.hard_expired(self._clock.now_ms()):
             blocks.events.add(LEASE_EXPIRED, holder)
             await self._release_all(namespace.leases.files_of(holder), mutate.release_lease)
@@ -236,3 +237,7 @@ class Monitors:
             # A directory that is lost or read-only is as bad as a full one.
             return f"can't be written to: {error.strerror}"
         return None if free >= reserved else f"has {free} bytes free of {reserved}"
+
+
+def _log_cut(path: str) -> None:
+    log.warning("the restore has undone appends to %r", path)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Generator
+from collections.abc import Callable, Generator
 
 from hdfsd.base.errors import RetriableError
 from hdfsd.namenode.state.state import NameNodeState
@@ -30,8 +30,11 @@ def _reported_stamp(state: NameNodeState) -> int:
     return max((one.block.gen_stamp for one in reports), default=0)
 
 
-def cut_grown_replicas(state: NameNodeState, now_ms: int) -> Generator[None, None, None]:
-    """Takes the next step for each block whose replicas still have discarded appends."""
+def cut_grown_replicas(
+    state: NameNodeState, now_ms: int, on_cut: Callable[[str], None]
+) -> Generator[None, None, None]:
+    """Takes the next step for each block whose replicas still have discarded appends. `on_cut` gets
+    the path of each file that is finished."""
     namespace, blocks, grown = state.namespace, state.blocks, state.blocks.reconciler.grown
     for block_id in list(grown.block_ids):
         yield
@@ -41,6 +44,7 @@ def cut_grown_replicas(state: NameNodeState, now_ms: int) -> Generator[None, Non
         if ways_back.can_restamp(namespace, row := namespace.row_of(inode_id), block):
             if cut := grown.advance(block, now_ms, blocks.settings.recovery_timeout_ms):
                 state.commit(ways_back.ops_to_restamp(namespace, row, cut), now_ms)
+                on_cut(namespace.path_of_row(row))
 
 
 def require_cut(state: NameNodeState, path: str) -> None:
