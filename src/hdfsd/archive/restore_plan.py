@@ -50,7 +50,8 @@ def way_back(saved: SavedNamespace, read: Read, last_txid: TxId) -> WayBack:
         elif isinstance(op, ops.AllocateBlockIdOp):
             allocated = op.block_id
         elif isinstance(op, ops.TruncateOp) and (block := op.truncate_block) is not None:
-            if block.block_id != allocated:  # The restored namespace does not have a new block.
+            # A truncation that has copied its block to a new id has left the old bytes unchanged.
+            if block.block_id != allocated:
                 truncated.add(block.block_id)
     if not end or len(truncated) > TRUNCATED_MAX:
         return WayBack(last_txid, saved.taken_ms)

@@ -132,8 +132,8 @@ class Reconciler:
             self._redundancy.groups.unfinished.note(row, storage)
 
     def _note_growth(self, row: int, storage: Storage, block: Block, state: int) -> bool:
-        """Returns whether the replica is its block followed by discarded appends. It counts as good
-        then, if it can be read."""
+        """Returns whether the replica has its block's bytes and then those of discarded appends.
+        Such a replica is recorded for a cut, and counts as good if it is finalized."""
         self.grown.drop(storage, block.block_id)
         if row == NO_ROW or not self._blocks.is_complete(row) or self._blocks.is_unit(row):
             return False

@@ -32,7 +32,7 @@ class Shown(NamedTuple):
     inode: Inode
     status: FileStatus
     valid_s: float = 0.0
-    """How long the kernel may keep them. It would otherwise ask before each read."""
+    """How long the kernel may cache the attributes. With 0, it asks for them before each read."""
 
 
 class InodeAttributes:
@@ -70,7 +70,8 @@ class InodeAttributes:
     def _finding(
         self, user: Clusters, inode: Inode, *, fresh: bool = False
     ) -> Iterator[tuple[Remote, FileStatus]]:
-        """Yields the address and the status of this very inode, which no rewrite replaces then."""
+        """Yields the inode's address and status. It holds the inode's lock meanwhile, so that no
+        rewrite through this mount replaces the file."""
         with self._tree.lock_of(inode):
             if file := self._descriptors.file_of(inode):
                 if fresh:

@@ -28,7 +28,8 @@ class Descriptor:
     version: int = 0
     """The version of the file that `reader` shows."""
     is_closed: bool = False
-    """Whether the kernel has released the descriptor, which it does without waiting."""
+    """Whether the kernel has sent `release`. The program's `close` does not wait for that request,
+    so its next requests may still find this descriptor."""
 
     @property
     def may_write(self) -> bool:
@@ -41,7 +42,9 @@ class Descriptor:
             if file.rewrite is not None:
                 return [memoryview(file.rewrite.read(offset, size))]
             if not self.opening.uses_pages:
-                file.shown_status()  # The kernel looks for changes only before it reads pages.
+                # Without the page cache, the kernel does not ask for the attributes before a read.
+                # This call notices the changes of other clients instead.
+                file.shown_status()
             reader, remote = self.reader, file.remote(self.opening.user)
             if reader is None or (self.version, reader.remote) != (file.version, remote):
                 reader = self.open_reader(limit_s)

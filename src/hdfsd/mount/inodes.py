@@ -27,7 +27,7 @@ class Inode:
     is_named: bool = True
     """False once the name is known to be deleted, or to belong to another inode."""
     shown_length: int = 0
-    """The length that the kernel has."""
+    """The file's length in the kernel's cache."""
     _retrying: frozenset[int] = frozenset()
 
     @property

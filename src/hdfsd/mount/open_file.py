@@ -90,8 +90,8 @@ class OpenFile:
         return self._upload is not None or self.rewrite is not None
 
     def remote(self, user: Clusters) -> Remote:
-        """Returns the file's address. Callers check it with `status`, because even the id of a
-        deleted file leads to its successor while a snapshot has the file."""
+        """Returns the file's address, which callers must check with `status`. If a deleted file is
+        still in a snapshot, the NameNode resolves its id to the file that has its path now."""
         remote = self._tree.remote(self._tree.whole(self.inode), user)
         return remote.by_id(self.file_id) if self.is_found_by_id else remote
 
@@ -286,7 +286,8 @@ class OpenFile:
 
     @contextmanager
     def _risking_bytes(self) -> Iterator[None]:
-        """Surrounds work with accepted bytes. A failure may lose them, so the file stays failed."""
+        """Marks the file as failed if the block raises an error, because bytes may then be lost for
+        which `write` has already reported success."""
         try:
             with os_errors(""):
                 yield

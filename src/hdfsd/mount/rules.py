@@ -56,7 +56,7 @@ def way_to_truncate(file: Facts, status: FileStatus, length: int) -> Way:
     if length > file.length:
         _refuse_gap(file, length)
         return Way.APPEND
-    # A program that knows only the former end means to keep all bytes.
+    # A program that truncates at or after the end that it knows does not mean to remove any bytes.
     if length and file.foreign_from is not None and file.foreign_from <= length < file.length:
         raise OSError(errno.ESTALE, "the truncation would erase what another client has appended")
     if file.has_copy:
@@ -98,7 +98,8 @@ def require_unchanged(old: FileStatus, now: FileStatus) -> None:
 
 
 def require_kind(status: FileStatus, *, is_directory: bool) -> None:
-    """Repeats a check that the kernel has made with cached names. HDFS has only one deletion."""
+    """Raises OSError if a file has replaced a directory, or the reverse. The kernel checks only its
+    cache, and HDFS deletes both kinds with the same call."""
     if status.is_directory != is_directory:
         number = errno.ENOTDIR if is_directory else errno.EISDIR
         raise OSError(number, "another client has replaced the path")

@@ -30,7 +30,8 @@ GAPS_MAX = 8
 TRUNCATED_MAX = 100
 """This limit and GAPS_MAX keep the xattrs below 16 KiB."""
 IDS_PER_MS = 1024
-"""The speed of the clock in ids. Until the year 2248, they stay exact in JavaScript."""
+"""The number of ids that each millisecond of the clock stands for. Until the year 2248, the ids
+stay below 2**53, so JavaScript represents them exactly."""
 OWNER = "hdfsd"
 SKIPPED = ops.RemoveXAttrOp("/", (XAttr(ops.XATTR_SYSTEM, PENDING),))
 """The last of the edits that skip ids."""
@@ -121,8 +122,9 @@ def _beyond(counter: int, clock: int) -> int:
 
 
 def _ops_to_skip_tokens(ns: Namespace, now_ms: int, secret: bytes) -> list[EditOp]:
-    """These counters have 32 bits and wrap, so the clock decides the length of the jump instead of
-    its end. A length recurs after 12 days, when earlier tokens have normally expired."""
+    """Returns the edits that advance the counters of delegation tokens and their keys. These
+    counters have 32 bits and wrap, so the clock decides the length of the jump instead of its end.
+    A length recurs after 12 days, when earlier tokens have normally expired."""
     state = ns.retained
     key_id = int32(uint32(state.delegation_key_id + (1 << 16) + now_ms // 64 % (1 << 24)))
     number = int32(uint32(state.delegation_sequence_number + (1 << 28) + now_ms % (1 << 30)))

@@ -35,6 +35,7 @@ def strays(
         return wrong
     if silent:
         raise QuorumLost("the first start after a restore needs every JournalNode", silent)
-    # These journals have missed a second restore, unless the edits after the first were durable.
+    # A minority has later edits. If a majority has begun the next segment, a writer has failed
+    # there. Otherwise the same restore was done twice, and this minority has missed the second one.
     begun = [name for name in restored if ends[name] > own.last_txid]
     return {} if len(begun) >= majority(len(manifests)) else {one: ends[one] for one in continued}

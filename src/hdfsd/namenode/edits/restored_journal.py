@@ -17,7 +17,8 @@ from hdfsd.quorum.restore_point import restore_segment, strays
 async def require_same_restore(journal: Journal, way: WayBack) -> None:
     """Raises StorageError unless the journal was restored like this NameNode. Raises QuorumLost,
     LinkError or RemoteFault while that is unknown."""
-    # The second look excuses JournalNodes that have answered before and after a writer's start.
+    # JournalNodes seem to differ if another NameNode starts to write between their answers, so a
+    # difference counts only if a second request finds one too.
     others = await _strays(journal, way) and await _strays(journal, way)
     if others or not await _has_edit(journal, way):
         raise StorageError(

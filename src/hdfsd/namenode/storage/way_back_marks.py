@@ -32,7 +32,7 @@ class WayBackMarks:
     async def read(self) -> None:
         """Raises StorageError if the directories are from different restores, and CorruptData."""
         if not self._paths(f"{CURRENT}/{SEEN_TXID}"):
-            # An operator removes that file to accept the loss of edits (P19).
+            # An operator removes `seen_txid` to accept the loss of edits (P19).
             await mark_way_back(self._disk, self._storage)
         self.went_back = bool(self._paths(WENT_BACK))
         ways = {path: self._way_in(path) for path in self._paths(f"{CURRENT}/{RESTORED}")}
