@@ -15,10 +15,10 @@ from hdfsd.client.xattr_texts import parse_xattr_name, xattr_name
 from hdfsd.fs.clusters import Clusters
 from hdfsd.fs.filesystem_types import Capacity, FileStatus
 from hdfsd.fs.view_filesystem import ViewFileSystem
-from hdfsd.mount.descriptors import Descriptors
+from hdfsd.mount.descriptors import DescriptorTable
 from hdfsd.mount.inodes import Inode
 from hdfsd.mount.remote import Remote
-from hdfsd.mount.tree import Tree
+from hdfsd.mount.tree import InodeTree
 from hdfsd.mount.users import Users, gid_of, group_of
 from hdfsd.wire.messages import acl, xattr
 
@@ -36,7 +36,9 @@ class Shown(NamedTuple):
 
 
 class InodeAttributes:
-    def __init__(self, users: Users, tree: Tree, descriptors: Descriptors, limit_s: float) -> None:
+    def __init__(
+        self, users: Users, tree: InodeTree, descriptors: DescriptorTable, limit_s: float
+    ) -> None:
         self._users, self._tree, self._descriptors = users, tree, descriptors
         self._limit_s = limit_s
 

@@ -34,10 +34,10 @@ from hdfsd.fs.os_errors import os_errors
 from hdfsd.io.process.malloc_tuning import return_large_blocks
 from hdfsd.mount.attributes import NAMESPACES, Shown
 from hdfsd.mount.inodes import ROOT, Inode
-from hdfsd.mount.operations import FileInfo, Operations
+from hdfsd.mount.operations import FileOperations, OpenReply
 from hdfsd.mount.options import MountOptions
 from hdfsd.mount.time_limit import within
-from hdfsd.mount.tree import Tree
+from hdfsd.mount.tree import InodeTree
 from hdfsd.mount.users import Users, gid_of
 
 log = logging.getLogger(__name__)
@@ -65,8 +65,8 @@ def serve(
     users: Users, directory: str, options: MountOptions, on_ready: Callable[[], None]
 ) -> bool:
     """Mounts, and serves until an unmount or a signal. Returns False if open files lost data."""
-    tree = Tree(users.top, options)
-    operations = Operations(users, tree, options)
+    tree = InodeTree(users.top, options)
+    operations = FileOperations(users, tree, options)
     # pyfuse3 accepts only ASCII in options.
     name = quote(users.uri, string.printable).replace("\\", "\\\\").replace(",", "\\,")
     flags = {f"fsname={name}", "subtype=hdfsd", *options.flags} - {"noforget"}
@@ -112,8 +112,8 @@ class _Requests(pyfuse3.Operations):
     def __init__(
         self,
         users: Users,
-        tree: Tree,
-        operations: Operations,
+        tree: InodeTree,
+        operations: FileOperations,
         options: MountOptions,
         on_ready: Callable[[], None],
     ) -> None:
@@ -363,7 +363,7 @@ async def _drop_pages(inode: Inode) -> None:
         await asyncio.to_thread(within, DROP_S, partial(pyfuse3.invalidate_inode, inode.number))
 
 
-def _file_info(info: FileInfo) -> pyfuse3.FileInfo:
+def _file_info(info: OpenReply) -> pyfuse3.FileInfo:
     return pyfuse3.FileInfo(fh=info.fh, direct_io=info.direct_io, keep_cache=False)
 
 

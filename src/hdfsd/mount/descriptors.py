@@ -10,19 +10,19 @@ from dataclasses import dataclass
 from hdfsd.fs.clusters import Clusters
 from hdfsd.fs.filesystem_types import FileStatus
 from hdfsd.mount.inodes import Inode
-from hdfsd.mount.open_file import OpenFile, Opening
+from hdfsd.mount.open_file import Opening, SharedFile
 from hdfsd.mount.options import MountOptions
 from hdfsd.mount.reader import Reader
 from hdfsd.mount.remote import Remote
-from hdfsd.mount.tree import Tree
+from hdfsd.mount.tree import InodeTree
 from hdfsd.mount.write_back import WriteBack
 
 
 @dataclass(slots=True, eq=False)
-class Descriptor:
+class FileDescriptor:
     number: int
     flags: int
-    file: OpenFile
+    file: SharedFile
     opening: Opening
     reader: Reader | None = None
     version: int = 0
@@ -74,40 +74,40 @@ class Descriptor:
         return reader
 
 
-class Descriptors:
+class DescriptorTable:
     """The descriptors by their numbers. To add or remove one, a caller holds its file's lock."""
 
-    def __init__(self, tree: Tree, options: MountOptions, write_back: WriteBack) -> None:
+    def __init__(self, tree: InodeTree, options: MountOptions, write_back: WriteBack) -> None:
         self._tree, self._options, self._write_back = tree, options, write_back
-        self._open: dict[int, Descriptor] = {}
-        self._by_inode: dict[Inode, tuple[Descriptor, ...]] = {}
+        self._open: dict[int, FileDescriptor] = {}
+        self._by_inode: dict[Inode, tuple[FileDescriptor, ...]] = {}
         self._numbers = itertools.count(1)
 
-    def __getitem__(self, number: int) -> Descriptor:
+    def __getitem__(self, number: int) -> FileDescriptor:
         return self._open[number]
 
-    def all(self) -> list[Descriptor]:
+    def all(self) -> list[FileDescriptor]:
         return list(self._open.values())
 
-    def of(self, inode: Inode) -> tuple[Descriptor, ...]:
+    def of(self, inode: Inode) -> tuple[FileDescriptor, ...]:
         return self._by_inode.get(inode, ())
 
-    def file_of(self, inode: Inode) -> OpenFile | None:
+    def file_of(self, inode: Inode) -> SharedFile | None:
         """Returns the state that the descriptors of a file share, if it is open."""
         return found[-1].file if (found := self.of(inode)) else None
 
-    def add(self, user: Clusters, flags: int, inode: Inode, status: FileStatus) -> Descriptor:
+    def add(self, user: Clusters, flags: int, inode: Inode, status: FileStatus) -> FileDescriptor:
         file = self.file_of(inode)
         if file is None or file.failure is not None:
-            file = OpenFile(self._tree, inode, user, status, self._options, self._write_back)
-        added = Descriptor(next(self._numbers), flags, file, Opening(user))
+            file = SharedFile(self._tree, inode, user, status, self._options, self._write_back)
+        added = FileDescriptor(next(self._numbers), flags, file, Opening(user))
         file.openings.append(added.opening)
         self._open[added.number], self._by_inode[inode] = added, (*self.of(inode), added)
         with self._tree.table_lock:
             self._tree.inodes.hold(inode)
         return added
 
-    def remove(self, descriptor: Descriptor) -> None:
+    def remove(self, descriptor: FileDescriptor) -> None:
         inode = descriptor.file.inode
         del self._open[descriptor.number]
         descriptor.file.openings.remove(descriptor.opening)

@@ -12,9 +12,9 @@ from hdfsd.fs.clusters import Clusters
 from hdfsd.fs.filesystem_types import FileStatus
 from hdfsd.mount import rules
 from hdfsd.mount.attributes import MODE_BITS, InodeAttributes, Shown
-from hdfsd.mount.descriptors import Descriptors
+from hdfsd.mount.descriptors import DescriptorTable
 from hdfsd.mount.inodes import Inode
-from hdfsd.mount.tree import Tree
+from hdfsd.mount.tree import InodeTree
 
 HIDDEN = ".fuse_hidden"
 """The prefix of the name that a deleted file has until it is closed."""
@@ -23,7 +23,9 @@ HIDDEN = ".fuse_hidden"
 class Names:
     """The directories of a mount. Each `Shown` that a method returns holds a reference."""
 
-    def __init__(self, tree: Tree, descriptors: Descriptors, attributes: InodeAttributes) -> None:
+    def __init__(
+        self, tree: InodeTree, descriptors: DescriptorTable, attributes: InodeAttributes
+    ) -> None:
         self._tree, self._descriptors, self._attributes = tree, descriptors, attributes
         self._hidden_by: dict[Inode, Clusters] = {}
         """The user who has deleted each hidden file."""

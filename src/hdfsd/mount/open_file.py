@@ -27,7 +27,7 @@ from hdfsd.mount.remote import Remote
 from hdfsd.mount.rewrite import Rewrite
 from hdfsd.mount.rules import Way
 from hdfsd.mount.time_limit import within
-from hdfsd.mount.tree import Tree
+from hdfsd.mount.tree import InodeTree
 from hdfsd.mount.write_back import FileKey, WriteBack
 
 BUFFER_BYTES = 2 << 20
@@ -46,12 +46,12 @@ class Opening:
     """The offset from which another client has changed the file since it was opened."""
 
 
-class OpenFile:
+class SharedFile:
     """A file that is open. Callers hold `lock`. Methods raise OSError or HdfsdError."""
 
     def __init__(
         self,
-        tree: Tree,
+        tree: InodeTree,
         inode: Inode,
         user: Clusters,
         status: FileStatus,

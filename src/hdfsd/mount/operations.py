@@ -18,37 +18,37 @@ from hdfsd.fs.clusters import Clusters
 from hdfsd.fs.filesystem_types import FileStatus
 from hdfsd.mount import rules
 from hdfsd.mount.attributes import MODE_BITS, InodeAttributes, Shown
-from hdfsd.mount.descriptors import Descriptor, Descriptors
+from hdfsd.mount.descriptors import DescriptorTable, FileDescriptor
 from hdfsd.mount.inodes import Inode
 from hdfsd.mount.names import Names
 from hdfsd.mount.options import MountOptions
 from hdfsd.mount.rewrite import require_rights
-from hdfsd.mount.tree import Tree
+from hdfsd.mount.tree import InodeTree
 from hdfsd.mount.users import Users
 from hdfsd.mount.write_back import WriteBack
 
 log = logging.getLogger(__name__)
 
 
-class FileInfo(NamedTuple):
+class OpenReply(NamedTuple):
     """The answer to an `open`."""
 
     fh: int
     direct_io: bool
 
 
-class Operations:
-    def __init__(self, users: Users, tree: Tree, options: MountOptions) -> None:
+class FileOperations:
+    def __init__(self, users: Users, tree: InodeTree, options: MountOptions) -> None:
         self._tree, self._options = tree, options
         self._write_back = WriteBack(options.timeout_s)
-        self.descriptors = Descriptors(tree, options, self._write_back)
+        self.descriptors = DescriptorTable(tree, options, self._write_back)
         self.attributes = InodeAttributes(users, tree, self.descriptors, options.timeout_s)
         self.names = Names(tree, self.descriptors, self.attributes)
         self._has_lost_bytes = False
 
     def create(
         self, user: Clusters, parent: Inode, name: str, mode: int, flags: int
-    ) -> tuple[FileInfo, Shown]:
+    ) -> tuple[OpenReply, Shown]:
         try:
             info = self._create(user, parent, name, mode & MODE_BITS, flags)
         except FileAlreadyExists:
@@ -62,13 +62,13 @@ class Operations:
             self._tree.inodes.hold(file.inode)
         return info, self.attributes.listed(file.inode, file.last_status)
 
-    def _create(self, user: Clusters, parent: Inode, name: str, mode: int, flags: int) -> FileInfo:
+    def _create(self, user: Clusters, parent: Inode, name: str, mode: int, flags: int) -> OpenReply:
         remote = self._tree.remote(self._tree.whole(parent, name), user)
         how = FLAGS["CREATE"] | (FLAGS["SYNC_BLOCK"] if self._options.syncs_blocks else 0)
         with self._tree.changing():
             writer = remote.hdfs.create(remote.path, NewFile(how, mode, mode, create_parent=False))
 
-        def add() -> Descriptor:
+        def add() -> FileDescriptor:
             with self.names.named(user, parent, name) as (inode, status):
                 if status.file_id != writer.file_id:
                     raise OSError(errno.ESTALE, "another client has replaced the new file")
@@ -84,7 +84,7 @@ class Operations:
                 writer.complete()
             raise
 
-    def open(self, user: Clusters, inode: Inode, flags: int, thread: int = 0) -> FileInfo:
+    def open(self, user: Clusters, inode: Inode, flags: int, thread: int = 0) -> OpenReply:
         with self._tree.lock_of(inode):
             status = self._tree.status_of(inode, user, fresh=True)
             descriptor = self.descriptors.add(user, flags, inode, status)
@@ -97,7 +97,7 @@ class Operations:
                 self.descriptors.remove(descriptor)
                 raise
 
-    def _start(self, descriptor: Descriptor, status: FileStatus) -> None:
+    def _start(self, descriptor: FileDescriptor, status: FileStatus) -> None:
         """Checks the rights, and brings the file's state up to date."""
         file, opening, flags = descriptor.file, descriptor.opening, descriptor.flags
         remote = self._tree.remote(status.path, opening.user)
@@ -116,16 +116,16 @@ class Operations:
         if flags & os.O_TRUNC:
             self.truncate(opening.user, file.inode, 0, descriptor.number)
 
-    def _answer(self, descriptor: Descriptor, *, is_new: bool = False) -> FileInfo:
+    def _answer(self, descriptor: FileDescriptor, *, is_new: bool = False) -> OpenReply:
         # The page cache is of no use to a pure writer, and can't know where an append lands.
         only_writes = descriptor.flags & (os.O_WRONLY | os.O_APPEND)
         uses_pages = not only_writes and (
             not descriptor.may_write or self._can_store_pages(descriptor, is_new)
         )
         descriptor.opening.uses_pages = uses_pages
-        return FileInfo(descriptor.number, direct_io=not uses_pages)
+        return OpenReply(descriptor.number, direct_io=not uses_pages)
 
-    def _can_store_pages(self, descriptor: Descriptor, is_new: bool) -> bool:
+    def _can_store_pages(self, descriptor: FileDescriptor, is_new: bool) -> bool:
         """Returns False if changes through a mapping would be lost, so that `mmap` must fail."""
         file, status = descriptor.file, descriptor.file.last_status
         is_busy = status.is_open and not file.is_being_written
@@ -138,10 +138,10 @@ class Operations:
             return False
         return True
 
-    def read(self, descriptor: Descriptor, offset: int, size: int) -> list[memoryview]:
+    def read(self, descriptor: FileDescriptor, offset: int, size: int) -> list[memoryview]:
         return descriptor.read(offset, size, self._options.timeout_s)
 
-    def write(self, descriptor: Descriptor, offset: int, data: bytes) -> None:
+    def write(self, descriptor: FileDescriptor, offset: int, data: bytes) -> None:
         file, inode, opening = descriptor.file, descriptor.file.inode, descriptor.opening
         with file.lock:
             if appends := descriptor.flags & os.O_APPEND:
@@ -151,7 +151,7 @@ class Operations:
                 self.fsync(descriptor)
             inode.shown_length = max(inode.shown_length, offset + len(data))
 
-    def write_at_once(self, descriptor: Descriptor, offset: int, data: bytes) -> bool:
+    def write_at_once(self, descriptor: FileDescriptor, offset: int, data: bytes) -> bool:
         """Works like `write`, but returns False instead of waiting."""
         file = descriptor.file
         if descriptor.flags & os.O_DSYNC or not file.lock.acquire(blocking=False):
@@ -176,17 +176,17 @@ class Operations:
                 if number is None:
                     self.descriptors.remove(descriptor)
 
-    def fsync(self, descriptor: Descriptor) -> None:
+    def fsync(self, descriptor: FileDescriptor) -> None:
         with descriptor.file.lock, self._tree.changing():
             descriptor.file.sync()
 
-    def flush(self, descriptor: Descriptor) -> None:
+    def flush(self, descriptor: FileDescriptor) -> None:
         """Closes the file in HDFS. The kernel calls this for each `close` and reports its error."""
         if descriptor.may_write or descriptor.flags & os.O_CREAT:
             with descriptor.file.lock:
                 descriptor.file.finish()
 
-    def release(self, descriptor: Descriptor) -> None:
+    def release(self, descriptor: FileDescriptor) -> None:
         """Stores what a mapping has written since `close`. No program gets an error from this."""
         file = descriptor.file
         with file.lock:
@@ -198,7 +198,7 @@ class Operations:
             finally:
                 self.descriptors.remove(descriptor)
 
-    def _flush_unasked(self, descriptor: Descriptor) -> None:
+    def _flush_unasked(self, descriptor: FileDescriptor) -> None:
         try:
             self.flush(descriptor)
         except (OSError, HdfsdError) as error:

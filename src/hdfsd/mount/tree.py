@@ -24,7 +24,7 @@ from hdfsd.mount.status_cache import StatusCache
 T = TypeVar("T")
 
 
-class Tree:
+class InodeTree:
     """The mounted tree. Its paths are those of the cluster or the mount table."""
 
     def __init__(self, top: str, options: MountOptions) -> None:
