@@ -32,19 +32,26 @@ def holds_secret(name: str, content: bytes) -> bool:
 
 def named_secrets(conf: Configuration, files: Mapping[str, bytes]) -> set[str]:
     """Returns the last parts of the paths at which `conf` or any of the files expects a secret."""
-    settings = [(key, one.value) for key, one in conf.set_keys()]
-    settings += [pair for name, content in files.items() for pair in _settings(name, content)]
+    views = [conf, *(conf.with_overrides(dict(_settings(*file))) for file in files.items())]
     return {
         posixpath.basename(path.strip().lstrip("@"))
-        for key, value in settings
+        for view in views
+        for key, _ in view.set_keys()
         if _NAMES_SECRET.search(key) or is_secret(key)
-        for path in value.split(",")
+        for path in _expanded(view, key).split(",")
     }
 
 
 def looks_secret(name: str, content: bytes) -> bool:
     """Returns whether a file's own name or its first bytes show that it is a secret."""
     return _NAMES_SECRET.search(name) is not None or content.startswith(_BINARY_STARTS)
+
+
+def _expanded(conf: Configuration, key: str) -> str:
+    """Returns a value with its variables replaced, or as it is written if they are circular."""
+    with suppress(ConfigError):
+        return conf.get(key) or ""
+    return conf.get_raw(key) or ""
 
 
 def _settings(name: str, content: bytes) -> Iterator[tuple[str, str]]:

@@ -41,6 +41,14 @@ def test_a_file_that_a_setting_names(key: str, value: str, encoding: str) -> Non
     assert not holds_secret("any.xml", content)
 
 
+@pytest.mark.parametrize("value", ["${my.file}", "${env.MY_FILE}"])
+def test_a_variable_may_hold_the_name_of_the_file(value: str) -> None:
+    key = "hadoop.http.authentication.signature.secret.file"
+    conf = Configuration.parse([], {"my.file": "/a/x.txt"}, environment={"MY_FILE": "/a/x.txt"})
+    assert "x.txt" in named_secrets(conf, {"any.xml": site(key, value)})
+    assert "x.txt" in named_secrets(conf.with_overrides({key: value}), {})
+
+
 def test_stores_and_tokens_need_no_setting() -> None:
     assert holds_secret("credentials.JCEKS", b"")
     assert looks_secret("httpfs-signature.secret", b"x")
