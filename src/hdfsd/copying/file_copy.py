@@ -11,11 +11,13 @@ import secrets
 import sys
 from collections.abc import Iterator
 from contextlib import suppress
+from dataclasses import replace
 from itertools import chain, islice
 
 import google_crc32c
 
 from hdfsd.base.errors import HdfsdError, IOFault, LinkError
+from hdfsd.base.paths import SNAPSHOT_DIRECTORY
 from hdfsd.copying.attributes import Attributes
 from hdfsd.copying.handles import LocalHandle
 from hdfsd.copying.places import Place, is_foreign
@@ -67,6 +69,8 @@ class FileCopier:
             raise HdfsdError(f"{target} is shorter and may be unfinished; -update replaces it")
         if not rules.update:
             return Action.COPY if rules.overwrite else Action.SKIP
+        if status.length == present.length:
+            status = replace(status, length=status.length + _unlisted_bytes(source, status))
         action = rules.action_if_equal(status, present)
         if action is Action.COPY or not (rules.verify or source.is_raw):
             return action
@@ -151,6 +155,15 @@ class FileCopier:
     def _verify(self, source: Place, written: Place) -> None:
         if self._rules.verify and written.handle.crc(self._length) != self._crc:
             raise IOFault(f"Checksum mismatch between {source} and {written}.")
+
+
+def _unlisted_bytes(source: Place, status: FileStatus) -> int:
+    """Returns the size of the first chunk beyond an open file's listed length, or 0. A listing
+    lacks the bytes that a writer has only flushed."""
+    with reading():
+        if f"/{SNAPSHOT_DIRECTORY}/" in source.path or not source.handle.is_being_written():
+            return 0
+        return len(next(source.handle.read(status.length), b""))
 
 
 def _opened(chunks: Iterator[bytes]) -> Iterator[bytes]:

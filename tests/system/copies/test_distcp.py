@@ -72,6 +72,16 @@ def test_a_tree_passes_through_all_file_systems(
     assert contents(top / "d") == FILES
 
 
+@pytest.mark.parametrize("option", ["", "-append", "-skipcrccheck"])
+def test_an_update_copies_flushed_bytes(top: Place, run: Run, option: str) -> None:
+    put(top / "copy", {"a": b"first"})
+    with top.hdfs.reopen((top / "src/a").path) as writer:
+        writer.write(b" and flushed")
+        writer.flush()
+        run(f"distcp -update {option} @/src/a @/copy")
+    assert contents(top / "copy") == {"a": b"first and flushed"}
+
+
 def test_checksums_are_compared_across_layouts(hdfs_cluster: Cluster, top: Place, run: Run) -> None:
     run("dfs -mkdir @/striped @/zone")
     hdfs_cluster.set_erasure_coding(f"{top.path}/striped", "XOR-2-1-1024k")
