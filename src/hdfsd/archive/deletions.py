@@ -16,9 +16,9 @@ _MIRROR_RECORD = re.compile(r"\.mirror/open-in-[^/]*$")
 
 
 class Deletions:
-    """The last deleted paths, the largest ones, and the last deleted snapshots. Each of the three
-    has its own places, so that the routine of jobs does not push a large deletion out. The routine
-    of a mirror is ignored."""
+    """Keeps three lists of up to `places` deletions: the last paths, the largest paths, and the
+    last snapshots. Many small deletions therefore can't displace a large one. The snapshots and
+    records that a mirror deletes are ignored."""
 
     def __init__(self, places: int) -> None:
         self._places = places

@@ -17,7 +17,7 @@ _SECRET = re.compile(r"(password|secret|\.auth)\s*(</name>|=)|PRIVATE KEY-----",
 _NAMES_SECRET = re.compile(
     r"passw|secret|credential|private-key|token\.files|keystore(\.location)?$", re.IGNORECASE
 )
-"""The words by which a key says that it names a secret file, or a file that it is one."""
+"""Matches the keys whose value is the path of a secret file, and the names of such files."""
 _BINARY_STARTS = (b"\xfe\xed\xfe\xed", b"\xce\xce\xce\xce", b"HDTS")
 """The first bytes of Java's two kinds of key stores, and of Hadoop's token files."""
 
@@ -26,7 +26,7 @@ def holds_secret(name: str, content: bytes) -> bool:
     """Returns whether a site file is recognisably a store of keys, or sets a password."""
     if name.lower().endswith(_STORES) or _SECRET.search(plain_text(content, "replace")):
         return True
-    # An ACL is hidden from the pages, but it has only hashes.
+    # `is_secret` also covers ZooKeeper's ACLs, which hold only the hashes of passwords.
     return any(is_secret(key) and not key.endswith(".acl") for key, _ in _settings(name, content))
 
 

@@ -21,7 +21,7 @@ LOCAL = "file:"
 
 
 def overlap_of(source: Place, target: Place) -> Overlap:
-    """Returns how a single source lies to a target. Raises HdfsdError or OSError."""
+    """Returns whether and how one source and a target overlap. Raises HdfsdError or OSError."""
     name = hashlib.sha256(ascii([str(source), str(target)]).encode()).hexdigest()[:12]
     return Aliases(target, name).overlap(source)
 
@@ -42,7 +42,7 @@ class Aliases:
         self._is_alias, self._sample = cache(self._ask), cache(_sample)
 
     def overlap(self, source: Place, status: FileStatus | None = None) -> Overlap:
-        """`status` is that of the source, if it is known."""
+        """Returns how a source overlaps the target. `status` is that of the source, if known."""
         real, target = _real(source), self._target
         if real == target:
             return IDENTICAL
@@ -111,7 +111,8 @@ def stored(place: Place) -> Place:
 
 
 def visible_status(place: Place) -> FileStatus | None:
-    """Returns the status of a path, or None, also if the way to it is closed."""
+    """Returns the status of a path. Returns None if the path is missing, lies below a file, or lies
+    in a directory that the user may not enter."""
     try:
         return place.status()
     except (HdfsdError, OSError) as error:
@@ -147,8 +148,8 @@ def _real(place: Place) -> Place:
 
 
 def _is_in_snapshot(place: Place) -> bool:
-    """Returns whether no copy can change a place. An ordinary directory with the name of the
-    snapshots' directory differs from it by being listed."""
+    """Returns whether a place is in a snapshot, where no copy can change it. A `.snapshot` that
+    appears in its parent's listing is only an ordinary directory."""
     above, found, _ = f"{place.path}/".partition(f"/{SNAPSHOT_DIRECTORY}/")
     if not found or isinstance(place.handle, ClusterHandle):
         return bool(found)

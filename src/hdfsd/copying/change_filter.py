@@ -19,7 +19,7 @@ from hdfsd.copying.deletion import deletable, paths_below
 
 class Tree(Protocol):
     def is_directory(self, path: str) -> bool | None:
-        """Returns None if the path does not exist."""
+        """Returns whether a path is a directory, or None if it does not exist."""
 
     def children(self, path: str) -> Iterator[tuple[str, bool]]:
         """Yields the names in a directory, each with whether it is a directory too."""

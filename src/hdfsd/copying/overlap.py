@@ -33,7 +33,7 @@ class Sighting(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Overlap:
-    """How a source and a target lie to each other. It is false if they are apart."""
+    """Says whether a source contains its target or lies within it. It is false if neither does."""
 
     holds_target: bool = False
     """Whether the target is the source, or lies below it."""
@@ -64,7 +64,7 @@ def compare(before: Sighting | None, other: Sighting | None, after: Sighting | N
 
 
 def _may_be_equal(one_ms: int, other_ms: int) -> bool:
-    """Allows for protocols that report no time, whole seconds, or a rounded float."""
+    """Compares two times. A protocol may report no time, whole seconds, or a rounded float."""
     error_ms = 1 if one_ms % 1000 and other_ms % 1000 else 999
     return not (one_ms and other_ms) or abs(one_ms - other_ms) <= error_ms
 

@@ -19,7 +19,8 @@ _Levels = Iterator[tuple[str, list[Place]]]
 
 
 class Pruning:
-    """Paths are relative to the target. Failures go to the copy's tally, or raise HdfsdError."""
+    """Deletes the target's entries that no source has. Paths are relative to the target. Failures
+    go to the copy's tally, or raise HdfsdError."""
 
     def __init__(self, copy: TreeCopy, target: Place, excludes: Callable[[str], bool]) -> None:
         """`excludes` says whether a filter matches a source of a path."""
@@ -94,8 +95,8 @@ class Pruning:
 
 
 def is_missing(source: Place) -> bool:
-    """Confirms that a source without a status does not exist. It may be a broken link instead, or
-    its whole directory may have been moved or unmounted."""
+    """Returns whether a source without a status is really missing, and not a broken link. Raises
+    Stopped if its whole directory is gone, as after a move or an unmount."""
     if source.parent.status() is None:
         raise Stopped(f"the source {source.parent} has vanished")
     return stored(source).root != LOCAL or not os.path.islink(stored(source).path)

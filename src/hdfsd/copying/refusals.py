@@ -24,7 +24,8 @@ class Refused(HdfsdError):
 
 
 def check_attributes(uri: str, lacking: Collection[Kept]) -> None:
-    """`lacking` holds the attributes of `-p` that a file system does not have."""
+    """Refuses `-pa` and `-px` if they are among `lacking`, the attributes that a file system does
+    not have."""
     if Kept.ACL in lacking:
         raise Refused(f"ACLs not supported for file system: {uri}", NO_ACLS)
     if Kept.XATTRS in lacking:
@@ -39,7 +40,8 @@ def check_copy_onto_file(source: str, target: str, *, is_alone: bool, is_directo
 
 
 def check_duplicates(copies: Iterable[tuple[str, str]]) -> None:
-    """`copies` holds paths in the target, each with the URI of its source."""
+    """Refuses two sources for one path. `copies` holds paths in the target, each with the URI of
+    its source."""
     seen: dict[str, str] = {}
     for path, uri in copies:
         if path in seen:
@@ -66,6 +68,7 @@ def check_diff_overlap(source: str, target: str, overlap: Overlap, *, is_reverse
 
 
 def check_snapshot_order(older: str, newer: str, older_ms: int, newer_ms: int) -> None:
-    """The name "" stands for the present state."""
+    """Refuses snapshots that are given in the wrong order. The name "" stands for the present
+    state."""
     if newer and (not older or older_ms > newer_ms):
         raise Refused(f"Snapshot {newer} should be newer than {older or '.'}", FAILED)

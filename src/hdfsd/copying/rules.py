@@ -102,7 +102,8 @@ class Rules:
         return self.direct and (present is None or is_atomic)
 
     def may_be_unfinished(self, source: FileStatus, target: FileStatus) -> bool:
-        """Returns whether a target that would be skipped unseen may be left by a killed run."""
+        """Returns whether a target may be the partial file of a killed `-direct` run, which this
+        run would skip without comparing it."""
         return self.direct and not (self.update or self.overwrite) and target.length < source.length
 
     def action_if_equal(self, source: FileStatus, target: FileStatus) -> Action:

@@ -19,7 +19,8 @@ Source = tuple[Place, FileStatus]
 
 
 class Sources:
-    """Paths are relative to the target. Methods raise Refused, HdfsdError or OSError."""
+    """Maps the paths of the target to their sources, and checks them before a copy. Paths are
+    relative to the target. Methods raise Refused, HdfsdError or OSError."""
 
     def __init__(self, rules: Rules, given: Sequence[Source], present: FileStatus | None) -> None:
         """`present` is the status of the target."""

@@ -164,7 +164,7 @@ class TreeCopy:
         """Deletes the temporary files that earlier runs have left in a directory. Returns a
         function that finds the directory's entries."""
         known: dict[str, FileStatus] = {}
-        with suppress(StrayKeys):  # They are in no copy's way.
+        with suppress(StrayKeys):  # No file is copied to such a key, so it can stay.
             for entry in directory.handle.entries():
                 if entry.name.startswith(self._prefix) and not self.rules.dry_run:
                     (directory / entry.name).handle.delete()

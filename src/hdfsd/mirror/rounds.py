@@ -72,7 +72,7 @@ class Rounds:
             target.records.save_open_files(name, growing)
             target.save(pending=name, step=Step.DETACH)
         else:
-            # No report shows that a file was opened for an append.
+            # The plan is empty even if a file was opened for an append, so the list is renewed.
             target.records.save_open_files(target.state.last, growing)
             target.save(current_ms=began_ms, problem="")
         return plan

@@ -64,7 +64,7 @@ def write_file(
     if may_be_source or not options.direct:
         written = ShellHandle(target.filesystem, target.path + COPYING_SUFFIX)
         if source and written.path.endswith(f"/{source.need().name}"):
-            written.path += COPYING_SUFFIX  # The source may be what an earlier copy has left.
+            written.path += COPYING_SUFFIX  # The temporary file must not replace the source.
     elif target.exists:
         chunks = chain([next(chunks, b"")], chunks)  # An unreadable source spares the old file.
     flags = FLAGS["OVERWRITE"] if options.overwrite or not options.direct else 0

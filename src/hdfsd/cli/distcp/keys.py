@@ -33,7 +33,7 @@ _OPTIONS = {
 
 
 def check_keys(conf: Configuration, options: Container[str]) -> None:
-    """Raises Refused for a key whose neglect would give another result than it asks for."""
+    """Raises Refused for an unsupported key that would change the result of the copy."""
     for key in filter(conf.get, _UNSUPPORTED):
         raise Refused(f"{key} is not supported, because no MapReduce job runs")
     for key, option in _OPTIONS.items():
