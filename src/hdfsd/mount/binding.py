@@ -15,6 +15,7 @@ import secrets
 import signal
 import stat
 import string
+import threading
 from collections.abc import Callable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
@@ -59,6 +60,7 @@ _ORDINARY_FOR = {
     "setxattr": errno.EOPNOTSUPP,
     "removexattr": errno.EOPNOTSUPP,
 }
+_serving = threading.Lock()
 
 
 def serve(
@@ -73,9 +75,12 @@ def serve(
     # The heap keeps room for the packets in flight, which would each cause page faults otherwise.
     return_large_blocks(4 * IO_BYTES)
     pyfuse3.asyncio.enable()
+    if not _serving.acquire(blocking=False):
+        raise HdfsdError("pyfuse3 can serve only one mount at a time in each process")
     try:
         asyncio.run(_run(_Requests(users, tree, operations, options, on_ready), directory, flags))
     finally:
+        _serving.release()
         is_whole = operations.finish_all()
     return is_whole
 
@@ -83,7 +88,8 @@ def serve(
 async def _run(requests: _Requests, directory: str, flags: set[str]) -> None:
     loop = asyncio.get_running_loop()
     loop.set_default_executor(ThreadPoolExecutor(THREADS_MAX, "hdfsd request"))
-    endings = {signal.SIGTERM, signal.SIGINT, signal.SIGHUP}
+    gets_signals = threading.current_thread() is threading.main_thread()
+    endings = {signal.SIGTERM, signal.SIGINT, signal.SIGHUP} if gets_signals else set()
     endings = {one for one in endings if signal.getsignal(one) != signal.SIG_IGN}
     for number in endings:
         loop.add_signal_handler(number, pyfuse3.terminate)
