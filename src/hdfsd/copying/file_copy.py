@@ -69,8 +69,9 @@ class FileCopier:
             raise HdfsdError(f"{target} is shorter and may be unfinished; -update replaces it")
         if not rules.update:
             return Action.COPY if rules.overwrite else Action.SKIP
-        if status.length == present.length:
-            status = replace(status, length=status.length + _unlisted_bytes(source, status))
+        if status.length == present.length and f"/{SNAPSHOT_DIRECTORY}/" not in source.path:
+            with reading():
+                status = replace(status, length=source.handle.readable_length(status))
         action = rules.action_if_equal(status, present)
         if action is Action.COPY or not (rules.verify or source.is_raw):
             return action
@@ -155,15 +156,6 @@ class FileCopier:
     def _verify(self, source: Place, written: Place) -> None:
         if self._rules.verify and written.handle.crc(self._length) != self._crc:
             raise IOFault(f"Checksum mismatch between {source} and {written}.")
-
-
-def _unlisted_bytes(source: Place, status: FileStatus) -> int:
-    """Returns the size of the first chunk beyond an open file's listed length, or 0. A listing
-    lacks the bytes that a writer has only flushed."""
-    with reading():
-        if f"/{SNAPSHOT_DIRECTORY}/" in source.path or not source.handle.is_being_written():
-            return 0
-        return len(next(source.handle.read(status.length), b""))
 
 
 def _opened(chunks: Iterator[bytes]) -> Iterator[bytes]:

@@ -69,6 +69,10 @@ class Handle(ABC):
     def append(self, chunks: Iterator[bytes], *, syncs_blocks: bool) -> None:
         raise NotBuilt(f"{self.path}: this file system can't append")
 
+    def readable_length(self, listed: FileStatus) -> int:
+        """Returns the file's length with the flushed bytes, which a listing of HDFS lacks."""
+        return listed.length
+
     def is_being_written(self) -> bool:
         return False
 
@@ -159,6 +163,9 @@ class ClusterHandle(ShellHandle):
     @property
     def attributes(self) -> FileAttributes | WebHdfsAttributes:
         return self.filesystem.attributes
+
+    def readable_length(self, listed: FileStatus) -> int:
+        return self.filesystem.length(self.path)
 
 
 class WebHandle(ClusterHandle):

@@ -72,13 +72,16 @@ def test_a_tree_passes_through_all_file_systems(
     assert contents(top / "d") == FILES
 
 
-@pytest.mark.parametrize("option", ["", "-append", "-skipcrccheck"])
-def test_an_update_copies_flushed_bytes(top: Place, run: Run, option: str) -> None:
+@pytest.mark.parametrize("start", ["", "-append ", "-skipcrccheck ", "{web}"])
+def test_an_update_copies_flushed_bytes(
+    hdfs_cluster: Cluster, top: Place, run: Run, start: str
+) -> None:
+    start = start.format(web=hdfs_cluster.webhdfs_url.replace("http", "webhdfs"))
     put(top / "copy", {"a": b"first"})
     with top.hdfs.reopen((top / "src/a").path) as writer:
         writer.write(b" and flushed")
         writer.flush()
-        run(f"distcp -update {option} @/src/a @/copy")
+        run(f"distcp -update {start}@/src/a @/copy")
     assert contents(top / "copy") == {"a": b"first and flushed"}
 
 
