@@ -1,6 +1,7 @@
 """Core. Decides whether the JournalNodes were restored to the same transaction. Enforces P24.
 
-A restore ends with a short segment of its own, which the lists of segments show.
+A restore ends with a short segment of its own, which the lists of segments show. JournalNodes
+copy missing segments from each other, so a journal may also have that of another restore.
 """
 
 from __future__ import annotations
@@ -27,6 +28,8 @@ def strays(
     own = restore_segment(txid)
     ends = {name: max(s.last_txid for s in found) for name, found in manifests.items() if found}
     restored = [name for name in ends if own in manifests[name]]
+    if mixed := _with_foreign_segments(own, manifests):
+        return {name: ends[name] for name in mixed}
     # A writer that has failed may have left the first transaction of a segment on a minority.
     continued = [name for name in restored if ends[name] > own.last_txid + 1]
     if len(continued) >= majority(len(manifests) + len(silent)):
@@ -39,3 +42,25 @@ def strays(
     # there. Otherwise the same restore was done twice, and this minority has missed the second one.
     begun = [name for name in restored if ends[name] > own.last_txid]
     return {} if len(begun) >= majority(len(manifests)) else {one: ends[one] for one in continued}
+
+
+def _with_foreign_segments(
+    own: RemoteSegment, manifests: Mapping[NodeId, Sequence[RemoteSegment]]
+) -> list[NodeId]:
+    """Returns the journals with a segment that can't be in the same history as `own`."""
+    known = {one for found in manifests.values() if own in found for one in found}
+    is_continued = any(one.first_txid == own.last_txid + 1 for one in known)
+
+    def is_foreign(one: RemoteSegment) -> bool:
+        if one.first_txid > own.last_txid:
+            return not is_continued
+        if one.last_txid >= own.first_txid:
+            return one != own
+        # A restore to an earlier transaction has put its segment where others have their edits.
+        return one == restore_segment(one.first_txid - 1) and any(
+            other != one and other.first_txid <= one.first_txid <= other.last_txid
+            for other in known
+        )
+
+    foreign = set(filter(is_foreign, set[RemoteSegment]().union(*manifests.values())))
+    return [name for name, found in manifests.items() if not foreign.isdisjoint(found)]

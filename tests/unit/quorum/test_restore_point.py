@@ -30,3 +30,15 @@ def test_a_silent_journal_is_awaited_until_a_namenode_has_written():
     with pytest.raises(QuorumLost, match=r"needs every JournalNode.*c: refused"):
         strays(10, {"a": RESTORED, "b": RESTORED}, {"c": "refused"})
     assert strays(10, {"a": CONTINUED, "b": CONTINUED}, {"c": "refused"}) == {}
+
+
+def test_a_copy_of_the_right_segment_does_not_hide_an_earlier_restore():
+    early = [RemoteSegment(1, 4, True), restore_segment(4), restore_segment(10)]
+    assert strays(10, {"a": RESTORED, "b": RESTORED, "c": early}, {}) == {"c": 13}
+
+
+@pytest.mark.parametrize(("txid", "named"), [(13, "c"), (20, "abc")])
+def test_copies_from_a_later_restore_do_not_pass_for_new_edits(txid, named):
+    late = [RemoteSegment(1, txid, True), restore_segment(txid)]
+    copied = [*RESTORED, restore_segment(txid)]
+    assert set(strays(10, {"a": copied, "b": copied, "c": late}, {})) == set(named)
