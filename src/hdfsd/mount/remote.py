@@ -14,7 +14,7 @@ from hdfsd.base.paths import RESERVED_INODES
 from hdfsd.fs.filesystem_types import FileStatus, NotFound, status_or_none
 from hdfsd.fs.filesystems import HdfsFileSystem
 from hdfsd.fs.session import Session
-from hdfsd.mount.rules import has_own_id
+from hdfsd.mount.rules import has_own_id, lies_between
 from hdfsd.mount.time_limit import within
 
 T = TypeVar("T")
@@ -39,7 +39,10 @@ class Remote(NamedTuple):
         refuses such an address, or passes it to a nameservice where it may mean another file."""
         with suppress(RemoteFault):
             if has_own_id(self.path) and (found := self.by_id(status.file_id).status()):
-                return replace(found, path=status.path) == status
+                if replace(found, path=status.path) == status:
+                    return True
+                # A writer may have changed the file between the two calls.
+                return lies_between(status, found, self.status() or status)
         return False
 
     def directory(self) -> Remote:

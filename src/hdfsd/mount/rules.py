@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import errno
+from dataclasses import replace
 from enum import Enum, auto
 from typing import NamedTuple
 
@@ -95,6 +96,17 @@ def require_unchanged(old: FileStatus, now: FileStatus) -> None:
     """Refuses to replace a file by a copy of an earlier state."""
     if (old.file_id, old.length, old.modified_ms) != (now.file_id, now.length, now.modified_ms):
         raise OSError(errno.ESTALE, "another client has changed the file")
+
+
+def lies_between(first: FileStatus, middle: FileStatus, last: FileStatus) -> bool:
+    """Returns whether three statuses, in the order of their calls, fit one file that grows."""
+    rest = [replace(one, path="", length=0, modified_ms=0) for one in (first, middle, last)]
+    return (
+        first.file_id == last.file_id
+        and first.length <= middle.length <= last.length
+        and first.modified_ms <= middle.modified_ms <= last.modified_ms
+        and rest[1] in (rest[0], rest[2])
+    )
 
 
 def require_kind(status: FileStatus, *, is_directory: bool) -> None:

@@ -151,3 +151,15 @@ def test_rmdir_spares_a_file_with_a_cached_name(hdfs_cluster: Cluster, top: Path
     hdfs_cluster.fs.pipe_file("/name", b"data")
     with pytest.raises(NotADirectoryError):
         (top / "name").rmdir()
+
+
+def test_a_file_that_grows_while_it_is_opened_is_found_by_its_id(
+    hdfs_cluster: Cluster, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    hdfs_cluster.fs.pipe_file("/growing", b"old")
+    monkeypatch.setenv("HADOOP_CONF_DIR", str(hdfs_cluster.conf_dir))
+    with closing(Users(configuration_of([])[0], "/", MountOptions()).own) as user:
+        remote = Remote(*user.holding("/growing", "change"))
+        status = remote.hdfs.status("/growing")
+        append(hdfs_cluster, "/growing", b"new")
+        assert remote.is_found_by_id(status)

@@ -89,3 +89,13 @@ def test_rmdir_deletes_no_file() -> None:
 def test_snapshots_and_raw_bytes_are_not_found_by_id() -> None:
     paths = "/a.snapshot/f", "/a/.snapshot/s/f", "/.reserved/raw/f"
     assert list(map(rules.has_own_id, paths)) == [True, False, False]
+
+
+def test_a_status_of_a_growing_file_lies_between_an_earlier_and_a_later_one() -> None:
+    middle, last = (replace(FILE, length=10 + step, modified_ms=step) for step in (1, 2))
+    assert rules.lies_between(FILE, middle, last)
+    assert rules.lies_between(FILE, last, last)
+    assert not rules.lies_between(FILE, last, middle)
+    assert not rules.lies_between(FILE, middle, FILE)
+    assert not rules.lies_between(FILE, replace(middle, owner="other"), last)
+    assert not rules.lies_between(FILE, middle, replace(last, file_id=7))
