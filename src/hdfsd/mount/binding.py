@@ -315,8 +315,11 @@ class _Requests(pyfuse3.Operations):
         return _file_info(info)
 
     async def read(self, fh: int, offset: int, size: int) -> bytes:
-        if (pieces := self._files.descriptors[fh].read_at_once(offset, size)) is None:
+        descriptor = self._files.descriptors[fh]
+        if (pieces := descriptor.read_at_once(offset, size)) is None:
             pieces = await self._through(fh, self._files.read, offset, size)
+        for pages in descriptor.file.cached_pages() if descriptor.opening.uses_pages else ():
+            pages.note(offset, b"".join(pieces))
         if len(pieces) == 1 and isinstance(packet := pieces[0].obj, bytes):
             if len(packet) == len(pieces[0]):  # A whole packet needs no copy.
                 return packet

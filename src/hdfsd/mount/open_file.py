@@ -21,6 +21,7 @@ from hdfsd.fs.filesystem_types import FileStatus
 from hdfsd.fs.os_errors import os_errors
 from hdfsd.fs.session import Upload
 from hdfsd.mount import rules
+from hdfsd.mount.cached_pages import CachedPages
 from hdfsd.mount.inodes import Inode
 from hdfsd.mount.options import MountOptions
 from hdfsd.mount.remote import Remote
@@ -44,6 +45,8 @@ class Opening:
     """Whether the kernel's page cache is used. Without it, the kernel refuses shared mappings."""
     foreign_from: int | None = None
     """The offset from which another client has changed the file since it was opened."""
+    pages: CachedPages | None = None
+    """The kernel's pages, if a mapping of this descriptor could store them."""
 
 
 class SharedFile:
@@ -154,16 +157,30 @@ class SharedFile:
         self._prepare(by.user)
         start = self.length if offset is None else offset
         if rules.way_to_write(self.facts(by), start, len(data)) is Way.APPEND:
+            if by.pages is not None:
+                by.pages.require_current(start, len(data), lambda at, size: b"")
             self._extend(offset)
+            start = self.length
             self._add(data)
         else:
             rewrite = self.rewrite or self._start_rewrite(self.length)
+            if by.pages is not None:
+                by.pages.require_current(start, len(data), rewrite.read)
             with self._risking_bytes():
                 rewrite.write(start, data)
             self.length = max(self.length, start + len(data))
+        for pages in self.cached_pages():
+            pages.note(start, data)
+
+    def cached_pages(self) -> list[CachedPages]:
+        """Returns the records of all descriptors, which share the kernel's pages. It needs no
+        lock."""
+        return [one.pages for one in self.openings[:] if one.pages is not None]
 
     def truncate(self, by: Opening, length: int) -> None:
         self._prepare(by.user)
+        for pages in self.cached_pages():
+            pages.truncate(length)
         if length == self.length and (self.is_being_written or not self.last_status.is_open):
             return
         way = rules.way_to_truncate(self.facts(by), self.last_status, length)

@@ -18,6 +18,7 @@ from hdfsd.fs.clusters import Clusters
 from hdfsd.fs.filesystem_types import FileStatus
 from hdfsd.mount import rules
 from hdfsd.mount.attributes import MODE_BITS, InodeAttributes, Shown
+from hdfsd.mount.cached_pages import CachedPages
 from hdfsd.mount.descriptors import DescriptorTable, FileDescriptor
 from hdfsd.mount.inodes import Inode
 from hdfsd.mount.names import Names
@@ -123,6 +124,8 @@ class FileOperations:
             not descriptor.may_write or self._can_store_pages(descriptor, is_new)
         )
         descriptor.opening.uses_pages = uses_pages
+        if uses_pages and descriptor.may_write:
+            descriptor.opening.pages = CachedPages(self._options.rewrite_bytes_max)
         return OpenReply(descriptor.number, direct_io=not uses_pages)
 
     def _can_store_pages(self, descriptor: FileDescriptor, is_new: bool) -> bool:

@@ -5,6 +5,8 @@ from __future__ import annotations
 import errno
 import mmap
 import os
+import subprocess
+import sys
 from collections.abc import Iterator
 from contextlib import closing, suppress
 from pathlib import Path
@@ -163,3 +165,36 @@ def test_a_file_that_grows_while_it_is_opened_is_found_by_its_id(
         status = remote.hdfs.status("/growing")
         append(hdfs_cluster, "/growing", b"new")
         assert remote.is_found_by_id(status)
+
+
+@pytest.mark.parametrize("length", [0, 8192, 9000])
+def test_a_mapping_does_not_bring_back_rewritten_bytes(
+    hdfs_cluster: Cluster, top: Path, length: int
+) -> None:
+    name = f"rewritten-{length}"
+    hdfs_cluster.fs.pipe_file(f"/{name}", b"o" * 8192)
+    program = f"""import mmap
+file = open("{name}", "r+b", 0)
+pages = mmap.mmap(file.fileno(), 0)
+print(pages[0], flush=True)
+input()
+pages[0] = 0
+pages.flush()"""
+    pipes = dict.fromkeys(("stdin", "stdout", "stderr"), subprocess.PIPE)
+    with subprocess.Popen([sys.executable, "-c", program], cwd=top, text=True, **pipes) as mapper:
+        assert mapper.stdout.readline()
+        output_of(run_hdfsd("dfs", "-truncate", "0", f"/{name}", env=hdfs_cluster.env))
+        append(hdfs_cluster, f"/{name}", b"n" * length)
+        assert "OSError" in mapper.communicate("\n")[1]
+    assert hdfs_cluster.fs.cat_file(f"/{name}") == b"n" * length
+
+
+def test_without_a_cache_a_path_shows_every_change(hdfs_cluster: Cluster, tmp_path: Path) -> None:
+    files, top = hdfs_cluster.fs, tmp_path / "top"
+    files.pipe_file("/uncached", b"")
+    with mounted(hdfs_cluster.env, "/", top, "cache=0"), open(top / "uncached", "rb"):
+        append(hdfs_cluster, "/uncached", b"filled")
+        assert shell("tar -c uncached | tar -xO", top) == "filled"
+        files.mv("/uncached", "/uncached.1")
+        files.pipe_file("/uncached", b"second")
+        assert shell("chmod 600 uncached; stat -c %a uncached uncached.1", top) == "600\n644\n"
