@@ -36,8 +36,19 @@ When a daemon starts, it checks the keys that your files set:
   its reason, and ignored.
 - For an unknown key that resembles a known one, the log suggests the known one.
 
-Two defaults differ from Hadoop's: standbys read the segment that is being written
-(`dfs.ha.tail-edits.in-progress`), and `saveNamespace` needs no safe mode. Some keys take effect
+The column "default" has Hadoop's values. While these keys are not set, hdfsd behaves differently:
+
+| key | behaviour |
+|---|---|
+| `dfs.ha.tail-edits.in-progress` | Standbys read the segment that is being written. |
+| `dfs.namenode.checkpoint.parallel.upload.enabled` | Images go to all NameNodes at once. |
+| `dfs.namenode.safemode.extension` | Safe mode ends as soon as no replica is missing. |
+| `dfs.namenode.edekcacheloader.max-retries` | The NameNode asks the KMS until it answers. |
+| `dfs.datanode.ec.reconstruction.validation` | Decoded units are verified. |
+| `dfs.datanode.ec.reconstruction.stripedread.buffer.size` | The buffer has 1 MiB. |
+| `hadoop.ssl.enabled.protocols` | TLS 1.3 is allowed too. |
+
+Unlike in Hadoop, `saveNamespace` needs no safe mode. Some keys take effect
 only if you set them, even to Hadoop's default; the column "meaning" says so.
 """
 

@@ -45,6 +45,8 @@ from hdfsd.wire.packets import Op
 Row = tuple[str, ...]
 
 BUILT, PARTLY, MISSING = "built", "partly", "missing"
+OF_HADOOP = ("credential", "daemonlog", "distcp", "fs", "kerbname", "key", "kms")
+"""The commands that belong to Hadoop's program `hadoop` instead of `hdfs`."""
 HELP_WORDS = ("help", "usage")
 """The words that the tools answer themselves, before they look up a command."""
 ROLES = {
@@ -175,7 +177,11 @@ def command_rows(
         yield name, PARTLY if notes else BUILT, "; ".join(notes)
     for name in ours:
         if name not in known:
-            yield name, BUILT, "`hadoop distcp` in Hadoop" if name == "distcp" else "only in hdfsd"
+            yield (
+                name,
+                BUILT,
+                f"`hadoop {name}` in Hadoop" if name in OF_HADOOP else "only in hdfsd",
+            )
 
 
 def table(header: Row, rows: Iterator[Row]) -> list[str]:
