@@ -157,7 +157,8 @@ class SharedFile:
         self._prepare(by.user)
         start = self.length if offset is None else offset
         if rules.way_to_write(self.facts(by), start, len(data)) is Way.APPEND:
-            if by.pages is not None:
+            # The kernel has pages beyond the end until it learns of another client's truncation.
+            if by.pages is not None and start < self.inode.shown_length:
                 by.pages.require_current(start, len(data), lambda at, size: b"")
             self._extend(offset)
             start = self.length

@@ -198,3 +198,16 @@ def test_without_a_cache_a_path_shows_every_change(hdfs_cluster: Cluster, tmp_pa
         files.mv("/uncached", "/uncached.1")
         files.pipe_file("/uncached", b"second")
         assert shell("chmod 600 uncached; stat -c %a uncached uncached.1", top) == "600\n644\n"
+
+
+def test_a_writer_goes_on_at_the_end_of_an_emptied_file(
+    hdfs_cluster: Cluster, tmp_path: Path
+) -> None:
+    hdfs_cluster.fs.pipe_file("/emptied", b"old")
+    top = tmp_path / "top"
+    with mounted(hdfs_cluster.env, "/", top, "cache=0"), open(top / "emptied", "r+b", 0) as file:
+        assert file.read() == b"old"
+        output_of(run_hdfsd("dfs", "-truncate", "0", "/emptied", env=hdfs_cluster.env))
+        file.seek(0, os.SEEK_END)
+        file.write(b"newer")
+    assert hdfs_cluster.fs.cat_file("/emptied") == b"newer"
