@@ -10,7 +10,7 @@ from functools import partial
 from hdfsd.base.errors import ConfigError, KerberosFailed
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.settings.http_authentication import HttpAuthentication
-from hdfsd.config.settings.security import Keytab
+from hdfsd.config.settings.security import Keytab, SecuritySettings
 from hdfsd.config.settings.web_logins import SingleSignOn, WebLogins
 from hdfsd.io.clock import RealClock
 from hdfsd.io.security.group_mapping import cached_groups
@@ -19,6 +19,7 @@ from hdfsd.io.site import impersonation_rules, look_up_hosts
 from hdfsd.io.small_files import read_small
 from hdfsd.ports.login import KerberosContext
 from hdfsd.rpc.impersonation import Impersonation
+from hdfsd.security.kerberos.names import NameRules
 from hdfsd.security.signed_cookie import CookieSigner, Secrets
 from hdfsd.security.spnego import SERVICE
 from hdfsd.web.server.access_rules import RULES, Access, Rules, listed_rule
@@ -86,7 +87,13 @@ def _logins(conf: Configuration, settings: WebLogins, short_name: ShortName | No
         return SignOnLogins(settings, short_name)
     from hdfsd.io.security.ldap_users import LdapPasswords
 
-    return PasswordLogins(settings, LdapPasswords(settings.connection, conf).accepts, short_name)
+    rules = None
+    if settings.domain and short_name is None:
+        # The default rules would merge the users of all domains.
+        names = SecuritySettings(name_rules="").with_name_rules(conf)
+        rules = NameRules(names.name_rules, keeps_realms=names.keeps_realms)
+    accepts = LdapPasswords(settings.connection, conf).accepts
+    return PasswordLogins(settings, accepts, short_name, rules)
 
 
 def _acceptor(settings: HttpAuthentication, login: RealLogin) -> Callable[[], KerberosContext]:

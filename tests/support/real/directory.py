@@ -21,6 +21,7 @@ MAPPING = "hadoop.security.group.mapping"
 CLASSES = "org.apache.hadoop.security."
 ODD = "o(d)d*,é"
 """A user whose name has characters that are special in filters and distinguished names."""
+ODD_GROUP = "R/D, (x)*"
 MANY = 520
 """The number of dave's groups, which is more than one page."""
 _SETTINGS = """\
@@ -47,6 +48,9 @@ database mdb
 dbnosync
 suffix "{base}"
 directory "{root}/data"
+limits dn.exact="uid=alice,ou=people,{base}" size.pr=200 size.prtotal=unlimited
+limits dn.exact="uid=bob,ou=people,{base}" size.prtotal=disabled
+limits dn.exact="uid=carol,ou=people,{base}" size.prtotal=1
 access to attrs=userPassword by * auth
 access to * by users read by * auth
 """
@@ -60,11 +64,29 @@ def _name_of(user: str) -> str:
     return "uid=" + user.replace(",", "\\,") + f",{PEOPLE}"
 
 
+def searching_as(user: str) -> dict[str, str]:
+    """Returns the settings that search with a user's account. The server gives alice only small
+    pages, bob no pages, and carol only one entry if she asks for pages."""
+    return {".ldap.bind.user": _name_of(user), ".ldap.bind.password": password_of(user)}
+
+
 def _entries() -> Iterator[tuple[str, Mapping[str, list[str]]]]:
     yield BASE, {"objectClass": ["domain"], "dc": ["example"]}
     for unit in ("people", "groups"):
         yield f"ou={unit},{BASE}", {"objectClass": ["organizationalUnit"], "ou": [unit]}
     yield READER, {"objectClass": ["user"], "cn": ["reader"], "userPassword": [READER_PASSWORD]}
+    yield (
+        f"cn=BOB@shop,{PEOPLE}",
+        {"objectClass": ["user"], "cn": ["BOB@shop"], "userPassword": [password_of("bob")]},
+    )
+    yield (
+        f"cn=R/D\\, (x)*,{GROUPS}",
+        {
+            "objectClass": ["groupOfUniqueNames"],
+            "cn": [ODD_GROUP],
+            "uniqueMember": [_name_of("bob")],
+        },
+    )
     listed = {"alice": [f"cn=Analysts,{GROUPS}", f"cn=Sales\\, Europe,{GROUPS}"], "bob": [PEOPLE]}
     for number, user in enumerate(("alice", "bob", "carol", "dave", ODD)):
         attributes = {

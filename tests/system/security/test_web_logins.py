@@ -103,6 +103,21 @@ def test_another_spelling_does_not_make_another_user(plain: MiniCluster, name: s
     assert "'bob'" not in curl(url, "-u", f"{name}:wrong")[1]
 
 
+def test_httpfs_applies_the_rule_of_a_domain_without_kerberos(
+    plain: MiniCluster, tmp_path: Path
+) -> None:
+    # slapd accepts only distinguished names, so the login and the domain together form one.
+    keys = {
+        f"{PREFIX}ldap.basedn": " ",
+        f"{PREFIX}ldap.binddomain": f"shop,{PEOPLE}",
+        "hadoop.security.auth_to_local": "RULE:[1:$1]s/cn=///L",
+    }
+    gateway = Gateway(plain.conf_dir, tmp_path, keys)
+    with gateway.process:
+        login = f"cn=BOB:{password_of('bob')}"
+        assert '/user/bob"' in curl(f"http://{HOST}:{gateway.port}{HOME}", "-u", login)[1]
+
+
 def test_daemons_still_exchange_images(plain: MiniCluster) -> None:
     assert curl(f"{active_url(plain)}/imagetransfer?getimage=1&txid=latest", "-I")[0] == 200
 

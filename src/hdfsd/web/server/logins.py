@@ -9,6 +9,7 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections.abc import Awaitable, Callable, Mapping
+from contextlib import suppress
 from dataclasses import dataclass, field, replace
 
 from hdfsd.base.errors import AccessControl, RemoteFault
@@ -16,6 +17,7 @@ from hdfsd.config.settings.web_logins import PasswordLogin, SingleSignOn
 from hdfsd.ports.http import HttpRequest, HttpResponse
 from hdfsd.security.directory.passwords import Account, account_in
 from hdfsd.security.directory.sign_on import SignOnTokens
+from hdfsd.security.kerberos.names import NameRules, NoMatchingRule
 from hdfsd.security.signed_cookie import CookieSigner, fits_in_cookie
 from hdfsd.security.spnego import NEGOTIATE
 from hdfsd.web.server.frame_headers import ALWAYS
@@ -29,9 +31,11 @@ COOKIE_KIND = "ldap"
 CHECK_TIMEOUT_S = 30.0
 _HEADERS = {**TEXT, **ALWAYS, "Cache-Control": "no-store"}
 _TOKEN_OPERATIONS = ("GETDELEGATIONTOKEN", "RENEWDELEGATIONTOKEN")
+_NO_REALM = "@"
+"""A default realm that no name has, so that the rule `DEFAULT` never applies."""
 
 ShortName = Callable[[str], str]
-"""The rules of hadoop.security.auth_to_local, which exist only in secure mode."""
+"""The rules of hadoop.security.auth_to_local, as secure mode applies them."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -49,12 +53,14 @@ class PasswordLogins:
         settings: PasswordLogin,
         accepts: Callable[[str, str], Awaitable[bool]],
         short_name: ShortName | None,
+        rules: NameRules | None = None,
     ) -> None:
         """`accepts` checks a name and password in the directory, and may raise OSError or
-        AccessControl."""
+        AccessControl. Without Kerberos, `rules` take the place of `short_name`."""
         self._settings = settings
         self._accepts = accepts
         self._short_name = short_name
+        self._rules = rules or NameRules("")
 
     async def log_in(
         self, request: HttpRequest, signer: CookieSigner, wall_ms: int
@@ -94,11 +100,33 @@ class PasswordLogins:
                 raise AccessControl(f"The directory has refused the password of {account.name!a}")
 
     def _user_of(self, name: str) -> str:
+        """Returns the user of an account. Raises RemoteFault."""
+        own_domain = self._settings.domain
+        if not own_domain:
+            return _mapped(name, self._short_name)
         user, _, domain = name.partition("@")
-        is_own = domain.lower() == (self._settings.domain or "@").lower()
-        if self._short_name is None and user and is_own:
-            return user
-        return _mapped(name, self._short_name)
+        is_own = bool(user) and domain.lower() == own_domain.lower()
+        # The directory accepts its domain in any letter case, which must not choose the rule.
+        if is_own and (mapped := self._by_rule(f"{user}@{own_domain}")):
+            return mapped
+        if self._short_name:
+            return self._short_name(name)
+        if mapped := self._by_rule(name):
+            return mapped
+        if self._by_rule(f"anybody@{own_domain}"):
+            # The site relies on its rules, and this could be another name of a known account.
+            raise NoMatchingRule(f"No rule of hadoop.security.auth_to_local applies to {name!a}")
+        return user if is_own else name
+
+    def _by_rule(self, name: str) -> str | None:
+        """Returns the user that a rule gives to a name, or None if no rule applies."""
+        user = name
+        with suppress(NoMatchingRule):
+            if self._short_name:
+                user = self._short_name(name)
+            else:
+                user = self._rules.short_name(name, _NO_REALM)
+        return None if user == name else user
 
     def _challenge(self, advice: str) -> HttpResponse:
         # Hadoop's client looks for Negotiate only in the last header.

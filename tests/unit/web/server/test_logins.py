@@ -6,13 +6,17 @@ import asyncio
 import base64
 from typing import Any
 
+import pytest
+
 from hdfsd.config.settings.ldap import LdapConnection
 from hdfsd.config.settings.web_logins import PasswordLogin
 from hdfsd.ports.http import HttpRequest
+from hdfsd.security.kerberos.names import NameRules
 from hdfsd.security.signed_cookie import CookieSigner
 from hdfsd.web.server.logins import PasswordLogins
 
 SIGNER = CookieSigner(b"secret", validity_ms=1000)
+TO_LOWER = "RULE:[1:$1@$0](.*@x.com)s/@.*///L DEFAULT"
 NOTHING: Any = None
 
 
@@ -22,20 +26,49 @@ async def accepts(name: str, password: str) -> bool:
     return "@" in name and password == "right"
 
 
-def log_in(login: str, cookie: str = "", rules: Any = None, op: str = "OPEN", **more: Any) -> Any:
+def log_in(
+    login: str,
+    cookie: str = "",
+    rules: Any = None,
+    op: str = "OPEN",
+    plain_rules: str = "DEFAULT",
+    **more: Any,
+) -> Any:
     connection = LdapConnection(servers=(), connect_ms=1, read_ms=1)
     settings = PasswordLogin(connection=connection, base=None, domain="x.com", **more)
     headers = {"cookie": cookie}
     if login:
         headers["authorization"] = f"Basic {base64.b64encode(login.encode()).decode()}"
     request = HttpRequest("GET", "/", {"op": op}, headers, NOTHING)
-    return asyncio.run(PasswordLogins(settings, accepts, rules).log_in(request, SIGNER, 0))
+    logins = PasswordLogins(settings, accepts, rules, NameRules(plain_rules))
+    return asyncio.run(logins.log_in(request, SIGNER, 0))
 
 
 def test_only_the_own_domain_is_removed_and_only_without_rules() -> None:
     users = [log_in(f"{name}:right").user for name in ("a", "a@X.COM", "a@y.com")]
     assert users == ["a", "a", "a@y.com"]
     assert log_in("hdfs:right", rules=lambda name: f"ad-{name[:4]}").user == "ad-hdfs"
+
+
+@pytest.mark.parametrize(
+    "mode",
+    [
+        {"plain_rules": TO_LOWER},
+        {"rules": lambda name: NameRules(TO_LOWER).short_name(name, "X.COM")},
+    ],
+    ids=["plain", "secure"],
+)
+def test_no_spelling_escapes_the_rule_of_the_domain(mode: dict[str, Any]) -> None:
+    for name in ("bob", "BOB", "BOB@x.com", "BOB@X.COM", "Bob@X.com"):
+        first = log_in(f"{name}:right", **mode)
+        assert first.user == log_in("", first.headers["Set-Cookie"], **mode).user == "bob"
+    assert log_in("bob@x:right", **mode).status == 403
+
+
+def test_a_rule_for_another_domain_leaves_the_own_one_alone() -> None:
+    rule = TO_LOWER.replace("x.com", "y.com")
+    users = [log_in(f"{name}:right", plain_rules=rule).user for name in ("A", "A@y.com")]
+    assert users == ["A", "a"]
 
 
 def test_a_cookie_outlasts_an_outage_but_counts_only_for_its_user() -> None:
