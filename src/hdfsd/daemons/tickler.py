@@ -22,6 +22,7 @@ from hdfsd.config.settings.floating_address import (
     floating_address,
     tickler_port,
 )
+from hdfsd.daemons.active_check import ActiveCheck
 from hdfsd.daemons.command_lines import SITE
 from hdfsd.daemons.readiness import Readiness
 from hdfsd.daemons.run_daemon import run_daemon
@@ -53,7 +54,8 @@ def main(arguments: Sequence[str]) -> int:
     hosts = {node.node_id: node.rpc.host for node in namenodes(conf, nameservice)}
     conf = conf.scoped(nameservice, node_id)
     own = hosts.pop(node_id)
-    tickler = Tickler(floating_address(conf), own, tuple(hosts.values()), tickler_port(conf))
+    check = ActiveCheck(lambda: configuration_of(arguments, anywhere=True)[0], nameservice, node_id)
+    tickler = Tickler(floating_address(conf), own, tuple(hosts.values()), tickler_port(conf), check)
     try:
         _raw_socket().close()
     except PermissionError:
@@ -69,8 +71,16 @@ def _raw_socket() -> socket.socket:
 
 
 class Tickler:
-    def __init__(self, ip: IPv4Address, host: str, peers: Sequence[str], port: int) -> None:
+    def __init__(
+        self,
+        ip: IPv4Address,
+        host: str,
+        peers: Sequence[str],
+        port: int,
+        check: ActiveCheck | None = None,
+    ) -> None:
         self._ip, self._host, self._peers, self._port = ip, host, peers, port
+        self._check = check
         self._tickles = Tickles()
         self._own: frozenset[Connection] = frozenset()
         self._is_holder = False
@@ -87,8 +97,9 @@ class Tickler:
             ) from error
         log.info("watching %s, together with %s", self._ip, ", ".join(self._peers))
         service_manager().probe = self._readiness
+        checks = [self._check.serve(self._port)] if self._check else []
         with closing(server):
-            await asyncio.gather(self._watch(), *map(self._follow, self._peers))
+            await asyncio.gather(self._watch(), *map(self._follow, self._peers), *checks)
 
     async def _readiness(self) -> Readiness:
         return Readiness(True, f"{self._ip} is {'' if self._is_holder else 'not '}on this machine")

@@ -32,7 +32,6 @@ def with_address(settings: Mapping[str, str]) -> dict[str, str]:
 def files_of(plan: SitePlan, conf: Configuration) -> dict[str, str]:
     """Returns the files by name. They are the same for all hosts. Raises ConfigError."""
     ip = floating_address(conf)
-    tickler_port(conf)
     if str(ip) in plan.placement.hosts:
         raise ConfigError(f"--address {ip} is also a host: choose an address that no machine has")
     return {
@@ -43,7 +42,8 @@ def files_of(plan: SitePlan, conf: Configuration) -> dict[str, str]:
 
 
 def _check(name: str, conf: Configuration) -> str:
-    """Returns the command that succeeds on the machine of the active NameNode."""
+    """Returns the command that succeeds on the machine of the active NameNode. It asks the NameNode
+    itself, and then the tickler, which has the site's current settings and client certificate."""
     urls = set()
     for node in namenodes(conf, name):
         own = conf.scoped(name, node.node_id)
@@ -57,7 +57,9 @@ def _check(name: str, conf: Configuration) -> str:
         urls.add((insecure + url_of(type(web)("127.0.0.1", web.port)), node.rpc.port))
     if len(urls) > 1:
         raise ConfigError("with --address, all NameNodes must have the same ports")
-    return f"/usr/bin/curl --silent --fail --noproxy 127.0.0.1 {urls.pop()[0]}{ROUTE}"
+    curl = "/usr/bin/curl --silent --fail --noproxy 127.0.0.1"
+    tickler = f"http://127.0.0.1:{tickler_port(conf)}"
+    return f"/bin/sh -c '{curl} {urls.pop()[0]}{ROUTE} || {curl} {tickler}{ROUTE}'"
 
 
 def _conf(name: str, ip: IPv4Address, check: str) -> str:
@@ -95,7 +97,11 @@ vrrp_instance {name} {{
 
 
 def _unit(conf_dir: str, ip: IPv4Address) -> str:
-    find = f'ip -o route show to match {ip} scope link | sed -n "1s/.* dev /interface /p"'
+    # `ip` prints no prefix length for a default route or a host route, so sed adds them.
+    find = (
+        f'ip -o route show to match {ip} scope link | sed -e "s,^default,0/0," -e "s, ,/32 ,"'
+        ' | sort -s -t/ -k2,2nr | sed -n "1s/.* dev /interface /p"'
+    )
     return f"""\
 # Debian's keepalived for the address of hdfsd's active NameNode.
 [Unit]
@@ -107,7 +113,7 @@ StartLimitIntervalSec=0
 [Service]
 Type=notify
 RuntimeDirectory={RUN_DIR.removeprefix("/run/")}
-# This fails if no interface of the machine is in the subnet of the address.
+# This takes the narrowest route, and fails if no interface is in the subnet of the address.
 ExecStartPre=/bin/sh -c '{find} | cut -d" " -f1,2 | grep . > {RUN_DIR}/interface'
 ExecStart=/usr/sbin/keepalived --dont-fork --vrrp --use-file {conf_dir}/{CONF} \\
     --pid {RUN_DIR}/pid --vrrp_pid {RUN_DIR}/vrrp-pid

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+import signal
 import socket
 import subprocess
 from collections.abc import Callable, Iterator, Sequence
@@ -13,9 +14,19 @@ import pytest
 
 from hdfsd.deploy import keepalived
 from hdfsd.failover.address import tickles
+from hdfsd.minicluster.site_files import site_xml
 from tests.interop.outages.causes import lose_power
-from tests.interop.outages.init_site import CLIENT, ETCD, NAMENODES, PATIENCE_S, USER, InitSite
-from tests.support.real.commands import output_of
+from tests.interop.outages.init_site import (
+    CLIENT,
+    ETCD,
+    NAMENODES,
+    PATIENCE_S,
+    SERVERS,
+    USER,
+    InitSite,
+)
+from tests.support.certificates import authority, issue
+from tests.support.real.commands import output_of, run_hdfsd
 from tests.system.switched_machines import SUBNET
 
 pytestmark = pytest.mark.interop
@@ -75,17 +86,87 @@ class SiteWithAddress(InitSite):
 
 
 @pytest.fixture(scope="module")
-def site(
-    network_namespaces: None,
-    etcd_programs: None,
-    need_program: Callable[[str, str], str],
-    tmp_path_factory: pytest.TempPathFactory,
-) -> Iterator[SiteWithAddress]:
+def programs(
+    network_namespaces: None, etcd_programs: None, need_program: Callable[[str, str], str]
+) -> None:
     for program, package in (("keepalived",) * 2, ("curl",) * 2, ("nft", "nftables")):
         need_program(program, package)
+
+
+@pytest.fixture(scope="module")
+def site(programs: None, tmp_path_factory: pytest.TempPathFactory) -> Iterator[SiteWithAddress]:
     root = tmp_path_factory.mktemp("address")
     with SiteWithAddress(root, lock=ETCD, options=("--address", ADDRESS)) as started:
         yield started
+
+
+@pytest.mark.usefixtures("network_namespaces")
+@pytest.mark.parametrize(
+    ("route", "chosen"),
+    [
+        ("10.0.0.0/8", "lan"),
+        ("default", "lan"),
+        ("10.9.0.0/24 metric 9", "lan"),
+        ("10.9.0.32/27", "vpn"),
+        ("10.9.0.50", "vpn"),
+    ],
+)
+def test_the_narrowest_route_chooses_the_interface(tmp_path: Path, route: str, chosen: str) -> None:
+    conf = tmp_path / "conf"
+    output_of(run_hdfsd("init", "a", "b", "c", "--address", "10.9.0.50", "--out", str(conf)))
+    unit = (conf / "systemd" / keepalived.UNIT).read_text()
+    commands = [
+        "ip link add lan up type veth peer name vpn",
+        "ip link set vpn up",
+        "ip address add 10.9.0.1/24 dev lan",
+        f"ip route add {route} dev vpn",
+        *re.findall(r"ExecStartPre=(.*)", unit.replace(keepalived.RUN_DIR, str(tmp_path))),
+    ]
+    subprocess.run(["unshare", "--net", "sh", "-ec", "\n".join(commands)], check=True)
+    assert (tmp_path / "interface").read_text() == f"interface {chosen}\n"
+
+
+@pytest.mark.soak
+@pytest.mark.timeout(900)
+@pytest.mark.usefixtures("programs")
+def test_the_address_outlasts_a_change_to_https_with_client_certificates(tmp_path: Path) -> None:
+    with SiteWithAddress(tmp_path, lock=ETCD, options=("--address", ADDRESS)) as site:
+        site.until_address_on(site.until_whole())
+        for machine in NAMENODES:
+            site.stop(signal.SIGKILL, machine, "namenode")
+        site.processes.wait_for("no holder", lambda: not any(map(site.has_address, NAMENODES)))
+        demand_client_certificates(site.conf)
+        for machine in SERVERS:
+            site.stop(signal.SIGKILL, machine, "journalnode")
+            site.start(machine, "journalnode")
+        site.start("m1", "namenode")
+        site.until_address_on("m1")
+        site.start("m2", "namenode")
+        failover = ("haadmin", "-failover", "nn1", "nn2")
+        site.processes.wait_for(
+            "a failover", lambda: site.run(*failover).returncode == 0, PATIENCE_S
+        )
+        site.until_address_on("m2")
+
+
+def demand_client_certificates(conf: Path) -> None:
+    signer = authority("site")
+    (conf / "truststore").write_bytes(signer.certificate_pem())
+    (conf / "keystore").write_bytes(issue("node", signer).pkcs12("sesame"))
+    for side in ("server", "client"):
+        stores = {
+            f"ssl.{side}.{name}.location": str(conf / name) for name in ("keystore", "truststore")
+        }
+        stores |= {f"ssl.{side}.keystore.{name}": "sesame" for name in ("password", "keypassword")}
+        (conf / f"ssl-{side}.xml").write_text(site_xml(stores))
+    keys = {
+        "dfs.http.policy": "HTTPS_ONLY",
+        "dfs.client.https.need-auth": "true",
+        "hadoop.ssl.hostname.verifier": "ALLOW_ALL",
+    }
+    added = site_xml(keys).partition("<configuration>")[2]
+    file = conf / "hdfs-site.xml"
+    file.write_text(file.read_text().replace("</configuration>", added))
 
 
 def test_only_the_other_namenode_learns_who_is_connected(site: SiteWithAddress) -> None:
@@ -93,6 +174,18 @@ def test_only_the_other_namenode_learns_who_is_connected(site: SiteWithAddress) 
     tickler = site.machines.hosts["m1"], 8017
     with site.machines.call_on(CLIENT, lambda: socket.create_connection(tickler, 60)) as stranger:
         assert stranger.recv(1) == b""
+
+
+def test_a_tickler_tells_whether_its_namenode_is_active(site: SiteWithAddress) -> None:
+    active = site.until_whole()
+    words = ["curl", "-s", "--noproxy", "*", "http://127.0.0.1:8017/isActive"]
+    for machine in NAMENODES:
+        site.process(machine, "tickler").wait_for_output("following the tickler")
+        curl = site.machines.spawn("curl", machine, words)
+        assert curl.wait(PATIENCE_S) == 0
+        assert curl.output().strip() == (
+            "I am Active!" if machine == active else "I am not Active!"
+        )
 
 
 @pytest.mark.timeout(900)

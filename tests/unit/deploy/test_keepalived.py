@@ -36,6 +36,12 @@ def test_the_check_uses_the_port_and_the_scheme_of_the_site() -> None:
     assert " --insecure https://127.0.0.1:99/isActive" in text
 
 
+def test_the_check_falls_back_on_the_tickler() -> None:
+    assert (
+        " http://127.0.0.1:77/isActive" in conf_text({"hdfsd.ha.tickler.port": "77"}).split("||")[1]
+    )
+
+
 def test_the_router_id_is_never_zero() -> None:
     assert "virtual_router_id 255\n" in conf_text({})
 
