@@ -12,6 +12,7 @@ from typing import Any
 
 import pytest
 
+from hdfsd.base.errors import ConfigError
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.settings.http_authentication import HttpAuthentication
 from hdfsd.config.web_addresses import WebServer
@@ -22,6 +23,7 @@ from hdfsd.minicluster.site_files import site_xml
 from hdfsd.ports.http import HttpRequest, HttpResponse
 from hdfsd.web.server.access_rules import RULES
 from tests.interop.hadoop import Hadoop, write_conf
+from tests.interop.security.ldap_forms import ONLY_HERE, REFUSED, working_forms
 from tests.support.real.commands import output_of, run_hdfsd
 from tests.support.real.directory import ASKED, CLASSES, MAPPINGS, Directory, password_of
 from tests.support.real.ports import HOST, free_ports
@@ -40,18 +42,37 @@ def site_file(path: Path, keys: Mapping[str, str]) -> str:
     return str(path)
 
 
+async def our_groups(keys: Mapping[str, str]) -> list[set[str]] | None:
+    """Returns the groups of each asked user, or None if the settings are refused."""
+    try:
+        groups = uncached_groups(Configuration.parse([], keys))
+    except ConfigError:
+        return None
+    return [set(await groups.of(user)) for user in ASKED]
+
+
 def test_both_find_the_same_groups(ldap: Directory, hadoop: Hadoop, tmp_path: Path) -> None:
-    settings = {name: ldap.group_keys(changes) for name, (changes, _) in MAPPINGS.items()}
-    files = [site_file(tmp_path / f"{name}.xml", keys) for name, keys in settings.items()]
+    forms = [changes for changes, _ in MAPPINGS.values()]
+    forms += [*working_forms(ldap.url, f"ldap://{HOST}:{free_ports(1)[0]}"), *ONLY_HERE, *REFUSED]
+    files = [site_file(tmp_path / f"{n}.xml", ldap.group_keys(one)) for n, one in enumerate(forms)]
     # The providers of a composite mapping inherit only what core-site.xml sets.
     conf = write_conf(tmp_path / "conf", {}, {})
     site_file(conf / "core-site.xml", ldap.group_keys())
     done = hadoop.run(conf, PROGRAM, "groups", *files, stdin="\n".join(ASKED).encode())
     lines = iter(output_of(done).split("\n"))
-    for name, keys in settings.items():
-        for user in ASKED:
-            ours = asyncio.run(uncached_groups(Configuration.parse([], keys)).of(user))
-            assert set(ours) == set(filter(None, next(lines).split("\t"))), (name, user)
+    surprises = []
+    for form in forms:
+        theirs = [set(filter(None, next(lines).split("\t"))) for _ in ASKED]
+        ours = asyncio.run(our_groups(ldap.group_keys(form)))
+        if form in REFUSED:
+            is_expected = ours is None and not any(theirs)
+        elif form in ONLY_HERE:
+            is_expected = any(ours or ()) and not any(theirs)
+        else:
+            is_expected = ours == theirs and any(theirs)
+        if not is_expected:
+            surprises.append(f"{form}: hdfsd finds {ours}, and Hadoop finds {theirs}")
+    assert not surprises, "\n".join(surprises)
 
 
 def hadoops_answer(port: int, headers: Mapping[str, str]) -> Answer:

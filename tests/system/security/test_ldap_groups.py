@@ -25,6 +25,7 @@ from tests.support.real.directory import (
     ROOTS_GROUPS,
     Directory,
     running_directory,
+    searching_as,
 )
 from tests.support.real.mini_cluster import SMALL, StartCluster
 from tests.support.real.ports import HOST, free_ports
@@ -55,6 +56,14 @@ def test_each_mapping_finds_its_groups(ldap: Directory, name: str) -> None:
 
 def test_groups_beyond_the_size_limit_come_in_pages(ldap: Directory) -> None:
     assert len(groups_of(ldap.group_keys(), "dave")) == MANY
+
+
+@pytest.mark.parametrize(("account", "count"), [("alice", MANY), ("bob", 500), ("carol", 500)])
+def test_a_server_that_limits_pages_gives_as_many_groups_as_it_can(
+    ldap: Directory, caplog: pytest.LogCaptureFixture, account: str, count: int
+) -> None:
+    assert len(groups_of(ldap.group_keys(searching_as(account)), "dave")) == count
+    assert ("only a part" in caplog.text) == (count < MANY)
 
 
 def test_bases_are_relative_to_the_name_in_the_url(ldap: Directory) -> None:

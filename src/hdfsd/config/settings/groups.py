@@ -11,6 +11,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from enum import Enum, auto
 
+from hdfsd.base.java.ldap_syntax import standard_base, standard_filter
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.fields import DAY_MS, is_accepted, keyed_values, setting
 from hdfsd.config.settings.ldap import (
@@ -87,36 +88,46 @@ class GroupSearch:
     conversion: str = "none"
     """The change of the groups' letter case: `none`, `to_lower` or `to_upper`."""
 
+    @property
+    def is_posix(self) -> bool:
+        return "posixGroup" in self.group_filter and "posixAccount" in self.user_filter
+
     @classmethod
     def from_configuration(cls, conf: Configuration, *, converts: bool) -> GroupSearch:
         """Reads the settings. Raises ConfigError."""
         base = conf.get("hadoop.security.group.mapping.ldap.base") or ""
         pattern = conf.get("hadoop.security.group.mapping.ldap.group.search.filter.pattern") or ""
         arguments = tuple(filter(None, map(str.strip, pattern.split(","))))
-        _check_filter(conf, f"{LDAP}search.filter.user", 1)
-        _check_filter(conf, f"{LDAP}search.filter.group", len(arguments))
         rule_key = "hadoop.security.group.mapping.ldap.conversion.rule"
         conversion = conf.value(rule_key).lower() if converts else "none"
         if conversion not in ("none", "to_lower", "to_upper"):
             raise conf.bad_value(rule_key, "none, to_lower or to_upper")
-        return cls(
+        user_base = conf.get("hadoop.security.group.mapping.ldap.userbase") or base
+        group_base = conf.get("hadoop.security.group.mapping.ldap.groupbase") or base
+        search = cls(
             **keyed_values(cls, conf),
-            user_base=conf.get("hadoop.security.group.mapping.ldap.userbase") or base,
-            group_base=conf.get("hadoop.security.group.mapping.ldap.groupbase") or base,
+            user_base=standard_base(user_base),
+            group_base=standard_base(group_base),
             filter_arguments=arguments,
             conversion=conversion,
         )
+        implied = 2 if search.is_posix else 1
+        _check_filter(conf, f"{LDAP}search.filter.user", 1)
+        _check_filter(conf, f"{LDAP}search.filter.group", len(arguments) or implied)
+        return search
 
 
 def _check_filter(conf: Configuration, key: str, arguments: int) -> None:
-    text = conf.value(key)
-    if text.count("(") != text.count(")") or "=" not in text:
-        raise conf.bad_value(key, "an LDAP filter in which each parenthesis is closed")
+    written = conf.value(key)
+    try:
+        text = standard_filter(written)
+    except ValueError as error:
+        raise conf.bad_value(key, f"an LDAP filter in which {error}") from None
     if any(int(number) >= arguments for number in re.findall(r"\{([0-9]+)\}", text)):
         raise conf.bad_value(
             key,
-            "a filter whose every {N} has a value: the user's filter has only {0}, and the"
-            f" groups' filter has those of {LDAP}group.search.filter.pattern",
+            f"a filter whose every {{N}} has a value: the last one is {{{arguments - 1}}}, and"
+            f" {LDAP}group.search.filter.pattern can give more to the groups' filter",
         )
 
 
@@ -155,12 +166,17 @@ class LdapGroupSettings:
             truststore=truststore or java_truststore(conf),
             keystore=Store.of_key(conf, _KEYSTORE[0], _password(conf, prefix, *_KEYSTORE[1:])),
         )
-        return cls(
+        settings = cls(
             **keyed_values(cls, conf),
             connection=connection,
             bind_users=tuple(_bind_users(conf, prefix)),
             search=GroupSearch.from_configuration(conf, converts=converts),
         )
+        if not re.search(r"[^,\s]\s+\w+://", conf.get(f"{LDAP}url") or ""):
+            return settings
+        # Java tries all URLs that are separated by blanks within one of Hadoop's attempts.
+        attempts = settings.attempts + len(connection.servers) - 1
+        return replace(settings, attempts=attempts, attempts_per_server=1)
 
 
 def _limit_ms(conf: Configuration, key: str) -> int:

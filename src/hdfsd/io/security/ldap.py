@@ -25,6 +25,10 @@ unknown, malformed or locked (RFC 4511, appendix A)."""
 PAGED_RESULTS = "1.2.840.113556.1.4.319"
 PAGE_ENTRIES = 500
 """The size of a page. Active Directory returns at most 1,000 entries for one request."""
+PAGE_SIZES = (PAGE_ENTRIES, None, 100, 10)
+"""The sizes that are tried until a search is complete. None asks without pages, as Hadoop does."""
+PAGING_REFUSALS = frozenset({2, 11, 12, 50, 53})
+"""The results with which a directory may refuse pages, or their size."""
 
 
 class LdapFailed(OSError):
@@ -46,6 +50,24 @@ class Session:
     def search(self, base: str, wanted: str, attributes: Sequence[str]) -> list[Entry]:
         """Returns the matching entries below `base`. Referrals are not followed."""
         base = ",".join(filter(None, (base, self._server.root)))
+        parts = []
+        for page_size in PAGE_SIZES:
+            entries, result = self._pages(base, wanted, attributes, page_size)
+            if result["result"] == SUCCESS:
+                return entries
+            if result["result"] == SIZE_LIMIT_EXCEEDED:
+                parts.append(entries)
+            elif page_size is None or result["result"] not in PAGING_REFUSALS:
+                raise LdapFailed(f"the search in {base!r} failed: {_described(result)}")
+            if len(parts) == 2:
+                break  # The limit holds with and without pages.
+        log.warning("%s has returned only a part of the entries in %r", self._server, base)
+        return max(parts, key=len)
+
+    def _pages(
+        self, base: str, wanted: str, attributes: Sequence[str], page_size: int | None
+    ) -> tuple[list[Entry], Any]:
+        """Returns the entries of all pages, and the result of the last page."""
         connection, cookie = self._connection, None
         entries: list[Entry] = []
         while True:
@@ -54,20 +76,16 @@ class Session:
                 wanted,
                 attributes=list(attributes),
                 time_limit=self._search_s,
-                paged_size=PAGE_ENTRIES,
+                paged_size=page_size,
                 paged_cookie=cookie,
             )
             result = connection.result
-            if result["result"] == SIZE_LIMIT_EXCEEDED:
-                log.warning("%s has returned only a part of the entries in %r", self._server, base)
-            elif result["result"] != SUCCESS:
-                raise LdapFailed(f"the search in {base!r} failed: {_described(result)}")
             entries += (_entry(one) for one in connection.response if "raw_attributes" in one)
             cookie = (
                 result.get("controls", {}).get(PAGED_RESULTS, {}).get("value", {}).get("cookie")
             )
-            if not cookie:
-                return entries
+            if not cookie or result["result"] != SUCCESS:
+                return entries, result
 
     def stored_name(self, name: str) -> str | None:
         """Returns a distinguished name as the directory spells it, or None if this session may not

@@ -56,7 +56,7 @@ def _searched_groups(user: Entry, settings: GroupSearch, search: Search) -> list
     names: list[str] = []
     seen: set[str] = set()
     wanted = _filter_of_own_groups(user, settings)
-    for _ in range(1 if _is_posix(settings) else 1 + max(settings.levels, 0)):
+    for _ in range(1 if settings.is_posix else 1 + max(settings.levels, 0)):
         if wanted is None:
             break
         found = search(settings.group_base, wanted, [settings.group_name])
@@ -75,19 +75,19 @@ def _filter_of_own_groups(user: Entry, settings: GroupSearch) -> str | None:
             for name in settings.filter_arguments
         ]
         return filled(settings.group_filter, [one[0] for one in values]) if all(values) else None
-    if not _is_posix(settings):
-        return _filter_of_any(settings, [(settings.member, user.name)])
+    if not settings.is_posix:
+        return _filter_of_any(settings, [(settings.member, user.name)], [user.name])
     gids, uids = user.values(settings.posix_gid), user.values(settings.posix_uid)
     if not gids or not uids:
         return None
-    return _filter_of_any(settings, [(settings.posix_gid, gids[0]), (settings.member, uids[0])])
+    pairs = [(settings.posix_gid, gids[0]), (settings.member, uids[0])]
+    return _filter_of_any(settings, pairs, [gids[0], uids[0]])
 
 
-def _filter_of_any(settings: GroupSearch, pairs: Sequence[tuple[str, str]]) -> str | None:
-    """Returns the filter for groups that have one of these values; None if there are no values."""
+def _filter_of_any(
+    settings: GroupSearch, pairs: Sequence[tuple[str, str]], arguments: Sequence[str] = ()
+) -> str | None:
+    """Returns the filter for groups that have one of these values; None if there are no values.
+    `arguments` replace the placeholders, which Hadoop leaves unfilled for groups of groups."""
     terms = "".join(f"({attribute}={escaped(value)})" for attribute, value in pairs)
-    return f"(&{filled(settings.group_filter, ())}(|{terms}))" if terms else None
-
-
-def _is_posix(settings: GroupSearch) -> bool:
-    return "posixGroup" in settings.group_filter and "posixAccount" in settings.user_filter
+    return f"(&{filled(settings.group_filter, arguments)}(|{terms}))" if terms else None

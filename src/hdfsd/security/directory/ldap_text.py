@@ -5,6 +5,8 @@ from __future__ import annotations
 import re
 from collections.abc import Sequence
 
+from hdfsd.base.java.ldap_syntax import standard_filter
+
 _FIRST_PART = re.compile(r"\s*([^=,+\s]+)\s*=\s*((?:[^\\,+]|\\.)*?)\s*(?:[,+]|$)", re.DOTALL)
 _ESCAPE = re.compile(rb"\\([0-9a-fA-F]{2}|.)", re.DOTALL)
 
@@ -16,15 +18,14 @@ def escaped(value: str) -> str:
 
 
 def filled(template: str, values: Sequence[str]) -> str:
-    """Returns the filter in which the escaped values replace `{0}`, `{1}`, …. As in Java, the
-    template may lack its outer parentheses."""
+    """Returns the filter in which the escaped values replace `{0}`, `{1}`, …. The template has
+    Java's syntax. Raises ValueError."""
 
     def value_of(found: re.Match[str]) -> str:
         index = int(found[1])
         return escaped(values[index]) if index < len(values) else found[0]
 
-    text = re.sub(r"\{([0-9]+)\}", value_of, template)
-    return text if text.startswith("(") else f"({text})"
+    return re.sub(r"\{([0-9]+)\}", value_of, standard_filter(template))
 
 
 def first_part(name: str) -> tuple[str, str]:

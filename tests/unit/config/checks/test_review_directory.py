@@ -38,7 +38,7 @@ def test_good_settings_cause_no_message() -> None:
         ({MAPPING: GROUPS[MAPPING]}, "ldap.url is not set"),
         (GROUPS | {f"{MAPPING}.ldap.url": "a:389"}, "write URLs such as"),
         (GROUPS | {f"{MAPPING}.ldap.search.filter.user": "(&(a={0})"}, "each parenthesis"),
-        (GROUPS | {f"{MAPPING}.ldap.search.filter.group": "(a={0})"}, "every {N} has a value"),
+        (GROUPS | {f"{MAPPING}.ldap.search.filter.group": "(a={1})"}, "every {N} has a value"),
         (GROUPS | {f"{MAPPING}.ldap.bind.users": "a"}, "bind.users.a.bind.user is not set"),
         (COMPOSITE, "provider.x is not set"),
         (COMPOSITE | {f"{MAPPING}.provider.x": COMPOSITE[MAPPING]}, "not composite itself"),
