@@ -32,7 +32,7 @@ ANSWERS = {200: "I am Active!", 405: "I am not Active!"}
 
 class ActiveCheck:
     def __init__(
-        self, read_conf: Callable[[], Configuration], nameservice: str | None, node_id: str | None
+        self, read_conf: Callable[[], Configuration], nameservice: str, node_id: str
     ) -> None:
         """`read_conf` is called again after each failure, because the NameNode may have restarted
         with other settings."""
