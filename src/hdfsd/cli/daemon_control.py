@@ -117,7 +117,8 @@ def _start(options: ShellOptions, environment: dict[str, str], pid_file: Path, o
                 f"{command} is running as process {running.pid}.  Stop it first and ensure"
                 f" {pid_file} file is empty before retry."
             )
-        pid, started = _spawn([*options.for_command, *options.rest], environment, output)
+        daemon, started = _spawn([*options.for_command, *options.rest], environment, output)
+        pid = daemon.pid
         file.truncate()
         print(pid, file=file, flush=True)
         try:
@@ -129,7 +130,7 @@ def _start(options: ShellOptions, environment: dict[str, str], pid_file: Path, o
     process = ProcessId.of(pid)
     if process is not None and not process.wait_gone(SURVIVES_S):
         return 0
-    if os.waitpid(pid, 0)[1] == 0:
+    if daemon.wait() == 0:
         return 0
     said = output.read_text("utf-8", "replace").strip().rpartition("\n")[2]
     raise ConfigError(f"the daemon has ended; see {output}: {said}")
@@ -142,28 +143,28 @@ def _root_logger(option: str | None, environment: Mapping[str, str]) -> str:
     return f"{option or level or general.partition(',')[0]},{appenders or ROLLING_APPENDER}"
 
 
-def _spawn(words: list[str], environment: Mapping[str, str], output: Path) -> tuple[int, int]:
-    """Starts the daemon in its own session. Returns its pid and a pipe that the daemon closes when
-    it has accepted its settings."""
+def _spawn(
+    words: list[str], environment: Mapping[str, str], output: Path
+) -> tuple[subprocess.Popen[bytes], int]:
+    """Starts the daemon in its own session. Returns its process and a pipe that the daemon closes
+    when it has accepted its settings."""
     for number in reversed(range(OUTPUTS_KEPT)):
         with suppress(FileNotFoundError):
             os.replace(f"{output}.{number}" if number else output, f"{output}.{number + 1}")
     started, inherited = os.pipe()
     os.set_inheritable(inherited, True)
     with output.open("ab") as file:
-        pid = os.posix_spawn(
-            sys.executable,
+        daemon = subprocess.Popen(
             [sys.executable, "-P", "-m", "hdfsd.cli.main", *words],
-            {**environment, STARTED_DESCRIPTOR: str(inherited)},
-            file_actions=[
-                (os.POSIX_SPAWN_DUP2, file.fileno(), 1),
-                (os.POSIX_SPAWN_DUP2, file.fileno(), 2),
-                (os.POSIX_SPAWN_OPEN, 0, os.devnull, os.O_RDONLY, 0),
-            ],
-            setsid=True,
+            env={**environment, STARTED_DESCRIPTOR: str(inherited)},
+            stdin=subprocess.DEVNULL,
+            stdout=file,
+            stderr=file,
+            close_fds=False,
+            start_new_session=True,
         )
     os.close(inherited)
-    return pid, started
+    return daemon, started
 
 
 def _stop(command: str, pid_file: Path, timeout_s: int) -> int:

@@ -1,2 +1,2 @@
-"""Data. What all storage directories share: VERSION files and the states of an upgrade. Read
-`version_file` first."""
+"""Data. What all storage directories share: VERSION files and the states of an upgrade. It also
+has files in memory. Read `version_file` first."""

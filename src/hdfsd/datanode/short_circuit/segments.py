@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import fcntl
 import mmap
 import os
 import secrets
@@ -19,13 +18,12 @@ from hdfsd.base.ids import BlockId
 from hdfsd.datanode.short_circuit.slots import SEGMENT_BYTES, ReplicaKey, SegmentId, SlotId, Slots
 from hdfsd.datanode.volumes.store import Store
 from hdfsd.rpc.connection_budget import CONNECTIONS
+from hdfsd.storage.memory_files import create_memory_file, seal_size
 
 SEGMENT_DESCRIPTORS = 2
 """The descriptors of one segment: its memory and its connection."""
 BUDGET_SHARE = 4
 """Segments are never closed for being idle, so they may use only this fraction of the budget."""
-_SEALS = fcntl.F_SEAL_SHRINK | fcntl.F_SEAL_GROW | fcntl.F_SEAL_SEAL
-"""The seals of a segment. If a client could shorten it, the DataNode would die of SIGBUS."""
 
 
 class Segments:
@@ -53,10 +51,10 @@ class Segments:
         """Yields the id and a descriptor of a new segment, which lasts until the peer closes the
         connection or writes to it. Raises IOFault if there are too many, and OSError."""
         segment_id = SegmentId(*struct.unpack("qq", secrets.token_bytes(16)))
-        descriptor = os.memfd_create("hdfsd-short-circuit", os.MFD_CLOEXEC | os.MFD_ALLOW_SEALING)
+        descriptor = create_memory_file("hdfsd-short-circuit")
         try:
-            os.ftruncate(descriptor, SEGMENT_BYTES)
-            fcntl.fcntl(descriptor, fcntl.F_ADD_SEALS, _SEALS)
+            # If a client could shorten the segment, the DataNode would die of SIGBUS.
+            seal_size(descriptor, SEGMENT_BYTES)
             self._add(segment_id, descriptor, connection)
             yield segment_id, descriptor
         finally:

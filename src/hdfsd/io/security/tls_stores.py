@@ -24,6 +24,7 @@ from hdfsd.config.site_encoding import plain_text
 from hdfsd.security.keystores import der, jks, pkcs12
 from hdfsd.security.keystores.cipher_suites import allowed
 from hdfsd.security.keystores.jceks import BadStore
+from hdfsd.storage.memory_files import create_memory_file
 
 log = logging.getLogger(__name__)
 
@@ -148,7 +149,7 @@ def _load_own(context: ssl.SSLContext, store: KeyFile) -> bytes:
         own = chain[0]
         content, password = _pem_of(key, chain)
     # OpenSSL reads keys and certificate chains only from files, so this file is in memory.
-    descriptor = os.memfd_create("keystore", os.MFD_CLOEXEC)
+    descriptor = create_memory_file("keystore")
     try:
         with open(descriptor, "wb", closefd=False) as file:
             file.write(content)
