@@ -195,7 +195,7 @@ def _run_in_foreground(options: argparse.Namespace, requested: Mapping[str, obje
     finally:
         _print_new_lines(logs)
     if launcher.exit_code:
-        raise HdfsdError(f"the launcher ended unexpectedly: see {launcher.log_path}")
+        raise HdfsdError(f"the launcher ended unexpectedly: {launcher.cause_of_end()}")
     return 0
 
 

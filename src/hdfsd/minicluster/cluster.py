@@ -117,7 +117,7 @@ def _await_readiness(plan: ClusterPlan, launcher: GuardedLauncher) -> str | None
     datanodes = None if policy is None else plan.options.datanodes
     missing = asyncio.run(wait_for_first_write(plan, READY_S, launcher.is_running, datanodes))
     if not launcher.is_running():
-        raise HdfsdError(f"the cluster stopped before it took writes: see {launcher.log_path}")
+        raise HdfsdError(f"the cluster stopped before it took writes: {launcher.cause_of_end()}")
     if is_new and missing is None:
         asyncio.run(create_homes(plan, USERS))
     if policy is not None and missing is None:

@@ -21,11 +21,14 @@ from dataclasses import replace
 from hdfsd.base.errors import HdfsdError
 from hdfsd.minicluster.descendants import adopt_orphans, ended_children, kill_descendants
 from hdfsd.minicluster.forking import die_with_parent, enter_session, name_process, run_child
-from hdfsd.minicluster.launcher import DETACH, MODULES, SIGNALS, Launcher
+from hdfsd.minicluster.launcher import DETACH, MODULES, SIGNALS, Launcher, last_log_line
 from hdfsd.minicluster.preload import preload
 from hdfsd.minicluster.processes import ProcessId
 from hdfsd.minicluster.record import ClusterRecord
 from hdfsd.minicluster.reservations import PortReservations
+
+_KILLED = 128
+"""If a signal kills the launcher, the guard exits with this code plus the signal's number."""
 
 
 class GuardedLauncher:
@@ -75,7 +78,7 @@ class GuardedLauncher:
                 signal.pthread_sigmask(signal.SIG_SETMASK, before)
             line = pipe.readline()
         if not line:
-            raise HdfsdError(f"the launcher ended unexpectedly: see {self.log_path}")
+            raise HdfsdError(f"the launcher ended unexpectedly: {self.cause_of_end()}")
         report = json.loads(line)
         if report["event"] != "up":
             raise HdfsdError(f"the cluster did not start: {report['text']}")
@@ -83,6 +86,15 @@ class GuardedLauncher:
     def is_running(self) -> bool:
         self._reap(os.WNOHANG)
         return self.exit_code is None
+
+    def cause_of_end(self) -> str:
+        """Waits for the guard of a launcher that has ended. Returns the launcher's error or signal,
+        with the path of its log."""
+        self._reap(0)
+        code = self.exit_code or 0
+        if code > _KILLED:
+            return f"it was killed by signal {code - _KILLED} ({self.log_path})"
+        return last_log_line(self.log_path) if code > 0 else f"see {self.log_path}"
 
     def detach(self) -> None:
         """Lets the cluster outlive this process. `close` has no effect afterwards."""
@@ -132,4 +144,5 @@ def _guard(
     kill_descendants()
     if code < 0:
         record.delete_if_abandoned()
+        return _KILLED - code
     return int(code != 0)

@@ -376,12 +376,7 @@ class Launcher:
     # Reporting.
 
     def _last_log_line(self, log_name: str) -> str:
-        path = Path(self._plan.directory, "logs", f"{log_name}.log")
-        try:
-            lines = path.read_text("utf-8", "replace").strip().splitlines()
-        except OSError:
-            lines = []
-        return f"{lines[-1] if lines else 'its log is empty'} ({path})"
+        return last_log_line(f"{self._plan.directory}/logs/{log_name}.log")
 
     def _save_running(self) -> None:
         running = {
@@ -415,6 +410,15 @@ class Launcher:
         if self._notify_fd is not None:
             os.close(self._notify_fd)
             self._notify_fd = None
+
+
+def last_log_line(path: str) -> str:
+    """Returns the last line of a log together with its path, for an error message."""
+    try:
+        lines = Path(path).read_text("utf-8", "replace").strip().splitlines()
+    except OSError:
+        lines = []
+    return f"{lines[-1] if lines else 'its log is empty'} ({path})"
 
 
 def _has_image(namenode: ClusterDaemon) -> bool:

@@ -15,7 +15,7 @@ from signal import SIGINT, SIGKILL, SIGSTOP, SIGTERM, Signals
 import pytest
 
 from hdfsd.minicluster.processes import ProcessId
-from hdfsd.testing import Cluster
+from hdfsd.testing import Cluster, ClusterError
 from tests.support.real.commands import output_of, run_hdfsd
 from tests.support.real.deployments import defined
 from tests.support.real.listeners import family_of
@@ -138,8 +138,17 @@ def test_the_foreground_streams_the_logs_until_the_end(
     assert up.wait() == code
     assert not alive(everything)
     assert (
-        "the launcher ended unexpectedly" if code else "nn1 stopped: exit code 0"
+        "ended unexpectedly: it was killed by signal 9" if code else "nn1 stopped: exit code 0"
     ) in up.output()
+
+
+def test_a_launcher_that_dies_shows_its_error(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    (tmp_path / "sitecustomize.py").write_text("import signal; del signal.sigtimedwait")
+    monkeypatch.setenv("PYTHONPATH", str(tmp_path), prepend=os.pathsep)
+    with pytest.raises(ClusterError, match=r"unexpectedly: AttributeError: .*sigtimedwait"):
+        Cluster().start()
 
 
 def test_daemons_end_when_their_directory_is_deleted(local: MiniCluster) -> None:
