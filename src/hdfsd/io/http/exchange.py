@@ -52,7 +52,9 @@ def note_bad_request(record: logging.LogRecord) -> bool:
     return False
 
 
-logging.getLogger("aiohttp.server").addFilter(note_bad_request)
+SERVER_LOG = logging.getLogger("aiohttp.server.hdfsd")
+"""The logger of hdfsd's servers. Its filter does not affect a program's own servers."""
+SERVER_LOG.addFilter(note_bad_request)
 
 
 def answering(

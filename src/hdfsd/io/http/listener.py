@@ -11,6 +11,7 @@ from aiohttp import web
 
 from hdfsd.base.ids import Address
 from hdfsd.io.http.connections import Connections
+from hdfsd.io.http.request_parser import use_own_parser
 
 if TYPE_CHECKING:
     from hdfsd.io.security.web_tls import CurrentContext
@@ -39,7 +40,9 @@ class RealHttpListener:
 
     def new_connection(self) -> web.RequestHandler:
         assert self._runner.server is not None
-        return self._runner.server()
+        connection = self._runner.server()
+        use_own_parser(connection)
+        return connection
 
     def add(self, server: asyncio.Server, address: Address, tls: CurrentContext | None) -> None:
         """Adds a listening server. `address` has the port that was actually bound."""

@@ -2,12 +2,30 @@
 
 from __future__ import annotations
 
+import asyncio
 from typing import Any
 
+from aiohttp import web, web_protocol
 from aiohttp.http_exceptions import BadHttpMessage, HttpProcessingError, InvalidHeader
 from aiohttp.http_parser import HttpRequestParserPy
 
 from hdfsd.security.spnego import without_secrets
+
+
+def use_own_parser(connection: web.RequestHandler) -> None:
+    """Replaces the parser of one new connection. aiohttp has no option for this, so pyproject.toml
+    bounds its version."""
+    connection._parser = RequestParser(
+        connection,
+        asyncio.get_running_loop(),
+        connection._read_bufsize,
+        max_line_size=connection.max_line_size,
+        max_field_size=connection.max_field_size,
+        max_headers=connection.max_headers,
+        payload_exception=web.RequestPayloadError,
+        auto_decompress=False,  # Bodies are stored as they are sent.
+        max_msg_queue_size=web_protocol.MAX_MSG_QUEUE_SIZE,
+    )
 
 
 class RequestParser(HttpRequestParserPy):

@@ -11,7 +11,7 @@ from functools import partial
 from urllib.parse import urlsplit
 
 import aiohttp
-from aiohttp import web, web_protocol
+from aiohttp import web
 
 from hdfsd.base.errors import (
     ConfigError,
@@ -27,10 +27,9 @@ from hdfsd.config.web_addresses import TlsAddress
 from hdfsd.io.daemon_threads import in_daemon_thread
 from hdfsd.io.http.connections import Connections
 from hdfsd.io.http.connector import ClosingConnector
-from hdfsd.io.http.exchange import answering, delay_continue, only_given_headers
+from hdfsd.io.http.exchange import SERVER_LOG, answering, delay_continue, only_given_headers
 from hdfsd.io.http.listener import RealHttpListener
 from hdfsd.io.http.negotiation import Negotiation, is_challenge
-from hdfsd.io.http.request_parser import RequestParser
 from hdfsd.io.http.spare_port import reclaimed
 from hdfsd.io.security.login import RealLogin, client_login
 from hdfsd.io.security.web_tls import ClientTls, CurrentContext
@@ -39,9 +38,6 @@ from hdfsd.security.kerberos.causes import explained
 from hdfsd.security.spnego import negotiate_offer, without_secrets
 
 log = logging.getLogger(__name__)
-
-# aiohttp has no option to choose the parser of a server.
-web_protocol.HttpRequestParser = RequestParser  # type: ignore[attr-defined]
 
 CHUNK_BYTES = 1 << 18
 READ_BYTES = 1 << 19
@@ -106,8 +102,7 @@ class RealHttpServer:
             application,
             access_log=None,
             shutdown_timeout=CUT_S,
-            # Bodies are stored as they are sent.
-            auto_decompress=False,
+            logger=SERVER_LOG,
             read_bufsize=READ_BYTES,
             keepalive_timeout=limits.idle_ms / 1000,
             max_line_size=limits.header_bytes_max,

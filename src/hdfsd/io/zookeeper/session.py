@@ -56,7 +56,7 @@ class ZooKeeperSession:
         login: ZooKeeperLogin | None = None,
     ) -> None:
         """Prepares a session with the servers in `quorum`, which is `host:port,host:port`."""
-        self._kazoo_log = kazoo_log or logging.getLogger("kazoo")
+        self._kazoo_log = kazoo_log or logging.getLogger("kazoo.hdfsd")
         self._kazoo_log.addFilter(_has_no_secret)
         self._tls = tls
         self._login = login

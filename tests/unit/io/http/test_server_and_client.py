@@ -13,6 +13,8 @@ from dataclasses import replace
 from typing import Any
 
 import pytest
+from aiohttp import ClientSession, web
+from aiohttp.test_utils import RawTestServer
 
 from hdfsd.base.errors import ConfigError, ConnectFailed, DeadlineExceeded, OutcomeUnknown
 from hdfsd.base.ids import Address
@@ -552,3 +554,22 @@ def test_headers_that_trickle_in_do_not_keep_a_connection_open() -> None:
         await listener.close()
 
     asyncio.run(scenario())
+
+
+def test_a_programs_own_server_keeps_its_parser_and_its_log(
+    caplog: pytest.LogCaptureFixture,
+) -> None:
+    async def handler(request: web.BaseRequest) -> web.Response:
+        return web.Response()
+
+    async def statuses() -> list[int]:
+        found = []
+        async with RawTestServer(handler) as server, ClientSession() as session:
+            # aiohttp limits each header to 8 KB, while hdfsd's parser limits their sum.
+            for headers in ({"A": "a" * 5000, "B": "b" * 5000}, {"A": "a" * 10_000}):
+                async with session.get(server.make_url("/"), headers=headers) as response:
+                    found.append(response.status)
+        return found
+
+    assert asyncio.run(statuses()) == [200, 400]
+    assert "aiohttp.server" in [record.name for record in caplog.records]
