@@ -19,13 +19,12 @@ from datetime import datetime
 from pathlib import Path
 from typing import Any
 
-import hdfs_native
+from hdfsd.fsspec import HdfsdFileSystem
+from hdfsd.testing import Cluster
 
 FILE_BYTES = 64 << 20
 CHUNK_BYTES = 1 << 20
 KILL_AFTER_BYTES = FILE_BYTES // 4
-PATIENCE_S = 30.0
-NAMESERVICE = "hdfs://hdfsd"
 LOG_LINE = re.compile(r"(\d{4}-\d\d-\d\d \d\d:\d\d:\d\d,\d{3}) \w+ (hdfsd\.\S+): (.*)")
 WORTH_TELLING = re.compile(
     r"ended: killed|health is now|election:|be fenced|epoch \d|→|Successfully transitioned"
@@ -76,11 +75,11 @@ def active(directory: Path) -> dict[str, Any]:
     return found
 
 
-def write_and_kill(client: hdfs_native.Client, victim: dict[str, Any], timeline: Timeline) -> str:
+def write_and_kill(client: HdfsdFileSystem, victim: dict[str, Any], timeline: Timeline) -> str:
     """Writes a file and kills the active NameNode meanwhile; returns the file's checksum."""
     digest = hashlib.sha256()
-    timeline.note("client", f"begins to write {FILE_BYTES >> 20} MiB through hdfs-native")
-    with client.create("/demo/file") as target:
+    timeline.note("client", f"begins to write {FILE_BYTES >> 20} MiB")
+    with client.open("/demo/file", "wb") as target:
         for written in range(0, FILE_BYTES, CHUNK_BYTES):
             if written == KILL_AFTER_BYTES:
                 os.kill(victim["pid"], signal.SIGKILL)
@@ -92,26 +91,9 @@ def write_and_kill(client: hdfs_native.Client, victim: dict[str, Any], timeline:
     return digest.hexdigest()
 
 
-def write_again(client: hdfs_native.Client, timeline: Timeline) -> None:
-    """Repeats a call that needs an active NameNode until it succeeds."""
-    end = time.monotonic() + PATIENCE_S
-    while True:
-        try:
-            client.mkdirs("/demo/after", 0o755, True)
-        except RuntimeError as error:
-            timeline.note("client", f"in flight when the connection broke: {str(error)[:60]}")
-            if time.monotonic() > end:
-                raise
-            continue
-        timeline.note("client", "the first new write is acknowledged")
-        return
-
-
-def read_back(client: hdfs_native.Client, timeline: Timeline) -> str:
+def read_back(client: HdfsdFileSystem, timeline: Timeline) -> str:
     """The checksum of the file as it is read back."""
-    digest = hashlib.sha256()
-    for chunk in client.read("/demo/file").read_range_stream(0, FILE_BYTES):
-        digest.update(chunk)
+    digest = hashlib.sha256(client.cat_file("/demo/file"))
     timeline.note("client", "the file is read back")
     return digest.hexdigest()
 
@@ -125,13 +107,11 @@ def main() -> int:
     try:
         print(hdfsd("cluster", "up", "--dir", str(directory)))
         timeline.note("demo", "the cluster takes writes")
-        conf = str(directory / "conf")
-        client = hdfs_native.Client(NAMESERVICE, config_dir=conf)
-        client.mkdirs("/demo", 0o755, True)
+        client = Cluster.attach(directory).fs
+        client.mkdir("/demo")
         timeline.note("client", "the first write is acknowledged")
         victim = active(directory)
         written = write_and_kill(client, victim, timeline)
-        write_again(client, timeline)
         read = read_back(client, timeline)
         successor = active(directory)
         timeline.note("demo", f"{successor['id']} is the active NameNode now")

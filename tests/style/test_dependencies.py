@@ -10,7 +10,8 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[2]
 PROJECT = tomllib.loads((ROOT / "pyproject.toml").read_text())
 DECLARED = PROJECT["project"]["dependencies"]
-RUNTIME, DEVELOPMENT, *_ = (ROOT / "docs/contributors/dependencies.md").read_text().split("\n## ")
+PAGE = ROOT / "docs/contributors/dependencies.md"
+RUNTIME, DEVELOPMENT, *OTHERS = PAGE.read_text().split("\n## ")
 IMPORT = re.compile(r'(?:^\s*(?:from|import) |find_spec\(")(\w+)', re.MULTILINE)
 """An import, or the search for a package of which only the files are used."""
 
@@ -20,6 +21,7 @@ def test_the_source_imports_exactly_the_declared_dependencies() -> None:
     imported = {name for text in sources for name in IMPORT.findall(text)} - {"hdfsd"}
     installed = packages_distributions()
     packages = {package for name in imported for package in installed.get(name, ())}
+    packages.add("pyasn1")  # It is declared only to bound the version that ldap3 gets.
     extras = PROJECT["project"]["optional-dependencies"].values()
     assert sorted(packages) == names_of(DECLARED + [one for extra in extras for one in extra])
 
@@ -27,6 +29,12 @@ def test_the_source_imports_exactly_the_declared_dependencies() -> None:
 def test_the_page_gives_each_dependency_one_reason() -> None:
     assert documented(RUNTIME) == names_of(DECLARED)
     assert documented(DEVELOPMENT) == names_of(PROJECT["dependency-groups"]["dev"])
+
+
+def test_the_page_gives_each_upper_bound_a_reason() -> None:
+    (bounds,) = (section for section in OTHERS if section.startswith("Upper bounds"))
+    bounded = [one for one in DECLARED if re.search("<|==", one.partition(";")[0])]
+    assert documented(bounds) == names_of(bounded)
 
 
 def names_of(requirements: list[str]) -> list[str]:

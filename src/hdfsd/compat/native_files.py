@@ -1,4 +1,4 @@
-"""Adapter. Reads and writes files through hdfs-native.
+"""Adapter. The interface of the former adapter for hdfs-native, on hdfsd's own client.
 
 hdfsd itself does not use this module. It stays for programs that import it from an earlier release.
 """
@@ -7,23 +7,25 @@ from __future__ import annotations
 
 import os
 import re
-from collections.abc import Callable, Iterator
-from typing import TYPE_CHECKING, Any
+import sys
+import threading
+from collections.abc import Iterator
+from contextlib import contextmanager
 
-from hdfsd.base.errors import FileNotFound, HdfsdError, RemoteFault
+from hdfsd.base.errors import HdfsdError, RemoteFault
+from hdfsd.client.file_reader import Span
+from hdfsd.client.new_file import FLAGS, NewFile
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.proxy_providers import KEY as PROVIDER_KEY
 from hdfsd.config.proxy_providers import Search, host_of, provider_of
 from hdfsd.config.settings.client import ClientSettings
-
-if TYPE_CHECKING:
-    import hdfs_native
+from hdfsd.fs.filesystems import HdfsFileSystem
+from hdfsd.fs.runners import ThreadRunner
 
 NATIVE_ERROR = re.compile(r'RPCError\("([\w.$]+)", "(.*?)(?:\\n|"\)$)', re.DOTALL)
 """A NameNode's error in the text of hdfs-native: its class and the first line of the message."""
 NO_SITE_FILES = os.devnull
-"""The configuration directory for hdfs-native. The library gets all values from this module,
-because it can't read every site file."""
+"""The configuration directory for a program that passes `NativeFiles.values` to hdfs-native."""
 NATIVE_SEARCHES = (Search.IN_TURN, Search.READING_OBSERVERS)
 
 
@@ -34,40 +36,33 @@ class NativeFiles:
         self._conf = conf
         self._settings = settings
         self._authority = authority
-        self._made: hdfs_native.Client | None = None
 
     def read(self, path: str, start: int) -> Iterator[bytes]:
         """Yields the bytes of a file from `start` on."""
-        reader = _translated(lambda: self._client().read(path))
-        chunks = reader.read_range_stream(start, max(0, len(reader) - start))
-        while (chunk := _translated(lambda: next(chunks, None))) is not None:
-            yield chunk
+        with self._connected() as files:
+            yield from files.read(path, Span(start))
 
     def write(self, path: str, chunks: Iterator[bytes]) -> None:
-        """Replaces the file that has just been created."""
-        import hdfs_native
+        """Creates or replaces a file, and syncs each block to the DataNodes' disks."""
+        flags = FLAGS["CREATE"] | FLAGS["OVERWRITE"] | FLAGS["SYNC_BLOCK"]
+        mode = 0o666 & ~self._settings.umask
+        with self._connected() as files, files.create(path, NewFile(flags, mode, mode)) as writer:
+            for chunk in chunks:
+                writer.write(chunk)
 
-        options = hdfs_native.WriteOptions(
-            block_size=self._settings.block_size,
-            replication=self._settings.replication,
-            permission=0o666 & ~self._settings.umask,
-            overwrite=True,
-            create_parent=True,
-        )
-        writer = _translated(lambda: self._client().create(path, options))
-        for chunk in chunks:
-            _translated(lambda data=chunk: writer.write(data))  # type: ignore[misc]
-        _translated(writer.close)
-
-    def _client(self) -> hdfs_native.Client:
-        if self._made is None:
-            import hdfs_native
-
-            # hdfs-native determines the user as Hadoop does: HADOOP_USER_NAME, else the OS user.
-            self._made = hdfs_native.Client(
-                f"hdfs://{self._authority}", self.values(), config_dir=NO_SITE_FILES
-            )
-        return self._made
+    @contextmanager
+    def _connected(self) -> Iterator[HdfsFileSystem]:
+        """Yields a client for one operation, because callers never close this object."""
+        runner = ThreadRunner()
+        files = HdfsFileSystem(self._conf, self._settings, self._authority, runner=runner)
+        try:
+            yield files
+        finally:
+            # The garbage collector ends an abandoned read, in any thread or at the program's exit.
+            if runner.needs_this_thread:
+                threading.Thread(target=files.close, daemon=True).start()
+            elif not sys.is_finalizing():
+                files.close()
 
     def values(self) -> dict[str, str]:
         """Returns the configuration with a proxy provider that hdfs-native supports, and with lists
@@ -84,17 +79,6 @@ class NativeFiles:
         if provider_of(self._conf, host).search not in NATIVE_SEARCHES:
             values[f"{PROVIDER_KEY}.{host}"] = Search.IN_TURN.value
         return values
-
-
-def _translated(work: Callable[[], Any]) -> Any:
-    """Converts errors of hdfs-native to hdfsd's, with the NameNode's
-    own message if there is one."""
-    try:
-        return work()
-    except FileNotFoundError as error:
-        raise FileNotFound(str(error)) from error
-    except (RuntimeError, OSError, ValueError) as error:
-        raise fault_of(str(error)) from error
 
 
 def fault_of(text: str) -> HdfsdError:
