@@ -37,6 +37,7 @@ SOAK_SEED ?= $(shell shuf -n 1 -i 1000000-999999999)
 APPS ?= tests/apps
 APPLICATIONS := $(foreach name,pyspark hbase spark flink hive iceberg,$(HADOOP)/apps/$(name)/.complete)
 OTHER_JARS := $(HADOOP)/router/.complete $(HADOOP)/newest/.complete
+CONDA_PYTHONS ?= 3.11 3.14
 DIST ?= dist
 SITE ?= build/site
 COMPILED ?= .compiled
@@ -54,7 +55,7 @@ export HDFSD_RCLONE ?= $(abspath $(RCLONE))
 export HDFSD_PORCUPINE ?= $(abspath $(PORCUPINE))
 export HDFSD_BOOKKEEPER_LIB ?= $(abspath $(HADOOP)/bookkeeper)
 
-.PHONY: help setup lint lint-rust check test test-packages test-sim test-python test-python-cluster \
+.PHONY: help setup lint lint-rust check test test-packages test-sim test-python test-python-cluster test-conda \
   test-soak soak sim sim-part sim-blocks sim-pipelines sim-journal sim-quiet sim-members sim-machines sim-pairs sim-remember fuzz chaos interop interop-setup apps \
   compiled test-compiled wheels deb bench bench-check bench-slopes bench-journal $(EXPERIMENTS) demo docs site \
   bench-outages bench-repairs bench-failover bench-lock-outages lock clean
@@ -83,6 +84,7 @@ help:
 	@echo "make chaos    CHAOS=$(CHAOS) seconds of faults in real clusters, chosen by SEED=$(SEED)"
 	@echo "make apps     HBase, Spark, Flink, YARN, Hive and Iceberg while daemons are killed (downloads them)"
 	@echo "make test-python    tests without the native extension (all: HDFSD_NATIVE=0 make test)"
+	@echo "make test-conda     the wheel on conda-forge's Python $(CONDA_PYTHONS), with the newest dependencies"
 	@echo "make lint-rust      format and lint of the code in Rust"
 	@echo "make wheels   wheels with the extension for x86-64 and ARM, in dist/ (docs/contributors/native.md)"
 	@echo "make deb      a Debian package with the extension for this system, in DIST=$(DIST)"
@@ -258,6 +260,11 @@ test-python: test-python-cluster
 	HDFSD_NATIVE=0 $(PYTEST) -q -n $(WORKERS) $(SPREAD) -m "not sim and not slow" \
 	  $(addprefix tests/unit/,wire editlog rpc namenode standby journal datanode) tests/golden \
 	  tests/formats
+
+test-conda: $(READY)
+	@scripts/need /usr/sbin/krb5kdc krb5-kdc "a secure cluster" kinit krb5-user "a secure cluster" \
+	  /usr/sbin/kadmin.local krb5-admin-server "a secure cluster"
+	tests/pythons/run $(BIN)/python $(CONDA_PYTHONS)
 
 wheels: $(READY)
 	for machine in x86_64 aarch64; do \
