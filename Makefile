@@ -374,7 +374,7 @@ $(EXPERIMENTS): bench-%:
 	$(BENCH_PYTHON) -m bench.experiments.$(subst -,_,$*) $(BENCH)
 
 demo: $(VENV)/.runtime
-	$(BIN)/python scripts/demo.py
+	$(BIN)/python scripts/demo.py $(if $(LOG),--log)
 
 docs: $(READY)
 	$(BIN)/python scripts/coverage.py > docs/reference/coverage.md

@@ -1,10 +1,11 @@
 """Adapter. `make demo`: kills a cluster's active NameNode during a write and reads the file back.
 
-Prints a timeline in milliseconds: the demo's own steps, and events from the daemons' logs.
+It tells each step as it happens. With `--log`, a timeline with the daemons' log lines follows.
 """
 
 from __future__ import annotations
 
+import argparse
 import hashlib
 import json
 import os
@@ -42,6 +43,11 @@ class Timeline:
         """Records a step of this program, now."""
         self.rows.append((time.time(), who, what))
 
+    def tell(self, what: str) -> None:
+        """Records a step and prints it."""
+        self.note("demo", what)
+        print(what, flush=True)
+
     def read_logs(self, directory: Path, since: float) -> None:
         """Adds the daemons' log lines about the failover."""
         for path in sorted(directory.glob("*.log")):
@@ -78,53 +84,63 @@ def active(directory: Path) -> dict[str, Any]:
 def write_and_kill(client: HdfsdFileSystem, victim: dict[str, Any], timeline: Timeline) -> str:
     """Writes a file and kills the active NameNode meanwhile; returns the file's checksum."""
     digest = hashlib.sha256()
-    timeline.note("client", f"begins to write {FILE_BYTES >> 20} MiB")
+    timeline.tell(f"A client begins to write a file of {FILE_BYTES >> 20} MiB.")
     with client.open("/demo/file", "wb") as target:
         for written in range(0, FILE_BYTES, CHUNK_BYTES):
             if written == KILL_AFTER_BYTES:
                 os.kill(victim["pid"], signal.SIGKILL)
-                timeline.note("demo", f"kill -9 of {victim['id']}, the active NameNode")
+                timeline.tell(f"Killed {victim['id']} with kill -9 after {written >> 20} MiB.")
             chunk = os.urandom(CHUNK_BYTES)
             digest.update(chunk)
             target.write(chunk)
-    timeline.note("client", "the file is written and closed")
+    timeline.tell("The client has written the rest and closed the file, without an error.")
     return digest.hexdigest()
 
 
 def read_back(client: HdfsdFileSystem, timeline: Timeline) -> str:
     """The checksum of the file as it is read back."""
     digest = hashlib.sha256(client.cat_file("/demo/file"))
-    timeline.note("client", "the file is read back")
+    timeline.tell("The client has read the file back.")
     return digest.hexdigest()
 
 
 def main() -> int:
     """Returns 0 when the file is intact and another NameNode is active."""
+    parser = argparse.ArgumentParser(description="Shows a failover during a write.")
+    parser.add_argument("--log", action="store_true", help="also print the daemons' log lines")
+    options = parser.parse_args()
     directory = Path(tempfile.mkdtemp(prefix="hdfsd-demo-"))
     timeline = Timeline()
     began = time.time()
-    timeline.note("demo", "hdfsd cluster up")
+    timeline.tell("Starting 2 NameNodes, 3 JournalNodes and 3 DataNodes on this machine.")
     try:
-        print(hdfsd("cluster", "up", "--dir", str(directory)))
-        timeline.note("demo", "the cluster takes writes")
+        hdfsd("cluster", "up", "--dir", str(directory))
+        timeline.tell(f"The cluster takes writes after {time.time() - began:.1f} s.")
         client = Cluster.attach(directory).fs
         client.mkdir("/demo")
         timeline.note("client", "the first write is acknowledged")
         victim = active(directory)
+        timeline.tell(f"{victim['id']} is the active NameNode, and the other one stands by.")
         written = write_and_kill(client, victim, timeline)
-        read = read_back(client, timeline)
+        killed = next(when for when, _, what in timeline.rows if what.startswith("Killed"))
+        timeline.tell(f"The file was complete {time.time() - killed:.1f} s after the kill.")
         successor = active(directory)
-        timeline.note("demo", f"{successor['id']} is the active NameNode now")
-        killed = next(when for when, _, what in timeline.rows if what.startswith("kill -9"))
+        timeline.tell(f"{successor['id']} is the active NameNode now.")
+        read = read_back(client, timeline)
         timeline.read_logs(directory / "logs", killed)
-        timeline.show(began)
     finally:
         hdfsd("cluster", "down", "--dir", str(directory))
         shutil.rmtree(directory)
-    same = "equal" if read == written else "NOT EQUAL"
-    print(f"\nsha256 written {written}\nsha256 read    {read}\n{same}: {FILE_BYTES} bytes")
+    if read == written:
+        print("The file is intact: it has the SHA-256 of the bytes that were written.")
+    else:
+        print(f"THE FILE DIFFERS: its SHA-256 is {read} instead of {written}.")
     if successor["id"] == victim["id"]:
-        print(f"but {victim['id']}, which was killed, is active again: nobody took over")
+        print(f"But {victim['id']}, which was killed, is active again: nobody took over.")
+    if options.log:
+        timeline.show(began)
+    else:
+        print("The cluster is removed. `make demo LOG=1` also shows what the daemons log.")
     return 0 if read == written and successor["id"] != victim["id"] else 1
 
 
