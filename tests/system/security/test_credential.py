@@ -38,6 +38,18 @@ def test_daemons_read_what_it_stores(store: Path) -> None:
     assert (stat.S_IMODE(store.stat().st_mode), os.listdir(store.parent)) == (0o640, [store.name])
 
 
+def test_a_byte_order_mark_is_no_part_of_the_password(store: Path) -> None:
+    assert credential(store, "create a", "\ufeffsesame\r\n")[0] == 0
+    assert secret("a", "", {PROVIDERS_KEY: f"jceks://file{store}"}, {}) == "sesame"
+
+
+@pytest.mark.parametrize("encoding", ["utf-16", "utf-16-le", "latin-1"])
+def test_a_password_in_another_encoding_is_refused(store: Path, encoding: str) -> None:
+    words = ("credential", "create", "a", "-provider", f"localjceks://file{store}")
+    done = run_hdfsd(*words, stdin="sésame\n".encode(encoding))
+    assert (done.returncode, b"as UTF-8" in done.stderr, store.exists()) == (1, True, False)
+
+
 def test_a_mistake_changes_nothing(store: Path) -> None:
     credential(store, "create a -value first")
     content = store.read_bytes()

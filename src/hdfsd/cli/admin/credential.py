@@ -7,6 +7,7 @@ import getpass
 import hmac
 import sys
 from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
 
 from hdfsd.base.command_syntax import Argument, Option, Syntax, help_table
 from hdfsd.base.errors import ConfigError
@@ -109,11 +110,21 @@ def _parsed(command: str, words: list[str]) -> tuple[str, Options]:
     return "".join(others[1:]), options
 
 
+def _piped_password() -> str:
+    """Reads the first line of standard input, without a byte order mark."""
+    with suppress(UnicodeError):
+        line = sys.stdin.readline()
+        # Text in UTF-16 has zero bytes, and `encode` refuses bytes that were not decoded.
+        if b"\0" not in line.encode():
+            return line.removeprefix("\ufeff").rstrip("\r\n")
+    raise ConfigError("the password on standard input is not UTF-8: save its file as UTF-8")
+
+
 def _password(options: Options, *, twice: bool) -> str:
     if "-value" in options:
         return options["-value"]
     if not sys.stdin.isatty():
-        return sys.stdin.readline().rstrip("\r\n")
+        return _piped_password()
     try:
         while True:
             password = getpass.getpass("Enter alias password: ")
