@@ -27,6 +27,10 @@ PAUSES_MS = (0, 0, 100, 100, 100, 100, 200, 400, 800, 1600, 3200)
 shorten the open segment."""
 LEAVING_MS = 1_000
 """How long a change waits for a JournalNode that leaves and may be down."""
+JOINING_MS = 10_000
+"""How long a change waits for the first answer of a new JournalNode, which may not run at all."""
+JOINING_DIVISOR = 12
+"""The ratio of a survey's default time limit to JOINING_MS. A longer limit keeps this ratio."""
 T = TypeVar("T")
 Roll = Callable[[], Awaitable[object]]
 
@@ -113,7 +117,7 @@ class _Change:
     async def _begin(self, command: str, nodes: Sequence[Address]) -> None:
         if command != "resume":
             self._record = self._record.begun(member_plan.target_of(self._record, command, nodes))
-        found = await self._unless_stopped(self._survey(LEAVING_MS))
+        found = await self._unless_stopped(self._survey(is_first=True))
         # A quorum confirms this writer after the survey, and before any node is formatted (M7).
         if command == "resume":
             await self._writer.confirm()
@@ -133,14 +137,18 @@ class _Change:
             except (RemoteFault, LinkError) as error:
                 raise IOFault(f"{node} can't join: {error}") from error
 
-    async def _survey(self, leaving_ms: int = 0) -> Mapping[Address, Surveyed]:
+    async def _survey(self, *, is_first: bool = False) -> Mapping[Address, Surveyed]:
         """Asks both sets. All of the target set and a majority of the members must answer."""
         channels, record = self._channels, self._record
         timeout_ms = channels.settings.journal_state_ms
         request = channels.for_journal(qjournal.IsFormattedRequestProto())
         asked = [channels.channel_to(node) for node in record.members + record.joining]
+        joining_ms = min(timeout_ms, max(JOINING_MS, timeout_ms // JOINING_DIVISOR))
+        limits_ms = dict.fromkeys(record.joining if is_first else (), joining_ms)
         replies = {
-            one.journal: asyncio.ensure_future(one.read("surveyJournal", request, timeout_ms))
+            one.journal: asyncio.ensure_future(
+                one.read("surveyJournal", request, limits_ms.get(one.address, timeout_ms))
+            )
             for one in asked
         }
 
@@ -149,14 +157,16 @@ class _Change:
             return {c.address: _surveyed(answers[c.journal]) for c in asked if c.journal in answers}
 
         def is_enough(votes: Tally[Any]) -> bool:
-            waits = any(
-                c.address in record.target and not votes.has_result(c.journal) for c in asked
-            )
-            return not waits and bool(member_plan.history(record, found_in(votes), self._storage))
+            needed = [c.journal for c in asked if c.address in record.target]
+            if not all(map(votes.has_result, needed)):
+                return False
+            has_failed = any(name in votes.failures for name in needed)
+            history = member_plan.history(record, found_in(votes), self._storage)
+            return has_failed or history is not None
 
         votes = await channels.collect(replies, timeout_ms, until=is_enough)
-        if leaving_ms:
-            await channels.collect_more(votes, replies, leaving_ms)
+        if is_first:
+            await channels.collect_more(votes, replies, LEAVING_MS)
         for name in votes.failures:
             if isinstance(replies[name].exception(), NoSuchMethod):
                 raise IOFault(
@@ -166,7 +176,10 @@ class _Change:
         found, reasons = found_in(votes), votes.reasons("no answer")
         for node in record.target:
             if node not in found:
-                raise IOFault(f"{node} of the new set does not answer: {reasons[str(node)]}")
+                raise IOFault(
+                    f"{node} of the new set does not answer: {reasons[str(node)]}; check the"
+                    " address, and start `hdfsd journalnode` there first"
+                )
         member_plan.check_fit(record, found, self._storage)
         if member_plan.history(record, found, self._storage) is None:
             raise QuorumLost("surveyJournal", reasons)
