@@ -364,6 +364,10 @@ class HostUnknown(ConnectFailed):
     """The name of the host has no address."""
 
 
+class WrongPort(ConnectFailed):
+    """A web server has answered, so the call has reached no RPC server."""
+
+
 class OutcomeUnknown(LinkError):
     """The connection was lost after the call was sent, so the server may or may not have carried it
     out."""

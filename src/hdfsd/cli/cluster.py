@@ -16,6 +16,7 @@ from hdfsd.base.command_syntax import Source, Syntax
 from hdfsd.base.errors import ConfigError, HdfsdError
 from hdfsd.cli import cluster_faults
 from hdfsd.cli.common.argparse_syntax import syntax_of_parser
+from hdfsd.cli.common.cures import closest
 from hdfsd.cli.common.interruptions import cleaning_up_at_signals
 from hdfsd.minicluster import cluster
 from hdfsd.minicluster.credentials import client_variables
@@ -26,11 +27,17 @@ from hdfsd.minicluster.record import ClusterRecord, RunMode
 
 DEFAULT_DIRECTORY = "hdfsd-cluster"
 LOG_POLL_S = 0.1
+_WHOLE_CLUSTER = "`hdfsd cluster up` starts the whole cluster, and `hdfsd cluster down` stops it."
 
 
 def main(arguments: Sequence[str]) -> int:
     """Returns 0, or raises HdfsdError with a message that names the remedy."""
-    options = _parsers()[0].parse_args(arguments)
+    try:
+        options = _parsers()[0].parse_args(arguments)
+    except SystemExit as ending:
+        if ending.code and (advice := _advice(*arguments)):
+            print(advice, file=sys.stderr)
+        raise
     if options.command in cluster_faults.SUBCOMMANDS:
         return cluster_faults.run(options)
     if options.command == "up":
@@ -41,6 +48,24 @@ def main(arguments: Sequence[str]) -> int:
     if options.command == "down":
         return _down(options)
     return _status(options)
+
+
+def _advice(verb: str = "", *words: str) -> str | None:
+    """Returns the cure for a command line that argparse has refused."""
+    commands = syntax().commands
+    if verb in ("", "start", "stop", "restart"):
+        return _WHOLE_CLUSTER
+    if verb not in commands:
+        if name := closest(verb, commands):
+            return f"Did you mean `hdfsd cluster {name}`?"
+        if verb.startswith("--dir"):
+            return "Write --dir after the subcommand: hdfsd cluster status --dir D"
+        return _WHOLE_CLUSTER
+    options = commands[verb].options
+    for word in (word.partition("=")[0] for word in words):
+        if word.startswith("-") and word not in options and (name := closest(word, options)):
+            return f"Did you mean {name}?"
+    return None
 
 
 def syntax() -> Syntax:

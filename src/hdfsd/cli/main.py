@@ -15,9 +15,10 @@ from io import TextIOWrapper
 from typing import NoReturn
 
 from hdfsd import __version__
-from hdfsd.base.command_syntax import CONFIG, SETTING, help_table
+from hdfsd.base.command_syntax import CONFIG, SETTING
 from hdfsd.base.errors import ConfigError, HdfsdError, InvariantBroken
 from hdfsd.cli.common.standard_output import ignore_output_errors, output_error
+from hdfsd.cli.overview import meanings, overview
 from hdfsd.cli.shell_options import DAEMON, LOG_LEVEL, ShellOptions, shell_options
 from hdfsd.io.process.logs import log_to_directory, logs_are_json, set_up_logging
 
@@ -133,7 +134,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
         print(f"hdfsd {__version__}")
         return 0
     if command not in COMMANDS:
-        print(f"hdfsd: {command}: unknown command\n{usage()}", file=sys.stderr)
+        print(f"hdfsd: {command}: unknown command\n{_advice_for_unknown(command)}", file=sys.stderr)
         return 1
     if command in DAEMONS and HELP.intersection(words):
         print(import_module(COMMANDS[command][0]).USAGE)
@@ -154,6 +155,34 @@ def main(arguments: Sequence[str] | None = None) -> int:
         gc.set_threshold(GARBAGE_MIN)
         _end(run(command, [*front, *words]))
     return run(command, [*front, *words])
+
+
+def _advice_for_unknown(word: str) -> str:
+    from hdfsd.cli.common.cures import closest
+
+    if word.startswith("-D") or word in ("-fs", "-conf"):
+        return f"Write {word} after the command, as in: hdfsd dfs {word} ..."
+    tools = ("dfs", "cluster", "dfsadmin", "haadmin")
+    known = meanings({tool: _subcommands(tool) for tool in tools})
+    guess = f"Did you mean `hdfsd {known[name]}`? " if (name := closest(word, known)) else ""
+    return f"{guess}`hdfsd --help` lists the commands."
+
+
+def _suggest_subcommand(command: str, arguments: Sequence[str]) -> None:
+    """Names the subcommand that a failed tool's first word resembles."""
+    from hdfsd.cli.common.cures import closest
+    from hdfsd.io.site import generic_options
+
+    if names := _subcommands(command):
+        words = generic_options(arguments, warn=False).rest
+        if words and not set(words) & set(names) and (name := closest(words[0], names)):
+            print(f"Did you mean `hdfsd {command} {name}`?", file=sys.stderr)
+
+
+def _subcommands(command: str) -> list[str]:
+    from hdfsd.cli.syntaxes import declared_syntax
+
+    return list(declared_syntax(command, COMMANDS[command][0]).commands)
 
 
 def _control_daemon(options: ShellOptions) -> int:
@@ -201,6 +230,8 @@ def run(command: str, arguments: Sequence[str]) -> int:
         sys.stdout.flush()
         if code == 0:
             _report_lost_output(command)
+        elif command not in ("dfs", "fs") and sys.stderr.isatty():
+            _suggest_subcommand(command, arguments)
         return code
     except InvariantBroken:
         raise
@@ -279,7 +310,7 @@ def usage() -> str:
     return (
         f"Usage: hdfsd {CONFIG} {LOG_LEVEL} COMMAND {SETTING}\n"
         f"       hdfsd {CONFIG} {LOG_LEVEL} {DAEMON.label} COMMAND ...\n\n"
-    ) + help_table({name: meaning for name, (_, meaning) in COMMANDS.items()})
+    ) + overview({name: meaning for name, (_, meaning) in COMMANDS.items()})
 
 
 if __name__ == "__main__":

@@ -20,6 +20,7 @@ from hdfsd.base.errors import (
     ObserverRetryOnActive,
     RemoteFault,
     StandbyError,
+    WrongPort,
 )
 from hdfsd.base.ids import Address
 from hdfsd.base.tokens import Token
@@ -238,9 +239,9 @@ class NameNodeProxy:
         )
 
     def _has_no_other(self, error: HdfsdError) -> bool:
-        """Returns whether there is only one NameNode, and its host is unknown or it does not serve
+        """Returns whether there is only one NameNode, and its address is wrong or it does not serve
         such calls in its state, as is the case for a BackupNode."""
-        return isinstance(error, StandbyError | HostUnknown) and len(self._clients) == 1
+        return isinstance(error, StandbyError | HostUnknown | WrongPort) and len(self._clients) == 1
 
     async def _attempt(
         self, targets: Sequence[int], method: str, request: Message, call_id: int, retry_count: int

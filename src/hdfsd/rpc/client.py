@@ -22,6 +22,7 @@ from hdfsd.base.errors import (
     PeerError,
     RemoteFault,
     SaslFailed,
+    WrongPort,
 )
 from hdfsd.base.ids import Address
 from hdfsd.base.tokens import Token
@@ -46,6 +47,10 @@ from hdfsd.wire.strings import bad_string
 CLIENT_ID_BYTES = 16
 SUSPENDED_S = 1.5
 """The delay of a deadline timer which shows that this process was suspended."""
+_WEB_PORT = (
+    "is a web port: use the daemon's RPC port (by default 8020 for a NameNode), or webhdfs://"
+    " instead of hdfs://"
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -256,6 +261,7 @@ class _Link(asyncio.Protocol):
         "_deadline_timer",
         "_flush_scheduled",
         "_handshake",
+        "_has_read",
         "_loop",
         "_opening",
         "_out",
@@ -290,6 +296,7 @@ class _Link(asyncio.Protocol):
         self._out_ids: list[int] = []
         """The call ids of the frames in `_out`: only these calls may fail with ConnectFailed."""
         self._flush_scheduled = False
+        self._has_read = False
         self._ping_timer: asyncio.TimerHandle | None = None
         self.opened: asyncio.Future[None] = loop.create_future()
         self.ended: asyncio.Future[None] = loop.create_future()
@@ -473,6 +480,11 @@ class _Link(asyncio.Protocol):
 
     def data_received(self, data: bytes) -> None:
         self._client.reads += 1
+        if not self._has_read:
+            self._has_read = True
+            if data.startswith(b"HTTP/"):
+                self._end(WrongPort(f"{self._client.address} {_WEB_PORT}"))
+                return
         if self._handshake is not None:
             self._handshake.feed(data)
             return

@@ -21,6 +21,7 @@ from hdfsd.base.errors import (
     RemoteFault,
     RetriableError,
     StandbyError,
+    WrongPort,
 )
 from hdfsd.ports.randomness import Dice
 from hdfsd.wire.services import RetryClass
@@ -45,6 +46,7 @@ RULES: Mapping[type[Exception], tuple[Action, str]] = {
     ObserverRetryOnActive: (Action.FAIL_OVER, "the observer sends this call to the active"),
     ConnectFailed: (Action.FAIL_OVER, "nothing was sent"),
     HostUnknown: (Action.FAIL_OVER, "the host of another server may be known"),
+    WrongPort: (Action.FAIL_OVER, "the port of another server may be right"),
     RetriableError: (Action.RETRY_HERE, "the server requests a retry"),
     AccessControl: (Action.FAIL, "permission is denied everywhere"),
     InvalidToken: (Action.FAIL, "the token is refused everywhere"),

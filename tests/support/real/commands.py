@@ -24,8 +24,10 @@ def run_hdfsd(
     cwd: Path | None = None,
     network: str | None = None,
     timeout: float = 180,
+    stderr: int | None = None,
 ) -> subprocess.CompletedProcess[bytes]:
-    """Runs a command like subprocess.run. `network` names a network namespace."""
+    """Runs a command like subprocess.run. `network` names a network namespace, and `stderr` a
+    descriptor that gets the errors instead of the result."""
     environment = os.environ if env is None else env
     command = [*in_network(network), *HDFSD, *words]
     request = fork_request(words, environment, cwd, network)
@@ -33,7 +35,8 @@ def run_hdfsd(
         return subprocess.run(
             command,
             input=stdin,
-            capture_output=True,
+            stdout=subprocess.PIPE,
+            stderr=stderr or subprocess.PIPE,
             timeout=timeout,
             check=False,
             env=environment,
@@ -46,7 +49,7 @@ def run_hdfsd(
     ):
         given.write(stdin)
         given.seek(0)
-        child = Child(request, [file.fileno() for file in (given, out, err)])
+        child = Child(request, [given.fileno(), out.fileno(), stderr or err.fileno()])
         try:
             code = child.wait(timeout)
         except subprocess.TimeoutExpired:

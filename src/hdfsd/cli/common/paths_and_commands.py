@@ -24,6 +24,7 @@ from hdfsd.base.globs import (
     is_pattern,
     unescape,
 )
+from hdfsd.cli.common.hints import print_cure
 from hdfsd.cli.common.standard_output import output_error
 from hdfsd.fs.filesystem_types import FileStatus, StoringFileSystem, must_be_utf8, status_or_none
 from hdfsd.fs.filesystems import AnyFileSystem, FileSystems
@@ -435,9 +436,12 @@ class Command:
             self.process_items(item, item.children())
 
     def report(self, error: Exception) -> None:
-        """Prints one line to standard error; the exit code becomes 1."""
+        """Prints one line to standard error, and a cure for the first error. The exit code
+        becomes 1."""
         self.error_count += 1
         self.warn(message_of(error))
+        if self.error_count == 1 and not hasattr(error, "__notes__"):
+            print_cure(f"{self.name}: {message_of(error)}")
 
     def warn(self, message: str) -> None:
         """Prints one line to standard error."""
@@ -447,13 +451,13 @@ class Command:
 
 def message_of(error: Exception) -> str:
     """Returns the text that FsShell prints for an exception: the first line of its message, without
-    its class. hdfsd's own notes on a daemon's error follow in further lines."""
+    its class. hdfsd's own notes on the error follow in further lines."""
     if isinstance(error, RemoteFault):
         return "\n".join([error.message.split("\n", 1)[0], *getattr(error, "__notes__", ())])
     if isinstance(error, OSError):
         reason = error.strerror or str(error)
         return f"{error.filename}: {reason}" if error.filename else reason
-    return str(error)
+    return "\n".join([str(error), *getattr(error, "__notes__", ())])
 
 
 def table_lines(rows: Sequence[Sequence[str]], right_aligned: frozenset[int]) -> list[str]:

@@ -10,7 +10,6 @@ import os
 import re
 import sys
 from collections.abc import Collection, Iterable, Sequence
-from importlib import import_module
 from itertools import chain, pairwise
 
 from hdfsd.base.command_syntax import CONFIG, Source, Syntax, one_of
@@ -119,17 +118,11 @@ def _listed(sources: Collection[Source], options: Sequence[str], current: str) -
 
 
 def syntax_of(command: str) -> Syntax:
-    """Returns the syntax of a command of `hdfsd`. The commands that take long to import declare
-    theirs in separate modules."""
-    from hdfsd.cli.inspect.command_lines import SYNTAXES as TOOLS
+    """Returns the syntax of a command of `hdfsd`."""
     from hdfsd.cli.main import COMMANDS
-    from hdfsd.daemons.command_lines import SYNTAXES as DAEMONS
+    from hdfsd.cli.syntaxes import declared_syntax
 
-    found = DAEMONS.get(command) or TOOLS.get(command)
-    if found is None:
-        module = import_module(COMMANDS[command][0])
-        found = module.SYNTAX if hasattr(module, "SYNTAX") else module.syntax()
-    return found
+    return declared_syntax(command, COMMANDS[command][0])
 
 
 def _generic(typed: Sequence[str]) -> list[str]:

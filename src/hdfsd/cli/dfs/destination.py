@@ -4,7 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import replace
+from shlex import quote
 
+from hdfsd.base import uris
 from hdfsd.base.errors import HdfsdError
 from hdfsd.cli.common.paths_and_commands import (
     Command,
@@ -16,6 +18,7 @@ from hdfsd.cli.common.paths_and_commands import (
     not_found,
     resolved,
 )
+from hdfsd.fs.filesystem_types import status_or_none
 
 
 class CommandWithDestination(Command):
@@ -47,15 +50,27 @@ class CommandWithDestination(Command):
         destination = self.destination
         if len(items) > 1:
             if not destination.exists:
-                raise not_found(destination.text)
+                raise self._missing_destination()
             if not destination.is_directory:
                 raise PathError(destination.text, "Is not a directory")
         elif destination.exists:
             if not destination.is_directory and not self.overwrite:
                 raise PathError(destination.text, "File exists")
         elif not destination.parent_exists():
-            raise not_found(destination.text, destination.uri)
+            raise self._missing_destination(destination.uri)
         super().process_arguments(items)
+
+    def _missing_destination(self, qualified: str | None = None) -> PathError:
+        """Returns the error, with a note if a relative path fails for lack of a home directory."""
+        text, filesystem = self.destination.text, self.destination.filesystem
+        error = not_found(text, qualified)
+        is_relative = not text.startswith("/") and not uris.parse(text).scheme
+        if is_relative and status_or_none(filesystem, filesystem.home) is None:
+            error.add_note(
+                "hdfsd: your home directory does not exist. Create it with"
+                f" `hdfsd dfs -mkdir -p {quote(filesystem.home)}`, or ask the superuser for it."
+            )
+        return error
 
     def process_path_argument(self, item: Item) -> None:
         if item.is_directory:

@@ -9,6 +9,7 @@ from importlib import import_module
 from hdfsd.base import uris
 from hdfsd.base.command_syntax import Syntax
 from hdfsd.base.errors import HdfsdError
+from hdfsd.cli.common.hints import print_cure
 from hdfsd.cli.common.missing_configuration import is_unconfigured, report
 from hdfsd.cli.common.paths_and_commands import Command, UsageError
 from hdfsd.fs.filesystems import AnyFileSystem, FileSystems
@@ -129,6 +130,7 @@ def main(arguments: Sequence[str], *, with_notice: bool = False) -> int:
         return kind(word[1:], filesystems).run(words)
     except UsageError as error:
         print(f"{word}: {error}\n{USAGE_PREFIX} {word} {kind.USAGE}", file=sys.stderr)
+        print_cure(f"{word}: {error}")
         return 255
     except HdfsdError as error:
         print(f"{word[1:]}: {error}", file=sys.stderr)
@@ -138,10 +140,14 @@ def main(arguments: Sequence[str], *, with_notice: bool = False) -> int:
 
 
 def _unknown(word: str) -> int:
+    from hdfsd.cli.common.cures import closest
+
     print(f"{word}: Unknown command", file=sys.stderr)
     if word in COMMANDS:
         print(f"Did you mean -{word}?  This command begins with a dash.", file=sys.stderr)
     print(usage(), file=sys.stderr)
+    if sys.stderr.isatty() and (name := closest(word, [*COMMANDS, "help"])):
+        print(f"Did you mean `hdfsd dfs -{name}`?", file=sys.stderr)
     return 255
 
 

@@ -1,0 +1,64 @@
+"""Core. The cures for common mistakes whose messages, being Hadoop's, name none."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable
+from difflib import get_close_matches
+
+SIMILARITY_MIN = 0.7
+_MISSING = "': No such file or directory"
+_UPLOAD = "(put|copyFromLocal|moveFromLocal)"
+_CURES = {
+    f"^mkdir: .*{_MISSING}$": "the parent directory is missing; -mkdir -p creates it too",
+    f"{_MISSING}: `file:": "the local directory is missing; create it with mkdir -p",
+    f"{_MISSING}: `": "the target's directory is missing; create it with hdfsd dfs -mkdir -p",
+    f"^{_UPLOAD}: .*{_MISSING}$": "name existing local files first, and their place in HDFS last",
+    f"^(ls|cat|get|du|rm): `[^/:][^:]*{_MISSING}$": (
+        "a relative path in HDFS starts at your home directory; hdfsd dfs -ls / lists the root"
+    ),
+    "^(put|get|cp|copy\\w+): .*': File exists$": "-f replaces the existing file",
+    "^mv: .*': File exists$": "-mv replaces no file; choose another name, or remove the target",
+    "^rm: .*': Is a directory$": "-rm -r removes a directory with all its contents",
+    "^rmdir: .*': Directory is not empty$": "-rm -r removes a directory with all its contents",
+    "^(cat|head|tail|text): .*': Is a directory$": "name a file in it; -ls lists them",
+    "^-rm: Illegal option -(?i:rf|fr)$": "write each option on its own: -r -f",
+    "^-ls: Illegal option -[la]+h?$": "-ls always shows all files with their details",
+    "^-chmod: .*does not match the expected pattern": "write a mode such as 755 or u+x,go-w",
+    "Permission denied: user=": "ask the owner or the superuser for access (-chmod, -setfacl)",
+    "[Ss]uperuser privilege is required": "run the command as the user of the NameNode",
+    "Name node is in safe mode": "safe mode forbids changes; hdfsd doctor says how to end it",
+    "quota .* is exceeded": "hdfsd dfs -count -q -v DIR shows the quotas; dfsadmin changes them",
+    "not a snapshottable directory": "the superuser must run hdfsd dfsadmin -allowSnapshot DIR",
+    "No FileSystem for scheme": "use hdfs://, webhdfs://, swebhdfs://, viewfs:// or file://",
+    "Incomplete HDFS URI": "write hdfs://HOST:PORT/PATH or hdfs://NAMESERVICE/PATH",
+    "Name or service not known|failure in name resolution": (
+        "the word after :// must be a host or a nameservice of HADOOP_CONF_DIR;"
+        " a path alone is hdfs:///PATH"
+    ),
+    "Connection refused": (
+        "nothing listens there; check the address, or start a local cluster with hdfsd cluster up"
+    ),
+    "the server closed the connection": "check that this is the RPC port (by default 8020)",
+    "is not supported in state standby": (
+        "this NameNode is not active; hdfs://NAMESERVICE finds the active one, if there is any"
+    ),
+    "Unknown protocol: .*ClientProtocol": (
+        "this daemon is no NameNode; hdfsd getconf -nnRpcAddresses lists their addresses"
+    ),
+}
+"""The cure for each pattern of an error line. The first matching row applies."""
+
+
+def cure_for(line: str) -> str | None:
+    """Returns the cure for an error line, which begins with the name of its command."""
+    return next((cure for pattern, cure in _CURES.items() if re.search(pattern, line)), None)
+
+
+def closest(word: str, names: Iterable[str]) -> str | None:
+    """Returns the name that a word probably means, whatever its case and its leading hyphens."""
+    known = {name.lstrip("-").lower(): name for name in names}
+    typed = word.lstrip("-").lower()
+    found = get_close_matches(typed, known, cutoff=SIMILARITY_MIN)
+    found.sort(key=lambda name: name[:1] != typed[:1])  # The first letter is rarely wrong.
+    return known[found[0]] if found else None
