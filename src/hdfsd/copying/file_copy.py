@@ -12,16 +12,16 @@ import sys
 from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import replace
-from itertools import chain, islice
 
 import google_crc32c
 
 from hdfsd.base.errors import HdfsdError, IOFault, LinkError
 from hdfsd.base.paths import SNAPSHOT_DIRECTORY
+from hdfsd.copying.aliases import is_linked
 from hdfsd.copying.attributes import Attributes
 from hdfsd.copying.handles import LocalHandle
 from hdfsd.copying.places import Place, is_foreign
-from hdfsd.copying.replacement import write_copy
+from hdfsd.copying.replacement import prefetched, write_copy
 from hdfsd.copying.rules import Action, Rules
 from hdfsd.copying.tally import Stopped, Tally, reading, reason_of
 from hdfsd.datanode.transfer.limits import Throttle
@@ -73,6 +73,8 @@ class FileCopier:
             with reading():
                 status = replace(status, length=source.handle.readable_length(status))
         action = rules.action_if_equal(status, present)
+        if action is Action.APPEND and is_linked(target):
+            return Action.COPY  # An append would also change the other file, which may be a source.
         if action is Action.COPY or not (rules.verify or source.is_raw):
             return action
         needs_download = is_foreign(str(source)) or is_foreign(str(target))
@@ -129,7 +131,7 @@ class FileCopier:
 
         self._crc, self._length, handle.expected_length = 0, 0, status.length
         chunks, final = self._chunks(source, status), handle if in_place else target.handle
-        chunks = _opened(chunks) if in_place else chunks
+        chunks = prefetched(chunks) if in_place else chunks
         write_copy(chunks, new, handle, final, finish=finish, is_tidied_later=not in_place)
 
     def _chunks(self, source: Place, status: FileStatus) -> Iterator[bytes]:
@@ -156,8 +158,3 @@ class FileCopier:
     def _verify(self, source: Place, written: Place) -> None:
         if self._rules.verify and written.handle.crc(self._length) != self._crc:
             raise IOFault(f"Checksum mismatch between {source} and {written}.")
-
-
-def _opened(chunks: Iterator[bytes]) -> Iterator[bytes]:
-    """Reads the first chunk at once, so that no kill leaves an empty copy of an unreadable file."""
-    return chain(list(islice(chunks, 1)), chunks)

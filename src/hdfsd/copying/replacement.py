@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 from contextlib import suppress
+from itertools import chain, islice
 
 from hdfsd.base.errors import HdfsdError, LinkError
 from hdfsd.client.new_file import NewFile
@@ -46,3 +47,9 @@ def write_copy(
             with suppress(HdfsdError, OSError):  # The first error is the one to report.
                 written.discard()
         raise
+
+
+def prefetched(chunks: Iterator[bytes]) -> Iterator[bytes]:
+    """Reads the first chunk at once, so that an unreadable source fails before its target is
+    created or emptied."""
+    return chain(list(islice(chunks, 1)), chunks)

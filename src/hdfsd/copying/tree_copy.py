@@ -11,12 +11,11 @@ import queue
 import threading
 from collections.abc import Callable, Container, Iterator
 from contextlib import AbstractContextManager, closing, contextmanager, suppress
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from itertools import islice
 from typing import Self
 
 from hdfsd.base.errors import IOFault
-from hdfsd.copying.aliases import is_linked
 from hdfsd.copying.attributes import Attributes
 from hdfsd.copying.file_copy import FileCopier
 from hdfsd.copying.handles import StrayKeys
@@ -183,8 +182,6 @@ class TreeCopy:
     def _work(self) -> None:
         _schedule_as_batch()
         copier = FileCopier(self.rules, self.tally, self._prefix)
-        # An append to a link would also change the other file, which may be a source.
-        replacer = FileCopier(replace(self.rules, append=False), self.tally, self._prefix)
         self._clients.filesystems = self._shared.for_worker()
         with closing(self._clients):
             while (file := self._files.get()) is not None:
@@ -192,9 +189,7 @@ class TreeCopy:
                 with self.recording_failure(file.source):
                     self.tally.check()
                     _require_same_kind(file)
-                    may_grow = self.rules.append and file.present is not None
-                    chosen = replacer if may_grow and is_linked(file.target) else copier
-                    chosen.update(file.source, file.status, file.target, file.present)
+                    copier.update(file.source, file.status, file.target, file.present)
                 self._finish(file.parent)
                 self._files.task_done()
 

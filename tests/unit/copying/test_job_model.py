@@ -47,7 +47,7 @@ def uris_are_compared(patch: Patch) -> None:
 
 def direct_writes_over_the_good_copy(patch: Patch) -> None:
     patch.setattr(Rules, "writes_in_place", lambda self, *_, **__: self.direct)
-    patch.setattr("hdfsd.copying.file_copy._opened", iter)
+    patch.setattr("hdfsd.copying.file_copy.prefetched", iter)
 
 
 def only_a_single_source_protects(patch: Patch) -> None:

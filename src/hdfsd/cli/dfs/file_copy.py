@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator
 from dataclasses import dataclass
 from enum import Enum
-from itertools import chain
 
 from hdfsd.base.paths import RESERVED_RAW as RAW
 from hdfsd.base.paths import ZONE_XATTR
@@ -13,7 +12,7 @@ from hdfsd.cli.common.paths_and_commands import Item, PathError
 from hdfsd.client.new_file import FLAGS, NewFile
 from hdfsd.copying.attributes import HandleAttributes, xattrs_of
 from hdfsd.copying.handles import ShellHandle, handle_of
-from hdfsd.copying.replacement import write_copy
+from hdfsd.copying.replacement import prefetched, write_copy
 from hdfsd.copying.rules import Kept, Rules
 from hdfsd.fs import local_checksums
 from hdfsd.fs.filesystems import HdfsFileSystem, LocalFileSystem
@@ -66,7 +65,7 @@ def write_file(
         if source and written.path.endswith(f"/{source.need().name}"):
             written.path += COPYING_SUFFIX  # The temporary file must not replace the source.
     elif target.exists:
-        chunks = chain([next(chunks, b"")], chunks)  # An unreadable source spares the old file.
+        chunks = prefetched(chunks)
     flags = FLAGS["OVERWRITE"] if options.overwrite or not options.direct else 0
     new = NewFile(flags | (FLAGS["LAZY_PERSIST"] if options.lazy_persist else 0), 0o666, 0o666)
     key = _attributes(source, written).apply if source and source.path.startswith(RAW) else None
