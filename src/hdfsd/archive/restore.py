@@ -41,7 +41,7 @@ class Target:
     write: Callable[[], None]
     is_storage: bool = False
     """Whether it is a daemon's directory, which may exist while it is empty."""
-    is_done: Callable[[], bool] = bool
+    is_done: Callable[[], bool] = lambda: False
     """The function that says whether the place has exactly what `write` would put there."""
 
     def obstacle(self) -> str:

@@ -21,8 +21,9 @@ class Likeness(Enum):
 
 
 class Sighting(NamedTuple):
-    """What a file system says about an entry. An unknown time or inode is 0. The length is left
-    out, because a mount and a NameNode disagree about that of an open file."""
+    """A sighting holds the facts that one file system reports about an entry. An unknown time or
+    inode is 0. The length is left out, because a mount and a NameNode report different lengths for
+    an open file."""
 
     is_directory: bool
     modified_ms: int

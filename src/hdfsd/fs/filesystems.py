@@ -196,7 +196,8 @@ class HdfsFileSystem:
                 await client.close()
 
     def status(self, path: str, *, located: bool = False) -> FileStatus:
-        """With `located`, the NameNode also looks up the blocks, which supplies `is_open`."""
+        """Returns the status of a path. Its field `is_open` is filled only if `located` is true,
+        because the NameNode must look up the blocks for it."""
         must_be_utf8(path)
         if located:
             request = client_namenode.GetLocatedFileInfoRequestProto(src=path)

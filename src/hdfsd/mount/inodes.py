@@ -55,7 +55,8 @@ class Inodes:
     """The table of a mount. Numbers are never reused. Callers make one change at a time."""
 
     def __init__(self, *, keeps_named: bool = False) -> None:
-        """With `keeps_named`, inodes outlast the kernel's cache, as the handles of NFS must."""
+        """Creates the table. If `keeps_named` is true, it keeps named inodes that the kernel has
+        forgotten, because NFS clients may still have handles for them."""
         self._keeps_named = keeps_named
         self._by_number = {ROOT: Inode(ROOT, None, "", None)}
         self._by_name: dict[tuple[Inode | None, str], Inode] = {}

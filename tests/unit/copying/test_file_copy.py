@@ -1,4 +1,4 @@
-"""What the copy of one file does to the files that its target already has."""
+"""These tests check how the copy of one file treats files that already exist in the target."""
 
 from __future__ import annotations
 

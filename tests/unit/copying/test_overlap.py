@@ -1,4 +1,4 @@
-"""What the answers of two file systems prove."""
+"""These tests check when the answers of two file systems show that entries are the same."""
 
 from __future__ import annotations
 

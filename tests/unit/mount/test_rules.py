@@ -1,4 +1,4 @@
-"""How a mount carries out changes, and which ones it refuses."""
+"""These tests check how a mount carries out changes, and which ones it refuses."""
 
 from __future__ import annotations
 

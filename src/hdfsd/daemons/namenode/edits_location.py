@@ -119,6 +119,7 @@ async def keep_recorded(daemon: NameNodeServer, settings: NameNodeSettings, disk
         await asyncio.sleep(POLL_S)
     try:
         await record_location(settings, disk, location)
+        # That has removed the record of the members, so `keep_members` must write it again.
         daemon.known_members.changed.set()
     except OSError as error:
         log.warning("can't record where the edits are: %s", error)
@@ -127,7 +128,9 @@ async def keep_recorded(daemon: NameNodeServer, settings: NameNodeSettings, disk
 async def keep_members(daemon: NameNodeServer, settings: NameNodeSettings, disk: Disk) -> None:
     """Records the JournalNodes whenever the NameNode learns of a change."""
     known, journal = daemon.known_members, settings.journal
-    while isinstance(journal, JournalAddress):
+    if not isinstance(journal, JournalAddress):
+        return
+    while True:
         await known.changed.wait()
         known.changed.clear()
         if known.record is not None:
