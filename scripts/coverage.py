@@ -50,7 +50,7 @@ OF_HADOOP = ("credential", "daemonlog", "distcp", "fs", "kerbname", "key", "kms"
 HELP_WORDS = ("help", "usage")
 """The words that the tools answer themselves, before they look up a command."""
 ROLES = {
-    "backup": "BackupNode",
+    "backupnode": "BackupNode",
     "namenode": "NameNode",
     "datanode": "DataNode",
     "journal": "JournalNode",

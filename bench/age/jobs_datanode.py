@@ -20,7 +20,7 @@ from bench.age.job_cost import JobCost, cost_of_call, cost_of_steps
 from hdfsd.base.ids import BlockId, GenStamp, NamespaceInfo, NodeId, StorageInfo
 from hdfsd.blocks.manager import BlockManager
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings.blocks import BlockSettings
+from hdfsd.config.replicas.blocks import BlockSettings
 from hdfsd.config.settings.datanode import DataNodeSettings
 from hdfsd.datanode.namenodes import messages
 from hdfsd.datanode.namenodes.actor import CHANGES_MAX, Actor

@@ -12,9 +12,9 @@ from contextlib import suppress
 
 from hdfsd.base.errors import ConfigError, RemoteFault
 from hdfsd.base.tokens import Token
-from hdfsd.config.settings.block_tokens import BlockTokenSettings
-from hdfsd.config.settings.data_port import DataPortSecurity
-from hdfsd.config.settings.security import Protection, SecuritySettings
+from hdfsd.config.protection.block_tokens import BlockTokenSettings
+from hdfsd.config.protection.security import Protection, SecuritySettings
+from hdfsd.config.replicas.data_port import DataPortSecurity
 from hdfsd.rpc.connection import SASL_OPENING, ClientConnection, ServerConnection
 from hdfsd.rpc.sasl_frames import SaslFrames
 from hdfsd.security import sasl

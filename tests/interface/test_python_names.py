@@ -58,6 +58,13 @@ def test_every_form_of_import_works_in_a_new_process(program: str) -> None:
     assert python("-c", f"{program}; print(callable(found))") == "True\n"
 
 
+def test_a_module_of_a_renamed_package_is_loaded_only_once() -> None:
+    program = "import hdfsd.archive.manifest as a, hdfsd.metadata_backup.manifest as b"
+    assert python("-c", f"{program}; print(a is b, a.__name__)") == (
+        "True hdfsd.metadata_backup.manifest\n"
+    )
+
+
 def test_a_former_name_can_be_run_as_a_program() -> None:
     """A NameNode that runs during an upgrade in place starts this helper by its former name."""
     ours, theirs = socket.socketpair()

@@ -10,7 +10,7 @@ from typing import Any
 from pytest import MonkeyPatch  # noqa: PT013
 
 from hdfsd.base.errors import CorruptData, ReplicaNotFound
-from hdfsd.blocks import decommission, reconcile, removals
+from hdfsd.blocks import decommission, reconcile
 from hdfsd.blocks.blockmap import CorruptReason
 from hdfsd.blocks.datanodes import DataNodeRegistry
 from hdfsd.blocks.manager import BlockManager
@@ -19,7 +19,8 @@ from hdfsd.blocks.manager_parts.reports import ReplicaReports
 from hdfsd.blocks.manager_parts.status import BlockStatus
 from hdfsd.blocks.manager_parts.targets import WriteTargets
 from hdfsd.blocks.pacing.grants import RepairGrants
-from hdfsd.blocks.redundancy import Redundancy
+from hdfsd.blocks.repair import removals
+from hdfsd.blocks.repair.redundancy import Redundancy
 from hdfsd.client import file_reader
 from hdfsd.client.block_writer import BlockWriter
 from hdfsd.datanode import services

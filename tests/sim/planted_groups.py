@@ -9,7 +9,7 @@ from pytest import MonkeyPatch  # noqa: PT013
 
 from hdfsd.blocks.manager_parts import recoveries, reports
 from hdfsd.blocks.placement.choice import Placement
-from hdfsd.blocks.removals import Removals
+from hdfsd.blocks.repair.removals import Removals
 from hdfsd.blocks.striped.census import Census
 from hdfsd.blocks.striped.repairs import GroupRepairs
 from hdfsd.blocks.striped.spread import Spread

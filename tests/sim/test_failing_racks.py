@@ -13,7 +13,7 @@ from itertools import pairwise
 
 import pytest
 
-from hdfsd.blocks.copy_orders import CopyOrders
+from hdfsd.blocks.repair.copy_orders import CopyOrders
 from hdfsd.client.block_writer import WritableFile
 from hdfsd.client.file_writer import FileWriter
 from hdfsd.sim.blocks.checks import BlockChecker

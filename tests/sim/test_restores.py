@@ -10,9 +10,6 @@ from typing import Any
 
 import pytest
 
-from hdfsd.archive.growing_blocks import ask_for_promise
-from hdfsd.archive.manifest import SavedNamespace
-from hdfsd.archive.restored_files import journal_files, name_files
 from hdfsd.base.errors import HdfsdError
 from hdfsd.base.ids import TxId
 from hdfsd.blocks.manager_parts.locations import BlockLocations
@@ -20,6 +17,9 @@ from hdfsd.client.block_writer import WritableFile
 from hdfsd.client.file_writer import FileWriter
 from hdfsd.image.save import save
 from hdfsd.image.sections import ImageHeader
+from hdfsd.metadata_backup.growing_blocks import ask_for_promise
+from hdfsd.metadata_backup.manifest import SavedNamespace
+from hdfsd.metadata_backup.restored_files import journal_files, name_files
 from hdfsd.namenode.background import monitors
 from hdfsd.namenode.ha import lifecycle
 from hdfsd.namenode.state import discarded_history

@@ -6,7 +6,7 @@ from collections.abc import Callable
 
 import pytest
 
-from hdfsd.blocks.removals import Removals
+from hdfsd.blocks.repair.removals import Removals
 from hdfsd.datanode.volumes.duplicates import DuplicateCleaner
 from hdfsd.sim.blocks.checks import BlockChecker
 from hdfsd.sim.blocks.cluster import VOLUMES

@@ -19,7 +19,8 @@ MODULES = {
 SETTINGS = {
     node.name: node
     for path, module in MODULES.items()
-    if path.name.endswith("settings.py") or path.parent.name == "settings"
+    if path.name.endswith("settings.py")
+    or (path.parts[-3] == "config" and path.parent.name != "checks")
     for node in module.body
     if isinstance(node, ast.ClassDef)
     and node.name != "DataDirectory"  # Its objects are only found in tuples.

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from hdfsd.archive.manifest import SavedNamespace
 from hdfsd.base.ids import NamespaceInfo, StorageInfo, TxId
 from hdfsd.config.settings.namespace import Limits
 from hdfsd.editlog import codec, ops, segment
 from hdfsd.image.save import save
 from hdfsd.image.sections import ImageHeader
+from hdfsd.metadata_backup.manifest import SavedNamespace
 from hdfsd.namespace.state.inode import Permission
 from hdfsd.namespace.state.tree import Namespace
 

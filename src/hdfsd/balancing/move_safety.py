@@ -6,7 +6,7 @@ from collections import Counter
 
 from hdfsd.balancing.cluster_view import Move
 from hdfsd.blocks.placement.verdict import may_move, place_of
-from hdfsd.config.settings.placement import PlacementPolicy
+from hdfsd.config.replicas.placement import PlacementPolicy
 
 
 def is_safe(move: Move, policy: PlacementPolicy) -> bool:

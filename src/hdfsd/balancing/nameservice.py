@@ -33,9 +33,9 @@ from hdfsd.client.new_file import FLAGS, NewFile
 from hdfsd.client.proxy import NameNodeProxy
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.nameservices import namenode
-from hdfsd.config.settings.block_tokens import BlockTokenSettings
+from hdfsd.config.protection.block_tokens import BlockTokenSettings
+from hdfsd.config.protection.token_signing import TokenSigning
 from hdfsd.config.settings.client import ClientSettings
-from hdfsd.config.settings.token_signing import TokenSigning
 from hdfsd.fs.filesystems import HdfsFileSystem
 from hdfsd.fs.namenode_calls import ask_daemon, namenode_proxy
 from hdfsd.fs.runners import ThreadRunner

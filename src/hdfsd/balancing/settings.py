@@ -6,9 +6,9 @@ from dataclasses import dataclass, replace
 
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.fields import keyed_values, setting
+from hdfsd.config.protection.security import SecuritySettings
+from hdfsd.config.replicas.placement import PlacementPolicy
 from hdfsd.config.settings.client import ClientSettings
-from hdfsd.config.settings.placement import PlacementPolicy
-from hdfsd.config.settings.security import SecuritySettings
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

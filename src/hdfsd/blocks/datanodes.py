@@ -17,7 +17,7 @@ from hdfsd.blocks.events import NODE_RETURNED, STORAGE_FAILED, Events
 from hdfsd.blocks.node_index import ROOMY_BYTES, Entry, NodeIndex
 from hdfsd.blocks.rowset import RowSet
 from hdfsd.blocks.topology.racks import DEFAULT_RACK, Racks
-from hdfsd.config.settings.blocks import BlockSettings
+from hdfsd.config.replicas.blocks import BlockSettings
 from hdfsd.wire.integers import int32
 from hdfsd.wire.messages import datanode, hdfs
 from hdfsd.wire.storage_policies import DISK, NVDIMM, RAM_DISK

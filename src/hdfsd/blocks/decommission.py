@@ -19,10 +19,10 @@ from hdfsd.blocks.blockmap import NO_ROW, BlockMap
 from hdfsd.blocks.datanodes import DataNode, DataNodeRegistry, Storage, describe
 from hdfsd.blocks.events import NODE_WAITS, SERVICE_CHANGED
 from hdfsd.blocks.host_lists import HostLists
-from hdfsd.blocks.redundancy import MAINTENANCE, Redundancy
-from hdfsd.blocks.removals import ReplicaCounts
+from hdfsd.blocks.repair.redundancy import MAINTENANCE, Redundancy
+from hdfsd.blocks.repair.removals import ReplicaCounts
 from hdfsd.blocks.topology.racks import DEFAULT_RACK
-from hdfsd.config.settings.blocks import BlockSettings
+from hdfsd.config.replicas.blocks import BlockSettings
 from hdfsd.wire.leaving_progress import LeavingProgress
 from hdfsd.wire.messages import datanode, hdfs
 

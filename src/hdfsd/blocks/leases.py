@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from hdfsd.config.settings.blocks import BlockSettings
+from hdfsd.config.replicas.blocks import BlockSettings
 from hdfsd.ports.randomness import Dice
 
 NO_LEASE = 0

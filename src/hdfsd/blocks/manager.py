@@ -39,10 +39,10 @@ from hdfsd.blocks.manager_parts.targets import WriteTargets
 from hdfsd.blocks.manager_parts.writes import BlockWrites
 from hdfsd.blocks.placement.choice import Placement
 from hdfsd.blocks.reconcile import Reconciler
-from hdfsd.blocks.redundancy import Redundancy
+from hdfsd.blocks.repair.redundancy import Redundancy
 from hdfsd.blocks.safemode import SafeMode
 from hdfsd.blocks.slow_datanodes import SlowDataNodes
-from hdfsd.config.settings.blocks import BlockSettings
+from hdfsd.config.replicas.blocks import BlockSettings
 from hdfsd.ports.randomness import Dice
 
 

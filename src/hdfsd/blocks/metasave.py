@@ -13,8 +13,8 @@ from hdfsd.blocks.blockmap import NO_ROW
 from hdfsd.blocks.datanodes import DataNode, Storage
 from hdfsd.blocks.located import node_info
 from hdfsd.blocks.manager import BlockManager
-from hdfsd.blocks.redundancy import MAINTENANCE
-from hdfsd.blocks.removals import ReplicaCounts
+from hdfsd.blocks.repair.redundancy import MAINTENANCE
+from hdfsd.blocks.repair.removals import ReplicaCounts
 from hdfsd.blocks.striped.census import Census
 from hdfsd.blocks.topology.racks import DEFAULT_RACK
 from hdfsd.wire.messages import hdfs

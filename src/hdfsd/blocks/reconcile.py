@@ -30,7 +30,7 @@ from hdfsd.blocks.blockmap import (
 from hdfsd.blocks.datanodes import DataNode, Storage
 from hdfsd.blocks.grown_replicas import GrownReplicas
 from hdfsd.blocks.queued_messages import QueuedMessage, QueuedMessages
-from hdfsd.blocks.redundancy import Redundancy
+from hdfsd.blocks.repair.redundancy import Redundancy
 from hdfsd.blocks.reports import replicas_of
 from hdfsd.blocks.rowset import RowSet
 from hdfsd.erasure.layout import group_id

@@ -16,7 +16,7 @@ from functools import cache
 
 from hdfsd.blocks.blockmap import NO_ROW, BlockMap
 from hdfsd.blocks.datanodes import DataNodeRegistry
-from hdfsd.config.settings.blocks import BlockSettings
+from hdfsd.config.replicas.blocks import BlockSettings
 
 SCAN_ROWS = 2_000
 """The number of blocks that `shorten_extension` examines between two pauses."""

@@ -8,7 +8,7 @@ from __future__ import annotations
 from typing import Any
 
 from hdfsd.blocks.datanodes import DataNode, DataNodeRegistry
-from hdfsd.config.settings.blocks import BlockSettings
+from hdfsd.config.replicas.blocks import BlockSettings
 from hdfsd.wire.messages import datanode
 
 INTERVALS_VALID = 3

@@ -16,11 +16,11 @@ from hdfsd.cli.common.denials import denial_advice
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.fields import uses_kerberos
 from hdfsd.config.nameservices import local_namenode, namenode
+from hdfsd.config.protection.security import Role
 from hdfsd.config.settings.datanode import DataNodeSettings
 from hdfsd.config.settings.failover import FailoverSettings
 from hdfsd.config.settings.journalnode import JournalNodeSettings
 from hdfsd.config.settings.namenode import NameNodeSettings
-from hdfsd.config.settings.security import Role
 from hdfsd.daemons.service_user import adopt_properties, become_service_user
 from hdfsd.deploy.roles import (
     DATANODE,

@@ -14,8 +14,8 @@ from hdfsd.base.ids import Address
 from hdfsd.client.encryption_keys import EncryptionKeys, NameNode
 from hdfsd.client.idle_streams import IdleStreams
 from hdfsd.client.silence.lost_datanodes import LostDataNodes, Spares
+from hdfsd.config.replicas.data_port import PER_NODE_MS, DataPortSecurity
 from hdfsd.config.settings.client import DataTransferSettings
-from hdfsd.config.settings.data_port import PER_NODE_MS, DataPortSecurity
 from hdfsd.transfer.handshake import credentials_for
 from hdfsd.transfer.short_circuit import ShortCircuit
 from hdfsd.transfer.stream import Stream

@@ -7,7 +7,7 @@ from collections.abc import Callable
 from typing import Any
 
 from hdfsd.base.errors import SaslFailed
-from hdfsd.config.settings.data_port import ENCRYPT_KEY
+from hdfsd.config.replicas.data_port import ENCRYPT_KEY
 from hdfsd.wire.messages import Message, client_namenode, hdfs
 
 NameNode = Callable[[str, Message], Any]

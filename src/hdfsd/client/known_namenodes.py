@@ -7,7 +7,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from hdfsd.base.errors import IllegalArgument
 from hdfsd.base.ids import Address
 from hdfsd.config.nameservices import NAMENODE_RPC_PORT, NameNodeAddresses
-from hdfsd.rpc.impersonation import AddressesOf
+from hdfsd.rpc.access.impersonation import AddressesOf
 
 
 async def known_as(

@@ -87,6 +87,10 @@ class MemberFinder:
     def find_spec(
         self, name: str, path: Sequence[str] | None = None, target: object = None
     ) -> ModuleSpec | None:
+        package = name.rpartition(".")[0]
+        if package in _table and sys.modules[package].__name__ != package:
+            # The package has moved too. Python would find the file there, and load a second copy.
+            return Finder().find_spec(name)
         if name not in self._rows:
             return None
         spec = PathFinder.find_spec(name, path)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, fields, replace
 
 from hdfsd.config.fields import setting
-from hdfsd.config.settings.blocks import BlockSettings
+from hdfsd.config.replicas.blocks import BlockSettings
 from hdfsd.config.settings.namenode import NameNodeSettings
 from hdfsd.config.settings.namespace import Limits
 from hdfsd.namenode.state.state import new_namespace as new_namespace

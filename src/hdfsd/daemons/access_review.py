@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterable
 from hdfsd.base.errors import ConfigError
 from hdfsd.config.configuration import Configuration
 from hdfsd.io.site import policy_file, resource
-from hdfsd.rpc.list_review import policy_doubts, site_doubts
+from hdfsd.rpc.access.list_review import policy_doubts, site_doubts
 from hdfsd.web.kms.acls import ACLS_FILE, acl_doubts, misplaced_rules
 
 

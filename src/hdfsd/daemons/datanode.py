@@ -10,9 +10,9 @@ from hdfsd.base.errors import ConfigError
 from hdfsd.config.checks.review import Daemon
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.nameservices import WILDCARDS
+from hdfsd.config.protection.security import Role
 from hdfsd.config.settings.client import ClientSettings
 from hdfsd.config.settings.datanode import DataNodeSettings
-from hdfsd.config.settings.security import Role
 from hdfsd.config.web_addresses import WebServer
 from hdfsd.daemons.command_lines import DATANODE, DATANODE_REGULAR, DATANODE_ROLLBACK
 from hdfsd.daemons.datanode_webhdfs import MakeWebHdfs, webhdfs_of
@@ -34,7 +34,7 @@ from hdfsd.io.process.process_figures import this_process
 from hdfsd.io.security.login import daemon_login
 from hdfsd.io.site import configuration_of
 from hdfsd.ports.http import Handler
-from hdfsd.rpc.impersonation import Impersonation
+from hdfsd.rpc.access.impersonation import Impersonation
 from hdfsd.rpc.policy import Counted
 from hdfsd.web.daemons.datanode_pages import DataNodePages
 from hdfsd.web.metrics.common_beans import CommonBeans

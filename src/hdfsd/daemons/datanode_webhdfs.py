@@ -9,9 +9,9 @@ from hdfsd.base.ids import Address
 from hdfsd.client.known_namenodes import KnownNameNodes
 from hdfsd.client.user_sessions import UserSessions
 from hdfsd.config.configuration import Configuration
+from hdfsd.config.http.web import WebHdfsSettings
 from hdfsd.config.settings.client import ClientSettings
 from hdfsd.config.settings.datanode import DataNodeSettings
-from hdfsd.config.settings.web import WebHdfsSettings
 from hdfsd.config.web_addresses import web_addresses
 from hdfsd.daemons.real_ports import RealPorts
 from hdfsd.datanode.namenodes.nameservice import Nameservice

@@ -16,9 +16,9 @@ from hdfsd.base.ids import Address
 from hdfsd.config.checks.review import Daemon, review
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.nameservices import WILDCARDS, SharedDirectory, shared_directory_of
+from hdfsd.config.protection.security import Role
 from hdfsd.config.settings.failover import PAGES_KEY, FailoverSettings, configured_hosts
 from hdfsd.config.settings.locks import SERVERS_KEYS, KubernetesSettings, LockKind
-from hdfsd.config.settings.security import Role
 from hdfsd.config.web_addresses import url_of
 from hdfsd.daemons.command_lines import FORCE, FORMAT_LOCK, NON_INTERACTIVE, ZKFC
 from hdfsd.daemons.impersonation import impersonation_of
@@ -47,7 +47,7 @@ from hdfsd.io.shell import RealShell
 from hdfsd.io.site import arrives_at, configuration_of, is_local_host
 from hdfsd.io.ssh import RealSsh
 from hdfsd.ports.http import Handler
-from hdfsd.rpc.impersonation import Impersonation
+from hdfsd.rpc.access.impersonation import Impersonation
 from hdfsd.web.daemons.controller_pages import ControllerPages
 from hdfsd.web.metrics.common_beans import CommonBeans
 from hdfsd.web.metrics.jmx_client import read_transitions

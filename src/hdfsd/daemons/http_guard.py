@@ -9,16 +9,16 @@ from functools import partial
 
 from hdfsd.base.errors import ConfigError, KerberosFailed
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings.http_authentication import HttpAuthentication
-from hdfsd.config.settings.security import Keytab, SecuritySettings
-from hdfsd.config.settings.web_logins import SingleSignOn, WebLogins
+from hdfsd.config.http.http_authentication import HttpAuthentication
+from hdfsd.config.http.web_logins import SingleSignOn, WebLogins
+from hdfsd.config.protection.security import Keytab, SecuritySettings
 from hdfsd.io.clock import RealClock
 from hdfsd.io.security.group_mapping import cached_groups
 from hdfsd.io.security.login import RealLogin, require_readable
 from hdfsd.io.site import impersonation_rules, look_up_hosts
 from hdfsd.io.small_files import read_small
 from hdfsd.ports.login import KerberosContext
-from hdfsd.rpc.impersonation import Impersonation
+from hdfsd.rpc.access.impersonation import Impersonation
 from hdfsd.security.kerberos.names import NameRules
 from hdfsd.security.signed_cookie import CookieSigner, Secrets
 from hdfsd.security.spnego import SERVICE

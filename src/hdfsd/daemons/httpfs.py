@@ -14,11 +14,11 @@ from hdfsd.client.user_files import UserFiles
 from hdfsd.client.user_sessions import UserSessions
 from hdfsd.config.checks.review import Daemon
 from hdfsd.config.configuration import Configuration
+from hdfsd.config.http.httpfs import HttpFsSettings, check_namenode
+from hdfsd.config.http.shared_logins import OF_HTTPFS
+from hdfsd.config.http.web import CrossOriginSettings
+from hdfsd.config.http.web_logins import works_without_kerberos
 from hdfsd.config.settings.client import ClientSettings
-from hdfsd.config.settings.httpfs import HttpFsSettings, check_namenode
-from hdfsd.config.settings.shared_logins import OF_HTTPFS
-from hdfsd.config.settings.web import CrossOriginSettings
-from hdfsd.config.settings.web_logins import works_without_kerberos
 from hdfsd.config.web_addresses import TlsAddress, WebServer, url_of
 from hdfsd.daemons.command_lines import SITE
 from hdfsd.daemons.httpfs_configuration import (
@@ -37,8 +37,8 @@ from hdfsd.io.security.group_mapping import cached_groups
 from hdfsd.io.security.login import service_login
 from hdfsd.io.site import impersonation_rules, look_up_hosts
 from hdfsd.ports.network import login_on
+from hdfsd.rpc.access.impersonation import Impersonation
 from hdfsd.rpc.connection import Caller
-from hdfsd.rpc.impersonation import Impersonation
 from hdfsd.security.proxy_users import HTTPFS_PREFIX
 from hdfsd.security.signed_cookie import CookieSigner
 from hdfsd.security.tokens.delegation import TokenLifetimes

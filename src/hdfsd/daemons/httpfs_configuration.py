@@ -17,9 +17,9 @@ from types import MappingProxyType
 from hdfsd.base.errors import ConfigError
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.fields import AUTHENTICATION_KEY, uses_kerberos
-from hdfsd.config.settings.http_authentication import is_kerberos
-from hdfsd.config.settings.security import SecuritySettings, keytab_of
-from hdfsd.config.settings.web_logins import works_without_kerberos
+from hdfsd.config.http.http_authentication import is_kerberos
+from hdfsd.config.http.web_logins import works_without_kerberos
+from hdfsd.config.protection.security import SecuritySettings, keytab_of
 from hdfsd.io.site import GATEWAY_FILE, generic_options, read_configuration, with_variables
 from hdfsd.io.small_files import read_small
 from hdfsd.web.server.page_access import ADMINISTRATORS

@@ -16,10 +16,10 @@ from hdfsd.io.site import (
     look_up_hosts,
     policy_of,
 )
-from hdfsd.rpc.impersonation import Impersonation
-from hdfsd.rpc.list_review import AUTHORIZATION_KEY
-from hdfsd.rpc.service_authorization import ServiceAuthorization
-from hdfsd.rpc.service_policy import ServiceRule, service_rules
+from hdfsd.rpc.access.impersonation import Impersonation
+from hdfsd.rpc.access.list_review import AUTHORIZATION_KEY
+from hdfsd.rpc.access.service_authorization import ServiceAuthorization
+from hdfsd.rpc.access.service_policy import ServiceRule, service_rules
 
 log = logging.getLogger(__name__)
 

@@ -11,8 +11,8 @@ from hdfsd.base.errors import ConfigError
 from hdfsd.base.ids import Address
 from hdfsd.config.checks.review import Daemon
 from hdfsd.config.configuration import Configuration
+from hdfsd.config.protection.security import Role
 from hdfsd.config.settings.journalnode import JournalNodeSettings
-from hdfsd.config.settings.security import Role
 from hdfsd.daemons.command_lines import SITE
 from hdfsd.daemons.impersonation import impersonation_of
 from hdfsd.daemons.readiness import Absence, Readiness, journalnode_readiness
@@ -29,7 +29,7 @@ from hdfsd.io.site import arrives_at, configuration_of
 from hdfsd.journal.server import JournalNodeServer
 from hdfsd.journal.single_batches import answer_single_batch
 from hdfsd.journal.state import JournalState
-from hdfsd.rpc.impersonation import Impersonation
+from hdfsd.rpc.access.impersonation import Impersonation
 from hdfsd.rpc.policy import CallPolicy, Stages
 from hdfsd.web.daemons.journalnode_pages import JournalNodePages
 from hdfsd.web.metrics.common_beans import CommonBeans

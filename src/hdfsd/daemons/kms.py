@@ -10,10 +10,10 @@ from dataclasses import replace
 from hdfsd.config.checks.review import Daemon
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.fields import uses_kerberos
-from hdfsd.config.settings.http_authentication import HttpAuthentication
-from hdfsd.config.settings.http_limits import HttpLimits
-from hdfsd.config.settings.security import KRB5_CONF_KEY, SecuritySettings
-from hdfsd.config.settings.shared_logins import OF_KMS
+from hdfsd.config.http.http_authentication import HttpAuthentication
+from hdfsd.config.http.http_limits import HttpLimits
+from hdfsd.config.http.shared_logins import OF_KMS
+from hdfsd.config.protection.security import KRB5_CONF_KEY, SecuritySettings
 from hdfsd.config.web_addresses import TlsAddress, WebServer, url_of
 from hdfsd.daemons.command_lines import SITE
 from hdfsd.daemons.http_guard import http_guard
@@ -34,7 +34,7 @@ from hdfsd.io.site import impersonation_rules, look_up_hosts
 from hdfsd.kms.keyring import Keyring
 from hdfsd.kms.settings import PREFIX, TYPE_KEY, KmsSettings
 from hdfsd.ports.http import Handler, HttpRequest, HttpResponse
-from hdfsd.rpc.impersonation import Impersonation
+from hdfsd.rpc.access.impersonation import Impersonation
 from hdfsd.security.tokens.delegation import TokenLifetimes
 from hdfsd.security.tokens.encoding import KMS_KIND
 from hdfsd.web.common.daemon_pages import DaemonPages

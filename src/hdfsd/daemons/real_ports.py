@@ -8,10 +8,10 @@ from dataclasses import dataclass, field
 
 from hdfsd.base.ids import Address
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings.http_authentication import HttpAuthentication
-from hdfsd.config.settings.http_limits import HttpLimits
-from hdfsd.config.settings.security import Role, SecuritySettings
-from hdfsd.config.settings.web_logins import works_without_kerberos
+from hdfsd.config.http.http_authentication import HttpAuthentication
+from hdfsd.config.http.http_limits import HttpLimits
+from hdfsd.config.http.web_logins import works_without_kerberos
+from hdfsd.config.protection.security import Role, SecuritySettings
 from hdfsd.config.web_addresses import TlsAddress, WebServer
 from hdfsd.daemons.http_guard import http_guard, login_guard
 from hdfsd.daemons.service_manager import readiness_now
@@ -34,7 +34,7 @@ from hdfsd.ports.network import Network, login_on
 from hdfsd.ports.randomness import Dice
 from hdfsd.ports.shared_files import SharedFiles
 from hdfsd.ports.znodes import Znodes
-from hdfsd.rpc.impersonation import Impersonation
+from hdfsd.rpc.access.impersonation import Impersonation
 from hdfsd.security.signed_cookie import Secrets
 from hdfsd.web.common.daemon_pages import DaemonPages, HttpServerWithDaemonPages
 from hdfsd.web.server.access_rules import DATANODE_RULES, RULES

@@ -11,8 +11,8 @@ from dataclasses import dataclass
 
 from hdfsd.base.errors import ConfigError, ConnectFailed
 from hdfsd.config.checks.review import Daemon
+from hdfsd.config.protection.security import Role
 from hdfsd.config.settings.secondary import SecondarySettings
-from hdfsd.config.settings.security import Role
 from hdfsd.daemons.command_lines import SECONDARY, SITE
 from hdfsd.daemons.real_ports import RealPorts, ports_of, ports_with_conf_page
 from hdfsd.daemons.run_daemon import run_daemon

@@ -10,7 +10,7 @@ from hdfsd.config.checks.review import Daemon, review
 from hdfsd.config.checks.unusable_values import without_unusable_values
 from hdfsd.config.configuration import Configuration
 from hdfsd.io.process.recent_errors import keep_recent_errors
-from hdfsd.rpc.list_review import site_doubts
+from hdfsd.rpc.access.list_review import site_doubts
 from hdfsd.rpc.scheduling.settings import check_server_keys
 
 log = logging.getLogger(__name__)

@@ -6,10 +6,10 @@ from collections.abc import Mapping, Sequence
 from dataclasses import fields
 
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings.data_port import LimitSettings
+from hdfsd.config.replicas.data_port import LimitSettings
+from hdfsd.config.replicas.outliers import OutlierSettings
+from hdfsd.config.replicas.volumes import DiskBalancerSettings
 from hdfsd.config.settings.datanode import DataNodeSettings
-from hdfsd.config.settings.outliers import OutlierSettings
-from hdfsd.config.settings.volumes import DiskBalancerSettings
 from hdfsd.datanode.disk_balancer.executor import DiskBalancer
 from hdfsd.datanode.namenodes.nameservice import Nameservice, Served
 from hdfsd.datanode.replicas.latency_watch import LatencyWatch

@@ -48,7 +48,7 @@ from hdfsd.datanode.volumes.volume_list import open_volumes
 from hdfsd.ports.http import Handler
 from hdfsd.ports.network import Listener
 from hdfsd.ports.process import ProcessPorts
-from hdfsd.rpc.impersonation import Impersonation
+from hdfsd.rpc.access.impersonation import Impersonation
 from hdfsd.rpc.policy import CallPolicy, Counted
 from hdfsd.rpc.reconfiguration import Reconfiguration
 from hdfsd.rpc.server import RpcServer, ServerLimits

@@ -11,16 +11,16 @@ from hdfsd.base.errors import ConfigError, NotBuilt
 from hdfsd.config.checks.unusable_values import without_unusable_values
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.fields import uses_kerberos
+from hdfsd.config.http.http_limits import HttpLimits
+from hdfsd.config.http.web_logins import SingleSignOn, logins_of, works_without_kerberos
 from hdfsd.config.nameservices import namenode_ids, nameservice_ids
+from hdfsd.config.protection.groups import GroupMapping
+from hdfsd.config.protection.security import SecuritySettings
 from hdfsd.config.settings.client import ClientSettings
 from hdfsd.config.settings.datanode import DataNodeSettings
 from hdfsd.config.settings.failover import FailoverSettings
-from hdfsd.config.settings.groups import GroupMapping
-from hdfsd.config.settings.http_limits import HttpLimits
 from hdfsd.config.settings.journalnode import JournalNodeSettings
 from hdfsd.config.settings.namenode import NameNodeSettings
-from hdfsd.config.settings.security import SecuritySettings
-from hdfsd.config.settings.web_logins import SingleSignOn, logins_of, works_without_kerberos
 from hdfsd.rpc.scheduling.settings import check_server_keys
 from hdfsd.security.directory.sign_on import SignOnTokens
 from hdfsd.security.kerberos.names import NameRules

@@ -29,7 +29,7 @@ from hdfsd.ports.process import ProcessPorts
 from hdfsd.ports.shell import Shell
 from hdfsd.ports.ssh import Ssh
 from hdfsd.quorum.channels import JournalChannels
-from hdfsd.rpc.impersonation import Impersonation
+from hdfsd.rpc.access.impersonation import Impersonation
 from hdfsd.rpc.policy import CallPolicy
 from hdfsd.rpc.server import RpcServer
 from hdfsd.wire.services import GENERIC_REFRESH_PROTOCOL, ZKFC_PROTOCOL

@@ -10,8 +10,8 @@ from typing import Any, TypeVar
 
 from hdfsd.base import uris
 from hdfsd.base.tokens import Token
-from hdfsd.config.settings.key_provider import KeyProviderSettings
-from hdfsd.config.settings.webhdfs_client import WebHdfsClientSettings
+from hdfsd.config.http.webhdfs_client import WebHdfsClientSettings
+from hdfsd.config.protection.key_provider import KeyProviderSettings
 from hdfsd.fs.filesystems import FileSystems, HdfsFileSystem
 from hdfsd.io.security.held_tokens import token_services
 from hdfsd.io.security.login import client_login

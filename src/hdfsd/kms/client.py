@@ -20,7 +20,11 @@ from hdfsd.base.errors import (
     OutcomeUnknown,
     RemoteFault,
 )
-from hdfsd.config.settings.key_provider import PROVIDER_KEY, KeyProviderSettings, servers_of
+from hdfsd.config.protection.key_provider import (
+    PROVIDER_KEY,
+    KeyProviderSettings,
+    servers_of,
+)
 from hdfsd.kms import messages
 from hdfsd.kms.messages import checked, required
 from hdfsd.ports.http import TOKEN_HEADER, HttpClient

@@ -9,7 +9,7 @@ from hdfsd.base.errors import NotBuilt
 from hdfsd.base.ids import Address
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.fields import keyed_values, setting
-from hdfsd.config.settings.http_authentication import is_kerberos
+from hdfsd.config.http.http_authentication import is_kerberos
 from hdfsd.config.web_addresses import web_address
 
 PREFIX = "hadoop.kms.authentication."

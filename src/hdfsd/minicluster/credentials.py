@@ -10,7 +10,7 @@ from dataclasses import replace
 from pathlib import Path
 
 from hdfsd.base.errors import ConfigError
-from hdfsd.config.settings.security import Role, SecuritySettings
+from hdfsd.config.protection.security import Role, SecuritySettings
 from hdfsd.io.security.login import RealLogin
 from hdfsd.io.site import read_configuration
 from hdfsd.minicluster import secure_site

@@ -9,7 +9,7 @@ from typing import Any
 
 from hdfsd.base.errors import ConfigError
 from hdfsd.base.ids import Address
-from hdfsd.config.settings.security import Protection
+from hdfsd.config.protection.security import Protection
 from hdfsd.minicluster.exposure import HOST, check_advertised, check_bind, standard_port
 from hdfsd.minicluster.hardware import layout_named, racks_of, volume_types_of
 

@@ -6,7 +6,7 @@ Every function returns no settings for a cluster without security.
 from __future__ import annotations
 
 from hdfsd.base.errors import ConfigError
-from hdfsd.config.settings.security import KRB5_CONF_KEY, Protection, Role
+from hdfsd.config.protection.security import KRB5_CONF_KEY, Protection, Role
 from hdfsd.minicluster.exposure import HOST
 from hdfsd.minicluster.layout import ClusterPlan
 

@@ -12,8 +12,8 @@ from html import escape
 from urllib.parse import quote
 
 from hdfsd.base.ids import Address
+from hdfsd.config.http.web import CROSS_ORIGIN_FILTER
 from hdfsd.config.keys import DEPRECATED
-from hdfsd.config.settings.web import CROSS_ORIGIN_FILTER
 from hdfsd.minicluster import secure_site
 from hdfsd.minicluster.layout import (
     JOURNAL_KEY,

@@ -11,7 +11,7 @@ from typing import Protocol
 from hdfsd.base import native
 from hdfsd.base.ids import Address
 from hdfsd.base.tokens import Token
-from hdfsd.config.settings.security import SecuritySettings
+from hdfsd.config.protection.security import SecuritySettings
 
 
 class KerberosContext(Protocol):

@@ -17,10 +17,14 @@ from hdfsd.base.errors import (
 )
 from hdfsd.base.ids import Address
 from hdfsd.base.tokens import Token
-from hdfsd.config.settings.security import FALLBACK_KEY
+from hdfsd.config.protection.security import FALLBACK_KEY
 from hdfsd.ports.login import Login
+from hdfsd.rpc.access.protocol_principals import (
+    needs_host_names,
+    principal_in_realm,
+    server_principal,
+)
 from hdfsd.rpc.connection import SASL_OPENING, Disconnect, Refused, parse_response
-from hdfsd.rpc.protocol_principals import needs_host_names, principal_in_realm, server_principal
 from hdfsd.rpc.sasl_frames import SaslFrames
 from hdfsd.security.kerberos.names import PrincipalName
 from hdfsd.security.mechanisms.digest_md5 import RPC, DigestClient, new_nonce

@@ -15,13 +15,13 @@ from collections.abc import Awaitable, Callable, Hashable, Sequence
 
 from hdfsd.base.errors import AuthorizationFailed, InvariantBroken, IOFault, RemoteFault
 from hdfsd.ports.login import Login
+from hdfsd.rpc.access.protocol_principals import refusal, require_allowed
 from hdfsd.rpc.call import DEFERRED, Call, HeldRun, RunPeer
 from hdfsd.rpc.call_counts import NativeCounts
 from hdfsd.rpc.connection import TOO_LATE, Caller, Request, ServerEvent
 from hdfsd.rpc.dispatcher import Dispatcher
 from hdfsd.rpc.peer import Peer
 from hdfsd.rpc.policy import CallPolicy
-from hdfsd.rpc.protocol_principals import refusal, require_allowed
 from hdfsd.rpc.routes import Routes
 from hdfsd.rpc.runs import Run, Sender
 from hdfsd.security.kerberos.names import PrincipalName

@@ -9,10 +9,10 @@ from typing import Any, Protocol, TypeAlias
 
 from hdfsd.base.ids import Address
 from hdfsd.config.configuration import Configuration
+from hdfsd.rpc.access.impersonation import Impersonation
 from hdfsd.rpc.call_counts import CallCounts
 from hdfsd.rpc.caller import Caller, Origin
 from hdfsd.rpc.connection import Request
-from hdfsd.rpc.impersonation import Impersonation
 from hdfsd.rpc.runs import RunHandler
 from hdfsd.rpc.scheduling.fair_queue import FairQueue
 from hdfsd.rpc.terms import Terms

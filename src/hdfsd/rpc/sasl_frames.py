@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from hdfsd.base import native
 from hdfsd.base.errors import PeerError, SaslFailed
-from hdfsd.config.settings.security import UNWRAPPED_KEY
+from hdfsd.config.protection.security import UNWRAPPED_KEY
 from hdfsd.security.mechanisms.gssapi import NativeLayer
 from hdfsd.security.mechanisms.levels import SecurityLayer
 from hdfsd.security.sasl import SaslMessage

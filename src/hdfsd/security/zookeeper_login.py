@@ -11,7 +11,7 @@ from dataclasses import dataclass, field
 from urllib.parse import unquote, urlsplit
 
 from hdfsd.base.errors import ConfigError
-from hdfsd.config.settings.security import Keytab, SecuritySettings
+from hdfsd.config.protection.security import Keytab, SecuritySettings
 from hdfsd.security.jaas import LoginModule, parse_jaas
 
 JAAS_PROPERTY = "java.security.auth.login.config"

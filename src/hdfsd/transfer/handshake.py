@@ -21,13 +21,13 @@ from hdfsd.base.errors import (
     SaslFailed,
 )
 from hdfsd.base.tokens import Token
-from hdfsd.config.settings.data_port import (
+from hdfsd.config.protection.security import Protection
+from hdfsd.config.replicas.data_port import (
     ENCRYPT_KEY,
     PROTECTION_KEY,
     DataPortSecurity,
     Handshake,
 )
-from hdfsd.config.settings.security import Protection
 from hdfsd.security.mechanisms.digest_layers import CIPHERS
 from hdfsd.security.mechanisms.digest_md5 import DATA_PORT, DigestClient, DigestServer, new_nonce
 from hdfsd.security.mechanisms.levels import SecurityLayer

@@ -18,7 +18,7 @@ from pathlib import PurePosixPath
 
 from hdfsd.base.errors import CorruptData, HdfsdError, IOFault, LinkError
 from hdfsd.base.ids import Address
-from hdfsd.config.settings.data_port import DomainSocketSettings
+from hdfsd.config.replicas.data_port import DomainSocketSettings
 from hdfsd.wire.checksum import META_HEADER_BYTES, META_VERSION, ChecksumType, ChunkChecksum
 from hdfsd.wire.messages import data_transfer, hdfs
 from hdfsd.wire.packets import Op, Status, message_bounds, operation, parse

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from hdfsd.config.settings.token_signing import ALGORITHM_KEY, LENGTH_KEY
+from hdfsd.config.protection.token_signing import ALGORITHM_KEY, LENGTH_KEY
 from hdfsd.image.sections import INODE, ImageReader
 from hdfsd.minicluster.realm import Realm
 from tests.conftest import missing

@@ -8,7 +8,12 @@ from pathlib import Path
 
 import pytest
 
-from hdfsd.config.settings.data_port import AES_SUITE, ENCRYPT_KEY, PROTECTION_KEY, SUITES_KEY
+from hdfsd.config.replicas.data_port import (
+    AES_SUITE,
+    ENCRYPT_KEY,
+    PROTECTION_KEY,
+    SUITES_KEY,
+)
 from hdfsd.testing import Cluster
 from tests.interop.hadoop import Hadoop
 from tests.interop.hdfs_clients.other_clients import OtherClient, ask_all, directory_of

@@ -14,7 +14,7 @@ import pytest
 
 from hdfsd.base.errors import ConfigError
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings.http_authentication import HttpAuthentication
+from hdfsd.config.http.http_authentication import HttpAuthentication
 from hdfsd.config.web_addresses import WebServer
 from hdfsd.daemons.http_guard import login_guard
 from hdfsd.io.security.group_mapping import uncached_groups

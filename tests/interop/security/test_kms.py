@@ -13,7 +13,7 @@ import pytest
 
 from hdfsd.base.errors import AuthorizationFailed, IllegalArgument, IOFault, RemoteFault
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings.key_provider import KeyProviderSettings
+from hdfsd.config.protection.key_provider import KeyProviderSettings
 from hdfsd.io.http.server_and_client import RealHttpClient
 from hdfsd.io.security.held_tokens import read_token_file
 from hdfsd.kms.client import key_provider

@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 from hdfsd.base.errors import KerberosFailed
 from hdfsd.base.ids import Address
 from hdfsd.base.tokens import Token
-from hdfsd.config.settings.security import SecuritySettings
+from hdfsd.config.protection.security import SecuritySettings
 from hdfsd.rpc.connection import SASL_OPENING
 from hdfsd.rpc.sasl_frames import SaslFrames
 from hdfsd.security.kerberos.names import NameRules

@@ -9,14 +9,14 @@ from typing import TypeVar
 from urllib.parse import parse_qsl, unquote, urlsplit
 
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings.key_provider import KeyProviderSettings
+from hdfsd.config.protection.key_provider import KeyProviderSettings
 from hdfsd.io.clock import RealClock
 from hdfsd.io.site import impersonation_rules
 from hdfsd.kms.client import KmsClient, key_provider
 from hdfsd.kms.keyring import Keyring
 from hdfsd.kms.settings import KmsSettings
 from hdfsd.ports.http import HttpRequest, HttpResponse, first_values
-from hdfsd.rpc.impersonation import Impersonation
+from hdfsd.rpc.access.impersonation import Impersonation
 from hdfsd.security.tokens.delegation import MemoryIssuer, TokenLifetimes
 from hdfsd.security.tokens.encoding import KMS_KIND
 from hdfsd.web.kms.acls import Acls

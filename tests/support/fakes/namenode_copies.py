@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import Any
 
-from hdfsd.backup.checkpoint_node import CheckpointNode
-from hdfsd.backup.missing_edits import ImageNeeded
-from hdfsd.backup.server import BackupNode
+from hdfsd.backupnode.checkpoint_node import CheckpointNode
+from hdfsd.backupnode.missing_edits import ImageNeeded
+from hdfsd.backupnode.server import BackupNode
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.settings.backup import BackupSettings
 from hdfsd.ports.http import HttpRequest, HttpResponse

@@ -13,7 +13,7 @@ from typing import Any
 import pytest
 
 from hdfsd.base.ids import Block, BlockId, GenStamp
-from hdfsd.config.settings.data_port import DataPortSecurity, ErasureSettings
+from hdfsd.config.replicas.data_port import DataPortSecurity, ErasureSettings
 from hdfsd.datanode.namenodes.messages import extended_block_message
 from hdfsd.datanode.transfer.reconstruction import Reconstructions
 from hdfsd.datanode.volumes.open_replicas import Writer

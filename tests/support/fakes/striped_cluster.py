@@ -15,7 +15,7 @@ from hdfsd.client.block_writer import WritableFile
 from hdfsd.client.datanodes import DataNodes
 from hdfsd.client.file_reader import FileRanges
 from hdfsd.client.file_writer import FileWriter
-from hdfsd.config.settings.data_port import DataPortSecurity
+from hdfsd.config.replicas.data_port import DataPortSecurity
 from hdfsd.erasure.coder import encode
 from hdfsd.erasure.layout import Layout, group_id, unit_index
 from hdfsd.security.tokens.block_tokens import AccessMode

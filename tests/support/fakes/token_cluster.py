@@ -14,9 +14,9 @@ from hdfsd.client.datanodes import DataNodes
 from hdfsd.client.file_reader import read_file
 from hdfsd.client.file_writer import FileWriter
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings.block_tokens import BlockTokenSettings
+from hdfsd.config.protection.block_tokens import BlockTokenSettings
+from hdfsd.config.replicas.data_port import DataPortSecurity
 from hdfsd.config.settings.client import DataTransferSettings
-from hdfsd.config.settings.data_port import DataPortSecurity
 from hdfsd.datanode.transfer.peers import wall_ms
 from hdfsd.security.tokens.block_keys import DataNodeKeys, NameNodeKeys, key_ids
 from hdfsd.security.tokens.block_tokens import KIND, AccessMode, BlockTokenIdentifier

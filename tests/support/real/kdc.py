@@ -7,7 +7,7 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
-from hdfsd.config.settings.security import Keytab, Role, SecuritySettings
+from hdfsd.config.protection.security import Keytab, Role, SecuritySettings
 from hdfsd.io.security.login import RealLogin
 from hdfsd.minicluster.realm import NAME, Realm
 from tests.support.real.ports import free_ports

@@ -13,8 +13,8 @@ import pytest
 from hdfsd.base.errors import ConnectFailed, HdfsdError
 from hdfsd.cli.inspect.stop_locks import LockQuestions
 from hdfsd.config.configuration import Configuration
+from hdfsd.config.protection.security import SecuritySettings
 from hdfsd.config.settings.failover import FailoverSettings
-from hdfsd.config.settings.security import SecuritySettings
 from hdfsd.daemons import failover
 from hdfsd.doctor.collector import members
 from hdfsd.doctor.ensembles import Ensemble

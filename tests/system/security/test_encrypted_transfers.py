@@ -8,8 +8,13 @@ from pathlib import Path
 
 import pytest
 
-from hdfsd.config.settings.data_port import AES_SUITE, ENCRYPT_KEY, PROTECTION_KEY, SUITES_KEY
-from hdfsd.config.settings.security import FALLBACK_KEY
+from hdfsd.config.protection.security import FALLBACK_KEY
+from hdfsd.config.replicas.data_port import (
+    AES_SUITE,
+    ENCRYPT_KEY,
+    PROTECTION_KEY,
+    SUITES_KEY,
+)
 from hdfsd.minicluster.realm import Realm
 from tests.support.real.commands import run_hdfsd
 from tests.support.real.deployments import defined

@@ -12,7 +12,7 @@ import pytest
 from hdfsd.base.errors import ConfigError, ConnectFailed, OutcomeUnknown
 from hdfsd.base.ids import Address
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings.http_authentication import HttpAuthentication
+from hdfsd.config.http.http_authentication import HttpAuthentication
 from hdfsd.config.web_addresses import WebServer
 from hdfsd.daemons.http_guard import http_guard
 from hdfsd.io.http.server_and_client import RealHttpClient, RealHttpServer

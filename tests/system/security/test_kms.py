@@ -12,7 +12,7 @@ from pathlib import Path
 
 import pytest
 
-from hdfsd.config.settings.key_provider import KeyProviderSettings
+from hdfsd.config.protection.key_provider import KeyProviderSettings
 from hdfsd.io.http.server_and_client import RealHttpClient
 from hdfsd.io.security.held_tokens import read_token_file
 from hdfsd.io.security.kms_login import own_key_provider

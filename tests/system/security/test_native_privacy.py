@@ -13,7 +13,7 @@ import uvloop
 
 from hdfsd.base.errors import SaslFailed
 from hdfsd.base.ids import Address
-from hdfsd.config.settings.security import Protection
+from hdfsd.config.protection.security import Protection
 from hdfsd.io.network import TcpNetwork
 from hdfsd.io.randomness import RealDice
 from hdfsd.io.security.gssapi import Context

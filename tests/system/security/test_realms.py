@@ -14,7 +14,7 @@ from pathlib import Path
 import pytest
 
 from hdfsd.base.ids import Address
-from hdfsd.config.settings.security import Keytab, SecuritySettings
+from hdfsd.config.protection.security import Keytab, SecuritySettings
 from hdfsd.io.network import TcpNetwork
 from hdfsd.io.security.login import RealLogin
 from hdfsd.minicluster.realm import KDC_CONF, KRB5_CONF, NAME, program

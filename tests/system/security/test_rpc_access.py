@@ -22,7 +22,7 @@ from hdfsd.base.errors import (
     RemoteFault,
     Unsupported,
 )
-from hdfsd.config.settings.security import Protection, Role
+from hdfsd.config.protection.security import Protection, Role
 from hdfsd.rpc.client import RpcClient
 from hdfsd.wire import services
 from hdfsd.wire.messages import Message

@@ -22,17 +22,17 @@ from hdfsd.base.errors import (
 from hdfsd.base.ids import Address
 from hdfsd.base.tokens import Token
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings.security import Protection, Role, SecuritySettings
+from hdfsd.config.protection.security import Protection, Role, SecuritySettings
 from hdfsd.io.clock import RealClock
 from hdfsd.io.network import TcpNetwork
 from hdfsd.io.randomness import RealDice
 from hdfsd.io.security.login import RealLogin
 from hdfsd.io.site import impersonation_rules
 from hdfsd.minicluster.realm import Realm
+from hdfsd.rpc.access.impersonation import Impersonation
 from hdfsd.rpc.call import Call
 from hdfsd.rpc.client import RpcClient
 from hdfsd.rpc.connection import SASL_OPENING
-from hdfsd.rpc.impersonation import Impersonation
 from hdfsd.rpc.policy import CallPolicy, Stages
 from hdfsd.rpc.server import RpcServer
 from hdfsd.security.sasl import TokenOwner

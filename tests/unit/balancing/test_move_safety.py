@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 from hdfsd.balancing.move_safety import is_safe
-from hdfsd.config.settings.placement import PlacementPolicy
+from hdfsd.config.replicas.placement import PlacementPolicy
 from hdfsd.wire.messages import hdfs
 from tests.support.fakes.uneven_nodes import group, move
 

@@ -7,7 +7,7 @@ import pytest
 from hdfsd.balancing.settings import BalancerSettings, MoveSettings, balancer_client, mover_client
 from hdfsd.base.errors import ConfigError
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings.security import Keytab
+from hdfsd.config.protection.security import Keytab
 
 DEFAULTS = Configuration.defaults()
 

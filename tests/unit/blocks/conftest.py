@@ -8,7 +8,7 @@ import pytest
 
 from hdfsd.base.ids import Block, BlockId, GenStamp, InodeId, NamespaceInfo, StorageInfo
 from hdfsd.blocks.manager import BlockManager
-from hdfsd.config.settings.blocks import BlockSettings, SafemodeSettings
+from hdfsd.config.replicas.blocks import BlockSettings, SafemodeSettings
 from hdfsd.wire.messages import datanode, hdfs
 from hdfsd.wire.repair_room import offer_room
 from tests.support import datanodes

@@ -12,7 +12,7 @@ from hdfsd.base.ids import InodeId
 from hdfsd.blocks.block_columns import BlockColumns, add
 from hdfsd.blocks.blockmap import BlockState
 from hdfsd.blocks.manager import BlockManager
-from hdfsd.config.settings.blocks import BlockSettings, SafemodeSettings
+from hdfsd.config.replicas.blocks import BlockSettings, SafemodeSettings
 from tests.unit.blocks.conftest import FIRST, INFO, SeededDice, block
 
 COLUMNS = BlockColumns(

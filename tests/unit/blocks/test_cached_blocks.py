@@ -12,7 +12,7 @@ from hdfsd.blocks import cached_blocks
 from hdfsd.blocks.cached_blocks import CachedBlocks
 from hdfsd.blocks.datanodes import DataNode
 from hdfsd.blocks.manager import BlockManager
-from hdfsd.config.settings.blocks import BlockSettings
+from hdfsd.config.replicas.blocks import BlockSettings
 from hdfsd.sim.ports.randomness import SimDice
 from hdfsd.wire.messages import datanode, hdfs
 from tests.support.datanodes import registration

@@ -4,7 +4,7 @@ import pytest
 
 from hdfsd.base.errors import UnregisteredNode
 from hdfsd.blocks.datanodes import SCHEDULED_ROLL_MS, DataNode, DataNodeRegistry, describe
-from hdfsd.config.settings.blocks import BlockSettings
+from hdfsd.config.replicas.blocks import BlockSettings
 from hdfsd.wire.messages import datanode, hdfs
 
 

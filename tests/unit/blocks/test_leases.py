@@ -3,7 +3,7 @@ from __future__ import annotations
 import pytest
 
 from hdfsd.blocks.leases import NO_LEASE, ReportLeases
-from hdfsd.config.settings.blocks import BlockSettings
+from hdfsd.config.replicas.blocks import BlockSettings
 
 
 @pytest.fixture

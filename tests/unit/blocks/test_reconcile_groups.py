@@ -7,7 +7,7 @@ from dataclasses import replace
 import pytest
 
 from hdfsd.blocks.manager import BlockManager
-from hdfsd.config.settings.blocks import SafemodeSettings
+from hdfsd.config.replicas.blocks import SafemodeSettings
 from tests.unit.blocks.striped.arrange import CELL, GROUP_ID, INODE, STAMP, Groups, kinds
 
 

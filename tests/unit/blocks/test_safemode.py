@@ -4,7 +4,7 @@ import pytest
 
 from hdfsd.blocks.safemode import SafeModeStatus
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings.blocks import SafemodeSettings
+from hdfsd.config.replicas.blocks import SafemodeSettings
 from tests.unit.blocks.striped.arrange import Groups
 
 

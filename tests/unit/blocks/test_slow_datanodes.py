@@ -5,8 +5,8 @@ from __future__ import annotations
 from hdfsd.base.ids import NamespaceInfo, StorageInfo
 from hdfsd.blocks.datanodes import DataNodeRegistry
 from hdfsd.blocks.slow_datanodes import SlowDataNodes
-from hdfsd.config.settings.blocks import BlockSettings
-from hdfsd.config.settings.outliers import OutlierSettings
+from hdfsd.config.replicas.blocks import BlockSettings
+from hdfsd.config.replicas.outliers import OutlierSettings
 from hdfsd.wire.messages import datanode as d
 from tests.support.datanodes import registration
 

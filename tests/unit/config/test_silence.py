@@ -5,7 +5,7 @@ import pytest
 from hdfsd.base.errors import ConfigError
 from hdfsd.config.client_timeouts import RECOMMENDED
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings.blocks import BlockSettings
+from hdfsd.config.replicas.blocks import BlockSettings
 from hdfsd.config.silence import PIPELINE_KEY, SUSPECT_KEY, pipeline_silence_ms
 
 STALE, SOCKET = "dfs.namenode.stale.datanode.interval", "dfs.client.socket-timeout"

@@ -12,8 +12,8 @@ from typing import Any
 import pytest
 
 from hdfsd.base.ids import Address, Block, BlockId, GenStamp, NamespaceInfo, StorageInfo
+from hdfsd.config.replicas.volumes import MemorySettings
 from hdfsd.config.settings.datanode import TransferSettings
-from hdfsd.config.settings.volumes import MemorySettings
 from hdfsd.datanode.namenodes.messages import extended_block_message
 from hdfsd.datanode.replicas import replica_table
 from hdfsd.datanode.replicas.block_change import BlockChange, BlockStatus

@@ -5,8 +5,8 @@ from __future__ import annotations
 from typing import Any, cast
 
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings.data_port import LimitSettings
-from hdfsd.config.settings.volumes import DiskBalancerSettings
+from hdfsd.config.replicas.data_port import LimitSettings
+from hdfsd.config.replicas.volumes import DiskBalancerSettings
 from hdfsd.datanode.disk_balancer.executor import DiskBalancer
 from hdfsd.datanode.reconfigurable import reconfigurable
 from hdfsd.datanode.transfer.limits import Limits

@@ -19,8 +19,8 @@ from hdfsd.base.errors import (
 )
 from hdfsd.base.ids import Address
 from hdfsd.base.tokens import Token
-from hdfsd.config.settings.block_tokens import BlockTokenSettings
-from hdfsd.config.settings.security import SecuritySettings
+from hdfsd.config.protection.block_tokens import BlockTokenSettings
+from hdfsd.config.protection.security import SecuritySettings
 from hdfsd.datanode.admin_commands import Orders
 from hdfsd.datanode.administrators import Administrators
 from hdfsd.datanode.namenodes import messages

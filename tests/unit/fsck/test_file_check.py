@@ -8,7 +8,7 @@ import pytest
 
 from hdfsd.base.ids import Block
 from hdfsd.blocks.host_lists import HostEntry, HostLists
-from hdfsd.config.settings.placement import PlacementPolicy
+from hdfsd.config.replicas.placement import PlacementPolicy
 from hdfsd.fsck import file_check
 from tests.support.fakes.checked_files import SUPERUSER, CheckedFiles
 

@@ -1,4 +1,4 @@
-"""Skipped ids at the limits. tests/unit/archive/test_restore_plan.py has the model test."""
+"""Skipped ids at the limits. tests/unit/metadata_backup/test_restore_plan.py has the model test."""
 
 from __future__ import annotations
 

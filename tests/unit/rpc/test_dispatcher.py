@@ -7,9 +7,9 @@ from collections.abc import Callable
 from typing import Any
 
 from hdfsd.base.errors import StandbyError
+from hdfsd.rpc.access.impersonation import Impersonation
 from hdfsd.rpc.connection import Caller
 from hdfsd.rpc.dispatcher import TOO_LATE
-from hdfsd.rpc.impersonation import Impersonation
 from hdfsd.rpc.policy import CallPolicy, Stages
 from hdfsd.rpc.runs import NONE_ANSWERED
 from hdfsd.wire.services import CLIENT_PROTOCOL, Method

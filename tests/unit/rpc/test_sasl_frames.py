@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from hdfsd.config.settings.security import Protection, SecuritySettings
+from hdfsd.config.protection.security import Protection, SecuritySettings
 from hdfsd.rpc.connection import (
     ClientConnection,
     Disconnect,

@@ -21,9 +21,9 @@ from hdfsd.base.errors import (
     StandbyError,
 )
 from hdfsd.base.ids import Address
+from hdfsd.rpc.access.impersonation import Impersonation
 from hdfsd.rpc.connection import Caller, ClientConnection, Disconnect, Refused, Response
 from hdfsd.rpc.connection_budget import ConnectionBudget
-from hdfsd.rpc.impersonation import Impersonation
 from hdfsd.rpc.server import (
     DEFERRED,
     Call,

@@ -21,14 +21,14 @@ from hdfsd.io.network import TcpNetwork
 from hdfsd.namenode.services import client_files
 from hdfsd.namenode.state.allowed_calls import HAState, gate_for
 from hdfsd.rpc import shared_runs
+from hdfsd.rpc.access.impersonation import Impersonation
+from hdfsd.rpc.access.service_authorization import ServiceAuthorization
+from hdfsd.rpc.access.service_policy import service_rules
 from hdfsd.rpc.connection import OLD_CONNECTION, ClientConnection, Response
 from hdfsd.rpc.dispatcher import TOO_LATE
-from hdfsd.rpc.impersonation import Impersonation
 from hdfsd.rpc.outbox import Outbox
 from hdfsd.rpc.served_connection import ServedConnection
 from hdfsd.rpc.server import ServerLimits
-from hdfsd.rpc.service_authorization import ServiceAuthorization
-from hdfsd.rpc.service_policy import service_rules
 from hdfsd.rpc.terms import Terms
 from hdfsd.wire.framing import read_delimited
 from hdfsd.wire.messages import client_namenode as c

@@ -3,7 +3,7 @@ from __future__ import annotations
 import pytest
 
 from hdfsd.base.errors import ConfigError
-from hdfsd.config.settings.security import Keytab, SecuritySettings
+from hdfsd.config.protection.security import Keytab, SecuritySettings
 from hdfsd.security.zookeeper_login import (
     DIGEST_MODULE,
     JAAS_PROPERTY,

@@ -9,9 +9,9 @@ import pytest
 
 from hdfsd.base.errors import InvalidEncryptionKey, InvalidToken, RemoteFault, SaslFailed
 from hdfsd.base.tokens import Token
-from hdfsd.config.settings.block_tokens import BlockTokenSettings
-from hdfsd.config.settings.data_port import DataPortSecurity
-from hdfsd.config.settings.security import Protection
+from hdfsd.config.protection.block_tokens import BlockTokenSettings
+from hdfsd.config.protection.security import Protection
+from hdfsd.config.replicas.data_port import DataPortSecurity
 from hdfsd.security.mechanisms.digest_layers import DigestLayer
 from hdfsd.security.mechanisms.digest_md5 import directives
 from hdfsd.security.tokens.block_keys import DataNodeKeys, NameNodeKeys, key_ids

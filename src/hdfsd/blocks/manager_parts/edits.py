@@ -20,7 +20,7 @@ from hdfsd.blocks.datanodes import Storage
 from hdfsd.blocks.manager_parts.lifecycle import BlockLifecycle
 from hdfsd.blocks.manager_parts.writes import BlockWrites
 from hdfsd.blocks.reconcile import Reconciler
-from hdfsd.blocks.redundancy import Redundancy
+from hdfsd.blocks.repair.redundancy import Redundancy
 from hdfsd.erasure.layout import Layout
 from hdfsd.wire.replica_state import ReplicaState
 

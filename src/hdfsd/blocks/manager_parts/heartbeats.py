@@ -13,7 +13,7 @@ from hdfsd.blocks.leases import NO_LEASE, ReportLeases
 from hdfsd.blocks.manager_parts.lifecycle import BlockLifecycle
 from hdfsd.blocks.manager_parts.losses import Losses
 from hdfsd.blocks.manager_parts.recoveries import BlockRecoveries
-from hdfsd.blocks.redundancy import Redundancy
+from hdfsd.blocks.repair.redundancy import Redundancy
 from hdfsd.blocks.slow_datanodes import SlowDataNodes
 from hdfsd.blocks.striped.messages import reconstruction_command
 from hdfsd.wire.messages import datanode

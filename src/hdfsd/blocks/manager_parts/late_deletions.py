@@ -11,9 +11,9 @@ from collections.abc import Iterator
 from hdfsd.base.ids import BlockId
 from hdfsd.blocks.blockmap import BlockMap
 from hdfsd.blocks.datanodes import Storage
-from hdfsd.blocks.redundancy import Redundancy
-from hdfsd.blocks.removals import STEP_BLOCKS
-from hdfsd.config.settings.blocks import BlockSettings
+from hdfsd.blocks.repair.redundancy import Redundancy
+from hdfsd.blocks.repair.removals import STEP_BLOCKS
+from hdfsd.config.replicas.blocks import BlockSettings
 
 TIMEOUT_MS, CHECKS_MAX = 3_600_000, 1_000
 """Hadoop's defaults, which also replace values of 0 and below."""

@@ -8,7 +8,7 @@ from hdfsd.blocks.datanodes import DataNodeRegistry
 from hdfsd.blocks.decommission import Decommission
 from hdfsd.blocks.queued_messages import QueuedMessage
 from hdfsd.blocks.reconcile import Reconciler
-from hdfsd.blocks.redundancy import Redundancy
+from hdfsd.blocks.repair.redundancy import Redundancy
 from hdfsd.blocks.safemode import SafeMode
 
 FIRST_DATANODE_MS = 10_000

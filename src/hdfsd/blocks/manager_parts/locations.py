@@ -12,7 +12,7 @@ from hdfsd.blocks.datanodes import DataNode, DataNodeRegistry, Storage
 from hdfsd.blocks.striped.locating import expected_units, readable_units
 from hdfsd.blocks.striped.messages import Placed, add_unknown_units, located_group
 from hdfsd.blocks.topology.racks import levels_apart
-from hdfsd.config.settings.blocks import BlockSettings
+from hdfsd.config.replicas.blocks import BlockSettings
 from hdfsd.ports.randomness import Dice
 from hdfsd.wire.messages import hdfs
 

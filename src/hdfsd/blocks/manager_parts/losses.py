@@ -8,7 +8,7 @@ from hdfsd.blocks.datanodes import DataNode, DataNodeRegistry, Storage
 from hdfsd.blocks.events import NODE_DEAD
 from hdfsd.blocks.leases import ReportLeases
 from hdfsd.blocks.reconcile import Reconciler
-from hdfsd.blocks.redundancy import Redundancy
+from hdfsd.blocks.repair.redundancy import Redundancy
 
 STEP_LOST = 1_000
 """The number of replicas of a dead node or failed storage that are removed per step."""

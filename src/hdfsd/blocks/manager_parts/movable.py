@@ -13,7 +13,7 @@ from hdfsd.base.ids import Block, InodeId
 from hdfsd.blocks.blockmap import BlockMap
 from hdfsd.blocks.datanodes import DataNodeRegistry, Storage
 from hdfsd.blocks.located import block_proto
-from hdfsd.blocks.redundancy import Redundancy
+from hdfsd.blocks.repair.redundancy import Redundancy
 from hdfsd.blocks.striped.locating import movable_units
 from hdfsd.ports.randomness import Dice
 from hdfsd.wire.integers import int64

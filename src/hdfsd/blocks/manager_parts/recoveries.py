@@ -15,7 +15,7 @@ from hdfsd.blocks.manager_parts.writes import BlockWrites
 from hdfsd.blocks.reconcile import Reconciler
 from hdfsd.blocks.recovery import assign_recovery, participants, recoverable, source_row
 from hdfsd.blocks.striped.recovery import group_recovery
-from hdfsd.config.settings.blocks import BlockSettings
+from hdfsd.config.replicas.blocks import BlockSettings
 
 
 class BlockRecoveries:

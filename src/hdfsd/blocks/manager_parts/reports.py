@@ -12,7 +12,7 @@ from hdfsd.blocks.datanodes import DataNodeRegistry, Storage
 from hdfsd.blocks.leases import ReportLeases
 from hdfsd.blocks.manager_parts.lifecycle import BlockLifecycle
 from hdfsd.blocks.reconcile import Reconciler
-from hdfsd.blocks.redundancy import Redundancy
+from hdfsd.blocks.repair.redundancy import Redundancy
 from hdfsd.blocks.striped.locating import reported_unit
 from hdfsd.wire.integers import int64
 from hdfsd.wire.messages import datanode, hdfs

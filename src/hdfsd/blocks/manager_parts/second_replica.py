@@ -12,8 +12,8 @@ from hdfsd.base.errors import IOFault, NotReplicatedYet
 from hdfsd.blocks.datanodes import DataNode, DataNodeRegistry, Storage
 from hdfsd.blocks.manager_parts.lifecycle import BlockLifecycle
 from hdfsd.blocks.placement.choice import Placement
+from hdfsd.config.replicas.blocks import BlockSettings
 from hdfsd.config.second_replica import SECOND_REPLICA_KEY, pipeline_min
-from hdfsd.config.settings.blocks import BlockSettings
 from hdfsd.wire.storage_policies import BlockStoragePolicy
 
 

@@ -10,7 +10,7 @@ from hdfsd.blocks.blockmap import BlockMap
 from hdfsd.blocks.datanodes import DataNode, DataNodeRegistry
 from hdfsd.blocks.decommission import Decommission
 from hdfsd.blocks.reconcile import Reconciler
-from hdfsd.blocks.redundancy import Redundancy
+from hdfsd.blocks.repair.redundancy import Redundancy
 from hdfsd.blocks.striped.census import Urgency
 from hdfsd.wire.messages import client_namenode, hdfs
 

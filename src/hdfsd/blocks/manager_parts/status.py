@@ -9,9 +9,9 @@ from hdfsd.blocks.blockmap import NO_ROW, BlockMap, BlockState
 from hdfsd.blocks.datanodes import DataNodeRegistry, Storage
 from hdfsd.blocks.manager_parts.lifecycle import BlockLifecycle
 from hdfsd.blocks.recovery import recoverable
-from hdfsd.blocks.redundancy import Redundancy
+from hdfsd.blocks.repair.redundancy import Redundancy
 from hdfsd.blocks.striped.recovery import has_enough_units, has_no_stripe
-from hdfsd.config.settings.blocks import BlockSettings
+from hdfsd.config.replicas.blocks import BlockSettings
 from hdfsd.wire.replica_state import ReplicaState
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from hdfsd.blocks import events
 from hdfsd.blocks.blockmap import BlockMap
 from hdfsd.blocks.datanodes import DataNode, DataNodeRegistry
-from hdfsd.blocks.redundancy import Redundancy
+from hdfsd.blocks.repair.redundancy import Redundancy
 from hdfsd.blocks.safemode import SafeMode
 
 

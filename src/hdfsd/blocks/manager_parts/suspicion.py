@@ -16,7 +16,7 @@ from typing import Protocol
 
 from hdfsd.blocks import events
 from hdfsd.blocks.datanodes import DataNode, DataNodeRegistry
-from hdfsd.config.settings.blocks import BlockSettings
+from hdfsd.config.replicas.blocks import BlockSettings
 from hdfsd.config.silence import PULSES_PER_TIMEOUT
 
 CHECKS_PER_TIMEOUT = 15

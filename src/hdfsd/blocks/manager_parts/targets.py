@@ -10,7 +10,7 @@ from hdfsd.blocks.manager_parts.lifecycle import BlockLifecycle
 from hdfsd.blocks.manager_parts.second_replica import SecondReplica
 from hdfsd.blocks.placement.choice import Placement
 from hdfsd.blocks.striped.spread import striped_policy
-from hdfsd.config.settings.blocks import BlockSettings
+from hdfsd.config.replicas.blocks import BlockSettings
 from hdfsd.erasure.layout import Layout
 from hdfsd.wire.storage_policies import HOT, TYPE_NAMES, BlockStoragePolicy
 

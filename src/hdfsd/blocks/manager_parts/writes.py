@@ -10,8 +10,8 @@ from hdfsd.blocks.blockmap import BEING_WRITTEN, BlockMap, BlockState, WrittenRe
 from hdfsd.blocks.datanodes import DataNodeRegistry, Storage
 from hdfsd.blocks.decommission import Decommission
 from hdfsd.blocks.reconcile import Reconciler
-from hdfsd.blocks.redundancy import Redundancy
-from hdfsd.config.settings.blocks import BlockSettings
+from hdfsd.blocks.repair.redundancy import Redundancy
+from hdfsd.config.replicas.blocks import BlockSettings
 
 
 class BlockWrites:

@@ -11,7 +11,7 @@ from collections import Counter
 from collections.abc import Callable, Iterable, Sequence
 
 from hdfsd.blocks.datanodes import DataNode, DataNodeRegistry, Storage
-from hdfsd.config.settings.blocks import BlockSettings
+from hdfsd.config.replicas.blocks import BlockSettings
 from hdfsd.wire.repair_room import RepairRoom
 
 ORDERS_MAX = 16

@@ -11,8 +11,8 @@ from itertools import islice
 
 from hdfsd.blocks.datanodes import DataNode, DataNodeRegistry, Storage
 from hdfsd.blocks.node_index import ROOMY_BYTES
-from hdfsd.config.settings.blocks import BlockSettings
-from hdfsd.config.settings.placement import PlacementPolicy, SpacePreference
+from hdfsd.config.replicas.blocks import BlockSettings
+from hdfsd.config.replicas.placement import PlacementPolicy, SpacePreference
 from hdfsd.ports.randomness import Dice
 from hdfsd.wire.storage_policies import HOT, RAM_DISK, BlockStoragePolicy
 

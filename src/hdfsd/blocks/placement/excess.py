@@ -10,7 +10,7 @@ from collections.abc import Sequence
 
 from hdfsd.blocks.datanodes import DataNode, DataNodeRegistry, Storage
 from hdfsd.blocks.placement.verdict import may_move, removable, shortfall
-from hdfsd.config.settings.placement import PlacementPolicy
+from hdfsd.config.replicas.placement import PlacementPolicy
 from hdfsd.wire.storage_policies import HOT, BlockStoragePolicy
 
 _DEFAULT_RULES = PlacementPolicy()

@@ -11,7 +11,7 @@ from functools import cache, lru_cache, partial
 
 from hdfsd.blocks.datanodes import Storage
 from hdfsd.blocks.placement.verdict import Place, shortfall
-from hdfsd.config.settings.placement import PlacementPolicy
+from hdfsd.config.replicas.placement import PlacementPolicy
 
 VERDICTS_MAX = 100_000
 EMPTY, LEAVING = -1, -2

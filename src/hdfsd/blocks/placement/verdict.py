@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Collection, Sequence
 from typing import NamedTuple, Protocol, TypeVar
 
-from hdfsd.config.settings.placement import PlacementPolicy
+from hdfsd.config.replicas.placement import PlacementPolicy
 from hdfsd.wire.messages import hdfs
 
 

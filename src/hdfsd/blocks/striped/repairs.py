@@ -23,14 +23,14 @@ from hdfsd.blocks.placement.choice import Placement
 from hdfsd.blocks.striped.census import Census, Orders, Unit, Urgency, take_census
 from hdfsd.blocks.striped.spread import Spread, striped_policy
 from hdfsd.blocks.striped.unfinished import UnfinishedUnits
-from hdfsd.config.settings.blocks import BlockSettings
+from hdfsd.config.replicas.blocks import BlockSettings
 
 STEP_GROUPS = 10
 """The number of groups for which targets are chosen in one step."""
 
 
 class Ledger(Orders, Protocol):
-    """The part of blocks.redundancy that treats units like other replicas."""
+    """The part of blocks.repair.redundancy that treats units like other replicas."""
 
     def await_copy(self, row: int, source: DataNode, target: Storage, now_ms: int) -> None: ...
 

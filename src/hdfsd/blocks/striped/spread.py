@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from hdfsd.blocks.datanodes import DataNode, Storage
 from hdfsd.blocks.placement.verdict import shortfall
 from hdfsd.blocks.striped.census import Census, Unit
-from hdfsd.config.settings.placement import PlacementPolicy
+from hdfsd.config.replicas.placement import PlacementPolicy
 from hdfsd.wire.storage_policies import ALL_SSD, COLD, HOT, BlockStoragePolicy
 
 

@@ -9,12 +9,6 @@ from datetime import datetime
 from pathlib import Path
 from typing import Any
 
-from hdfsd.archive import history, restore
-from hdfsd.archive.create import Request, create
-from hdfsd.archive.folder import Backup
-from hdfsd.archive.manifest import SavedNamespace
-from hdfsd.archive.restore_plan import way_back
-from hdfsd.archive.verify import Verdict, verify
 from hdfsd.base.errors import ConfigError, HdfsdError
 from hdfsd.base.ids import TxId
 from hdfsd.cli.inspect.command_lines import BACKUP, RESTORED_ROLES
@@ -22,6 +16,12 @@ from hdfsd.config.configuration import Configuration
 from hdfsd.config.nameservices import nameservice_ids
 from hdfsd.daemons.kms_configuration import kms_configuration
 from hdfsd.io.site import configuration_of, generic_options
+from hdfsd.metadata_backup import history, restore
+from hdfsd.metadata_backup.create import Request, create
+from hdfsd.metadata_backup.folder import Backup
+from hdfsd.metadata_backup.manifest import SavedNamespace
+from hdfsd.metadata_backup.restore_plan import way_back
+from hdfsd.metadata_backup.verify import Verdict, verify
 
 USAGE = "\n\n".join(
     [

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 
 from hdfsd.base.command_syntax import CONFIG, SETTING, Argument, Syntax
 from hdfsd.base.control_characters import escape_controls
-from hdfsd.config.settings.security import SecuritySettings
+from hdfsd.config.protection.security import SecuritySettings
 from hdfsd.io.security.login import RealLogin
 from hdfsd.io.site import configuration_of
 from hdfsd.security.kerberos.names import NoMatchingRule

@@ -14,7 +14,7 @@ from hdfsd.base.java.formats import date_text
 from hdfsd.base.java.hash_map_order import hash_map_order
 from hdfsd.cli.common.generic_usage import GENERIC, GENERIC_USAGE
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings.key_provider import PROVIDER_KEY, KeyProviderSettings
+from hdfsd.config.protection.key_provider import PROVIDER_KEY, KeyProviderSettings
 from hdfsd.io.prompt import confirm
 from hdfsd.io.site import configuration_of
 from hdfsd.ports.key_provider import KeyMetadata, KeyOptions, KeyProvider

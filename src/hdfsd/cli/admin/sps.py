@@ -16,8 +16,8 @@ from hdfsd.base.errors import ConfigError
 from hdfsd.cli.common.moving_tools import HELP, run_tool
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.fields import uses_kerberos
+from hdfsd.config.replicas.storage_policies import MODE_KEY, has_satisfier
 from hdfsd.config.settings.client import ClientSettings
-from hdfsd.config.settings.storage_policies import MODE_KEY, has_satisfier
 from hdfsd.io.security.login import service_login
 from hdfsd.io.site import configuration_of
 

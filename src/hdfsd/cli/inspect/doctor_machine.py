@@ -23,7 +23,7 @@ from hdfsd.base.errors import HdfsdError
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.fields import directories
 from hdfsd.config.nameservices import LOCATION, SharedDirectory
-from hdfsd.config.settings.security import Role, SecuritySettings
+from hdfsd.config.protection.security import Role, SecuritySettings
 from hdfsd.daemons.service_user import service_user, user_name
 from hdfsd.doctor.collector import hosts, members
 from hdfsd.doctor.description import Directory, Machine

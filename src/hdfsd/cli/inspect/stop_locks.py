@@ -12,9 +12,9 @@ from hdfsd.base.errors import ConfigError, HdfsdError
 from hdfsd.base.ids import Address
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.nameservices import NameNodeAddresses
+from hdfsd.config.protection.security import SecuritySettings
 from hdfsd.config.settings.failover import FailoverSettings
 from hdfsd.config.settings.locks import EtcdSettings, LeaseSettings
-from hdfsd.config.settings.security import SecuritySettings
 from hdfsd.doctor.collector import zookeeper_servers
 from hdfsd.doctor.description import Contact, Reply, answered
 from hdfsd.doctor.ensembles import Ensemble, etcd_ensemble, host_of, zookeeper_ensemble

@@ -14,7 +14,7 @@ from hdfsd.cli.inspect.doctor_machine import this_machine
 from hdfsd.cli.inspect.stop_locks import LockQuestions
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.nameservices import BookKeeperAddress, journal_of, nameservice_ids
-from hdfsd.config.settings.security import SecuritySettings
+from hdfsd.config.protection.security import SecuritySettings
 from hdfsd.doctor.description import Cluster, Nameservice
 from hdfsd.doctor.failover_rules import AUTOMATIC
 from hdfsd.doctor.questions import Questions

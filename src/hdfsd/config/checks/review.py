@@ -16,10 +16,15 @@ from types import MappingProxyType
 
 from hdfsd.config.configuration import Configuration, SetProperty
 from hdfsd.config.fields import ACCEPTED_KEY, is_accepted, unprotected, uses_kerberos
+from hdfsd.config.http.http_authentication import ANONYMOUS_KEYS, FILTERS
+from hdfsd.config.http.web_logins import TYPE_KEY, works_without_kerberos
 from hdfsd.config.keys import DEPRECATED, HADOOP_KEYS, KEYS, PORT_NUMBER, Effect
-from hdfsd.config.settings.groups import LDAP, MAPPING_KEY, PROVIDER_PREFIX, foreign_mappings
-from hdfsd.config.settings.http_authentication import ANONYMOUS_KEYS, FILTERS
-from hdfsd.config.settings.web_logins import TYPE_KEY, works_without_kerberos
+from hdfsd.config.protection.groups import (
+    LDAP,
+    MAPPING_KEY,
+    PROVIDER_PREFIX,
+    foreign_mappings,
+)
 
 _KERBEROS = "hadoop.security.authentication=kerberos"
 _SIGNER_KEY = "hadoop.http.authentication.signer.secret.provider"

@@ -1,2 +1,3 @@
 """Data. The typed settings of each daemon and client. Read `journalnode` first for a small
-example."""
+example. The settings of features are in `config.http`, `config.protection` and `config.replicas`.
+"""

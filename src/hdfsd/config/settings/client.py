@@ -18,10 +18,10 @@ from hdfsd.config.fields import (
     umask_of,
 )
 from hdfsd.config.nameservices import NameNodeAddresses, namenode_ids, namenodes
+from hdfsd.config.protection.key_provider import KeyProviderSettings
+from hdfsd.config.protection.security import SecuritySettings
+from hdfsd.config.replicas.data_port import DataPortSecurity, DomainSocketSettings
 from hdfsd.config.second_replica import requires_second_replica
-from hdfsd.config.settings.data_port import DataPortSecurity, DomainSocketSettings
-from hdfsd.config.settings.key_provider import KeyProviderSettings
-from hdfsd.config.settings.security import SecuritySettings
 from hdfsd.config.silence import client_silence_ms
 
 

@@ -27,18 +27,18 @@ from hdfsd.config.nameservices import (
     namenodes,
     nameservice_ids,
 )
-from hdfsd.config.settings.block_tokens import BlockTokenSettings
-from hdfsd.config.settings.caching import BlockCacheSettings
-from hdfsd.config.settings.data_port import (
+from hdfsd.config.protection.block_tokens import BlockTokenSettings
+from hdfsd.config.replicas.caching import BlockCacheSettings
+from hdfsd.config.replicas.data_port import (
     PER_NODE_MS,
     DataPortSecurity,
     DomainSocketSettings,
     ErasureSettings,
     LimitSettings,
 )
-from hdfsd.config.settings.outliers import OutlierSettings
-from hdfsd.config.settings.space import NO_RESERVE, PlacementSettings, Reserve
-from hdfsd.config.settings.volumes import (
+from hdfsd.config.replicas.outliers import OutlierSettings
+from hdfsd.config.replicas.space import NO_RESERVE, PlacementSettings, Reserve
+from hdfsd.config.replicas.volumes import (
     DiskBalancerSettings,
     MemorySettings,
     VolumeSettings,

@@ -28,8 +28,8 @@ from hdfsd.config.nameservices import (
     namenode,
     namenode_ids,
 )
+from hdfsd.config.protection.security import Role, SecuritySettings
 from hdfsd.config.settings.locks import LeaseSettings, lease_settings, takeover_silence_ms
-from hdfsd.config.settings.security import Role, SecuritySettings
 from hdfsd.config.web_addresses import HttpPolicy, http_policy, web_address
 
 PAGES_KEY, PAGES_PORT = "hdfsd.ha.zkfc.http-address", 8018

@@ -22,6 +22,7 @@ from hdfsd.config.fields import (
     tails_in_progress,
     umask_of,
 )
+from hdfsd.config.http.web import WebHdfsSettings
 from hdfsd.config.nameservices import (
     SHARED_EDITS,
     LocalHost,
@@ -32,16 +33,15 @@ from hdfsd.config.nameservices import (
     namenode,
     namenode_ids,
 )
+from hdfsd.config.protection.block_tokens import BlockTokenSettings
+from hdfsd.config.protection.delegation_tokens import DelegationTokenSettings
+from hdfsd.config.protection.key_provider import KeyProviderSettings
+from hdfsd.config.replicas.blocks import BlockSettings
+from hdfsd.config.replicas.caching import CachingSettings
 from hdfsd.config.settings.audit import AuditSettings
-from hdfsd.config.settings.block_tokens import BlockTokenSettings
-from hdfsd.config.settings.blocks import BlockSettings
 from hdfsd.config.settings.bookkeeper import BookKeeperSettings
-from hdfsd.config.settings.caching import CachingSettings
-from hdfsd.config.settings.delegation_tokens import DelegationTokenSettings
-from hdfsd.config.settings.key_provider import KeyProviderSettings
 from hdfsd.config.settings.locks import takeover_silence_ms
 from hdfsd.config.settings.namespace import Limits
-from hdfsd.config.settings.web import WebHdfsSettings
 from hdfsd.config.web_addresses import bound_to, web_addresses
 
 IN_PROGRESS_TAIL_PERIOD_MS = 250

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.fields import default_of, keyed_values, protected_directories, setting
-from hdfsd.config.settings.storage_policies import PolicySettings
+from hdfsd.config.replicas.storage_policies import PolicySettings
 
 EC_POLICY_KEY = "dfs.namenode.ec.system.default.policy"
 LEASE_SOFT_LIMIT_MS = 60_000

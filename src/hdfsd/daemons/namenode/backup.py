@@ -7,14 +7,14 @@ import socket
 from collections.abc import Mapping
 from functools import partial
 
-from hdfsd.backup.checkpoint_node import CheckpointNode
-from hdfsd.backup.missing_edits import ImageNeeded
-from hdfsd.backup.roles import Role
-from hdfsd.backup.server import BackupNode
+from hdfsd.backupnode.checkpoint_node import CheckpointNode
+from hdfsd.backupnode.missing_edits import ImageNeeded
+from hdfsd.backupnode.roles import Role
+from hdfsd.backupnode.server import BackupNode
 from hdfsd.base.errors import ConfigError
 from hdfsd.config.checks.review import Daemon
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings import security
+from hdfsd.config.protection import security
 from hdfsd.config.settings.backup import BackupSettings, backup_nameservice, has_standbys
 from hdfsd.daemons.real_ports import RealPorts, ports_with_conf_page
 from hdfsd.daemons.run_daemon import run_daemon
@@ -33,7 +33,7 @@ from hdfsd.ports.groups import Groups
 from hdfsd.ports.http import Handler
 from hdfsd.ports.network import login_on
 from hdfsd.ports.stalls import Stall, Stalls
-from hdfsd.rpc.impersonation import Impersonation
+from hdfsd.rpc.access.impersonation import Impersonation
 from hdfsd.rpc.policy import CallPolicy
 from hdfsd.web.daemons.backup_pages import BackupPages
 from hdfsd.web.daemons.checkpoint_node_pages import CheckpointNodePages

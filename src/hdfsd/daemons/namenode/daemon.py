@@ -15,8 +15,8 @@ from hdfsd.config.checks.review import Daemon
 from hdfsd.config.checks.single_writer import check_single_writer
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.nameservices import local_namenode
+from hdfsd.config.protection.security import Role
 from hdfsd.config.settings.namenode import NameNodeSettings
-from hdfsd.config.settings.security import Role
 from hdfsd.daemons.command_lines import NAMENODE_COPIES, NAMENODE_JOBS, NAMENODE_STARTS, SITE
 from hdfsd.daemons.impersonation import service_authorization_of
 from hdfsd.daemons.namenode.backup import ROLES, run_copy
@@ -71,7 +71,7 @@ from hdfsd.ports.audit_output import AuditOutput
 from hdfsd.ports.http import Handler
 from hdfsd.ports.network import login_on
 from hdfsd.ports.stalls import Stall, Stalls
-from hdfsd.rpc.impersonation import Impersonation
+from hdfsd.rpc.access.impersonation import Impersonation
 from hdfsd.rpc.policy import CallPolicy
 from hdfsd.security.proxy_users import ProxyUser
 from hdfsd.web.metrics.common_beans import CommonBeans

@@ -14,7 +14,7 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 from hdfsd.base.errors import DiskOutOfSpace, HdfsdError, RemoteFault
-from hdfsd.config.settings.volumes import DiskBalancerSettings
+from hdfsd.config.replicas.volumes import DiskBalancerSettings
 from hdfsd.datanode.disk_balancer.plan_files import (
     BANDWIDTH,
     PLAN_VERSION,

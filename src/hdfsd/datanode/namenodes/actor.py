@@ -26,7 +26,7 @@ from hdfsd.base.errors import (
 from hdfsd.base.ids import Address, Block, NodeId, TxId
 from hdfsd.base.java.versions import require_version
 from hdfsd.base.log_backoff import Absence
-from hdfsd.config.settings.block_tokens import ENABLE_KEY
+from hdfsd.config.protection.block_tokens import ENABLE_KEY
 from hdfsd.config.settings.datanode import ActorSettings
 from hdfsd.datanode.namenodes import messages
 from hdfsd.datanode.namenodes.cache_reporter import CacheReporter

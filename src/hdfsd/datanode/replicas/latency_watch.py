@@ -11,7 +11,7 @@ import threading
 import time
 from collections.abc import Callable
 
-from hdfsd.config.settings.outliers import OutlierSettings
+from hdfsd.config.replicas.outliers import OutlierSettings
 from hdfsd.datanode.replicas.outliers import Averages, find_outliers
 from hdfsd.wire.messages import datanode, hdfs
 

@@ -10,7 +10,7 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 
 from hdfsd.base.errors import DiskOutOfSpace
-from hdfsd.config.settings.space import SpacePreference
+from hdfsd.config.replicas.space import SpacePreference
 
 RAM_DISK = "RAM_DISK"
 

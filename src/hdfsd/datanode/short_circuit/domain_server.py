@@ -7,7 +7,7 @@ import os
 import socket
 from contextlib import suppress
 
-from hdfsd.config.settings.data_port import SOCKET_PATH_KEY, DomainSocketSettings
+from hdfsd.config.replicas.data_port import SOCKET_PATH_KEY, DomainSocketSettings
 from hdfsd.datanode.short_circuit.operations import DomainOperations, DomainStream
 from hdfsd.datanode.short_circuit.segments import PoolSlots, Segments
 from hdfsd.datanode.short_circuit.socket_path import listen_at

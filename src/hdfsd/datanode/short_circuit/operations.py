@@ -12,7 +12,7 @@ from contextlib import ExitStack, closing, suppress
 
 from hdfsd.base.errors import InvalidRequest, IOFault, LinkError
 from hdfsd.base.ids import BlockId
-from hdfsd.config.settings.data_port import SOCKET_PATH_KEY
+from hdfsd.config.replicas.data_port import SOCKET_PATH_KEY
 from hdfsd.datanode.namenodes.messages import extended_block_of
 from hdfsd.datanode.replicas.activity import Activity
 from hdfsd.datanode.short_circuit.segments import Segments

@@ -13,7 +13,7 @@ from contextlib import suppress
 from pathlib import PurePosixPath
 
 from hdfsd.base.errors import ConfigError
-from hdfsd.config.settings.data_port import SOCKET_PATH_KEY
+from hdfsd.config.replicas.data_port import SOCKET_PATH_KEY
 from hdfsd.datanode.transfer.xceiver import LISTEN_BACKLOG
 
 PATH_BYTES_MAX = 107

@@ -12,7 +12,7 @@ import time
 from collections.abc import Callable, Iterator
 
 from hdfsd.base.errors import IOFault
-from hdfsd.config.settings.data_port import LimitSettings
+from hdfsd.config.replicas.data_port import LimitSettings
 from hdfsd.datanode.replicas.activity import CLIENT_LATENCIES, Activity
 from hdfsd.datanode.replicas.repair_pace import BLOCK_COST_BYTES, RepairPace, repair_room
 from hdfsd.datanode.replicas.token_bucket import BURST_S, TokenBucket

@@ -28,7 +28,7 @@ from hdfsd.base.errors import (
 )
 from hdfsd.base.ids import Address, Block
 from hdfsd.base.missing_features import refusal
-from hdfsd.config.settings.data_port import PROTECTION_KEY, Handshake
+from hdfsd.config.replicas.data_port import PROTECTION_KEY, Handshake
 from hdfsd.datanode.namenodes.messages import extended_block_of
 from hdfsd.datanode.replicas.activity import READ_OPENINGS, SHORT_READS
 from hdfsd.datanode.replicas.dataset import Copier

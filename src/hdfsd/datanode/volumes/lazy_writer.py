@@ -14,7 +14,7 @@ from dataclasses import dataclass, replace
 
 from hdfsd.base.errors import DiskOutOfSpace, HdfsdError, IOFault
 from hdfsd.base.ids import BlockId
-from hdfsd.config.settings.volumes import MemorySettings
+from hdfsd.config.replicas.volumes import MemorySettings
 from hdfsd.datanode.replicas.block_change import BlockChange, BlockStatus
 from hdfsd.datanode.replicas.dataset import ReplicaListener
 from hdfsd.datanode.replicas.replica import Replica

@@ -15,7 +15,7 @@ from typing import Protocol
 
 from hdfsd.base.errors import ConfigError, CorruptData, HdfsdError
 from hdfsd.base.ids import BlockId
-from hdfsd.config.settings.caching import BlockCacheSettings
+from hdfsd.config.replicas.caching import BlockCacheSettings
 from hdfsd.datanode.replicas.block_change import BlockChange, BlockStatus
 from hdfsd.datanode.replicas.replica import Replica
 from hdfsd.datanode.replicas.replica_cache import CacheUsage, NoCache

@@ -20,8 +20,8 @@ from dataclasses import dataclass
 from hdfsd.base import native
 from hdfsd.base.errors import CorruptData, HdfsdError, IOFault, ReplicaNotFound, StorageError
 from hdfsd.base.ids import Block, BlockId, GenStamp, NamespaceInfo
-from hdfsd.config.settings.space import PlacementSettings
-from hdfsd.config.settings.volumes import MemorySettings
+from hdfsd.config.replicas.space import PlacementSettings
+from hdfsd.config.replicas.volumes import MemorySettings
 from hdfsd.datanode.replicas.activity import Activity
 from hdfsd.datanode.replicas.block_change import BlockChange, BlockStatus
 from hdfsd.datanode.replicas.columns import ReplicaListing

@@ -15,7 +15,7 @@ from dataclasses import replace
 
 from hdfsd.base.errors import CorruptData, StorageError
 from hdfsd.base.ids import DATANODE_LAYOUT_VERSION, BlockId, NamespaceInfo
-from hdfsd.config.settings.space import NO_RESERVE, Reserve
+from hdfsd.config.replicas.space import NO_RESERVE, Reserve
 from hdfsd.datanode.replicas import layout
 from hdfsd.datanode.replicas.columns import ReplicaListing
 from hdfsd.datanode.replicas.dataset import StorageUsage

@@ -14,8 +14,8 @@ from collections.abc import Sequence
 
 from hdfsd.base.errors import DiskOutOfSpace, StorageError
 from hdfsd.base.ids import Block
+from hdfsd.config.replicas.space import PlacementSettings
 from hdfsd.config.settings.datanode import DataDirectory
-from hdfsd.config.settings.space import PlacementSettings
 from hdfsd.datanode.replicas.dataset import StorageUsage
 from hdfsd.datanode.replicas.replica import Replica
 from hdfsd.datanode.replicas.space import RAM_DISK, Reservation, choose_volume, preferred_volumes

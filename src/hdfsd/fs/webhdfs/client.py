@@ -15,7 +15,7 @@ from urllib.parse import parse_qs, quote, urlencode, urlsplit
 from hdfsd.base.errors import HdfsdError, IOFault, LinkError, PeerError, RemoteFault
 from hdfsd.base.ids import Address
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings.webhdfs_client import WebHdfsClientSettings
+from hdfsd.config.http.webhdfs_client import WebHdfsClientSettings
 from hdfsd.config.web_addresses import TlsAddress, web_address
 from hdfsd.fs.webhdfs import replies as webhdfs_replies
 from hdfsd.fs.webhdfs.blocking_http import Exchange, HttpConnections

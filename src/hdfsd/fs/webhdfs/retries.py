@@ -12,7 +12,7 @@ from hdfsd.base.errors import (
     SafeModeFault,
     StandbyError,
 )
-from hdfsd.config.settings.webhdfs_client import WebHdfsClientSettings
+from hdfsd.config.http.webhdfs_client import WebHdfsClientSettings
 
 
 class DataNodeFailed(HdfsdError):

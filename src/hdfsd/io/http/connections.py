@@ -19,7 +19,7 @@ from typing import Any
 
 from aiohttp import web
 
-from hdfsd.config.settings.http_limits import HttpLimits
+from hdfsd.config.http.http_limits import HttpLimits
 from hdfsd.rpc.connection_age import age_ns
 from hdfsd.rpc.connection_budget import CONNECTIONS
 

@@ -22,7 +22,7 @@ from hdfsd.base.errors import (
 )
 from hdfsd.base.ids import Address
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings.http_limits import DEFAULT_LIMITS, HttpLimits
+from hdfsd.config.http.http_limits import DEFAULT_LIMITS, HttpLimits
 from hdfsd.config.web_addresses import TlsAddress
 from hdfsd.io.daemon_threads import in_daemon_thread
 from hdfsd.io.http.connections import Connections

@@ -7,9 +7,9 @@ import ssl
 from pathlib import Path
 
 from hdfsd.base.errors import ConfigError
+from hdfsd.config.protection.tls import KeyFile
 from hdfsd.config.settings.failover import FailoverSettings, ZooKeeperTls
 from hdfsd.config.settings.locks import ETCD_KEY, KUBERNETES_KEY
-from hdfsd.config.settings.tls import KeyFile
 from hdfsd.failover.leases.coordination import LeaseCoordination
 from hdfsd.io.clock import RealClock
 from hdfsd.io.locks.file import FileLockCoordination

@@ -7,6 +7,7 @@ from collections.abc import Mapping
 from pathlib import Path
 
 from hdfsd.base.errors import ConfigError
+from hdfsd.config.protection.tls import KeyFile
 from hdfsd.config.settings.locks import (
     ACCOUNT_KEY,
     API_SERVERS_KEY,
@@ -16,7 +17,6 @@ from hdfsd.config.settings.locks import (
     KubernetesSettings,
     LeaseSettings,
 )
-from hdfsd.config.settings.tls import KeyFile
 from hdfsd.io.locks.etcd import EtcdStore
 from hdfsd.io.locks.json_servers import JsonServers
 from hdfsd.io.locks.kubernetes import KubernetesStore

@@ -7,7 +7,7 @@ from collections.abc import Mapping, Sequence
 
 from hdfsd.base.errors import ConfigError
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings.groups import GroupMapping, Kind, asks_only_machine
+from hdfsd.config.protection.groups import GroupMapping, Kind, asks_only_machine
 from hdfsd.io.clock import RealClock
 from hdfsd.io.security.group_cache import CachedGroups
 from hdfsd.io.security.groups import LOOKUPS_MAX, UnixGroups, groups_for, parse_overrides

@@ -12,7 +12,7 @@ from hdfsd.base.errors import ConfigError, InvalidToken
 from hdfsd.base.ids import Address
 from hdfsd.base.tokens import Token
 from hdfsd.config.nameservices import NAMENODE_RPC_PORT
-from hdfsd.config.settings.token_sources import FILES_KEY, TEXTS_KEY, TokenSources
+from hdfsd.config.protection.token_sources import FILES_KEY, TEXTS_KEY, TokenSources
 from hdfsd.io.java_addresses import all_ips
 from hdfsd.security.tokens.encoding import HDFS_KIND, from_url_string
 from hdfsd.security.tokens.token_files import FILE_BYTES_MAX, parse_token_file

@@ -7,7 +7,7 @@ from functools import partial
 from urllib.parse import urlsplit
 
 from hdfsd.base.ids import Address
-from hdfsd.config.settings.key_provider import KeyProviderSettings
+from hdfsd.config.protection.key_provider import KeyProviderSettings
 from hdfsd.io.security.login import RealLogin
 from hdfsd.kms.client import KmsClient, key_provider
 from hdfsd.ports.http import HttpClient

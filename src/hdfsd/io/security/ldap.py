@@ -10,8 +10,8 @@ from contextlib import contextmanager, suppress
 from typing import Any
 
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings.ldap import LdapConnection, LdapServer, Store
-from hdfsd.config.settings.tls import TLS_VERSIONS, ClientTlsSettings, KeyFile
+from hdfsd.config.protection.ldap import LdapConnection, LdapServer, Store
+from hdfsd.config.protection.tls import TLS_VERSIONS, ClientTlsSettings, KeyFile
 from hdfsd.io.security.credentials import password_of
 from hdfsd.io.security.tls_stores import client_context
 from hdfsd.security.directory.group_search import Entry

@@ -9,8 +9,8 @@ from functools import partial
 
 from hdfsd.base.errors import AccessControl
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings.groups import BindUser, LdapGroupSettings
-from hdfsd.config.settings.ldap import LdapConnection
+from hdfsd.config.protection.groups import BindUser, LdapGroupSettings
+from hdfsd.config.protection.ldap import LdapConnection
 from hdfsd.io.security.credentials import password_of
 from hdfsd.io.security.groups import in_daemon_thread
 from hdfsd.io.security.ldap import AccountRefused, LdapClient, LdapFailed, Session

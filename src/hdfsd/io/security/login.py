@@ -24,7 +24,7 @@ from hdfsd.base.ids import Address
 from hdfsd.base.tokens import Token
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.nameservices import WILDCARDS
-from hdfsd.config.settings.security import Keytab, Role, SecuritySettings
+from hdfsd.config.protection.security import Keytab, Role, SecuritySettings
 from hdfsd.io.daemon_threads import in_daemon_thread
 from hdfsd.io.java_properties import java_properties
 from hdfsd.io.security import gssapi

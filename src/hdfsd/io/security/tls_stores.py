@@ -19,7 +19,12 @@ from pathlib import Path
 from typing import Any
 
 from hdfsd.base.errors import ConfigError
-from hdfsd.config.settings.tls import TLS_VERSIONS, ClientTlsSettings, KeyFile, ServerTlsSettings
+from hdfsd.config.protection.tls import (
+    TLS_VERSIONS,
+    ClientTlsSettings,
+    KeyFile,
+    ServerTlsSettings,
+)
 from hdfsd.config.site_encoding import plain_text
 from hdfsd.security.keystores import der, jks, pkcs12
 from hdfsd.security.keystores.cipher_suites import allowed

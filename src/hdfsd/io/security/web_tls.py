@@ -22,7 +22,7 @@ from hdfsd.config.web_addresses import WebServer
 from hdfsd.io.site import resource
 
 if TYPE_CHECKING:
-    from hdfsd.config.settings.tls import KeyFile
+    from hdfsd.config.protection.tls import KeyFile
 
 log = logging.getLogger(__name__)
 
@@ -100,7 +100,7 @@ def server_tls(site: Configuration, server: WebServer = WebServer.OTHER) -> Curr
     """Builds the TLS context of a web server. Raises ConfigError, which names the key and the
     file."""
     # These imports are local so that daemons without TLS start sooner.
-    from hdfsd.config.settings.tls import ServerTlsSettings
+    from hdfsd.config.protection.tls import ServerTlsSettings
     from hdfsd.io.security.tls_stores import server_context
 
     key = server.file_key
@@ -142,7 +142,7 @@ class ClientTls:
         return context
 
     def _open(self) -> _Newest:
-        from hdfsd.config.settings.tls import ClientTlsSettings
+        from hdfsd.config.protection.tls import ClientTlsSettings
         from hdfsd.io.security.tls_stores import client_context
 
         site = self._site

@@ -18,7 +18,7 @@ from kazoo.protocol import connection
 from kazoo.protocol.serialization import SASL
 
 from hdfsd.base.errors import ConfigError, ConnectFailed, HdfsdError, SaslFailed, StorageError
-from hdfsd.config.settings.security import Protection, SecuritySettings
+from hdfsd.config.protection.security import Protection, SecuritySettings
 from hdfsd.io.java_properties import java_properties
 from hdfsd.io.security.login import login_of
 from hdfsd.io.small_files import read_small

@@ -15,7 +15,7 @@ from dataclasses import dataclass, field
 from typing import Protocol
 
 from hdfsd.base.errors import HdfsdError, IOFault, RemoteFault
-from hdfsd.config.settings.key_provider import PROVIDER_KEY
+from hdfsd.config.protection.key_provider import PROVIDER_KEY
 from hdfsd.config.settings.namenode import ZoneSettings
 from hdfsd.namenode.state.state import NameNodeState
 from hdfsd.namespace.checks.zones import current_zones

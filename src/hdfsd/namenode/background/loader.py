@@ -15,7 +15,7 @@ from typing import cast
 from hdfsd.base.errors import CorruptData, StorageError
 from hdfsd.base.ids import NamespaceInfo, TxId
 from hdfsd.blocks.manager import BlockManager
-from hdfsd.config.settings.caching import CachingSettings
+from hdfsd.config.replicas.caching import CachingSettings
 from hdfsd.config.settings.namenode import NameNodeSettings
 from hdfsd.editlog import segment
 from hdfsd.image import load as image_load

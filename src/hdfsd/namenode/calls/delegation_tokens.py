@@ -10,8 +10,8 @@ from collections.abc import Generator
 
 from hdfsd.base.errors import InvalidToken, IOFault, RetriableError
 from hdfsd.base.tokens import DelegationTokenIdentifier, Token
-from hdfsd.config.settings.delegation_tokens import DelegationTokenSettings
-from hdfsd.config.settings.token_signing import TokenSigning
+from hdfsd.config.protection.delegation_tokens import DelegationTokenSettings
+from hdfsd.config.protection.token_signing import TokenSigning
 from hdfsd.editlog import ops
 from hdfsd.namenode.calls.handler_context import HandlerContext
 from hdfsd.namenode.state.background_work import run_in_steps

@@ -15,7 +15,7 @@ from functools import partial
 from hdfsd.base import native
 from hdfsd.base.errors import IOFault, NSQuotaExceeded
 from hdfsd.base.ids import Block, BlockId, GenStamp, InodeId
-from hdfsd.config.settings.token_signing import SHA1
+from hdfsd.config.protection.token_signing import SHA1
 from hdfsd.namenode.calls.handler_context import HandlerContext
 from hdfsd.namenode.state.allowed_calls import HAState
 from hdfsd.namenode.state.state import NameNodeState

@@ -10,8 +10,8 @@ from collections.abc import Callable
 from dataclasses import dataclass
 
 from hdfsd.namenode.calls.handler_context import HandlerContext
+from hdfsd.rpc.access.impersonation import Impersonation
 from hdfsd.rpc.call import Call
-from hdfsd.rpc.impersonation import Impersonation
 from hdfsd.security.sasl import AuthMethod
 
 Require = Callable[[Call], None]

@@ -8,8 +8,8 @@ from functools import partial
 
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.fields import protected_directories
-from hdfsd.config.settings.blocks import BlockSettings
-from hdfsd.config.settings.storage_policies import MODE_KEY, has_satisfier
+from hdfsd.config.replicas.blocks import BlockSettings
+from hdfsd.config.replicas.storage_policies import MODE_KEY, has_satisfier
 from hdfsd.namenode.calls.handler_context import HandlerContext
 from hdfsd.namenode.state.state import NameNodeState
 from hdfsd.rpc.reconfiguration import Apply, Reconfiguration, ReconfigurationHandlers

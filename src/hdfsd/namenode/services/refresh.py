@@ -17,8 +17,8 @@ from hdfsd.namenode.ha.lifecycle import Lifecycle
 from hdfsd.namespace import ways_back
 from hdfsd.quorum.member_change import COMMANDS, MemberChanges
 from hdfsd.quorum.reconnecting_writer import ReconnectingWriter
+from hdfsd.rpc.access.impersonation import Impersonation
 from hdfsd.rpc.coverage import partial
-from hdfsd.rpc.impersonation import Impersonation
 from hdfsd.rpc.reconfiguration import answer_extension_call
 from hdfsd.rpc.server import Call, RpcServer
 from hdfsd.wire.extension_ids import CATCH_UP, COPY_ON_TRUNCATE, COVERAGE, FITNESS, JOURNAL_MEMBERS

@@ -13,7 +13,7 @@ from hdfsd.base.ids import BlockId
 from hdfsd.blocks.datanodes import describe
 from hdfsd.blocks.manager import BlockManager
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings.caching import CachingSettings
+from hdfsd.config.replicas.caching import CachingSettings
 from hdfsd.namenode.state.cache_scan import length_at, scan
 from hdfsd.namespace.query.cache_statistics import CacheStatistics
 from hdfsd.namespace.state.tree import Namespace

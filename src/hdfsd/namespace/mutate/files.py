@@ -23,7 +23,7 @@ from hdfsd.base.errors import (
 )
 from hdfsd.base.ids import Block, BlockId, GenStamp, InodeId
 from hdfsd.base.java.formats import LONG_MAX
-from hdfsd.config.settings.storage_policies import NO_PROVIDED
+from hdfsd.config.replicas.storage_policies import NO_PROVIDED
 from hdfsd.editlog import ops
 from hdfsd.editlog.limits import BLOCK_BYTES_MAX, FILE_BLOCKS_MAX, check_block_length, check_range
 from hdfsd.editlog.ops import AclEntry, EditOp, PermissionStatus

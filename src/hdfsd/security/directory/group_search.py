@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 
-from hdfsd.config.settings.groups import USER_DN, GroupSearch
+from hdfsd.config.protection.groups import USER_DN, GroupSearch
 from hdfsd.security.directory.ldap_text import escaped, filled, first_part
 
 

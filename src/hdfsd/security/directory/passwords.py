@@ -6,7 +6,7 @@ import base64
 from dataclasses import dataclass, field
 
 from hdfsd.base.errors import AccessControl
-from hdfsd.config.settings.web_logins import PasswordLogin
+from hdfsd.config.http.web_logins import PasswordLogin
 from hdfsd.security.directory.ldap_text import escaped
 
 NAME_MAX = 256

@@ -7,7 +7,7 @@ import re
 from typing import Any
 
 from hdfsd.base.errors import AccessControl, ConfigError
-from hdfsd.config.settings.web_logins import PUBLIC_KEY, SingleSignOn
+from hdfsd.config.http.web_logins import PUBLIC_KEY, SingleSignOn
 from hdfsd.security.directory.passwords import is_user_name
 
 ALGORITHMS = ("RS256", "RS384", "RS512", "PS256", "PS384", "PS512")

@@ -15,7 +15,7 @@ from dataclasses import dataclass
 from types import MappingProxyType
 
 from hdfsd.base.errors import SaslFailed
-from hdfsd.config.settings.security import RPC_PROTECTION_KEY, Protection
+from hdfsd.config.protection.security import RPC_PROTECTION_KEY, Protection
 from hdfsd.security.mechanisms.digest_layers import CIPHERS, DigestLayer
 from hdfsd.security.mechanisms.levels import SecurityLayer, strongest_common
 

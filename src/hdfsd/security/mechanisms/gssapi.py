@@ -6,7 +6,7 @@ from collections.abc import Collection
 
 from hdfsd.base import native
 from hdfsd.base.errors import SaslFailed
-from hdfsd.config.settings.security import RPC_PROTECTION_KEY, Protection
+from hdfsd.config.protection.security import RPC_PROTECTION_KEY, Protection
 from hdfsd.ports.login import KerberosContext
 from hdfsd.security.mechanisms.levels import SecurityLayer, strongest_common
 

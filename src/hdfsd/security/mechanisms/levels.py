@@ -6,7 +6,7 @@ from collections.abc import Collection
 from typing import Protocol
 
 from hdfsd.base.errors import SaslFailed
-from hdfsd.config.settings.security import Protection
+from hdfsd.config.protection.security import Protection
 
 
 class SecurityLayer(Protocol):

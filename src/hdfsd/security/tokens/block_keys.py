@@ -15,8 +15,8 @@ from typing import Protocol
 
 from hdfsd.base.errors import InvalidEncryptionKey, InvalidToken
 from hdfsd.base.tokens import Token
-from hdfsd.config.settings.block_tokens import ENABLE_KEY, BlockTokenSettings
-from hdfsd.config.settings.token_signing import ALGORITHM_KEY, SHA1
+from hdfsd.config.protection.block_tokens import ENABLE_KEY, BlockTokenSettings
+from hdfsd.config.protection.token_signing import ALGORITHM_KEY, SHA1
 from hdfsd.security.tokens.block_tokens import (
     KIND,
     AccessMode,

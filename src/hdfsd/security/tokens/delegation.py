@@ -17,7 +17,7 @@ from itertools import count
 
 from hdfsd.base.errors import AccessControl, IllegalArgument, InvalidToken
 from hdfsd.base.tokens import DelegationKey, DelegationTokenIdentifier, Token
-from hdfsd.config.settings.token_signing import TokenSigning
+from hdfsd.config.protection.token_signing import TokenSigning
 from hdfsd.security.sasl import TokenOwner
 from hdfsd.security.tokens.encoding import (
     describe_identifier,

@@ -19,7 +19,7 @@ from functools import partial
 
 from hdfsd.base.ids import Block, BlockId
 from hdfsd.blocks.blockmap import NO_ROW, BlockMap
-from hdfsd.blocks.redundancy import MAINTENANCE
+from hdfsd.blocks.repair.redundancy import MAINTENANCE
 from hdfsd.datanode.replicas import layout
 from hdfsd.namenode.state.state import NameNodeState
 from hdfsd.sim.blocks.cluster import BlockCluster

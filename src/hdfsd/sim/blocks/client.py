@@ -13,7 +13,7 @@ from hdfsd.client.block_writer import WritableFile
 from hdfsd.client.datanodes import DataNodes
 from hdfsd.client.file_reader import ALL, read_file
 from hdfsd.client.silence.lost_datanodes import LostDataNodes
-from hdfsd.config.settings.block_tokens import BlockTokenSettings
+from hdfsd.config.protection.block_tokens import BlockTokenSettings
 from hdfsd.config.settings.client import DataTransferSettings
 from hdfsd.rpc.client import RpcClient
 from hdfsd.rpc.retry import Backoff

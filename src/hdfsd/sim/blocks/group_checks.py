@@ -15,7 +15,7 @@ from collections.abc import Collection
 
 from hdfsd.base.ids import BlockId
 from hdfsd.blocks.blockmap import NO_ROW, BlockMap, BlockState
-from hdfsd.blocks.redundancy import MAINTENANCE
+from hdfsd.blocks.repair.redundancy import MAINTENANCE
 from hdfsd.datanode.replicas.layout import FINALIZED, meta_name, parse_block_name
 from hdfsd.erasure.coder import encode
 from hdfsd.erasure.layout import Layout, group_id, unit_index

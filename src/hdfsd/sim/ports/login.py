@@ -7,7 +7,7 @@ from collections.abc import Collection
 from hdfsd.base.errors import KerberosFailed
 from hdfsd.base.ids import Address
 from hdfsd.base.tokens import Token
-from hdfsd.config.settings.security import SecuritySettings
+from hdfsd.config.protection.security import SecuritySettings
 from hdfsd.ports.login import KerberosContext
 from hdfsd.ports.randomness import Dice
 from hdfsd.security.kerberos.names import NameRules

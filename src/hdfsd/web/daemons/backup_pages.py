@@ -7,8 +7,8 @@ from typing import Any
 
 from prometheus_client.core import GaugeMetricFamily, Metric
 
-from hdfsd.backup.server import BackupNode
-from hdfsd.backup.stream_position import Phase
+from hdfsd.backupnode.server import BackupNode
+from hdfsd.backupnode.stream_position import Phase
 from hdfsd.web.metrics.monitoring import Panel
 
 BEAN = "hdfsd:service=NameNode,name=Stream"

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from hdfsd.backup.checkpoint_node import CheckpointNode
+from hdfsd.backupnode.checkpoint_node import CheckpointNode
 from hdfsd.ports.disk import Disk
 from hdfsd.web.metrics.beans import VERSIONS
 from hdfsd.web.metrics.common_beans import CommonBeans

@@ -12,8 +12,8 @@ from dataclasses import dataclass
 from hdfsd.base.errors import HdfsdError, IllegalArgument
 from hdfsd.ports.clock import Clock
 from hdfsd.ports.http import HttpRequest
+from hdfsd.rpc.access.impersonation import Impersonation
 from hdfsd.rpc.connection import Caller
-from hdfsd.rpc.impersonation import Impersonation
 from hdfsd.security.signed_cookie import CookieSigner
 
 

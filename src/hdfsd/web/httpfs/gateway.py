@@ -12,8 +12,8 @@ from typing import Any
 from hdfsd.base.errors import AccessControl, HdfsdError, IOFault, RemoteFault
 from hdfsd.base.globs import PatternError, name_filter
 from hdfsd.client.user_connections import UserConnections
-from hdfsd.config.settings.httpfs import AccessMode
-from hdfsd.config.settings.web import CrossOriginSettings
+from hdfsd.config.http.httpfs import AccessMode
+from hdfsd.config.http.web import CrossOriginSettings
 from hdfsd.ports.http import HttpRequest, HttpResponse
 from hdfsd.web.httpfs import errors as httpfs_errors
 from hdfsd.web.httpfs.callers import HttpFsCallers, Unauthenticated

@@ -11,9 +11,9 @@ from dataclasses import dataclass
 from enum import StrEnum
 
 from hdfsd.config.configuration import Configuration
+from hdfsd.rpc.access.list_review import list_doubts, passed_over, unknown_key
+from hdfsd.rpc.access.service_policy import AccessList
 from hdfsd.rpc.caller import Caller
-from hdfsd.rpc.list_review import list_doubts, passed_over, unknown_key
-from hdfsd.rpc.service_policy import AccessList
 
 ACLS_FILE = "kms-acls.xml"
 ALLOWED, BLOCKED = "hadoop.kms.acl.", "hadoop.kms.blacklist."

@@ -20,8 +20,8 @@ from hdfsd.kms.settings import KmsSettings
 from hdfsd.ports.clock import Clock
 from hdfsd.ports.http import HttpRequest, HttpResponse, Proof
 from hdfsd.ports.key_provider import KeyOptions
+from hdfsd.rpc.access.service_authorization import GroupsOf
 from hdfsd.rpc.caller import Caller
-from hdfsd.rpc.service_authorization import GroupsOf
 from hdfsd.web.kms.acls import Acls
 from hdfsd.web.kms.operations import OPERATIONS, Call, operation_of
 from hdfsd.web.metrics.beans import Attributes

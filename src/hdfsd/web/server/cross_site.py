@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from hdfsd.config.settings.web import CrossOriginSettings, CsrfSettings
+from hdfsd.config.http.web import CrossOriginSettings, CsrfSettings
 from hdfsd.ports.http import HttpRequest
 
 CSRF_REFUSAL = "Missing Required Header for CSRF Vulnerability Protection"

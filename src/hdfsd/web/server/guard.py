@@ -11,14 +11,14 @@ from collections.abc import Awaitable, Callable
 from dataclasses import replace
 
 from hdfsd.base.errors import AccessControl, HdfsdError, KerberosFailed, RemoteFault
-from hdfsd.config.settings.http_authentication import HttpAuthentication
-from hdfsd.config.settings.security import Role
+from hdfsd.config.http.http_authentication import HttpAuthentication
+from hdfsd.config.protection.security import Role
 from hdfsd.ports.clock import Clock
 from hdfsd.ports.http import Handler, HttpRequest, HttpResponse, Proof
 from hdfsd.ports.login import KerberosContext, Login
+from hdfsd.rpc.access.impersonation import Impersonation
+from hdfsd.rpc.access.protocol_principals import daemon_principal
 from hdfsd.rpc.caller import Caller
-from hdfsd.rpc.impersonation import Impersonation
-from hdfsd.rpc.protocol_principals import daemon_principal
 from hdfsd.security.sasl import AuthMethod, Identity
 from hdfsd.security.signed_cookie import CookieSigner, Secrets, fits_in_cookie
 from hdfsd.security.spnego import NEGOTIATE, negotiate_header, negotiate_token

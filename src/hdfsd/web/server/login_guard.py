@@ -10,7 +10,7 @@ from __future__ import annotations
 from dataclasses import replace
 from urllib.parse import quote, unquote_plus
 
-from hdfsd.config.settings.http_authentication import HttpAuthentication
+from hdfsd.config.http.http_authentication import HttpAuthentication
 from hdfsd.ports.clock import Clock
 from hdfsd.ports.http import Handler, HttpRequest, HttpResponse
 from hdfsd.security.signed_cookie import CookieSigner

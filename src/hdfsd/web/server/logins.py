@@ -13,7 +13,7 @@ from contextlib import suppress
 from dataclasses import dataclass, field, replace
 
 from hdfsd.base.errors import AccessControl, RemoteFault
-from hdfsd.config.settings.web_logins import PasswordLogin, SingleSignOn
+from hdfsd.config.http.web_logins import PasswordLogin, SingleSignOn
 from hdfsd.ports.http import HttpRequest, HttpResponse
 from hdfsd.security.directory.passwords import Account, account_in
 from hdfsd.security.directory.sign_on import SignOnTokens

@@ -15,8 +15,8 @@ from functools import lru_cache
 
 from hdfsd.config.configuration import Configuration
 from hdfsd.ports.http import Handler, HttpRequest, HttpResponse
+from hdfsd.rpc.access.service_policy import AccessList
 from hdfsd.rpc.connection import Caller
-from hdfsd.rpc.service_policy import AccessList
 from hdfsd.web.server.text_responses import OPTIONS, text_with_reason
 
 log = logging.getLogger(__name__)

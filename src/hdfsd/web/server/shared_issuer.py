@@ -14,7 +14,7 @@ from typing import TypeVar
 
 from hdfsd.base.errors import StorageError
 from hdfsd.base.tokens import Token
-from hdfsd.config.settings.token_signing import TokenSigning
+from hdfsd.config.protection.token_signing import TokenSigning
 from hdfsd.ports.znodes import Create, Delete, Replace, Znode, Znodes
 from hdfsd.security.sasl import TokenOwner
 from hdfsd.security.tokens import znode_formats as formats

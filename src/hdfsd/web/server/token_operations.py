@@ -20,8 +20,8 @@ from hdfsd.base.errors import (
 )
 from hdfsd.ports.clock import Clock
 from hdfsd.ports.http import HttpRequest, HttpResponse
+from hdfsd.rpc.access.impersonation import Impersonation
 from hdfsd.rpc.caller import Caller
-from hdfsd.rpc.impersonation import Impersonation
 from hdfsd.security.sasl import AuthMethod, TokenOwner
 from hdfsd.security.tokens.delegation import MemoryIssuer
 from hdfsd.security.tokens.encoding import from_url_string, to_url_string

@@ -11,9 +11,9 @@ from collections.abc import Collection, Mapping
 
 from hdfsd.base.ids import Address
 from hdfsd.client.known_namenodes import known_as
-from hdfsd.config.settings.web import WebHdfsSettings
+from hdfsd.config.http.web import WebHdfsSettings
 from hdfsd.ports.http import HttpRequest
-from hdfsd.rpc.impersonation import AddressesOf
+from hdfsd.rpc.access.impersonation import AddressesOf
 from hdfsd.web.server.cross_site import cross_origin_headers
 
 DEFAULT_PORTS = {"http": 80, "https": 443}

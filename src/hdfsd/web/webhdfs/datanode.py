@@ -23,7 +23,7 @@ from hdfsd.base.tokens import Token
 from hdfsd.client.known_namenodes import KnownNameNodes
 from hdfsd.client.new_file import FLAGS, NewFile
 from hdfsd.client.user_sessions import UserSessions
-from hdfsd.config.settings.web import WebHdfsSettings
+from hdfsd.config.http.web import WebHdfsSettings
 from hdfsd.ports.http import HttpRequest, HttpResponse, Proof
 from hdfsd.rpc.caller import Caller
 from hdfsd.security.tokens.encoding import from_url_string, parse_identifier

@@ -13,7 +13,7 @@ from typing import Any
 
 from hdfsd.base.errors import RemoteFault, RetriableError
 from hdfsd.base.tokens import Token
-from hdfsd.config.settings.web import WebHdfsSettings
+from hdfsd.config.http.web import WebHdfsSettings
 from hdfsd.ports.clock import Clock
 from hdfsd.ports.http import HttpRequest, HttpResponse
 from hdfsd.ports.login import Login

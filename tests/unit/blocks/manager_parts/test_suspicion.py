@@ -5,7 +5,7 @@ from dataclasses import dataclass
 import pytest
 
 from hdfsd.blocks.manager_parts.suspicion import PROBATION_MS, PROBES_MAX, RELAPSE_MS
-from hdfsd.config.settings.placement import PlacementPolicy
+from hdfsd.config.replicas.placement import PlacementPolicy
 from hdfsd.erasure.layout import Layout
 from tests.unit.blocks.manager_parts.arrange import MB, open_block
 

@@ -8,8 +8,8 @@ import pytest
 
 from hdfsd.base.errors import IOFault
 from hdfsd.blocks.placement.choice import Placement, _Choice
-from hdfsd.config.settings.outliers import OutlierSettings
-from hdfsd.config.settings.placement import PlacementPolicy, SpacePreference
+from hdfsd.config.replicas.outliers import OutlierSettings
+from hdfsd.config.replicas.placement import PlacementPolicy, SpacePreference
 from hdfsd.wire import storage_policies
 from hdfsd.wire.messages import datanode
 from hdfsd.wire.storage_policies import ALL_SSD, ARCHIVE, DISK, HOT, SSD, TYPE_NAMES

@@ -8,10 +8,10 @@ from typing import Any
 
 import pytest
 
-from hdfsd.blocks import redundancy
 from hdfsd.blocks.blockmap import BlockMap, CorruptMark, CorruptReason
 from hdfsd.blocks.placement.sound_blocks import SoundBlocks
-from hdfsd.config.settings.placement import PlacementPolicy
+from hdfsd.blocks.repair import redundancy
+from hdfsd.config.replicas.placement import PlacementPolicy
 from hdfsd.wire.messages import hdfs
 
 NODES = [f"{rack}{number}" for rack in "abc" for number in range(3)]

@@ -14,7 +14,7 @@ from hdfsd.blocks.placement.verdict import (
     removable,
     violation,
 )
-from hdfsd.config.settings.placement import PlacementPolicy
+from hdfsd.config.replicas.placement import PlacementPolicy
 from hdfsd.wire.messages import hdfs
 
 DEFAULT = PlacementPolicy()

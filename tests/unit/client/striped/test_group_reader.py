@@ -12,7 +12,7 @@ import pytest
 from hdfsd.base.errors import IOFault
 from hdfsd.client.file_reader import Span, read_file
 from hdfsd.client.striped.group_reader import StripedFile
-from hdfsd.config.settings.data_port import DataPortSecurity
+from hdfsd.config.replicas.data_port import DataPortSecurity
 from hdfsd.erasure.layout import Layout
 from tests.support.fakes.striped_cluster import CELL, RS_3_2, StripedCluster
 

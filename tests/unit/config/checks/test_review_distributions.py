@@ -9,11 +9,11 @@ import pytest
 
 from hdfsd.config.checks.review import Daemon, review
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings.data_port import DataPortSecurity
+from hdfsd.config.http.http_authentication import HttpAuthentication
+from hdfsd.config.protection.security import Role, SecuritySettings
+from hdfsd.config.replicas.data_port import DataPortSecurity
 from hdfsd.config.settings.datanode import DataNodeSettings
-from hdfsd.config.settings.http_authentication import HttpAuthentication
 from hdfsd.config.settings.namenode import NameNodeSettings
-from hdfsd.config.settings.security import Role, SecuritySettings
 from hdfsd.config.web_addresses import WebServer
 from hdfsd.security.kerberos.names import NameRules
 from tests.support.distributions import site_of

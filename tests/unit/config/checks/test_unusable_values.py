@@ -8,8 +8,8 @@ from hdfsd.base.errors import ConfigError
 from hdfsd.config.checks.unusable_values import ONCE_IGNORED, without_unusable_values
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.keys import KEYS, PORT_NUMBER
+from hdfsd.config.replicas.data_port import DomainSocketSettings
 from hdfsd.config.settings.client import DataTransferSettings
-from hdfsd.config.settings.data_port import DomainSocketSettings
 from hdfsd.config.settings.datanode import DataNodeSettings
 from hdfsd.config.settings.namenode import NameNodeSettings
 from hdfsd.daemons.settings_check import usable

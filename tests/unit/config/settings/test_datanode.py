@@ -6,8 +6,8 @@ import pytest
 
 from hdfsd.base.errors import NotBuilt
 from hdfsd.config.configuration import Configuration
+from hdfsd.config.replicas.space import PlacementSettings, Reserve
 from hdfsd.config.settings.datanode import DataDirectory, DataNodeSettings
-from hdfsd.config.settings.space import PlacementSettings, Reserve
 from tests.support.ha_settings import parse
 
 

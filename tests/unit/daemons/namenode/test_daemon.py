@@ -16,9 +16,9 @@ from hdfsd.daemons.namenode.daemon import name_node, serve
 from hdfsd.daemons.real_ports import RealPorts
 from hdfsd.io.http.server_and_client import RealHttpClient
 from hdfsd.namenode.server import NameNodeServer
+from hdfsd.rpc.access.impersonation import Impersonation
 from hdfsd.rpc.client import RpcClient
 from hdfsd.rpc.connection import Caller
-from hdfsd.rpc.impersonation import Impersonation
 from hdfsd.wire.messages import acl, client_namenode
 from hdfsd.wire.services import CLIENT_PROTOCOL
 from tests.support.fakes.small_namenode import HA_KEYS, KEYS, settings

@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from hdfsd.config.settings.volumes import DiskBalancerSettings
+from hdfsd.config.replicas.volumes import DiskBalancerSettings
 from hdfsd.datanode.disk_balancer import executor
 from hdfsd.datanode.disk_balancer.executor import DiskBalancer
 from hdfsd.datanode.disk_balancer.plan_files import (

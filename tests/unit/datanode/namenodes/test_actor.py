@@ -20,7 +20,7 @@ from hdfsd.base.errors import (
 )
 from hdfsd.base.ids import Address, Block, BlockId, GenStamp, NamespaceInfo, NodeId
 from hdfsd.blocks.reports import replicas_of
-from hdfsd.config.settings.block_tokens import BlockTokenSettings
+from hdfsd.config.protection.block_tokens import BlockTokenSettings
 from hdfsd.config.settings.datanode import ActorSettings
 from hdfsd.datanode.namenodes import messages
 from hdfsd.datanode.namenodes.actor import Actor

@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings.outliers import OutlierSettings
+from hdfsd.config.replicas.outliers import OutlierSettings
 from hdfsd.datanode.replicas import latency_watch
 from hdfsd.datanode.replicas.latency_watch import LatencyWatch, OutlierReports
 from hdfsd.datanode.volumes.replica_files import ReplicaFiles

@@ -10,7 +10,7 @@ import pytest
 
 from hdfsd.base.errors import DiskOutOfSpace
 from hdfsd.base.ids import BlockId
-from hdfsd.config.settings.space import Reserve, SpacePreference
+from hdfsd.config.replicas.space import Reserve, SpacePreference
 from hdfsd.datanode.replicas.space import (
     DiskSpace,
     VolumeSpace,

@@ -15,7 +15,7 @@ import pytest
 
 from hdfsd.base.ids import Block, GenStamp
 from hdfsd.base.tokens import Token
-from hdfsd.config.settings.data_port import DomainSocketSettings
+from hdfsd.config.replicas.data_port import DomainSocketSettings
 from hdfsd.datanode.namenodes.messages import extended_block_of
 from hdfsd.datanode.short_circuit import segments
 from hdfsd.datanode.short_circuit.domain_server import start_domain_server

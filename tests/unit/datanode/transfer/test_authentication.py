@@ -16,8 +16,8 @@ from hdfsd.base.errors import IOFault, LinkError
 from hdfsd.client.datanodes import DataNodes
 from hdfsd.client.file_checksum import file_checksum
 from hdfsd.client.file_writer import FileWriter
-from hdfsd.config.settings.data_port import DataPortSecurity
-from hdfsd.config.settings.security import Protection
+from hdfsd.config.protection.security import Protection
+from hdfsd.config.replicas.data_port import DataPortSecurity
 from hdfsd.datanode.namenodes.messages import extended_block_of
 from hdfsd.datanode.replicas.block_change import BlockStatus
 from hdfsd.datanode.transfer.admission import UNPROVEN_MIN

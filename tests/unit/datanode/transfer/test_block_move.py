@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from hdfsd.config.settings.data_port import LimitSettings
+from hdfsd.config.replicas.data_port import LimitSettings
 from hdfsd.datanode.replicas.block_change import BlockStatus
 from hdfsd.datanode.transfer import limits
 from hdfsd.wire.messages import data_transfer, hdfs

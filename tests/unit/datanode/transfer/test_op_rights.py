@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from hdfsd.base.errors import InvalidToken
-from hdfsd.config.settings.data_port import DataPortSecurity
+from hdfsd.config.replicas.data_port import DataPortSecurity
 from hdfsd.datanode.transfer.local_blocks import LocalBlocks
 from hdfsd.datanode.transfer.op_rights import RIGHTS, base_header
 from hdfsd.security.tokens.block_tokens import AccessMode

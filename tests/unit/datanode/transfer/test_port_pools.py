@@ -11,8 +11,8 @@ import pytest
 
 from hdfsd.base.errors import StorageError
 from hdfsd.base.ids import NamespaceInfo
+from hdfsd.config.replicas.volumes import DiskBalancerSettings
 from hdfsd.config.settings.datanode import DataDirectory
-from hdfsd.config.settings.volumes import DiskBalancerSettings
 from hdfsd.datanode.disk_balancer.executor import DiskBalancer
 from hdfsd.datanode.transfer.port_pools import PortPool
 from hdfsd.datanode.volumes.locked_memory import whole_pages

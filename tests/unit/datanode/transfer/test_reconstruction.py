@@ -8,8 +8,8 @@ from typing import Any
 
 import pytest
 
-from hdfsd.config.settings.data_port import DataPortSecurity, LimitSettings
-from hdfsd.config.settings.security import Protection
+from hdfsd.config.protection.security import Protection
+from hdfsd.config.replicas.data_port import DataPortSecurity, LimitSettings
 from hdfsd.datanode.replicas.block_change import BlockStatus
 from hdfsd.erasure import coder
 from hdfsd.erasure.layout import Layout

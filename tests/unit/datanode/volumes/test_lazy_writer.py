@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from hdfsd.config.settings.volumes import MemorySettings
+from hdfsd.config.replicas.volumes import MemorySettings
 from hdfsd.datanode.replicas.block_change import BlockStatus
 from hdfsd.web.daemons.datanode_activity import COUNTED, TIMED
 from tests.support.waiting import wait_for

@@ -10,7 +10,7 @@ import pytest
 
 from hdfsd.base.errors import ConfigError
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings.space import PlacementSettings, Reserve
+from hdfsd.config.replicas.space import PlacementSettings, Reserve
 from hdfsd.datanode.replicas.space import Reservation
 from hdfsd.datanode.volumes.volume import Volume
 from hdfsd.datanode.volumes.volume_list import VolumeList

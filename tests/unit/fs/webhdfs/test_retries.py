@@ -11,7 +11,7 @@ from hdfsd.base.errors import (
     StandbyError,
 )
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings.webhdfs_client import WebHdfsClientSettings
+from hdfsd.config.http.webhdfs_client import WebHdfsClientSettings
 from hdfsd.fs.webhdfs.retries import DataNodeFailed, Retries, Retry
 
 KEYS = {

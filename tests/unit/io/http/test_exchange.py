@@ -12,7 +12,7 @@ import pytest
 
 from hdfsd.base.errors import DeadlineExceeded
 from hdfsd.base.ids import Address
-from hdfsd.config.settings.http_limits import DEFAULT_LIMITS
+from hdfsd.config.http.http_limits import DEFAULT_LIMITS
 from hdfsd.io.http.server_and_client import RealHttpServer
 from hdfsd.ports.http import HttpRequest, HttpResponse, StreamBody
 

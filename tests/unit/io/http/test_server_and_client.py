@@ -18,7 +18,7 @@ from aiohttp.test_utils import RawTestServer
 
 from hdfsd.base.errors import ConfigError, ConnectFailed, DeadlineExceeded, OutcomeUnknown
 from hdfsd.base.ids import Address
-from hdfsd.config.settings.http_limits import DEFAULT_LIMITS
+from hdfsd.config.http.http_limits import DEFAULT_LIMITS
 from hdfsd.config.web_addresses import TlsAddress
 from hdfsd.io.files.disk import RealReadFile
 from hdfsd.io.http.server_and_client import RealHttpClient, RealHttpServer

@@ -11,7 +11,7 @@ from hdfsd.base.errors import ConfigError
 from hdfsd.base.ids import Address
 from hdfsd.base.tokens import DelegationTokenIdentifier, Token
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings.security import SecuritySettings
+from hdfsd.config.protection.security import SecuritySettings
 from hdfsd.io.security.held_tokens import write_token_file
 from hdfsd.io.security.login import RealLogin
 from hdfsd.security.tokens.encoding import HDFS_KIND, to_url_string, write_identifier

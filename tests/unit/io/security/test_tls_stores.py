@@ -15,7 +15,7 @@ from cryptography.hazmat.primitives.serialization.pkcs12 import (
 )
 
 from hdfsd.base.errors import ConfigError
-from hdfsd.config.settings.tls import TLS_VERSIONS, KeyFile, ServerTlsSettings
+from hdfsd.config.protection.tls import TLS_VERSIONS, KeyFile, ServerTlsSettings
 from hdfsd.io.security.tls_stores import server_context, trusting_context
 from tests.support.certificates import Identity, authority, issue
 

@@ -20,7 +20,7 @@ STEP, FILES = 20, 200
 def node(monkeypatch: pytest.MonkeyPatch) -> DrivenNameNode:
     """Returns a NameNode whose steps have more blocks than any one DataNode."""
     monkeypatch.setattr("hdfsd.blocks.decommission.STEP_BLOCKS", STEP)
-    monkeypatch.setattr("hdfsd.blocks.redundancy.STEP_BLOCKS", STEP)
+    monkeypatch.setattr("hdfsd.blocks.repair.redundancy.STEP_BLOCKS", STEP)
     monkeypatch.setattr("hdfsd.blocks.manager_parts.losses.STEP_LOST", STEP)
     made = DrivenNameNode()
     made.add_nodes(*NAMES)

@@ -10,8 +10,8 @@ from hdfsd.base.errors import (
     StandbyError,
     UnknownCryptoProtocolVersion,
 )
+from hdfsd.config.protection.token_signing import ALGORITHM_KEY
 from hdfsd.config.settings.namespace import Limits
-from hdfsd.config.settings.token_signing import ALGORITHM_KEY
 from hdfsd.namenode.ha.observer_reads import ObserverReads
 from hdfsd.namenode.state.allowed_calls import HAState
 from hdfsd.rpc.connection import Response

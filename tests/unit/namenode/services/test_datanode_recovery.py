@@ -11,7 +11,7 @@ import pytest
 from hdfsd.base.errors import IOFault, SafeModeFault, StandbyError
 from hdfsd.base.ids import Block, BlockId, GenStamp
 from hdfsd.blocks.blockmap import BlockState
-from hdfsd.config.settings.blocks import BlockSettings
+from hdfsd.config.replicas.blocks import BlockSettings
 from hdfsd.editlog.ops import CloseOp, RollingUpgradeStartOp, UpdateBlocksOp
 from hdfsd.namespace.query import status as query
 from hdfsd.wire.messages import acl, client_namenode, datanode, hdfs, hdfs_server

@@ -9,9 +9,9 @@ import pytest
 
 from hdfsd.base.errors import ConfigError
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings.blocks import BlockSettings
+from hdfsd.config.replicas.blocks import BlockSettings
+from hdfsd.config.replicas.storage_policies import MODE_KEY
 from hdfsd.config.settings.namespace import Limits
-from hdfsd.config.settings.storage_policies import MODE_KEY
 from hdfsd.namenode.services.reconfigurable import ITEMS_KEY, reconfigurable
 
 CHANGED = {

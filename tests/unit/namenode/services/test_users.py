@@ -10,8 +10,8 @@ import pytest
 from hdfsd.base.errors import AuthorizationFailed, ConfigError, IOFault
 from hdfsd.config.configuration import Configuration
 from hdfsd.namenode.services.users import UserMappingsService
+from hdfsd.rpc.access.impersonation import Impersonation
 from hdfsd.rpc.connection import Caller
-from hdfsd.rpc.impersonation import Impersonation
 from hdfsd.security.proxy_users import ProxyUser, proxy_users
 from hdfsd.wire.messages import refresh_user_mappings
 from tests.support.fakes.small_namenode import call

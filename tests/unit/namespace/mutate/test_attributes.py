@@ -8,8 +8,8 @@ from typing import Any
 import pytest
 
 from hdfsd.base.errors import NotBuilt
+from hdfsd.config.replicas.storage_policies import PolicySettings
 from hdfsd.config.settings.namespace import Limits
-from hdfsd.config.settings.storage_policies import PolicySettings
 from hdfsd.editlog import ops
 from hdfsd.editlog.ops import ACL_ACCESS, ACL_USER, XATTR_USER, AclEntry, XAttr
 from hdfsd.namespace import mutate

@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from hdfsd.base.errors import IOFault
-from hdfsd.config.settings.storage_policies import PolicySettings
+from hdfsd.config.replicas.storage_policies import PolicySettings
 from hdfsd.editlog.ops import XATTR_USER, XAttr
 from hdfsd.namespace import mutate
 from hdfsd.namespace.mutate.satisfier import satisfy_storage_policy, take_request

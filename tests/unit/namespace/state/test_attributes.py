@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Any
 
+from hdfsd.config.replicas.storage_policies import PolicySettings
 from hdfsd.config.settings.namespace import Limits
-from hdfsd.config.settings.storage_policies import PolicySettings
 from hdfsd.editlog import ops
 from hdfsd.namespace import mutate
 from hdfsd.namespace.query import status

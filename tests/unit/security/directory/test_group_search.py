@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any
 
-from hdfsd.config.settings.groups import GroupSearch
+from hdfsd.config.protection.groups import GroupSearch
 from hdfsd.security.directory.group_search import Entry, groups_of
 
 POSIX = {"user_filter": "(&(a=posixAccount)(uid={0}))", "group_filter": "(a=posixGroup)"}

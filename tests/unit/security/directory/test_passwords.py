@@ -7,8 +7,8 @@ import base64
 import pytest
 
 from hdfsd.base.errors import AccessControl
-from hdfsd.config.settings.ldap import LdapConnection
-from hdfsd.config.settings.web_logins import PasswordLogin
+from hdfsd.config.http.web_logins import PasswordLogin
+from hdfsd.config.protection.ldap import LdapConnection
 from hdfsd.security.directory.passwords import Account, account_in
 
 NOWHERE = LdapConnection(servers=(), connect_ms=1, read_ms=1)

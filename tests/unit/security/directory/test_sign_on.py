@@ -9,7 +9,7 @@ import pytest
 
 from hdfsd.base.errors import AccessControl, ConfigError
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings.web_logins import PUBLIC_KEY, SingleSignOn
+from hdfsd.config.http.web_logins import PUBLIC_KEY, SingleSignOn
 from hdfsd.security.directory.sign_on import SignOnTokens
 from tests.support.sign_on import PREFIX, bad_tokens, public_pem, sign_on_keys, token
 

@@ -12,7 +12,7 @@ from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.hazmat.primitives.serialization import Encoding
 
-from hdfsd.config.settings.tls import TLS_VERSIONS, KeyFile, ServerTlsSettings
+from hdfsd.config.protection.tls import TLS_VERSIONS, KeyFile, ServerTlsSettings
 from hdfsd.io.security.tls_stores import server_context, trusting_context
 from hdfsd.security.keystores import der, pkcs12
 from hdfsd.security.keystores.jceks import BadStore

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from hdfsd.base.errors import SaslFailed
-from hdfsd.config.settings.security import Protection
+from hdfsd.config.protection.security import Protection
 from hdfsd.security.mechanisms.digest_md5 import (
     RPC,
     DigestClient,

@@ -3,7 +3,7 @@
 import pytest
 
 from hdfsd.base.errors import SaslFailed
-from hdfsd.config.settings.security import Protection
+from hdfsd.config.protection.security import Protection
 from hdfsd.security.mechanisms.levels import strongest_common
 
 AUTHENTICATION, INTEGRITY, PRIVACY = Protection

@@ -11,8 +11,8 @@ import pytest
 
 from hdfsd.base.errors import InvalidEncryptionKey, InvalidToken
 from hdfsd.base.tokens import Token
-from hdfsd.config.settings.block_tokens import BlockTokenSettings
-from hdfsd.config.settings.token_signing import TokenSigning
+from hdfsd.config.protection.block_tokens import BlockTokenSettings
+from hdfsd.config.protection.token_signing import TokenSigning
 from hdfsd.security.tokens.block_keys import DataNodeKeys, NameNodeKeys, key_ids, no_keys
 from hdfsd.security.tokens.block_tokens import AccessMode, BlockTokenIdentifier
 from hdfsd.wire.messages import hdfs

@@ -18,11 +18,11 @@ from hdfsd.client.new_file import NewFile
 from hdfsd.client.user_connections import UserConnections
 from hdfsd.client.user_files import ReadableFile, UserFiles
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings.httpfs import AccessMode
-from hdfsd.config.settings.web import CROSS_ORIGIN_FILTER, CrossOriginSettings
+from hdfsd.config.http.httpfs import AccessMode
+from hdfsd.config.http.web import CROSS_ORIGIN_FILTER, CrossOriginSettings
 from hdfsd.io.clock import RealClock
 from hdfsd.ports.http import HttpResponse, StreamBody
-from hdfsd.rpc.impersonation import Impersonation
+from hdfsd.rpc.access.impersonation import Impersonation
 from hdfsd.security.proxy_users import HTTPFS_PREFIX, proxy_users
 from hdfsd.security.signed_cookie import CookieSigner
 from hdfsd.web.httpfs import contents as httpfs_contents

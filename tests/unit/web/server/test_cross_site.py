@@ -7,7 +7,7 @@ from dataclasses import replace
 import pytest
 
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings.web import CROSS_ORIGIN_FILTER, WebHdfsSettings
+from hdfsd.config.http.web import CROSS_ORIGIN_FILTER, WebHdfsSettings
 from hdfsd.ports.http import HttpRequest
 from hdfsd.web.server.cross_site import cross_origin_headers, is_forged
 from tests.unit.web.webhdfs.requests import request

@@ -8,8 +8,8 @@ from typing import Any
 
 import pytest
 
-from hdfsd.config.settings.ldap import LdapConnection
-from hdfsd.config.settings.web_logins import PasswordLogin
+from hdfsd.config.http.web_logins import PasswordLogin
+from hdfsd.config.protection.ldap import LdapConnection
 from hdfsd.ports.http import HttpRequest
 from hdfsd.security.kerberos.names import NameRules
 from hdfsd.security.signed_cookie import CookieSigner

@@ -10,7 +10,7 @@ import pytest
 
 from hdfsd.base.ids import Address
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings.web import CROSS_ORIGIN_FILTER, WebHdfsSettings
+from hdfsd.config.http.web import CROSS_ORIGIN_FILTER, WebHdfsSettings
 from hdfsd.web.server.upload_origins import UploadOrigins
 from tests.unit.web.webhdfs.requests import request
 

@@ -17,8 +17,8 @@ from hdfsd.base.errors import FileNotFound
 from hdfsd.base.ids import Address
 from hdfsd.client.user_files import UserFiles
 from hdfsd.config.configuration import Configuration
+from hdfsd.config.http.web import WebHdfsSettings
 from hdfsd.config.settings.client import ClientSettings
-from hdfsd.config.settings.web import WebHdfsSettings
 from hdfsd.datanode.replicas.activity import Activity
 from hdfsd.datanode.transfer.local_blocks import LocalBlocks
 from hdfsd.datanode.transfer.peers import Peers

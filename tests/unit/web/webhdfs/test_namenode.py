@@ -12,10 +12,10 @@ from urllib.parse import urlencode
 from hdfsd.base.errors import SnapshotFault
 from hdfsd.base.ids import Address
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings.web import CROSS_ORIGIN_FILTER, WebHdfsSettings
+from hdfsd.config.http.web import CROSS_ORIGIN_FILTER, WebHdfsSettings
 from hdfsd.ports.http import HttpRequest, HttpResponse
+from hdfsd.rpc.access.impersonation import Impersonation
 from hdfsd.rpc.direct_calls import DirectCalls
-from hdfsd.rpc.impersonation import Impersonation
 from hdfsd.rpc.policy import CallPolicy
 from hdfsd.rpc.server import Call, RpcServer
 from hdfsd.security.proxy_users import proxy_users

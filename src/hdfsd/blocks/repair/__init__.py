@@ -1,0 +1,1 @@
+"""Core. Gives each block the right number of replicas. Read `redundancy` first."""

@@ -1,0 +1,102 @@
+"""Core. The queues of blocks that need copies, by urgency (Hadoop's LowRedundancyBlocks).
+
+repair.redundancy fills the queues, and repair.copy_orders works them off. Block groups wait in the
+queues of blocks.striped.repairs, which the counts here include.
+"""
+
+from __future__ import annotations
+
+from itertools import chain, islice
+
+from hdfsd.base.containers.paged_dict import PagedDict
+from hdfsd.base.ids import BlockId
+from hdfsd.blocks.pacing.waiting_rows import WaitingRows
+from hdfsd.blocks.striped.census import Urgency
+from hdfsd.blocks.striped.repairs import GroupRepairs
+
+HIGHEST, VERY_LOW, LOW, BADLY_DISTRIBUTED, MISSING, MISSING_SINGLE = range(6)
+"""The queues of LowRedundancyBlocks. The last one is our own, for missing blocks with a replication
+of 1: their number is queried often."""
+QUEUES = 6
+LOST = (MISSING, MISSING_SINGLE)
+
+
+def priority(live: int, replication: int, leaving: int = 0) -> int:
+    """Returns the queue for a block with too few replicas (LowRedundancyBlocks.getPriority)."""
+    if live == 0 and leaving:
+        return HIGHEST
+    if live == 0:
+        return MISSING_SINGLE if replication == 1 else MISSING
+    if live == 1:
+        return HIGHEST
+    return VERY_LOW if live * 3 < replication else LOW
+
+
+class NeededCopies:
+    def __init__(self, groups: GroupRepairs) -> None:
+        self._groups = groups
+        self.queues: list[dict[BlockId, int]] = [{} for _ in range(QUEUES)]
+        """The row of each waiting block, by queue."""
+        self.rows = [WaitingRows() for _ in range(QUEUES)]
+        """The same rows, in a form that finds the waiting blocks of one DataNode."""
+        self.queue_of: PagedDict[int] = PagedDict()
+
+    def add(self, block_id: BlockId, row: int, queue: int) -> None:
+        """Appends a block that is in no queue."""
+        self.queue_of[block_id] = queue
+        self.queues[queue][block_id] = row
+        self.rows[queue].rows.add(row)
+
+    def discard(self, block_id: BlockId) -> None:
+        queue = self.queue_of.get(block_id)
+        if queue is not None:
+            del self.queue_of[block_id]
+            self.rows[queue].rows.discard(self.queues[queue].pop(block_id))
+
+    def clear(self) -> None:
+        """Empties all queues, including those of groups."""
+        for queue in self.queues:
+            queue.clear()
+        for groups in self._groups.queues:
+            groups.clear()
+        for rows in (*self.rows, *self._groups.waiting):
+            rows.clear()
+        self.queue_of.clear()
+
+    @property
+    def count(self) -> int:
+        """The number of blocks and groups that lack replicas, missing and misplaced ones
+        included."""
+        return len(self.queue_of) + self._groups.queued_count
+
+    @property
+    def misplaced_count(self) -> int:
+        """The number of blocks that have enough replicas, but in too few racks or upgrade domains,
+        and wait for a copy."""
+        return len(self.queues[BADLY_DISTRIBUTED]) + len(self._groups.queues[Urgency.MISPLACED])
+
+    @property
+    def missing_count(self) -> int:
+        lost_groups = len(self._groups.queues[Urgency.LOST])
+        return len(self.queues[MISSING]) + self.missing_single_count + lost_groups
+
+    @property
+    def missing_single_count(self) -> int:
+        """The number of missing blocks of files with replication 1."""
+        return len(self.queues[MISSING_SINGLE])
+
+    @property
+    def highest_priority_count(self) -> int:
+        """The number of blocks with a single good replica, or with good replicas only on DataNodes
+        that are leaving."""
+        return len(self.queues[HIGHEST])
+
+    def waiting(self) -> list[BlockId]:
+        """Returns the blocks that wait for copies, those with the fewest replicas first."""
+        levels = zip(self.queues[:MISSING], self._groups.queues)
+        return [block_id for queues in levels for block_id in chain(*queues)]
+
+    def missing(self, start: int = 0, stop: int | None = None) -> list[BlockId]:
+        """Returns the blocks without a good replica and the lost groups, or a part of them."""
+        queues = chain(*self.queues[MISSING:], self._groups.queues[Urgency.LOST])
+        return list(islice(queues, start, stop))

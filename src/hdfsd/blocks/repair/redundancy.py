@@ -1,0 +1,346 @@
+"""Core. Counts the replicas of a block after each change, and passes the block on if it has too
+few, too many, misplaced or corrupt replicas. Behaviour: Hadoop's BlockManager.
+
+    needed    repair.needed_copies     the queues of blocks that lack replicas or are misplaced
+    copies    repair.copy_orders       chooses the sources and targets of copies
+    pending   repair.pending_copies    the replicas that are on their way
+    removals  repair.removals          chooses the replicas to delete, and the safe moment
+    excess    repair.excess_replicas   the surplus replicas that are not deleted yet
+    groups    blocks.striped.repairs   decides whatever depends on a whole block group
+
+Work is ordered only while `populating`: on an active NameNode after the safe mode of its start. The
+unit of a block group counts as a block with a replication of 1, so only a second copy of the same
+unit is ever surplus (B4).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Sequence
+from itertools import islice
+
+from hdfsd.base.containers.paged_dict import PagedDict
+from hdfsd.base.ids import Block, BlockId
+from hdfsd.blocks.blockmap import NO_ROW, BlockMap, CorruptMark, CorruptReason
+from hdfsd.blocks.datanodes import MAINTENANCE as MAINTENANCE
+from hdfsd.blocks.datanodes import DataNode, DataNodeRegistry, Storage
+from hdfsd.blocks.events import BLOCK_MISSING, REPLICA_CORRUPT, REPLICA_OUTDATED
+from hdfsd.blocks.pacing.grants import RepairGrants
+from hdfsd.blocks.placement.choice import Placement
+from hdfsd.blocks.placement.sound_blocks import SoundBlocks
+from hdfsd.blocks.placement.verdict import shortfall
+from hdfsd.blocks.repair.copy_orders import CopyOrders
+from hdfsd.blocks.repair.excess_replicas import ExcessReplicas
+from hdfsd.blocks.repair.needed_copies import BADLY_DISTRIBUTED, LOST, NeededCopies, priority
+from hdfsd.blocks.repair.pending_copies import PendingCopies
+from hdfsd.blocks.repair.removals import STEP_BLOCKS, Removals, ReplicaCounts
+from hdfsd.blocks.striped.census import Census
+from hdfsd.blocks.striped.repairs import GroupRepairs
+from hdfsd.config.replicas.blocks import BlockSettings
+from hdfsd.ports.randomness import Dice
+
+SKIMMED_BLOCKS = 10_000
+"""The number of rows after which the first scan may pause, even if all were sound."""
+RESCAN_STEPS = 100
+"""The steps per round of the search for misplaced blocks, which must not delay urgent copies."""
+
+
+class Redundancy:
+    """The entry point for changes of replicas. A `row` is a block's row in the block map."""
+
+    def __init__(
+        self,
+        settings: BlockSettings,
+        blocks: BlockMap,
+        datanodes: DataNodeRegistry,
+        placement: Placement,
+        dice: Dice,
+    ) -> None:
+        self._settings = settings
+        self._blocks = blocks
+        self._datanodes = datanodes
+        self.groups = GroupRepairs(settings, blocks, datanodes, placement, self)
+        self.populating = False
+        self.grants = RepairGrants(settings, datanodes)
+        self.needed = NeededCopies(self.groups)
+        self.pending = PendingCopies(self.grants)
+        self.excess = ExcessReplicas()
+        self.removals = Removals(settings, blocks, datanodes, self.excess, self)
+        self.copies = CopyOrders(settings, blocks, datanodes, placement, dice, ledger=self)
+        self._rescan: Iterator[None] = iter(())
+        # blocks.striped reaches the parts through these three methods (its protocol `Ledger`).
+        self.awaited = self.pending.awaited
+        self.excess_storages = self.excess.storages
+        self.discard_corrupt = self.removals.discard_corrupt
+
+    # --- counting ------------------------------------------------------------------------------
+
+    def census(self, row: int) -> Census:
+        """Counts the units of the group in this row."""
+        return self.groups.census(row)
+
+    def counts(self, row: int) -> ReplicaCounts:
+        counts = ReplicaCounts()
+        excess = self.excess.by_block.get(self._blocks.block_id(row)) or ()
+        for storage in self._blocks.holders(row):
+            if self._blocks.is_corrupt(row, storage):
+                counts.corrupt += 1
+            elif storage.index in excess:
+                counts.excess += 1
+                continue
+            elif not storage.node.in_service:
+                counts.leaving += 1
+                counts.maintained += storage.node.admin_state in MAINTENANCE
+            else:
+                counts.live += 1
+                counts.confirmed += not self._datanodes.is_silent(storage.node)
+            counts.stale += storage.contents_stale
+        return counts
+
+    def wanted(self, row: int, counts: ReplicaCounts) -> int:
+        """Returns how many live replicas the block should have. Replicas on DataNodes in
+        maintenance need no copies, except for a minimum
+        (BlockManager.getExpectedLiveRedundancyNum)."""
+        replication = self._blocks.replication(row)
+        if not counts.maintained:
+            return replication
+        at_least = min(self._settings.maintenance_min, replication)
+        return max(replication - counts.maintained, at_least)
+
+    def lacking(self, row: int) -> int:
+        """Returns how many replicas the block needs beside those that are on their way."""
+        counts = self.counts(row)
+        return (
+            self.wanted(row, counts) - counts.live - len(self.awaited(self._blocks.block_id(row)))
+        )
+
+    # --- changes -------------------------------------------------------------------------------
+
+    def populate(self) -> Iterator[None]:
+        """Starts commands that copy and delete replicas. The returned steps check every block."""
+        self.populating = True
+        self._take_topology_change()
+        for node in self._datanodes.nodes():
+            for storage in node.storages.values():
+                if node.alive:
+                    node.invalidate.absorb(storage.deleted_replicas)
+                storage.deleted_replicas.clear()
+        return self.scan_all()
+
+    def clear(self) -> None:
+        """Drops all work, when this NameNode becomes active or standby."""
+        self.populating = False
+        self.needed.clear()
+        self.pending.clear()
+        self.removals.clear()
+        self.grants.has_backlog = False
+        self._rescan = iter(())
+
+    def forget(self, block_id: BlockId) -> None:
+        """Call this when the block is removed from the map, or is written again."""
+        self.needed.discard(block_id)
+        if block_id < 0:
+            self.groups.forget(block_id)
+        self.pending.forget(block_id)
+        self.removals.forget(block_id)
+
+    def evaluate(
+        self, row: int, delete_hint: DataNode | None = None, added: DataNode | None = None
+    ) -> None:
+        """Call this when the replicas or the replication of a complete block have changed. After a
+        move, `delete_hint` is its source and `added` its target."""
+        if delete_hint is not None and added is not None and delete_hint is not added:
+            self.removals.remember_move(self._blocks.block_id(row), delete_hint, added)
+        if not self.populating or not self._blocks.is_complete(row):
+            return
+        counts = self.requeue(row)
+        replication = self._blocks.replication(row)
+        if counts.live > replication:
+            self.removals.choose_excess(row, replication)
+        if counts.corrupt:
+            self.removals.handle_all_corrupt(row)
+        if row in self._blocks.layouts:
+            for unit in self._blocks.unit_rows(row):
+                if unit in self._blocks.corrupt or self._blocks.live_count(unit) > 1:
+                    self.evaluate(unit)
+
+    def expect(self, row: int, targets: Sequence[Storage], now_ms: int) -> None:
+        """Call this when a block is committed. `targets` will report it soon, so it need not be
+        copied yet (BlockManager.addExpectedReplicasToPending)."""
+        holders = [storage.node for storage in self._blocks.holders(row)]
+        waiting = [target for target in targets if target.node not in holders]
+        if self.populating and waiting:
+            self.pending.expect_written(self._blocks.block_id(row), waiting, now_ms)
+
+    def removed(self, row: int, storage: Storage) -> None:
+        """Call this when a replica was removed from the map."""
+        self.removals.removed(self._blocks.block_id(row), storage)
+        self.evaluate(row)
+
+    def moved(self, row: int, before: Storage, after: Storage) -> None:
+        """Call this when a replica has moved between two volumes of one DataNode."""
+        self.excess.moved(self._blocks.block_id(row), before, after)
+
+    def mark_corrupt(
+        self, row: int, storage: Storage, reported: Block, reason: CorruptReason
+    ) -> None:
+        """Marks a replica as corrupt. It no longer counts, and is deleted once there are enough
+        good ones (BlockManager.markBlockAsCorrupt)."""
+        if not self._blocks.holds(row, storage):
+            self._blocks.add_replica(row, storage)
+        if not self._blocks.is_corrupt(row, storage):
+            is_damaged = reason in (CorruptReason.REPORTED, CorruptReason.SIZE)
+            kind, inode_id = (
+                REPLICA_CORRUPT if is_damaged else REPLICA_OUTDATED,
+                self._blocks.inode_id(row),
+            )
+            self._datanodes.events.add(kind, reported, storage, reason.value, inode_id=inode_id)
+        self._blocks.mark_corrupt(row, storage, CorruptMark(reason, reported.gen_stamp))
+        self.excess.discard(reported.block_id, storage)
+        self.pending.cancel_from(reported.block_id, storage.node)
+        if self.populating:
+            self.removals.handle_corrupt(row, storage, reported)
+            self.requeue(row)
+
+    def node_died(self, node: DataNode) -> None:
+        """Cancels a dead node's commands and copies. The caller removes its replicas one by one."""
+        self.removals.cancel_work(node)
+        for block_id in self.pending.cancel_node(node, written=True):
+            self.requeue_id(block_id)
+
+    def node_restarted(self, node: DataNode) -> None:
+        """Orders the copies again that the node was sending or receiving. Replicas that it
+        finalized in a client's pipeline are still there; it will report them."""
+        for block_id in self.pending.cancel_node(node, written=False):
+            self.requeue_id(block_id)
+
+    # --- too few -------------------------------------------------------------------------------
+
+    def requeue(self, row: int) -> ReplicaCounts:
+        """Puts the block into the queue that it belongs to, if any."""
+        counts = self.counts(row)
+        block_id = self._blocks.block_id(row)
+        if block_id < 0 and (group := self._blocks.owner(row)) in self._blocks.layouts:
+            self.groups.requeue(group)
+            return counts
+        awaited = self.awaited(block_id)
+        replication = self.wanted(row, counts)
+        queue = None
+        if counts.live + len(awaited) < replication and self._blocks.is_complete(row):
+            queue = priority(counts.live, replication, counts.leaving)
+        elif not awaited and self.is_misplaced(row):
+            queue = BADLY_DISTRIBUTED
+        if (before := self.needed.queue_of.get(block_id)) != queue:
+            if queue in LOST and before not in LOST:
+                inode_id = self._blocks.inode_id(row)
+                self._datanodes.events.add(BLOCK_MISSING, block_id, inode_id=inode_id)
+            self.needed.discard(block_id)
+            if queue is not None:
+                self.needed.add(block_id, row, queue)
+        return counts
+
+    def requeue_id(self, block_id: BlockId) -> None:
+        row = self._blocks.replica_row(block_id)
+        if row != NO_ROW and self.populating:
+            self.requeue(row)
+
+    def expire_pending(self, now_ms: int) -> bool:
+        """Puts some blocks whose copies never arrived back into the queues. Returns True if no such
+        block is left."""
+        overdue = self.pending.expire(now_ms - self._settings.pending_timeout_ms)
+        for number, block_id in enumerate(overdue, 1):
+            self.requeue_id(block_id)
+            if number == STEP_BLOCKS:
+                return False
+        return True
+
+    def await_copies(
+        self, row: int, source: DataNode, targets: Sequence[Storage], now_ms: int
+    ) -> None:
+        """Call this when `source` is to send further copies of a block."""
+        block_id = self._blocks.block_id(row)
+        self.pending.expect_copies(block_id, source, [*self.awaited(block_id), *targets], now_ms)
+        for target in targets:
+            target.node.block_scheduled(target.storage_type)
+        self.requeue(row)
+
+    def await_copy(self, row: int, source: DataNode, target: Storage, now_ms: int) -> None:
+        """Call this when `source` is to send a unit to `target`."""
+        self.pending.expect_copies(self._blocks.block_id(row), source, [target], now_ms)
+        target.node.block_scheduled(target.storage_type)
+
+    # --- misplaced -----------------------------------------------------------------------------
+
+    def staying(self, row: int) -> list[Storage]:
+        """Returns the storages with a good replica that is neither surplus nor decommissioned."""
+        excess = self.excess.by_block.get(self._blocks.block_id(row)) or ()
+        return [
+            storage
+            for storage in self._blocks.holders(row)
+            if (storage.node.in_service or storage.node.admin_state in MAINTENANCE)
+            and storage.index not in excess
+            and not self._blocks.is_corrupt(row, storage)
+        ]
+
+    def shortfall(self, row: int, nodes: Collection[DataNode]) -> tuple[int, int]:
+        """Returns how many racks and upgrade domains the block would lack on these nodes."""
+        racks = self._datanodes.index.rack_count
+        return shortfall(self._settings.placement, nodes, self._blocks.replication(row), racks)
+
+    def is_misplaced(self, row: int) -> bool:
+        """Returns whether a complete block or group is in too few racks or upgrade domains."""
+        if row in self._blocks.layouts:
+            return (
+                self._blocks.is_complete(row) and self.groups.spread(self.census(row)).is_misplaced
+            )
+        if self._datanodes.index.rack_count < 2 and not self._settings.placement.upgrade_domains:
+            return False
+        nodes = [storage.node for storage in self.staying(row)]
+        return any(self.shortfall(row, nodes)) and self._blocks.is_complete(row)
+
+    def is_misplaced_without(self, row: int, leaving: DataNode) -> bool:
+        """Returns whether the block would be further from the placement policy without the node."""
+        nodes = [storage.node for storage in self.staying(row)]
+        return self.shortfall(row, nodes) != self.shortfall(row, [*nodes, leaving])
+
+    def rescan_after_topology_change(self) -> Iterator[None]:
+        """Continues the check of all blocks, which starts again when they may have become misplaced
+        without a change of their replicas."""
+        if self.populating and self._take_topology_change():
+            # Sound blocks are checked too, because they may have to leave a queue now.
+            self._rescan = self._scan(self._blocks.rows())
+        return islice(self._rescan, RESCAN_STEPS)
+
+    def _take_topology_change(self) -> bool:
+        """Returns whether a node with replicas has moved, or a rack that the policy can use has
+        appeared, since the last call."""
+        datanodes, index = self._datanodes, self._datanodes.index
+        spreads = self._settings.placement.spreads_racks or bool(self._blocks.layouts)
+        is_useful = index.fewest_racks < 2 or spreads
+        has_grown = is_useful and index.rack_count > max(index.fewest_racks, 1)
+        changed = has_grown or datanodes.relocated
+        datanodes.relocated, index.fewest_racks = False, index.rack_count
+        return changed
+
+    # --- in steps ------------------------------------------------------------------------------
+
+    def rescan_postponed(self) -> Iterator[None]:
+        """Checks postponed blocks again."""
+        waiting, self.removals.postponed = self.removals.postponed, PagedDict()
+        for number, block_id in enumerate(waiting, 1):
+            row = self._blocks.replica_row(block_id)
+            if row != NO_ROW:
+                self.evaluate(row)
+            if number % STEP_BLOCKS == 0:
+                yield
+
+    def scan_all(self) -> Iterator[None]:
+        """Fills the empty queues from all blocks (processMisReplicatedBlocks)."""
+        sound = SoundBlocks(self._settings.placement, self._datanodes.index.rack_count)
+        return self._scan(self._blocks.doubtful_rows(sound.kind_of, sound.is_sound, SKIMMED_BLOCKS))
+
+    def _scan(self, rows: Iterator[int]) -> Iterator[None]:
+        for number, row in enumerate(rows, 1):
+            if row != NO_ROW:
+                self.evaluate(row)
+            if row == NO_ROW or number % STEP_BLOCKS == 0:
+                yield

@@ -1,0 +1,1 @@
+"""Data. The settings of web servers and their clients. Read `web` first."""

@@ -1,0 +1,1 @@
+"""Data. The settings of authentication, groups, tokens and encryption. Read `security` first."""

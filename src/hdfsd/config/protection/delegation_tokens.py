@@ -1,0 +1,24 @@
+"""Data. The settings of a NameNode's delegation tokens."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from hdfsd.config.configuration import Configuration
+from hdfsd.config.fields import keyed_values, setting, uses_kerberos
+from hdfsd.config.protection.token_signing import TokenSigning
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class DelegationTokenSettings:
+    key_update_ms: int = setting("dfs.namenode.delegation.key.update-interval", least=1)
+    max_lifetime_ms: int = setting("dfs.namenode.delegation.token.max-lifetime", least=1)
+    renew_interval_ms: int = setting("dfs.namenode.delegation.token.renew-interval", least=1)
+    signing: TokenSigning = TokenSigning()  # noqa: RUF009 (it is frozen)
+
+    @classmethod
+    def from_configuration(cls, conf: Configuration) -> DelegationTokenSettings | None:
+        """Returns None if the NameNode neither issues nor accepts tokens. Raises ConfigError."""
+        if uses_kerberos(conf) or conf.value("dfs.namenode.delegation.token.always-use"):
+            return cls(signing=TokenSigning.from_configuration(conf), **keyed_values(cls, conf))
+        return None

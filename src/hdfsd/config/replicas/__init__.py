@@ -1,0 +1,1 @@
+"""Data. The settings for placing, storing and sending replicas. Read `blocks` first."""
