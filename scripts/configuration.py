@@ -43,6 +43,15 @@ The column "default" has Hadoop's values. While these keys are not set, hdfsd be
 | `dfs.ha.tail-edits.in-progress` | Standbys read the segment that is being written. |
 | `dfs.namenode.checkpoint.parallel.upload.enabled` | Images go to all NameNodes at once. |
 | `dfs.namenode.safemode.extension` | Safe mode ends as soon as no replica is missing. |
+| `dfs.namenode.replqueue.threshold-pct` | Missing replicas are counted only when safe mode ends. |
+| `dfs.namenode.snapshot.capture.openfiles` | A snapshot keeps the length of an open file. |
+| `dfs.namenode.datanode.registration.ip-hostname-check` | A DataNode needs no reverse DNS. |
+| `dfs.namenode.avoid.read.stale.datanode` | Readers get suspected DataNodes last. |
+| `dfs.namenode.avoid.write.stale.datanode` | Writers avoid suspected DataNodes. |
+| `dfs.namenode.decommission.interval` | The last 300,000 blocks are checked more often. |
+| `dfs.namenode.excess.redundancy.timeout-sec` | A deletion is ordered again after 20 heartbeats. |
+| `dfs.namenode.replication.max-streams` | hdfsd's DataNodes run up to 16 repairs at a time. |
+| `dfs.namenode.replication.work.multiplier.per.iteration` | DataNodes get more work on request. |
 | `dfs.namenode.edekcacheloader.max-retries` | The NameNode asks the KMS until it answers. |
 | `dfs.datanode.ec.reconstruction.validation` | Decoded units are verified. |
 | `dfs.datanode.ec.reconstruction.stripedread.buffer.size` | The buffer has 1 MiB. |
