@@ -5,7 +5,9 @@ from __future__ import annotations
 import os
 import pkgutil
 import platform
+import subprocess
 import sys
+import tempfile
 from importlib import import_module
 from importlib.util import find_spec
 from pathlib import Path
@@ -29,6 +31,17 @@ def survive_a_failover(*, secure: bool) -> None:
         assert cluster.fs.cat_file("/before") == cluster.fs.cat_file("/after") == data
 
 
+def control_a_daemon() -> None:
+    with tempfile.TemporaryDirectory() as directory:
+        env = {**os.environ, "HADOOP_PID_DIR": directory, "HADOOP_LOG_DIR": directory}
+        command = [sys.executable, "-m", "hdfsd.cli.main", "--daemon"]
+        daemon = ["journalnode", f"-Ddfs.journalnode.edits.dir={directory}/edits"]
+        daemon += (f"-Ddfs.journalnode.{kind}-address=127.0.0.1:0" for kind in ("rpc", "http"))
+        verbs = ("start", "status", "stop", "status")
+        codes = [subprocess.call([*command, verb, *daemon], env=env) for verb in verbs]
+    assert codes == [0, 0, 0, 3], codes
+
+
 def main() -> None:
     assert os.geteuid() != 0
     assert find_spec("hdfs_native") is None
@@ -36,6 +49,7 @@ def main() -> None:
         pkgutil.resolve_name(name)
     for module in LATE_IMPORTS:
         import_module(module)
+    control_a_daemon()
     survive_a_failover(secure=False)
     survive_a_failover(secure=True)
     sys.stdout.write(f"Python {platform.python_version()}: both clusters survived a failover.\n")
