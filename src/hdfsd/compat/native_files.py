@@ -58,7 +58,8 @@ class NativeFiles:
         try:
             yield files
         finally:
-            # The garbage collector ends an abandoned read, in any thread or at the program's exit.
+            # The garbage collector may end an abandoned read in the runner's own thread or at the
+            # program's exit. Waiting for `close` would hang in both cases.
             if runner.needs_this_thread:
                 threading.Thread(target=files.close, daemon=True).start()
             elif not sys.is_finalizing():

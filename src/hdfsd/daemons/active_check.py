@@ -81,7 +81,7 @@ class ActiveCheck:
             raise ConfigError(f"the NameNode {self._node_id} is no longer configured")
         if not isinstance(web, TlsAddress):
             return partial(HTTPConnection, LOOPBACK, web.port, timeout=TIMEOUT_S)
-        # The certificate names the host, and the request never leaves the machine.
+        # The certificate does not name 127.0.0.1. Skipping that check is safe on loopback.
         tls = ClientTls(conf.with_overrides({"hadoop.ssl.hostname.verifier": "ALLOW_ALL"}))
         return lambda: HTTPSConnection(
             LOOPBACK, web.port, timeout=TIMEOUT_S, context=tls.context(LOOPBACK)

@@ -89,7 +89,7 @@ def _logins(conf: Configuration, settings: WebLogins, short_name: ShortName | No
 
     rules = None
     if settings.domain and short_name is None:
-        # The default rules would merge the users of all domains.
+        # Only the site's own rules apply: the default ones map bob@A and bob@B to the same user.
         names = SecuritySettings(name_rules="").with_name_rules(conf)
         rules = NameRules(names.name_rules, keeps_realms=names.keeps_realms)
     accepts = LdapPasswords(settings.connection, conf).accepts

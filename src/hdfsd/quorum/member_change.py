@@ -30,7 +30,7 @@ LEAVING_MS = 1_000
 JOINING_MS = 10_000
 """How long a change waits for the first answer of a new JournalNode, which may not run at all."""
 JOINING_DIVISOR = 12
-"""The ratio of a survey's default time limit to JOINING_MS. A longer limit keeps this ratio."""
+"""If a site raises the survey's time limit, a new JournalNode gets that limit divided by this."""
 T = TypeVar("T")
 Roll = Callable[[], Awaitable[object]]
 

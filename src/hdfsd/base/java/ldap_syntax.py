@@ -48,7 +48,9 @@ def _enclosed_parts(text: str) -> Iterator[str]:
     for token in re.finditer(r"\\.|\S", text, re.DOTALL):
         if depth == 0:
             if token[0] == "," and start:
-                continue  # Java skips any character after a filter, but `!` would be a mistake.
+                # Java ignores any character between filters. Only a comma is ignored here, because
+                # dropping a misplaced `!` would invert the filter.
+                continue
             if token[0] != "(":
                 raise ValueError("each parenthesis has a partner, and no text is between filters")
             start = token.end()
@@ -66,7 +68,7 @@ def _standard_value(value: str) -> str:
         quoted = found[1]
         if len(quoted) == 2:
             return found[0]
-        # Java drops the backslash of `cn=a\,b` too, but the name is then invalid.
+        # Unlike Java, keep the backslash of `cn=a\,b`: the name would be invalid without it.
         is_needed = is_name and quoted in _SPECIAL_IN_NAMES
         keeps_backslash = not quoted or (is_needed and not _NAME_PART.match(value, found.end()))
         return "\\" + (found[0] if keeps_backslash else quoted).encode().hex("\\")

@@ -106,7 +106,7 @@ class PasswordLogins:
             return _mapped(name, self._short_name)
         user, _, domain = name.partition("@")
         is_own = bool(user) and domain.lower() == own_domain.lower()
-        # The directory accepts its domain in any letter case, which must not choose the rule.
+        # Rules see the domain as configured, so that a user can't avoid one by typing capitals.
         if is_own and (mapped := self._by_rule(f"{user}@{own_domain}")):
             return mapped
         if self._short_name:
@@ -114,7 +114,7 @@ class PasswordLogins:
         if mapped := self._by_rule(name):
             return mapped
         if self._by_rule(f"anybody@{own_domain}"):
-            # The site relies on its rules, and this could be another name of a known account.
+            # The domain has a rule. An unmapped name could be an alias that escapes a user's ACLs.
             raise NoMatchingRule(f"No rule of hadoop.security.auth_to_local applies to {name!a}")
         return user if is_own else name
 
