@@ -51,8 +51,8 @@ ERROR_FORMS = (
         re.compile(r"(?ms)^DATE WARN \S+: (Can't create|Failed to).*?(\.\.\. \d+ more|hdfs:///)\n"),
         "",
     ),
-    # Only hdfsd says how to get a home directory.
-    (re.compile(r"(?m)^hdfsd: your home directory does not exist.*\n"), ""),
+    # Only hdfsd names the cure of an error.
+    (re.compile(r"(?m)^hdfsd: (your home directory|write |use hdfs://).*\n"), ""),
     # Hadoop only names the file.
     (re.compile(r"(?m)^(appendToFile: LOCAL/\w+): No such file or directory$"), r"\1"),
 )

@@ -169,14 +169,20 @@ def _advice_for_unknown(word: str) -> str:
 
 
 def _suggest_subcommand(command: str, arguments: Sequence[str]) -> None:
-    """Names the subcommand that a failed tool's first word resembles."""
+    """Prints a suggestion if the first argument looks like a misspelt subcommand."""
     from hdfsd.cli.common.cures import closest
     from hdfsd.io.site import generic_options
 
-    if names := _subcommands(command):
+    try:
         words = generic_options(arguments, warn=False).rest
-        if words and not set(words) & set(names) and (name := closest(words[0], names)):
-            print(f"Did you mean `hdfsd {command} {name}`?", file=sys.stderr)
+    except HdfsdError:
+        return  # The tool's own error and exit code stand.
+    names = _subcommands(command)
+    spelling = str.lower if command in ("getconf", "namenode") else str  # These two ignore case.
+    if not words or "/" in words[0] or set(map(spelling, words)) & set(map(spelling, names)):
+        return
+    if name := closest(words[0], names):
+        print(f"Did you mean `hdfsd {command} {name}`?", file=sys.stderr)
 
 
 def _subcommands(command: str) -> list[str]:
@@ -230,7 +236,7 @@ def run(command: str, arguments: Sequence[str]) -> int:
         sys.stdout.flush()
         if code == 0:
             _report_lost_output(command)
-        elif command not in ("dfs", "fs") and sys.stderr.isatty():
+        elif command not in ("dfs", "fs"):
             _suggest_subcommand(command, arguments)
         return code
     except InvariantBroken:

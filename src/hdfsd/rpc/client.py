@@ -41,16 +41,15 @@ from hdfsd.rpc.connection import (
 from hdfsd.rpc.sasl_frames import SaslFrames
 from hdfsd.wire.framing import FRAME_BYTES_MAX
 from hdfsd.wire.messages import DecodeError, Message
-from hdfsd.wire.services import PROTOCOLS, Method
+from hdfsd.wire.services import CLIENT_PROTOCOL, PROTOCOLS, Method
 from hdfsd.wire.strings import bad_string
 
 CLIENT_ID_BYTES = 16
 SUSPENDED_S = 1.5
 """The delay of a deadline timer which shows that this process was suspended."""
-_WEB_PORT = (
-    "is a web port: use the daemon's RPC port (by default 8020 for a NameNode), or webhdfs://"
-    " instead of hdfs://"
-)
+_WEB_SCHEMES = {b"HTTP/": "webhdfs", b"\x15\x03\x03\x00\x02": "swebhdfs"}
+"""The scheme for a web server by the first five bytes of its answer: a status line, or the TLS
+alert of Hadoop's HTTPS port. hdfsd's HTTPS port closes the connection without an answer."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -482,8 +481,8 @@ class _Link(asyncio.Protocol):
         self._client.reads += 1
         if not self._has_read:
             self._has_read = True
-            if data.startswith(b"HTTP/"):
-                self._end(WrongPort(f"{self._client.address} {_WEB_PORT}"))
+            if scheme := _WEB_SCHEMES.get(bytes(data[:5])):
+                self._end(_wrong_port(self._client, scheme))
                 return
         if self._handshake is not None:
             self._handshake.feed(data)
@@ -584,10 +583,11 @@ class _Link(asyncio.Protocol):
             self._transport = None
         unsent = frozenset(() if is_refusal else self._out_ids)
         pending, self._pending = self._pending, {}
+        prefix = f"{self._client.address}: "
         for call_id, call in pending.items():
             if not call.waiter.done():
                 call.waiter.set_exception(
-                    ConnectFailed(f"{self._client.address}: {error}")
+                    ConnectFailed(prefix + str(error).removeprefix(prefix))
                     if call_id in unsent and not isinstance(error, ConnectFailed)
                     else _copy_of(error)
                 )
@@ -605,6 +605,13 @@ def _parse(method: Method, payload: bytes) -> Message:
     if field := bad_string(message, payload):
         raise PeerError(f"the answer to {method.name}: {field} is not UTF-8")
     return message
+
+
+def _wrong_port(client: RpcClient, scheme: str) -> WrongPort:
+    cure = "the daemon's RPC port"
+    if client.protocol == CLIENT_PROTOCOL:
+        cure = f"the NameNode's RPC port (by default 8020), or {scheme}:// instead of hdfs://"
+    return WrongPort(f"{client.address} is a web port: use {cure}")
 
 
 def _lost(address: Address, event: Disconnect) -> OutcomeUnknown:

@@ -59,6 +59,9 @@ MISTAKES = (
     ("bob: dfsadmin -allowSnapshot /data", 255, "privilege is required", "user of the NameNode"),
     ("dfs -ls http://{web}/", 1, "No FileSystem for scheme", "webhdfs://"),
     ("dfs -ls hdfs://{web}/", 1, "is a web port", "RPC port"),
+    ("dfs -ls swebhdfs://{web}/", 1, "has no TLS", "use webhdfs://"),
+    ("dfs -ls webhdfs://{standby}/", 1, "has no WebHDFS", "web port"),
+    ("journal replace {journal} {web}", 1, "is a web port", "the daemon's RPC port;"),
     ("dfs -ls hdfs://{standby}/", 1, "not active", "hdfs://NAMESERVICE"),
     ("dfs -ls hdfs://{journal}/", 1, "no NameNode", "-nnRpcAddresses"),
     ("dfs -fs file:/// -ls hdfs:///", 1, "no host", "hdfs://HOST:PORT"),
@@ -115,6 +118,25 @@ def test_cause_and_cure(attempt: Attempt, line: str, code: int, cause: str, cure
 def test_a_script_gets_only_the_text_of_hadoop(cluster: MiniCluster) -> None:
     done = run_hdfsd("dfs", "-cat", "/", env=cluster.env())
     assert done.stderr == b"cat: `/': Is a directory\n"
+
+
+@pytest.mark.parametrize(
+    ("line", "hints", "cure"),
+    [
+        ("dfs -mkdirs /a", "", "`hdfsd dfs -mkdir`"),
+        ("dfsadmin report", "", "`hdfsd dfsadmin -report`"),
+        ("dfs -rm -rf /a", "", "own: -r -f"),
+        ("dfs -ls hfds:///", "", "use hdfs://"),
+        ("dfs -cat /", "1", "name a file"),
+    ],
+)
+def test_cures_without_a_terminal(cluster: MiniCluster, line: str, hints: str, cure: str) -> None:
+    done = run_hdfsd(*line.split(), env={**cluster.env(), "HDFSD_HINTS": hints})
+    assert cure in done.stderr.decode().splitlines()[-1]
+
+
+def test_an_accepted_spelling_gets_no_suggestion(attempt: Attempt) -> None:
+    assert attempt("getconf -confkey nope") == (255, "Configuration nope is missing.\r\n")
 
 
 @pytest.mark.soak

@@ -12,6 +12,7 @@ from types import ModuleType
 import pytest
 
 from hdfsd import __version__
+from hdfsd.base.command_syntax import Syntax
 from hdfsd.base.errors import ConfigError, InvariantBroken
 from hdfsd.cli import main as cli
 from hdfsd.cli.main import COMMANDS, DAEMONS, main
@@ -21,10 +22,16 @@ from hdfsd.cli.main import COMMANDS, DAEMONS, main
 def fake(monkeypatch: pytest.MonkeyPatch) -> ModuleType:
     """A command `fake`; the test sets its `main`."""
     module = ModuleType("hdfsd.cli.fake")
+    vars(module)["SYNTAX"] = Syntax()
     monkeypatch.setitem(sys.modules, "hdfsd.cli.fake", module)
     monkeypatch.setattr(cli, "COMMANDS", COMMANDS | {"fake": ("hdfsd.cli.fake", "")})
     monkeypatch.setattr(cli, "set_up_logging", lambda level: None)
     return module
+
+
+def test_a_suggestion_never_changes_the_exit_code(fake: ModuleType) -> None:
+    vars(fake).update(main=lambda _: 7, SYNTAX=Syntax(commands={"go": Syntax()}))
+    assert main(["fake", "-D"]) == 7
 
 
 def test_arguments_reach_the_command(fake: ModuleType) -> None:

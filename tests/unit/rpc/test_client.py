@@ -15,6 +15,7 @@ from hdfsd.base.errors import (
     OutcomeUnknown,
     PeerError,
     RpcVersionMismatch,
+    WrongPort,
 )
 from hdfsd.base.ids import Address
 from hdfsd.rpc.client import ClientLimits, RpcClient
@@ -165,6 +166,32 @@ def test_a_burst_leaves_in_order_as_one_write_after_the_opening() -> None:
         for request in reversed(world.peer.requests):
             world.peer.answer(request)
         assert await asyncio.gather(*calls) == [EMPTY] * 20
+
+    run(story)
+
+
+@pytest.mark.parametrize(
+    ("answer", "scheme"),
+    [(b"HTTP/1.1 400 Bad Request", "webhdfs"), (bytes.fromhex("15030300020250"), "swebhdfs")],
+)
+def test_a_web_server_is_recognised(answer: bytes, scheme: str) -> None:
+    async def story(world: World) -> None:
+        call = world.send("/")
+        await turns()
+        world.peer.say(answer)
+        with pytest.raises(WrongPort, match=f" {scheme}://"):
+            await call
+
+    run(story)
+
+
+def test_the_error_of_an_unsent_call_names_the_server_once() -> None:
+    async def story(world: World) -> None:
+        await world.client.connect(deadline_ms=1000)
+        call = world.send("/")
+        world.peer.protocol.connection_lost(None)
+        with pytest.raises(ConnectFailed, match=f"^{ADDRESS}: the server closed"):
+            await call
 
     run(story)
 

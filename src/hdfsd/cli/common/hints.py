@@ -1,15 +1,19 @@
-"""Adapter. Adds a cure to an error of Hadoop's tools. Only a terminal gets the additional line,
-because scripts parse these errors."""
+"""Adapter. Prints a line with the cure after an error of `hdfsd dfs` or `hdfsd dfsadmin`."""
 
 from __future__ import annotations
 
+import os
 import sys
 
 
-def print_cure(line: str) -> None:
-    """Prints the cure for an error line, if one is known."""
-    if sys.stderr.isatty():
-        from hdfsd.cli.common.cures import cure_for  # Commands start sooner without it.
+def wants_all_cures() -> bool:
+    """Returns whether a person reads standard error, and not a script."""
+    return sys.stderr.isatty() or os.environ.get("HDFSD_HINTS") == "1"
 
-        if cure := cure_for(line):
-            print(f"hdfsd: {cure}", file=sys.stderr)
+
+def print_cure(line: str) -> None:
+    """Prints the cure for an error line, if one is known and can't disturb a script."""
+    from hdfsd.cli.common.cures import cure_for  # Commands start sooner without this module.
+
+    if cure := cure_for(line, may_be_parsed=not wants_all_cures()):
+        print(f"hdfsd: {cure}", file=sys.stderr)

@@ -146,7 +146,7 @@ def _unknown(word: str) -> int:
     if word in COMMANDS:
         print(f"Did you mean -{word}?  This command begins with a dash.", file=sys.stderr)
     print(usage(), file=sys.stderr)
-    if sys.stderr.isatty() and (name := closest(word, [*COMMANDS, "help"])):
+    if name := closest(word, [*COMMANDS, "help"]):
         print(f"Did you mean `hdfsd dfs -{name}`?", file=sys.stderr)
     return 255
 

@@ -9,7 +9,7 @@ from collections.abc import Mapping, Sequence
 from hdfsd.base.command_syntax import Argument, Source, Syntax
 from hdfsd.base.errors import HdfsdError
 from hdfsd.cli.common.daemon_calls import FAILED, Command
-from hdfsd.cli.common.hints import print_cure
+from hdfsd.cli.common.hints import print_cure, wants_all_cures
 from hdfsd.cli.common.paths_and_commands import UsageError, message_of
 from hdfsd.cli.dfsadmin import datanode as admin_datanode
 from hdfsd.cli.dfsadmin import fetch_image, rolling_upgrade, safe_mode, upgrade
@@ -82,7 +82,8 @@ def main(arguments: Sequence[str]) -> int:
         return FAILED
     except HdfsdError as error:
         print(f"{word[1:]}: {message_of(error)}", file=sys.stderr)
-        print_cure(f"{word[1:]}: {message_of(error)}")
+        if wants_all_cures():  # Scripts poll daemons with dfsadmin, and expect its errors.
+            print_cure(f"{word[1:]}: {message_of(error)}")
         return FAILED
     finally:
         filesystems.close()
