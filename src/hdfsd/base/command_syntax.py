@@ -1,19 +1,19 @@
 """Core. The declaration of a command's options, arguments and subcommands.
 
-Parsers, usage texts and the completion in shells all read this declaration. Hadoop's tools parse
-their command lines in several ways, and each command keeps the way of its counterpart:
-`Syntax.scan` here, or `parse_options`, `pop_option` and `PosixOptions` in `cli.common`.
+`command_parser`, usage texts and the completion in shells all read this declaration. So do the
+parsers in `cli.common` for three other grammars: `parse_options`, `pop_option` and `PosixOptions`.
 """
 
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from enum import Enum, auto
 from typing import NamedTuple
 
 MANY = 1 << 31
 """A number of words that stands for "no limit"."""
+HELP = frozenset(("-h", "-help", "--help"))
 
 
 class Source(Enum):
@@ -175,10 +175,21 @@ class Syntax:
         rows |= {one.after(name): one.description for name, one in self.commands.items()}
         return help_table({label: text for label, text in rows.items() if text}, width)
 
-    def scan(self, words: Iterable[str], *, ignore_case: bool = False) -> Iterator[Scanned]:
+    def help_of(self, tool: str, command: str | None) -> str:
+        """Returns the help of one subcommand, or else of all, in the form of `hadoop key`."""
+        if command is not None:
+            syntax = self.commands[command]
+            return f"{syntax.after(command)}:\n\n{syntax.description}\n{syntax.help_table()}"
+        lines = "\n".join(f"   [{one.after(name)}]" for name, one in self.commands.items())
+        table = help_table({name: one.description for name, one in self.commands.items()})
+        return f"Usage: hdfsd {tool} [generic options]\n   [-help]\n{lines}\n\n{table}"
+
+    def scan(
+        self, words: Iterable[str], *, ignore_case: bool = False, key: Callable[[str], str] = str
+    ) -> Iterator[Scanned]:
         """Reads the words from left to right. An option takes the next word for each of its values;
         an optional or repeated value takes no word that begins with a hyphen."""
-        key = str.lower if ignore_case else str
+        key = str.lower if ignore_case else key
         options = {key(name): one for one in self.options.values() for name in one.names}
         rest = deque(words)
         while rest:

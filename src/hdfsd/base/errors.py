@@ -12,6 +12,7 @@
     ├── CorruptData            invalid bytes on disk: file, offset, cause
     ├── NotBuilt               a feature of Hadoop that hdfsd does not have yet
     ├── ConfigError            the configuration can't be used as it is
+    │   └── UsageError         the command line is wrong
     ├── StorageError           a directory can't be used as it is: missing, locked, foreign, full
     └── InvariantBroken        never caught: the process stops
 
@@ -414,6 +415,10 @@ class NotBuilt(HdfsdError):
 class ConfigError(HdfsdError):
     """The configuration can't be used as it is. The message names the key and what to write
     instead."""
+
+
+class UsageError(ConfigError):
+    """The command line is wrong. Each command has its own exit code for that."""
 
 
 class StorageError(HdfsdError):

@@ -8,6 +8,7 @@ from collections.abc import Sequence
 
 from hdfsd.base.command_syntax import (
     CONFIG,
+    HELP,
     Syntax,
 )
 from hdfsd.cli.java_installation import directories
@@ -33,7 +34,7 @@ def main(arguments: Sequence[str]) -> int:
     options = generic_options(arguments)
     if options.rest:
         print(USAGE)
-        return 0 if options.rest[0] in ("-h", "-help", "--help") else 1
+        return 0 if options.rest[0] in HELP else 1
     conf_dir = options.directory or os.environ.get("HADOOP_CONF_DIR")
     found = dict(directories(os.environ, conf_dir))
     found |= {name: os.environ[name] for name in OWN if name in os.environ}

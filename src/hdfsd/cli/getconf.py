@@ -15,6 +15,7 @@ from functools import partial
 from hdfsd.base import uris
 from hdfsd.base.command_syntax import (
     CONFIG,
+    HELP,
     SETTING,
     Argument,
     Source,
@@ -37,7 +38,6 @@ from hdfsd.io.site import GATEWAY_FILE, KMS_FILE, configuration_of
 
 FAILED = 255
 """Hadoop's exit code -1."""
-HELP = frozenset(("-h", "-help", "--help"))
 NAMENODE_KEYS = ("dfs.namenode.servicerpc-address", "dfs.namenode.rpc-address")
 SECONDARY_KEY = "dfs.namenode.secondary.http-address"
 BACKUP_KEY = "dfs.namenode.backup.address"

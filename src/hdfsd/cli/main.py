@@ -15,7 +15,7 @@ from io import TextIOWrapper
 from typing import NoReturn
 
 from hdfsd import __version__
-from hdfsd.base.command_syntax import CONFIG, SETTING
+from hdfsd.base.command_syntax import CONFIG, HELP, SETTING
 from hdfsd.base.errors import ConfigError, HdfsdError, InvariantBroken
 from hdfsd.cli.common.standard_output import ignore_output_errors, output_error
 from hdfsd.cli.overview import meanings, overview
@@ -106,7 +106,6 @@ MOVING_TOOLS = frozenset(("balancer", "mover", "sps"))
 LONG_RUNNING = DAEMONS | MOVING_TOOLS | (LONG_OUTPUT - {"cluster"}) | {"backup", "mirror", "mount"}
 """The commands that collect garbage and exit in the usual way. The others skip both to save
 time."""
-HELP = frozenset(("-h", "-help", "--help"))
 CLUSTER_TOOLS = frozenset(
     (
         *("haadmin", "dfsadmin", "fsck", "groups", "storagepolicies", "cacheadmin"),

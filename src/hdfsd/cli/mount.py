@@ -9,7 +9,8 @@ import sys
 from collections.abc import Callable, Sequence
 from functools import partial
 
-from hdfsd.base.command_syntax import Argument, Option, Source, Syntax, help_table
+from hdfsd.base.command_parser import parse_line
+from hdfsd.base.command_syntax import HELP, Argument, Option, Source, Syntax, help_table
 from hdfsd.base.errors import ConfigError
 from hdfsd.fs.filesystem_types import status_or_none
 from hdfsd.io.site import configuration_of, generic_options
@@ -42,21 +43,20 @@ SYSLOG = "/dev/log"
 
 def main(arguments: Sequence[str]) -> int:
     """Runs `hdfsd mount` and returns its exit code."""
-    if not {"-h", "-help", "--help"}.isdisjoint(arguments):
+    if HELP.intersection(arguments):
         print(USAGE)
         return 0
-    scanned = list(SYNTAX.scan(generic_options(arguments, anywhere=True, warn=False).rest))
-    paths = [one.word for one in scanned if not one.option]
-    lacks_value = any(one.option == "-o" and not one.values for one in scanned)
-    if len(paths) != 2 or lacks_value or any(path.startswith("-") for path in paths):
+    line = parse_line(SYNTAX, generic_options(arguments, anywhere=True, warn=False).rest)
+    paths = line.arguments
+    if len(paths) != 2 or any(path.startswith("-") for path in paths):
         print(USAGE, file=sys.stderr)
         return 2
-    options = MountOptions.parse(value for one in scanned for value in one.values)
+    options = MountOptions.parse(line.all("-o"))
     os.environ.update(options.environment)
     # The mount changes to the root directory, and a keytab is read again for each new ticket.
     for name in filter(os.environ.get, ("HADOOP_CONF_DIR", "KRB5KEYTAB")):
         os.environ[name] = os.path.abspath(os.environ[name])
-    if any(one.option == "-f" for one in scanned):
+    if "-f" in line:
         return _mount(arguments, paths[0], paths[1], options, lambda: None)
     reading, writing = os.pipe()
     if os.fork():

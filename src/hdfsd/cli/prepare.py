@@ -9,7 +9,7 @@ from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from hdfsd.base.command_syntax import CONFIG, SETTING, Argument, Option, Syntax
+from hdfsd.base.command_syntax import CONFIG, HELP, SETTING, Argument, Option, Syntax
 from hdfsd.base.errors import DENIALS, ConfigError, HdfsdError
 from hdfsd.base.units import parse_duration_ms
 from hdfsd.cli.common.denials import denial_advice
@@ -50,7 +50,7 @@ replaces data, so it can be repeated, and run on all hosts at once.
 
 def main(arguments: Sequence[str]) -> int:
     """Returns 0 when the daemons can be started. Raises HdfsdError with the reason otherwise."""
-    if {"-h", "-help", "--help"}.intersection(arguments):
+    if HELP.intersection(arguments):
         print(USAGE)
         return 0
     conf, rest = configuration_of(arguments, anywhere=True)

@@ -12,7 +12,7 @@ from hdfsd.base.command_syntax import (
     Syntax,
     one_of,
 )
-from hdfsd.base.errors import ConfigError
+from hdfsd.base.errors import UsageError
 from hdfsd.base.logger_names import LEVELS, parse_level
 
 DAEMON_MODES = ("start", "stop", "status")
@@ -37,7 +37,7 @@ class ShellOptions:
 
 
 def shell_options(arguments: Sequence[str]) -> ShellOptions:
-    """Parses the options, in any order. Raises ConfigError."""
+    """Parses the options, in any order. Raises UsageError."""
     found = ShellOptions(rest=list(arguments))
     while found.rest and found.rest[0] in (*SYNTAX.options, *REMOTE_OPTIONS):
         match found.rest[:2]:
@@ -48,15 +48,15 @@ def shell_options(arguments: Sequence[str]) -> ShellOptions:
             case [LOG_LEVEL.name, level] if parse_level(level) is not None:
                 found.log_level = level
             case [CONFIG.name]:
-                raise ConfigError("--config must be followed by a directory")
+                raise UsageError("--config must be followed by a directory")
             case [DAEMON.name, *_]:
-                raise ConfigError(
+                raise UsageError(
                     '--daemon must be followed by either "start", "stop", or "status".'
                 )
             case [LOG_LEVEL.name, *_]:
-                raise ConfigError(f"--loglevel must be followed by one of {', '.join(LEVELS)}")
+                raise UsageError(f"--loglevel must be followed by one of {', '.join(LEVELS)}")
             case _:
-                raise ConfigError(
+                raise UsageError(
                     f"{found.rest[0]} is not supported: run the command on each machine"
                 )
         del found.rest[:2]

@@ -9,7 +9,8 @@ import sys
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from hdfsd.base.errors import ConfigError, ConnectFailed
+from hdfsd.base.command_parser import Messages, parse_line
+from hdfsd.base.errors import ConnectFailed, UsageError
 from hdfsd.config.checks.review import Daemon
 from hdfsd.config.protection.security import Role
 from hdfsd.config.settings.secondary import SecondarySettings
@@ -46,24 +47,15 @@ class Options:
 
 
 def parse_options(words: Sequence[str]) -> Options:
-    """Parses Hadoop's options (SecondaryNameNode.CommandLineOpts). Raises ConfigError."""
-    options = Options()
-    for option, values, word in SECONDARY.scan(words):
-        match option, values:
-            case "-format", _:
-                options.erase = True
-            case "-geteditsize", _:
-                options.count = True
-            case "-checkpoint", [] | ["force"]:
-                options.checkpoint = True
-                options.force |= bool(values)
-            case "-checkpoint", _:
-                raise ConfigError("-checkpoint may only take 'force' as an argument")
-            case _:
-                raise ConfigError(f"secondarynamenode takes no argument {word!r}")
-    if options.count and options.checkpoint:
-        raise ConfigError("May not pass both geteditsize and checkpoint")
-    return options
+    """Parses Hadoop's options (SecondaryNameNode.CommandLineOpts). Raises UsageError."""
+    wrong = "secondarynamenode takes no argument {word!r}"
+    messages = Messages(wrong, "-checkpoint may only take 'force' as an argument", wrong)
+    types = {"-checkpoint": lambda value="force": value if value == "force" else None}
+    line = parse_line(SECONDARY, words, messages, types)
+    if "-geteditsize" in line and "-checkpoint" in line:
+        raise UsageError("May not pass both geteditsize and checkpoint")
+    force = "force" in line.all("-checkpoint")
+    return Options("-format" in line, "-checkpoint" in line, force, "-geteditsize" in line)
 
 
 async def serve(settings: SecondarySettings, ports: RealPorts, *, erase: bool = False) -> None:

@@ -9,7 +9,9 @@ from datetime import datetime
 from pathlib import Path
 from typing import Any
 
-from hdfsd.base.errors import ConfigError, HdfsdError
+from hdfsd.base.command_parser import ARGUMENT, Messages, not_empty, parse_line
+from hdfsd.base.command_syntax import HELP
+from hdfsd.base.errors import ConfigError, UsageError
 from hdfsd.base.ids import TxId
 from hdfsd.cli.inspect.command_lines import BACKUP, RESTORED_ROLES
 from hdfsd.config.configuration import Configuration
@@ -41,14 +43,10 @@ EXCLUSIVE = (
 Options = Mapping[str, str]
 
 
-class _WrongUse(HdfsdError):
-    """A command line that can't be understood."""
-
-
 def main(arguments: Sequence[str]) -> int:
     """Runs `hdfsd backup` and returns its exit code."""
     words = generic_options(arguments, anywhere=True, warn=False).rest
-    if not {"-h", "-help", "--help"}.isdisjoint(words):
+    if HELP.intersection(words):
         print(USAGE)
         return 0
     try:
@@ -60,7 +58,7 @@ def main(arguments: Sequence[str]) -> int:
         else:
             conf, _ = configuration_of(arguments, anywhere=True)
             _print_verdict(path, create(conf, _request(conf, path, options)), options)
-    except _WrongUse as error:
+    except UsageError as error:
         print(f"hdfsd backup: {error}\nRun `hdfsd backup --help`.", file=sys.stderr)
         return 2
     return 0
@@ -68,28 +66,25 @@ def main(arguments: Sequence[str]) -> int:
 
 def _parse(words: Sequence[str]) -> tuple[str, Path, Options]:
     if not words or words[0] not in BACKUP.commands:
-        raise _WrongUse(f"write one of {', '.join(BACKUP.commands)}")
-    syntax, paths, options = BACKUP.commands[words[0]], [], {}
-    for option, values, word in syntax.scan(words[1:]):
-        if not option and word and not word.startswith("-"):
-            paths.append(word)
-        elif option and len(list(filter(None, values))) == len(syntax.options[option].values):
-            if option in options:
-                raise _WrongUse(f"{option} is given twice")
-            options[option] = "".join(values)
-        else:
-            raise _WrongUse(f"{word!r} is not an option of {words[0]}, or lacks its value")
-    if len(paths) != 1:
-        raise _WrongUse("name one directory of a backup")
+        raise UsageError(f"write one of {', '.join(BACKUP.commands)}")
+    syntax = BACKUP.commands[words[0]]
+    wrong = f"{{word!r}} is not an option of {words[0]}, or lacks its value"
+    messages = Messages(wrong, wrong, repeated_option="{option} is given twice")
+    types = dict.fromkeys([ARGUMENT, *syntax.options], not_empty)
+    options = parse_line(syntax, words[1:], messages, types)
+    if len(options.arguments) != 1:
+        raise UsageError("name one directory of a backup")
     for pair in EXCLUSIVE:
         if options.keys() >= set(pair):
-            raise _WrongUse(f"{' and '.join(pair)} exclude each other")
+            raise UsageError(f"{' and '.join(pair)} exclude each other")
     if words[0] == "restore" and "--to" not in options:
         if options.get("--role") not in RESTORED_ROLES:
-            raise _WrongUse(f"write --to DIR, or --role with one of {', '.join(RESTORED_ROLES)}")
+            raise UsageError(f"write --to DIR, or --role with one of {', '.join(RESTORED_ROLES)}")
     if options.get("--role") == "kms" and any(one.startswith("--before") for one in options):
-        raise _WrongUse("a key store is always restored whole: omit --before-txid or --before-time")
-    return words[0], Path(paths[0]).absolute(), options
+        raise UsageError(
+            "a key store is always restored whole: omit --before-txid or --before-time"
+        )
+    return words[0], Path(options.arguments[0]).absolute(), options
 
 
 def _passphrase(options: Options) -> bytes | None:
@@ -106,9 +101,9 @@ def _txid(options: Options, option: str, nameservice_count: int) -> TxId | None:
     if (text := options.get(option)) is None:
         return None
     if not (text.isascii() and text.isdecimal() and len(text) < 20):
-        raise _WrongUse(f"{option} {text}: write a transaction id")
+        raise UsageError(f"{option} {text}: write a transaction id")
     if nameservice_count > 1:
-        raise _WrongUse(f"{option} needs --nameservice, because each has its own transactions")
+        raise UsageError(f"{option} needs --nameservice, because each has its own transactions")
     return TxId(int(text))
 
 
@@ -119,7 +114,7 @@ def _time_ms(text: str) -> int:
         time = None
     # All machines must stop at the same transaction, whatever their own time zones are.
     if time is None or time.tzinfo is None:
-        raise _WrongUse(f"--before-time {text}: write a time with its zone, as 2026-03-01T14:05Z")
+        raise UsageError(f"--before-time {text}: write a time with its zone, as 2026-03-01T14:05Z")
     return round(time.timestamp() * 1000)
 
 
@@ -127,7 +122,7 @@ def _chosen(names: Sequence[str], options: Options) -> Sequence[str]:
     if (name := options.get("--nameservice")) is None:
         return names
     if name not in names:
-        raise _WrongUse(f"--nameservice {name}: the nameservices are {list(names)}")
+        raise UsageError(f"--nameservice {name}: the nameservices are {list(names)}")
     return [name]
 
 

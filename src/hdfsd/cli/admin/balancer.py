@@ -28,10 +28,20 @@ from hdfsd.balancing.progress import (
 )
 from hdfsd.balancing.settings import BalancerSettings, MoveSettings, balancer_client
 from hdfsd.balancing.usage_plan import Goal, RecentMoves, forecast, names_of, plan
-from hdfsd.base.command_syntax import CONFIG, SETTING, Argument, Option, Source, Syntax, one_of
-from hdfsd.base.errors import ConfigError, HdfsdError
+from hdfsd.base.command_parser import Messages, parse_line
+from hdfsd.base.command_syntax import (
+    CONFIG,
+    HELP,
+    SETTING,
+    Argument,
+    Option,
+    Source,
+    Syntax,
+    one_of,
+)
+from hdfsd.base.errors import ConfigError, HdfsdError, UsageError
 from hdfsd.blocks.host_lists import words_of
-from hdfsd.cli.common.moving_tools import HELP, date_now, local_text, run_tool
+from hdfsd.cli.common.moving_tools import date_now, local_text, run_tool
 from hdfsd.config.configuration import Configuration
 from hdfsd.io.security.login import service_login
 from hdfsd.io.site import configuration_of
@@ -136,33 +146,26 @@ def main(arguments: Sequence[str]) -> int:
 
 
 def parse(words: Sequence[str]) -> Request:
-    """Raises ConfigError."""
-    given: dict[str, list[str]] = {}
-    for option, values, word in SYNTAX.scan(words, ignore_case=True):
-        if not option:
-            raise ConfigError(f"{word} is not an option of the balancer")
-        if SYNTAX.options[option].values and not values:
-            raise ConfigError(f"{option} needs a value")
-        given[option] = values
-
-    def value(option: str, default: str) -> str:
-        return given.get(option, [default])[0]
-
-    if (policy := value("-policy", "datanode").lower()) not in ("datanode", "blockpool"):
-        raise ConfigError(f"Illegal policy name: {value('-policy', '')}")
-    hosts = {option: _hosts(option, given.get(option)) for pair in HOST_LISTS for option in pair}
+    """Raises UsageError."""
+    unknown = "{word} is not an option of the balancer"
+    messages = Messages(unknown, "{option} needs a value", unknown)
+    lists = {option: lambda *values: values for pair in HOST_LISTS for option in pair}
+    given = parse_line(SYNTAX, words, messages, lists, key=str.lower)
+    if (policy := given.get("-policy", "datanode").lower()) not in ("datanode", "blockpool"):
+        raise UsageError(f"Illegal policy name: {given['-policy']}")
+    hosts = {option: _hosts(option, given.get(option)) for option in lists}
     for including, excluding in HOST_LISTS:
         if hosts[including] and hosts[excluding]:
-            raise ConfigError(f"{excluding} and {including} options cannot be specified together.")
+            raise UsageError(f"{excluding} and {including} options cannot be specified together.")
     over_utilized_max = None
     if "-limitOverUtilizedNum" in given:
-        over_utilized_max = _whole("-limitOverUtilizedNum", value("-limitOverUtilizedNum", ""))
+        over_utilized_max = _whole("-limitOverUtilizedNum", given["-limitOverUtilizedNum"])
         if over_utilized_max < 0:
-            raise ConfigError("limitOverUtilizedNum must be non-negative")
+            raise UsageError("limitOverUtilizedNum must be non-negative")
     if "--plan" in given and "-asService" in given:
-        raise ConfigError("--plan and -asService can't be used together")
+        raise UsageError("--plan and -asService can't be used together")
     goal = Goal(
-        threshold_percent=_threshold(value("-threshold", "10")),
+        threshold_percent=_threshold(given.get("-threshold", "10")),
         by_pool=policy == "blockpool",
         included=hosts["-include"],
         excluded=hosts["-exclude"],
@@ -174,12 +177,12 @@ def parse(words: Sequence[str]) -> Request:
     )
     options = Options(
         goal=goal,
-        idle_iterations_max=_whole("-idleiterations", value("-idleiterations", "5")),
+        idle_iterations_max=_whole("-idleiterations", given.get("-idleiterations", "5")),
         runs_during_upgrade="-runDuringUpgrade" in given,
     )
-    hot_ms = _whole("-hotBlockTimeInterval", value("-hotBlockTimeInterval", "0"))
+    hot_ms = _whole("-hotBlockTimeInterval", given.get("-hotBlockTimeInterval", "0"))
     overrides = {"dfs.balancer.getBlocks.hot-time-interval": str(hot_ms)} if hot_ms else {}
-    pools = frozenset(words_of(value("-blockpools", "")))
+    pools = frozenset(words_of(given.get("-blockpools", "")))
     return Request(options, pools, overrides, "-asService" in given, "--plan" in given)
 
 
@@ -189,7 +192,7 @@ def _threshold(text: str) -> float:
     except ValueError:
         percent = math.nan
     if not 1 <= percent <= 100:
-        raise ConfigError(f"Expecting a number in the range of [1.0, 100.0]: {text}")
+        raise UsageError(f"Expecting a number in the range of [1.0, 100.0]: {text}")
     return percent
 
 
@@ -197,10 +200,10 @@ def _whole(option: str, text: str) -> int:
     try:
         return int(text)
     except ValueError:
-        raise ConfigError(f"{option} {text}: write a whole number") from None
+        raise UsageError(f"{option} {text}: write a whole number") from None
 
 
-def _hosts(option: str, values: list[str] | None) -> frozenset[str]:
+def _hosts(option: str, values: Sequence[str] | None) -> frozenset[str]:
     match values:
         case None:
             return frozenset()
@@ -209,11 +212,9 @@ def _hosts(option: str, values: list[str] | None) -> frozenset[str]:
         case [text] if not text.startswith("-"):
             pass
         case _:
-            raise ConfigError(
-                f"{option} needs hosts that are separated by commas, or -f and a file"
-            )
+            raise UsageError(f"{option} needs hosts that are separated by commas, or -f and a file")
     if not (hosts := frozenset(words_of(text.lower()))) and not option.startswith("-exclude"):
-        raise ConfigError(f"{option} {' '.join(values)}: the list is empty")
+        raise UsageError(f"{option} {' '.join(values)}: the list is empty")
     return hosts
 
 

@@ -9,8 +9,9 @@ import sys
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 
-from hdfsd.base.command_syntax import Argument, Option, Syntax, help_table
-from hdfsd.base.errors import ConfigError
+from hdfsd.base.command_parser import Messages, parse_line
+from hdfsd.base.command_syntax import HELP, Argument, Option, Syntax
+from hdfsd.base.errors import ConfigError, UsageError
 from hdfsd.cli.common.generic_usage import GENERIC
 from hdfsd.io.prompt import confirm
 from hdfsd.io.security.credential_store import CredentialStore
@@ -52,18 +53,12 @@ SYNTAX = Syntax(
     },
     generic=GENERIC.values(),
 )
-HELP = ("-help", "-h", "--help")
 Options = Mapping[str, str]
 
 
 def usage(command: str | None = None) -> str:
     """Returns the help of one subcommand, or else of all."""
-    if command is not None:
-        syntax = SYNTAX.commands[command]
-        return f"{syntax.after(command)}:\n\n{syntax.description}\n{syntax.help_table()}"
-    lines = "\n".join(f"   [{one.after(name)}]" for name, one in SYNTAX.commands.items())
-    table = help_table({name: one.description for name, one in SYNTAX.commands.items()})
-    return f"Usage: hdfsd credential [generic options]\n   [-help]\n{lines}\n\n{table}"
+    return SYNTAX.help_of("credential", command)
 
 
 def main(arguments: Sequence[str]) -> int:
@@ -93,20 +88,13 @@ def main(arguments: Sequence[str]) -> int:
 
 def _parsed(command: str, words: list[str]) -> tuple[str, Options]:
     """Returns the alias and the options, which may also precede the subcommand. No message repeats
-    a word, because it may be a password. Raises ConfigError."""
-    syntax, options, others = SYNTAX.commands[command], {}, []
-    for option, values, word in syntax.scan(words):
-        if not option and word in HELP:
-            options["-help"] = ""
-        elif not option:
-            others.append(word)
-        elif len(values) < len(syntax.options[option].values):
-            raise ConfigError(f"{option} needs a value")
-        else:
-            options[option] = "".join(values)
+    a word, because it may be a password. Raises UsageError."""
+    syntax, messages = SYNTAX.commands[command], Messages(missing_value="{option} needs a value")
+    options = parse_line(syntax, words, messages, key=lambda w: "-help" if w in HELP else w)
+    others = options.arguments
     is_valid = others[:1] == [command] and len(others) == 1 + syntax.least
     if "-help" not in options and (not is_valid or others[-1][:1] in ("", "-")):
-        raise ConfigError(f"write {syntax.after(command)}")
+        raise UsageError(f"write {syntax.after(command)}")
     return "".join(others[1:]), options
 
 

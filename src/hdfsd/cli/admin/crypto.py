@@ -12,7 +12,7 @@ from datetime import datetime
 from typing import TypeVar
 
 from hdfsd.base.command_syntax import PATH, Argument, Option, Syntax
-from hdfsd.base.errors import AccessControl, FileNotFound, HdfsdError, RemoteFault
+from hdfsd.base.errors import AccessControl, FileNotFound, HdfsdError, RemoteFault, UsageError
 from hdfsd.cli.common.admin_helper import (
     MISUSED,
     REFUSED,
@@ -22,7 +22,7 @@ from hdfsd.cli.common.admin_helper import (
     run_tool,
 )
 from hdfsd.cli.common.daemon_calls import default_hdfs
-from hdfsd.cli.common.paths_and_commands import UsageError, message_of
+from hdfsd.cli.common.paths_and_commands import message_of
 from hdfsd.cli.common.table_listing import TableListing
 from hdfsd.cli.common.valued_options import pop_option
 from hdfsd.fs import zones

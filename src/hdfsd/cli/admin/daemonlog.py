@@ -7,16 +7,19 @@ import re
 import sys
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
+from functools import partial
 from html import unescape
 from urllib.parse import urlencode
 
+from hdfsd.base.command_parser import Messages, parse_line
 from hdfsd.base.command_syntax import (
+    HELP,
     Argument,
     Option,
     Syntax,
     one_of,
 )
-from hdfsd.base.errors import ConfigError, HdfsdError, PeerError
+from hdfsd.base.errors import HdfsdError, PeerError, UsageError
 from hdfsd.base.logger_names import LEVELS
 from hdfsd.config.configuration import Configuration
 from hdfsd.io.site import configuration_of, current_user
@@ -39,6 +42,18 @@ PAGE_BYTES_MAX = 1 << 20
 HTTP_OK = 200
 MARK = "<!-- OUTPUT -->"
 """The prefix of those lines of the page that this command prints."""
+_COUNTS = {PROTOCOL.name: "one", GET.name: "two", SET.name: "three"}
+_MESSAGES = Messages(
+    unknown_option="Unexpected argument {word}",
+    missing_value=lambda found: f"{found.option} needs {_COUNTS[found.option]} parameters",
+    extra_argument="Unexpected argument {word}",
+)
+
+
+def _protocol(text: str) -> str:
+    if text not in PROTOCOLS:
+        raise UsageError(f"Invalid protocol: {text}")
+    return text
 
 
 @dataclass(frozen=True, slots=True)
@@ -50,25 +65,21 @@ class Request:
 
     @classmethod
     def parse(cls, words: Sequence[str]) -> Request:
-        """Parses the command line. Raises ConfigError."""
-        found, protocol = None, "http"
-        for option, values, word in SYNTAX.scan(words):
-            if not option:
-                raise ConfigError(f"Unexpected argument {word}")
-            count = len(SYNTAX.options[option].values)
-            if len(values) < count:
-                raise ConfigError(f"{option} needs {('one', 'two', 'three')[count - 1]} parameters")
-            if option == PROTOCOL.name:
-                (protocol,) = values
-                if protocol not in PROTOCOLS:
-                    raise ConfigError(f"Invalid protocol: {protocol}")
-            elif found is not None:
-                raise ConfigError(f"Redundant {option} command")
-            else:
-                found = values
-        if found is None:
-            raise ConfigError("Must specify either -getlevel or -setlevel")
-        return cls(found[0], found[1], found[2] if len(found) > 2 else None, protocol)
+        """Parses the command line. Raises UsageError."""
+        chosen: list[str] = []
+
+        def choose(option: str, *values: str) -> list[str]:
+            if chosen:
+                raise UsageError(f"Redundant {option} command")
+            chosen.extend(values)
+            return chosen
+
+        commands = {name: partial(choose, name) for name in (GET.name, SET.name)}
+        line = parse_line(SYNTAX, words, _MESSAGES, {**commands, PROTOCOL.name: _protocol})
+        if not chosen:
+            raise UsageError("Must specify either -getlevel or -setlevel")
+        address, logger, *level = chosen
+        return cls(address, logger, level[0] if level else None, line.get(PROTOCOL.name, "http"))
 
     def url(self, user: str) -> str:
         level = {} if self.level is None else {"level": self.level}
@@ -79,12 +90,12 @@ class Request:
 def main(arguments: Sequence[str]) -> int:
     """Returns 0, or 255 if the daemon does not answer."""
     conf, words = configuration_of(arguments)
-    if words and words[0] in ("-h", "-help", "--help"):
+    if HELP.intersection(words[:1]):
         print(USAGE)
         return 0
     try:
         request = Request.parse(words)
-    except ConfigError as error:
+    except UsageError as error:
         print(f"daemonlog: {error}\n{USAGE}", file=sys.stderr)
         return FAILED
     url = request.url(current_user())

@@ -15,13 +15,14 @@ from dataclasses import replace
 from typing import Any
 
 from hdfsd.base import uris
+from hdfsd.base.command_parser import Messages, parse_line
 from hdfsd.base.command_syntax import Argument, Option, Source, Syntax, one_of
-from hdfsd.base.errors import HdfsdError, IOFault
+from hdfsd.base.errors import HdfsdError, IOFault, UsageError
 from hdfsd.base.ids import Address
 from hdfsd.blocks.host_lists import words_of
 from hdfsd.cli.admin import disk_balancer_texts as texts
 from hdfsd.cli.common.daemon_calls import call_daemon, daemon_address, default_hdfs
-from hdfsd.cli.common.paths_and_commands import UsageError, absolute, message_of
+from hdfsd.cli.common.paths_and_commands import absolute, message_of
 from hdfsd.cli.common.valued_options import integer
 from hdfsd.config.site_encoding import plain_text
 from hdfsd.datanode.disk_balancer import plan_files
@@ -127,16 +128,14 @@ def main(arguments: Sequence[str]) -> int:
 def _values_of(words: Sequence[str]) -> Values:
     """Parses options, which may have two hyphens and stand in any order. Raises UsageError."""
     spellings = {f"-{name}": name for name in _ALL_OPTIONS.options} | {"-h": "-help"}
-    values = {}
-    for name, given, word in _ALL_OPTIONS.scan(spellings.get(word, word) for word in words):
-        if not name:
-            kind = "Unrecognized option" if word.startswith("-") else "Invalid or extra Arguments"
-            raise UsageError(f"{kind}: {word}")
-        is_needed = any(not value.optional for value in _ALL_OPTIONS.options[name].values)
-        if is_needed and (not given or given[0] in _ALL_OPTIONS.options):
-            raise UsageError(f"Missing argument for option: {name[1:]}")
-        values[name] = "".join(given)
-    return values
+    messages = Messages(
+        unknown_option="Unrecognized option: {word}",
+        missing_value="Missing argument for option: {name}",
+        extra_argument="Invalid or extra Arguments: {word}",
+    )
+    names = _ALL_OPTIONS.options
+    types = dict.fromkeys(names, lambda value="": None if value in names else value)
+    return parse_line(_ALL_OPTIONS, (spellings.get(word, word) for word in words), messages, types)
 
 
 def _call(filesystems: FileSystems, address: Address, method: str, request: Message) -> Any:

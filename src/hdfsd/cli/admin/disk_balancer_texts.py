@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 from decimal import ROUND_HALF_UP, Decimal
 
+from hdfsd.base.errors import UsageError
 from hdfsd.base.units import human_size
-from hdfsd.cli.common.paths_and_commands import UsageError
 from hdfsd.cli.common.valued_options import integer
 from hdfsd.datanode.disk_balancer.planner import Disk, Move, Node
 

@@ -16,6 +16,7 @@ from hdfsd.base.errors import (
     HdfsdError,
     IllegalArgument,
     NoErasureCodingPolicySet,
+    UsageError,
 )
 from hdfsd.base.java.hash_map_order import hash_map_order
 from hdfsd.cli.common.admin_helper import (
@@ -28,7 +29,7 @@ from hdfsd.cli.common.admin_helper import (
     run_tool,
 )
 from hdfsd.cli.common.daemon_calls import default_hdfs
-from hdfsd.cli.common.paths_and_commands import UsageError, message_of
+from hdfsd.cli.common.paths_and_commands import message_of
 from hdfsd.cli.common.valued_options import pop_flag, pop_option
 from hdfsd.erasure import policy_file
 from hdfsd.erasure.policies import REPLICATION, completed, policy_text

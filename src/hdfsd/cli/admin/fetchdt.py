@@ -9,6 +9,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from hdfsd.base import uris
+from hdfsd.base.command_parser import parse_line
 from hdfsd.base.command_syntax import Argument, Option, Source, Syntax
 from hdfsd.base.control_characters import escape_controls
 from hdfsd.base.errors import HdfsdError
@@ -80,20 +81,14 @@ def main(arguments: Sequence[str]) -> int:
 
 def _parse(words: Sequence[str]) -> tuple[dict[str, str], list[str]]:
     """Returns the options and the other words. An option may have one hyphen or two, and its value
-    may follow an `=`."""
+    may follow an `=`. The first value of a repeated option counts."""
     plain: list[str] = []
     for word in words:
         name, equals, value = word.partition("=")
         name = f"--{name.lstrip('-')}" if name.startswith("-") else name
         plain += [name, *[value] * bool(equals)] if name in SYNTAX.options else [word]
-    options: dict[str, str] = {}
-    others = []
-    for found in SYNTAX.scan(plain):
-        if found.option and len(found.values) == len(SYNTAX.options[found.option].values):
-            options.setdefault(found.option, "".join(found.values))
-        else:
-            others.append(found.word)
-    return options, others
+    line = parse_line(SYNTAX, plain)
+    return {name: "".join(line.all(name)[:1]) for name in line}, line.arguments
 
 
 def _misuse(text: str) -> int:

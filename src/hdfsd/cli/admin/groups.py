@@ -8,6 +8,7 @@ from collections.abc import AsyncIterator, Sequence
 
 from hdfsd.base.command_syntax import (
     CONFIG,
+    HELP,
     SETTING,
     Argument,
     Syntax,
@@ -33,7 +34,7 @@ Without a user, prints your own."""
 def main(arguments: Sequence[str]) -> int:
     """Returns 0, or 1 if the NameNode does not answer."""
     conf, words = configuration_of(arguments)
-    if words and words[0] in ("-h", "-help", "--help"):
+    if HELP.intersection(words[:1]):
         print(USAGE)
         return 0
     filesystems = FileSystems(conf)

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import asyncio
 import json
+import re
 import socket
 import sys
 from collections.abc import Awaitable, Callable, Mapping, Sequence
@@ -15,6 +16,7 @@ from typing import TypeVar
 
 import uvloop
 
+from hdfsd.base.command_parser import parse_line
 from hdfsd.base.command_syntax import (
     MANY,
     Argument,
@@ -34,6 +36,7 @@ from hdfsd.base.errors import (
     RemoteFault,
     ServiceFailed,
     Unsupported,
+    UsageError,
 )
 from hdfsd.base.ids import Address
 from hdfsd.cli.common.denials import denial_advice
@@ -85,10 +88,6 @@ automatic failover if you prefer to manually manage your HA state.
 You may abort safely by answering 'n' or hitting ^C now.
 
 Are you sure you want to continue?"""
-
-
-class InvalidArguments(Exception):
-    """Java's IllegalArgumentException: the arguments can't be interpreted."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -155,7 +154,7 @@ class HaAdmin:
         """Returns the exit code."""
         try:
             code = await self._run(list(args))
-        except InvalidArguments as error:
+        except UsageError as error:
             code = _print_error(f"Illegal argument: {error}")
         except CALL_ERRORS as error:
             self._was_denied |= isinstance(error, DENIALS)
@@ -347,7 +346,7 @@ class HaAdmin:
     async def _failover_by_hand(self, old: Target, new: Target, forced: frozenset[str]) -> int:
         methods = parse_methods(fencing_methods(old.conf))
         if not methods:
-            raise InvalidArguments("failover requires a fencer")
+            raise UsageError("failover requires a fencer")
         directory = shared_directory_of(self._conf, old.addresses.nameservice, old.node_id)
         if directory is not None:
             check_for_directory(methods, directory.path)
@@ -424,7 +423,7 @@ class HaAdmin:
                 f" dfs.nameservices is set to [{', '.join(names)}]."
                 " Please re-run with the -ns option."
             )
-        raise InvalidArguments(message)
+        raise UsageError(message)
 
     def _node_ids(self) -> tuple[str, ...]:
         if self._nameservice is None and not self._conf.get_list("dfs.nameservices"):
@@ -436,7 +435,7 @@ class HaAdmin:
         try:
             addresses = namenode(self._conf, nameservice, node_id)
         except ConfigError:
-            raise InvalidArguments(
+            raise UsageError(
                 f"Unable to determine service address for namenode '{node_id}'"
             ) from None
         return Target(node_id, addresses, self._conf.scoped(nameservice, node_id))
@@ -527,17 +526,10 @@ def main(arguments: Sequence[str]) -> int:
 
 def _parse(args: Sequence[str], syntax: Syntax) -> CommandArguments | None:
     """Separates flags from arguments. Returns None if the command lacks one of the options."""
-    flags = {name.lstrip("-") for name in syntax.options}
-    found = set()
-    rest = []
-    for arg in args:
-        if not arg.startswith("-") or arg == "-":
-            rest.append(arg)
-        elif arg.lstrip("-") in flags:
-            found.add(arg.lstrip("-"))
-        else:
-            return None
-    return CommandArguments(frozenset(found), tuple(rest))
+    line = parse_line(syntax, args, key=lambda word: re.sub("^-+", "-", word))
+    if any(word.startswith("-") and word != "-" for word in line.arguments):
+        return None
+    return CommandArguments(frozenset(name.lstrip("-") for name in line), tuple(line.arguments))
 
 
 def usage() -> str:

@@ -15,11 +15,12 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 from hdfsd.base.command_syntax import (
+    HELP,
     Argument,
     Option,
     Syntax,
 )
-from hdfsd.base.errors import ConfigError, HdfsdError
+from hdfsd.base.errors import ConfigError, HdfsdError, UsageError
 from hdfsd.base.ids import Address
 from hdfsd.base.java.numbers import java_double
 from hdfsd.config.configuration import Configuration
@@ -88,19 +89,17 @@ class Request:
     @classmethod
     def parse(cls, words: Sequence[str]) -> Request:
         """Parses the command line, whose options end at the first other word. Raises
-        ConfigError."""
+        UsageError."""
         rest, options = list(words), {}
         while rest and rest[0].startswith("-"):
             word, equals, value = rest.pop(0).lstrip("-").partition("=")
             name = f"-{word}"
             if name not in SYNTAX.options:
-                raise ConfigError(f"Unrecognized option: {name}")
+                raise UsageError(f"Unrecognized option: {name}")
             if not SYNTAX.options[name].supported:
-                raise ConfigError(
-                    f"{name} names a Java process: write -server HOST -port HTTP_PORT"
-                )
+                raise UsageError(f"{name} names a Java process: write -server HOST -port HTTP_PORT")
             if not equals and not rest:
-                raise ConfigError(f"Missing argument for option: {word}")
+                raise UsageError(f"Missing argument for option: {word}")
             options[name] = value if equals else rest.pop(0)
         return cls(options, rest)
 
@@ -112,7 +111,7 @@ class Request:
 def main(arguments: Sequence[str]) -> int:
     """Returns 0, or 255 if the daemon gives no answer."""
     conf, words = configuration_of(arguments)
-    if words and words[0] in ("-h", "-help", "--help"):
+    if HELP.intersection(words[:1]):
         print(USAGE)
         return 0
     try:

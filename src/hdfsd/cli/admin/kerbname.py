@@ -5,7 +5,7 @@ from __future__ import annotations
 import sys
 from collections.abc import Sequence
 
-from hdfsd.base.command_syntax import CONFIG, SETTING, Argument, Syntax
+from hdfsd.base.command_syntax import CONFIG, HELP, SETTING, Argument, Syntax
 from hdfsd.base.control_characters import escape_controls
 from hdfsd.config.protection.security import SecuritySettings
 from hdfsd.io.security.login import RealLogin
@@ -21,7 +21,7 @@ Prints the user name that the rules of hadoop.security.auth_to_local give each p
 def main(arguments: Sequence[str]) -> int:
     """Returns 0, or 1 at the first principal that has no user name."""
     conf, principals = configuration_of(arguments)
-    if principals and principals[0] in ("-h", "-help", "--help"):
+    if HELP.intersection(principals[:1]):
         print(USAGE)
         return 0
     login = RealLogin(SecuritySettings.from_configuration(conf).with_name_rules(conf))

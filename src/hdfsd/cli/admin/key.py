@@ -8,8 +8,9 @@ import sys
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
-from hdfsd.base.command_syntax import Argument, Option, Syntax, help_table
-from hdfsd.base.errors import HdfsdError, RemoteFault
+from hdfsd.base.command_parser import Messages, parse_line
+from hdfsd.base.command_syntax import HELP, Argument, Option, Syntax
+from hdfsd.base.errors import RemoteFault, UsageError
 from hdfsd.base.java.formats import date_text
 from hdfsd.base.java.hash_map_order import hash_map_order
 from hdfsd.cli.common.generic_usage import GENERIC, GENERIC_USAGE
@@ -65,11 +66,6 @@ SYNTAX = Syntax(
     },
     generic=GENERIC.values(),
 )
-HELP = ("-help", "-h", "--help")
-
-
-class _Misuse(HdfsdError):
-    """The command line is invalid."""
 
 
 @dataclass(slots=True)
@@ -79,15 +75,19 @@ class _Request:
     options: dict[str, str] = field(default_factory=dict)
     attributes: dict[str, str] = field(default_factory=dict)
 
+    def add_attribute(self, text: str) -> str:
+        name, _, value = (part.strip() for part in text.partition("="))
+        if not name or not value:
+            raise UsageError("Attributes must be in attribute=value form")
+        if name in self.attributes:
+            raise UsageError(f'attribute "{name}" was repeated')
+        self.attributes[name] = value
+        return text
+
 
 def usage(command: str | None = None) -> str:
     """Returns the help of one subcommand, or else of all."""
-    if command is not None:
-        syntax = SYNTAX.commands[command]
-        return f"{syntax.after(command)}:\n\n{syntax.description}\n{syntax.help_table()}"
-    lines = "\n".join(f"   [{one.after(name)}]" for name, one in SYNTAX.commands.items())
-    table = help_table({name: one.description for name, one in SYNTAX.commands.items()})
-    return f"Usage: hdfsd key [generic options]\n   [-help]\n{lines}\n\n{table}"
+    return SYNTAX.help_of("key", command)
 
 
 def main(arguments: Sequence[str]) -> int:
@@ -99,7 +99,7 @@ def main(arguments: Sequence[str]) -> int:
         return int("-help" in words)
     try:
         request = _parsed(command, words)
-    except _Misuse as error:
+    except UsageError as error:
         print(f"key: {error}\n{GENERIC_USAGE if command is None else ''}", file=sys.stderr, end="")
         print(usage(command))
         return 1
@@ -118,30 +118,19 @@ def main(arguments: Sequence[str]) -> int:
 def _parsed(command: str | None, words: list[str]) -> _Request:
     """Reads a command line. As in Hadoop, options may also precede the subcommand."""
     if command is None:
-        raise _Misuse(f"{words[0]}: unknown command")
-    syntax, request, others = SYNTAX.commands[command], _Request(command), []
-    for option, values, word in syntax.scan(words):
-        if not option:
-            others.append(word)
-        elif len(values) < len(syntax.options[option].values):
-            raise _Misuse(f"{option} needs a value")
-        elif option == "-attr":
-            name, _, value = (part.strip() for part in values[0].partition("="))
-            if not name or not value:
-                raise _Misuse("Attributes must be in attribute=value form")
-            if name in request.attributes:
-                raise _Misuse(f'attribute "{name}" was repeated')
-            request.attributes[name] = value
-        else:
-            request.options[option] = "".join(values)
-    if not re.fullmatch("[0-9]{1,9}", size := request.options.get("-size", "0")):
-        raise _Misuse(f"-size needs a number of bits, not {size!r}")
+        raise UsageError(f"{words[0]}: unknown command")
+    syntax, request = SYNTAX.commands[command], _Request(command)
+    messages = Messages(missing_value="{option} needs a value")
+    line = parse_line(syntax, words, messages, {"-attr": request.add_attribute})
+    others = line.arguments
+    if not re.fullmatch("[0-9]{1,9}", size := line.get("-size", "0")):
+        raise UsageError(f"-size needs a number of bits, not {size!r}")
     unexpected = [word for word in others if word.startswith("-")] or others[1 + syntax.most :]
     if unexpected or others[:1] != [command]:
-        raise _Misuse(f"unexpected argument {(unexpected or others or words)[0]}")
+        raise UsageError(f"unexpected argument {(unexpected or others or words)[0]}")
     if len(others) <= syntax.least:
-        raise _Misuse(f"{command} needs the name of a key")
-    return replace(request, name="".join(others[1:]))
+        raise UsageError(f"{command} needs the name of a key")
+    return replace(request, name="".join(others[1:]), options=line)
 
 
 async def _run(conf: Configuration, request: _Request) -> None:

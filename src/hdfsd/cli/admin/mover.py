@@ -18,10 +18,19 @@ from hdfsd.balancing.nameservice import MOVER_LOCK, Nameservice, authorities
 from hdfsd.balancing.progress import mover_took_text
 from hdfsd.balancing.settings import MoverSettings, MoveSettings, mover_client
 from hdfsd.base import uris
-from hdfsd.base.command_syntax import CONFIG, SETTING, Argument, Either, Option, Source, Syntax
-from hdfsd.base.errors import ConfigError
+from hdfsd.base.command_syntax import (
+    CONFIG,
+    HELP,
+    SETTING,
+    Argument,
+    Either,
+    Option,
+    Source,
+    Syntax,
+)
+from hdfsd.base.errors import ConfigError, UsageError
 from hdfsd.base.java.formats import bytes_text
-from hdfsd.cli.common.moving_tools import HELP, local_text, run_tool
+from hdfsd.cli.common.moving_tools import local_text, run_tool
 from hdfsd.config.configuration import Configuration
 from hdfsd.fs.filesystem_types import status_or_none
 from hdfsd.io.security.login import service_login
@@ -72,8 +81,8 @@ def typed_paths(words: Sequence[str]) -> list[str]:
         case [("-f", [file], _)]:
             if paths := [line.strip() for line in local_text(file).splitlines() if line.strip()]:
                 return paths
-            raise ConfigError(f"{file} lists no paths")
-    raise ConfigError(f"{' '.join(words)}: write either -p and paths, or -f and a local file")
+            raise UsageError(f"{file} lists no paths")
+    raise UsageError(f"{' '.join(words)}: write either -p and paths, or -f and a local file")
 
 
 def paths_by_authority(texts: Sequence[str], known: Sequence[str]) -> Mapping[str, list[str]]:

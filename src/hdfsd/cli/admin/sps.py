@@ -11,9 +11,9 @@ from hdfsd.balancing.nameservice import MOVER_LOCK, Nameservice, authorities
 from hdfsd.balancing.satisfier import Satisfier
 from hdfsd.balancing.satisfier_requests import SatisfierSettings
 from hdfsd.balancing.settings import MoveSettings, keytab_client
-from hdfsd.base.command_syntax import CONFIG, SETTING, Syntax
+from hdfsd.base.command_syntax import CONFIG, HELP, SETTING, Syntax
 from hdfsd.base.errors import ConfigError
-from hdfsd.cli.common.moving_tools import HELP, run_tool
+from hdfsd.cli.common.moving_tools import run_tool
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.fields import uses_kerberos
 from hdfsd.config.replicas.storage_policies import MODE_KEY, has_satisfier

@@ -9,10 +9,10 @@ import sys
 from collections.abc import Mapping, Sequence
 
 from hdfsd.base.command_syntax import PATH, Argument, Option, Syntax
-from hdfsd.base.errors import RemoteFault
+from hdfsd.base.errors import RemoteFault, UsageError
 from hdfsd.cli.common.admin_helper import REFUSED, HelperCommand, run_tool
 from hdfsd.cli.common.daemon_calls import default_hdfs
-from hdfsd.cli.common.paths_and_commands import UsageError, absolute
+from hdfsd.cli.common.paths_and_commands import absolute
 from hdfsd.fs.filesystem_types import status_or_none
 from hdfsd.fs.filesystems import FileSystems, HdfsFileSystem
 from hdfsd.fs.view_filesystem import ViewFileSystem

@@ -9,7 +9,7 @@ import sys
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 
-from hdfsd.base.command_syntax import Syntax
+from hdfsd.base.command_syntax import HELP, Syntax
 from hdfsd.base.errors import (
     AccessControl,
     ConnectFailed,
@@ -21,9 +21,10 @@ from hdfsd.base.errors import (
     SaslFailed,
     SnapshotReadOnly,
     UnresolvedPath,
+    UsageError,
 )
 from hdfsd.cli.common.generic_usage import GENERIC_USAGE
-from hdfsd.cli.common.paths_and_commands import UsageError, absolute, message_of, resolved
+from hdfsd.cli.common.paths_and_commands import absolute, message_of, resolved
 from hdfsd.cli.common.valued_options import pop_option
 from hdfsd.fs.filesystems import FileSystems, HdfsFileSystem
 from hdfsd.io.site import configuration_of
@@ -74,7 +75,7 @@ def run_tool(tool: str, commands: Mapping[str, AnyCommand], arguments: Sequence[
     if not words:
         return _misused(tool, commands)
     name = words.pop(0)
-    if name in ("-help", "--help", "-h"):
+    if name in HELP:
         return _help(commands, words)
     if name not in commands:
         print(f"Can't understand command '{name}'", file=sys.stderr)

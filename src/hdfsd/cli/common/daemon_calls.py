@@ -9,9 +9,17 @@ from dataclasses import dataclass, replace
 from typing import Any, TextIO
 
 from hdfsd.base.command_syntax import Syntax
-from hdfsd.base.errors import DENIALS, REFUSED_LOGINS, HdfsdError, IOFault, RemoteFault, SaslFailed
+from hdfsd.base.errors import (
+    DENIALS,
+    REFUSED_LOGINS,
+    HdfsdError,
+    IOFault,
+    RemoteFault,
+    SaslFailed,
+    UsageError,
+)
 from hdfsd.base.ids import Address
-from hdfsd.cli.common.paths_and_commands import UsageError, message_of
+from hdfsd.cli.common.paths_and_commands import message_of
 from hdfsd.config.settings.client import ClientSettings
 from hdfsd.config.web_addresses import web_addresses
 from hdfsd.fs.filesystems import AnyFileSystem, FileSystems, HdfsFileSystem

@@ -13,8 +13,6 @@ from hdfsd.config.site_encoding import plain_text
 from hdfsd.io.process.background_start import report_start
 from hdfsd.io.small_files import read_small
 
-HELP = frozenset(("-h", "-help", "--help"))
-
 
 def run_tool(
     work: Callable[[], ExitStatus], last_line: Callable[[int], str] | None = None

@@ -17,7 +17,7 @@ from urllib.parse import unquote
 
 from hdfsd.base import uris
 from hdfsd.base.command_syntax import MANY, Argument, Option, Source, Syntax
-from hdfsd.base.errors import HadoopIllegalArgument, HdfsdError, RemoteFault
+from hdfsd.base.errors import HadoopIllegalArgument, HdfsdError, RemoteFault, UsageError
 from hdfsd.base.globs import (
     expand_braces_with_slashes,
     has_wildcard,
@@ -36,10 +36,6 @@ T = TypeVar("T")
 SOURCES = Argument("<src>", Source.PATHS, repeated=True)
 DESTINATION = Argument("<dst>", Source.PATHS)
 LOCAL_DESTINATION = Argument("<localdst>", Source.LOCAL_FILES)
-
-
-class UsageError(HdfsdError):
-    """The command line is wrong: the usage is printed and the exit code is 255."""
 
 
 def as_typed(parse: Callable[[], T]) -> T:

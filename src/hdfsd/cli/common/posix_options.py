@@ -11,10 +11,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 
 from hdfsd.base.command_syntax import Syntax
-
-
-class BadOptions(Exception):
-    """The command line is invalid."""
+from hdfsd.base.errors import UsageError
 
 
 @dataclass(frozen=True, slots=True)
@@ -42,7 +39,7 @@ class PosixOptions:
 
     def parse(self, arguments: Sequence[str]) -> dict[str, str]:
         """Returns the values by the options' short names; a flag has the value "". Raises
-        BadOptions."""
+        UsageError."""
         found: dict[str, str] = {}
         rest = list(arguments)
         while rest:
@@ -54,7 +51,7 @@ class PosixOptions:
             missing = [short for short in missing if short not in found]
             if missing:
                 many = "s" if len(missing) > 1 else ""
-                raise BadOptions(f"Missing required option{many}: {', '.join(missing)}")
+                raise UsageError(f"Missing required option{many}: {', '.join(missing)}")
         return found
 
     def _take(self, word: str, rest: list[str], found: dict[str, str]) -> None:
@@ -67,7 +64,7 @@ class PosixOptions:
         while letters:
             option = self._by_short.get(letters[0])
             if option is None:
-                raise BadOptions(f"Unrecognized option: {word}")
+                raise UsageError(f"Unrecognized option: {word}")
             letters = letters[1:]
             joined = option.takes_value and letters
             self._set(option, [letters.removeprefix("=")] if joined else rest, found)
@@ -82,7 +79,7 @@ class PosixOptions:
         matching = [option for long, option in self._by_long.items() if long.startswith(name)]
         if len(matching) > 1:
             names = ", ".join(f"--{option.long}" for option in matching)
-            raise BadOptions(f"Ambiguous option: {word} (could be {names})")
+            raise UsageError(f"Ambiguous option: {word} (could be {names})")
         return matching[0] if matching else None
 
     def _set(self, option: Option, rest: list[str], found: dict[str, str]) -> None:
@@ -90,7 +87,7 @@ class PosixOptions:
             found.setdefault(option.short, "")
             return
         if not rest or (rest[0].startswith("-") and self._is_known(rest[0])):
-            raise BadOptions(f"Missing argument for option: {option.short}")
+            raise UsageError(f"Missing argument for option: {option.short}")
         value = rest.pop(0)
         if len(value) > 1 and value[0] == value[-1] == '"' and '"' not in value[1:-1]:
             value = value[1:-1]

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Sequence
 
-from hdfsd.cli.common.paths_and_commands import UsageError
+from hdfsd.base.errors import UsageError
 
 _INTEGER = re.compile(r"[+-]?[0-9]+")
 

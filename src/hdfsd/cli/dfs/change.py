@@ -16,7 +16,7 @@ from hdfsd.base.command_syntax import (
     Source,
     Syntax,
 )
-from hdfsd.base.errors import HdfsdError
+from hdfsd.base.errors import HdfsdError, UsageError
 from hdfsd.base.globs import PatternError
 from hdfsd.cli.common.paths_and_commands import (
     DESTINATION,
@@ -24,7 +24,6 @@ from hdfsd.cli.common.paths_and_commands import (
     Command,
     Item,
     PathError,
-    UsageError,
     expand,
     message_of,
     not_found,

@@ -9,8 +9,8 @@ from hdfsd.base.command_syntax import (
     Source,
     Syntax,
 )
-from hdfsd.base.errors import HdfsdError
-from hdfsd.cli.common.paths_and_commands import Command, Item, UsageError
+from hdfsd.base.errors import HdfsdError, UsageError
+from hdfsd.cli.common.paths_and_commands import Command, Item
 
 SOURCES_MIN = 2
 

@@ -12,13 +12,12 @@ from hdfsd.base.command_syntax import (
     Source,
     Syntax,
 )
-from hdfsd.base.errors import HdfsdError
+from hdfsd.base.errors import HdfsdError, UsageError
 from hdfsd.cli.common.paths_and_commands import (
     DESTINATION,
     LOCAL_DESTINATION,
     SOURCES,
     Item,
-    UsageError,
     local_item,
 )
 from hdfsd.cli.common.valued_options import before_end

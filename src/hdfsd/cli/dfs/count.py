@@ -10,7 +10,8 @@ from hdfsd.base.command_syntax import (
     Option,
     Syntax,
 )
-from hdfsd.cli.common.paths_and_commands import Command, Item, UsageError
+from hdfsd.base.errors import UsageError
+from hdfsd.cli.common.paths_and_commands import Command, Item
 from hdfsd.cli.dfs.ls import size_text
 from hdfsd.fs.filesystems import QUOTA_TYPES, STORAGE_TYPES, ContentSummary, QuotaUsage
 

@@ -10,8 +10,9 @@ from hdfsd.base.command_syntax import (
     Argument,
     Syntax,
 )
+from hdfsd.base.errors import UsageError
 from hdfsd.base.globs import PatternError
-from hdfsd.cli.common.paths_and_commands import Command, Item, UsageError
+from hdfsd.cli.common.paths_and_commands import Command, Item
 from hdfsd.cli.dfs.find_expression import IncompleteExpression, apply_steps, parse_expression
 
 LINK_OPTIONS = ("-L", "-H")

@@ -11,8 +11,9 @@ from hdfsd.base.command_syntax import (
     Option,
     Syntax,
 )
+from hdfsd.base.errors import UsageError
 from hdfsd.base.java.hash_map_order import hash_map_order
-from hdfsd.cli.common.paths_and_commands import Command, Item, UsageError
+from hdfsd.cli.common.paths_and_commands import Command, Item
 from hdfsd.cli.common.valued_options import pop_flag, pop_option
 from hdfsd.cli.dfs.file_attributes import attributes_of, typed_xattr_name
 from hdfsd.client.acl_texts import ACCESS, ACTIONS, DEFAULT, AclEntry, acl_entry_text

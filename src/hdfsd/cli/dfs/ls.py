@@ -13,14 +13,9 @@ from hdfsd.base.command_syntax import (
     Source,
     Syntax,
 )
-from hdfsd.base.errors import HdfsdError
+from hdfsd.base.errors import HdfsdError, UsageError
 from hdfsd.base.units import human_size
-from hdfsd.cli.common.paths_and_commands import (
-    Command,
-    Item,
-    UsageError,
-    table_lines,
-)
+from hdfsd.cli.common.paths_and_commands import Command, Item, table_lines
 from hdfsd.fs.filesystems import Capacity, FileStatus, LocalFileSystem
 from hdfsd.fs.modes import permission_text
 from hdfsd.fs.view_filesystem import ViewFileSystem

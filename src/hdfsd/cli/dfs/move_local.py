@@ -11,14 +11,13 @@ from hdfsd.base.command_syntax import (
     Source,
     Syntax,
 )
-from hdfsd.base.errors import HdfsdError
+from hdfsd.base.errors import HdfsdError, UsageError
 from hdfsd.cli.common.paths_and_commands import (
     DESTINATION,
     LOCAL_DESTINATION,
     Command,
     Item,
     PathError,
-    UsageError,
 )
 from hdfsd.cli.dfs.copy import LOCAL_SOURCES, PUT_FLAGS, QUEUE_SIZE, THREAD_COUNT, Put
 from hdfsd.fs.filesystems import FileSystems

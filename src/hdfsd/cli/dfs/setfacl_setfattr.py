@@ -6,7 +6,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from hdfsd.base.command_syntax import PATH, Argument, Option, Syntax
-from hdfsd.cli.common.paths_and_commands import Command, Item, UsageError, as_typed, parse_options
+from hdfsd.base.errors import UsageError
+from hdfsd.cli.common.paths_and_commands import Command, Item, as_typed, parse_options
 from hdfsd.cli.common.valued_options import pop_option
 from hdfsd.cli.dfs.file_attributes import attributes_of, typed_xattr_name
 from hdfsd.client.acl_texts import AclEntry, parse_acl_spec

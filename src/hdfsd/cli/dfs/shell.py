@@ -8,10 +8,10 @@ from importlib import import_module
 
 from hdfsd.base import uris
 from hdfsd.base.command_syntax import Syntax
-from hdfsd.base.errors import HdfsdError
+from hdfsd.base.errors import HdfsdError, UsageError
 from hdfsd.cli.common.hints import print_cure
 from hdfsd.cli.common.missing_configuration import is_unconfigured, report
-from hdfsd.cli.common.paths_and_commands import Command, UsageError
+from hdfsd.cli.common.paths_and_commands import Command
 from hdfsd.fs.filesystems import AnyFileSystem, FileSystems
 from hdfsd.fs.mount_table import refuse_overloaded_schemes
 from hdfsd.io.site import configuration_of

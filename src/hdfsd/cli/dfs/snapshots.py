@@ -9,8 +9,8 @@ from hdfsd.base.command_syntax import (
     Argument,
     Syntax,
 )
-from hdfsd.base.errors import HdfsdError
-from hdfsd.cli.common.paths_and_commands import Command, Item, PathError, UsageError
+from hdfsd.base.errors import HdfsdError, UsageError
+from hdfsd.cli.common.paths_and_commands import Command, Item, PathError
 from hdfsd.fs.filesystems import HdfsFileSystem
 from hdfsd.fs.snapshots import Snapshots
 from hdfsd.fs.webhdfs.filesystem import WebHdfsFileSystem, WebHdfsSnapshots

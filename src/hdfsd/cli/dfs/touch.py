@@ -12,7 +12,8 @@ from hdfsd.base.command_syntax import (
     Option,
     Syntax,
 )
-from hdfsd.cli.common.paths_and_commands import Command, Item, UsageError, not_found
+from hdfsd.base.errors import UsageError
+from hdfsd.cli.common.paths_and_commands import Command, Item, not_found
 from hdfsd.cli.common.valued_options import pop_option
 
 _TIMESTAMP = re.compile(r"(\d{4})(\d\d)(\d\d):(\d\d)(\d\d)(\d+)")

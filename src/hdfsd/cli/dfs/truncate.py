@@ -10,7 +10,8 @@ from hdfsd.base.command_syntax import (
     Argument,
     Syntax,
 )
-from hdfsd.cli.common.paths_and_commands import Command, Item, PathError, UsageError
+from hdfsd.base.errors import UsageError
+from hdfsd.cli.common.paths_and_commands import Command, Item, PathError
 from hdfsd.cli.common.valued_options import integer
 from hdfsd.fs.filesystems import HdfsFileSystem
 from hdfsd.wire.messages import client_namenode

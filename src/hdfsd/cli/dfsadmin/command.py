@@ -7,10 +7,10 @@ import sys
 from collections.abc import Mapping, Sequence
 
 from hdfsd.base.command_syntax import Argument, Source, Syntax
-from hdfsd.base.errors import HdfsdError
+from hdfsd.base.errors import HdfsdError, UsageError
 from hdfsd.cli.common.daemon_calls import FAILED, Command
 from hdfsd.cli.common.hints import print_cure, wants_all_cures
-from hdfsd.cli.common.paths_and_commands import UsageError, message_of
+from hdfsd.cli.common.paths_and_commands import message_of
 from hdfsd.cli.dfsadmin import datanode as admin_datanode
 from hdfsd.cli.dfsadmin import fetch_image, rolling_upgrade, safe_mode, upgrade
 from hdfsd.cli.dfsadmin import metadata as admin_metadata

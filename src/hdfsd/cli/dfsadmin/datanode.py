@@ -12,7 +12,7 @@ from hdfsd.base.command_syntax import (
     Syntax,
     one_of,
 )
-from hdfsd.base.errors import HdfsdError, IOFault, SaslFailed
+from hdfsd.base.errors import HdfsdError, IOFault, SaslFailed, UsageError
 from hdfsd.base.java.formats import NotANumber, bytes_text, long_of
 from hdfsd.cli.common.daemon_calls import (
     FAILED,
@@ -22,7 +22,6 @@ from hdfsd.cli.common.daemon_calls import (
     default_hdfs,
     exception_text,
 )
-from hdfsd.cli.common.paths_and_commands import UsageError
 from hdfsd.cli.common.valued_options import pop_option
 from hdfsd.fs.filesystems import FileSystems
 from hdfsd.wire.messages import Message, client_datanode, client_namenode, hdfs

@@ -12,7 +12,7 @@ from hdfsd.base.command_syntax import (
     Syntax,
     one_of,
 )
-from hdfsd.base.errors import HdfsdError, StandbyError
+from hdfsd.base.errors import HdfsdError, StandbyError, UsageError
 from hdfsd.base.ids import Address
 from hdfsd.cli.common.daemon_calls import (
     FAILED,
@@ -22,7 +22,7 @@ from hdfsd.cli.common.daemon_calls import (
     raise_all,
     report_each,
 )
-from hdfsd.cli.common.paths_and_commands import UsageError, absolute
+from hdfsd.cli.common.paths_and_commands import absolute
 from hdfsd.cli.common.valued_options import pop_option
 from hdfsd.fs.filesystems import FileSystems, HdfsFileSystem
 from hdfsd.io.java_addresses import java_address

@@ -12,10 +12,10 @@ from hdfsd.base.command_syntax import (
     Source,
     Syntax,
 )
-from hdfsd.base.errors import HdfsdError
+from hdfsd.base.errors import HdfsdError, UsageError
 from hdfsd.base.java.formats import LONG_MAX, NotANumber, long_of
 from hdfsd.cli.common.daemon_calls import FAILED, Command, must_be_hdfs
-from hdfsd.cli.common.paths_and_commands import UsageError, expand, message_of, parse_options
+from hdfsd.cli.common.paths_and_commands import expand, message_of, parse_options
 from hdfsd.cli.common.valued_options import pop_option
 from hdfsd.fs.filesystems import QUOTA_TYPES, STORAGE_TYPES, FileSystems
 from hdfsd.wire.integers import uint64
@@ -56,10 +56,7 @@ def run_clear(filesystems: FileSystems, words: Sequence[str]) -> int | None:
 
 def run_set_space(filesystems: FileSystems, words: Sequence[str]) -> int | None:
     quota, *paths = parse_options(words, (), SET_SPACE.least).arguments
-    try:
-        space = _number(quota)
-    except _WrongNumber:
-        raise UsageError(f'"{quota.strip()}" is not a valid value for a quota.') from None
+    space = _number(quota, f'"{quota.strip()}" is not a valid value for a quota.')
     kind = pop_option(paths, STORAGE_TYPE.name)
     if kind is None:
         if space < 0 and space != RESET:
@@ -85,15 +82,11 @@ def run_clear_space(filesystems: FileSystems, words: Sequence[str]) -> int | Non
     return _set(filesystems, "clrSpaceQuota", paths, request)
 
 
-class _WrongNumber(UsageError):
-    """The quota is not a number."""
-
-
-def _number(text: str) -> int:
+def _number(text: str, if_no_number: str = "") -> int:
     try:
         return long_of(text)
     except NotANumber as error:
-        raise _WrongNumber(str(error)) from None
+        raise UsageError(if_no_number or str(error)) from None
     except ValueError as error:
         raise UsageError(str(error)) from None
 

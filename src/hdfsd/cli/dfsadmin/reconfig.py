@@ -11,7 +11,7 @@ from hdfsd.base.command_syntax import (
     Syntax,
     one_of,
 )
-from hdfsd.base.errors import HdfsdError
+from hdfsd.base.errors import HdfsdError, UsageError
 from hdfsd.base.java.formats import date_text
 from hdfsd.cli.common.daemon_calls import (
     FAILED,
@@ -21,7 +21,7 @@ from hdfsd.cli.common.daemon_calls import (
     default_hdfs,
     exception_text,
 )
-from hdfsd.cli.common.paths_and_commands import UsageError, message_of
+from hdfsd.cli.common.paths_and_commands import message_of
 from hdfsd.fs.filesystems import FileSystems
 from hdfsd.wire.messages import Message, client_namenode, reconfiguration
 from hdfsd.wire.services import CLIENT_DATANODE_PROTOCOL, RECONFIGURATION_PROTOCOL

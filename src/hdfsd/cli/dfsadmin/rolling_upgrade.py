@@ -8,9 +8,9 @@ from hdfsd.base.command_syntax import (
     Syntax,
     one_of,
 )
+from hdfsd.base.errors import UsageError
 from hdfsd.base.java.formats import date_text
 from hdfsd.cli.common.daemon_calls import Command, default_hdfs
-from hdfsd.cli.common.paths_and_commands import UsageError
 from hdfsd.fs.filesystems import FileSystems, HdfsFileSystem
 from hdfsd.wire.messages import client_namenode
 

@@ -10,10 +10,9 @@ from hdfsd.base.command_syntax import (
     Syntax,
     one_of,
 )
-from hdfsd.base.errors import AccessControl, HdfsdError
+from hdfsd.base.errors import AccessControl, HdfsdError, UsageError
 from hdfsd.base.ids import Address
 from hdfsd.cli.common.daemon_calls import Command, default_hdfs, raise_all, report_each
-from hdfsd.cli.common.paths_and_commands import UsageError
 from hdfsd.fs.filesystems import FileSystems, HdfsFileSystem
 from hdfsd.io.java_addresses import java_address
 from hdfsd.wire.messages import client_namenode

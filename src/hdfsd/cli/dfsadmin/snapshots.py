@@ -9,9 +9,9 @@ from hdfsd.base.command_syntax import (
     Option,
     Syntax,
 )
-from hdfsd.base.errors import FileAlreadyExists, IOFault
+from hdfsd.base.errors import FileAlreadyExists, IOFault, UsageError
 from hdfsd.cli.common.daemon_calls import Command, default_hdfs
-from hdfsd.cli.common.paths_and_commands import UsageError, absolute
+from hdfsd.cli.common.paths_and_commands import absolute
 from hdfsd.fs.filesystem_types import status_or_none
 from hdfsd.fs.filesystems import FileSystems, HdfsFileSystem
 from hdfsd.wire.messages import client_namenode, hdfs

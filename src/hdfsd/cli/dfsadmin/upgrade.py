@@ -10,10 +10,9 @@ from hdfsd.base.command_syntax import (
     Syntax,
     one_of,
 )
-from hdfsd.base.errors import HdfsdError, IOFault, StandbyError
+from hdfsd.base.errors import HdfsdError, IOFault, StandbyError, UsageError
 from hdfsd.base.ids import Address
 from hdfsd.cli.common.daemon_calls import Command, ask_each, default_hdfs, report_each
-from hdfsd.cli.common.paths_and_commands import UsageError
 from hdfsd.fs.filesystems import FileSystems, HdfsFileSystem
 from hdfsd.wire.messages import client_namenode
 

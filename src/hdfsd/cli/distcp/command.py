@@ -10,6 +10,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, closing
 from dataclasses import replace
 
+from hdfsd.base.command_syntax import HELP
 from hdfsd.base.control_characters import one_line
 from hdfsd.base.errors import HdfsdError
 from hdfsd.base.globs import (
@@ -45,7 +46,7 @@ LOG_NAME = "part-m-00000"
 
 def main(arguments: Sequence[str]) -> int:
     """Runs `hdfsd distcp` and returns its exit code."""
-    if not {"-h", "-help", "--help"}.isdisjoint(arguments):
+    if HELP.intersection(arguments):
         print(USAGE)
         return 0
     try:

@@ -4,7 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 
+from hdfsd.base.command_parser import Messages, not_empty, parse_line
 from hdfsd.base.command_syntax import Argument, Option, Source, Syntax
+from hdfsd.base.errors import UsageError
 from hdfsd.copying.job import Request
 from hdfsd.copying.refusals import Refused
 from hdfsd.copying.rules import WORKERS_MAX, Kept, Rules
@@ -72,32 +74,31 @@ _NEEDED = {
     "-tmp": ("-atomic",),
     "-v": ("-log",),
 }
+_MESSAGES = Messages(
+    unknown_option="Unrecognized option: {word}",
+    missing_value="Missing argument for option: {name}",
+    unsupported_option="{option} is not supported, because no MapReduce job runs",
+)
 Given = Mapping[str, Sequence[str]]
 
 
 def parse(words: Sequence[str]) -> tuple[Given, list[str]]:
     """Returns the values of each option, and the paths. Raises Refused."""
-    given: dict[str, Sequence[str]] = {}
-    paths = []
     # Hadoop's parser also takes each option with two hyphens.
     single = (
         word[1:] if word[:2] == "--" and word[1:] in SYNTAX.options else word for word in words
     )
-    for option, values, word in SYNTAX.scan(single):
-        if word.startswith("-p"):
-            given["-p"] = [word[2:].removeprefix("=") or "rbugpct"]
-        elif not word.startswith("-"):
-            paths.append(word)
-        elif not option:
-            raise Refused(f"Unrecognized option: {word}")
-        elif not SYNTAX.options[option].supported:
-            raise Refused(f"{option} is not supported, because no MapReduce job runs")
-        elif len(list(filter(None, values))) < len(SYNTAX.options[option].values):
-            raise Refused(f"Missing argument for option: {option[1:]}")
-        else:
-            given[option] = values
-    _check(given, paths)
-    return given, paths
+    types = dict.fromkeys(SYNTAX.options, not_empty)
+    try:
+        line = parse_line(SYNTAX, single, _MESSAGES, types, lambda w: "-p" if w[:2] == "-p" else w)
+    except UsageError as error:
+        raise Refused(str(error)) from None
+    given = {
+        option: [word[2:].removeprefix("=") or "rbugpct"] if option == "-p" else values
+        for option, values, word in line.in_order
+    }
+    _check(given, line.arguments)
+    return given, line.arguments
 
 
 def _check(given: Given, paths: Sequence[str]) -> None:

@@ -17,9 +17,9 @@ from hdfsd.base.command_syntax import (
     Source,
     Syntax,
 )
-from hdfsd.base.errors import REFUSED_LOGINS, FileNotFound, HdfsdError
+from hdfsd.base.errors import REFUSED_LOGINS, FileNotFound, HdfsdError, UsageError
 from hdfsd.cli.common.daemon_calls import default_hdfs
-from hdfsd.cli.common.paths_and_commands import UsageError, absolute, message_of
+from hdfsd.cli.common.paths_and_commands import absolute, message_of
 from hdfsd.cli.common.valued_options import integer, pop_option
 from hdfsd.cli.inspect.debug_meta import COMPUTE, VERIFY, run_compute, run_verify
 from hdfsd.client.file_reader import ALL

@@ -16,7 +16,9 @@ from dataclasses import dataclass, field, replace
 import uvloop
 
 from hdfsd.base import native
-from hdfsd.base.errors import ConfigError, HdfsdError
+from hdfsd.base.command_parser import Types, parse_line
+from hdfsd.base.command_syntax import HELP
+from hdfsd.base.errors import ConfigError, HdfsdError, UsageError
 from hdfsd.cli.common.denials import denial_advice
 from hdfsd.cli.inspect.command_lines import DOCTOR
 from hdfsd.cli.inspect.doctor_leases import ask_lease_servers
@@ -56,10 +58,6 @@ It changes nothing. Exit codes: 0 nothing found, 1 warnings or advice only, 2 so
 3 nothing found, but daemons refused to answer; the configuration can't be read; or wrong use."""
 
 
-class _UsageError(Exception):
-    """The arguments can't be used."""
-
-
 @dataclass(slots=True)
 class Arguments:
     as_json: bool = False
@@ -70,23 +68,17 @@ class Arguments:
 
 
 def parse(words: Sequence[str]) -> Arguments:
-    """Parses the command line. Raises _UsageError."""
-    found = Arguments()
-    for option, values, word in DOCTOR.scan(words):
-        match option, values:
-            case "--json", _:
-                found.as_json = True
-            case "--offline", _:
-                found.offline = True
-            case "--ignore", [rule]:
-                if rule not in RULES:
-                    raise _UsageError(f"{rule} is not a rule: there are {', '.join(RULES)}")
-                found.ignored.add(rule)
-            case "--timeout", [seconds]:
-                found.timeout_s = _seconds(seconds)
-            case _:
-                raise _UsageError(f"{word} is not an option, or lacks its value")
-    return found
+    """Parses the command line. Raises UsageError."""
+    types: Types = {"--ignore": _rule, "--timeout": _seconds}
+    line = parse_line(DOCTOR, words, "{word} is not an option, or lacks its value", types)
+    timeout_s = line.get("--timeout", TIMEOUT_S)
+    return Arguments("--json" in line, "--offline" in line, timeout_s, set(line.all("--ignore")))
+
+
+def _rule(name: str) -> str:
+    if name not in RULES:
+        raise UsageError(f"{name} is not a rule: there are {', '.join(RULES)}")
+    return name
 
 
 def _seconds(text: str) -> float:
@@ -95,7 +87,7 @@ def _seconds(text: str) -> float:
     except ValueError:
         seconds = 0.0
     if not 0 < seconds <= 600:
-        raise _UsageError(f"--timeout {text}: write seconds, such as 3")
+        raise UsageError(f"--timeout {text}: write seconds, such as 3")
     return seconds
 
 
@@ -103,11 +95,11 @@ def main(arguments: Sequence[str]) -> int:
     """Returns one of the exit codes above."""
     try:
         conf, words = configuration_of(arguments)
-        if words[:1] in (["-h"], ["-help"], ["--help"]):
+        if HELP.intersection(words[:1]):
             print(USAGE)
             return HEALTHY
         options = parse(words)
-    except _UsageError as error:
+    except UsageError as error:
         print(f"hdfsd doctor: {error}\n{USAGE}", file=sys.stderr)
         return UNKNOWN
     except HdfsdError as error:

@@ -9,7 +9,8 @@ import sys
 from collections.abc import AsyncIterator, Sequence
 from urllib.parse import quote
 
-from hdfsd.base.errors import REFUSED_LOGINS, FileNotFound, HdfsdError, IOFault
+from hdfsd.base.command_syntax import HELP
+from hdfsd.base.errors import REFUSED_LOGINS, FileNotFound, HdfsdError, IOFault, UsageError
 from hdfsd.cli.common.daemon_calls import http_address
 from hdfsd.cli.common.generic_usage import GENERIC_USAGE
 from hdfsd.cli.common.paths_and_commands import absolute, resolved
@@ -17,7 +18,6 @@ from hdfsd.cli.inspect.fsck_options import (
     FAILED,
     USAGE,
     FsckRequest,
-    WrongOption,
     corrupt_blocks_page,
     exit_code,
     parse,
@@ -29,7 +29,6 @@ from hdfsd.io.security.login import client_login
 from hdfsd.io.site import configuration_of
 from hdfsd.ports.http import HttpClient
 
-HELP = frozenset(("-h", "-help", "--help"))
 HTTP_OK = 200
 _WITH_STAMP = re.compile(r"blk_-?\d+_\d+")
 
@@ -44,7 +43,7 @@ def main(arguments: Sequence[str]) -> int:
         return _misused()
     try:
         request = parse(words)
-    except WrongOption as error:
+    except UsageError as error:
         print(error, file=sys.stderr)
         return _misused()
     filesystems = FileSystems(conf)

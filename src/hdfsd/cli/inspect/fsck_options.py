@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from typing import NamedTuple
 from urllib.parse import quote_plus
 
+from hdfsd.base.command_parser import Messages, parse_line
 from hdfsd.base.command_syntax import (
     PATH,
     Argument,
@@ -60,10 +61,10 @@ Usage: hdfs fsck {SYNTAX}
 \t{PATH}\twhat to check, with everything below it
 {_LIST}
 The exit code is 0 if all files are healthy, 1 if some are corrupt, and 255 after an error."""
-
-
-class WrongOption(Exception):
-    """The command line can't be understood."""
+_MESSAGES = Messages(
+    unknown_option="fsck: Illegal option '{word}'",
+    extra_argument="fsck: can only operate on one path at a time '{word}'",
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -84,21 +85,16 @@ class FsckRequest:
 
 
 def parse(words: Sequence[str]) -> FsckRequest:
-    """Parses the command line. Raises WrongOption."""
-    path, parameters, block_ids = None, list[str](), list[str]()
-    for option, values, word in SYNTAX.scan(words):
+    """Parses the command line. Raises UsageError."""
+    line = parse_line(SYNTAX, words, _MESSAGES)
+    parameters, block_ids = list[str](), list[str]()
+    for option, values, _ in line.in_order:
         if option == "-blockId":
             block_ids += values
             parameters.append(f"blockId={encoded(''.join(f'{name} ' for name in block_ids))}")
-        elif option:
-            parameters.append(f"{_parameter(option)}=1")
-        elif word.startswith("-"):
-            raise WrongOption(f"fsck: Illegal option '{word}'")
-        elif path is not None:
-            raise WrongOption(f"fsck: can only operate on one path at a time '{word}'")
         else:
-            path = word
-    return FsckRequest(path or "/", parameters, block_ids)
+            parameters.append(f"{_parameter(option)}=1")
+    return FsckRequest("".join(line.arguments) or "/", parameters, block_ids)
 
 
 def _parameter(option: str) -> str:

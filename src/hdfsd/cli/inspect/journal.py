@@ -10,8 +10,9 @@ from dataclasses import dataclass, field
 
 import uvloop
 
-from hdfsd.base.command_syntax import help_table
-from hdfsd.base.errors import DENIALS, ConfigError, HdfsdError
+from hdfsd.base.command_parser import parse_line
+from hdfsd.base.command_syntax import HELP, help_table
+from hdfsd.base.errors import DENIALS, ConfigError, HdfsdError, UsageError
 from hdfsd.base.ids import Address
 from hdfsd.cli.common.denials import denial_advice
 from hdfsd.cli.inspect import journal_members
@@ -58,10 +59,6 @@ NOT_WITHOUT_DRY_RUN = (
 )
 
 
-class _UsageError(Exception):
-    """The arguments are not a valid command."""
-
-
 @dataclass(slots=True)
 class Arguments:
     command: str
@@ -73,39 +70,27 @@ class Arguments:
 
 
 def parse(arguments: Sequence[str]) -> Arguments:
-    """Parses the arguments. Raises _UsageError."""
+    """Parses the arguments. Raises UsageError."""
     if not arguments or arguments[0] not in JOURNAL.commands:
-        raise _UsageError(
+        raise UsageError(
             f"unknown command {arguments[0]!r}" if arguments else "a command is missing"
         )
-    parsed = Arguments(arguments[0])
-    for option, values, word in JOURNAL.commands[parsed.command].scan(arguments[1:]):
-        match option, values:
-            case "--json", _:
-                parsed.as_json = True
-            case "--dry-run", _:
-                parsed.dry_run = True
-            case "--journal", [journal_id]:
-                parsed.journal_id = journal_id
-            case "-ns", [nameservice]:
-                parsed.nameservice = nameservice
-            case _ if word.startswith("-"):
-                raise _UsageError(f"unknown option {word!r}, or its value is missing")
-            case _:
-                parsed.sources.append(word)
-    return parsed
+    command, *words = arguments
+    line = parse_line(JOURNAL.commands[command], words, journal_members.MESSAGES)
+    flags = "--json" in line, "--dry-run" in line
+    return Arguments(command, *flags, line.get("--journal"), line.arguments, line.get("-ns"))
 
 
 def sources_of(parsed: Arguments, conf: Configuration) -> list[Source]:
-    """Returns the journals to inspect. Raises _UsageError or ConfigError."""
+    """Returns the journals to inspect. Raises UsageError or ConfigError."""
     if parsed.sources and parsed.nameservice is not None:
-        raise _UsageError("-ns is valid only without a SOURCE")
+        raise UsageError("-ns is valid only without a SOURCE")
     texts = parsed.sources or [_configured(parsed, conf)]
     found: list[Source] = []
     for text in texts:
         found += _sources(text, parsed.journal_id)
     if len(set(found)) != len(found):
-        raise _UsageError("a journal is named twice")
+        raise UsageError("a journal is named twice")
     return found
 
 
@@ -114,7 +99,7 @@ def _configured(parsed: Arguments, conf: Configuration) -> str:
     services = list(nameservice_ids(conf))
     if parsed.nameservice is not None:
         if parsed.nameservice not in services:
-            raise _UsageError(f"{parsed.nameservice!r} is not in dfs.nameservices")
+            raise UsageError(f"{parsed.nameservice!r} is not in dfs.nameservices")
         services = [parsed.nameservice]
     found: dict[str, str] = {}
     for service in services:
@@ -122,15 +107,15 @@ def _configured(parsed: Arguments, conf: Configuration) -> str:
         if uri := next(filter(None, uris), None):
             found.setdefault(uri, service)
     if not found:
-        raise _UsageError(f"no journals are named, and {SHARED_EDITS} is not set")
+        raise UsageError(f"no journals are named, and {SHARED_EDITS} is not set")
     chosen = [
         uri for uri in found if parsed.journal_id in (None, uri.rstrip("/").rpartition("/")[2])
     ]
     if not chosen:
-        raise _UsageError(f"{SHARED_EDITS} names no journal {parsed.journal_id!r}")
+        raise UsageError(f"{SHARED_EDITS} names no journal {parsed.journal_id!r}")
     if len(chosen) > 1:
         names = ", ".join(found[uri] for uri in chosen)
-        raise _UsageError(f"name one nameservice with -ns: {names}")
+        raise UsageError(f"name one nameservice with -ns: {names}")
     return chosen[0]
 
 
@@ -138,7 +123,7 @@ def _sources(text: str, journal_id: str | None) -> Sequence[Source]:
     if text.startswith(("qjournal:", "file:", "bookkeeper:")):
         journal = parse_shared_edits(SHARED_EDITS, text)
         if isinstance(journal, BookKeeperAddress):
-            raise _UsageError(
+            raise UsageError(
                 f"{text}: BookKeeper checks and repairs its ledgers itself; `bookkeeper shell"
                 " listledgers` and `readledger` show them"
             )
@@ -148,17 +133,17 @@ def _sources(text: str, journal_id: str | None) -> Sequence[Source]:
     if "/" in text or os.path.isdir(text):
         return [JournalDirectory(text)]
     if journal_id is None:
-        raise _UsageError(f"{text} is not a directory; for a JournalNode, add --journal ID")
+        raise UsageError(f"{text} is not a directory; for a JournalNode, add --journal ID")
     try:
         return [LiveJournal(Address.parse(text, JOURNALNODE_RPC_PORT), journal_id)]
     except ValueError as error:
-        raise _UsageError(f"{text}: {error}") from error
+        raise UsageError(f"{text}: {error}") from error
 
 
 def main(arguments: Sequence[str]) -> int:
     """Runs one command and returns its exit code."""
     conf, rest = configuration_of(arguments)
-    if rest[:1] in (["-h"], ["-help"], ["--help"]):
+    if HELP.intersection(rest[:1]):
         print(USAGE)
         return CLEAN
     if rest and rest[0] in journal_members.COMMANDS:
@@ -172,7 +157,7 @@ def main(arguments: Sequence[str]) -> int:
         is_live = any(isinstance(source, LiveJournal) for source in sources)
         ports = ports_of(conf, journal_reader_login(conf) if is_live else None)
         contents = uvloop.run(_read(conf, sources, ports, parsed))
-    except (_UsageError, ConfigError) as error:
+    except ConfigError as error:
         print(f"hdfsd journal: {error}\n{USAGE}", file=sys.stderr)
         return BAD_ARGUMENTS
     except DENIALS as error:

@@ -9,6 +9,7 @@ from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import replace
 
+from hdfsd.base.command_parser import ARGUMENT, Messages, Types, parse_line
 from hdfsd.base.errors import (
     ConfigError,
     HdfsdError,
@@ -16,6 +17,7 @@ from hdfsd.base.errors import (
     LinkError,
     NoSuchProtocol,
     QuorumLost,
+    UsageError,
 )
 from hdfsd.base.ids import Address, NamespaceInfo, StorageInfo
 from hdfsd.cli.common.daemon_calls import call_daemon
@@ -40,6 +42,8 @@ from hdfsd.wire.messages import generic_refresh
 from hdfsd.wire.services import GENERIC_REFRESH_PROTOCOL
 
 COMMANDS = ("add", "remove", "replace", "resume", "undo", "members")
+_UNKNOWN = "unknown option {word!r}, or its value is missing"
+MESSAGES = Messages(unknown_option=_UNKNOWN, missing_value=_UNKNOWN)
 STATE_MS = 10_000
 GLANCE_MS = 2_000
 CHANGE_MS = 24 * 3_600_000
@@ -74,24 +78,23 @@ def main(conf: Configuration, command: str, words: Sequence[str]) -> int:
 
 
 def _parse(conf: Configuration, command: str, words: Sequence[str]) -> tuple[str, list[str], bool]:
-    services, nodes, as_json = list(nameservice_ids(conf)), [], False
-    for option, values, word in JOURNAL.commands[command].scan(words):
-        if option == "--json":
-            as_json = True
-        elif option == "-ns" and values:
-            if values[0] not in services:
-                raise ConfigError(f"{values[0]!r} is not in dfs.nameservices")
-            services = [values[0]]
-        elif word.startswith("-"):
-            raise ConfigError(f"unknown option {word!r}, or its value is missing")
-        else:
-            nodes.append(str(Address.parse(word, JOURNALNODE_RPC_PORT)))
+    services = list(nameservice_ids(conf))
+
+    def select(name: str) -> str:
+        if name not in services:
+            raise UsageError(f"{name!r} is not in dfs.nameservices")
+        services[:] = [name]
+        return name
+
+    types: Types = {"-ns": select, ARGUMENT: lambda word: Address.parse(word, JOURNALNODE_RPC_PORT)}
+    line = parse_line(JOURNAL.commands[command], words, MESSAGES, types)
+    nodes = [str(node) for node in line.arguments]
     is_unpaired = command == "replace" and len(nodes) % 2
     if bool(nodes) != (command in ("add", "remove", "replace")) or is_unpaired:
-        raise ConfigError(f"the arguments are {JOURNAL.commands[command]}")
+        raise UsageError(f"the arguments are {JOURNAL.commands[command]}")
     if len(services) != 1:
-        raise ConfigError("name one nameservice with -ns")
-    return services[0], nodes, as_json
+        raise UsageError("name one nameservice with -ns")
+    return services[0], nodes, "--json" in line
 
 
 async def known_members(

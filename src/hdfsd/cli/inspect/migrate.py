@@ -12,7 +12,9 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from pathlib import Path
 
-from hdfsd.base.errors import ConfigError, CorruptData, HdfsdError, NotBuilt
+from hdfsd.base.command_parser import parse_line
+from hdfsd.base.command_syntax import HELP
+from hdfsd.base.errors import ConfigError, CorruptData, HdfsdError, NotBuilt, UsageError
 from hdfsd.cli.common.local_files import mapped
 from hdfsd.cli.inspect.command_lines import MIGRATE
 from hdfsd.config.configuration import Configuration
@@ -45,35 +47,23 @@ def main(arguments: Sequence[str]) -> int:
     """Returns one of the exit codes above."""
     try:
         conf, words = configuration_of(arguments, anywhere=True)
-        if not {"-h", "-help", "--help"}.isdisjoint(words):
+        if HELP.intersection(words):
             print(USAGE)
             return READY
-        as_json, image = _parse(words)
-        report = examine(conf, arguments, image)
+        if words[:1] != ["check"]:
+            raise UsageError(f"write hdfsd migrate check {CHECK}")
+        wrong = "{word} is not an option, or lacks its value"
+        line = parse_line(CHECK, words[1:], wrong, {"--image": Path})
+        report = examine(conf, arguments, line.get("--image"))
     except HdfsdError as error:
         print(f"hdfsd migrate: {error}", file=sys.stderr)
         return UNKNOWN
     except OSError as error:
         print(f"hdfsd migrate: {error.filename or 'the image'}: {error.strerror}", file=sys.stderr)
         return UNKNOWN
+    as_json = "--json" in line
     print(json.dumps(report.as_json(), indent=2) if as_json else "\n".join(report.as_text()))
     return REFUSED if report.refused else DIFFERENT if report.different else READY
-
-
-def _parse(words: Sequence[str]) -> tuple[bool, Path | None]:
-    """Returns whether JSON is wanted, and the named image. Raises ConfigError."""
-    if not words or words[0] != "check":
-        raise ConfigError(f"write hdfsd migrate check {CHECK}")
-    as_json, image = False, None
-    for option, values, word in CHECK.scan(words[1:]):
-        match option, values:
-            case "--json", _:
-                as_json = True
-            case "--image", [path]:
-                image = Path(path)
-            case _:
-                raise ConfigError(f"{word} is not an option, or lacks its value")
-    return as_json, image
 
 
 def examine(conf: Configuration, arguments: Sequence[str], image: Path | None) -> Report:

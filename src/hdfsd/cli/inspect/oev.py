@@ -16,11 +16,11 @@ from dataclasses import dataclass
 from typing import BinaryIO
 
 from hdfsd.base.command_syntax import Syntax
-from hdfsd.base.errors import CorruptData, HdfsdError
+from hdfsd.base.errors import CorruptData, HdfsdError, UsageError
 from hdfsd.base.ids import TxId
 from hdfsd.cli.common.generic_usage import GENERIC_USAGE
 from hdfsd.cli.common.local_files import mapped
-from hdfsd.cli.common.posix_options import BadOptions, PosixOptions
+from hdfsd.cli.common.posix_options import PosixOptions
 from hdfsd.cli.inspect.command_lines import OEV
 from hdfsd.config.site_encoding import decoded_pieces
 from hdfsd.editlog.ops import EditOp
@@ -75,7 +75,7 @@ OPTIONS = PosixOptions.of(
 
 
 def parse(arguments: Sequence[str]) -> ViewerOptions:
-    """Parses the command line. Raises BadOptions."""
+    """Parses the command line. Raises UsageError."""
     found = OPTIONS.parse(arguments)
     return ViewerOptions(
         found.get("i"),
@@ -95,7 +95,7 @@ def main(arguments: Sequence[str]) -> int:
         return 0
     try:
         options = parse(arguments)
-    except BadOptions as error:
+    except UsageError as error:
         print(f"Error parsing command-line options: {error}")
         print(USAGE + GENERIC_USAGE)
         return FAILED
@@ -126,15 +126,15 @@ def _convert(options: ViewerOptions, processor: str) -> int:
         sys.stdout.flush()
     try:
         if _same_file(options.input, options.output):
-            raise BadOptions(f"the output file is the input file: {options.output}")
+            raise UsageError(f"the output file is the input file: {options.output}")
         make = PROCESSORS.get(processor)
         if make is None:
-            raise BadOptions(
+            raise UsageError(
                 f"Unknown processor {options.processor} (valid processors: xml, binary, stats)"
             )
         with _source(options.input) as source, _output(options, processor) as write:
             _view(source, options, make(), write)
-    except (HdfsdError, BadOptions, OSError) as error:
+    except (HdfsdError, OSError) as error:
         print(f"Encountered exception. Exiting: {_error_text(error)}", file=sys.stderr)
         return FAILED
     return 0

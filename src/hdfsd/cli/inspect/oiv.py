@@ -18,12 +18,12 @@ from pathlib import Path
 from typing import BinaryIO
 
 from hdfsd.base.command_syntax import Syntax, help_table
-from hdfsd.base.errors import ConfigError, HdfsdError
+from hdfsd.base.errors import ConfigError, HdfsdError, UsageError
 from hdfsd.base.ids import Address
 from hdfsd.base.java.calendar import in_first_cycle
 from hdfsd.cli.common.generic_usage import GENERIC_USAGE
 from hdfsd.cli.common.local_files import replaced
-from hdfsd.cli.common.posix_options import BadOptions, PosixOptions
+from hdfsd.cli.common.posix_options import PosixOptions
 from hdfsd.cli.inspect.command_lines import HELP, OIV, OIV_BY_PROCESSOR, OIV_COMMON, OIV_PROCESSORS
 from hdfsd.cli.inspect.oiv_files import columns_in, opened_image
 from hdfsd.cli.inspect.oiv_processes import in_processes
@@ -63,10 +63,6 @@ Values = dict[str, str]
 """The options by their short names."""
 
 
-class _BadValue(Exception):
-    """An option has an invalid value. In Hadoop, nothing catches that exception."""
-
-
 def main(arguments: Sequence[str]) -> int:
     words = generic_options(arguments).rest
     if not words or (len(words) == 1 and words[0].lower() in ("-h", "--help")):
@@ -74,7 +70,7 @@ def main(arguments: Sequence[str]) -> int:
         return 0
     try:
         options = OPTIONS.parse(words)
-    except BadOptions as error:
+    except UsageError as error:
         print(f"Error parsing command-line options: {error}")
         print(USAGE + GENERIC_USAGE)
         return FAILED
@@ -99,7 +95,7 @@ def _guarded(work: Callable[[], None]) -> int:
         work()
     except BrokenPipeError:
         raise
-    except _BadValue as error:
+    except UsageError as error:  # In Hadoop, nothing catches the error of an invalid value.
         print(f"hdfsd oiv: {error}", file=sys.stderr)
         return CRASHED
     except (HdfsdError, OSError) as error:
@@ -119,7 +115,7 @@ def _number(options: Values, name: str) -> int:
     try:
         return int(text)
     except ValueError:
-        raise _BadValue(f"-{name} {text}: this is not a number") from None
+        raise UsageError(f"-{name} {text}: this is not a number") from None
 
 
 # -- text ------------------------------------------------------------------------------------
@@ -158,7 +154,7 @@ def _distribution(options: Values) -> Iterator[str]:
     try:
         distribution = Distribution(_number(options, "maxSize"), _number(options, "step"))
     except ValueError as error:
-        raise _BadValue(str(error)) from error
+        raise UsageError(str(error)) from error
     with opened_image(options["i"]) as reader:
         yield from distribution.read(reader)
         yield distribution.report(readable="format" in options)
@@ -240,7 +236,7 @@ def _address(arguments: Sequence[str], options: Values) -> Address:
     conf, _ = configuration_of(arguments)
     key = "hadoop.security.authentication"
     if conf.get(key, "simple") != "simple":
-        raise _BadValue(
+        raise UsageError(
             f"Web does not support secure mode; to serve the image without protection, add"
             f" -D {key}=simple"
         )
@@ -248,7 +244,7 @@ def _address(arguments: Sequence[str], options: Values) -> Address:
     try:
         return Address.parse(text)
     except ValueError as error:
-        raise _BadValue(f"-addr {text}: {error}") from error
+        raise UsageError(f"-addr {text}: {error}") from error
 
 
 def _serve(path: str, address: Address) -> None:

@@ -9,11 +9,12 @@ import re
 import sys
 import time
 from collections.abc import Sequence
-from dataclasses import dataclass, field
 
 import uvloop
 
-from hdfsd.base.errors import ConfigError, HdfsdError
+from hdfsd.base.command_parser import ARGUMENT, CommandLine, Types, not_empty, parse_line
+from hdfsd.base.command_syntax import HELP
+from hdfsd.base.errors import HdfsdError, UsageError
 from hdfsd.cli.common.denials import denial_advice
 from hdfsd.cli.inspect.command_lines import OK_TO_STOP
 from hdfsd.cli.inspect.doctor import TIMEOUT_S
@@ -38,43 +39,29 @@ It checks the NameNodes, the journal, the lock service and the blocks of every n
 It changes nothing. Exit codes: 0 yes, 1 no, 3 unknown or wrong use."""
 
 
-@dataclass(slots=True)
-class _Arguments:
-    hosts: list[str] = field(default_factory=list)
-    as_json: bool = False
-    timeout_s: float = TIMEOUT_S
-    wait_s: float = 0
-
-
-def _parse(words: Sequence[str]) -> _Arguments:
-    found = _Arguments()
-    for option, values, word in OK_TO_STOP.scan(words):
-        match option, values:
-            case "--json", _:
-                found.as_json = True
-            case "--timeout", [seconds] if _seconds(seconds):
-                found.timeout_s = _seconds(seconds)
-            case "--wait", [seconds]:
-                found.wait_s = _seconds(seconds)
-            case "", _ if word and not word.startswith("-"):
-                found.hosts.append(word)
-            case _:
-                raise ConfigError(f"{word!r} is no host or option, or lacks its value\n{USAGE}")
-    if not found.hosts:
-        raise ConfigError(f"name at least one host\n{USAGE}")
-    return found
+def _parse(words: Sequence[str]) -> CommandLine:
+    types: Types = {
+        ARGUMENT: not_empty,
+        "--timeout": lambda text: _seconds(text) or None,
+        "--wait": _seconds,
+    }
+    wrong = "is no host or option, or lacks its value"
+    options = parse_line(OK_TO_STOP, words, lambda one: f"{one.word!r} {wrong}\n{USAGE}", types)
+    if not options.arguments:
+        raise UsageError(f"name at least one host\n{USAGE}")
+    return options
 
 
 def _seconds(text: str) -> float:
     if not re.fullmatch(r"[0-9]{1,6}(\.[0-9]+)?", text):
-        raise ConfigError(f"{text!r} is not a number of seconds")
+        raise UsageError(f"{text!r} is not a number of seconds")
     return float(text)
 
 
 def main(arguments: Sequence[str]) -> int:
     try:
         conf, words = configuration_of(arguments)
-        if words[:1] in (["-h"], ["-help"], ["--help"]):
+        if HELP.intersection(words[:1]):
             print(USAGE)
             return 0
         options = _parse(words)
@@ -82,22 +69,23 @@ def main(arguments: Sequence[str]) -> int:
     except HdfsdError as error:
         print(f"hdfsd ok-to-stop: {error}", file=sys.stderr)
         return EXIT_CODES[UNKNOWN]
-    print((_as_json if options.as_json else _as_text)(options.hosts, reasons))
+    print((_as_json if "--json" in options else _as_text)(options.arguments, reasons))
     if any("denied" in reason.text for reason in reasons):
         print(denial_advice(conf, client_login(conf).user), file=sys.stderr)
     return EXIT_CODES[verdict_of(reasons)]
 
 
-def _ask(conf: Configuration, options: _Arguments) -> list[Reason]:
-    end_s = time.monotonic() + options.wait_s
+def _ask(conf: Configuration, options: CommandLine) -> list[Reason]:
+    end_s = time.monotonic() + options.get("--wait", 0)
+    timeout_s = options.get("--timeout", TIMEOUT_S)
     announced: set[str] = set()
     logging.disable(logging.WARNING)  # The reasons already name each server that does not answer.
     try:
         while True:
-            reasons = uvloop.run(survey(conf, options.hosts, options.timeout_s))
+            reasons = uvloop.run(survey(conf, options.arguments, timeout_s))
             if not reasons or time.monotonic() >= end_s:
                 return reasons
-            if not options.as_json and (area := reasons[0].area) not in announced:
+            if "--json" not in options and (area := reasons[0].area) not in announced:
                 announced.add(area)
                 print(f"Waiting: [{area}] {reasons[0].text}", file=sys.stderr)
             time.sleep(PAUSE_S)

@@ -6,7 +6,7 @@ import sys
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from hdfsd.base.errors import ConfigError
+from hdfsd.base.command_parser import ARGUMENT, Messages, Types, not_empty, parse_line
 from hdfsd.config.settings.namenode import NameNodeSettings
 from hdfsd.daemons.command_lines import (
     CLUSTER_ID,
@@ -34,30 +34,32 @@ class FormatOptions:
 
 
 def parse_options(words: Sequence[str], *, ignores_names: bool = False) -> FormatOptions:
-    """Parses the options of these commands. Raises ConfigError for an unknown one.
+    """Parses the options of these commands. Raises UsageError for an unknown one.
 
     `ignores_names` is for -format, after which the scripts of container images put the name of the
     cluster. Hadoop ignores such a word (NameNode.parseArguments).
     """
-    options = FormatOptions()
     not_ids = ("", FORCE.name.lower(), NON_INTERACTIVE.name.lower())
-    for option, values, word in PREPARING.scan(words, ignore_case=True):
-        match option, values:
-            case FORCE.name, _:
-                options.force = True
-            case NON_INTERACTIVE.name, _:
-                options.interactive = False
-            case SKIP_CHECK.name, _:
-                options.skip_shared_edits_check = True
-            case CLUSTER_ID.name, [cluster_id] if cluster_id.lower() not in not_ids:
-                options.cluster_id = cluster_id
-            case FROM.name, [source] if source:
-                options.source = source
-            case _ if ignores_names and not word.startswith("-"):
-                print(f"Ignoring {word!r}: only -clusterid names the cluster.", file=sys.stderr)
-            case _:
-                raise ConfigError(f"{word}: unknown option, or its value is missing")
-    return options
+    types: Types = {
+        CLUSTER_ID.name: lambda text="": None if text.lower() in not_ids else text,
+        FROM.name: not_empty,
+        ARGUMENT: _ignore,
+    }
+    wrong = "{word}: unknown option, or its value is missing"
+    messages = Messages(wrong, wrong, extra_argument="" if ignores_names else wrong)
+    line = parse_line(PREPARING, words, messages, types, key=str.lower)
+    return FormatOptions(
+        force=FORCE.name in line,
+        interactive=NON_INTERACTIVE.name not in line,
+        cluster_id=line.get(CLUSTER_ID.name),
+        skip_shared_edits_check=SKIP_CHECK.name in line,
+        source=line.get(FROM.name),
+    )
+
+
+def _ignore(name: str) -> str:
+    print(f"Ignoring {name!r}: only -clusterid names the cluster.", file=sys.stderr)
+    return name
 
 
 def name_storage(settings: NameNodeSettings, ports: RealPorts) -> NameStorage:

@@ -7,7 +7,9 @@ import sys
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 
-from hdfsd.base.errors import ConfigError
+from hdfsd.base.command_parser import Messages, Types, parse_line
+from hdfsd.base.command_syntax import Scanned
+from hdfsd.base.errors import ConfigError, UsageError
 from hdfsd.base.ids import NAMENODE_LAYOUT_VERSION
 from hdfsd.config.settings.namenode import NameNodeSettings
 from hdfsd.daemons.command_lines import CLUSTER_ID, RENAME_RESERVED, UPGRADING
@@ -36,32 +38,28 @@ class UpgradeOptions:
 
 def parse_upgrade_options(words: Sequence[str]) -> UpgradeOptions:
     """Parses the options of an upgrade. PAIRS is `.snapshot=NAME,.reserved=NAME`. Raises
-    ConfigError."""
-    cluster_id, renamed = None, dict[str, str]()
-    for option, values, word in UPGRADING.scan(words, ignore_case=True):
-        value = "".join(values)
-        if option == CLUSTER_ID.name:
-            if not value:
-                raise ConfigError("Must specify a valid cluster ID after the -clusterid flag")
-            cluster_id = value
-        elif option == RENAME_RESERVED.name:
-            renamed = {name: name + RENAMED for name in RESERVED} | _pairs(value)
-        else:
-            raise ConfigError(f"Unknown upgrade flag: {word.lower()}")
-    return UpgradeOptions(cluster_id, renamed)
+    UsageError."""
+    types: Types = {CLUSTER_ID.name: lambda text="": text or None, RENAME_RESERVED.name: _pairs}
+    no_id = "Must specify a valid cluster ID after the -clusterid flag"
+    line = parse_line(UPGRADING, words, Messages(_unknown, no_id, _unknown), types, key=str.lower)
+    return UpgradeOptions(line.get(CLUSTER_ID.name), line.get(RENAME_RESERVED.name, {}))
 
 
-def _pairs(text: str) -> dict[str, str]:
+def _unknown(found: Scanned) -> str:
+    return f"Unknown upgrade flag: {found.word.lower()}"
+
+
+def _pairs(text: str = "") -> dict[str, str]:
     """Parses the value of -renameReserved (FSImageFormat.setRenameReservedMapInternal)."""
-    renamed = {}
+    renamed = {name: name + RENAMED for name in RESERVED}
     for pair in filter(None, map(str.strip, text.split(","))):
         key, equals, value = pair.partition("=")
         if not equals or not key or not value:
-            raise ConfigError(f"Could not parse key-value pair {pair}")
+            raise UsageError(f"Could not parse key-value pair {pair}")
         if key not in RESERVED:
-            raise ConfigError(f"Unknown reserved path {key}")
+            raise UsageError(f"Unknown reserved path {key}")
         if value in (".", "..", *RESERVED) or ":" in value or "/" in value:
-            raise ConfigError(f"Invalid rename path for {key}: {value}")
+            raise UsageError(f"Invalid rename path for {key}: {value}")
         renamed[key] = value
     return renamed
 

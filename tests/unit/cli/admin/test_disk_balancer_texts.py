@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
+from hdfsd.base.errors import UsageError
 from hdfsd.cli.admin.disk_balancer_texts import node_report, plan_table, top_report
-from hdfsd.cli.common.paths_and_commands import UsageError
 from hdfsd.datanode.disk_balancer.planner import Disk, Node, plan_moves
 
 DISKS = [Disk("a", "DISK", 8192, 1024, "/a/"), Disk("b", "DISK", 8192, 5120, "/b/")]

@@ -7,11 +7,10 @@ from typing import Any
 
 import pytest
 
-from hdfsd.base.errors import AccessControl, ConfigError, HdfsdError
+from hdfsd.base.errors import AccessControl, ConfigError, HdfsdError, UsageError
 from hdfsd.base.globs import PatternError
 from hdfsd.cli.common.paths_and_commands import (
     PathError,
-    UsageError,
     absolute,
     expand,
     item_at,

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from hdfsd.cli.common.posix_options import BadOptions, Option, PosixOptions
+from hdfsd.base.errors import UsageError
+from hdfsd.cli.common.posix_options import Option, PosixOptions
 
 OPTIONS = PosixOptions(
     (
@@ -46,6 +47,6 @@ def test_good(words: str, found: dict[str, str]) -> None:
 
 @pytest.mark.parametrize(("words", "text"), BAD)
 def test_bad(words: str, text: str) -> None:
-    with pytest.raises(BadOptions) as caught:
+    with pytest.raises(UsageError) as caught:
         OPTIONS.parse(words.split())
     assert str(caught.value) == text

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from hdfsd.cli.common.paths_and_commands import Options, UsageError, parse_options
+from hdfsd.base.errors import UsageError
+from hdfsd.cli.common.paths_and_commands import Options, parse_options
 from hdfsd.cli.common.valued_options import integer, pop_option
 
 

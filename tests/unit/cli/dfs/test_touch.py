@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from hdfsd.cli.common.paths_and_commands import UsageError
+from hdfsd.base.errors import UsageError
 from hdfsd.cli.dfs.shell import main
 from hdfsd.cli.dfs.touch import timestamp_ms
 

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
+from hdfsd.base.errors import UsageError
 from hdfsd.cli.inspect.fsck_options import (
     CorruptBlocksPage,
-    WrongOption,
     corrupt_blocks_page,
     encoded,
     exit_code,
@@ -41,7 +41,7 @@ def test_the_url_of_a_command_line(line: str, path: str, query: str) -> None:
     ],
 )
 def test_wrong_use(line: str, message: str) -> None:
-    with pytest.raises(WrongOption) as caught:
+    with pytest.raises(UsageError) as caught:
         parse(line.split())
     assert str(caught.value) == message
 
