@@ -10,6 +10,7 @@ import asyncio
 import getpass
 import os
 import uuid
+from contextlib import closing
 from typing import Any, NamedTuple, cast
 
 from hdfsd.base.ids import Address
@@ -175,3 +176,10 @@ async def _ha_status(address: Address) -> Any | None:
             connection.close()
     except (OSError, TimeoutError, Refused):
         return None
+
+
+async def ask(address: Address, method: str, request: Message | None = None) -> Any:
+    """Makes one call on a new connection. Raises OSError, TimeoutError or Refused."""
+    called = CLIENT_METHODS[method]
+    with closing(await Connection.open(address)) as connection:
+        return await connection.call(called, called.request() if request is None else request)

@@ -12,15 +12,19 @@ import os
 import subprocess
 import sys
 import tempfile
+from contextlib import suppress
 from pathlib import Path
-from time import monotonic, sleep
+from time import monotonic
 
-from bench.clients.namenode_client import USER, Refused
-from bench.experiments.full_namespace import ask, write_image
+from bench.clients.namenode_client import USER, Refused, ask
+from bench.experiments.full_namespace import write_image
 from bench.servers.many_files import ManyFiles
 from hdfsd.base.ids import Address, TxId
 from hdfsd.editlog import files
 from hdfsd.wire.messages import acl, client_namenode
+from tests.support.real.commands import HDFSD
+from tests.support.real.deployments import SingleSite
+from tests.support.waiting import wait_for
 
 LOAD = """
 import gc, sys
@@ -39,41 +43,18 @@ STEP_S = 0.01
 READY_S = 900
 
 
-class Site:
-    """One NameNode in a directory of its own."""
+def start(site: SingleSite, *words: str) -> subprocess.Popen[bytes]:
+    """Starts a command as a child of this process, which `peak_mib` needs."""
+    environment = os.environ | {"HADOOP_USER_NAME": USER, "HADOOP_CONF_DIR": str(site.conf_dir)}
+    with open(site.root / f"{words[0]}.log", "ab") as log:
+        return subprocess.Popen([*HDFSD, *words], stdout=log, stderr=log, env=environment)
 
-    def __init__(self, root: Path, port: int) -> None:
-        self.root = root
-        self.rpc = Address("127.0.0.1", port)
-        self._keys = {
-            "fs.defaultFS": f"hdfs://{self.rpc}",
-            "dfs.namenode.http-address": f"127.0.0.1:{port + 1}",
-            "dfs.namenode.secondary.http-address": f"127.0.0.1:{port + 2}",
-            "dfs.namenode.name.dir": f"{root}/name",
-            "dfs.namenode.checkpoint.dir": f"{root}/checkpoints",
-            # No DataNode reports the blocks.
-            "dfs.namenode.safemode.threshold-pct": "0",
-            "dfs.namenode.safemode.extension": "0",
-        }
 
-    def start(self, *words: str) -> subprocess.Popen[bytes]:
-        options = [word for key, value in self._keys.items() for word in ("-D", f"{key}={value}")]
-        command = [sys.executable, "-m", "hdfsd.cli.main", *words, *options]
-        with open(self.root / f"{words[0]}.log", "ab") as log:
-            environment = os.environ | {"HADOOP_USER_NAME": USER}
-            return subprocess.Popen(command, stdout=log, stderr=log, env=environment)
-
-    def wait_ready(self) -> None:
-        end = monotonic() + READY_S
-        while True:
-            try:
-                asyncio.run(mkdirs(self.rpc, "/ready"))
-            except (OSError, TimeoutError, Refused):
-                if monotonic() > end:
-                    raise
-                sleep(0.5)
-            else:
-                return
+def is_writable(address: Address) -> bool:
+    with suppress(OSError, Refused):
+        asyncio.run(mkdirs(address, "/ready"))
+        return True
+    return False
 
 
 async def mkdirs(address: Address, path: str) -> None:
@@ -112,23 +93,23 @@ async def delays_s(address: Address, process: subprocess.Popen[bytes]) -> list[f
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--files", type=int, default=1_000_000)
-    parser.add_argument("--port", type=int, default=23020)
     asked = parser.parse_args()
     with tempfile.TemporaryDirectory() as directory:
-        site = Site(Path(directory), asked.port)
-        assert site.start("namenode", "-format").wait() == 0
+        # No DataNode reports the blocks.
+        site = SingleSite(Path(directory), {"dfs.namenode.safemode.threshold-pct": 0})
+        assert start(site, "namenode", "-format").wait() == 0
         current = site.root / "name/current"
         write_image([current], TxId(1), ManyFiles(asked.files))
         image = current / files.image_name(TxId(1))
         print(f"image: {image.stat().st_size >> 20} MiB", flush=True)
         loading = subprocess.Popen([sys.executable, "-c", LOAD, str(image)])
         print(f"loading it once: {peak_mib(loading):.0f} MiB", flush=True)
-        namenode = site.start("namenode")
+        namenode = start(site, "namenode")
         try:
-            site.wait_ready()
+            wait_for("the NameNode", lambda: is_writable(site.address), READY_S)
             began = monotonic()
-            checkpoint = site.start("secondarynamenode", "-checkpoint", "force")
-            waits = asyncio.run(delays_s(site.rpc, checkpoint))
+            checkpoint = start(site, "secondarynamenode", "-checkpoint", "force")
+            waits = asyncio.run(delays_s(site.address, checkpoint))
             took_s = monotonic() - began
             print(f"checkpoint: {peak_mib(checkpoint):.0f} MiB, {took_s:.0f} s", flush=True)
             print(

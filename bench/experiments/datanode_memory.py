@@ -7,21 +7,20 @@ that send as fast as they can and keep their blocks open. Writers need more memo
 from __future__ import annotations
 
 import argparse
-import json
 import re
-import urllib.request
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, closing
 from pathlib import Path
 
 from bench.servers.single_datanode import DataNode
-from hdfsd.base.ids import Address, BlockId, GenStamp
-from hdfsd.datanode.replicas import layout
+from hdfsd.base.ids import Address, Block, BlockId, GenStamp
 from hdfsd.testing import Cluster, Daemon
 from hdfsd.transfer.stream import Stream
 from hdfsd.wire.checksum import ChunkChecksum
 from hdfsd.wire.messages import data_transfer
 from hdfsd.wire.packets import Op, operation, packet_header
+from tests.support.aged.storage import write_replicas
+from tests.support.real.probes import bean_at
 from tests.support.waiting import wait_for
 
 FIRST_ID = 1 << 40
@@ -37,21 +36,8 @@ def resident_mib(daemon: Daemon | DataNode) -> tuple[int, int]:
     return now >> 10, peak >> 10
 
 
-def lay_replicas(volume: Path, count: int) -> None:
-    (finalized,) = volume.glob("current/BP-*/current/finalized")
-    for block_id in map(BlockId, range(FIRST_ID, FIRST_ID + count)):
-        directory = finalized / layout.subdirs(block_id)
-        directory.mkdir(parents=True, exist_ok=True)
-        with open(directory / layout.block_name(block_id), "wb") as block:
-            block.truncate(512)
-        meta = directory / layout.meta_name(block_id, GenStamp(1001))
-        meta.write_bytes(ChunkChecksum().meta_header() + ChunkChecksum().crcs(bytes(512)))
-
-
 def open_block(daemon: Daemon, block_id: int) -> Stream:
-    url = f"{daemon.http_url}/jmx?qry=Hadoop:service=DataNode,name=DataNodeInfo"
-    with urllib.request.urlopen(url, timeout=PATIENCE_S) as answer:
-        port = int(json.load(answer)["beans"][0]["DataPort"])
+    port = int(bean_at(daemon.http_url, "Hadoop:service=DataNode,name=DataNodeInfo")["DataPort"])
     (pool,) = Path(daemon.dirs[0]).glob("current/BP-*")
     block = {"poolId": pool.name, "blockId": block_id, "generationStamp": 1001}
     request = data_transfer.OpWriteBlockProto(
@@ -103,7 +89,9 @@ def main() -> None:
         node = up.datanodes[0]
         print("idle: {} MiB, at most {} (target: 80)".format(*resident_mib(node)), flush=True)
         node.stop()
-        lay_replicas(Path(node.dirs[0]), options.blocks)
+        (finalized,) = Path(node.dirs[0]).glob("current/BP-*/current/finalized")
+        blocks = (Block(BlockId(FIRST_ID + n), 512, GenStamp(1001)) for n in range(options.blocks))
+        write_replicas(finalized, blocks, bytes(512))
         node.start()
         reported = f": {options.blocks} replicas"
         wait_for("a report", lambda: reported in Path(node.log_path).read_text(), PATIENCE_S)

@@ -9,7 +9,6 @@ from __future__ import annotations
 
 import argparse
 import asyncio
-import json
 import subprocess
 import sys
 from collections.abc import Callable, Iterator
@@ -19,9 +18,8 @@ from pathlib import Path
 from statistics import median
 from time import monotonic, sleep
 from typing import Any
-from urllib.request import urlopen
 
-from bench.clients.namenode_client import CLIENT_METHODS, Connection, Refused
+from bench.clients.namenode_client import Refused, ask
 from bench.clients.outage import outage_s
 from bench.clients.programs import client_command
 from bench.rounds import million
@@ -32,9 +30,9 @@ from hdfsd.base.ids import Address, TxId
 from hdfsd.editlog import files
 from hdfsd.image import sections
 from hdfsd.image.sections import ImageReader
-from hdfsd.minicluster.record import ClusterRecord
 from hdfsd.testing.faults import ProcessFaults
-from hdfsd.wire.messages import Message, client_namenode, fsimage
+from hdfsd.wire.messages import client_namenode, fsimage
+from tests.support.real.probes import bean_at
 
 READY_S = 900.0
 POLL_S = 0.5
@@ -72,8 +70,7 @@ class LargeCluster:
         for name in names:
             self._faults.hold(name)
             self._faults.kill(name)
-        record = ClusterRecord.load(self.directory)
-        assert record is not None
+        record = self.cluster.record
         journal, *_ = record.plan.of_role("journalnode")
         # The new segment contains only its first transaction.
         (begun,) = Path(journal.dirs[0]).glob("*/current/edits_inprogress_*")
@@ -143,12 +140,8 @@ class LargeCluster:
         return longest, moments[0], moments[1]
 
     def bean(self, namenode: Address, name: str) -> Any:
-        record = ClusterRecord.load(self.directory)
-        assert record is not None
-        daemon = record.plan.find(self.cluster.name_of(namenode))
-        url = f"http://{daemon.address('http')}/jmx?qry=*:service=NameNode,name={name}"
-        with urlopen(url, timeout=30) as answer:
-            return json.load(answer)["beans"][0]
+        daemon = self.cluster.record.plan.find(self.cluster.name_of(namenode))
+        return bean_at(f"http://{daemon.address('http')}", f"*:service=NameNode,name={name}")
 
     def _outage(self, active: Address, disturb: Callable[[], object]) -> float:
         return asyncio.run(outage_s(self.cluster.namenodes, active, disturb))
@@ -184,16 +177,6 @@ def write_image(directories: list[Path], txid: TxId, many: ManyFiles) -> None:
 
 def _header(image: ImageReader) -> fsimage.NameSystemSection:
     return image.records(sections.NS_INFO).take(fsimage.NameSystemSection)
-
-
-async def ask(address: Address, method: str, request: Message | None = None) -> object:
-    """Returns the reply of one NameNode. Raises OSError, TimeoutError or Refused."""
-    connection = await Connection.open(address)
-    try:
-        called = CLIENT_METHODS[method]
-        return await connection.call(called, called.request() if request is None else request)
-    finally:
-        connection.close()
 
 
 async def in_safe_mode(address: Address) -> bool:

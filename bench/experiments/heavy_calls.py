@@ -10,18 +10,15 @@ from __future__ import annotations
 
 import argparse
 import asyncio
-import json
 import sys
 from contextlib import closing
 from time import monotonic, time
-from urllib.request import urlopen
 
 from bench.clients.namenode_client import CLIENT_METHODS, Connection
 from bench.clients.outage import outage_s
 from bench.experiments.full_namespace import LargeCluster, stand_ins
 from bench.servers.many_files import PER_DIRECTORY, ManyFiles
 from hdfsd.base.ids import Address
-from hdfsd.minicluster.record import ClusterRecord
 from hdfsd.wire.messages import Message, acl, hdfs
 from hdfsd.wire.messages import client_namenode as c
 from hdfsd.wire.services import HA_SERVICE_PROTOCOL, PROTOCOLS
@@ -147,15 +144,12 @@ async def longest_health_check_s(address: Address, work: asyncio.Future[float]) 
 
 def worst_stall(large: LargeCluster, since_ms: float) -> tuple[int, str]:
     """Returns the CPU milliseconds and the cause of the longest recent stall of either NameNode."""
-    record = ClusterRecord.load(large.directory)
-    assert record is not None
     worst = 0, "-"
-    for daemon in record.plan.of_role("namenode"):
-        url = f"http://{daemon.address('http')}/jmx?qry=hdfsd:service=NameNode,name=EventLoop"
-        with urlopen(url, timeout=30) as answer:
-            for stall in json.load(answer)["beans"][0]["Last"]:
-                if stall["WallMillis"] >= since_ms:
-                    worst = max(worst, (stall["CpuMillis"], f"{daemon.id}: {stall['Name']}"))
+    for node in large.cluster.namenodes:
+        name = large.cluster.name_of(node)
+        for stall in large.bean(node, "EventLoop")["Last"]:
+            if stall["WallMillis"] >= since_ms:
+                worst = max(worst, (stall["CpuMillis"], f"{name}: {stall['Name']}"))
     return worst
 
 

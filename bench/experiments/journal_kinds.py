@@ -10,26 +10,29 @@ disk.
 from __future__ import annotations
 
 import argparse
+import asyncio
+import json
 import shutil
-import subprocess
 import sys
 import tempfile
 from collections.abc import Sequence
-from contextlib import ExitStack
+from contextlib import closing
 from functools import partial
 from pathlib import Path
 from statistics import median
 
+from bench.clients.outage import outage_s
 from bench.clients.programs import run_client
+from bench.servers.clusters import HdfsdCluster
 from bench.servers.cpu_time import cpu_s
-from bench.servers.launched_cluster import Measured, options_of
 from bench.servers.zookeeper import zookeeper
-from hdfsd.io.site import configuration_of
+from hdfsd.base.ids import Address
 from hdfsd.minicluster.processes import pss_kib
 from hdfsd.minicluster.record import ClusterRecord
 from tests.interop import hadoop
 from tests.interop.bookkeeper import bookkeeper, jars
-from tests.support.real.namenode_pair import NameNodePair, hdfsd
+from tests.interop.clusters import SingleCluster
+from tests.support.waiting import wait_for
 
 KEY = "dfs.namenode.shared.edits.dir"
 BOOKKEEPER = "dfs.namenode.bookkeeperjournal"
@@ -41,12 +44,12 @@ BOOKIES = {
 """Each edit goes to all three, and is acknowledged when two have it, as with JournalNodes."""
 DEPTHS = (64, 1)
 SECONDS = 4.0
+CALL_S = 1.0
+"""The time-out of the client that measures an outage."""
 
 
-def processes(directory: Path, roles: tuple[str, ...]) -> list[int]:
+def processes(record: ClusterRecord, roles: tuple[str, ...]) -> list[int]:
     """Returns the process ids of the daemons with these roles, and of their children."""
-    record = ClusterRecord.load(str(directory))
-    assert record is not None
     pids = [r.process.pid for name, r in record.running.items() if name.startswith(roles)]
     found = [Path(f"/proc/{pid}/task/{pid}/children").read_text().split() for pid in pids]
     return [*pids, *(int(pid) for children in found for pid in children)]
@@ -74,59 +77,50 @@ def measure_rates(kind: str, address: str, pids: list[int], rounds: int) -> None
     print(f"{kind:<14} {len(pids)} processes, {memory:.0f} MiB", flush=True)
 
 
-def measure(
-    root: Path, kind: str, keys: dict[str, str], rounds: int, bookies: Sequence[int] = ()
-) -> None:
+def active_with_successor(cluster: HdfsdCluster) -> Address:
+    """Waits until one NameNode is active and another could take over, and returns the former."""
+
+    def has_successor() -> bool:
+        report = json.loads(cluster.haadmin("-explain", "--json"))
+        return report["active"] is not None and "becomes active" in report["forecast"][0]["then"]
+
+    wait_for("a NameNode with a successor", has_successor)
+    return cluster.active()
+
+
+def measure(kind: str, keys: dict[str, str], rounds: int, bookies: Sequence[int] = ()) -> None:
     """Measures a cluster with HA; without `keys`, it has three JournalNodes."""
-    directory = root / kind
-    journals = () if keys else ("jn",)
-    options = ["--journalnodes", "1", *options_of(keys)] if keys else []
-    cluster = Measured(directory, *options)
-    try:
-        active = cluster.wait_until_healthy()["active"]["id"]
-        conf, _ = configuration_of(["--config", str(directory / "conf")])
-        address = str(conf.get(f"dfs.namenode.rpc-address.hdfsd.{active}"))
-        pids = [*processes(directory, (*journals, "nn")), *bookies]
-        measure_rates(kind, address, pids, rounds)
-        for name, cause in (("kill -9", Measured.kill), ("haadmin -failover", Measured.ask)):
-            outages = [cluster.outage_s(partial(cause, cluster)) for _ in range(rounds)]
+    with closing(HdfsdCluster(f"--journalnodes={1 if keys else 3}", settings=keys)) as cluster:
+        cluster.launch()
+        active = active_with_successor(cluster)
+        pids = [*processes(cluster.record, ("nn",) if keys else ("jn", "nn")), *bookies]
+        measure_rates(kind, str(active), pids, rounds)
+
+        def ask(old: Address) -> None:
+            cluster.fail_over(old, cluster.other(old))
+
+        for name, cause in (("kill -9", cluster.kill), ("haadmin -failover", ask)):
+            outages = []
+            for _ in range(rounds):
+                active = active_with_successor(cluster)
+                disturb = partial(cause, active)
+                outages.append(asyncio.run(outage_s(cluster.namenodes, active, disturb, CALL_S)))
             print(
                 f"{kind:<14} {name}: {median(outages):.3f} s, worst {max(outages):.3f} s",
                 flush=True,
             )
-    finally:
-        cluster.stop()
 
 
 def measure_single(root: Path, rounds: int) -> None:
     """Measures a NameNode without HA, and then the same one with a BackupNode."""
-    pair = NameNodePair(root / "single")
-    conf = pair.conf(None)
-    failure = pair.run(conf, "-format", "-nonInteractive")
-    assert not failure, failure
-    address = f"{hadoop.HOST}:{pair.rpc['nn1']}"
-    rpc, http = hadoop.free_ports(2)
-    values = {
-        "dfs.namenode.rpc-address": address,
-        "dfs.namenode.http-address": f"{hadoop.HOST}:{pair.http['nn1']}",
-        "dfs.namenode.backup.address": f"{hadoop.HOST}:{rpc}",
-        "dfs.namenode.backup.http-address": f"{hadoop.HOST}:{http}",
-        "dfs.namenode.name.dir": f"file://{root}/single/copy",
-    }
-    core = {"fs.defaultFS": f"hdfs://{address}"}
-    copy = hadoop.write_conf(root / "single/conf-copy", core, values)
-    with ExitStack() as stack:
-        log = stack.enter_context(open(root / "single/log", "wb"))
-        pids = []
-        for kind, command, port in (
-            ("alone", hdfsd(conf, "namenode"), pair.rpc["nn1"]),
-            ("BackupNode", hdfsd(copy, "namenode", "-backup"), rpc),
-        ):
-            process = stack.enter_context(subprocess.Popen(command, stdout=log, stderr=log))
-            stack.callback(process.kill)
-            hadoop.wait_for_port(port)
-            pids.append(process.pid)
-            measure_rates(kind, address, pids, rounds)
+    kinds = dict.fromkeys(("nn", "backup"), hadoop.HDFSD)
+    with SingleCluster(hadoop.without_jars(root), kinds) as cluster:
+        cluster.forks = False
+        cluster.prepare("nn", "-format", "-nonInteractive")
+        for kind, name in (("alone", "nn"), ("BackupNode", "backup")):
+            cluster.start(name)
+            pids = [process.pid for process in cluster.processes.values()]
+            measure_rates(kind, cluster.at("nn"), pids, rounds)
 
 
 def main() -> int:
@@ -135,13 +129,13 @@ def main() -> int:
     rounds = parser.parse_args().rounds
     root = Path(tempfile.mkdtemp(prefix="hdfsd-kinds-"))
     try:
-        measure(root, "JournalNodes", {}, rounds)
-        measure(root, "directory", {KEY: f"file://{root}/nas"}, rounds)
+        measure("JournalNodes", {}, rounds)
+        measure("directory", {KEY: f"file://{root}/nas"}, rounds)
         lib = jars()
         if lib is not None:
             with zookeeper(root) as quorum, bookkeeper(lib, root / "bookies", quorum, 3) as bookies:
                 keys = BOOKIES | {KEY: f"bookkeeper://{quorum}/hdfs/edits"}
-                measure(root, "BookKeeper", keys, rounds, bookies.pids)
+                measure("BookKeeper", keys, rounds, bookies.pids)
         measure_single(root, rounds)
     finally:
         shutil.rmtree(root, ignore_errors=True)

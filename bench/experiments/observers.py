@@ -16,9 +16,8 @@ from collections.abc import Sequence
 from statistics import median
 from typing import Any, cast
 
-from bench.clients.namenode_client import ha_state
+from bench.clients.namenode_client import ask, ha_state
 from bench.clients.programs import client_command, run_client
-from bench.experiments.full_namespace import ask
 from bench.servers.clusters import HdfsdCluster
 from bench.servers.cpu_time import cpu_s
 from bench.servers.quota import cores
@@ -39,13 +38,7 @@ class Readers:
     def make_observers(self) -> list[Address]:
         """Makes the observers with haadmin. Raises RuntimeError."""
         for name in OBSERVERS:
-            words = ("haadmin", "-transitionToObserver", "-forcemanual", name)
-            command = [sys.executable, "-m", "hdfsd.cli.main", "--config", str(self.cluster.conf)]
-            done = subprocess.run(
-                [*command, *words], input=b"y\n", capture_output=True, check=False
-            )
-            if done.returncode:
-                raise RuntimeError(f"{' '.join(words)}: {done.stderr.decode()[-1000:]}")
+            self.cluster.haadmin("-transitionToObserver", "-forcemanual", name, typed="y\n")
         return [
             node for node in self.cluster.namenodes if asyncio.run(ha_state(node)) == "observer"
         ]

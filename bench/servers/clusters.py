@@ -7,7 +7,6 @@ import os
 import shutil
 import signal
 import subprocess
-import sys
 import tempfile
 from abc import ABC, abstractmethod
 from collections.abc import Mapping
@@ -16,19 +15,17 @@ from time import monotonic, sleep
 
 from hdfs_native import Client
 
-from bench.clients.namenode_client import (
-    CLIENT_METHODS,
-    Connection,
-    Refused,
-    can_take_over,
-    ha_state,
-)
+from bench.clients.namenode_client import Refused, ask, can_take_over, ha_state
 from bench.servers.single_namenode import java
 from hdfsd.base.ids import Address
+from hdfsd.minicluster.cluster import load
 from hdfsd.minicluster.processes import pss_kib
 from hdfsd.minicluster.record import ClusterRecord
 from hdfsd.wire.messages import acl, client_namenode
 from tests.interop import hadoop
+from tests.interop.clusters import MixedCluster
+from tests.support.real.commands import HDFSD
+from tests.support.real.deployments import defined
 
 WRITABLE_S = 120.0
 POLL_S = 0.02
@@ -152,12 +149,8 @@ class Cluster(ABC):
         while True:
             for address in self.namenodes:
                 try:
-                    connection = await Connection.open(address)
-                    try:
-                        await connection.call(CLIENT_METHODS["mkdirs"], request)
-                        return
-                    finally:
-                        connection.close()
+                    await ask(address, "mkdirs", request)
+                    return
                 except (OSError, TimeoutError, Refused) as error:
                     if monotonic() > end:
                         raise TimeoutError(f"{self.name}: no write succeeded: {error}") from error
@@ -185,14 +178,12 @@ class HdfsdCluster(Cluster):
     def __init__(self, *options: str, settings: Mapping[str, str] | None = None) -> None:
         """Passes the options and the settings to `hdfsd cluster up`."""
         super().__init__()
-        self._options = list(options)
-        for key, value in (settings or {}).items():
-            self._options += ["-D", f"{key}={value}"]
+        self._options = [*options, *defined(settings or {})]
 
     def launch(self) -> None:
         self._hdfsd("cluster", "up", "--dir", str(self.directory / "cluster"), *self._options)
         self.conf = self.directory / "cluster/conf"
-        plan = self._record().plan
+        plan = self.record.plan
         self._ids = {
             address: daemon.id
             for daemon in plan.of_role("namenode")
@@ -205,10 +196,10 @@ class HdfsdCluster(Cluster):
         return self._ids[address]
 
     def namenode_pid(self, address: Address) -> int:
-        return self._record().running[self._ids[address]].process.pid
+        return self.record.running[self._ids[address]].process.pid
 
     def pids(self) -> list[int]:
-        record = self._record()
+        record = self.record
         assert record.launcher is not None
         assert record.guard is not None
         running = [entry.process.pid for entry in record.running.values()]
@@ -219,27 +210,29 @@ class HdfsdCluster(Cluster):
         """Does nothing, because the launcher restarts the NameNode."""
 
     def fail_over(self, old: Address, new: Address) -> None:
-        words = ("haadmin", "--config", str(self.conf))
-        self._hdfsd(*words, "-failover", self._ids[old], self._ids[new])
+        self.haadmin("-failover", self._ids[old], self._ids[new])
+
+    def haadmin(self, *words: str, typed: str = "") -> str:
+        return self._hdfsd("haadmin", "--config", str(self.conf), *words, typed=typed)
 
     def shell(self, *words: str) -> list[str]:
-        return [sys.executable, "-m", "hdfsd.cli.main", "--config", str(self.conf), "dfs", *words]
+        return [*HDFSD, "--config", str(self.conf), "dfs", *words]
 
     def stop(self) -> None:
         if (self.directory / "cluster/cluster.json").exists():
             self._hdfsd("cluster", "down", "--dir", str(self.directory / "cluster"))
 
-    def _record(self) -> ClusterRecord:
-        record = ClusterRecord.load(str(self.directory / "cluster"))
-        assert record is not None
-        return record
+    @property
+    def record(self) -> ClusterRecord:
+        return load(str(self.directory / "cluster"))
 
     @staticmethod
-    def _hdfsd(*words: str) -> None:
-        command = [sys.executable, "-m", "hdfsd.cli.main", *words]
-        done = subprocess.run(command, capture_output=True, text=True, check=False)
+    def _hdfsd(*words: str, typed: str = "") -> str:
+        command = [*HDFSD, *words]
+        done = subprocess.run(command, input=typed, capture_output=True, text=True, check=False)
         if done.returncode:
             raise RuntimeError(f"hdfsd {' '.join(words)}: {done.stderr.strip()[-2000:]}")
+        return done.stdout
 
 
 class Installed(hadoop.Hadoop):
@@ -267,16 +260,14 @@ class HadoopCluster(Cluster):
         self._hadoop = Installed(lib, self.directory)
 
     def launch(self) -> None:
-        self._plan(None)
+        self._plan(hadoop.HADOOP)
         self._cluster.launch_all()
 
-    def _plan(self, kinds: Mapping[str, str] | None) -> None:
-        self._cluster = hadoop.HadoopCluster(self._hadoop, kinds, self._settings)
+    def _plan(self, kind: str) -> None:
+        kinds = hadoop.all_of(kind, journalnodes=3, datanodes=3) | hadoop.controllers_of(kind)
+        self._cluster = MixedCluster(self._hadoop, kinds, self._settings, tuning={})
         self.conf = self._cluster.conf
-        self._ids = {
-            Address(hadoop.HOST, ports["rpc"]): name
-            for name, ports in self._cluster.namenode_ports.items()
-        }
+        self._ids = {self._cluster.address(name): name for name in hadoop.NAMENODES}
         self.namenodes = list(self._ids)
 
     def namenode_pid(self, address: Address) -> int:

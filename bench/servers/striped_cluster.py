@@ -14,17 +14,15 @@ from typing import Any
 
 from hdfs_native import Client
 
-from bench.clients.namenode_client import CLIENT_METHODS, Connection
+from bench.clients.namenode_client import CLIENT_METHODS, ask
 from bench.servers.clusters import EQUAL_SETTINGS, JVM, Installed
 from bench.servers.cpu_time import compiler_times, cpu_times, spent_s
-from hdfsd.base.ids import Address
 from hdfsd.erasure.layout import BUILT_IN
 from hdfsd.wire.integers import int64
 from hdfsd.wire.messages import hdfs
 from tests.interop import hadoop
 from tests.interop.clusters import SingleCluster
 from tests.interop.native_library import library_option
-from tests.support.real.ports import HOST
 
 LAYOUT = BUILT_IN[1]
 CODERS_KEY = "io.erasurecode.codec.rs.rawcoders"
@@ -135,15 +133,7 @@ class StripedCluster(SingleCluster):
         return holders[at], spare, unit
 
     def _call(self, name: str, **fields: object) -> Any:
-        async def call() -> Any:
-            connection = await Connection.open(Address(HOST, self.ports["nn"]["rpc"]))
-            try:
-                method = CLIENT_METHODS[name]
-                return await connection.call(method, method.request(**fields))
-            finally:
-                connection.close()
-
-        return asyncio.run(call())
+        return asyncio.run(ask(self.address("nn"), name, CLIENT_METHODS[name].request(**fields)))
 
 
 def _appearance(file: Path) -> float:

@@ -59,9 +59,7 @@ class TwinCluster(HadoopCluster):
         self._is_audited = is_audited
 
     def launch(self) -> None:
-        kind = self.name.lower()
-        controllers = dict.fromkeys(("zkfc-nn1", "zkfc-nn2"), kind)
-        self._plan(hadoop.all_of(kind, journalnodes=3, datanodes=3) | controllers)
+        self._plan(self.name.lower())
         self._cluster.forks = False
         if self._is_audited:
             for name in self._ids.values():

@@ -8,9 +8,21 @@ from functools import cached_property
 from pathlib import Path
 
 from hdfsd.editlog import files
-from tests.interop.hadoop import HADOOP, HDFSD, UNATTENDED, Daemons, Hadoop, HadoopCluster
+from tests.interop.hadoop import (
+    HADOOP,
+    HDFSD,
+    NAMENODES,
+    NAMESERVICE,
+    UNATTENDED,
+    ZOOKEEPER,
+    Daemons,
+    Hadoop,
+    controllers_of,
+)
 from tests.interop.java_shell import JavaShell, Shell
 from tests.interop.our_shell import OurShell
+from tests.support.real.ports import HOST
+from tests.support.real.zookeeper import is_serving, write_zoo_cfg
 
 COMMON = {
     "dfs.namenode.fs-limits.min-block-size": "0",
@@ -97,8 +109,9 @@ class Cluster(Daemons):
         self.processes.wait_for(f"{namenode} is writable", is_writable)
 
 
-class MixedCluster(Cluster, HadoopCluster):
-    """A nameservice with HA. Without controllers, the test makes the transitions."""
+class MixedCluster(Cluster):
+    """A nameservice with HA. It has a ZooKeeper and automatic failover if it has controllers.
+    Without them, the test makes the transitions."""
 
     def __init__(
         self,
@@ -106,8 +119,79 @@ class MixedCluster(Cluster, HadoopCluster):
         kinds: Mapping[str, str],
         overrides: Mapping[str, str] | None = None,
         files: Sequence[Path] = (),
+        *,
+        tuning: Mapping[str, str] = COMMON | TAILING,
     ) -> None:
-        super().__init__(hadoop, kinds, COMMON | TAILING | dict(overrides or {}), files)
+        """An empty `tuning` leaves the tailing of edits and most time limits at their defaults."""
+        super().__init__(hadoop, kinds, "zk", *NAMENODES, *controllers_of(HADOOP))
+        self.conf_files = files
+        self.core_site["fs.defaultFS"] = f"hdfs://{NAMESERVICE}"
+        self.core_site["ha.zookeeper.quorum"] = self.at("zk")
+        self.hdfs_site = self._nameservice({**tuning, **(overrides or {})})
+        self.conf = self.conf_of("client")
+
+    def _nameservice(self, overrides: Mapping[str, str]) -> dict[str, str]:
+        journals = ";".join(map(self.at, self.named("jn")))
+        provider = "org.apache.hadoop.hdfs.server.namenode.ha.ConfiguredFailoverProxyProvider"
+        values = {
+            "dfs.nameservices": NAMESERVICE,
+            f"dfs.ha.namenodes.{NAMESERVICE}": "nn1,nn2",
+            "dfs.namenode.shared.edits.dir": f"qjournal://{journals}/{NAMESERVICE}",
+            f"dfs.client.failover.proxy.provider.{NAMESERVICE}": provider,
+            "dfs.ha.fencing.methods": "shell(/bin/true)",
+            "dfs.ha.automatic-failover.enabled": "true" if self.named("zkfc") else "false",
+            "hdfsd.ha.zkfc.http-address": f"{HOST}:0",
+            "dfs.replication": str(min(3, len(self.named("dn"))) or 1),
+            "dfs.namenode.datanode.registration.ip-hostname-check": "false",
+            "dfs.namenode.fs-limits.min-block-size": "0",
+            "dfs.namenode.safemode.extension": "0",
+            "dfs.heartbeat.interval": "1",
+            "dfs.namenode.heartbeat.recheck-interval": "1000",
+        }
+        web = "https" if overrides.get("dfs.http.policy") == "HTTPS_ONLY" else "http"
+        for name in NAMENODES:
+            suffix = f"{NAMESERVICE}.{name}"
+            values[f"dfs.namenode.rpc-address.{suffix}"] = self.at(name)
+            values[f"dfs.namenode.{web}-address.{suffix}"] = self.at(name, "http")
+            values[f"dfs.namenode.name.dir.{suffix}"] = f"file://{self.directory(name)}"
+            values[f"dfs.ha.zkfc.port.{suffix}"] = str(self.ports[f"zkfc-{name}"]["rpc"])
+        return values | dict(overrides)
+
+    def settings_of(self, name: str) -> dict[str, str]:
+        if self.role_of(name) in ("nn", "zkfc"):
+            return {"dfs.ha.namenode.id": name.removeprefix("zkfc-")}
+        return super().settings_of(name)
+
+    def launch_all(self, tools: str | None = None) -> None:
+        """Formats what is new with the `tools` of one kind, by default the daemon's own, and starts
+        all daemons. It does not wait for the last ones."""
+        controllers, (first, *others) = self.named("zkfc"), self.named("nn")
+        is_new = not self.directory(first).exists()
+        if controllers:
+            self.start_zookeeper()
+        self.start(*self.named("jn"))
+        if is_new:
+            self.prepare(first, "-format", *UNATTENDED, kind=tools)
+            if controllers:
+                self.prepare(controllers[0], "-formatZK", *UNATTENDED, kind=tools)
+        for name in (first, *self.named("dn")):
+            self.launch(name)
+        self.wait_until_serving(first)
+        for name in others if is_new else ():
+            self.prepare(name, "-bootstrapStandby", *UNATTENDED, kind=tools)
+        for name in (*others, *controllers):
+            self.launch(name)
+
+    def start_zookeeper(self, *lines: str) -> None:
+        """Starts the server with further lines in its configuration."""
+        port = self.ports["zk"]["rpc"]
+        conf = write_zoo_cfg(
+            self.directory("zk"), f"clientPort={port}", f"clientPortAddress={HOST}", *lines
+        )
+        server = self.hadoop.start(
+            "zk", self.conf, ZOOKEEPER, str(conf), env=self.environments["zk"]
+        )
+        server.wait_for("serving", lambda: is_serving(port))
 
     def create(self, tools: str | None = HDFSD) -> None:
         """Formats and starts everything: by default with our tools, which start faster, and with

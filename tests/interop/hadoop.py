@@ -1,4 +1,4 @@
-"""Adapter. Runs Apache Hadoop from its jars: a tool, a daemon, or a cluster with ours.
+"""Adapter. Runs Apache Hadoop from its jars: a tool, or daemons beside ours.
 
 The jars come from $HDFSD_HADOOP_LIB or .hadoop/lib (`make interop` downloads them with pom.xml).
 All daemons listen on 127.0.0.1 only.
@@ -20,17 +20,19 @@ from pathlib import Path
 from typing import Any, Self
 from xml.sax.saxutils import escape
 
+from hdfsd.base.ids import Address
 from tests.support.real import commands
 from tests.support.real.commands import output_of, run_hdfsd
 from tests.support.real.ports import HOST, free_ports
+from tests.support.real.probes import bean_at
 from tests.support.real.processes import Process, Processes
 from tests.support.real.started import has_started
-from tests.support.real.zookeeper import is_serving, write_zoo_cfg
 from tests.support.waiting import PATIENCE_S, wait_for
 
 HADOOP, HDFSD = "hadoop", "hdfsd"
 """The two kinds of daemons and tools."""
 NAMESERVICE = "mycluster"
+NAMENODES = ("nn1", "nn2")
 ROOT = Path(__file__).resolve().parents[2]
 PROGRAMS = Path(__file__).with_name("java")
 DATA = Path(__file__).with_name("data")
@@ -200,6 +202,11 @@ class Hadoop:
         self.daemons.close()
 
 
+def without_jars(root: Path) -> Hadoop:
+    """Returns the programs for `Daemons` that are all ours, and so need no Java."""
+    return Hadoop(Path("/nonexistent"), root)
+
+
 NewHadoop = Callable[[], Hadoop]
 """The type of the fixture `new_hadoop`."""
 
@@ -218,6 +225,8 @@ class Daemons:
         self.hdfs_site: dict[str, str] = {}
         self.own_settings: dict[str, dict[str, str]] = defaultdict(dict)
         self.environments: dict[str, dict[str, str]] = defaultdict(dict)
+        self.working_dirs: dict[str, Path] = defaultdict(lambda: self.root)
+        """The working directory of each of our daemons."""
         self.conf_files: Sequence[Path] = ()
         """Further files for each configuration directory."""
         self.forks = True
@@ -243,6 +252,9 @@ class Daemons:
     def at(self, name: str, port: str = "rpc") -> str:
         return f"{HOST}:{self.ports[name][port]}"
 
+    def address(self, name: str) -> Address:
+        return Address(HOST, self.ports[name]["rpc"])
+
     def directory(self, name: str) -> Path:
         return self.root / "data" / name
 
@@ -263,6 +275,11 @@ class Daemons:
                 "dfs.datanode.data.dir": f"file://{self.directory(name)}",
             }
         return {}
+
+    def give_volumes(self, datanode: str, storage_types: Sequence[str]) -> None:
+        """Gives a DataNode a volume of each type, in a directory with the type's name."""
+        volumes = (f"[{each}]file://{self.directory(datanode)}/{each}" for each in storage_types)
+        self.own_settings[datanode]["dfs.datanode.data.dir"] = ",".join(volumes)
 
     def conf_of(self, name: str) -> Path:
         """Writes the configuration directory of a daemon or a client."""
@@ -289,7 +306,8 @@ class Daemons:
             self.hadoop.start(name, conf, main_class, *fixed, *options, env=env)
         else:
             words = [*(() if self.forks else commands.HDFSD), "--config", conf, command, *fixed]
-            self.processes.start(name, [*words, *options], env=env, cwd=self.root, fork=self.forks)
+            cwd = self.working_dirs[name]
+            self.processes.start(name, [*words, *options], env=env, cwd=cwd, fork=self.forks)
 
     def wait_until_serving(self, *names: str) -> None:
         for name in names:
@@ -318,6 +336,9 @@ class Daemons:
         for name in names:
             self.processes[name].stop()
 
+    def bean(self, daemon: str, name: str) -> dict[str, Any]:
+        return bean_at(f"http://{self.at(daemon, 'http')}", f"Hadoop:name={name},*")
+
     def log(self, name: str) -> str:
         """Returns what the latest process of that name has logged."""
         return self.processes[name].output()
@@ -330,7 +351,8 @@ class Daemons:
         conf, stdin = self.conf_of(name), typed.encode()
         if (kind or self.kind_of[name]) == HADOOP:
             return self.hadoop.run(conf, main_class, *options, stdin=stdin)
-        return run_hdfsd("--config", str(conf), command, *options, stdin=stdin, cwd=self.root)
+        cwd = self.working_dirs[name]
+        return run_hdfsd("--config", str(conf), command, *options, stdin=stdin, cwd=cwd)
 
     def prepare(self, name: str, *options: str, kind: str | None = None, typed: str = "") -> None:
         """Runs a command like `run`; it must succeed."""
@@ -343,86 +365,5 @@ def all_of(kind: str, *, journalnodes: int = 1, datanodes: int = 1) -> dict[str,
     return dict.fromkeys(names + [f"dn{index}" for index in range(datanodes)], kind)
 
 
-class HadoopCluster(Daemons):
-    """A nameservice with HA, by default with Hadoop's daemon in every position. It has a ZooKeeper
-    and automatic failover if it has controllers: zkfc-nn1, zkfc-nn2."""
-
-    def __init__(
-        self,
-        hadoop: Hadoop,
-        kinds: Mapping[str, str] | None = None,
-        overrides: Mapping[str, str] | None = None,
-        files: Sequence[Path] = (),
-    ) -> None:
-        controllers = dict.fromkeys(("zkfc-nn1", "zkfc-nn2"), HADOOP)
-        kinds = kinds or all_of(HADOOP, journalnodes=3, datanodes=3) | controllers
-        super().__init__(hadoop, kinds, "zk", "nn1", "nn2", *controllers)
-        self.conf_files = files
-        self.namenode_ports = {name: self.ports[name] for name in ("nn1", "nn2")}
-        self.core_site["fs.defaultFS"] = f"hdfs://{NAMESERVICE}"
-        self.core_site["ha.zookeeper.quorum"] = self.at("zk")
-        self.hdfs_site = self._nameservice(overrides or {})
-        self.conf = self.conf_of("client")
-
-    def _nameservice(self, overrides: Mapping[str, str]) -> dict[str, str]:
-        journals = ";".join(map(self.at, self.named("jn")))
-        provider = "org.apache.hadoop.hdfs.server.namenode.ha.ConfiguredFailoverProxyProvider"
-        values = {
-            "dfs.nameservices": NAMESERVICE,
-            f"dfs.ha.namenodes.{NAMESERVICE}": "nn1,nn2",
-            "dfs.namenode.shared.edits.dir": f"qjournal://{journals}/{NAMESERVICE}",
-            f"dfs.client.failover.proxy.provider.{NAMESERVICE}": provider,
-            "dfs.ha.fencing.methods": "shell(/bin/true)",
-            "dfs.ha.automatic-failover.enabled": "true" if self.named("zkfc") else "false",
-            "hdfsd.ha.zkfc.http-address": f"{HOST}:0",
-            "dfs.replication": str(min(3, len(self.named("dn"))) or 1),
-            "dfs.namenode.datanode.registration.ip-hostname-check": "false",
-            "dfs.namenode.fs-limits.min-block-size": "0",
-            "dfs.namenode.safemode.extension": "0",
-            "dfs.heartbeat.interval": "1",
-            "dfs.namenode.heartbeat.recheck-interval": "1000",
-        }
-        web = "https" if overrides.get("dfs.http.policy") == "HTTPS_ONLY" else "http"
-        for name in self.namenode_ports:
-            suffix = f"{NAMESERVICE}.{name}"
-            values[f"dfs.namenode.rpc-address.{suffix}"] = self.at(name)
-            values[f"dfs.namenode.{web}-address.{suffix}"] = self.at(name, "http")
-            values[f"dfs.namenode.name.dir.{suffix}"] = f"file://{self.directory(name)}"
-            values[f"dfs.ha.zkfc.port.{suffix}"] = str(self.ports[f"zkfc-{name}"]["rpc"])
-        return values | dict(overrides)
-
-    def settings_of(self, name: str) -> dict[str, str]:
-        if self.role_of(name) in ("nn", "zkfc"):
-            return {"dfs.ha.namenode.id": name.removeprefix("zkfc-")}
-        return super().settings_of(name)
-
-    def launch_all(self, tools: str | None = None) -> None:
-        """Formats what is new with the `tools` of one kind, by default the daemon's own, and starts
-        all daemons. It does not wait for the last ones."""
-        controllers, (first, *others) = self.named("zkfc"), self.named("nn")
-        is_new = not self.directory(first).exists()
-        if controllers:
-            self.start_zookeeper()
-        self.start(*self.named("jn"))
-        if is_new:
-            self.prepare(first, "-format", *UNATTENDED, kind=tools)
-            if controllers:
-                self.prepare(controllers[0], "-formatZK", *UNATTENDED, kind=tools)
-        for name in (first, *self.named("dn")):
-            self.launch(name)
-        self.wait_until_serving(first)
-        for name in others if is_new else ():
-            self.prepare(name, "-bootstrapStandby", *UNATTENDED, kind=tools)
-        for name in (*others, *controllers):
-            self.launch(name)
-
-    def start_zookeeper(self, *lines: str) -> None:
-        """Starts the server with further lines in its configuration."""
-        port = self.ports["zk"]["rpc"]
-        conf = write_zoo_cfg(
-            self.directory("zk"), f"clientPort={port}", f"clientPortAddress={HOST}", *lines
-        )
-        server = self.hadoop.start(
-            "zk", self.conf, ZOOKEEPER, str(conf), env=self.environments["zk"]
-        )
-        server.wait_for("serving", lambda: is_serving(port))
+def controllers_of(kind: str) -> dict[str, str]:
+    return {f"zkfc-{name}": kind for name in NAMENODES}

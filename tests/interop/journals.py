@@ -34,7 +34,7 @@ from hdfsd.wire.messages import Message, hdfs_server, qjournal
 from hdfsd.wire.services import QJOURNAL_PROTOCOL
 from tests.interop.hadoop import HADOOP as HADOOP
 from tests.interop.hadoop import HDFSD as HDFSD
-from tests.interop.hadoop import HOST, Daemons, Hadoop, write_conf
+from tests.interop.hadoop import Daemons, Hadoop, without_jars, write_conf
 
 NAMESPACE = NamespaceInfo(StorageInfo(-67, 4711, 1700000000000, "CID-interop"), "BP-1-127.0.0.1-1")
 ANSWER_SECONDS = 60
@@ -77,15 +77,12 @@ class JournalNodes(Daemons):
     ) -> None:
         """`lib` has Hadoop's jars; it may be None when all JournalNodes are ours. Without `forks`,
         each of ours has a new interpreter, as benchmarks need."""
-        super().__init__(Hadoop(lib or Path("/nonexistent"), root), kinds)
+        super().__init__(Hadoop(lib, root) if lib else without_jars(root), kinds)
         self.hdfs_site |= TAILING
         self.forks = forks
 
     def role_of(self, name: str) -> str:
         return "jn"
-
-    def address(self, name: str) -> Address:
-        return Address(HOST, self.ports[name]["rpc"])
 
     def addresses(self, names: Sequence[str]) -> list[Address]:
         return [self.address(name) for name in names]

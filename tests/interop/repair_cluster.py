@@ -2,14 +2,11 @@
 
 from __future__ import annotations
 
-import json
 import os
 import random
-import urllib.request
 from collections.abc import Mapping
 from contextlib import suppress
 from pathlib import Path
-from typing import Any
 
 from tests.interop.clusters import SingleCluster
 from tests.interop.hadoop import HDFSD, Hadoop
@@ -54,12 +51,6 @@ class RepairCluster(SingleCluster):
     def decommission(self, name: str) -> None:
         self._excluded.write_text(self.at(name, "data"))
         self.ours.must("dfsadmin", "-refreshNodes")
-
-    def bean(self, name: str, bean: str) -> dict[str, Any]:
-        url = f"http://{self.at(name, 'http')}/jmx?qry=Hadoop:name={bean},*"
-        with urllib.request.urlopen(url, timeout=60) as reply:
-            found: dict[str, Any] = json.load(reply)["beans"][0]
-        return found
 
     def counter(self, name: str, counter: str) -> int:
         """Returns a counter of a DataNode's bean DataNodeActivity."""

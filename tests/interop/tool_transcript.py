@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import re
 import shlex
 from collections.abc import Callable
@@ -10,7 +9,7 @@ from dataclasses import dataclass, replace
 
 from tests.interop.clusters import MixedCluster
 from tests.interop.java_shell import SUPERUSER
-from tests.support.real.commands import run_hdfsd
+from tests.support.real.deployments import run_as
 
 NORMAL_FORMS = (
     (re.compile(r"\w{3} \w{3} \d\d \d\d:\d\d:\d\d \w+ \d{4}"), "DATE"),
@@ -46,13 +45,7 @@ def by_hadoop(
 
 
 def by_hdfsd(cluster: MixedCluster, user: str, words: list[str], tool: str = "dfsadmin") -> Outcome:
-    environment = {
-        **os.environ,
-        "HADOOP_CONF_DIR": str(cluster.conf),
-        "HADOOP_USER_NAME": user,
-    }
-    done = run_hdfsd(tool, *words, env=environment, cwd=cluster.local)
-    return _outcome(done.returncode, done.stdout.decode(), done.stderr.decode())
+    return _outcome(*run_as(user, cluster.conf, tool, *words, cwd=cluster.local))
 
 
 def transcript(cluster: MixedCluster, by: By, text: str, address: str) -> dict[str, Outcome]:

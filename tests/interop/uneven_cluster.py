@@ -7,7 +7,7 @@ import subprocess
 from collections.abc import Mapping
 
 from tests.interop.clusters import SingleCluster
-from tests.interop.hadoop import HADOOP, HDFSD, UNATTENDED, Hadoop
+from tests.interop.hadoop import HADOOP, HDFSD, Hadoop
 from tests.support.real.commands import run_hdfsd
 from tests.support.real.small_volumes import small_volumes
 
@@ -25,10 +25,14 @@ VOLUMES = {"dn0": ("DISK",), "dn1": ("DISK", "ARCHIVE")}
 class UnevenCluster(SingleCluster):
     """A NameNode and DataNodes of one kind. Each volume could hold all blocks twice."""
 
-    volumes: Mapping[str, tuple[str, ...]] = VOLUMES
-
     def __init__(
-        self, hadoop: Hadoop, kind: str, block_bytes: int, blocks: int, overrides: Mapping[str, str]
+        self,
+        hadoop: Hadoop,
+        kind: str,
+        block_bytes: int,
+        blocks: int,
+        overrides: Mapping[str, str],
+        volumes: Mapping[str, tuple[str, ...]] = VOLUMES,
     ) -> None:
         self._block_bytes, self._blocks = block_bytes, blocks
         settings = small_volumes(hadoop.root, 2 * blocks * block_bytes) | {
@@ -39,24 +43,17 @@ class UnevenCluster(SingleCluster):
             "dfs.namenode.redundancy.considerLoad": "false",
             "dfs.namenode.redundancy.interval.seconds": "1",
         }
-        kinds = dict.fromkeys(("nn", *self.volumes), kind)
+        kinds = dict.fromkeys(("nn", *volumes), kind)
         super().__init__(hadoop, kinds, settings | dict(overrides))
-
-    def settings_of(self, name: str) -> dict[str, str]:
-        if name not in self.volumes:
-            return super().settings_of(name)
-        volumes = (f"[{kind}]file://{self.directory(name) / kind}" for kind in self.volumes[name])
-        own = super(SingleCluster, self).settings_of(name)
-        return own | {"dfs.datanode.data.dir": ",".join(volumes)}
+        for name, storage_types in volumes.items():
+            self.give_volumes(name, storage_types)
 
     def create_uneven(self, policy: str | None = None) -> None:
         """Starts the cluster, and writes the file /data before the last DataNode joins. `policy` is
         a built-in erasure coding policy."""
-        *early, late = self.volumes
+        late = self.named("dn")[-1]
         kind = self.kind_of.pop(late)
-        self.prepare("nn", "-format", *UNATTENDED, kind=HDFSD)
-        self.start("nn", *early)
-        self.wait_until_writable("nn")
+        self.create()
         if policy is not None:
             self.shell_of(HDFSD).must("ec", "-enablePolicy", "-policy", policy)
             self.shell_of(HDFSD).must("ec", "-setPolicy", "-path", "/", "-policy", policy)

@@ -6,7 +6,6 @@ for both NameNodes; Hadoop's needs a library that is not part of its jars.
 
 from __future__ import annotations
 
-import os
 import re
 import shlex
 import shutil
@@ -19,6 +18,7 @@ from tests.interop.clusters import ONE_OF_OURS, MixedCluster
 from tests.interop.hadoop import HADOOP, HDFSD, NewHadoop
 from tests.interop.java_shell import SUPERUSER
 from tests.support.real.commands import run_hdfsd
+from tests.support.real.deployments import run_as
 from tests.support.waiting import wait_for
 
 pytestmark = [pytest.mark.interop, pytest.mark.soak, pytest.mark.timeout(600)]
@@ -135,10 +135,7 @@ def by_hadoop(cluster: MixedCluster, user: str, words: list[str]) -> tuple[int, 
 
 
 def by_hdfsd(cluster: MixedCluster, user: str, words: list[str]) -> tuple[int, str, str]:
-    conf = str(cluster.conf)
-    environment = {**os.environ, "HADOOP_CONF_DIR": conf, "HADOOP_USER_NAME": user}
-    done = run_hdfsd("cacheadmin", *words, env=environment, cwd=cluster.local)
-    return done.returncode, done.stdout.decode(), done.stderr.decode()
+    return run_as(user, cluster.conf, "cacheadmin", *words, cwd=cluster.local)
 
 
 def transcript(cluster: MixedCluster, by: By) -> dict[str, Outcome]:

@@ -6,7 +6,8 @@ import json
 
 import pytest
 
-from tests.interop.hadoop import HADOOP, Hadoop, HadoopCluster, all_of
+from tests.interop.clusters import MixedCluster
+from tests.interop.hadoop import HADOOP, Hadoop, all_of, controllers_of
 from tests.support.real.commands import run_hdfsd
 from tests.support.waiting import wait_for
 
@@ -14,15 +15,15 @@ pytestmark = [pytest.mark.interop, pytest.mark.soak, pytest.mark.slow, pytest.ma
 
 
 @pytest.fixture
-def peer(hadoop: Hadoop) -> HadoopCluster:
-    controllers = dict.fromkeys(("zkfc-nn1", "zkfc-nn2"), HADOOP)
-    cluster = HadoopCluster(hadoop, all_of(HADOOP, journalnodes=3) | controllers)
+def peer(hadoop: Hadoop) -> MixedCluster:
+    kinds = all_of(HADOOP, journalnodes=3) | controllers_of(HADOOP)
+    cluster = MixedCluster(hadoop, kinds, tuning={})
     cluster.launch_all()
     cluster.wait_until_serving(*cluster.kind_of)
     return cluster
 
 
-def test_the_doctor_knows_hadoops_daemons(peer: HadoopCluster) -> None:
+def test_the_doctor_knows_hadoops_daemons(peer: MixedCluster) -> None:
     def diagnosis() -> dict[str, str]:
         """The subject of each rule's last finding."""
         # The cluster has one DataNode, and so one replica.

@@ -6,7 +6,6 @@ All four runs of the transcript give the same output, apart from times, addresse
 from __future__ import annotations
 
 import json
-import os
 import re
 import shlex
 from collections.abc import Callable, Iterator
@@ -18,7 +17,7 @@ from tests.interop.admin_tools.bean_comparison import beans_at
 from tests.interop.clusters import BOTH_KINDS, MixedCluster
 from tests.interop.hadoop import HDFSD, HOST, NAMESERVICE, Hadoop, NewHadoop
 from tests.interop.java_shell import SUPERUSER
-from tests.support.real.commands import run_hdfsd
+from tests.support.real.deployments import run_as
 from tests.support.real.files import files_in
 from tests.support.waiting import wait_for
 
@@ -106,9 +105,7 @@ def by_hadoop(cluster: MixedCluster, user: str, words: list[str]) -> Outcome:
 
 
 def by_hdfsd(cluster: MixedCluster, user: str, words: list[str]) -> Outcome:
-    site = {"HADOOP_CONF_DIR": str(cluster.conf), "HADOOP_USER_NAME": user}
-    done = run_hdfsd("fsck", *words, env=os.environ | site, cwd=cluster.local)
-    return _outcome(done.returncode, done.stdout.decode(), done.stderr.decode())
+    return _outcome(*run_as(user, cluster.conf, "fsck", *words, cwd=cluster.local))
 
 
 def _outcome(code: int, out: str, err: str) -> Outcome:

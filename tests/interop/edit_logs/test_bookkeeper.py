@@ -17,11 +17,9 @@ from hdfsd.minicluster.layout import NAMESERVICE
 from hdfsd.quorum.inspect import verify
 from tests.conftest import missing
 from tests.interop.bookkeeper import BookKeeper, bookkeeper, jars
-from tests.interop.hadoop import HOST, write_conf
-from tests.support.real.commands import output_of, run_hdfsd
-from tests.support.real.namenode_pair import SERVICE, NameNodePair
-from tests.support.real.ports import free_ports
-from tests.support.real.processes import Processes
+from tests.interop.hadoop import HOST, without_jars
+from tests.support.real.commands import run_hdfsd
+from tests.support.real.namenode_pair import NameNodePair
 from tests.support.waiting import PATIENCE_S, wait_for
 from tests.system.witnesses import (
     Watch,
@@ -110,46 +108,22 @@ def test_edits_are_copied_to_a_new_journal(cluster: Any) -> None:
 
 
 def test_a_move_to_journalnodes_and_back_then_an_upgrade(
-    bookies: BookKeeper, zookeeper: Any, processes: Processes, tmp_path: Path
+    bookies: BookKeeper, zookeeper: Any, tmp_path: Path
 ) -> None:
-    site = NameNodePair(tmp_path)
-    rpc, http = free_ports(2)
     keys = {f"{PREFIX}.{key}": value for key, value in SETTINGS.items()}
-    values = {
-        "dfs.journalnode.edits.dir": f"{tmp_path}/jn",
-        "dfs.journalnode.rpc-address": f"{HOST}:{rpc}",
-        "dfs.journalnode.http-address": f"{HOST}:{http}",
-    }
-    ledgers = f"bookkeeper://{zookeeper.quorum}/hdfs/moved"
-    quorum = f"qjournal://{HOST}:{rpc}/{SERVICE}"
-    made: set[str] = set()
-
-    def serve(journal: str, name: str) -> None:
-        """Everything that was acknowledged is there; then something new is."""
-        with processes.hdfsd("nn1", "--config", site.conf(journal, **keys), "namenode"):
-            site.wait_until_active("nn1")
-            client = site.client("nn1")
-            assert {row.path for row in client.list_status("/", False)} == made
-            client.mkdirs(name, 0o755, True)
-            made.add(name)
-
-    def move(journal: str, *options: str) -> None:
-        conf = site.conf(journal, **keys)
-        assert site.run(conf, "-initializeSharedEdits", "-nonInteractive", *options) == ""
-
-    conf = write_conf(tmp_path / "conf-jn", {}, values)
-    processes.hdfsd("jn", "--config", conf, "journalnode").wait_for_port(rpc)
-    assert site.run(site.conf(ledgers, **keys), "-format", "-nonInteractive") == ""
-    serve(ledgers, "/in-bookkeeper")
-    move(quorum)
-    serve(quorum, "/with-journalnodes")
-    move(ledgers, "-force")  # The old content is replaced.
-    assert site.run(site.conf(ledgers, **keys), "-upgradeOnly") == ""
-    serve(ledgers, "/after-the-upgrade")
-    rollback = ("--config", str(site.conf(ledgers, **keys)), "namenode", "-rollback")
-    output_of(run_hdfsd(*rollback, stdin=b"Y\n"))
-    made.discard("/after-the-upgrade")
-    serve(ledgers, "/rolled-back")
+    with NameNodePair(without_jars(tmp_path), keys) as pair:
+        pair.start("jn")
+        pair.journal = ledgers = f"bookkeeper://{zookeeper.quorum}/hdfs/moved"
+        pair.prepare("nn1", "-format", "-nonInteractive")
+        pair.check_and_write("/in-bookkeeper").kill()
+        pair.move_edits(pair.quorum)
+        pair.check_and_write("/with-journalnodes").kill()
+        pair.move_edits(ledgers, "-force")  # The old content is replaced.
+        pair.prepare("nn1", "-upgradeOnly")
+        pair.check_and_write("/after-the-upgrade").kill()
+        pair.prepare("nn1", "-rollback", typed="Y\n")
+        pair.written.discard("/after-the-upgrade")
+        pair.check_and_write("/rolled-back")
 
 
 def test_a_killed_and_a_frozen_active(cluster: Any) -> None:

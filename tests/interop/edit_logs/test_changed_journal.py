@@ -5,7 +5,6 @@ from __future__ import annotations
 import json
 import shutil
 from concurrent.futures import FIRST_COMPLETED, ThreadPoolExecutor, wait
-from urllib.request import urlopen
 
 import pytest
 
@@ -59,16 +58,11 @@ def test_new_standby_observes_and_takes_over(changed: ChangingCluster) -> None:
 
     def observes(path: str) -> None:
         changed.hdfsd("dfs", "-mkdir", path)
-        url = (
-            f"http://{changed.at('nn2', 'http')}/jmx?qry=Hadoop:service=NameNode,name=FSNamesystem"
-        )
-
-        def has_all() -> bool:
-            with urlopen(url) as reply:
-                return bool(json.load(reply)["beans"][0]["FilesTotal"] == count)
-
         count = sum(map(int, changed.hdfsd("dfs", "-count", "/").split()[:2]))
-        wait_for(f"{path} on the observer", has_all)
+        wait_for(
+            f"{path} on the observer",
+            lambda: changed.bean("nn2", "FSNamesystem")["FilesTotal"] == count,
+        )
 
     observes("/observed")
     changed.start("jn5")

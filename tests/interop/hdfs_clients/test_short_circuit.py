@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-import json
 import random
-import urllib.request
 import zlib
 from collections.abc import Callable, Iterator
 from pathlib import Path
@@ -42,9 +40,7 @@ class Cluster(SingleCluster):
         return (self.root / "download").read_bytes()
 
     def count(self, name: str) -> int:
-        url = f"http://{self.at('dn', 'http')}/jmx?qry=Hadoop:name=DataNodeActivity*,*"
-        with urllib.request.urlopen(url) as answer:
-            return int(json.load(answer)["beans"][0][name])
+        return int(self.bean("dn", "DataNodeActivity*")[name])
 
     def segments(self) -> int:
         maps = Path(f"/proc/{self.processes['dn'].pid}/maps").read_text()

@@ -3,8 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import json
-import urllib.request
 from contextlib import AsyncExitStack
 from typing import Any
 
@@ -16,16 +14,10 @@ from hdfsd.testing.faults import LinkProxy
 from tests.interop.clusters import MixedCluster
 from tests.interop.hadoop import HADOOP, HDFSD, HOST, NAMESERVICE, Hadoop
 from tests.support.real.ports import free_ports
-from tests.support.waiting import PATIENCE_S, wait_for
+from tests.support.waiting import wait_for
 
 pytestmark = [pytest.mark.interop, pytest.mark.timeout(600)]
 FILES = 40
-
-
-def bean(cluster: MixedCluster, name: str) -> dict[str, Any]:
-    url = f"http://{cluster.at('nn1', 'http')}/jmx?qry=Hadoop:service=NameNode,name={name}"
-    with urllib.request.urlopen(url, timeout=PATIENCE_S) as answer:
-        return dict(*json.load(answer)["beans"])
 
 
 def test_the_client_retries_after_a_back_off(hadoop: Hadoop) -> None:
@@ -49,7 +41,7 @@ def test_the_client_retries_after_a_back_off(hadoop: Hadoop) -> None:
             shell.must("dfs", "-rm", "-r", "-f", "-skipTrash", "/tree")
             shell.must("dfs", "-put", "-t", "16", str(tree), "/tree")
             assert shell.must("dfs", "-count", "/tree").split()[:2] == ["1", str(FILES)]
-            activity = bean(cluster, f"RpcActivityForPort{cluster.ports['nn1']['rpc']}")
+            activity = cluster.bean("nn1", f"RpcActivityForPort{cluster.ports['nn1']['rpc']}")
             return bool(activity["RpcClientBackoff"])
 
         wait_for("a back-off", has_backed_off)
@@ -63,7 +55,9 @@ def test_lifelines_and_health_checks(hadoop: Hadoop, namenode: str, others: str)
     keys = {f"dfs.namenode.lifeline.rpc-address.{NAMESERVICE}.nn1": f"{HOST}:{port}"}
 
     def count(cluster: MixedCluster, method: str) -> int:
-        return int(bean(cluster, f"RpcDetailedActivityForPort{port}").get(f"{method}NumOps", 0))
+        return int(
+            cluster.bean("nn1", f"RpcDetailedActivityForPort{port}").get(f"{method}NumOps", 0)
+        )
 
     async def play(cluster: MixedCluster) -> None:
         async def until(what: str, holds: Any) -> None:
@@ -77,16 +71,18 @@ def test_lifelines_and_health_checks(hadoop: Hadoop, namenode: str, others: str)
             await asyncio.to_thread(cluster.launch_all, HDFSD)
             await until("a health check", lambda: count(cluster, "MonitorHealth"))
             await until(
-                "a DataNode", lambda: bean(cluster, "FSNamesystemState")["NumLiveDataNodes"]
+                "a DataNode", lambda: cluster.bean("nn1", "FSNamesystemState")["NumLiveDataNodes"]
             )
             calls = f"RpcDetailedActivityForPort{cluster.ports['nn1']['rpc']}"
             # Hadoop publishes a method's counter only after its first call.
-            await until("its first report", lambda: bean(cluster, calls).get("BlockReportNumOps"))
+            await until(
+                "its first report", lambda: cluster.bean("nn1", calls).get("BlockReportNumOps")
+            )
             before = count(cluster, "SendLifeline")
             link.stall()
             # Five lifelines take longer than the 12 seconds after which a silent node is dead.
             await until("lifelines", lambda: count(cluster, "SendLifeline") >= before + 5)
-            assert bean(cluster, "FSNamesystemState")["NumLiveDataNodes"] == 1
+            assert cluster.bean("nn1", "FSNamesystemState")["NumLiveDataNodes"] == 1
 
     with MixedCluster(hadoop, kinds, keys) as cluster:
         asyncio.run(play(cluster))

@@ -2,15 +2,12 @@
 
 from __future__ import annotations
 
-import json
 import os
 import random
 import sys
-import urllib.request
 from collections.abc import Iterator, Sequence
 from functools import partial
 from pathlib import Path
-from typing import Any
 
 import google_crc32c
 import pytest
@@ -19,13 +16,13 @@ from hdfs_native import Client, WriteOptions
 from tests.interop.clusters import MixedCluster
 from tests.interop.hadoop import HADOOP, HDFSD, NAMESERVICE, Hadoop, NewHadoop
 from tests.support.real.files import files_in
-from tests.support.waiting import PATIENCE_S, wait_for
+from tests.support.waiting import wait_for
 
 pytestmark = [pytest.mark.interop, pytest.mark.timeout(600)]
 
 DATANODES = 4
 BLOCK_BYTES = 1 << 20
-STATE = "NameNode,name=FSNamesystemState"
+STATE = "FSNamesystemState"
 CALCULATOR = (
     "org.apache.hadoop.hdfs.server.datanode.fsdataset.impl"
     ".ReservedSpaceCalculator$ReservedSpaceCalculator"
@@ -72,7 +69,7 @@ class World(MixedCluster):
             self.processes[name].wait_for("registered", partial(self._has_registered, name))
 
     def _has_registered(self, datanode: str) -> bool:
-        actors = self.bean(datanode, "DataNode,name=DataNodeInfo").get("BPServiceActorInfo", "")
+        actors = self.bean(datanode, "DataNodeInfo").get("BPServiceActorInfo", "")
         return bool(actors.count('"RUNNING"') == 2)
 
     def request_block_reports(self) -> None:
@@ -103,12 +100,6 @@ class World(MixedCluster):
 
     def fsck(self) -> str:
         return self.shell.ask("fsck", "/")[1].decode()
-
-    def bean(self, daemon: str, name: str) -> dict[str, Any]:
-        """Returns the attributes of a bean; there are none while the daemon is starting."""
-        url = f"http://{self.at(daemon, 'http')}/jmx?qry=Hadoop:service={name}"
-        with urllib.request.urlopen(url, timeout=PATIENCE_S) as answer:
-            return dict(*json.load(answer)["beans"])
 
     def wait_healthy(self) -> None:
         def healthy() -> bool:

@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import json
 import random
-import urllib.request
 from collections.abc import Iterator
 from contextlib import closing
 from pathlib import Path
@@ -18,7 +17,7 @@ import pytest
 from hdfsd.testing import Cluster
 from tests.interop.hadoop import HADOOP, HDFSD, Daemons, Hadoop, NewHadoop
 from tests.interop.java_shell import JavaShell
-from tests.support.waiting import PATIENCE_S, wait_for
+from tests.support.waiting import wait_for
 
 pytestmark = [pytest.mark.interop, pytest.mark.timeout(600)]
 
@@ -52,19 +51,14 @@ class Federation(Daemons):
     def url(self, service: str, path: str) -> str:
         return f"hdfs://{self.at(NAMENODES[service])}{path}"
 
-    def info(self, daemon: str, bean: str) -> dict[str, Any]:
-        url = f"http://{self.at(daemon, 'http')}/jmx?qry=Hadoop:service={bean}"
-        with urllib.request.urlopen(url, timeout=PATIENCE_S) as answer:
-            return next(iter(json.load(answer)["beans"]), {})
-
     def namenode_info(self, service: str) -> dict[str, Any]:
-        return self.info(NAMENODES[service], "NameNode,name=NameNodeInfo")
+        return self.bean(NAMENODES[service], "NameNodeInfo")
 
     def wait_for_pools(self, *services: str) -> None:
         """Waits until the DataNode has registered with exactly these nameservices."""
 
         def running() -> set[str]:
-            info = self.info("dn1", "DataNode,name=DataNodeInfo")
+            info = self.bean("dn1", "DataNodeInfo")
             actors = json.loads(info.get("BPServiceActorInfo") or "[]")
             return {one["BlockPoolID"] for one in actors if one["ActorState"] == "RUNNING"}
 

@@ -20,9 +20,8 @@ from contextlib import contextmanager
 import pytest
 from hdfs_native import Client
 
-from hdfsd.base.ids import Address
 from tests.interop.clusters import MixedCluster
-from tests.interop.hadoop import HADOOP, HDFSD, HOST, Hadoop
+from tests.interop.hadoop import HADOOP, HDFSD, Hadoop
 from tests.interop.java_writer import JavaWriter
 from tests.support.real.commands import run_hdfsd
 from tests.support.waiting import wait_for
@@ -58,10 +57,9 @@ class Pair:
 
     def __init__(self, cluster: MixedCluster) -> None:
         self.cluster = cluster
-        ports = cluster.ports
         self._operator = Operator(
-            {name: Address(HOST, ports[name]["rpc"]) for name in KINDS},
-            {name: Address(HOST, ports[f"zkfc-{name}"]["rpc"]) for name in KINDS},
+            {name: cluster.address(name) for name in KINDS},
+            {name: cluster.address(f"zkfc-{name}") for name in KINDS},
         )
         self.story: list[str] = []
 

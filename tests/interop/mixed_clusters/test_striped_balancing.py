@@ -11,7 +11,8 @@ import pytest
 from hdfsd.testing import Cluster
 from tests.interop.hadoop import HADOOP, HDFSD, Hadoop
 from tests.interop.uneven_cluster import TOOLS, WITHOUT_METRICS, UnevenCluster
-from tests.support.real.commands import output_of, run_hdfsd
+from tests.support.real.commands import output_of
+from tests.support.real.deployments import must
 from tests.support.real.mini_cluster import PATIENT
 from tests.support.real.processes import Processes
 from tests.support.real.small_volumes import BY_POOL, small_volumes
@@ -34,10 +35,6 @@ SETTINGS = {
     "dfs.balancer.max-size-to-move": 2 * UNIT_BYTES,
     "dfs.namenode.decommission.interval": "1s",
 }
-
-
-def said(cluster: Cluster, *words: str) -> str:
-    return output_of(run_hdfsd(*words, env=cluster.env))
 
 
 def wait_until_all_on(cluster: Cluster, storage_type: str) -> None:
@@ -66,7 +63,7 @@ def wait_until_all_on(cluster: Cluster, storage_type: str) -> None:
 def test_units_are_moved(hadoop: Hadoop, processes: Processes, tmp_path: Path, tools: str) -> None:
     def run(name: str, *words: str) -> str:
         if tools == HDFSD:
-            return said(cluster, name, *words)
+            return must(cluster, name, *words)
         java, *rest = hadoop.command(cluster.conf_dir, TOOLS[name], *words)
         command = [java, WITHOUT_METRICS, *rest]
         return output_of(subprocess.run(command, capture_output=True, timeout=300, check=False))
@@ -89,34 +86,30 @@ def test_units_are_moved(hadoop: Hadoop, processes: Processes, tmp_path: Path, t
             cluster.fs.pipe_file("/data", DATA)
         cluster.wait_until_healthy()
 
-        said(cluster, "storagepolicies", "-setStoragePolicy", "-path", "/data", "-policy", "COLD")
+        must(cluster, "storagepolicies", "-setStoragePolicy", "-path", "/data", "-policy", "COLD")
         assert "Mover Successful" in run("mover", "-p", "/data")
         wait_until_all_on(cluster, "ARCHIVE")
 
-        said(cluster, "storagepolicies", "-setStoragePolicy", "-path", "/data", "-policy", "HOT")
+        must(cluster, "storagepolicies", "-setStoragePolicy", "-path", "/data", "-policy", "HOT")
         if tools == HDFSD:
             processes.hdfsd("sps", "sps", env=cluster.env)
         else:
             hadoop.start("sps", cluster.conf_dir, SATISFIER)
-        said(cluster, "storagepolicies", "-satisfyStoragePolicy", "-path", "/data")
+        must(cluster, "storagepolicies", "-satisfyStoragePolicy", "-path", "/data")
         wait_until_all_on(cluster, "DISK")
 
         # This comes last, because Hadoop's mover gives up at the units of decommissioned DataNodes.
-        wait_for("the usage", lambda: "Would move" in said(cluster, "balancer", *BY_POOL, "--plan"))
+        wait_for("the usage", lambda: "Would move" in must(cluster, "balancer", *BY_POOL, "--plan"))
         excluded.write_text(f"{cluster._control.address(leaving.id, 'data')}\n")
-        said(cluster, "dfsadmin", "-refreshNodes")
+        must(cluster, "dfsadmin", "-refreshNodes")
 
         assert "The cluster is balanced." in run("balancer", *BY_POOL, "-threshold", "5")
-        wait_for("decommission", lambda: ": Decommissioned" in said(cluster, "dfsadmin", "-report"))
+        wait_for("decommission", lambda: ": Decommissioned" in must(cluster, "dfsadmin", "-report"))
         leaving.stop()
         wait_until_all_on(cluster, "DISK")
         holders = [node for group in range(GROUPS) for node in cluster.holders("/data", group)]
         assert holders.count(sixth) + holders.count(seventh) > GROUPS
         assert cluster.fs.cat_file("/data") == DATA
-
-
-class FourDataNodes(UnevenCluster):
-    volumes = dict.fromkeys(("dn0", "dn1", "dn2", "dn3"), ("DISK", "ARCHIVE"))
 
 
 def test_our_tools_on_hadoops_cluster(hadoop: Hadoop) -> None:
@@ -125,7 +118,8 @@ def test_our_tools_on_hadoops_cluster(hadoop: Hadoop) -> None:
         "dfs.block.access.token.enable": "true",
         "dfs.storage.policy.satisfier.mode": "external",
     }
-    with FourDataNodes(hadoop, HADOOP, 1 << 20, 2 * groups, keys) as cluster:
+    volumes = dict.fromkeys(("dn0", "dn1", "dn2", "dn3"), ("DISK", "ARCHIVE"))
+    with UnevenCluster(hadoop, HADOOP, 1 << 20, 2 * groups, keys, volumes) as cluster:
         cluster.create_uneven("XOR-2-1-1024k")
         shell = cluster.shell_of(HDFSD)
 

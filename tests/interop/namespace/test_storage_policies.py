@@ -10,7 +10,7 @@ from contextlib import contextmanager
 import pytest
 
 from tests.interop.clusters import SingleCluster
-from tests.interop.hadoop import DATA, HADOOP, HDFSD, Daemons, Hadoop, NewHadoop
+from tests.interop.hadoop import DATA, HADOOP, HDFSD, Hadoop, NewHadoop
 from tests.interop.hdfs_clients.other_clients import OtherClient, directory_of, environment_for
 from tests.support.real.commands import output_of
 from tests.support.waiting import wait_for
@@ -32,40 +32,32 @@ QUICK = ("-Ddfs.heartbeat.interval=100ms", "-Ddfs.namenode.redundancy.interval.s
 SATISFIER = "org.apache.hadoop.hdfs.server.sps.ExternalStoragePolicySatisfier"
 
 
-class TypedCluster(SingleCluster):
-    """A NameNode and three DataNodes, each with a volume of every type."""
-
-    def settings_of(self, name: str) -> dict[str, str]:
-        if self.role_of(name) != "dn":
-            return super().settings_of(name)
-        volumes = (f"[{each}]file://{self.directory(name)}/{each}" for each in TYPES)
-        return Daemons.settings_of(self, name) | {"dfs.datanode.data.dir": ",".join(volumes)}
-
-
 @contextmanager
-def typed_cluster(hadoop: Hadoop, kind: str) -> Iterator[TypedCluster]:
+def typed_cluster(hadoop: Hadoop, kind: str) -> Iterator[SingleCluster]:
     kinds = dict.fromkeys(("nn", "dn0", "dn1", "dn2"), kind)
-    with TypedCluster(hadoop, kinds, SETTINGS) as cluster:
+    with SingleCluster(hadoop, kinds, SETTINGS) as cluster:
+        for name in cluster.named("dn"):
+            cluster.give_volumes(name, TYPES)
         cluster.create()
         yield cluster
 
 
 @pytest.fixture(scope="module")
-def ours(new_hadoop: NewHadoop) -> Iterator[TypedCluster]:
+def ours(new_hadoop: NewHadoop) -> Iterator[SingleCluster]:
     with typed_cluster(new_hadoop(), HDFSD) as cluster:
         yield cluster
 
 
-def answers_of(cluster: TypedCluster) -> list[str]:
+def answers_of(cluster: SingleCluster) -> list[str]:
     printed = output_of(cluster.hadoop.run(cluster.conf, "PolicyAnswers"))
     return [line for line in printed.splitlines() if " => " in line]
 
 
-def test_javas_client_gets_hadoops_answers(ours: TypedCluster) -> None:
+def test_javas_client_gets_hadoops_answers(ours: SingleCluster) -> None:
     assert answers_of(ours) == EXPECTED.read_text().splitlines()
 
 
-def three_types(cluster: TypedCluster, path: str) -> list[str]:
+def three_types(cluster: SingleCluster, path: str) -> list[str]:
     """Waits until the only block below the path has three replicas; returns their sorted types."""
 
     def types() -> list[str]:
@@ -76,12 +68,12 @@ def three_types(cluster: TypedCluster, path: str) -> list[str]:
     return sorted(wait_for("three replicas", types))
 
 
-def set_policy(cluster: TypedCluster, path: str, policy: str) -> None:
+def set_policy(cluster: SingleCluster, path: str, policy: str) -> None:
     words = ("-setStoragePolicy", "-path", path, "-policy", policy)
     cluster.shell_of(HDFSD).must("storagepolicies", *words)
 
 
-def test_hdfs_native_writes_under_each_policy(ours: TypedCluster) -> None:
+def test_hdfs_native_writes_under_each_policy(ours: SingleCluster) -> None:
     top = directory_of("hdfs_native")
     ours.shell_of(HDFSD).must("dfs", "-mkdir", "-p", top)
     client = OtherClient("hdfs_native", ours.hadoop, environment_for(ours.conf, ours.hadoop.lib))
@@ -94,7 +86,7 @@ def test_hdfs_native_writes_under_each_policy(ours: TypedCluster) -> None:
     assert client.ask("count") == "ok 7"
 
 
-def satisfy_with(cluster: TypedCluster, kind: str) -> None:
+def satisfy_with(cluster: SingleCluster, kind: str) -> None:
     """Checks that a satisfier of this kind moves the blocks of a directory and ends the request."""
     shell, top = cluster.shell_of(HDFSD), f"/satisfied-by-{kind}"
     summary = ("fsck", top, "-files", "-blocks", "-storagepolicies")
@@ -122,7 +114,7 @@ def satisfy_with(cluster: TypedCluster, kind: str) -> None:
 
 
 @pytest.mark.parametrize("kind", [HDFSD, pytest.param(HADOOP, marks=pytest.mark.soak)])
-def test_satisfiers_on_our_cluster(ours: TypedCluster, kind: str) -> None:
+def test_satisfiers_on_our_cluster(ours: SingleCluster, kind: str) -> None:
     satisfy_with(ours, kind)
 
 

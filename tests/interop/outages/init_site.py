@@ -12,7 +12,7 @@ import signal
 import socket
 import subprocess
 import threading
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from contextlib import closing, suppress
 from functools import partial
 from http.client import HTTPConnection, HTTPException
@@ -57,18 +57,20 @@ class InitSite:
         root: Path,
         *,
         daemons: str = hadoop.HDFSD,
+        hadoops: Collection[str] = (),
         lock: str = ZOOKEEPER,
         options: Sequence[str] = (),
         slow_disks: bool = False,
     ) -> None:
-        """`options` are further ones of `hdfsd init`. `slow_disks` prepares the machines for
+        """`hadoops` names processes that are Hadoop's, whatever the kind of the other `daemons`.
+        `options` are further ones of `hdfsd init`. `slow_disks` prepares the machines for
         `delay_syncs`, and needs a C compiler."""
         self.root, self.daemons, self.lock, self.conf = root, daemons, lock, root / "conf"
         self.machines = SwitchedMachines(root, *SERVERS, CLIENT)
         self.processes = self.machines.processes
         self.promotions: list[tuple[float, str]] = []
         """The monotonic time and the machine of each NameNode that has become active."""
-        self._options, self._slow_disks = options, slow_disks
+        self._options, self._slow_disks, self._hadoops = options, slow_disks, hadoops
         self._enabled: dict[str, float | None] = {}
         """The processes that should run, each with the time at which it was found ended."""
         self._is_active = dict.fromkeys(NAMENODES, False)
@@ -175,9 +177,12 @@ class InitSite:
                 *(f"--{use}-peer-urls=http://{hosts[machine]}:2380" for use in _PEER_URLS),
                 *(f"--{use}-client-urls=http://{hosts[machine]}:2379" for use in _CLIENT_URLS),
             ]
-        if self.daemons == hadoop.HDFSD:
-            return [*HDFSD, role]
-        return self.java(HADOOP_CLASSES[role])
+        if self._is_hadoops(machine, role):
+            return self.java(HADOOP_CLASSES[role])
+        return [*HDFSD, role]
+
+    def _is_hadoops(self, machine: str, role: str) -> bool:
+        return self.daemons == hadoop.HADOOP or f"{role}-{machine}" in self._hadoops
 
     def java(self, main_class: str, *arguments: str) -> list[str]:
         """Returns the command line of one of Hadoop's programs with the site's files."""
@@ -266,7 +271,7 @@ class InitSite:
         return not any(self._state(machine, bean).get("DataNodes") for machine in NAMENODES)
 
     def _is_in_election(self, machine: str) -> bool:
-        if self.daemons == hadoop.HADOOP:
+        if self._is_hadoops(machine, "zkfc"):
             return "Successfully transitioned" in self.process(machine, "zkfc").output()
         request = b"GET /metrics HTTP/1.0\r\n\r\n"
         return b"\nhdfsd_failover_in_election 1" in self._ask(machine, 8018, request)

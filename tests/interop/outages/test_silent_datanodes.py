@@ -10,7 +10,6 @@ from time import monotonic, sleep
 
 import pytest
 
-from tests.interop import hadoop
 from tests.interop.outages.applications import JAVA, Application
 from tests.interop.outages.init_site import NAMENODES, PATIENCE_S, InitSite
 from tests.interop.outages.pauses import OK
@@ -35,11 +34,9 @@ OLD_FILES = (
 )
 
 
-class SiteWithHadoopsDataNode(InitSite):
-    def command_of(self, machine: str, role: str) -> Sequence[str | Path]:
-        if (machine, role) == (VICTIM, "datanode"):
-            return self.java(hadoop.DATANODE)
-        return super().command_of(machine, role)
+WITH_EITHER_VICTIM = pytest.mark.parametrize(
+    "hadoops", [(), (f"datanode-{VICTIM}",)], ids=["ours", "Hadoop's"]
+)
 
 
 @contextmanager
@@ -78,15 +75,15 @@ def has_three_replicas(site: InitSite) -> bool:
     return b"Average block replication:\t3.0\n" in report
 
 
-@pytest.mark.parametrize("kind", [InitSite, SiteWithHadoopsDataNode])
+@WITH_EITHER_VICTIM
 def test_streams_continue_with_two_replicas_and_get_the_third_later(
-    tmp_path: Path, kind: type[InitSite]
+    tmp_path: Path, hadoops: Sequence[str]
 ) -> None:
-    with kind(tmp_path) as site:
+    with InitSite(tmp_path, hadoops=hadoops) as site:
         with working(site) as application:
             sleep(FIRST_PROBE_S)
             site.machines.drop(VICTIM)
-            evidence = SUSPECTED if kind is InitSite else "accepts no connection"
+            evidence = "accepts no connection" if hadoops else SUSPECTED
             until_logged(site, "namenode", evidence)
             until_logged(site, "datanode", REPORTED)
             until_all_go_on(site, application)
@@ -116,10 +113,10 @@ def test_streams_that_need_a_replacement_survive_a_short_silence(tmp_path: Path)
         until_all_go_on(site, application)
 
 
-@pytest.mark.parametrize("kind", [InitSite, SiteWithHadoopsDataNode])
-def test_a_slow_disk_is_not_silence(tmp_path: Path, kind: type[InitSite]) -> None:
+@WITH_EITHER_VICTIM
+def test_a_slow_disk_is_not_silence(tmp_path: Path, hadoops: Sequence[str]) -> None:
     options = ["-Ddfs.datanode.synconclose=true"]
-    with kind(tmp_path, options=options, slow_disks=True) as site:
+    with InitSite(tmp_path, hadoops=hadoops, options=options, slow_disks=True) as site:
         with working(site) as application:
             site.delay_syncs(VICTIM, 10)
             for _ in range(2):

@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Sequence
+from collections.abc import Callable, Collection
 from pathlib import Path
 from signal import SIGCONT
 
 import pytest
 
 from tests.interop.outages.causes import JOURNAL_PORT, freeze
-from tests.interop.outages.init_site import HADOOP_CLASSES, PATIENCE_S, SERVERS, InitSite
+from tests.interop.outages.init_site import PATIENCE_S, SERVERS, InitSite
 from tests.support.real.commands import output_of
 
 pytestmark = [pytest.mark.interop, pytest.mark.soak, pytest.mark.timeout(1200)]
@@ -17,46 +17,32 @@ pytestmark = [pytest.mark.interop, pytest.mark.soak, pytest.mark.timeout(1200)]
 EVIDENCE = "the JournalNodes last heard their writer"
 
 
-class MixedSite(InitSite):
-    def __init__(self, root: Path, hadoops: Collection[str]) -> None:
-        """`hadoops` names the processes that are Hadoop's, as ROLE-MACHINE."""
-        super().__init__(root)
-        self._hadoops = hadoops
+def explained(site: InitSite) -> str:
+    return output_of(site.run("haadmin", "-explain"))
 
-    def command_of(self, machine: str, role: str) -> Sequence[str | Path]:
-        if f"{role}-{machine}" in self._hadoops:
-            return self.java(HADOOP_CLASSES[role])
-        return super().command_of(machine, role)
 
-    def _is_in_election(self, machine: str) -> bool:
-        if f"zkfc-{machine}" in self._hadoops:
-            return "Successfully transitioned" in self.process(machine, "zkfc").output()
-        return super()._is_in_election(machine)
+def freeze_and_thaw_the_active(site: InitSite, before: str) -> str:
+    """Freezes m1 when the explanation contains `before`, and checks that m2 replaces it for
+    good. Returns the explanation afterwards."""
+    site.until_whole()
+    site.make_active("m1")
+    site.processes.wait_for(before, lambda: before in explained(site), PATIENCE_S)
+    output_of(site.run("dfs", "-mkdir", "/before"))
+    promotions = len(site.promotions)
+    freeze(site, "m1", lambda _: None)
+    site.processes.wait_for("m2", lambda: len(site.promotions) > promotions, PATIENCE_S)
+    output_of(site.run("dfs", "-mkdir", "/before/during"))
+    site.machines.heal()
+    site.signal(SIGCONT, "m1")
+    site.processes.wait_for("m1 as a standby", lambda: is_m1_standby(site), PATIENCE_S)
+    output_of(site.run("dfs", "-mkdir", "/before/during/after"))
+    assert [machine for _, machine in site.promotions[promotions:]] == ["m2"]
+    return explained(site)
 
-    def explained(self) -> str:
-        return output_of(self.run("haadmin", "-explain"))
 
-    def freeze_and_thaw_the_active(self, before: str) -> str:
-        """Freezes m1 when the explanation contains `before`, and checks that m2 replaces it for
-        good. Returns the explanation afterwards."""
-        self.until_whole()
-        self.make_active("m1")
-        self.processes.wait_for(before, lambda: before in self.explained(), PATIENCE_S)
-        output_of(self.run("dfs", "-mkdir", "/before"))
-        promotions = len(self.promotions)
-        freeze(self, "m1", lambda _: None)
-        self.processes.wait_for("m2", lambda: len(self.promotions) > promotions, PATIENCE_S)
-        output_of(self.run("dfs", "-mkdir", "/before/during"))
-        self.machines.heal()
-        self.signal(SIGCONT, "m1")
-        self.processes.wait_for("m1 as a standby", self._is_m1_standby, PATIENCE_S)
-        output_of(self.run("dfs", "-mkdir", "/before/during/after"))
-        assert [machine for _, machine in self.promotions[promotions:]] == ["m2"]
-        return self.explained()
-
-    def _is_m1_standby(self) -> bool:
-        self.restart_ended()
-        return b"standby" in self.run("haadmin", "-getServiceState", "nn1").stdout
+def is_m1_standby(site: InitSite) -> bool:
+    site.restart_ended()
+    return b"standby" in site.run("haadmin", "-getServiceState", "nn1").stdout
 
 
 @pytest.fixture(autouse=True)
@@ -70,13 +56,13 @@ def _programs(
 
 
 def test_the_lock_is_taken_from_hadoops_controller(tmp_path: Path) -> None:
-    with MixedSite(tmp_path, ("namenode-m1", "zkfc-m1")) as site:
-        assert EVIDENCE in site.freeze_and_thaw_the_active("takes the lock if both are silent")
+    with InitSite(tmp_path, hadoops=("namenode-m1", "zkfc-m1")) as site:
+        assert EVIDENCE in freeze_and_thaw_the_active(site, "takes the lock if both are silent")
 
 
 def test_with_hadoops_journalnodes_the_standby_waits_for_the_session(tmp_path: Path) -> None:
-    with MixedSite(tmp_path, [f"journalnode-{machine}" for machine in SERVERS]) as site:
-        after = site.freeze_and_thaw_the_active("they are away, or Hadoop's")
+    with InitSite(tmp_path, hadoops=[f"journalnode-{machine}" for machine in SERVERS]) as site:
+        after = freeze_and_thaw_the_active(site, "they are away, or Hadoop's")
         assert "the machine of nn1 was down or unreachable" in after
         assert EVIDENCE not in after
 
@@ -85,16 +71,16 @@ def test_with_hadoops_journalnodes_the_standby_waits_for_the_session(tmp_path: P
 def test_a_standby_takes_over_early_only_outside_safe_mode(
     tmp_path: Path, hadoops: Collection[str]
 ) -> None:
-    with MixedSite(tmp_path, hadoops) as site:
+    with InitSite(tmp_path, hadoops=hadoops) as site:
         site.until_whole()
         site.make_active("m1")
         safe_mode = ("dfsadmin", "-fs", "hdfs://m2:8020", "-safemode")
         output_of(site.run(*safe_mode, "enter"))
-        assert "its NameNode could not serve at once" in site.explained()
+        assert "its NameNode could not serve at once" in explained(site)
         site.machines.cut("m1", "m2", "m3", port=JOURNAL_PORT)
         log = site.process("m2", "zkfc").output
         site.processes.wait_for("a refusal", lambda: "not take over early" in log(), PATIENCE_S)
         site.machines.heal()
         assert site.active() == "m1"
         output_of(site.run(*safe_mode, "leave"))
-        assert EVIDENCE in site.freeze_and_thaw_the_active("takes the lock if both are silent")
+        assert EVIDENCE in freeze_and_thaw_the_active(site, "takes the lock if both are silent")

@@ -14,7 +14,8 @@ from hdfsd.client.acl_texts import parse_acl_spec
 from hdfsd.client.new_file import NewFile
 from hdfsd.copying.places import Place
 from hdfsd.wire.messages import xattr
-from tests.interop.hadoop import HADOOP, HDFSD, Hadoop, HadoopCluster
+from tests.interop.clusters import MixedCluster
+from tests.interop.hadoop import HADOOP, HDFSD, Hadoop
 from tests.support.real.commands import output_of, run_hdfsd
 from tests.support.real.mounts import mounted, shell
 from tests.support.real.trees import change_at_random, contents, described, put, root_of
@@ -67,7 +68,7 @@ def conf(module_hadoop: Hadoop) -> Iterator[Path]:
         "dfs.namenode.heartbeat.recheck-interval": "300000",
     }
     kinds = {"jn1": HDFSD, "nn1": HADOOP, "dn1": HADOOP}
-    with HadoopCluster(module_hadoop, kinds, settings) as cluster:
+    with MixedCluster(module_hadoop, kinds, settings, tuning={}) as cluster:
         cluster.launch_all(HDFSD)
         must(cluster.conf, "haadmin -transitionToActive --forceactive nn1")
         with root_of(cluster.conf) as root:

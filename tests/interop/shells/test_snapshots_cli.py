@@ -8,7 +8,6 @@ snapshot once for each of its names.
 
 from __future__ import annotations
 
-import os
 import re
 import shlex
 import subprocess
@@ -21,7 +20,7 @@ import pytest
 from tests.interop.clusters import running_server
 from tests.interop.hadoop import HADOOP, HDFSD, Hadoop, NewHadoop
 from tests.interop.java_shell import SUPERUSER, JavaShell
-from tests.support.real.commands import run_hdfsd
+from tests.support.real.deployments import run_as
 
 pytestmark = [pytest.mark.interop, pytest.mark.soak, pytest.mark.slow, pytest.mark.timeout(900)]
 
@@ -271,9 +270,7 @@ def _java(shell: JavaShell, line: str, top: str) -> Outcome:
 
 def _ours(conf: Path, home: Path, line: str, top: str) -> Outcome:
     user, words = _words(line, top)
-    environment = {**os.environ, "HADOOP_CONF_DIR": str(conf), "HADOOP_USER_NAME": user}
-    done = run_hdfsd(*words, env=environment, cwd=home)
-    return _outcome(done.returncode, done.stdout.decode(), done.stderr.decode(), top)
+    return _outcome(*run_as(user, conf, *words, cwd=home), top)
 
 
 def _outcome(code: int, out: str, err: str, top: str) -> Outcome:

@@ -3,12 +3,15 @@
 from __future__ import annotations
 
 import json
+import os
 import subprocess
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Any, Self
 
+from hdfsd.base.ids import Address
 from hdfsd.minicluster.site_files import site_xml
+from hdfsd.testing import Cluster
 from tests.support.real.commands import output_of, run_hdfsd
 from tests.support.real.ports import HOST, free_ports
 from tests.support.real.processes import Process, Processes
@@ -27,6 +30,18 @@ def write_keys(directory: Path, keys: Mapping[str, object]) -> Path:
     new.write_text(site_xml({key: str(value) for key, value in keys.items()}))
     new.replace(directory / "hdfs-site.xml")
     return directory
+
+
+def must(cluster: Cluster, *words: str) -> str:
+    """Runs a command that must succeed on a cluster of hdfsd.testing, and returns its output."""
+    return output_of(run_hdfsd(*words, env=cluster.env))
+
+
+def run_as(user: str, conf: Path, *words: str, cwd: Path | None = None) -> tuple[int, str, str]:
+    """Runs a command as a user, and returns its exit code, output and errors."""
+    variables = {"HADOOP_CONF_DIR": str(conf), "HADOOP_USER_NAME": user}
+    done = run_hdfsd(*words, env=os.environ | variables, cwd=cwd)
+    return done.returncode, done.stdout.decode(), done.stderr.decode()
 
 
 class Deployment:
@@ -110,8 +125,9 @@ class SingleSite(Site):
         rpc, http, secondary, data, data_http, ipc = free_ports(6)
         self.ports = {"namenode": rpc, "secondarynamenode": secondary, "datanode": ipc}
         """The port that each daemon opens last."""
+        self.address = Address(HOST, rpc)
         own = {
-            "fs.defaultFS": f"hdfs://{HOST}:{rpc}",
+            "fs.defaultFS": f"hdfs://{self.address}",
             "dfs.namenode.http-address": f"{HOST}:{http}",
             "dfs.namenode.name.dir": root / "name",
             "dfs.namenode.safemode.extension": 0,
@@ -123,6 +139,11 @@ class SingleSite(Site):
             "dfs.datanode.data.dir": root / "data",
         }
         super().__init__(root, own | dict(keys or {}))
+
+    def create(self) -> None:
+        """Formats and starts the NameNode."""
+        self.must("namenode", "-format")
+        self.start("namenode")
 
     def start(self, role: str, *options: str) -> None:
         """Starts a daemon, and waits until it listens."""

@@ -2,69 +2,92 @@
 
 from __future__ import annotations
 
-from pathlib import Path
+from collections.abc import Mapping
 
 from hdfs_native import Client
 
 from hdfsd.base.errors import HdfsdError
-from hdfsd.base.ids import Address
 from hdfsd.wire.messages import ha_service
 from hdfsd.wire.services import HA_SERVICE_PROTOCOL
-from tests.interop import hadoop
-from tests.support.real.commands import HDFSD, run_hdfsd
-from tests.support.real.ports import HOST, free_ports
+from tests.interop.hadoop import HDFSD, NAMENODES, NAMESERVICE, Daemons, Hadoop
+from tests.support.real.processes import Process
 from tests.support.real.rpc_calls import call
 from tests.support.waiting import wait_for
 
-SERVICE = "pair"
-NAMENODES = ("nn1", "nn2")
 
+class NameNodePair(Daemons):
+    """The NameNodes nn1 and nn2 with a shared journal that may change, and a JournalNode, jn."""
 
-class NameNodePair:
-    """Configurations with any shared journal, or none: then nn1 is alone."""
+    def __init__(self, hadoop: Hadoop, overrides: Mapping[str, str] | None = None) -> None:
+        super().__init__(hadoop, dict.fromkeys((*NAMENODES, "jn"), HDFSD))
+        quick = {"dfs.namenode.safemode.extension": "0", "dfs.ha.tail-edits.period": "1s"}
+        self.hdfs_site = quick | dict(overrides or {})
+        self.quorum = f"qjournal://{self.at('jn')}/{NAMESERVICE}"
+        self.journal: str | None = self.quorum
+        """The shared journal of whatever starts from now on. With None, there is no HA."""
+        self.written: set[str] = set()
 
-    def __init__(self, root: Path) -> None:
-        self.root = root
-        ports = free_ports(4)
-        self.rpc = dict(zip(NAMENODES, ports))
-        self.http = dict(zip(NAMENODES, ports[2:]))
-
-    def conf(self, journal: str | None, node: str = "nn1", **keys: str) -> Path:
-        """A configuration directory; `keys` have underscores for dots."""
-        values = {
-            "dfs.namenode.name.dir": f"file://{self.root}/{node}",
-            "dfs.namenode.safemode.extension": "0",
-            "dfs.ha.tail-edits.period": "1s",
-            **{key.replace("_", "."): value for key, value in keys.items()},
+    def settings_of(self, name: str) -> dict[str, str]:
+        if name not in NAMENODES:
+            return super().settings_of(name)
+        keys = {
+            "fs.defaultFS": f"hdfs://{NAMESERVICE if self.journal else self.at(name)}",
+            "dfs.namenode.name.dir": f"file://{self.directory(name)}",
         }
-        core = {"hadoop.tmp.dir": f"{self.root}/tmp-{node}"}
-        if journal is None:
-            core["fs.defaultFS"] = f"hdfs://{HOST}:{self.rpc[node]}"
-            values["dfs.namenode.rpc-address"] = f"{HOST}:{self.rpc[node]}"
-            values["dfs.namenode.http-address"] = f"{HOST}:{self.http[node]}"
-        else:
-            core["fs.defaultFS"] = f"hdfs://{SERVICE}"
-            values["dfs.namenode.shared.edits.dir"] = journal
-            values["dfs.nameservices"] = SERVICE
-            values[f"dfs.ha.namenodes.{SERVICE}"] = ",".join(NAMENODES)
-            values["dfs.ha.namenode.id"] = node
-            for one in NAMENODES:
-                values[f"dfs.namenode.rpc-address.{SERVICE}.{one}"] = f"{HOST}:{self.rpc[one]}"
-                values[f"dfs.namenode.http-address.{SERVICE}.{one}"] = f"{HOST}:{self.http[one]}"
-        kind = "alone" if journal is None else journal.partition(":")[0]
-        return hadoop.write_conf(self.root / f"conf-{kind}-{node}", core, values)
+        if self.journal is None:
+            return keys | {"dfs.namenode.http-address": self.at(name, "http")}
+        for one in NAMENODES:
+            for port in ("rpc", "http"):
+                keys[f"dfs.namenode.{port}-address.{NAMESERVICE}.{one}"] = self.at(one, port)
+        return keys | {
+            "dfs.namenode.shared.edits.dir": self.journal,
+            "dfs.nameservices": NAMESERVICE,
+            f"dfs.ha.namenodes.{NAMESERVICE}": ",".join(NAMENODES),
+            "dfs.ha.namenode.id": name,
+        }
 
-    def run(self, conf: Path, *words: str, cwd: Path | None = None) -> str:
-        """Runs `hdfsd namenode` to its end; returns "" after success, otherwise its messages."""
-        done = run_hdfsd("--config", str(conf), "namenode", *words, cwd=cwd)
-        return done.stderr.decode() if done.returncode else ""
+    def refusal(self, node: str, *options: str) -> str:
+        """Runs `hdfsd namenode`, which must fail, and returns its messages."""
+        done = self.run(node, *options, kind=HDFSD)
+        assert done.returncode
+        return done.stderr.decode()
+
+    def move_edits(self, journal: str | None, *options: str) -> None:
+        self.journal = journal
+        self.prepare("nn1", "-initializeSharedEdits", "-nonInteractive", *options, kind=HDFSD)
+
+    def lead(self, node: str, kind: str = HDFSD) -> Process:
+        """Starts the NameNode and makes it active."""
+        self.start(node, kind=kind)
+        if self.journal is not None:
+            self.wait_until_active(node)
+        return self.processes[node]
+
+    def last_words(self, node: str, kind: str = HDFSD) -> str:
+        """Starts a NameNode that must end instead of becoming active, and returns its log."""
+        self.kind_of[node] = kind
+        self.launch(node)
+        wait_for("its end", lambda: self.becomes_active(node) or not self.is_running(node))
+        assert not self.is_running(node)
+        return self.log(node)
 
     def client(self, node: str) -> Client:
-        return Client(f"hdfs://{HOST}:{self.rpc[node]}")
+        return Client(f"hdfs://{self.at(node)}")
+
+    def names(self, node: str) -> set[str]:
+        return {row.path for row in self.client(node).list_status("/", False)}
+
+    def check_and_write(self, path: str, node: str = "nn1", kind: str = HDFSD) -> Process:
+        """Lets a NameNode lead, checks that it has exactly what was `written`, and adds a path."""
+        process = self.lead(node, kind)
+        assert self.names(node) == self.written
+        self.client(node).mkdirs(path, 0o755, True)
+        self.written.add(path)
+        return process
 
     def wait_until_active(self, node: str) -> None:
         """Asks the NameNode to become active until it is."""
-        wait_for(f"{node} is active", lambda: self.becomes_active(node))
+        self.processes[node].wait_for("it is active", lambda: self.becomes_active(node))
 
     def becomes_active(self, node: str) -> bool:
         """Whether it is active after it was asked to be."""
@@ -80,11 +103,7 @@ class NameNodePair:
             request = ha_service.TransitionToActiveRequestProto()
             request.reqInfo.reqSource = ha_service.REQUEST_BY_USER
         try:
-            call(Address(HOST, self.rpc[node]), HA_SERVICE_PROTOCOL, method, request)
+            call(self.address(node), HA_SERVICE_PROTOCOL, method, request)
         except HdfsdError:
             return False
         return True
-
-
-def hdfsd(conf: Path, *words: str) -> list[str]:
-    return [*HDFSD, "--config", str(conf), *words]

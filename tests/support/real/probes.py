@@ -1,9 +1,14 @@
-"""Adapter. Asks a daemon what a kubelet's readiness probe asks."""
+"""Adapter. Asks a daemon for its readiness, as a kubelet does, or for a bean."""
 
 from __future__ import annotations
 
+import json
+from ssl import SSLContext
+from typing import Any
 from urllib.error import HTTPError
-from urllib.request import ProxyHandler, build_opener
+from urllib.request import ProxyHandler, build_opener, urlopen
+
+from tests.support.waiting import PATIENCE_S
 
 
 def ask_readiness(url: str) -> tuple[bool, str]:
@@ -18,3 +23,10 @@ def ask_readiness(url: str) -> tuple[bool, str]:
             return False, refusal.read().decode()
     except OSError as error:
         return False, str(error)
+
+
+def bean_at(url: str, query: str, tls: SSLContext | None = None) -> dict[str, Any]:
+    """Returns the first matching bean of the daemon at this web address. The result is empty if
+    none matches, as while the daemon starts."""
+    with urlopen(f"{url}/jmx?qry={query}", timeout=PATIENCE_S, context=tls) as answer:
+        return next(iter(json.load(answer)["beans"]), {})

@@ -2,16 +2,15 @@
 
 from __future__ import annotations
 
-import json
 import random
 import ssl
-import urllib.request
 from collections.abc import Iterator
 
 import pytest
 
 from hdfsd.testing import Cluster
 from tests.support.real.commands import output_of, run_hdfsd
+from tests.support.real.probes import bean_at
 from tests.support.real.socket_directory import short_circuit_settings, socket_directory
 
 pytestmark = [pytest.mark.system, pytest.mark.soak]
@@ -31,12 +30,10 @@ def secure(kerberos: None) -> Iterator[Cluster]:
 
 def opened(cluster: Cluster) -> int:
     """Returns the number of replicas that the DataNodes have passed to clients."""
-    context, count = ssl.create_default_context(cafile=cluster.ca_file), 0
-    for datanode in cluster.datanodes:
-        url = f"{datanode.http_url}/jmx?qry=Hadoop:name=DataNodeActivity*,*"
-        with urllib.request.urlopen(url, context=context) as answer:
-            count += json.load(answer)["beans"][0]["BlocksGetLocalPathInfo"]
-    return count
+    tls = ssl.create_default_context(cafile=cluster.ca_file)
+    query = "Hadoop:name=DataNodeActivity*,*"
+    beans = (bean_at(node.http_url, query, tls) for node in cluster.datanodes)
+    return sum(bean["BlocksGetLocalPathInfo"] for bean in beans)
 
 
 def test_files_in_an_encryption_zone(secure: Cluster) -> None:

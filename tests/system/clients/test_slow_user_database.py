@@ -17,12 +17,10 @@ from pathlib import Path
 import pytest
 
 from hdfsd.base.errors import AccessControl
-from hdfsd.base.ids import Address
 from hdfsd.wire.messages import Message, acl, client_namenode
 from hdfsd.wire.services import CLIENT_PROTOCOL
 from tests.support.real.commands import HDFSD
 from tests.support.real.deployments import SingleSite
-from tests.support.real.ports import HOST
 from tests.support.real.rpc_calls import rpc_client
 
 pytestmark = pytest.mark.system
@@ -31,22 +29,6 @@ USER, GROUP = "daemon", "operators"
 """A user that exists on every machine, and its group in the test's database."""
 WAIT_MS = 120_000
 CALLS = 50
-
-
-class NameNode(SingleSite):
-    """A NameNode without HA; root is its superuser."""
-
-    def __init__(self, root: Path) -> None:
-        super().__init__(root)
-        self.address = Address(HOST, self.ports["namenode"])
-        self.groups = root / "group"
-        self.groups.write_text(f"root:x:0:\ndaemon:x:1:\n{GROUP}:x:4711:{USER}\n")
-
-    def start_with_own_groups(self) -> None:
-        mount = f'mount --bind {self.groups} /etc/group && exec "$@"'
-        unshare = ["unshare", "--mount", "--propagation", "private", "sh", "-c", mount, "sh"]
-        command = [*unshare, *HDFSD, "--config", self.conf_dir, "namenode"]
-        self.processes.start("namenode", command).wait_for_port(self.address.port)
 
 
 @contextlib.contextmanager
@@ -64,10 +46,15 @@ def held(path: Path) -> Iterator[None]:
 
 
 @pytest.fixture
-def namenode(tmp_path: Path, network_namespaces: None) -> Iterator[NameNode]:
-    with NameNode(tmp_path) as made:
+def namenode(tmp_path: Path, network_namespaces: None) -> Iterator[SingleSite]:
+    """A NameNode whose /etc/group is the file `group`; root is its superuser."""
+    (tmp_path / "group").write_text(f"root:x:0:\ndaemon:x:1:\n{GROUP}:x:4711:{USER}\n")
+    mount = f'mount --bind {tmp_path}/group /etc/group && exec "$@"'
+    unshare = ["unshare", "--mount", "--propagation", "private", "sh", "-c", mount, "sh"]
+    with SingleSite(tmp_path) as made:
         made.must("namenode", "-format", "-nonInteractive")
-        made.start_with_own_groups()
+        command = [*unshare, *HDFSD, "--config", made.conf_dir, "namenode"]
+        made.processes.start("namenode", command).wait_for_port(made.address.port)
         yield made
 
 
@@ -76,7 +63,7 @@ def mkdirs(path: str, mode: int) -> Message:
     return client_namenode.MkdirsRequestProto(src=path, masked=permission, createParent=True)
 
 
-async def wait_while_others_go_on(namenode: NameNode) -> None:
+async def wait_while_others_go_on(namenode: SingleSite) -> None:
     root, other = (rpc_client(namenode.address, CLIENT_PROTOCOL, user) for user in ("root", USER))
     await root.call("mkdirs", mkdirs("/ops", 0o770), deadline_ms=WAIT_MS)
     await root.call(
@@ -84,7 +71,7 @@ async def wait_while_others_go_on(namenode: NameNode) -> None:
         client_namenode.SetOwnerRequestProto(src="/ops", groupname=GROUP),
         deadline_ms=WAIT_MS,
     )
-    with held(namenode.groups):
+    with held(namenode.root / "group"):
         waiting = other.send("mkdirs", mkdirs("/ops/a", 0o700), deadline_ms=WAIT_MS)
         for number in range(CALLS):
             await root.call("mkdirs", mkdirs(f"/ops/{number}", 0o700), deadline_ms=WAIT_MS)
@@ -96,5 +83,5 @@ async def wait_while_others_go_on(namenode: NameNode) -> None:
     await other.close()
 
 
-def test_who_is_not_known_waits_for_it_alone(namenode: NameNode) -> None:
+def test_who_is_not_known_waits_for_it_alone(namenode: SingleSite) -> None:
     asyncio.run(wait_while_others_go_on(namenode))

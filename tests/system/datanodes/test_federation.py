@@ -13,6 +13,7 @@ import pytest
 from hdfsd.testing import Cluster, ClusterError
 from tests.support.real.commands import output_of, run_hdfsd
 from tests.support.real.mini_cluster import PATIENT
+from tests.support.real.probes import bean_at
 from tests.support.waiting import PATIENCE_S, wait_for
 
 pytestmark = [pytest.mark.system, pytest.mark.timeout(300)]
@@ -60,9 +61,7 @@ def test_copies_stay_in_their_pool(federation: Cluster) -> None:
     wait_for("a third replica", lambda: len(federation.holders("/ns2/f")) == 3)
     assert len(federation.holders("/ns1/f")) == 2
     for node in federation.datanodes:
-        url = f"{node.http_url}/jmx?qry=hdfsd:service=DataNode,name=Health"
-        with urllib.request.urlopen(url, timeout=PATIENCE_S) as answer:
-            pools = json.load(answer)["beans"][0]["BlockPools"]
+        pools = bean_at(node.http_url, "hdfsd:service=DataNode,name=Health")["BlockPools"]
         assert [pool["Nameservice"] for pool in pools] == ["ns1", "ns2"]
         assert len(DATA["ns2"]) < pools[1]["Used"] < len(DATA["ns1"])
 

@@ -9,7 +9,8 @@ from typing import Any
 import pytest
 
 from hdfsd.testing import Cluster
-from tests.support.real.commands import output_of, run_hdfsd
+from tests.support.real.commands import run_hdfsd
+from tests.support.real.deployments import must
 from tests.support.real.mini_cluster import PATIENT
 from tests.support.real.processes import Processes
 from tests.support.waiting import PATIENCE_S, wait_for
@@ -36,22 +37,18 @@ def new_cluster(directory: Path, types: Any, settings: dict[str, Any], **options
     )
 
 
-def said(cluster: Cluster, *words: str) -> str:
-    return output_of(run_hdfsd(*words, env=cluster.env))
-
-
 def types_of(cluster: Cluster, path: str) -> list[str]:
-    report = said(cluster, "fsck", path, "-files", "-blocks", "-locations")
+    report = must(cluster, "fsck", path, "-files", "-blocks", "-locations")
     return sorted(re.findall(r"DatanodeInfoWithStorage\[[^]]*,(\w+)\]", report))
 
 
 def ask_for(cluster: Cluster, path: str, policy: str) -> None:
-    said(cluster, "storagepolicies", "-setStoragePolicy", "-path", path, "-policy", policy)
-    said(cluster, "storagepolicies", "-satisfyStoragePolicy", "-path", path)
+    must(cluster, "storagepolicies", "-setStoragePolicy", "-path", path, "-policy", policy)
+    must(cluster, "storagepolicies", "-satisfyStoragePolicy", "-path", path)
 
 
 def is_done(cluster: Cluster, path: str) -> bool:
-    return "hdfs.sps" not in said(cluster, "dfs", "-getfattr", "-d", path)
+    return "hdfs.sps" not in must(cluster, "dfs", "-getfattr", "-d", path)
 
 
 def test_requests_survive_a_failover_and_a_new_satisfier(
@@ -115,8 +112,8 @@ def test_a_lazy_persist_file_is_in_memory_and_is_deleted_once_lost(tmp_path: Pat
     }
     with new_cluster(tmp_path, ["DISK", "RAM_DISK"], settings, datanodes=1) as cluster:
         (tmp_path / "f").write_text("text")
-        said(cluster, "dfs", "-put", "-l", str(tmp_path / "f"), "/lazy")
-        said(cluster, "dfs", "-put", str(tmp_path / "f"), "/usual")
+        must(cluster, "dfs", "-put", "-l", str(tmp_path / "f"), "/lazy")
+        must(cluster, "dfs", "-put", str(tmp_path / "f"), "/usual")
         assert (types_of(cluster, "/lazy"), types_of(cluster, "/usual")) == (["RAM_DISK"], ["DISK"])
         node = cluster.datanodes[0]
         node.kill()
@@ -124,5 +121,5 @@ def test_a_lazy_persist_file_is_in_memory_and_is_deleted_once_lost(tmp_path: Pat
             for file in Path(directory).glob("current/BP-*/current/**/blk_*"):
                 file.unlink()
         node.start()
-        wait_for("the deletion", lambda: "/lazy" not in said(cluster, "dfs", "-ls", "/"))
-        assert "/usual" in said(cluster, "dfs", "-ls", "/")
+        wait_for("the deletion", lambda: "/lazy" not in must(cluster, "dfs", "-ls", "/"))
+        assert "/usual" in must(cluster, "dfs", "-ls", "/")

@@ -14,7 +14,8 @@ import pytest
 
 from hdfsd.testing import Cluster
 from hdfsd.wire.messages import client_namenode
-from tests.support.real.commands import output_of, run_hdfsd
+from tests.support.real.commands import run_hdfsd
+from tests.support.real.deployments import must
 from tests.support.real.mini_cluster import PATIENT
 from tests.support.waiting import PATIENCE_S, wait_for
 
@@ -34,10 +35,6 @@ def secure(kerberos: None) -> Iterator[Cluster]:
         timeout=PATIENCE_S,
     ) as cluster:
         yield cluster
-
-
-def hdfsd(cluster: Cluster, *words: str) -> str:
-    return output_of(run_hdfsd(*words, env=cluster.env))
 
 
 def located(cluster: Cluster, path: str) -> Any:
@@ -63,7 +60,7 @@ def test_the_replica_on_a_favored_node_is_pinned(secure: Cluster) -> None:
 
 def test_a_lazy_file_survives_the_loss_of_the_memory(secure: Cluster, tmp_path: Path) -> None:
     (tmp_path / "data").write_bytes(DATA)
-    hdfsd(secure, "dfs", "-put", "-l", str(tmp_path / "data"), "/lazy")
+    must(secure, "dfs", "-put", "-l", str(tmp_path / "data"), "/lazy")
     index = [node.id for node in secure.datanodes].index(secure.holders("/lazy")[0].id)
     holder = secure.datanodes[index]
     wait_for("a copy", lambda: "lazypersist" in str(files_of(secure, index, "/lazy")))
@@ -106,8 +103,8 @@ def test_a_plan_moves_blocks_and_the_namenode_follows(secure: Cluster) -> None:
     secure.fs.pipe_file("/plan", json.dumps(plan).encode())
     refused = run_hdfsd("diskbalancer", "-execute", "/plan", env=secure.user("alice").env)
     assert (refused.returncode, len(storages())) == (1, 2)
-    hdfsd(secure, "diskbalancer", "-execute", "/plan")
-    wait_for("the end", lambda: "PLAN_DONE" in hdfsd(secure, "diskbalancer", "-query", address))
+    must(secure, "diskbalancer", "-execute", "/plan")
+    wait_for("the end", lambda: "PLAN_DONE" in must(secure, "diskbalancer", "-query", address))
     wait_for("the reports", lambda: storages() == {target})
     assert all(secure.fs.cat_file(path) == DATA for path in paths)
-    assert "3 volumes" in hdfsd(secure, "diskbalancer", "-report", "-node", node.datanodeUuid)
+    assert "3 volumes" in must(secure, "diskbalancer", "-report", "-node", node.datanodeUuid)

@@ -9,12 +9,11 @@ from http.client import HTTPConnection
 from pathlib import Path
 
 from hdfsd.base.errors import HdfsdError
-from hdfsd.base.ids import Address
 from hdfsd.wire.messages import client_namenode as pb
 from hdfsd.wire.services import CLIENT_PROTOCOL
-from tests.support.real.namenode_pair import NAMENODES, NameNodePair, hdfsd
+from tests.interop.hadoop import NAMENODES, without_jars
+from tests.support.real.namenode_pair import NameNodePair
 from tests.support.real.ports import HOST
-from tests.support.real.processes import Processes
 from tests.support.real.rpc_calls import call
 
 
@@ -27,21 +26,20 @@ def read_by_webhdfs(port: int) -> None:
 
 
 def test_a_manual_transition_on_a_shared_directory(tmp_path: Path) -> None:
-    pair = NameNodePair(tmp_path)
+    pair = NameNodePair(without_jars(tmp_path))
     (tmp_path / "shared").mkdir()
-    first, second = (pair.conf(f"file://{tmp_path}/shared", node) for node in NAMENODES)
-    old, new = (partial(call, Address(HOST, pair.rpc[n]), CLIENT_PROTOCOL) for n in NAMENODES)
+    pair.journal = f"file://{tmp_path}/shared"
+    old, new = (partial(call, pair.address(n), CLIENT_PROTOCOL) for n in NAMENODES)
     reads = (
         partial(old, "getFileInfo", pb.GetFileInfoRequestProto(src="/new")),
         partial(old, "msync", pb.MsyncRequestProto()),
-        partial(read_by_webhdfs, pair.http["nn1"]),
+        partial(read_by_webhdfs, pair.ports["nn1"]["http"]),
     )
-    with closing(Processes(tmp_path / "logs")) as processes, ThreadPoolExecutor(3) as threads:
-        assert not pair.run(first, "-format", "-force")
-        processes.start("nn1", hdfsd(first, "namenode"))
-        pair.wait_until_active("nn1")
-        assert not pair.run(second, "-bootstrapStandby")
-        processes.start("nn2", hdfsd(second, "namenode"))
+    with pair, ThreadPoolExecutor(3) as threads:
+        pair.prepare("nn1", "-format", "-force")
+        pair.lead("nn1")
+        pair.prepare("nn2", "-bootstrapStandby")
+        pair.launch("nn2")
         for read in reads:
             read()
         pair.wait_until_active("nn2")

@@ -71,8 +71,7 @@ def next_millisecond() -> str:
 
 def test_without_ha_a_deletion_is_undone_although_a_checkpoint_has_it(tmp_path: Path) -> None:
     with SingleSite(tmp_path, KEEPS_BLOCKS | {"dfs.replication": 1}) as site:
-        site.must("namenode", "-format")
-        site.start("namenode")
+        site.create()
         site.start("datanode")
         wait_for("a DataNode", lambda: "Live datanodes (1)" in site.must("dfsadmin", "-report"))
         site.must("dfs", "-put", "-", "/file", stdin=CONTENT.encode())

@@ -22,8 +22,7 @@ def test_password_files_are_left_out_unless_there_is_a_passphrase(tmp_path: Path
             path.write_text("open sesame")
         (site.conf_dir / "link").symlink_to(linked)
         passphrase.write_text("a passphrase for this test only")
-        site.must("namenode", "-format")
-        site.start("namenode")
+        site.create()
 
         def warned(name: str, *options: str) -> list[str]:
             report = site.must("backup", "create", str(tmp_path / name), "--json", *options)

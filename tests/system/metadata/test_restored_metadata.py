@@ -2,11 +2,8 @@
 
 from __future__ import annotations
 
-import json
 import shutil
 import time
-import urllib.parse
-import urllib.request
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
@@ -14,6 +11,7 @@ from typing import Any
 import pytest
 
 from tests.support.real.mini_cluster import MiniCluster, StartCluster
+from tests.support.real.probes import bean_at
 from tests.support.waiting import wait_for
 from tests.system.witnesses import client_of, read_whole
 
@@ -75,11 +73,7 @@ def active_bean(cluster: MiniCluster, name: str) -> dict[str, Any]:
 
 
 def ask(daemon: Any, bean: str) -> dict[str, Any]:
-    name = urllib.parse.quote(f"Hadoop:service=NameNode,name={bean}")
-    url = f"http://{daemon.address('http')}/jmx?qry={name}"
-    with urllib.request.urlopen(url, timeout=60) as page:
-        found: dict[str, Any] = json.load(page)["beans"][0]
-        return found
+    return bean_at(f"http://{daemon.address('http')}", f"Hadoop:service=NameNode,name={bean}")
 
 
 def block_files(cluster: MiniCluster) -> int:

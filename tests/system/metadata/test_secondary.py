@@ -86,8 +86,7 @@ class Site(SingleSite):
 @pytest.fixture(scope="module")
 def site(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
     with Site(tmp_path_factory.mktemp("single")) as made:
-        made.must("namenode", "-format")
-        made.start("namenode")
+        made.create()
         made.mkdirs("/first")
         yield made
 

@@ -25,29 +25,26 @@ SUMS = {
 POOL = "BP-1241148979-127.0.0.1-1797792746269"
 
 
-class OldCluster(SingleSite):
-    """One NameNode and one DataNode on the files of Hadoop 2.10."""
+def status(old: SingleSite) -> str:
+    return old.hdfsd("dfsadmin", "-upgrade", "query").stdout.decode().strip()
 
-    def __init__(self, root: Path) -> None:
-        unpack(GOLDEN, root)
-        super().__init__(root, {"dfs.blockreport.intervalMsec": 1000, "dfs.heartbeat.interval": 1})
 
-    def status(self) -> str:
-        return self.hdfsd("dfsadmin", "-upgrade", "query").stdout.decode().strip()
-
-    def previous(self) -> list[bool]:
-        """Whether the old state is still there, of the NameNode and of the DataNode."""
-        places = (self.root / "name", self.root / "data/current" / POOL)
-        return [(place / "previous").exists() for place in places]
+def previous(old: SingleSite) -> list[bool]:
+    """Returns whether the NameNode and the DataNode still have their old state."""
+    places = (old.root / "name", old.root / "data/current" / POOL)
+    return [(place / "previous").exists() for place in places]
 
 
 @pytest.fixture
-def old(tmp_path: Path) -> Iterator[OldCluster]:
-    with OldCluster(tmp_path) as made:
+def old(tmp_path: Path) -> Iterator[SingleSite]:
+    """One NameNode and one DataNode on the files of Hadoop 2.10."""
+    unpack(GOLDEN, tmp_path)
+    keys = {"dfs.blockreport.intervalMsec": 1000, "dfs.heartbeat.interval": 1}
+    with SingleSite(tmp_path, keys) as made:
         yield made
 
 
-def test_upgraded_files_are_read_and_finalized(old: OldCluster) -> None:
+def test_upgraded_files_are_read_and_finalized(old: SingleSite) -> None:
     refused = old.hdfsd("namenode")
     assert refused.returncode == 1
     (line,) = (line for line in refused.stderr.decode().splitlines() if "hdfsd namenode:" in line)
@@ -61,8 +58,8 @@ def test_upgraded_files_are_read_and_finalized(old: OldCluster) -> None:
 
     for path, digest in SUMS.items():
         wait_for(path, lambda path=path, digest=digest: reads(path, digest))
-    assert old.status() == "Upgrade not finalized"
-    assert old.previous() == [True, True]
+    assert status(old) == "Upgrade not finalized"
+    assert previous(old) == [True, True]
     assert old.hdfsd("dfsadmin", "-finalizeUpgrade").stdout == b"Finalize upgrade successful\n"
-    assert old.status() == "Upgrade finalized"
-    wait_for("the DataNode finalizes too", lambda: old.previous() == [False, False])
+    assert status(old) == "Upgrade finalized"
+    wait_for("the DataNode finalizes too", lambda: previous(old) == [False, False])

@@ -6,94 +6,80 @@ import os
 import pwd
 import shutil
 import tempfile
+from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 
+from tests.interop.clusters import MixedCluster
+from tests.interop.hadoop import HDFSD, NAMESERVICE, without_jars
 from tests.support.real.commands import output_of, run_hdfsd
 from tests.support.real.deployments import write_keys
 from tests.support.real.ports import HOST, free_ports
-from tests.support.real.processes import Process, Processes
+from tests.support.real.processes import Process
 from tests.support.real.zookeeper import ZooKeeper
 
 pytestmark = pytest.mark.system
 HOSTS = ("1", "2", "3")
 
 
-class Site:
+@pytest.fixture
+def site(tmp_path: Path) -> Iterator[MixedCluster]:
     """Every host has a JournalNode, and the first two have a NameNode."""
-
-    def __init__(self, root: Path, processes: Processes) -> None:
-        self.root, self.processes = root, processes
-        addresses = [f"{HOST}:{port}" for port in free_ports(10)]
-        journals = {host: addresses.pop() for host in HOSTS}
-        self.keys = {
-            "fs.defaultFS": "hdfs://ns",
-            "dfs.nameservices": "ns",
-            "dfs.ha.namenodes.ns": "nn1,nn2",
-            "dfs.namenode.shared.edits.dir": f"qjournal://{';'.join(journals.values())}/ns",
-            "dfs.ha.automatic-failover.enabled": "true",
-            "hdfsd.ha.lock.dir": str(root / "lock"),
-        }
-        for node in ("nn1", "nn2"):
-            self.keys[f"dfs.namenode.rpc-address.ns.{node}"] = addresses.pop()
-            self.keys[f"dfs.namenode.http-address.ns.{node}"] = addresses.pop()
+    journals = {f"jn{host}": HDFSD for host in HOSTS}
+    keys = {"dfs.ha.automatic-failover.enabled": "true", "hdfsd.ha.lock.dir": f"{tmp_path}/lock"}
+    with MixedCluster(without_jars(tmp_path), journals, keys, tuning={}) as made:
         for host in HOSTS:
-            own = {
-                "dfs.ha.namenode.id": f"nn{host}",
-                "dfs.journalnode.rpc-address": journals[host],
-                "dfs.journalnode.http-address": addresses.pop(),
-                "dfs.journalnode.edits.dir": root / host / "journal",
-                "dfs.namenode.name.dir": root / host / "name",
-            }
-            write_keys(root / host, self.keys | own)
-
-    def start(self, host: str, *words: str) -> Process:
-        name = f"{words[0]}{host}"
-        return self.processes.hdfsd(name, "--config", self.root / host, *words)
-
-    def run(self, host: str, *words: str) -> tuple[int, str]:
-        done = run_hdfsd("--config", str(self.root / host), *words)
-        return done.returncode, (done.stdout + done.stderr).decode()
-
-    def identity(self, host: str, directory: str) -> set[str]:
-        lines = (self.root / host / directory / "current/VERSION").read_text().splitlines()
-        return {line for line in lines if line.startswith(("clusterID", "namespaceID"))}
+            own = made.settings_of(f"jn{host}") | made.settings_of(f"nn{host}")
+            own["fs.defaultFS"] = made.core_site["fs.defaultFS"]
+            write_keys(tmp_path / host, made.hdfs_site | own)
+        yield made
 
 
-def test_hosts_prepare_at_once_and_new_disks_are_copied(
-    tmp_path: Path, processes: Processes
-) -> None:
-    site = Site(tmp_path, processes)
-    assert site.run("3", "prepare", "journalnode")[0] == 0
-    first, second = (site.start(host, "prepare") for host in "12")
+def start(site: MixedCluster, host: str, command: str) -> Process:
+    return site.processes.hdfsd(f"{command}{host}", "--config", site.root / host, command)
+
+
+def run(site: MixedCluster, host: str, *words: str) -> tuple[int, str]:
+    done = run_hdfsd("--config", str(site.root / host), *words)
+    return done.returncode, (done.stdout + done.stderr).decode()
+
+
+def identity_in(directory: Path) -> set[str]:
+    lines = (directory / "current/VERSION").read_text().splitlines()
+    return {line for line in lines if line.startswith(("clusterID", "namespaceID"))}
+
+
+def test_hosts_prepare_at_once_and_new_disks_are_copied(site: MixedCluster) -> None:
+    assert run(site, "3", "prepare", "journalnode")[0] == 0
+    first, second = (start(site, host, "prepare") for host in "12")
     first.wait_for_output("namenode: waiting for the whole shared journal")
     second.wait_for_output("namenode: waiting for NameNode nn1")
-    journals = [site.start(host, "journalnode") for host in HOSTS]
+    journals = [start(site, host, "journalnode") for host in HOSTS]
     assert first.wait() == 0
     assert "namenode: formatted" in first.output()
-    namenode = site.start("1", "namenode")
+    namenode = start(site, "1", "namenode")
     assert second.wait() == 0
     assert "namenode: copied" in second.output()
-    identity = site.identity("1", "name")
-    assert site.identity("2", "name") == identity
-    code, said = site.run("1", "prepare")
+    identity = identity_in(site.directory("nn1"))
+    assert identity_in(site.directory("nn2")) == identity
+    code, said = run(site, "1", "prepare")
     assert (code, said.count("nothing to do")) == (0, 3)
 
     namenode.stop()
-    shutil.rmtree(tmp_path / "1/name")
-    code, said = site.run("1", "prepare", "namenode", "--timeout", "0")
+    shutil.rmtree(site.directory("nn1"))
+    code, said = run(site, "1", "prepare", "namenode", "--timeout", "0")
     assert code == 1
     assert "a namespace exists in the shared journal" in said
-    site.start("2", "namenode")
-    assert site.run("1", "prepare", "namenode")[0] == 0
-    assert site.identity("1", "name") == identity
+    start(site, "2", "namenode")
+    assert run(site, "1", "prepare", "namenode")[0] == 0
+    assert identity_in(site.directory("nn1")) == identity
 
     journals[2].stop()
-    shutil.rmtree(tmp_path / "3/journal")
-    code, said = site.run("3", "prepare", "journalnode")
+    shutil.rmtree(site.directory("jn3"))
+    code, said = run(site, "3", "prepare", "journalnode")
     assert (code, "journalnode: copied" in said) == (0, True), said
-    assert site.identity("3", "journal/ns") == identity
+    assert identity_in(site.directory("jn3") / NAMESERVICE) == identity
 
 
 def test_a_namenode_without_ha_is_not_formatted_beside_blocks(tmp_path: Path) -> None:
@@ -143,23 +129,23 @@ def test_bad_arguments_are_refused(words: tuple[str, ...]) -> None:
 
 @pytest.mark.zookeeper
 def test_a_running_election_is_neither_cleared_nor_overlooked(
-    tmp_path: Path, processes: Processes, zookeeper: ZooKeeper
+    site: MixedCluster, zookeeper: ZooKeeper
 ) -> None:
     from kazoo.client import KazooClient
 
     from hdfsd.io.zookeeper.format import format_znode
 
-    site, quorum = Site(tmp_path, processes), f"{HOST}:{zookeeper.port}"
+    quorum, znode = zookeeper.quorum, f"/hadoop-ha/{NAMESERVICE}"
     prepare = ("prepare", "-D", f"ha.zookeeper.quorum={quorum}")
-    assert site.run("2", *prepare, "zkfc") == (0, "zkfc: formatted: /hadoop-ha/ns was missing\n")
+    assert run(site, "2", *prepare, "zkfc") == (0, f"zkfc: formatted: {znode} was missing\n")
     client = KazooClient(quorum)
     client.start()
     try:
-        client.create("/hadoop-ha/ns/ActiveBreadCrumb", b"nn2")
-        format_znode(client, "/hadoop-ha/ns", [], keep=True)  # The host that lost the race.
-        assert client.exists("/hadoop-ha/ns/ActiveBreadCrumb")
+        client.create(f"{znode}/ActiveBreadCrumb", b"nn2")
+        format_znode(client, znode, [], keep=True)  # The host that lost the race.
+        assert client.exists(f"{znode}/ActiveBreadCrumb")
     finally:
         client.stop()
         client.close()
-    code, said = site.run("1", *prepare, "namenode", "--timeout", "0")
+    code, said = run(site, "1", *prepare, "namenode", "--timeout", "0")
     assert (code, "a namespace exists in the lock service" in said) == (1, True), said

@@ -119,8 +119,7 @@ def test_a_token_is_in_the_checkpoint_of_another_daemon(helper: str, tmp_path: P
     path, current = tmp_path / "token", tmp_path / "name/current"
     with SingleSite(tmp_path, keys) as site:
         config = ("--config", str(site.conf_dir))
-        site.must("namenode", "-format")
-        site.start("namenode")
+        site.create()
         site.must("dfs", "-chmod", "777", "/")
         alice = os.environ | {"HADOOP_USER_NAME": "alice"}
         output_of(run_hdfsd(*config, "fetchdt", str(path), env=alice))

@@ -108,8 +108,7 @@ def test_checkpointers_of_a_single_namenode(realm: Realm, tmp_path: Path, role: 
         "dfs.namenode.backup.http-address": f"{HOST}:{http}",
     }
     with SingleSite(tmp_path, keys) as site:
-        site.must("namenode", "-format")
-        site.start("namenode")
+        site.create()
         if role == "secondarynamenode":
             site.start(role)
         else:

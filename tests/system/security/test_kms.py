@@ -171,8 +171,7 @@ def test_fetchdt_adds_a_token_of_the_kms_while_that_answers(tmp_path: Path) -> N
         "hadoop.security.key.provider.path": kms.uri,
     }
     with SingleSite(tmp_path, keys) as site:
-        site.must("namenode", "-format")
-        site.start("namenode")
+        site.create()
         with kms:
             assert fetched() == (["HDFS_DELEGATION_TOKEN", "kms-dt"], b"")
         kinds, warning = fetched()

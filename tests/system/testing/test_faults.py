@@ -20,6 +20,7 @@ from hdfsd.testing import Cluster, ClusterError, ClusterTimeout, Daemon
 from hdfsd.wire.messages import client_namenode
 from hdfsd.wire.services import CLIENT_PROTOCOL
 from tests.support.real.mini_cluster import FINDS_FROZEN
+from tests.support.real.probes import bean_at
 from tests.support.real.rpc_calls import call
 from tests.support.waiting import wait_for
 from tests.system.witnesses import client_of, read_whole
@@ -47,8 +48,7 @@ def webhdfs(url: str, path: object, op: str, method: str = "GET") -> Any:
 
 
 def bean(daemon: Daemon, name: str) -> Any:
-    with urlopen(f"{daemon.http_url}/jmx?qry=Hadoop:service=*,name={name}") as reply:
-        return json.load(reply)["beans"][0]
+    return bean_at(daemon.http_url, f"Hadoop:service=*,name={name}")
 
 
 @pytest.mark.parametrize("how", ["kill", "stop"])

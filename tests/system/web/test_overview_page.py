@@ -66,8 +66,7 @@ def test_only_administrators_see_it_without_ha(tmp_path: Path, page: Page) -> No
         "dfs.cluster.administrators": current_user(),
     }
     with SingleSite(tmp_path, guarded) as site:
-        site.must("namenode", "-format")
-        site.start("namenode")
+        site.create()
         url = f"http://{site.keys['dfs.namenode.http-address']}/dfshealth.html"
         page.goto(url)
         verdict = page.locator("#verdict")
