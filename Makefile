@@ -9,6 +9,7 @@ RCLONE := $(HADOOP)/rclone/bin/rclone
 PORCUPINE := $(HADOOP)/porcupine
 BIN := $(VENV)/bin
 READY := $(VENV)/.ready
+MOUNT := $(VENV)/.mount
 # With REPORTS, each target writes a JUnit report into that directory.
 PYTEST = $(BIN)/python -m pytest $(if $(REPORTS),--junitxml=$(REPORTS)/$@.xml)
 # The files that use a marker. Every worker would otherwise collect all tests, only to drop most.
@@ -18,6 +19,10 @@ SPREAD := --dist loadfile --no-loadscope-reorder
 # Tests of clusters mostly wait, so there are more of them at a time than processors.
 WORKERS ?= $(shell expr 2 \* $$(nproc))
 INTEROP_WORKERS ?= $(shell expr 1 + $$(nproc))
+# These tests need neither root nor a server of another project, and `make test` runs them.
+QUICK := $(addprefix tests/,system/failover/test_failover.py system/clients/test_hdfs_native.py \
+  unit formats golden scenarios fuzz)
+ORDINARY := -m "not (interop or apps or chaos or sim or soak)"
 FIRST_SEED ?= 0
 SEEDS ?= 10000
 CI_SEEDS ?= 1500
@@ -55,17 +60,24 @@ export HDFSD_RCLONE ?= $(abspath $(RCLONE))
 export HDFSD_PORCUPINE ?= $(abspath $(PORCUPINE))
 export HDFSD_BOOKKEEPER_LIB ?= $(abspath $(HADOOP)/bookkeeper)
 
-.PHONY: help setup lint lint-rust check test test-packages test-sim test-python test-python-cluster test-conda \
+.PHONY: help setup lint lint-rust check test test-rest test-all test-packages \
+  test-sim test-python test-python-cluster test-conda \
   test-soak soak sim sim-part sim-blocks sim-pipelines sim-journal sim-quiet sim-members sim-machines sim-pairs sim-remember fuzz chaos interop interop-setup apps \
   compiled test-compiled wheels deb bench bench-check bench-slopes bench-journal $(EXPERIMENTS) demo docs site \
   bench-outages bench-repairs bench-failover bench-lock-outages lock clean
 
 help:
+	@echo "Every day:"
 	@echo "make demo     start a local cluster, write a file, kill the active NameNode, read the file"
 	@echo "make check    format, lint, types, imports, style and unit tests"
-	@echo "make test     unit tests, stored formats, and clusters of real processes"
-	@echo "make test-sim tests of the simulator: chosen seeds, and planted bugs that it must find"
+	@echo "make test     unit tests, stored formats, and real clusters through a failover (needs no root)"
+	@echo "make test-all the same and all other system tests (installs ZooKeeper, Kerberos and more)"
 	@echo "make interop  tests with Apache Hadoop (downloads its jars, needs Java)"
+	@echo "make docs     write the generated pages under docs/"
+	@echo
+	@echo "Further tests:"
+	@echo "make test-rest    the part of test-all that make test leaves out"
+	@echo "make test-sim tests of the simulator: chosen seeds, and planted bugs that it must find"
 	@echo "make soak     the long campaigns, with fresh seeds, for MINUTES=$(MINUTES) (SOAK_SEED= repeats a run)"
 	@echo "make test-soak    the tests that are too long for the gate"
 	@echo "make sim-remember records the seeds that find the planted bugs, which keeps test-sim short"
@@ -83,11 +95,16 @@ help:
 	@echo "make fuzz     FUZZ=$(FUZZ) seconds each of coverage-guided fuzzing: edits, journals, credentials"
 	@echo "make chaos    CHAOS=$(CHAOS) seconds of faults in real clusters, chosen by SEED=$(SEED)"
 	@echo "make apps     HBase, Spark, Flink, YARN, Hive and Iceberg while daemons are killed (downloads them)"
-	@echo "make test-python    tests without the native extension (all: HDFSD_NATIVE=0 make test)"
+	@echo "make test-python    tests without the native extension (all: HDFSD_NATIVE=0 make test-all)"
 	@echo "make test-conda     the wheel on conda-forge's Python $(CONDA_PYTHONS), with the newest dependencies"
 	@echo "make lint-rust      format and lint of the code in Rust"
+	@echo
+	@echo "Builds:"
+	@echo "make site     build the manual as a static site in SITE=$(SITE); a broken link fails"
 	@echo "make wheels   wheels with the extension for x86-64 and ARM, in dist/ (docs/contributors/native.md)"
 	@echo "make deb      a Debian package with the extension for this system, in DIST=$(DIST)"
+	@echo
+	@echo "Benchmarks:"
 	@echo "make bench    compare hdfsd with Apache Hadoop on this machine (BENCH=--quick: one round)"
 	@echo "make bench-check    the same, and fail if a ratio is worse than in the last full run"
 	@echo "make bench-outages  how long applications stand still when a machine fails (needs root)"
@@ -95,8 +112,6 @@ help:
 	@echo "make bench-age      a cluster of ten years against a new one, and all periodic jobs"
 	@echo "make bench-journal  compare only the JournalNodes, with the same writers"
 	@echo "make bench-NAME     one program of bench/experiments, such as bench-heavy-calls"
-	@echo "make docs     write the generated pages under docs/"
-	@echo "make site     build the manual as a static site in SITE=$(SITE); a broken link fails"
 
 setup: $(READY)
 
@@ -111,7 +126,11 @@ $(VENV)/.runtime: $(BUILT_FROM)
 	@rm -f $(READY)
 	@touch $@
 
-lint: $(READY)
+$(MOUNT): requirements.lock | $(READY)
+	scripts/make-venv $(VENV) --mount
+	@touch $@
+
+lint: $(READY) $(MOUNT)
 	$(BIN)/ruff format --check .
 	$(BIN)/ruff check .
 	$(BIN)/mypy
@@ -142,7 +161,7 @@ $(RCLONE):
 	  echo "Tests with rclone need micromamba, which installs it from conda-forge." >&2; \
 	fi
 
-test-packages: $(KUBERNETES)/bin/kube-apiserver
+test-packages: $(MOUNT) $(KUBERNETES)/bin/kube-apiserver
 	@scripts/need \
 	  /usr/share/zookeeper/bin/zkServer.sh zookeeper "tests of failover through ZooKeeper" \
 	  etcd etcd-server "tests of failover through etcd and Kubernetes" \
@@ -167,9 +186,13 @@ test-packages: $(KUBERNETES)/bin/kube-apiserver
 	  promtool prometheus "a test of the alert rules" \
 	  chromium chromium "tests of web pages"
 
-test: test-packages $(READY)
-	$(PYTEST) -n $(WORKERS) $(SPREAD) -m "not (interop or apps or chaos or sim or soak)" \
-	  $(addprefix --ignore=tests/,apps sim) tests
+test: $(READY)
+	$(PYTEST) -n auto $(SPREAD) $(ORDINARY) $(QUICK)
+
+test-rest: test-packages $(READY)
+	$(PYTEST) -n $(WORKERS) $(SPREAD) $(ORDINARY) $(addprefix --ignore=,tests/apps tests/sim $(QUICK)) tests
+
+test-all: test-packages test test-rest
 
 # They need processor time only, and .ci/run gives them little of it, so their time-out is long.
 test-sim: $(READY)
@@ -229,7 +252,7 @@ chaos: $(READY) $(HADOOP)/lib/classes.jsa $(PORCUPINE)
 	CHAOS=$(CHAOS) SEED=$(SEED) PLANT=$(PLANT) JOURNAL=$(JOURNAL) ROUNDS=$(ROUNDS) \
 	  $(PYTEST) -n 0 -m chaos --log-cli-level=INFO tests/chaos
 
-interop-setup: $(READY) $(HADOOP)/lib/classes.jsa $(HADOOP)/bookkeeper/.complete $(HADOOP)/clients/.ready \
+interop-setup: $(READY) $(MOUNT) $(HADOOP)/lib/classes.jsa $(HADOOP)/bookkeeper/.complete $(HADOOP)/clients/.ready \
   $(LIBHADOOP) $(PORCUPINE)
 	@scripts/need java default-jre-headless "Apache Hadoop" ss iproute2 "tests of calls in flight" \
 	  /usr/sbin/nft nftables "tests of published ports" socat socat "tests of published ports" \
@@ -332,7 +355,7 @@ $(HADOOP)/apps/pyspark/.complete: tests/apps/spark/requirements.txt
 
 # Benchmarks and their daemons run in an environment of their own, which has only what users install.
 $(BENCH_VENV)/.ready: pyproject.toml hatch_build.py $(wildcard native/Cargo.*) \
-  $(shell find src proto native/src -name __pycache__ -prune -o -print) | $(READY)
+  $(shell find src proto native/src -name __pycache__ -prune -o -print) | $(MOUNT)
 	$(BIN)/python -m venv --clear $(BENCH_VENV)
 	$(BENCH_VENV)/bin/pip install -q --disable-pip-version-check '.[mount]'
 	@touch $@
