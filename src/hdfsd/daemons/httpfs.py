@@ -15,10 +15,10 @@ from hdfsd.client.user_sessions import UserSessions
 from hdfsd.config.checks.review import Daemon
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.http.httpfs import HttpFsSettings, check_namenode
-from hdfsd.config.http.shared_logins import OF_HTTPFS
 from hdfsd.config.http.web import CrossOriginSettings
 from hdfsd.config.http.web_logins import works_without_kerberos
 from hdfsd.config.settings.client import ClientSettings
+from hdfsd.config.settings.shared_logins import OF_HTTPFS
 from hdfsd.config.web_addresses import TlsAddress, WebServer, url_of
 from hdfsd.daemons.command_lines import SITE
 from hdfsd.daemons.httpfs_configuration import (

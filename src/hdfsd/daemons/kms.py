@@ -12,8 +12,8 @@ from hdfsd.config.configuration import Configuration
 from hdfsd.config.fields import uses_kerberos
 from hdfsd.config.http.http_authentication import HttpAuthentication
 from hdfsd.config.http.http_limits import HttpLimits
-from hdfsd.config.http.shared_logins import OF_KMS
 from hdfsd.config.protection.security import KRB5_CONF_KEY, SecuritySettings
+from hdfsd.config.settings.shared_logins import OF_KMS
 from hdfsd.config.web_addresses import TlsAddress, WebServer, url_of
 from hdfsd.daemons.command_lines import SITE
 from hdfsd.daemons.http_guard import http_guard

@@ -13,10 +13,10 @@ from dataclasses import replace
 
 from hdfsd.base.errors import LinkError, StorageError
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.http.shared_logins import SharedLogins, Switches
 from hdfsd.config.protection.security import KRB5_CONF_KEY, SecuritySettings
 from hdfsd.config.protection.tls import KeyFile
 from hdfsd.config.protection.token_signing import TokenSigning
+from hdfsd.config.settings.shared_logins import SharedLogins, Switches
 from hdfsd.daemons.readiness import Readiness
 from hdfsd.daemons.service_manager import service_manager
 from hdfsd.io.clock import RealClock

@@ -11,7 +11,7 @@ from dataclasses import dataclass, field
 from hdfsd.base.ids import Block, BlockId
 from hdfsd.blocks.blockmap import NO_ROW
 from hdfsd.blocks.manager import BlockManager
-from hdfsd.blocks.repair.rack_copies import copy_to_another_rack
+from hdfsd.blocks.rack_copies import copy_to_another_rack
 from hdfsd.fsck.options import FsckOptions
 from hdfsd.fsck.replicas import Replicas, ReplicaStates, storage_type_name
 from hdfsd.fsck.storage_summary import StorageSummary

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from hdfsd.config.http.shared_logins import OF_KMS
+from hdfsd.config.settings.shared_logins import OF_KMS
 from hdfsd.minicluster.realm import Realm
 from tests.support.real.kms import Kms, kerberos_site
 from tests.support.real.ports import HOST, free_ports

@@ -7,7 +7,7 @@ from collections import Counter
 import pytest
 
 from hdfsd.base.errors import IOFault
-from hdfsd.blocks.repair.rack_copies import copy_to_another_rack
+from hdfsd.blocks.rack_copies import copy_to_another_rack
 from hdfsd.config.replicas.placement import PlacementPolicy
 from hdfsd.erasure.layout import BUILT_IN
 from hdfsd.wire.messages import hdfs

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from hdfsd.blocks.repair.rack_copies import copy_to_another_rack
+from hdfsd.blocks.rack_copies import copy_to_another_rack
 
 RACKS = {"10.0.0.1": "/near", "10.0.0.2": "/near", "10.0.0.3": "/far"}
 

@@ -6,7 +6,7 @@ import pytest
 
 from hdfsd.base.errors import ConfigError, NotBuilt
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.http.shared_logins import OF_HTTPFS, OF_KMS, SharedLogins
+from hdfsd.config.settings.shared_logins import OF_HTTPFS, OF_KMS, SharedLogins
 
 TOKENS = OF_KMS.tokens.removesuffix("enable")
 
