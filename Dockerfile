@@ -30,4 +30,4 @@ EXPOSE 8020 8030 9870 9880 9864 9866 9867 9874 9876 9877 9884 9886 9887
 HEALTHCHECK --interval=5s --timeout=20s --start-period=60s CMD ["hdfsd-healthcheck"]
 ENTRYPOINT ["tini", "-g", "--", "hdfsd-entrypoint"]
 # Unlike sh, bash passes on variables with names such as HDFS-SITE.XML_dfs.replication.
-CMD ["bash", "-c", "exec hdfsd cluster up --foreground --standard-ports --bind 0.0.0.0 --advertise \"$HDFSD_ADVERTISE\""]
+CMD ["bash", "-c", "exec hdfsd cluster up --foreground --faults --standard-ports --bind 0.0.0.0 --advertise \"$HDFSD_ADVERTISE\""]

@@ -11,6 +11,7 @@ from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
 from shlex import quote
+from typing import TextIO
 
 from hdfsd.base.command_syntax import Source, Syntax
 from hdfsd.base.errors import ConfigError, HdfsdError
@@ -20,6 +21,7 @@ from hdfsd.cli.common.cures import closest
 from hdfsd.cli.common.interruptions import cleaning_up_at_signals
 from hdfsd.minicluster import cluster
 from hdfsd.minicluster.credentials import client_variables
+from hdfsd.minicluster.description import describe
 from hdfsd.minicluster.layout import ClusterPlan
 from hdfsd.minicluster.log_stream import LogStream
 from hdfsd.minicluster.processes import ProcessId
@@ -43,7 +45,8 @@ def main(arguments: Sequence[str]) -> int:
     if options.command == "up":
         return _up(options)
     if options.command == "env":
-        print(_export_command(cluster.load(options.dir).plan, options.user))
+        plan, user = cluster.load(options.dir).plan, options.user
+        print(json.dumps(describe(plan, user)) if options.json else _export_command(plan, user))
         return 0
     if options.command == "down":
         return _down(options)
@@ -173,6 +176,10 @@ def _parsers() -> tuple[argparse.ArgumentParser, ...]:
     down = commands.add_parser("down", help="stop the cluster; its data is kept")
     env = commands.add_parser("env", help="print the command that lets a shell use the cluster")
     env.add_argument("user", nargs="?", metavar="USER", help="act as this user, such as alice")
+    for command in (up, env):
+        command.add_argument(
+            "--json", action="store_true", help="print addresses, settings and credentials as JSON"
+        )
     parsers = (up, status, env, down, *cluster_faults.add_parsers(commands))
     for command in parsers:
         command.add_argument(
@@ -197,7 +204,7 @@ def _up(options: argparse.Namespace) -> int:
         if options.foreground:
             return _run_in_foreground(options, requested)
         plan = cluster.up(options.dir, requested, options.port_base, _mode(options))
-    _print_endpoints(plan, time.monotonic() - began)
+    _print_endpoints(plan, time.monotonic() - began, as_json=options.json)
     return 0
 
 
@@ -206,28 +213,29 @@ def _run_in_foreground(options: argparse.Namespace, requested: Mapping[str, obje
     it, so the exit code is 0 then."""
     began, mode = time.monotonic(), _mode(options)
     logs = LogStream(f"{options.dir}/logs")
+    log_output = sys.stderr if options.json else sys.stdout
     try:
         with (
             cluster.running(options.dir, requested, options.port_base, mode) as (plan, launcher),
             suppress(KeyboardInterrupt, SystemExit),
         ):
             seconds = time.monotonic() - began
-            _print_new_lines(logs)
-            _print_endpoints(plan, seconds)
+            _print_new_lines(logs, log_output)
+            _print_endpoints(plan, seconds, as_json=options.json)
             while launcher.is_running():
-                _print_new_lines(logs)
+                _print_new_lines(logs, log_output)
                 time.sleep(LOG_POLL_S)
     finally:
-        _print_new_lines(logs)
+        _print_new_lines(logs, log_output)
     if launcher.exit_code:
         raise HdfsdError(f"the launcher ended unexpectedly: {launcher.cause_of_end()}")
     return 0
 
 
-def _print_new_lines(logs: LogStream) -> None:
+def _print_new_lines(logs: LogStream, output: TextIO) -> None:
     for line in logs.new_lines():
-        print(line)
-    sys.stdout.flush()
+        print(line, file=output)
+    output.flush()
 
 
 def _mode(options: argparse.Namespace) -> RunMode:
@@ -254,7 +262,10 @@ def _pairs(settings: Sequence[str]) -> dict[str, str]:
     return found
 
 
-def _print_endpoints(plan: ClusterPlan, seconds: float) -> None:
+def _print_endpoints(plan: ClusterPlan, seconds: float, *, as_json: bool) -> None:
+    if as_json:
+        print(json.dumps(describe(plan)), flush=True)
+        return
     print(f"The cluster in {plan.directory} takes writes after {seconds:.1f} s.")
     for daemon in plan.daemons:
         ports = "  ".join(f"{name} {daemon.address(name)}" for name in daemon.ports)

@@ -16,6 +16,7 @@ from shlex import quote
 
 from hdfsd.base.errors import ConfigError, HdfsdError, StorageError
 from hdfsd.base.ids import Address
+from hdfsd.injection.records import CLIENT_SETTINGS
 from hdfsd.io.site import SITE_FILES, current_user
 from hdfsd.io.site_variables import site_variables
 from hdfsd.minicluster.credentials import create_keys, namenode_login, realm_of
@@ -139,17 +140,19 @@ def _launched(
             is_of_test = mode is not None and mode.owner is not None
             record = record_for(directory, requested, port_base, ports, may_move=is_of_test)
             record = replace(record, mode=mode or RunMode())
-            plan = _with_environment(record.plan)
+            defaults = CLIENT_SETTINGS if record.mode.faults else {}
+            plan = _with_environment(record.plan, defaults)
             _write_files(record, plan)
             launcher = afterwards.enter_context(closing(GuardedLauncher(record)))
             launcher.start(lock, ports)
         yield plan, launcher
 
 
-def _with_environment(plan: ClusterPlan) -> ClusterPlan:
-    """Adds the settings of variables such as HDFS-SITE.XML_dfs.replication, for this start only.
-    The addresses and directories there belong to another cluster, whose data must stay safe."""
-    settings = {}
+def _with_environment(plan: ClusterPlan, defaults: Mapping[str, str]) -> ClusterPlan:
+    """Adds `defaults` and the settings of variables such as HDFS-SITE.XML_dfs.replication, for this
+    start only. Addresses and directories in variables belong to another cluster, whose data must
+    stay safe."""
+    settings = dict(defaults)
     for variable in site_variables(os.environ):
         if is_layout_key(variable.key):
             log.warning("%s has no effect: a local cluster chooses this itself", variable.name)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import shlex
 import subprocess
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
@@ -18,8 +19,9 @@ from hdfsd.config.settings.datanode import DataNodeSettings
 from hdfsd.config.settings.failover import FailoverSettings
 from hdfsd.io.site import read_configuration
 from hdfsd.minicluster.layout import ClusterOptions, port_names, standard_ports
-from tests.support.real.commands import output_of
+from tests.support.real.commands import output_of, run_hdfsd
 from tests.support.real.listeners import family_of
+from tests.support.real.mini_cluster import SMALL
 from tests.support.real.zookeeper import write_zoo_cfg
 from tests.system.containers.image import ROOT, Container, Stage, build, instructions, with_hosts
 from tests.system.machines import Machines
@@ -107,6 +109,19 @@ def network(root: Path, *names: str) -> Iterator[Machines]:
         yield machines
     finally:
         machines.stop()
+
+
+@pytest.mark.usefixtures("network_namespaces")
+def test_the_cluster_of_the_default_command_takes_faults(tmp_path: Path) -> None:
+    script = json.loads(dict(instructions())["CMD"])[-1].removeprefix("exec hdfsd ")
+    words = shlex.split(script.replace("$HDFSD_ADVERTISE", "localhost"))
+    with network(tmp_path, "hdfs") as machines:
+        inside = {"cwd": tmp_path, "network": machines.network("hdfs")}
+        machines.processes.hdfsd("up", *words, *SMALL, **inside).wait_for_output("export HADOOP")
+        output_of(run_hdfsd("cluster", "fail-calls", "active", "mkdirs", "--message=no", **inside))
+        remote = json.loads(output_of(run_hdfsd("cluster", "env", "--json", **inside)))["remote"]
+        refused = run_hdfsd("--config", remote["conf_dir"], "dfs", "-mkdir", "/a", **inside)
+        assert refused.stderr == b"mkdir: no\n"
 
 
 @pytest.mark.soak
