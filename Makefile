@@ -253,7 +253,7 @@ chaos: $(READY) $(HADOOP)/lib/classes.jsa $(PORCUPINE)
 	  $(PYTEST) -n 0 -m chaos --log-cli-level=INFO tests/chaos
 
 interop-setup: $(READY) $(MOUNT) $(HADOOP)/lib/classes.jsa $(HADOOP)/bookkeeper/.complete $(HADOOP)/clients/.ready \
-  $(LIBHADOOP) $(PORCUPINE)
+  $(LIBHADOOP) $(PORCUPINE) $(HADOOP)/.junit
 	@scripts/need java default-jre-headless "Apache Hadoop" ss iproute2 "tests of calls in flight" \
 	  /usr/sbin/nft nftables "tests of published ports" socat socat "tests of published ports" \
 	  /usr/share/zookeeper/bin/zkServer.sh zookeeper "the test of a lost machine" \
@@ -338,6 +338,11 @@ $(HADOOP)/clients/.ready: scripts/make-clients $(wildcard tests/interop/clients/
 	scripts/make-clients $(HADOOP)/clients
 	@touch $@
 
+# This fills Maven's cache for the tests of the JUnit extension.
+$(HADOOP)/.junit: junit/pom.xml | $(HADOOP)/lib/.complete
+	mvn -q -B -f $< dependency:resolve
+	@touch $@
+
 $(PORCUPINE): $(wildcard tests/chaos/porcupine/*)
 	scripts/need go golang-go "Porcupine, which checks histories"
 	cd tests/chaos/porcupine && go build -mod=readonly -buildvcs=false -o $(abspath $@) .
@@ -369,7 +374,7 @@ bench bench-outages bench-repairs bench-slopes bench-journal $(EXPERIMENTS): $(B
 bench-copies: $(RCLONE) $(HADOOP)/distcp/.complete
 
 FURTHER_TABLES := $(addprefix bench-,journal serial-reads large-blocks datanode-start large-pair slopes \
-  copies mirror-lag outages age)
+  first-file copies mirror-lag outages age)
 
 bench:
 	@scripts/need /usr/lib/$$(uname -m)-linux-gnu/libisal.so.2 libisal2 "Hadoop's native coder"

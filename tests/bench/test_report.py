@@ -18,6 +18,7 @@ from bench.experiments import (
     age,
     copies,
     datanode_start,
+    first_file,
     large_blocks,
     large_pair,
     mirror_lag,
@@ -182,7 +183,7 @@ def test_each_generated_part_of_the_pages_has_exactly_one_writer(tmp_path: Path)
     writers = {
         pages.BENCHMARKS: [
             *(part for name in run.TABLES for part in run.page_parts(name, FULL, *both)),
-            *(one.PART for one in (journal, outages, copies, mirror_lag)),
+            *(one.PART for one in (journal, outages, copies, mirror_lag, first_file)),
         ],
         pages.JOBS: [age.JOBS_PART],
         pages.SCALE: [

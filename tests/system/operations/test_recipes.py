@@ -44,7 +44,7 @@ OWN_VARIABLES = ("PYTEST", "HADOOP")
 CURLRC = 'fail-with-body\nsilent\nshow-error\nnoproxy = "*"\n'
 """Makes an HTTP error fail the script."""
 TRAP = """trap 'echo "failed: $BASH_COMMAND"' ERR\n"""
-LANGUAGES = {"mermaid", "sh", "python", "text", "ini", "json", "xml", "yaml"}
+LANGUAGES = {"mermaid", "sh", "python", "text", "ini", "java", "json", "xml", "yaml"}
 """Every block names its language, so that commands can't escape the check."""
 USER = getpass.getuser()
 
@@ -161,6 +161,7 @@ RECIPES = (
         prints=r"^-\s+\./report$",
         is_in_gate=True,
     ),
+    Recipe(page="users/other-languages", cluster=None, prints='"url": (?s:.*)^kill nn'),
     Recipe(page="users/tests", cluster=None, prints="2 passed(?s:.*)^hello"),
     Recipe(
         page="users/viewfs",
