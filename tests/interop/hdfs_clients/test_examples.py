@@ -23,6 +23,11 @@ REACTOR = """<project><modelVersion>4.0.0</modelVersion>
 <groupId>x</groupId><artifactId>both</artifactId><version>1</version><packaging>pom</packaging>
 <modules><module>junit</module><module>examples/junit</module></modules></project>"""
 """This project builds the example with the extension, without installing that into ~/.m2."""
+HADOOP_2 = [
+    "-DargLine=--add-exports=java.security.jgss/sun.security.krb5=ALL-UNNAMED",
+    "-DexcludedGroups=aes",
+]
+"""Hadoop 2 needs a private class of the JDK to find its realm, and one of Java 8 for AES."""
 
 
 @pytest.fixture
@@ -74,16 +79,17 @@ def test_the_extension_and_the_junit_example(checkout: Path, maven: list[str]) -
 
 
 @pytest.mark.soak
-@pytest.mark.parametrize("version", ["2.10.2", "3.5.0"])
+@pytest.mark.parametrize(
+    ("version", "options", "tests"), [("2.10.2", HADOOP_2, 8), ("3.5.0", [], 9)]
+)
 def test_the_same_classes_work_with_another_client(
-    checkout: Path, maven: list[str], version: str
+    checkout: Path, maven: list[str], version: str, options: list[str], tests: int
 ) -> None:
     run(checkout, *maven, "compile")
-    options = ["-Dmaven.main.skip", f"-Dhadoop.version={version}"]
-    if version.startswith("2."):  # Hadoop 2 finds its realm through a private class of the JDK.
-        options.append("-DargLine=--add-exports=java.security.jgss/sun.security.krb5=ALL-UNNAMED")
-    output = run(checkout, *maven, "test", *options)
-    assert passed_in_each_module(output) == [9, 1]
+    output = run(
+        checkout, *maven, "test", "-Dmaven.main.skip", f"-Dhadoop.version={version}", *options
+    )
+    assert passed_in_each_module(output) == [tests, 1]
     (report,) = checkout.glob("examples/junit/target/surefire-reports/*.xml")
     jars = re.findall(r"/hadoop-(?:common|hdfs-client)-([\d.]+)\.jar", report.read_text())
     assert set(jars) == {version}

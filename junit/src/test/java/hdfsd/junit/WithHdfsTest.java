@@ -43,7 +43,7 @@ class WithHdfsTest {
 
   @Test
   @Order(2)
-  @WithHdfs(journalnodes = 1, datanodes = 1, secure = true)
+  @WithHdfs(journalnodes = 1, datanodes = 1, secure = true, options = "--protection=integrity")
   void aMethodGetsItsOwnSecureCluster(HdfsCluster cluster, FileSystem fs) throws IOException {
     secureCluster = cluster;
     assertFalse(fs.exists(FILE));
@@ -56,7 +56,8 @@ class WithHdfsTest {
 
   @Test
   @Tag("soak")
-  @WithHdfs(journalnodes = 1, datanodes = 1, options = "--secure")
+  @Tag("aes")
+  @WithHdfs(journalnodes = 1, datanodes = 1, secure = true)
   void aLaterSecureClusterFailsOver(HdfsCluster cluster, FileSystem fs) throws IOException {
     assertThrows(ClusterException.class, () -> HdfsCluster.start("--secure"));
     assertNotEquals(cluster.active(), cluster.failover());
