@@ -1,8 +1,12 @@
-"""Core. Parses a command line in Hadoop's syntax, as the command's `Syntax` declares it."""
+"""Core. Parses a command line in Hadoop's syntax, as the command's `Syntax` declares it.
+
+`parse_line` converts the values and reports mistakes. Hadoop's tools disagree about which words are
+options, so a command may choose the `Scanner` that finds them.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 
 from hdfsd.base.command_syntax import CONFIG, SETTING, Scanned, Syntax
@@ -14,6 +18,8 @@ Message = str | Callable[[Scanned], str]
 Types = Mapping[str, Callable[..., Any]]
 """The function that converts the values of each option. It raises UsageError with a message of its
 own, or returns None if the value counts as missing."""
+Scanner = Callable[[Syntax, list[str]], Iterator[Scanned]]
+"""A function that pairs the options with their values. It may change the list of words."""
 ARGUMENT = ""
 """The key in `Types` for the positional arguments."""
 
@@ -48,23 +54,29 @@ def parse_line(
     messages: Messages | Message = "",
     types: Types | None = None,
     key: Callable[[str], str] = str,
+    *,
+    scanner: Scanner | None = None,
 ) -> CommandLine:
-    """Parses options and arguments in any order, and raises UsageError for the first mistake.
+    """Parses a command line, and raises UsageError for the first mistake.
 
-    A single message serves for every unusable word. Names of options are compared by their `key`.
+    A single message is used for unknown options, missing values and extra arguments. Without a
+    `scanner`, options and arguments may come in any order, and `key`, such as `str.lower`, is
+    applied to the names of options before they are compared.
     """
     if not isinstance(messages, Messages):
         messages = Messages(messages, messages, messages)
     line = CommandLine()
-    for found in syntax.scan(words, key=key):
+    for found in scanner(syntax, list(words)) if scanner else syntax.scan(words, key=key):
         convert = (types or {}).get(found.option, _joined)
-        # These two are declared for the usage line. Where they are valid, `io.site` removes them.
+        # `io.site` has removed every valid --config and -D, so any that remain count as unknown.
         if found.option and found.word not in (CONFIG.name, SETTING.name):
             option = syntax.options[found.option]
             if not option.supported:
                 _refuse(messages.unsupported_option, found)
-            needed = sum(not (one.optional or one.repeated) for one in option.values)
-            if len(found.values) < needed or (value := convert(*found.values)) is None:
+            if (
+                len(found.values) < option.needed_values
+                or (value := convert(*found.values)) is None
+            ):
                 _refuse(messages.missing_value, found)
                 line.arguments.append(found.word)
                 continue
@@ -73,7 +85,8 @@ def parse_line(
             line[found.option] = value
             line.in_order.append(found)
         else:
-            if found.word.startswith("-"):
+            is_after_options = found.values and not found.option
+            if found.word.startswith("-") and not is_after_options:
                 _refuse(messages.unknown_option, found)
             if len(line.arguments) >= syntax.most:
                 _refuse(messages.extra_argument, found)
@@ -81,6 +94,50 @@ def parse_line(
                 _refuse(messages.missing_value, found)
             line.arguments.append(found.word if value is None else value)
     return line
+
+
+def parse_options_first(syntax: Syntax, words: Iterable[str]) -> CommandLine:
+    """Parses as Hadoop's CommandFormat does: the first argument or `--` ends the options. A value
+    is "" if the next word begins with a hyphen or is needed as an argument. Raises UsageError."""
+    line = parse_line(syntax, words, Messages("Illegal option {word}"), scanner=_options_first)
+    if (count := len(line.arguments)) < syntax.least:
+        raise UsageError(f"Not enough arguments: expected {syntax.least} but got {count}")
+    if count > syntax.most:
+        raise UsageError(f"Too many arguments: expected {syntax.most} but got {count}")
+    return line
+
+
+def _options_first(syntax: Syntax, rest: list[str]) -> Iterator[Scanned]:
+    while rest and rest[0].startswith("-") and rest[0] != "-" and (word := rest.pop(0)) != "--":
+        option, values = syntax.options.get(word), []
+        if option and option.values:
+            has_value = len(rest) > syntax.least and not rest[0].startswith("-")
+            values.append(rest.pop(0) if has_value else "")
+        yield Scanned(word if option else "", values, word)
+    yield from (Scanned("", [word], word) for word in rest)
+
+
+def parse_by_name(syntax: Syntax, words: Iterable[str], types: Types | None = None) -> CommandLine:
+    """Parses as Hadoop's StringUtils.popOption does: the options are taken out of the line in the
+    order of their declaration, each at its first occurrence before `--`. All other words, including
+    `--`, become arguments. Raises UsageError."""
+    messages = Messages(missing_value="option {option} requires 1 argument.")
+    return parse_line(syntax, words, messages, types, scanner=_by_name)
+
+
+def _by_name(syntax: Syntax, rest: list[str]) -> Iterator[Scanned]:
+    for name, option in syntax.options.items():
+        if name in before_end(rest):
+            at = rest.index(name)
+            end = at + 1 + option.needed_values
+            yield Scanned(name, rest[at + 1 : end], name)
+            del rest[at:end]
+    yield from (Scanned("", [], word) for word in rest)
+
+
+def before_end(words: Sequence[str]) -> Sequence[str]:
+    """Returns the words before `--`, which are the only ones that can be options."""
+    return words[: words.index("--")] if "--" in words else words
 
 
 def not_empty(*values: str) -> str | None:

@@ -1,7 +1,6 @@
 """Core. The declaration of a command's options, arguments and subcommands.
 
-`command_parser`, usage texts and the completion in shells all read this declaration. So do the
-parsers in `cli.common` for three other grammars: `parse_options`, `pop_option` and `PosixOptions`.
+`command_parser`, usage texts and the completion in shells all read this declaration.
 """
 
 from __future__ import annotations
@@ -80,6 +79,7 @@ class Option:
         `supported` exists in Hadoop, and hdfsd refuses it."""
         self.name = name
         self.values = values
+        self.needed_values = sum(not (one.optional or one.repeated) for one in values)
         self.alias = alias
         self.names = (name, alias) if alias else (name,)
         self.description = description
@@ -115,7 +115,8 @@ class Scanned(NamedTuple):
     option: str
     """The declared name of the option, or "" if the word is not an option."""
     values: list[str]
-    """The values of the option. Some are missing if the line ends early."""
+    """The values of the option. Some are missing if the line ends early. A word that follows
+    the end of the options has itself as its value."""
     word: str
     """The option or other word as it was typed."""
 

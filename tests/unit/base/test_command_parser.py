@@ -4,7 +4,14 @@ from __future__ import annotations
 
 import pytest
 
-from hdfsd.base.command_parser import ARGUMENT, Messages, Types, not_empty, parse_line
+from hdfsd.base.command_parser import (
+    ARGUMENT,
+    Messages,
+    Types,
+    not_empty,
+    parse_by_name,
+    parse_line,
+)
 from hdfsd.base.command_syntax import PATH, SETTING, Argument, Option, Syntax
 from hdfsd.base.errors import UsageError
 
@@ -46,3 +53,11 @@ def test_a_message_may_be_computed() -> None:
 def test_without_messages_unusable_words_become_arguments() -> None:
     line = parse_line(SYNTAX, ["/a", "-x", "/b", "-t"])
     assert (line, line.arguments) == ({}, ["/a", "-x", "/b", "-t"])
+
+
+def test_options_are_taken_by_name_once_and_in_the_declared_order() -> None:
+    syntax = Syntax(Option("-n", Argument("name")), "-d", "-R")
+    line = parse_by_name(syntax, ["a", "-n", "-d", "-n", "b", "--", "-R"])
+    assert (dict(line), line.arguments) == ({"-n": "-d"}, ["a", "-n", "b", "--", "-R"])
+    with pytest.raises(UsageError, match="option -n requires 1 argument"):
+        parse_by_name(syntax, ["a", "-n"])

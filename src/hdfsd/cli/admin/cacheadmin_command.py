@@ -6,13 +6,13 @@ import sys
 from collections.abc import Callable
 from typing import Any
 
+from hdfsd.base.command_parser import CommandLine
 from hdfsd.base.command_syntax import Argument, Option, Syntax
 from hdfsd.base.errors import HadoopIllegalArgument, HdfsdError, RemoteFault
 from hdfsd.base.java.formats import LONG_MAX, duration_of
 from hdfsd.cli.common.admin_helper import FAILED, MISUSED, REFUSED, WordsCommand
 from hdfsd.cli.common.daemon_calls import must_be_hdfs
 from hdfsd.cli.common.paths_and_commands import absolute, message_of
-from hdfsd.cli.common.valued_options import pop_option
 from hdfsd.fs.filesystems import FileSystems, HdfsFileSystem
 from hdfsd.wire.integers import uint32
 from hdfsd.wire.messages import Message
@@ -76,23 +76,15 @@ def java_number(text: str, bits: int, radix: int = 10) -> int:
     return value
 
 
-def pop_number(words: Words, option: str, bits: int = 16, radix: int = 10) -> int | None:
-    text = pop_option(words, option)
-    return None if text is None else java_number(text, bits, radix)
+def replication_of(text: str) -> int:
+    """Parses a replication into the unsigned number that a request needs."""
+    return uint32(java_number(text, 16))
 
 
-def pop_replication(words: Words) -> int | None:
-    """Removes `-replication` and returns its value as the unsigned number that the request
-    needs."""
-    replication = pop_number(words, REPLICATION.name)
-    return None if replication is None else uint32(replication)
-
-
-def pop_needed(words: Words, option: str, problem: str) -> str:
-    value = pop_option(words, option)
-    if value is None:
+def needed(line: CommandLine, option: Option, problem: str) -> str:
+    if option.name not in line:
         raise Misuse(problem)
-    return value
+    return str(line[option.name])
 
 
 def pop_name(words: Words, problem: str) -> str:
@@ -112,22 +104,15 @@ def pop_optional_name(words: Words) -> str | None:
     return None
 
 
-def pop_time(words: Words, option: str, what: str) -> tuple[str | None, int | None]:
-    """Removes a time to live, and returns it as typed and in milliseconds (NEVER_MS for
-    `never`)."""
-    text = pop_option(words, option)
-    if text is None:
-        return None, None
+def time_of(what: str, text: str) -> int:
+    """Parses a time to live into milliseconds (NEVER_MS for `never`)."""
     try:
-        return text, NEVER_MS if text.lower() == "never" else duration_of(text)
+        return NEVER_MS if text.lower() == "never" else duration_of(text)
     except ValueError as error:
         raise Misuse(f"Error while parsing {what} value: {error}") from None
 
 
-def pop_limit(words: Words) -> int | None:
-    text = pop_option(words, LIMIT.name)
-    if text is None:
-        return None
+def limit_of(text: str) -> int:
     return UNLIMITED if text.lower() == "unlimited" else java_number(text, 64)
 
 

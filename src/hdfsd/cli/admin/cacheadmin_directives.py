@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Iterator
+from functools import partial
 
+from hdfsd.base.command_parser import Types, parse_by_name
 from hdfsd.base.command_syntax import PATH, Argument, Option, Syntax
 from hdfsd.base.java.formats import iso_date_text
 from hdfsd.cli.admin.cacheadmin_command import (
@@ -19,18 +21,16 @@ from hdfsd.cli.admin.cacheadmin_command import (
     command,
     end_of,
     java_number,
+    needed,
     path_of,
     pop_name,
-    pop_needed,
-    pop_number,
-    pop_replication,
-    pop_time,
+    replication_of,
+    time_of,
 )
 from hdfsd.cli.common.admin_helper import REFUSED
 from hdfsd.cli.common.daemon_calls import default_hdfs
 from hdfsd.cli.common.paths_and_commands import absolute
 from hdfsd.cli.common.table_listing import TableListing
-from hdfsd.cli.common.valued_options import pop_flag, pop_option
 from hdfsd.fs.filesystems import FileSystems, HdfsFileSystem
 from hdfsd.wire.messages import client_namenode
 
@@ -44,6 +44,7 @@ ADD = Syntax(CACHED.as_required(), POOL.as_required(), FORCE, REPLICATION, TTL)
 MODIFY = Syntax(ID.as_required(), CACHED, FORCE, REPLICATION, POOL, TTL)
 LIST = Syntax(STATS, CACHED, Option(POOL.name, Argument("<pool>")), ID)
 REMOVE, REMOVE_ALL = Syntax(*ID.values), Syntax(CACHED.as_required())
+TYPES: Types = {REPLICATION.name: replication_of, TTL.name: partial(time_of, "ttl")}
 
 
 def directives_of(
@@ -70,12 +71,15 @@ def _set_expiration(info: client_namenode.CacheDirectiveInfoProto, ttl_ms: int |
     "  -ttl    for this time, such as 30m, 4h or 2d; by default as long as the pool allows",
 )
 def add_directive(filesystems: FileSystems, words: Words) -> None:
-    text = pop_needed(words, CACHED.name, "You must specify a path with -path.")
-    pool = pop_needed(words, POOL.name, "You must specify a pool name with -pool.")
-    force = pop_flag(words, FORCE.name)
-    info = client_namenode.CacheDirectiveInfoProto(pool=pool, replication=pop_replication(words))
-    _set_expiration(info, pop_time(words, TTL.name, "ttl")[1])
-    end_of(words)
+    line = parse_by_name(ADD, words, TYPES)
+    text = needed(line, CACHED, "You must specify a path with -path.")
+    pool = needed(line, POOL, "You must specify a pool name with -pool.")
+    force = FORCE.name in line
+    info = client_namenode.CacheDirectiveInfoProto(
+        pool=pool, replication=line.get(REPLICATION.name)
+    )
+    _set_expiration(info, line.get(TTL.name))
+    end_of(line.arguments)
     filesystem, info.path = path_of(filesystems, text)
     request = client_namenode.AddCacheDirectiveRequestProto(
         info=info, cacheFlags=client_namenode.FORCE * force
@@ -85,14 +89,15 @@ def add_directive(filesystems: FileSystems, words: Words) -> None:
 
 @command(MODIFY, "Changes what is given. The options are those of -addDirective.")
 def modify_directive(filesystems: FileSystems, words: Words) -> None:
-    number = pop_needed(words, ID.name, "You must specify a directive ID with -id.")
+    line = parse_by_name(MODIFY, words, TYPES)
+    number = needed(line, ID, "You must specify a directive ID with -id.")
     info = client_namenode.CacheDirectiveInfoProto(id=java_number(number, 64))
-    text = pop_option(words, CACHED.name)
-    force = pop_flag(words, FORCE.name)
-    replication = pop_replication(words)
-    pool = pop_option(words, POOL.name)
-    ttl_ms = pop_time(words, TTL.name, "ttl")[1]
-    end_of(words, f"[-modifyDirective {MODIFY}]")
+    text = line.get(CACHED.name)
+    force = FORCE.name in line
+    replication = line.get(REPLICATION.name)
+    pool = line.get(POOL.name)
+    ttl_ms = line.get(TTL.name)
+    end_of(line.arguments, f"[-modifyDirective {MODIFY}]")
     if text is None and replication is None and pool is None and ttl_ms is None:
         raise Misuse("No modifications were specified.")
     filesystem = default_hdfs(filesystems)
@@ -117,14 +122,17 @@ def modify_directive(filesystems: FileSystems, words: Words) -> None:
 )
 def list_directives(filesystems: FileSystems, words: Words) -> None:
     filesystem = default_hdfs(filesystems)
-    path, pool = pop_option(words, CACHED.name), pop_option(words, POOL.name)
-    with_use = pop_flag(words, STATS.name)
+    line = parse_by_name(
+        Syntax(CACHED, POOL, STATS, ID), words, {ID.name: partial(java_number, bits=64)}
+    )
+    path, pool = line.get(CACHED.name), line.get(POOL.name)
+    with_use = STATS.name in line
     wanted = client_namenode.CacheDirectiveInfoProto(
         path=None if path is None else absolute(filesystem, path),
         pool=pool,
-        id=pop_number(words, ID.name, 64),
+        id=line.get(ID.name),
     )
-    end_of(words)
+    end_of(line.arguments)
     titles = ("ID", "POOL", "REPL", "EXPIRY", "PATH", *(USE if with_use else ()))
     table = TableListing(*titles, right=("ID", "REPL", *USE))
     for entry in directives_of(filesystem, wanted):
@@ -157,8 +165,9 @@ def remove_directive(filesystems: FileSystems, words: Words) -> None:
 
 @command(REMOVE_ALL, "Removes all directives for this path.")
 def remove_directives(filesystems: FileSystems, words: Words) -> int | None:
-    text = pop_needed(words, CACHED.name, "You must specify a path with -path.")
-    end_of(words, f"[-removeDirectives {REMOVE_ALL}]")
+    line = parse_by_name(REMOVE_ALL, words)
+    text = needed(line, CACHED, "You must specify a path with -path.")
+    end_of(line.arguments, f"[-removeDirectives {REMOVE_ALL}]")
     filesystem, path = path_of(filesystems, text)
     failed = False
     for entry in list(

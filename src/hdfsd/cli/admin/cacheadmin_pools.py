@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from functools import partial
 
+from hdfsd.base.command_parser import CommandLine, Types, parse_by_name
 from hdfsd.base.command_syntax import Argument, Option, Syntax
 from hdfsd.base.java.formats import duration_text
 from hdfsd.cli.admin.cacheadmin_command import (
@@ -16,18 +18,18 @@ from hdfsd.cli.admin.cacheadmin_command import (
     change,
     command,
     end_of,
-    pop_limit,
+    java_number,
+    limit_of,
     pop_name,
-    pop_number,
     pop_optional_name,
-    pop_time,
+    replication_of,
+    time_of,
 )
 from hdfsd.cli.common.daemon_calls import default_hdfs
 from hdfsd.cli.common.table_listing import TableListing
-from hdfsd.cli.common.valued_options import pop_flag, pop_option
 from hdfsd.fs.filesystems import FileSystems, HdfsFileSystem
 from hdfsd.fs.modes import permission_text
-from hdfsd.wire.integers import int32, uint32
+from hdfsd.wire.integers import int32
 from hdfsd.wire.messages import client_namenode
 
 POOL_USE = ("BYTES_NEEDED", "BYTES_CACHED", "BYTES_OVERLIMIT", "FILES_NEEDED", "FILES_CACHED")
@@ -61,9 +63,10 @@ def pools_of(filesystem: HdfsFileSystem) -> Iterator[client_namenode.CachePoolEn
     "  -maxTtl              the longest time for a directive, such as 30m, 4h or 2d, or `never`",
 )
 def add_pool(filesystems: FileSystems, words: Words) -> None:
-    info = client_namenode.CachePoolInfoProto(poolName=pop_name(words, NO_NAME))
-    _pop_attributes(info, words)
-    end_of(words, f"[-addPool {POOL_OPTIONS}]", all_words=True)
+    name = pop_name(words, NO_NAME)
+    info, line = _attributes(words, mode_bits=16)
+    info.poolName = name
+    end_of(line.arguments, f"[-addPool {POOL_OPTIONS}]", all_words=True)
     request = client_namenode.AddCachePoolRequestProto(info=info)
     change(default_hdfs(filesystems), "addCachePool", request)
     print(f"Successfully added cache pool {info.poolName}.")
@@ -71,11 +74,10 @@ def add_pool(filesystems: FileSystems, words: Words) -> None:
 
 @command(POOL_OPTIONS, "Changes what is given. The options are those of -addPool.")
 def modify_pool(filesystems: FileSystems, words: Words) -> None:
-    info = client_namenode.CachePoolInfoProto()
-    max_ttl = _pop_attributes(info, words, mode_bits=32)
-    changes = _changes(info, max_ttl)
-    info.poolName = pop_name(words, NO_NAME)
-    end_of(words, f"[-modifyPool {POOL_OPTIONS}]", all_words=True)
+    info, line = _attributes(words, mode_bits=32)
+    changes = _changes(info, next(iter(line.all(MAX_TTL.name)), None))
+    info.poolName = pop_name(line.arguments, NO_NAME)
+    end_of(line.arguments, f"[-modifyPool {POOL_OPTIONS}]", all_words=True)
     if not changes:
         raise Misuse("You must specify at least one attribute to change in the cache pool.")
     request = client_namenode.ModifyCachePoolRequestProto(info=info)
@@ -83,27 +85,26 @@ def modify_pool(filesystems: FileSystems, words: Words) -> None:
     print(f"Successfully modified cache pool {info.poolName}{changes}")
 
 
-def _pop_attributes(
-    info: client_namenode.CachePoolInfoProto, words: Words, *, mode_bits: int = 16
-) -> str | None:
-    """Moves the pool's attributes from the words into `info`. Returns `-maxTtl` as it was typed."""
-    for option, field in ((OWNER, "ownerName"), (GROUP, "groupName")):
-        text = pop_option(words, option.name)
-        if text is not None:
-            setattr(info, field, text)
-    mode = pop_number(words, MODE.name, mode_bits, radix=8)
-    if mode is not None:
-        info.mode = mode
-    limit = pop_limit(words)
-    if limit is not None:
-        info.limit = limit
-    replication = pop_number(words, DEFAULT_REPLICATION.name)
-    if replication is not None:
-        info.defaultReplication = uint32(replication)
-    text, ttl_ms = pop_time(words, MAX_TTL.name, "maxTtl")
-    if ttl_ms is not None:
-        info.maxRelativeExpiry = ttl_ms
-    return text
+def _attributes(
+    words: Words, mode_bits: int
+) -> tuple[client_namenode.CachePoolInfoProto, CommandLine]:
+    """Returns the pool's attributes that the words give, and the parsed line."""
+    types: Types = {
+        MODE.name: partial(java_number, bits=mode_bits, radix=8),
+        LIMIT.name: limit_of,
+        DEFAULT_REPLICATION.name: replication_of,
+        MAX_TTL.name: partial(time_of, "maxTtl"),
+    }
+    line = parse_by_name(POOL_OPTIONS, words, types)
+    info = client_namenode.CachePoolInfoProto(
+        ownerName=line.get(OWNER.name),
+        groupName=line.get(GROUP.name),
+        mode=line.get(MODE.name),
+        limit=line.get(LIMIT.name),
+        defaultReplication=line.get(DEFAULT_REPLICATION.name),
+        maxRelativeExpiry=line.get(MAX_TTL.name),
+    )
+    return info, line
 
 
 def _changes(info: client_namenode.CachePoolInfoProto, max_ttl: str | None) -> str:
@@ -143,8 +144,9 @@ def remove_pool(filesystems: FileSystems, words: Words) -> None:
 )
 def list_pools(filesystems: FileSystems, words: Words) -> None:
     name = pop_optional_name(words)
-    with_use = pop_flag(words, STATS.name)
-    end_of(words, f"[-listPools {LIST}]", all_words=True)
+    line = parse_by_name(LIST, words)
+    with_use = STATS.name in line
+    end_of(line.arguments, f"[-listPools {LIST}]", all_words=True)
     titles = ("NAME", "OWNER", "GROUP", "MODE", "LIMIT", "MAXTTL", "DEFAULT_REPLICATION")
     right = ("LIMIT", "MAXTTL", "DEFAULT_REPLICATION", *POOL_USE)
     table = TableListing(*titles, *(POOL_USE if with_use else ()), right=right)

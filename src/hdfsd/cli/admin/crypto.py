@@ -11,6 +11,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from datetime import datetime
 from typing import TypeVar
 
+from hdfsd.base.command_parser import parse_by_name
 from hdfsd.base.command_syntax import PATH, Argument, Option, Syntax
 from hdfsd.base.errors import AccessControl, FileNotFound, HdfsdError, RemoteFault, UsageError
 from hdfsd.cli.common.admin_helper import (
@@ -24,7 +25,6 @@ from hdfsd.cli.common.admin_helper import (
 from hdfsd.cli.common.daemon_calls import default_hdfs
 from hdfsd.cli.common.paths_and_commands import message_of
 from hdfsd.cli.common.table_listing import TableListing
-from hdfsd.cli.common.valued_options import pop_option
 from hdfsd.fs import zones
 from hdfsd.fs.filesystem_types import status_or_none
 from hdfsd.fs.filesystems import FileSystems, HdfsFileSystem
@@ -54,6 +54,7 @@ FAILURES = (
     " re-encrypt again, or manually copy the failed files to use new EDEKs."
 )
 T = TypeVar("T")
+KEY_NAME = Option("-keyName", Argument("<keyName>"), required=True)
 TARGET = Option("-path", PATH, required=True)
 
 
@@ -88,12 +89,13 @@ def _listed(entries: Iterator[T]) -> list[T]:
 
 
 def run_create(filesystems: FileSystems, words: list[str]) -> int | None:
-    if (text := pop_option(words, "-path")) is None:
+    line = parse_by_name(Syntax(TARGET, KEY_NAME), words)
+    if (text := line.get(TARGET.name)) is None:
         return _failed("You must specify a path with -path.", MISUSED)
-    if (key_name := pop_option(words, "-keyName")) is None:
+    if (key_name := line.get(KEY_NAME.name)) is None:
         return _failed("You must specify a key name with -keyName.", MISUSED)
-    if words:
-        return _not_understood(words)
+    if line.arguments:
+        return _not_understood(line.arguments)
     filesystem, path = hdfs_of(filesystems, text)
     request = encryption.CreateEncryptionZoneRequestProto(src=path, keyName=key_name)
     try:
@@ -111,9 +113,10 @@ def _make_trash(filesystem: HdfsFileSystem, path: str) -> None:
 
 
 def run_provision_trash(filesystems: FileSystems, words: list[str]) -> int | None:
-    text = pop_option(words, "-path")
-    if words:
-        return _not_understood(words)
+    line = parse_by_name(Syntax(TARGET), words)
+    text = line.get(TARGET.name)
+    if line.arguments:
+        return _not_understood(line.arguments)
     filesystem, path = hdfs_of(filesystems, text)
     root = zones.zone_of(filesystem.call_active, path)
     if root is None:
@@ -143,9 +146,10 @@ def run_list(filesystems: FileSystems, words: list[str]) -> int | None:
 
 
 def run_file_info(filesystems: FileSystems, words: list[str]) -> int | None:
-    text = pop_option(words, "-path")
-    if words:
-        return _not_understood(words)
+    line = parse_by_name(Syntax(TARGET), words)
+    text = line.get(TARGET.name)
+    if line.arguments:
+        return _not_understood(line.arguments)
     filesystem, path = hdfs_of(filesystems, text)
     request = client_namenode.GetFileInfoRequestProto(src=path)
     try:
@@ -172,9 +176,10 @@ def info_text(info: hdfs.FileEncryptionInfoProto) -> str:
 
 
 def run_reencrypt(filesystems: FileSystems, words: list[str]) -> int | None:
-    text = pop_option(words, "-path")
-    actions = {word for word in words if word in ("-start", "-cancel")}
-    if others := [word for word in words if word not in actions]:
+    line = parse_by_name(Syntax(TARGET), words)
+    text = line.get(TARGET.name)
+    actions = {word for word in line.arguments if word in ("-start", "-cancel")}
+    if others := [word for word in line.arguments if word not in actions]:
         return _not_understood(others)
     if len(actions) != 1:
         return _failed("You must specify either [-start] or [-cancel]. ", NO_ACTION)
@@ -224,7 +229,7 @@ def _time_text(wall_ms: int) -> str:
 
 COMMANDS: Mapping[str, WordsCommand] = {
     "-createZone": WordsCommand(
-        Syntax(Option("-keyName", Argument("<keyName>"), required=True), TARGET),
+        Syntax(KEY_NAME, TARGET),
         run_create,
         "Makes an empty directory an encryption zone, and gives it a trash.\n"
         "The key must exist in the KMS (`hdfsd key create`). Only superusers may do this.",

@@ -9,6 +9,7 @@ import sys
 from collections.abc import Callable, Mapping, Sequence
 
 from hdfsd.base import uris
+from hdfsd.base.command_parser import parse_by_name
 from hdfsd.base.command_syntax import PATH, Argument, Option, Source, Syntax
 from hdfsd.base.errors import (
     ConfigError,
@@ -30,7 +31,6 @@ from hdfsd.cli.common.admin_helper import (
 )
 from hdfsd.cli.common.daemon_calls import default_hdfs
 from hdfsd.cli.common.paths_and_commands import message_of
-from hdfsd.cli.common.valued_options import pop_flag, pop_option
 from hdfsd.erasure import policy_file
 from hdfsd.erasure.policies import REPLICATION, completed, policy_text
 from hdfsd.fs.filesystems import FileSystems, HdfsFileSystem
@@ -89,9 +89,10 @@ def _with_value(
     """Declares a command whose only option is required."""
 
     def checked(filesystems: FileSystems, words: list[str]) -> int | None:
-        if (value := pop_option(words, option.name)) is None:
+        line = parse_by_name(COMMANDS[command].syntax, words)
+        if (value := line.get(option.name)) is None:
             return _missing(command, if_missing)
-        return _too_many(command) if words else run(filesystems, value)
+        return _too_many(command) if line.arguments else run(filesystems, value)
 
     return {command: WordsCommand(Syntax(option), checked, help_text)}
 
@@ -170,14 +171,15 @@ def run_disable(filesystems: FileSystems, name: str) -> None:
 
 
 def run_verify(filesystems: FileSystems, words: list[str]) -> int | None:
-    has_names = pop_flag(words, POLICY.name)
-    if words and not has_names:
+    line = parse_by_name(COMMANDS["-verifyClusterSetup"].syntax, words)
+    has_names = POLICY.name in line
+    if line.arguments and not has_names:
         return _too_many("-verifyClusterSetup")
-    if has_names and not words:
+    if has_names and not line.arguments:
         text = "NotEnoughArgumentsException: Not enough arguments: expected 1 but got 0"
         return _failed(text, FAILED)
     try:
-        result = _topology(default_hdfs(filesystems), words)
+        result = _topology(default_hdfs(filesystems), line.arguments)
     except HadoopIllegalArgument as error:
         return _failed(f"HadoopIllegalArgumentException: {message_of(error)}", FAILED)
     except UsageError:
@@ -209,10 +211,11 @@ def run_get(filesystems: FileSystems, text: str) -> None:
 
 
 def run_set(filesystems: FileSystems, words: list[str]) -> int | None:
-    if (text := pop_option(words, TARGET.name)) is None:
+    line = parse_by_name(COMMANDS["-setPolicy"].syntax, words)
+    if (text := line.get(TARGET.name)) is None:
         return _missing("-setPolicy", "Please specify the path for setting the EC policy.")
-    name, replicates = pop_option(words, POLICY.name), pop_flag(words, REPLICATE.name)
-    if words:
+    name, replicates = line.get(POLICY.name), REPLICATE.name in line
+    if line.arguments:
         return _too_many("-setPolicy")
     if replicates:
         if name is not None:

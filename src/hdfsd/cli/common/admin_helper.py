@@ -9,6 +9,7 @@ import sys
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 
+from hdfsd.base.command_parser import parse_by_name
 from hdfsd.base.command_syntax import HELP, Syntax
 from hdfsd.base.errors import (
     AccessControl,
@@ -25,7 +26,6 @@ from hdfsd.base.errors import (
 )
 from hdfsd.cli.common.generic_usage import GENERIC_USAGE
 from hdfsd.cli.common.paths_and_commands import absolute, message_of, resolved
-from hdfsd.cli.common.valued_options import pop_option
 from hdfsd.fs.filesystems import FileSystems, HdfsFileSystem
 from hdfsd.io.site import configuration_of
 
@@ -99,13 +99,11 @@ def _run(name: str, command: AnyCommand, filesystems: FileSystems, words: list[s
     """Runs one command. As in Hadoop, a HelperCommand ignores words that are not its options."""
     if isinstance(command, WordsCommand):
         return command.run(filesystems, words) or 0
-    values = {}
+    values = parse_by_name(command.syntax, words)
     for option, what in command.needed.items():
-        value = pop_option(words, option)
-        if value is None:
+        if option not in values:
             print(f"{what}\nUsage: {_usage(name, command)}\n\n{command.help}", file=sys.stderr)
             return MISUSED
-        values[option] = value
     return command.run(filesystems, values) or 0
 
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import posixpath
 import sys
-from collections.abc import Callable, Generator, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Generator, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 from functools import partial
@@ -16,7 +16,8 @@ from typing import ClassVar, TypeVar
 from urllib.parse import unquote
 
 from hdfsd.base import uris
-from hdfsd.base.command_syntax import MANY, Argument, Option, Source, Syntax
+from hdfsd.base.command_parser import parse_options_first
+from hdfsd.base.command_syntax import Argument, Option, Source, Syntax
 from hdfsd.base.errors import HadoopIllegalArgument, HdfsdError, RemoteFault, UsageError
 from hdfsd.base.globs import (
     expand_braces_with_slashes,
@@ -247,39 +248,15 @@ class Options:
     values: Mapping[str, str] = field(default_factory=dict)
     """The value of each option that takes one, or "" if the value is missing."""
 
+    @classmethod
+    def parse(cls, syntax: Syntax, words: Sequence[str]) -> Options:
+        """Parses a shell command; the result names each option without its first hyphen."""
+        line = parse_options_first(syntax, words)
+        values = {name[1:]: value for name, value in line.items() if syntax.options[name].values}
+        return cls(frozenset(name[1:] for name in line).difference(values), line.arguments, values)
+
     def __contains__(self, flag: str) -> bool:
         return flag in self.flags
-
-
-def parse_options(
-    words: Sequence[str],
-    known: Iterable[str],
-    least: int,
-    most: int = MANY,
-    *,
-    valued: Iterable[str] = (),
-) -> Options:
-    """Parses as CommandFormat.parse does: options come first, and `--` or `-` ends them. An option
-    in `valued` takes the next word, unless that is an option or one of the last `least` words.
-    Raises UsageError."""
-    rest, flags, values = list(words), set(), {}
-    names, valued_names = frozenset(known), frozenset(valued)
-    while rest and rest[0].startswith("-") and rest[0] != "-":
-        word = rest.pop(0)
-        if word == "--":
-            break
-        if word[1:] in valued_names:
-            has_value = len(rest) > least and not rest[0].startswith("-")
-            values[word[1:]] = rest.pop(0) if has_value else ""
-        elif word[1:] in names:
-            flags.add(word[1:])
-        else:
-            raise UsageError(f"Illegal option {word}")
-    if len(rest) < least:
-        raise UsageError(f"Not enough arguments: expected {least} but got {len(rest)}")
-    if len(rest) > most:
-        raise UsageError(f"Too many arguments: expected {most} but got {len(rest)}")
-    return Options(frozenset(flags), rest, values)
 
 
 class Command:
@@ -323,9 +300,7 @@ class Command:
         first hyphen. The command has already taken out the option `without`. Raises UsageError."""
         syntax = self.SYNTAX
         options = [option for option in syntax.options.values() if option is not without]
-        flags = [option.name[1:] for option in options if not option.values]
-        valued = [option.name[1:] for option in options if option.values]
-        return parse_options(words, flags, syntax.least, syntax.most, valued=valued)
+        return Options.parse(Syntax(*options, least=syntax.least, most=syntax.most), words)
 
     def expand_all(self, arguments: Sequence[str]) -> list[Item]:
         """Returns the items of all arguments. An argument that can't be expanded is reported and

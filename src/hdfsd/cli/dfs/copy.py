@@ -6,6 +6,7 @@ import itertools
 import sys
 from collections.abc import Iterator, Sequence
 
+from hdfsd.base.command_parser import before_end
 from hdfsd.base.command_syntax import (
     Argument,
     Option,
@@ -20,7 +21,6 @@ from hdfsd.cli.common.paths_and_commands import (
     Item,
     local_item,
 )
-from hdfsd.cli.common.valued_options import before_end
 from hdfsd.cli.dfs.copy_base import CopyCommand
 from hdfsd.cli.dfs.destination import CommandWithDestination
 from hdfsd.cli.dfs.file_copy import PLAIN_ATTRIBUTES, Attribute

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from hdfsd.base.command_parser import parse_by_name
 from hdfsd.base.command_syntax import (
     MANY,
     PATH,
@@ -14,7 +15,6 @@ from hdfsd.base.command_syntax import (
 from hdfsd.base.errors import UsageError
 from hdfsd.base.java.hash_map_order import hash_map_order
 from hdfsd.cli.common.paths_and_commands import Command, Item
-from hdfsd.cli.common.valued_options import pop_flag, pop_option
 from hdfsd.cli.dfs.file_attributes import attributes_of, typed_xattr_name
 from hdfsd.client.acl_texts import ACCESS, ACTIONS, DEFAULT, AclEntry, acl_entry_text
 from hdfsd.client.xattr_texts import encode_xattr_value, xattr_name
@@ -69,19 +69,20 @@ def print_entries(entries: Sequence[AclEntry]) -> None:
 
 class Getfattr(Command):
     SYNTAX = Syntax(
-        RECURSIVE, NAME, DUMP, ENCODING, PATH, spelling="[-R] {-n name | -d} [-e en] <path>"
+        NAME, ENCODING, RECURSIVE, DUMP, PATH, spelling="[-R] {-n name | -d} [-e en] <path>"
     )
     ONLY_PRINTS = True
 
     def options(self, words: Sequence[str]) -> list[str]:
-        arguments = list(words)
-        self.attribute_name = pop_option(arguments, NAME.name)
-        encoding = pop_option(arguments, ENCODING.name)
+        line = parse_by_name(self.SYNTAX, words)
+        arguments = line.arguments
+        self.attribute_name = line.get(NAME.name)
+        encoding = line.get(ENCODING.name)
         self.encoding = "TEXT" if encoding is None else encoding.upper()
         if self.encoding not in ENCODINGS:
             raise UsageError(f"Invalid/unsupported encoding option specified: {encoding}")
-        self.recursive = pop_flag(arguments, RECURSIVE.name)
-        self.dumps = pop_flag(arguments, DUMP.name)
+        self.recursive = RECURSIVE.name in line
+        self.dumps = DUMP.name in line
         if self.attribute_name is None and not self.dumps:
             raise UsageError("Must specify '-n name' or '-d' option.")
         if not arguments:

@@ -5,10 +5,10 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from hdfsd.base.command_syntax import PATH, Argument, Option, Syntax
+from hdfsd.base.command_parser import parse_by_name
+from hdfsd.base.command_syntax import MANY, PATH, Argument, Option, Syntax
 from hdfsd.base.errors import UsageError
-from hdfsd.cli.common.paths_and_commands import Command, Item, as_typed, parse_options
-from hdfsd.cli.common.valued_options import pop_option
+from hdfsd.cli.common.paths_and_commands import Command, Item, Options, as_typed
 from hdfsd.cli.dfs.file_attributes import attributes_of, typed_xattr_name
 from hdfsd.client.acl_texts import AclEntry, parse_acl_spec
 from hdfsd.client.xattr_texts import decode_xattr_value
@@ -39,7 +39,7 @@ class Setfacl(Command):
 
     def options(self, words: Sequence[str]) -> list[str]:
         # Hadoop parses all options as flags, and takes the first argument for <acl_spec>.
-        chosen = parse_options(words, (name[1:] for name in self.SYNTAX.options), 0)
+        chosen = Options.parse(Syntax(*self.SYNTAX.options, most=MANY), words)
         self.recursive = "R" in chosen
         actions = chosen.flags - {"R"}
         if len(actions) > 1:
@@ -91,11 +91,12 @@ class Setfattr(Command):
     SYNTAX = Syntax(NAME, VALUE, REMOVE, PATH, spelling="{-n name [-v value] | -x name} <path>")
 
     def options(self, words: Sequence[str]) -> list[str]:
-        arguments = list(words)
-        name = pop_option(arguments, NAME.name)
-        typed = pop_option(arguments, VALUE.name)
+        line = parse_by_name(self.SYNTAX, words)
+        arguments = line.arguments
+        name = line.get(NAME.name)
+        typed = line.get(VALUE.name)
         value = None if typed is None else decode_xattr_value(typed)
-        removed = pop_option(arguments, REMOVE.name)
+        removed = line.get(REMOVE.name)
         if name is not None and removed is not None:
             raise UsageError("Can not specify both '-n name' and '-x name' option.")
         if name is None and removed is None:

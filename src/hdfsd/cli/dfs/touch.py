@@ -6,6 +6,7 @@ import re
 import time
 from collections.abc import Sequence
 
+from hdfsd.base.command_parser import parse_by_name
 from hdfsd.base.command_syntax import (
     PATHS,
     Argument,
@@ -14,7 +15,6 @@ from hdfsd.base.command_syntax import (
 )
 from hdfsd.base.errors import UsageError
 from hdfsd.cli.common.paths_and_commands import Command, Item, not_found
-from hdfsd.cli.common.valued_options import pop_option
 
 _TIMESTAMP = re.compile(r"(\d{4})(\d\d)(\d\d):(\d\d)(\d\d)(\d+)")
 UNCHANGED = -1
@@ -25,9 +25,9 @@ class Touch(Command):
     SYNTAX = Syntax("-a", "-m", TIME, "-c", PATHS)
 
     def options(self, words: Sequence[str]) -> list[str]:
-        rest = list(words)
-        typed = pop_option(rest, TIME.name)
-        chosen = self.parse(rest, without=TIME)
+        line = parse_by_name(Syntax(TIME), words)
+        typed = line.get(TIME.name)
+        chosen = self.parse(line.arguments, without=TIME)
         self.given_ms = None if typed is None else timestamp_ms(typed)
         self.sets_modified = "m" in chosen or "a" not in chosen
         self.sets_accessed = "a" in chosen or "m" not in chosen

@@ -6,6 +6,7 @@ import sys
 from collections.abc import Mapping, Sequence
 from typing import Any
 
+from hdfsd.base.command_parser import parse_by_name
 from hdfsd.base.command_syntax import (
     Argument,
     Option,
@@ -22,7 +23,6 @@ from hdfsd.cli.common.daemon_calls import (
     default_hdfs,
     exception_text,
 )
-from hdfsd.cli.common.valued_options import pop_option
 from hdfsd.fs.filesystems import FileSystems
 from hdfsd.wire.messages import Message, client_datanode, client_namenode, hdfs
 from hdfsd.wire.services import CLIENT_DATANODE_PROTOCOL
@@ -178,7 +178,8 @@ def run_trigger_report(filesystems: FileSystems, words: Sequence[str]) -> int | 
     if request.incremental:
         rest.remove(INCREMENTAL.name)
     to = ""
-    namenode = pop_option(rest, NAMENODE.name)
+    line = parse_by_name(Syntax(NAMENODE), rest)
+    namenode, rest = line.get(NAMENODE.name), line.arguments
     if namenode is not None:
         request.nnAddress = str(daemon_address(namenode))
         to = f" to namenode {namenode}"

@@ -5,6 +5,7 @@ from __future__ import annotations
 import sys
 from collections.abc import Iterator, Mapping, Sequence
 
+from hdfsd.base.command_parser import parse_by_name
 from hdfsd.base.command_syntax import (
     PATH,
     Argument,
@@ -23,7 +24,6 @@ from hdfsd.cli.common.daemon_calls import (
     report_each,
 )
 from hdfsd.cli.common.paths_and_commands import absolute
-from hdfsd.cli.common.valued_options import pop_option
 from hdfsd.fs.filesystems import FileSystems, HdfsFileSystem
 from hdfsd.io.java_addresses import java_address
 from hdfsd.wire.messages import client_namenode
@@ -165,7 +165,7 @@ def _open_files(
 
 def _path_of(filesystem: HdfsFileSystem, words: Sequence[str]) -> str:
     """Returns the absolute path that follows `-path`, or the root without that option."""
-    path = pop_option(list(words), BELOW.name)
+    path = parse_by_name(Syntax(BELOW), words).get(BELOW.name)
     return "/" if path is None else absolute(filesystem, path.strip() or "/")
 
 

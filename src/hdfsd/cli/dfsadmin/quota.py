@@ -5,6 +5,7 @@ from __future__ import annotations
 import sys
 from collections.abc import Mapping, Sequence
 
+from hdfsd.base.command_parser import parse_by_name, parse_options_first
 from hdfsd.base.command_syntax import (
     MANY,
     Argument,
@@ -15,8 +16,7 @@ from hdfsd.base.command_syntax import (
 from hdfsd.base.errors import HdfsdError, UsageError
 from hdfsd.base.java.formats import LONG_MAX, NotANumber, long_of
 from hdfsd.cli.common.daemon_calls import FAILED, Command, must_be_hdfs
-from hdfsd.cli.common.paths_and_commands import expand, message_of, parse_options
-from hdfsd.cli.common.valued_options import pop_option
+from hdfsd.cli.common.paths_and_commands import expand, message_of
 from hdfsd.fs.filesystems import QUOTA_TYPES, STORAGE_TYPES, FileSystems
 from hdfsd.wire.integers import uint64
 from hdfsd.wire.messages import client_namenode, hdfs
@@ -42,7 +42,7 @@ QUOTA_DONT_SET)."""
 
 
 def run_set(filesystems: FileSystems, words: Sequence[str]) -> int | None:
-    quota, *paths = parse_options(words, (), SET.least).arguments
+    quota, *paths = parse_options_first(SET, words).arguments
     names = _number(quota)
     if names <= 0 and names != RESET:
         raise UsageError(f"Invalid values for quota : {names} and {KEEP}")
@@ -50,14 +50,15 @@ def run_set(filesystems: FileSystems, words: Sequence[str]) -> int | None:
 
 
 def run_clear(filesystems: FileSystems, words: Sequence[str]) -> int | None:
-    paths = parse_options(words, (), CLEAR.least).arguments
+    paths = parse_options_first(CLEAR, words).arguments
     return _set(filesystems, "clrQuota", paths, _request(RESET, KEEP))
 
 
 def run_set_space(filesystems: FileSystems, words: Sequence[str]) -> int | None:
-    quota, *paths = parse_options(words, (), SET_SPACE.least).arguments
+    quota, *paths = parse_options_first(SET, words).arguments
     space = _number(quota, f'"{quota.strip()}" is not a valid value for a quota.')
-    kind = pop_option(paths, STORAGE_TYPE.name)
+    line = parse_by_name(SET_SPACE, paths)
+    kind, paths = line.get(STORAGE_TYPE.name), line.arguments
     if kind is None:
         if space < 0 and space != RESET:
             raise UsageError(f"Invalid values for quota : {KEEP} and {space}")
@@ -73,9 +74,10 @@ def run_set_space(filesystems: FileSystems, words: Sequence[str]) -> int | None:
 
 
 def run_clear_space(filesystems: FileSystems, words: Sequence[str]) -> int | None:
-    rest = list(words)
-    kind = pop_option(rest, STORAGE_TYPE.name) if rest[:1] == [STORAGE_TYPE.name] else None
-    paths = parse_options(rest, (), CLEAR_SPACE.least).arguments
+    # The option is only valid as the first word.
+    line = parse_by_name(CLEAR_SPACE if STORAGE_TYPE.name in words[:1] else CLEAR, words)
+    kind = line.get(STORAGE_TYPE.name)
+    paths = parse_options_first(CLEAR, line.arguments).arguments
     if kind is not None and kind.upper() not in STORAGE_TYPES:
         raise UsageError(f"No enum constant org.apache.hadoop.fs.StorageType.{kind.upper()}")
     request = _request(KEEP, RESET, kind.upper() if kind else None)

@@ -10,6 +10,7 @@ import time
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 
+from hdfsd.base.command_parser import parse_by_name
 from hdfsd.base.command_syntax import (
     PATH,
     Argument,
@@ -20,7 +21,7 @@ from hdfsd.base.command_syntax import (
 from hdfsd.base.errors import REFUSED_LOGINS, FileNotFound, HdfsdError, UsageError
 from hdfsd.cli.common.daemon_calls import default_hdfs
 from hdfsd.cli.common.paths_and_commands import absolute, message_of
-from hdfsd.cli.common.valued_options import integer, pop_option
+from hdfsd.cli.common.valued_options import integer
 from hdfsd.cli.inspect.debug_meta import COMPUTE, VERIFY, run_compute, run_verify
 from hdfsd.client.file_reader import ALL
 from hdfsd.client.striped.parity_check import check_parity
@@ -92,8 +93,9 @@ def _print_help(name: str) -> None:
 
 def run_recover(conf: Configuration, words: list[str]) -> int:
     """Requests a lease recovery until the file is closed, at most `-retries` times."""
-    text = pop_option(words, LEASED.name)
-    retries = pop_option(words, RETRIES.name)
+    line = parse_by_name(COMMANDS["recoverLease"].syntax, words)
+    text = line.get(LEASED.name)
+    retries = line.get(RETRIES.name)
     if text is None:
         print("You must supply a -path argument to recoverLease.", file=sys.stderr)
         return 1
@@ -152,11 +154,12 @@ def _recover(filesystem: HdfsFileSystem, text: str, tries: int) -> int:
 
 def run_verify_ec(conf: Configuration, words: list[str]) -> int:
     """Encodes the data of a file again and compares it with the stored parity."""
-    text = pop_option(words, FILE.name)
+    line = parse_by_name(COMMANDS["verifyEC"].syntax, words)
+    text = line.get(FILE.name)
     if text is None:
         print("You must specify a file with -file", file=sys.stderr)
         return 1
-    only = pop_option(words, GROUP.name)
+    only = line.get(GROUP.name)
     filesystems = FileSystems(conf)
     try:
         filesystem = default_hdfs(filesystems)
@@ -164,7 +167,9 @@ def run_verify_ec(conf: Configuration, words: list[str]) -> int:
         if (reason := _why_not_verified(filesystem, path)) is not None:
             print(f"File {text} {reason}", file=sys.stderr)
             return 1
-        return _verify_groups(filesystem, path, only, goes_on=GO_ON.name in words)
+        return _verify_groups(
+            filesystem, path, only, goes_on=GO_ON.name in (*line, *line.arguments)
+        )
     finally:
         filesystems.close()
 

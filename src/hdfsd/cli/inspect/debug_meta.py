@@ -10,6 +10,7 @@ from itertools import zip_longest
 from pathlib import Path
 from typing import BinaryIO
 
+from hdfsd.base.command_parser import parse_by_name
 from hdfsd.base.command_syntax import (
     Argument,
     Option,
@@ -18,7 +19,6 @@ from hdfsd.base.command_syntax import (
 )
 from hdfsd.base.errors import CorruptData
 from hdfsd.cli.common.local_files import replaced
-from hdfsd.cli.common.valued_options import pop_option
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.settings.client import DataTransferSettings
 from hdfsd.wire.checksum import CRC_BYTES, META_HEADER_BYTES, ChecksumType, ChunkChecksum
@@ -32,8 +32,9 @@ VERIFY, COMPUTE = Syntax(META, BLOCK), Syntax(BLOCK.as_required(), OUT)
 
 def run_verify(conf: Configuration, words: list[str]) -> int:
     """Prints the type of the checksums; with a block file, also checks its data."""
-    block = pop_option(words, BLOCK.name)
-    meta = pop_option(words, META.name)
+    line = parse_by_name(Syntax(BLOCK, META), words)
+    block = line.get(BLOCK.name)
+    meta = line.get(META.name)
     if meta is None:
         print("You must specify a meta file with -meta", file=sys.stderr)
         return 1
@@ -103,14 +104,15 @@ def _crcs(joined: bytes) -> list[int]:
 
 def run_compute(conf: Configuration, words: list[str]) -> int:
     """Writes a new meta file for a block file; each kind of wrong use has its own exit code."""
-    block = pop_option(words, BLOCK.name)
+    line = parse_by_name(COMPUTE, words)
+    block = line.get(BLOCK.name)
     if block is None:
         print("You must specify a block file with -block", file=sys.stderr)
         return 2
     if not Path(block).is_file():
         print(f"Block file <{block}> does not exist or is not a file", file=sys.stderr)
         return 3
-    meta = pop_option(words, OUT.name)
+    meta = line.get(OUT.name)
     if meta is None:
         print("You must specify a output file with -out", file=sys.stderr)
         return 4

@@ -20,7 +20,7 @@ from hdfsd.base.errors import CorruptData, HdfsdError, UsageError
 from hdfsd.base.ids import TxId
 from hdfsd.cli.common.generic_usage import GENERIC_USAGE
 from hdfsd.cli.common.local_files import mapped
-from hdfsd.cli.common.posix_options import PosixOptions
+from hdfsd.cli.common.posix_options import parse_posix
 from hdfsd.cli.inspect.command_lines import OEV
 from hdfsd.config.site_encoding import decoded_pieces
 from hdfsd.editlog.ops import EditOp
@@ -69,14 +69,12 @@ class ViewerOptions:
         return self.input is not None and self.input.lower().endswith(".xml")
 
 
-OPTIONS = PosixOptions.of(
-    OEV, {"--inputFile": "--inputFilename", "--outputFile": "--outputFilename"}
-)
+FULL_NAMES = {"--inputFile": "--inputFilename", "--outputFile": "--outputFilename"}
 
 
 def parse(arguments: Sequence[str]) -> ViewerOptions:
     """Parses the command line. Raises UsageError."""
-    found = OPTIONS.parse(arguments)
+    found = parse_posix(OEV, arguments, FULL_NAMES)
     return ViewerOptions(
         found.get("i"),
         found.get("o"),

@@ -23,7 +23,7 @@ from hdfsd.base.ids import Address
 from hdfsd.base.java.calendar import in_first_cycle
 from hdfsd.cli.common.generic_usage import GENERIC_USAGE
 from hdfsd.cli.common.local_files import replaced
-from hdfsd.cli.common.posix_options import PosixOptions
+from hdfsd.cli.common.posix_options import parse_posix
 from hdfsd.cli.inspect.command_lines import HELP, OIV, OIV_BY_PROCESSOR, OIV_COMMON, OIV_PROCESSORS
 from hdfsd.cli.inspect.oiv_files import columns_in, opened_image
 from hdfsd.cli.inspect.oiv_processes import in_processes
@@ -58,7 +58,6 @@ Offline image viewer: shows the content of an image without a running cluster.
 
 {_SECTIONS}
 """
-OPTIONS = PosixOptions.of(OIV)
 Values = dict[str, str]
 """The options by their short names."""
 
@@ -69,7 +68,7 @@ def main(arguments: Sequence[str]) -> int:
         print(USAGE + GENERIC_USAGE)
         return 0
     try:
-        options = OPTIONS.parse(words)
+        options = parse_posix(OIV, words)
     except UsageError as error:
         print(f"Error parsing command-line options: {error}")
         print(USAGE + GENERIC_USAGE)

@@ -7,16 +7,17 @@ from typing import Any
 
 import pytest
 
+from hdfsd.base.command_syntax import PATHS, Syntax
 from hdfsd.base.errors import AccessControl, ConfigError, HdfsdError, UsageError
 from hdfsd.base.globs import PatternError
 from hdfsd.cli.common.paths_and_commands import (
+    Options,
     PathError,
     absolute,
     expand,
     item_at,
     message_of,
     not_found,
-    parse_options,
     table_lines,
 )
 from hdfsd.config.configuration import Configuration
@@ -55,7 +56,7 @@ OPTIONS = [
 
 @pytest.mark.parametrize(("words", "flags", "rest"), OPTIONS)
 def test_options_come_first(words: list[str], flags: set[str], rest: list[str]) -> None:
-    found = parse_options(words, ("a", "b"), 1)
+    found = Options.parse(Syntax("-a", "-b", PATHS), words)
     assert (set(found.flags), found.arguments) == (flags, rest)
 
 
@@ -70,7 +71,7 @@ WRONG = [
 @pytest.mark.parametrize(("words", "message"), WRONG)
 def test_wrong_command_lines(words: list[str], message: str) -> None:
     with pytest.raises(UsageError, match=f"^{message}$"):
-        parse_options(words, ("a",), 1, 2)
+        Options.parse(Syntax("-a", PATHS, most=2), words)
 
 
 def test_tables() -> None:

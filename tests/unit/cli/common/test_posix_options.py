@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from hdfsd.base.errors import UsageError
-from hdfsd.cli.common.posix_options import Option, PosixOptions
+from hdfsd.compat.option_parsers import Option, PosixOptions
 
 OPTIONS = PosixOptions(
     (

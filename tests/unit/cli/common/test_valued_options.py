@@ -5,8 +5,9 @@ from __future__ import annotations
 import pytest
 
 from hdfsd.base.errors import UsageError
-from hdfsd.cli.common.paths_and_commands import Options, parse_options
-from hdfsd.cli.common.valued_options import integer, pop_option
+from hdfsd.cli.common.paths_and_commands import Options
+from hdfsd.cli.common.valued_options import integer
+from hdfsd.compat.option_parsers import parse_options, pop_option
 
 
 def test_an_option_with_its_value_is_taken_out_wherever_it_is() -> None:
