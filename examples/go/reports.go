@@ -10,7 +10,7 @@ import (
 )
 
 // Publish writes a report under a temporary name first, so that readers never see a part of it.
-// Unlike Hadoop's client, this one returns errors during a failover, so Publish starts again.
+// Unlike Hadoop's client, colinmarc/hdfs returns errors during a failover, so Publish retries.
 func Publish(client *hdfs.Client, path, text string) error {
 	return retry(func() error { return publishOnce(client, path, text) }, func(err error) bool {
 		return !errors.Is(err, os.ErrPermission)

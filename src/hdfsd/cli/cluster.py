@@ -19,6 +19,8 @@ from hdfsd.cli import cluster_faults
 from hdfsd.cli.common.argparse_syntax import syntax_of_parser
 from hdfsd.cli.common.cures import closest
 from hdfsd.cli.common.interruptions import cleaning_up_at_signals
+from hdfsd.config.checks.review import Daemon, review
+from hdfsd.config.configuration import Configuration
 from hdfsd.minicluster import cluster
 from hdfsd.minicluster.credentials import client_variables
 from hdfsd.minicluster.description import describe
@@ -198,7 +200,8 @@ def _up(options: argparse.Namespace) -> int:
     if options.storage_types:
         requested["storage_types"] = tuple(options.storage_types)
     if options.overrides:
-        requested["overrides"] = _pairs(options.overrides)
+        requested["overrides"] = overrides = _pairs(options.overrides)
+        _warn_of_misspelt_keys(overrides)
     began = time.monotonic()
     with cleaning_up_at_signals():
         if options.foreground:
@@ -260,6 +263,13 @@ def _pairs(settings: Sequence[str]) -> dict[str, str]:
             raise ConfigError(f"-D {setting}: expected -D KEY=VALUE")
         found[key.strip()] = value
     return found
+
+
+def _warn_of_misspelt_keys(overrides: Mapping[str, str]) -> None:
+    """The daemons log the same warnings, but the logs of a test's cluster are deleted unread."""
+    conf = Configuration.defaults().with_overrides(overrides, "the command line")
+    for warning in review(conf, Daemon.NAMENODE).misspelt:
+        print(f"hdfsd cluster: {warning}", file=sys.stderr)
 
 
 def _print_endpoints(plan: ClusterPlan, seconds: float, *, as_json: bool) -> None:

@@ -45,7 +45,8 @@ def _access(plan: ClusterPlan, conf_dir: str) -> dict[str, object]:
 
 
 def _settings_in(path: Path) -> dict[str, str]:
-    """Reads a site file of the cluster. The stored plan lacks the settings of a single start."""
+    """Reads a site file of the cluster. Unlike the stored plan, the file includes the settings
+    that `--faults` and environment variables have added for the latest start."""
     try:
         rows = ElementTree.parse(path).iter("property")
     except (OSError, ElementTree.ParseError) as error:

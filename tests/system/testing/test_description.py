@@ -35,6 +35,14 @@ def test_faults_bring_the_settings_of_tests_for_one_start(tmp_path: Path) -> Non
     assert exclusion_with("--faults", f"-D{EXCLUSION_KEY}=7") == "7"
 
 
+def test_a_misspelt_key_is_reported_beside_the_json(tmp_path: Path) -> None:
+    done = run_hdfsd(*UP, f"--owner={os.getpid()}", "-Ddfs.blocksiz=1m", "-Dmy.key=1", cwd=tmp_path)
+    output_of(run_hdfsd("cluster", "down", cwd=tmp_path))
+    assert json.loads(output_of(done))["settings"]["my.key"] == "1"
+    assert b"did you mean dfs.blocksize?" in done.stderr
+    assert b"my.key" not in done.stderr
+
+
 @pytest.mark.usefixtures("kerberos")
 def test_a_secure_cluster_in_the_foreground(processes: Processes, tmp_path: Path) -> None:
     options = ("--foreground", "--secure", "--advertise=localhost", f"--dir={tmp_path}/cluster")

@@ -1,6 +1,6 @@
 package hdfsd.junit;
 
-/** The error that a cluster could not be started, used or stopped. */
+/** Thrown when a cluster could not be started, used or stopped. */
 public final class ClusterException extends RuntimeException {
   private static final long serialVersionUID = 1;
 

@@ -35,11 +35,14 @@ final class Command {
     errors = readInBackground(process.getErrorStream());
   }
 
-  /** Waits for the command and returns its output. An interrupt ends the command. */
+  /** Waits for the command, prints its warnings and returns its output. An interrupt ends it. */
   String result() {
     try {
       if (process.waitFor() != 0) {
         throw new ClusterException(String.join(" ", line) + " failed:\n" + errors.get());
+      }
+      if (!errors.get().isEmpty()) {
+        System.err.println(errors.get());
       }
       return output.get();
     } catch (InterruptedException error) {

@@ -62,7 +62,7 @@ public final class HdfsCluster implements AutoCloseable {
     words.addAll(Arrays.asList(options));
     Command up = new Command(directory, words);
     try {
-      // Hadoop's client takes about as long to load as the cluster to start, so both overlap.
+      // These calls only load Hadoop's classes, which is slow, while the cluster is starting.
       UserGroupInformation.getLoginUser();
       FileSystem.getFileSystemClass("hdfs", new Configuration());
     } finally {
@@ -162,12 +162,12 @@ public final class HdfsCluster implements AutoCloseable {
     run("delay", daemon, String.valueOf(delay.toNanos() / 1e9));
   }
 
-  /** Carries out the next calls of an RPC method, but drops their replies. */
+  /** Makes a daemon execute the next calls of an RPC method without replying to them. */
   public void dropReplies(String daemon, String method, int count) {
     run("drop-replies", daemon, method, "--count=" + count);
   }
 
-  /** Answers the next calls of an RPC method with an exception. */
+  /** Makes a daemon answer the next calls of an RPC method with an exception. */
   public void failCalls(String daemon, String method, int count, Class<? extends Exception> type) {
     run("fail-calls", daemon, method, "--count=" + count, "--exception=" + type.getName());
   }

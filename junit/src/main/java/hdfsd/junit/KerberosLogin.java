@@ -35,7 +35,7 @@ final class KerberosLogin implements AutoCloseable {
     UserGroupInformation.loginUserFromKeytab(user.principal, user.keytab);
   }
 
-  /** Logs in once without Hadoop, which is the only public way to make Java reread the file. */
+  /** Logs in once without Hadoop, which is the only public way to make Java reread krb5.conf. */
   private static void reloadKrb5Conf(Description.User user) throws LoginException {
     Map<String, String> options = new HashMap<>();
     options.put("refreshKrb5Config", "true");

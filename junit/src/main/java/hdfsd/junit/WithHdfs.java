@@ -32,6 +32,6 @@ public @interface WithHdfs {
   /** Lists settings for all daemons and clients, each as {@code KEY=VALUE}. */
   String[] settings() default {};
 
-  /** Lists further options of {@code hdfsd cluster up}, such as {@code --racks=2}. */
+  /** Lists further arguments of {@code hdfsd cluster up}, one word each: {@code --racks=2}. */
   String[] options() default {};
 }
