@@ -1,7 +1,7 @@
 """Adapter. `make bench`: measures Hadoop and hdfsd in turns, with the same client programs.
 
 It rewrites each table of docs/reference/benchmarks.md as soon as that is measured, and the ratios
-in bench/baseline.json. With --quick, --only, --rows, --check or --audited, it only prints.
+in bench/baseline.json. With --quick, --only, --rows, --columns or --check, it only prints.
 """
 
 from __future__ import annotations
@@ -15,24 +15,21 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from time import monotonic
 
-from bench.report import baseline, pages
-from bench.report.figures import Figures, Row, comparison, mean_line
-from bench.report.machine_facts import brief_facts, facts
+from bench.report import baseline, pages, raw_results
+from bench.report.figures import Figures, Row, comparison
+from bench.report.machine_facts import ROOT, brief_facts
+from bench.report.main_table import MainTable
 from bench.report.rows import (
     ALL_ROWS,
     BALANCER_DETAILS,
     BALANCER_ROWS,
     BRIEF_DETAILS,
     CLUSTER_ROWS,
-    CONNECTION_ROWS,
     COSTS,
     ERASURE_ROWS,
-    GAP_ROW,
     JAVA_DETAILS,
     JAVA_ROUND_ROWS,
-    JAVA_ROWS,
     MILLION_ROWS,
-    OPERATION_COSTS,
     REPAIR_DETAILS,
     REPAIR_ROWS,
     SECURE_ROWS,
@@ -49,12 +46,11 @@ from bench.rounds import (
     striped_round,
 )
 from bench.rounds.cluster_round import FULL, QUICK, Mode, Round
-from bench.rounds.turns import TURNS
 from bench.servers.clusters import EQUAL_SETTINGS, HadoopCluster, HdfsdCluster
 from bench.servers.many_files import ManyFiles
 from bench.servers.single_namenode import SIDES
+from bench.servers.twin_cluster import LOCK_MODES
 
-JAVA_ROUND_KEYS = frozenset(row.key for row in JAVA_ROUND_ROWS)
 Sides = Mapping[str, Figures]
 
 
@@ -162,17 +158,21 @@ def parse_options() -> argparse.Namespace:
     for name in ("java", "repairs"):
         alias = f"the same as --tables {name}"
         choose(f"--{name}", dest="tables", action="store_const", const=[name], help=alias)
-    add("--audited", action="store_true", help="with --java: add block tokens and the audit log")
+    add("--audited", action="store_true", help=argparse.SUPPRESS)  # The main table always is.
+    add("--minutes", type=float, default=FULL.minutes, help="the time for the main table")
+    add("--turn", type=float, help="the seconds of one measurement for the main table")
+    add("--columns", nargs="+", choices=FULL.workloads, help="only these of the main table")
+    add("--lock-modes", nargs="+", choices=LOCK_MODES, help="Hadoop's, for the main table")
+    raw = raw_results.LATEST.relative_to(ROOT)
+    add("--from-raw", type=Path, help=f"measure nothing, and take the main table from a {raw}")
     add("--warmup", type=float, help="the longest warm-up of each Java row, in seconds")
     add("--check", action="store_true", help="fail if a ratio is a quarter below the baseline")
     add("--output", type=Path, help="write the tables into this file, not into the page")
     options = parser.parse_args()
     if options.check and (options.quick or options.only):
         parser.error("--check compares ratios of full rounds: leave out --quick and --only")
-    if options.audited and not (
-        options.tables == ["java"] or set() < options.rows <= JAVA_ROUND_KEYS
-    ):
-        parser.error("--audited applies to the round of the main table: add --java")
+    if options.from_raw:
+        options.tables = ["java"]
     return options
 
 
@@ -182,31 +182,19 @@ def mode_of(options: argparse.Namespace) -> Mode:
         mode,
         rounds=options.rounds or mode.rounds,
         java_warmup_s=mode.java_warmup_s if options.warmup is None else options.warmup,
-        is_audited=options.audited,
+        minutes=options.minutes,
+        turn_s=options.turn or mode.turn_s,
+        lock_modes=tuple(options.lock_modes or mode.lock_modes),
+        workloads=tuple(options.columns or mode.workloads),
         rows=options.rows
         or frozenset(row.key for name in options.tables for row in TABLES[name].rows),
     )
 
 
-def java_parts(mode: Mode, theirs: Figures, ours: Figures, measured_with: str) -> dict[str, str]:
-    """Returns the parts of the page that come from the round of the main table."""
-    mean = mean_line(JAVA_ROWS, theirs, ours, JAVA_DETAILS, OPERATION_COSTS)
-    return {
-        "java-client": comparison(JAVA_ROWS, theirs, ours, JAVA_DETAILS) + mean,
-        "java-cluster": comparison((*CONNECTION_ROWS, GAP_ROW), theirs, ours, OPERATION_COSTS),
-        "java-facts": (
-            f"{measured_with}\nRounds: {mode.rounds}. Each row warmed up for at most"
-            f" {mode.java_warmup_s:g} s and was measured in {TURNS} turns of"
-            f" {mode.seconds / 2:g} s,"
-            f" {'with' if mode.is_audited else 'without'} block tokens and the audit log."
-        ),
-    }
-
-
-def page_parts(name: str, mode: Mode, theirs: Figures, ours: Figures) -> dict[str, str]:
+def page_parts(name: str, theirs: Figures, ours: Figures, main_facts: str = "") -> dict[str, str]:
     """Returns the parts of the page that come from one of TABLES."""
     if name == "java":
-        return java_parts(mode, theirs, ours, facts())
+        return MainTable(theirs, ours).parts(main_facts)
     table = TABLES[name]
     if table.shown is None:
         return {}
@@ -219,14 +207,17 @@ def main() -> int:
     options = parse_options()
     mode = mode_of(options)
     is_full = not (
-        options.quick or options.only or options.rows or options.check or options.audited
+        options.quick or options.only or options.rows or options.check or options.columns
     )
     output = options.output or (pages.BENCHMARKS if is_full else None)
     if pages.is_page(output):
         pages.require_plain_installation(output)
     stored = baseline.read() if options.check else {}
-    theirs, ours = Figures(), Figures()
-    both = {"Hadoop": theirs, "hdfsd": ours}
+    both, main_facts = {"Hadoop": Figures(), "hdfsd": Figures()}, java_round.description(mode)
+    if options.from_raw:
+        saved, main_facts = raw_results.load(options.from_raw)
+        both |= saved
+    theirs, ours = both.values()
     sides = {options.only: both[options.only]} if options.only else both
     report = []
     for name, table in TABLES.items():
@@ -235,13 +226,16 @@ def main() -> int:
             continue
         began = monotonic()
         with table.jars():
-            table.measure(sides, mode)
-            parts = page_parts(name, mode, theirs, ours)
+            if not options.from_raw:
+                table.measure(sides, mode)
+            parts = page_parts(name, theirs, ours, main_facts)
             printed = [comparison(rows, theirs, ours, table.printed), brief_facts()]
         report.append(pages.paragraphs(parts.values() if name == "java" else printed))
         print(f"\n{name}: {monotonic() - began:.0f} s\n\n{report[-1]}", flush=True)
         if pages.is_page(output):
             pages.update(output, parts)
+            if name == "java" and (headline := MainTable(theirs, ours).headline()):
+                pages.update(pages.README, {"headline": headline})
             baseline.write(theirs, ours)
         elif output is not None:
             output.write_text(f"{pages.paragraphs(report)}\n")

@@ -5,9 +5,12 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
+from copy import copy
 from dataclasses import asdict, dataclass
+from itertools import count
 from pathlib import Path
 from time import monotonic, sleep
+from typing import Any
 
 from bench.clients.namenode_client import USER
 from bench.clients.programs import JAVA, Program
@@ -63,10 +66,34 @@ class JavaClient:
         logging = directory / "java-client-log4j.properties"
         logging.write_text(hadoop.LOG4J)
         options = (*options, "-Xmx1g", f"-Dlog4j.configuration=file:{logging}")
-        command = java(conf, *options, str(JAVA / "ClientLoad.java"), user, str(threads))
+        command = java(conf, *options, str(JAVA / "ClientLoad.java"))
         self._program = Program(command, directory / "java-client.log")
         self.pid = self._program.pid
         self._threads = threads
+        self._user = user
+        self._numbers = count()
+        try:
+            self._connect(conf)
+        except BaseException:
+            self.close()
+            raise
+
+    def another(self, conf: Path) -> JavaClient:
+        """Returns a client of any cluster in the same JVM, which is therefore equally warm."""
+        other = copy(self)
+        other._connect(conf)
+        return other
+
+    def build_site(self, group: str, users: Sequence[str]) -> None:
+        """Builds a tree with ACLs, quotas and snapshots, in which these users run all rows."""
+        self._ask("site", group, *users)
+
+    def _connect(self, conf: Path) -> None:
+        self._name = f"load{next(self._numbers)}"
+        self._ask("connect", self._threads, self._user, conf)
+
+    def _ask(self, *words: object) -> dict[str, Any]:
+        return self._program.ask(self._name, *words)
 
     def measure(self, row: str, daemons: Sequence[int], warmup_s: float, seconds: float) -> Rate:
         """Repeats the row's operation until the JVMs are warm or `warmup_s` has passed, and then
@@ -80,50 +107,50 @@ class JavaClient:
     ) -> Iterator[Callable[[float], Rate]]:
         """Warms the row up, and yields a function that measures it for some seconds."""
         threads, unit = (LARGE_THREADS, LARGE_MB) if row in LARGE_CASES else (self._threads, 1.0)
-        self._program.ask("open", row, threads)
+        self._ask("open", row, threads)
         end = monotonic() + warmup_s
         while monotonic() < end:
             if self._run(daemons, min(warmup_s, WARMUP_STEP_S), unit).jit_percent < WARM_PERCENT:
                 break
         yield lambda seconds: self._run(daemons, seconds, unit)
-        self._program.ask("close")
+        self._ask("close")
 
     @contextmanager
     def paced(self) -> Iterator[dict[str, float]]:
         """Repeats the open row's operation with short pauses. Afterwards the yielded dict has its
         figures, such as `p99_ms`."""
         figures: dict[str, float] = {}
-        self._program.ask("pace")
+        self._ask("pace")
         yield figures
-        figures.update(self._program.ask("stop"))
+        figures.update(self._ask("stop"))
 
     def longest_gap_s(self, disturb: Callable[[], None], step_s: float = GAP_STEP_S) -> float:
         """Returns the longest time between two whole files of one writer around a disturbance."""
-        self._program.ask("open", "java_small", 1)
+        self._ask("open", "java_small", 1)
         with ThreadPoolExecutor(1) as writer:
             # The file that is being written prolongs this run until the cluster has recovered.
-            during = writer.submit(self._program.ask, "run", step_s)
+            during = writer.submit(self._ask, "run", step_s)
             sleep(step_s / 2)
             disturb()
-        runs = during.result(), self._program.ask("run", step_s)
-        self._program.ask("close")
+        runs = during.result(), self._ask("run", step_s)
+        self._ask("close")
         return float(max(run["longest_ms"] for run in runs) / 1000)
 
     def _run(self, daemons: Sequence[int], seconds: float, unit: float) -> Rate:
         groups = [self.pid], daemons
         before = [(cpu_times(pids), compiler_times(pids)) for pids in groups]
-        found = self._program.ask("run", seconds)
+        found = self._ask("run", seconds)
         (client_s, client_jit_s), (daemons_s, daemons_jit_s) = (
             (spent_s(cpu, cpu_times(pids)), spent_s(jit, compiler_times(pids)))
             for pids, (cpu, jit) in zip(groups, before, strict=True)
         )
-        count = found["count"] * unit
+        done = found["count"] * unit
         return Rate(
-            per_second=count / found["seconds"],
+            per_second=done / found["seconds"],
             p50_ms=found["p50_ms"],
             p99_ms=found["p99_ms"],
-            daemons_us=(daemons_s - daemons_jit_s) / count * 1e6,
-            client_us=(client_s - client_jit_s) / count * 1e6,
+            daemons_us=(daemons_s - daemons_jit_s) / done * 1e6,
+            client_us=(client_s - client_jit_s) / done * 1e6,
             jit_percent=(client_jit_s + daemons_jit_s) / (client_s + daemons_s) * 100,
         )
 

@@ -20,6 +20,7 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import java.util.stream.LongStream;
 import org.apache.hadoop.conf.Configuration;
+import org.apache.hadoop.fs.ContentSummary;
 import org.apache.hadoop.fs.FSDataInputStream;
 import org.apache.hadoop.fs.FSDataOutputStream;
 import org.apache.hadoop.fs.FileStatus;
@@ -27,7 +28,9 @@ import org.apache.hadoop.fs.FileSystem;
 import org.apache.hadoop.fs.LocatedFileStatus;
 import org.apache.hadoop.fs.Path;
 import org.apache.hadoop.fs.RemoteIterator;
+import org.apache.hadoop.fs.permission.AclEntry;
 import org.apache.hadoop.fs.permission.FsPermission;
+import org.apache.hadoop.hdfs.DistributedFileSystem;
 import org.apache.hadoop.hdfs.HdfsConfiguration;
 import org.apache.hadoop.hdfs.ReadStatistics;
 import org.apache.hadoop.hdfs.client.HdfsDataInputStream;
@@ -35,18 +38,17 @@ import org.apache.hadoop.hdfs.client.HdfsDataInputStream;
 /**
  * Repeats one operation of Hadoop's unmodified client in many threads, with a connection for each.
  *
- * <p>The arguments are the user and the number of threads. Each line of the input is a command, and
- * each reply is a line of JSON: "open ROW THREADS" prepares the operation for so many of the
- * threads, "run SECONDS" repeats it, and "close" ends it. Every operation checks its result.
- * "pace" repeats it in one thread with short pauses, until "stop" returns the figures.
+ * <p>One JVM can have several loads, each with its own cluster, users and directory. Each line of
+ * the input is the name of a load and a command, and each reply is a line of JSON. "connect THREADS
+ * USER CONF" makes the load, and "site GROUP USER..." moves it into the tree of {@link #buildSite}.
+ * "open ROW THREADS" prepares the operation for so many of the threads, "run SECONDS" repeats it,
+ * and "close" ends it. Every operation checks its result. "pace" repeats it in one thread with
+ * short pauses, until "stop" returns the figures.
  *
  * <p>A new row needs a case in {@link #operation} and a line in JAVA_ROWS of bench/report/rows.py.
  */
 public class ClientLoad {
-  private static final Path BASE = new Path("/bench/java");
-  private static final Path TREE = new Path(BASE, "tree");
-  private static final Path LARGE = new Path(BASE, "large");
-  private static final Path FEW = new Path(BASE, "few");
+  private static final int SNAPSHOTS = 2;
   private static final int FEW_FILES = 16;
   private static final int SPARK_TASKS = 2;
   private static final int TREE_FILES = 400;
@@ -77,17 +79,70 @@ public class ClientLoad {
   private final Map<String, Integer> rounds = new HashMap<>();
   private final ExecutorService pool;
   private final long[] done;
+  private final Configuration conf = new HdfsConfiguration();
+  private Path base;
+  private Path tree;
+  private Path large;
+  private Path few;
   private Future<String> paced;
   private volatile boolean isPacing;
 
-  private ClientLoad(String user, int threads) throws Exception {
-    Configuration conf = new HdfsConfiguration();
-    for (int i = 0; i < threads; i++) {
-      // Hadoop shares a connection only within one login, and naming the user makes a new login.
-      clients.add(FileSystem.newInstance(FileSystem.getDefaultUri(conf), conf, user));
-    }
+  private ClientLoad(String name, int threads, String user, String confDirectory) throws Exception {
+    conf.addResource(new Path(confDirectory, "core-site.xml"));
+    conf.addResource(new Path(confDirectory, "hdfs-site.xml"));
+    conf.set("dfs.client.context", name); // Each load caches its own connections to DataNodes.
     pool = Executors.newFixedThreadPool(threads);
     done = new long[threads];
+    workIn(new Path("/bench/java"));
+    logIn(List.of(user));
+  }
+
+  private void workIn(Path directory) {
+    base = directory;
+    tree = new Path(base, "tree");
+    large = new Path(base, "large");
+    few = new Path(base, "few");
+  }
+
+  /** Divides the threads among the users. */
+  private void logIn(List<String> users) throws Exception {
+    for (FileSystem client : clients) {
+      client.close();
+    }
+    clients.clear();
+    for (int i = 0; i < done.length; i++) {
+      // Hadoop shares a connection only within one login, and naming the user makes a new login.
+      String user = users.get(i % users.size());
+      clients.add(FileSystem.newInstance(FileSystem.getDefaultUri(conf), conf, user));
+    }
+  }
+
+  /**
+   * Builds a tree with quotas, a storage policy and snapshots, and continues as the users. They own
+   * none of the files that they share, so only the group's entry in an inherited ACL admits them.
+   */
+  private String buildSite(String group, List<String> users) throws Exception {
+    DistributedFileSystem fs = (DistributedFileSystem) clients.get(0);
+    workIn(new Path("/bench/site"));
+    require(fs.mkdirs(base, new FsPermission((short) 0750)), "mkdirs");
+    String entry = "group:" + group + ":rwx";
+    fs.modifyAclEntries(base, AclEntry.parseAclSpec(entry + ",default:" + entry, true));
+    fs.setQuota(base, 100_000_000, 1L << 50);
+    fs.setStoragePolicy(base, "HOT");
+    fs.allowSnapshot(base);
+    writeTree(fs);
+    writeLarge(fs);
+    writeFew(fs);
+    for (int snapshot = 0; snapshot < SNAPSHOTS; snapshot++) {
+      fs.createSnapshot(base, "s" + snapshot);
+      for (int number = 2 * snapshot; number < TREE_FILES; number += PER_DIRECTORY) {
+        require(fs.delete(treeFile(number), false), "delete");
+        writeSmall(fs, treeFile(number));
+        fs.setPermission(treeFile(number + 1), new FsPermission((short) 0640));
+      }
+    }
+    logIn(users);
+    return "{}";
   }
 
   /** Prepares a row for one thread, which may write below `own`. */
@@ -96,6 +151,9 @@ public class ClientLoad {
       case "java_stat":
         writeTree(fs);
         return n -> expect(SMALL.length, fs.getFileStatus(treeFile(n % TREE_FILES)).getLen());
+      case "java_missing":
+        writeTree(fs);
+        return n -> requireAbsent(fs, treeFile(n % TREE_FILES).suffix(".missing"));
       case "java_list":
         writeTree(fs);
         return n -> expect(PER_DIRECTORY, locatedFiles(fs, treeFile(n % TREE_FILES).getParent()));
@@ -112,19 +170,20 @@ public class ClientLoad {
         return spotifyMix(fs, own);
       case "java_summary":
         writeTree(fs);
-        return n -> expect(TREE_FILES, fs.getContentSummary(TREE).getFileCount());
+        return n -> expect(TREE_FILES, currentFiles(fs.getContentSummary(tree)));
       case "java_hflush":
         return flushes(fs, new Path(own, "log"));
       case "java_pread":
         writeLarge(fs);
-        return positionedReads(fs.open(LARGE));
+        return positionedReads(fs.open(large));
       case "java_commit":
         fs.mkdirs(own);
         return n -> commitTask(fs, own, n);
       case "java_small":
         return n -> writeSmall(fs, new Path(own, "f" + n));
       case "java_write":
-        return n -> writeLarge(fs, new Path(own, "large"));
+        // All rounds replace the same files, which would otherwise fill the disk.
+        return n -> writeLarge(fs, new Path(base, "written/" + own.getName()));
       case "java_read":
         writeLarge(fs);
         return n -> readLarge(fs);
@@ -133,7 +192,7 @@ public class ClientLoad {
         return withoutTcp(n -> readLarge(fs));
       case "local_pread":
         writeLarge(fs);
-        return withoutTcp(positionedReads(fs.open(LARGE)));
+        return withoutTcp(positionedReads(fs.open(large)));
       case "local_open":
         writeTree(fs);
         return withoutTcp(n -> readSmall(fs, anyTreeFile()));
@@ -142,7 +201,7 @@ public class ClientLoad {
         return n -> writeLarge(fs, new Path(own, "large"));
       case "striped_read":
         writeLarge(fs);
-        require(fs.getFileStatus(LARGE).isErasureCoded(), "isErasureCoded");
+        require(fs.getFileStatus(large).isErasureCoded(), "isErasureCoded");
         return n -> readLarge(fs);
       default:
         throw new IllegalArgumentException("there is no row " + row);
@@ -175,6 +234,10 @@ public class ClientLoad {
     FSDataInputStream in = fs.open(path);
     in.readFully(new byte[SMALL.length]);
     finish(in);
+  }
+
+  private static long currentFiles(ContentSummary summary) {
+    return summary.getFileCount() - summary.getSnapshotFileCount();
   }
 
   private static long locatedFiles(FileSystem fs, Path directory) throws IOException {
@@ -283,20 +346,17 @@ public class ClientLoad {
    * "HopsFS: Scaling Hierarchical File System Metadata Using NewSQL Databases", FAST 2017. Weights
    * are hundredths of a percent. The missing 150 are the blocks of the 120 new files.
    */
-  private static Operation spotifyMix(FileSystem fs, Path own) throws IOException {
-    if (!fs.exists(FEW)) {
-      for (int number = 0; number < FEW_FILES; number++) {
-        fs.create(new Path(FEW, "f" + number)).close();
-      }
-    }
+  private Operation spotifyMix(FileSystem fs, Path own) throws IOException {
+    writeFew(fs);
+    require(fs.mkdirs(own), "mkdirs");
     OwnFiles files = new OwnFiles(fs, own);
-    String owner = fs.getFileStatus(FEW).getOwner();
+    String owner = fs.getFileStatus(own).getOwner();
     short replicas = fs.getDefaultReplication(own);
     return mixOf(
         new Share(6873, n -> fs.open(anyTreeFile()).close()),
         new Share(1304, n -> expect(SMALL.length, fs.getFileStatus(anyTreeFile()).getLen())),
-        new Share(396, n -> require(fs.getFileStatus(FEW).isDirectory(), "isDirectory")),
-        new Share(851, n -> expect(FEW_FILES, fs.listStatus(FEW).length)),
+        new Share(396, n -> require(fs.getFileStatus(few).isDirectory(), "isDirectory")),
+        new Share(851, n -> expect(FEW_FILES, fs.listStatus(few).length)),
         new Share(49, n -> expect(1, fs.listStatus(anyTreeFile()).length)),
         new Share(130, n -> files.rename()),
         new Share(120, n -> files.create()),
@@ -305,7 +365,7 @@ public class ClientLoad {
         new Share(14, n -> require(fs.setReplication(files.oldest(), replicas), "setReplication")),
         new Share(3, n -> fs.setPermission(files.oldest(), new FsPermission((short) 0640))),
         new Share(2, n -> require(fs.mkdirs(files.newName()), "mkdirs")),
-        new Share(1, n -> expect(FEW_FILES, fs.getContentSummary(FEW).getFileCount())));
+        new Share(1, n -> expect(FEW_FILES, fs.getContentSummary(few).getFileCount())));
   }
 
   /** Performs each operation once, so that a rare one cannot fail unnoticed, and returns the mix. */
@@ -368,7 +428,7 @@ public class ClientLoad {
     }
   }
 
-  private static Path anyTreeFile() {
+  private Path anyTreeFile() {
     return treeFile(ThreadLocalRandom.current().nextInt(TREE_FILES));
   }
 
@@ -379,12 +439,12 @@ public class ClientLoad {
     return path;
   }
 
-  private static Path treeFile(long number) {
-    return new Path(TREE, "d" + number / PER_DIRECTORY + "/f" + number);
+  private Path treeFile(long number) {
+    return new Path(tree, "d" + number / PER_DIRECTORY + "/f" + number);
   }
 
   private void writeTree(FileSystem fs) throws Exception {
-    if (!fs.exists(TREE)) {
+    if (!fs.exists(tree)) {
       List<Future<?>> writes = new ArrayList<>();
       for (int number = 0; number < TREE_FILES; number++) {
         Path path = treeFile(number);
@@ -396,9 +456,17 @@ public class ClientLoad {
     }
   }
 
-  private static void writeLarge(FileSystem fs) throws IOException {
-    if (!fs.exists(LARGE)) {
-      writeLarge(fs, LARGE);
+  private void writeFew(FileSystem fs) throws IOException {
+    if (!fs.exists(few)) {
+      for (int number = 0; number < FEW_FILES; number++) {
+        fs.create(new Path(few, "f" + number)).close();
+      }
+    }
+  }
+
+  private void writeLarge(FileSystem fs) throws IOException {
+    if (!fs.exists(large)) {
+      writeLarge(fs, large);
     }
   }
 
@@ -412,9 +480,9 @@ public class ClientLoad {
     }
   }
 
-  private static void readLarge(FileSystem fs) throws IOException {
+  private void readLarge(FileSystem fs) throws IOException {
     ByteBuffer range = ByteBuffer.allocate(READ_BYTES);
-    FSDataInputStream in = fs.open(LARGE);
+    FSDataInputStream in = fs.open(large);
     for (long offset = 0; offset < LARGE_BYTES; offset += READ_BYTES) {
       in.readFully(range.array());
       expect(offset, range.getLong(0));
@@ -444,7 +512,7 @@ public class ClientLoad {
     operations.clear();
     // A later round of the row must not find the names of an earlier one.
     int round = rounds.merge(row, 1, Integer::sum);
-    Path directory = new Path(BASE, round == 1 ? row : row + round);
+    Path directory = new Path(base, round == 1 ? row : row + round);
     for (int i = 0; i < threads; i++) {
       operations.add(operation(row, clients.get(i), new Path(directory, "" + i)));
     }
@@ -516,6 +584,8 @@ public class ClientLoad {
 
   private String execute(String[] words) throws Exception {
     switch (words[0]) {
+      case "site":
+        return buildSite(words[1], List.of(words).subList(2, words.length));
       case "open":
         return open(words[1], Integer.parseInt(words[2]));
       case "run":
@@ -534,14 +604,25 @@ public class ClientLoad {
     }
   }
 
+  private static String answer(Map<String, ClientLoad> loads, String name, String command)
+      throws Exception {
+    if (!command.startsWith("connect ")) {
+      return loads.get(name).execute(command.split(" "));
+    }
+    String[] words = command.split(" ", 4);
+    loads.put(name, new ClientLoad(name, Integer.parseInt(words[1]), words[2], words[3]));
+    return "{}";
+  }
+
   public static void main(String[] arguments) throws Exception {
     PrintStream replies = System.out;
     System.setOut(System.err);
-    ClientLoad load = new ClientLoad(arguments[0], Integer.parseInt(arguments[1]));
+    Map<String, ClientLoad> loads = new HashMap<>();
     BufferedReader lines = new BufferedReader(new InputStreamReader(System.in));
     for (String line = lines.readLine(); line != null; line = lines.readLine()) {
       try {
-        replies.println(load.execute(line.trim().split(" ")));
+        String[] parts = line.trim().split(" ", 2);
+        replies.println(answer(loads, parts[0], parts[1]));
       } catch (Exception error) {
         String text = error.toString().replaceAll("[\"\\\\\\p{Cntrl}]", " ");
         replies.println("{\"error\": \"" + text + "\"}");

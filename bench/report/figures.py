@@ -97,8 +97,9 @@ def comparison(
         ["work", "Hadoop", "hdfsd", "ratio", *details.values()],
         (
             [
-                *(row.title, _value(row, theirs), _value(row, ours), _ratio(row, theirs, ours)),
-                *(_detail(row, name, theirs, ours) for name in details),
+                *(row.title, value_cell(row, theirs), value_cell(row, ours)),
+                _ratio(row, theirs, ours),
+                *(detail_cell(row, name, theirs, ours) for name in details),
             ]
             for row in rows
             if theirs.has(row.key) or ours.has(row.key)
@@ -131,12 +132,12 @@ def mean_line(
     return f"\n| {' | '.join(cells)} |"
 
 
-def _value(row: Row, figures: Figures) -> str:
+def value_cell(row: Row, figures: Figures, *, with_spread: bool = True) -> str:
     value = figures.median(row.key)
     if value is None:
         return f"failed: {figures.failures[row.key]}" if figures.has(row.key) else "–"
     runs = figures.values[row.key]
-    spread = f" ({number(min(runs))}–{number(max(runs))})" if len(runs) > 1 else ""
+    spread = f" ({number(min(runs))}–{number(max(runs))})" if with_spread and len(runs) > 1 else ""
     return f"{number(value)} {row.unit}{spread}"
 
 
@@ -145,6 +146,6 @@ def _ratio(row: Row, theirs: Figures, ours: Figures) -> str:
     return "" if left is None or right is None else f"{row.ratio(left, right):.2f}×"
 
 
-def _detail(row: Row, name: str, theirs: Figures, ours: Figures) -> str:
+def detail_cell(row: Row, name: str, theirs: Figures, ours: Figures) -> str:
     both = [side.details.get((row.key, name)) for side in (theirs, ours)]
     return " / ".join(number(median(runs)) if runs else "–" for runs in both) if any(both) else ""

@@ -11,6 +11,7 @@ from pathlib import Path
 from bench.report.machine_facts import ROOT, brief_facts, is_plain_installation
 
 BENCHMARKS = ROOT / "docs/reference/benchmarks.md"
+README = ROOT / "README.md"
 SCALE = ROOT / "docs/reference/scale.md"
 JOBS = ROOT / "docs/reference/jobs.md"
 

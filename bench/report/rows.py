@@ -2,7 +2,17 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 from bench.report.figures import Figures, Row, number
+
+SITE, BARE, PYTHON = "site", "bare", "python"
+"""The columns of the main table: the site, the bare tree, and the site without the extension."""
+
+
+def key_in(workload: str, case: str) -> str:
+    """Returns the key under which a column of the main table stores one of JAVA_ROWS."""
+    return case if workload == SITE else case.replace("java", workload)
 
 
 def _rate(key: str, title: str) -> Row:
@@ -11,6 +21,7 @@ def _rate(key: str, title: str) -> Row:
 
 JAVA_ROWS = (
     _rate("java_stat", "`getFileStatus`"),
+    _rate("java_missing", "`exists` of a missing file"),
     _rate("java_ls", "`listStatus` of 100 files"),
     _rate("java_list", "`listLocatedStatus` of 100 files"),
     _rate("java_summary", "`getContentSummary` of 400 files"),
@@ -25,6 +36,9 @@ JAVA_ROWS = (
     Row("java_write", "writing 64 MiB files, two threads", "MB/s", more_is_better=True),
 )
 """The rows of Hadoop's Java client. Each key is a case in bench/java/ClientLoad.java."""
+FURTHER_JAVA_ROWS = tuple(
+    replace(row, key=key_in(workload, row.key)) for workload in (BARE, PYTHON) for row in JAVA_ROWS
+)
 CONNECTIONS = {"stat_64": 64, "stat_256": 256, "stat_2000": 2000}
 CONNECTION_ROWS = tuple(
     _rate(key, f"getFileInfo from the light client, {count:,} connections with one call each")
@@ -146,5 +160,5 @@ ALL_ROWS = (
 
 def progress(side: str, key: str, figures: Figures) -> str:
     """Returns a line about the latest measurement of a row."""
-    unit = next(row.unit for row in ALL_ROWS if row.key == key)
+    unit = next(row.unit for row in (*ALL_ROWS, *FURTHER_JAVA_ROWS) if row.key == key)
     return f"  {side:<7}{key:<15}{number(figures.values[key][-1]):>10} {unit}"

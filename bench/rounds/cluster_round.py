@@ -17,7 +17,7 @@ from bench.clients.load import BASE
 from bench.clients.outage import outage_s
 from bench.clients.programs import run_client
 from bench.report.figures import Figures
-from bench.report.rows import progress
+from bench.report.rows import BARE, PYTHON, SITE, progress
 from bench.servers.clusters import Cluster
 from bench.servers.cpu_time import cpu_s, cpu_times, on_one_core, spent_s
 from tests.interop.webhdfs_address import active_http_address
@@ -58,8 +58,14 @@ class Mode:
     """The number of failovers of each kind per round, in alternating directions."""
     files: int
     """The number of files in the large namespace; 0 skips its rows."""
-    is_audited: bool = False
-    """Whether the round of the Java client has block tokens and the audit log."""
+    minutes: float = 28.0
+    """The time for the main table, from the start of its clusters to their end."""
+    turn_s: float = 1.5
+    """The duration of one measurement for the main table."""
+    lock_modes: tuple[str, ...] = ("global",)
+    """The lock modes in which Hadoop runs a cluster for the main table."""
+    workloads: tuple[str, ...] = (SITE, BARE, PYTHON)
+    """The columns of the main table."""
     rows: frozenset[str] = frozenset()
     """The rows to measure in addition to the start. An empty set selects all."""
 
@@ -91,6 +97,7 @@ QUICK = Mode(
     copied=100,
     failovers=1,
     files=0,
+    turn_s=0.5,
 )
 
 

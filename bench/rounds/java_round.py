@@ -1,24 +1,42 @@
 """Adapter. The round of `make bench` for its main table, many connections and a failover.
 
-Hadoop has a cluster for each of its lock modes, and each row shows the better one.
+All columns share one JVM as their client, and the site and the bare tree share their clusters, so
+that one warm-up serves them all. With several lock modes of Hadoop, each row shows the better one.
 """
 
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import ExitStack, closing, contextmanager
 from dataclasses import dataclass, replace
 from functools import partial
+from time import monotonic
 
 from bench.clients import load
 from bench.clients.java_client import JavaClient
 from bench.clients.namenode_client import ha_state
+from bench.report import raw_results
 from bench.report.figures import Figures, best_of
-from bench.report.rows import CONNECTIONS, GAP_ROW, JAVA_ROUND_ROWS, JAVA_ROWS
+from bench.report.machine_facts import facts
+from bench.report.rows import (
+    BARE,
+    CONNECTIONS,
+    FURTHER_JAVA_ROWS,
+    GAP_ROW,
+    JAVA_ROUND_ROWS,
+    PYTHON,
+    SITE,
+)
+from bench.rounds import site_round
 from bench.rounds.cluster_round import Mode
-from bench.rounds.turns import Side, Turn, measure_rates, take_turns
-from bench.servers.twin_cluster import LOCK_MODES, TwinCluster, require_libhadoop
+from bench.rounds.site_round import Column
+from bench.rounds.turns import Side, Turn, take_turns
+from bench.servers.twin_cluster import GROUP, USERS, TwinCluster, require_libhadoop
+
+LAST_ROW_S = 14.0
+"""The usual time that one cluster needs for a row of many connections, or for the failovers."""
+STOP_S = 20.0
 
 
 @dataclass(frozen=True)
@@ -28,7 +46,7 @@ class TwinSide(Side):
     cluster: TwinCluster
 
     def check_setup(self) -> None:
-        """Raises RuntimeError if libhadoop.so or a requested audit log is missing."""
+        """Raises RuntimeError if libhadoop.so, a rack or the audit log is missing."""
         self.client.measure("java_commit", [], 0, 0)  # A JVM loads the library on demand.
         require_libhadoop([self.client.pid])
         self.cluster.check_setup(self.cluster.active())
@@ -36,8 +54,7 @@ class TwinSide(Side):
     @contextmanager
     def many_connections(self, key: str) -> Iterator[Turn]:
         active, seconds = self.cluster.active(), self.mode.seconds / 2
-        earlier = len(self.figures.values.get(key, ()))  # Each round creates its own files.
-        files = load.Load(str(active), "prepare", files=f"{load.BASE}/{key}-{earlier}/f")
+        files = load.Load(str(active), "prepare", files=f"{load.BASE}/{key}/f")
         load.run(files).checked()
         reads = replace(files, operation="stat", connections=CONNECTIONS[key], depth=1)
         pid = self.cluster.namenode_pid(active)
@@ -68,34 +85,72 @@ class TwinSide(Side):
         yield turn
 
 
+def description(mode: Mode) -> str:
+    return (
+        f"{facts()}\nThe run had at most {mode.minutes:g} minutes, and a turn took"
+        f" {mode.turn_s:g} s. Hadoop's lock modes: {', '.join(mode.lock_modes)}."
+    )
+
+
 def measure(figures: Mapping[str, Figures], mode: Mode) -> None:
-    """Measures all rounds. Records failed rows and continues with the others."""
+    """Measures all rounds in the time of the mode, and saves the raw results after each row.
+    Records failed rows and continues with the others."""
+    end_s, measured_with = monotonic() + 60 * mode.minutes - STOP_S, description(mode)
     load.allow_many_connections()
-    by_lock_mode = {name: Figures() for name in LOCK_MODES} if "Hadoop" in figures else {}
-    with ExitStack() as stack:
-        sides = []
-        for name, found in by_lock_mode.items():
-            cluster = TwinCluster("Hadoop", is_audited=mode.is_audited, lock_mode=name)
-            sides.append(stack.enter_context(_started(name, cluster, found, mode)))
-        if "hdfsd" in figures:
-            cluster = TwinCluster("hdfsd", is_audited=mode.is_audited)
-            sides.append(stack.enter_context(_started("hdfsd", cluster, figures["hdfsd"], mode)))
-        measure_rates(sides, JAVA_ROWS, mode)
-        for key in [key for key in CONNECTIONS if mode.has(key)] * mode.rounds:
-            take_turns(sides, key, TwinSide.many_connections)
-        if mode.has(GAP_ROW.key):  # This row comes last, because it kills a warm NameNode.
-            take_turns(sides, GAP_ROW.key, TwinSide.gaps, mode.failovers)
-    if by_lock_mode:
-        for row in JAVA_ROUND_ROWS:
+    by_lock_mode = {name: Figures() for name in mode.lock_modes if "Hadoop" in figures}
+
+    def save() -> None:
+        for row in (*JAVA_ROUND_ROWS, *FURTHER_JAVA_ROWS) if by_lock_mode else ():
             figures["Hadoop"].take_row(row.key, by_lock_mode[best_of(row, by_lock_mode)])
+        raw_results.save(raw_results.LATEST, figures, measured_with)
+
+    with ExitStack() as stack:
+        sides: list[TwinSide] = []
+        start = partial(_start, stack, sides, mode)
+        for name, found in by_lock_mode.items():
+            sides.append(start(name, TwinCluster("Hadoop", lock_mode=name), found))
+        if "hdfsd" in figures:
+            sides.append(start("hdfsd", TwinCluster("hdfsd"), figures["hdfsd"]))
+        columns = [_column(side, SITE) for side in sides if SITE in mode.workloads]
+        if "hdfsd" in figures and PYTHON in mode.workloads:
+            slow = start("hdfsd", TwinCluster("hdfsd", extension=False), figures["hdfsd"])
+            columns.append(_column(slow, PYTHON))
+        columns += [_column(side, BARE) for side in sides if BARE in mode.workloads]
+        # The failovers come last, because they kill a warm NameNode.
+        last_keys = [key for key in (*CONNECTIONS, GAP_ROW.key) if mode.has(key)]
+        site_round.measure(columns, mode, end_s - len(last_keys) * len(sides) * LAST_ROW_S, save)
+        for key in last_keys:
+            if monotonic() > end_s:
+                print(f"no time is left for {key}", flush=True)
+            elif key in CONNECTIONS:
+                take_turns(sides, key, TwinSide.many_connections, mode.rounds)
+            else:
+                take_turns(sides, key, TwinSide.gaps, mode.failovers)
+            save()
 
 
-@contextmanager
-def _started(label: str, cluster: TwinCluster, figures: Figures, mode: Mode) -> Iterator[TwinSide]:
-    with closing(cluster):
-        print(f"  {label:<7}started in {cluster.start():.0f} s", flush=True)
-        options = [cluster.library_option]
-        with closing(JavaClient(cluster.conf, cluster.directory, options=options)) as client:
-            side = TwinSide(label, client, cluster.pids(), figures, mode, cluster)
-            side.check_setup()
-            yield side
+def _start(
+    stack: ExitStack,
+    earlier: Sequence[Side],
+    mode: Mode,
+    label: str,
+    cluster: TwinCluster,
+    figures: Figures,
+) -> TwinSide:
+    stack.enter_context(closing(cluster))
+    print(f"  {label:<7}started in {cluster.start():.0f} s", flush=True)
+    if earlier:
+        client = earlier[0].client.another(cluster.conf)
+    else:
+        client = JavaClient(cluster.conf, cluster.directory, options=[cluster.library_option])
+        stack.enter_context(closing(client))
+    side = TwinSide(label, client, cluster.pids(), figures, mode, cluster)
+    side.check_setup()
+    return side
+
+
+def _column(side: TwinSide, workload: str) -> Column:
+    if workload != BARE:
+        side = replace(side, client=side.client.another(side.cluster.conf))
+        side.client.build_site(GROUP, USERS)
+    return Column(side, workload, is_hadoop=side.cluster.name == "Hadoop")

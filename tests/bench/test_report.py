@@ -24,11 +24,10 @@ from bench.experiments import (
     mirror_lag,
     serial_reads,
 )
-from bench.report import baseline, pages
+from bench.report import baseline, pages, raw_results
 from bench.report.figures import Figures, Row, best_of, comparison
 from bench.report.machine_facts import ROOT
 from bench.report.rows import ALL_ROWS, COSTS
-from bench.rounds.cluster_round import FULL
 from bench.servers.striped_cluster import require_isal
 from bench.servers.twin_cluster import require_libhadoop
 from hdfsd.erasure import kernels
@@ -95,7 +94,7 @@ def test_the_main_table_ends_with_the_geometric_means_of_the_rows_that_both_side
         theirs.add(key, 100, p50_ms=2, p99_ms=8, daemons_us=6, jit_percent=9)
         ours.add(key, rate, p50_ms=cost, p99_ms=cost, daemons_us=cost, jit_percent=0)
     ours.fail("java_mix", "no reply")
-    last = run.java_parts(FULL, theirs, ours, "")["java-client"].splitlines()[-1]
+    last = run.page_parts("java", theirs, ours)["java-details"].splitlines()[-1]
     assert (
         last == "| **geometric mean of 2 rows** |  |  | **4.00×** | 1.00× | 4.00× | 3.00× |  |  |"
     )
@@ -106,22 +105,34 @@ def test_a_run_of_the_main_table_keeps_the_other_tables_and_ratios(
 ) -> None:
     def measure(sides: dict[str, Figures], _: object) -> None:
         for side, rate in (("Hadoop", 100), ("hdfsd", 300)):
-            sides[side].add("java_stat", rate, p50_ms=1, p99_ms=1, daemons_us=1)
+            for key in ("java_stat", "bare_stat", "python_stat"):
+                sides[side].add(key, rate, round=0, p50_ms=1, p99_ms=1, daemons_us=1)
+        raw_results.save(tmp_path / "raw", sides, "Measured elsewhere.")
 
     page, stored = Path(shutil.copy(pages.BENCHMARKS, tmp_path)), tmp_path / "baseline.json"
     stored.write_text('{"java_stat": 0.5, "kill": 7.0}')
     others = page.read_text().partition("<!-- end java-facts -->")[2]
     monkeypatch.setattr(pages, "BENCHMARKS", page)
+    monkeypatch.setattr(pages, "README", Path(shutil.copy(pages.README, tmp_path)))
     monkeypatch.setattr(pages, "is_plain_installation", lambda: True)
     monkeypatch.setattr(baseline, "STORED", stored)
     monkeypatch.setitem(run.TABLES, "java", replace(run.TABLES["java"], measure=measure))
-    monkeypatch.setattr(sys, "argv", ["bench", "--java", "--rounds", "1", "--warmup", "10"])
+    monkeypatch.setattr(sys, "argv", ["bench", "--java", "--rounds", "1", "--minutes", "10"])
     assert run.main() == 0
     assert baseline.read() == {"java_stat": 3.0, "kill": 7.0}
     text = page.read_text()
     assert "| 100 /s | 300 /s | 3.00× |" in text
-    assert "Rounds: 1. Each row warmed up for at most 10 s" in text
+    assert "at most 10 minutes" in text
     assert text.endswith(others)
+    assert "gets 3.00 times the rate" in " ".join(pages.README.read_text().split())
+
+    pages.update(page, {"java-client": "lost"})
+    monkeypatch.setitem(run.TABLES, "java", replace(run.TABLES["java"], measure=None))
+    monkeypatch.setattr(sys, "argv", ["bench", "--from-raw", str(tmp_path / "raw")])
+    assert run.main() == 0
+    tables, _, facts = page.read_text().partition("<!-- begin java-facts -->")
+    assert text.startswith(tables)
+    assert "Measured elsewhere.\nRounds: 1." in facts
 
 
 def test_a_process_without_libhadoop_is_refused() -> None:
@@ -142,7 +153,7 @@ def test_a_coder_other_than_the_expected_one_is_refused() -> None:
 def test_the_table_of_erasure_coding_compares_rates_and_memory() -> None:
     theirs = figures(rebuild_java=50, rebuild_large=200)
     ours = figures(rebuild_java=200, rebuild_large=80)
-    table = run.page_parts("erasure-coding", FULL, theirs, ours)["erasure-coding"]
+    table = run.page_parts("erasure-coding", theirs, ours)["erasure-coding"]
     assert "Java coder | 50.0 MB/s | 200 MB/s | 4.00× |" in table
     assert "768 MiB | 200 MiB | 80.0 MiB | 2.50× |" in table
 
@@ -182,9 +193,10 @@ def test_each_generated_part_of_the_pages_has_exactly_one_writer(tmp_path: Path)
     both = Figures(), Figures()
     writers = {
         pages.BENCHMARKS: [
-            *(part for name in run.TABLES for part in run.page_parts(name, FULL, *both)),
+            *(part for name in run.TABLES for part in run.page_parts(name, *both)),
             *(one.PART for one in (journal, outages, copies, mirror_lag, first_file)),
         ],
+        pages.README: ["headline"],
         pages.JOBS: [age.JOBS_PART],
         pages.SCALE: [
             *(one.PART for one in (age, datanode_start, large_blocks, large_pair, serial_reads)),

@@ -26,6 +26,7 @@ def test_a_quick_run_has_a_figure_for_each_row(
     options = ["--quick", "--only", "hdfsd", "--rows", keys, "--output", str(output)]
     subprocess.run([sys.executable, "-m", "bench.run", *options], cwd=ROOT, check=True)
     lines = (line.split(" | ") for line in output.read_text().splitlines() if " | " in line)
+    # The table of details follows the overview, and replaces its lines here.
     ours = {cells[0].removeprefix("| "): cells[2] for cells in lines}
     for row in ALL_ROWS:
         if row.key in keys.split(","):

@@ -1,0 +1,87 @@
+"""Adapter. Warms up and measures the rows of the main table within a given time."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+from time import monotonic
+
+from bench.clients.java_client import Rate
+from bench.report.rows import JAVA_ROWS, SITE, key_in, progress
+from bench.rounds.cluster_round import Mode
+from bench.rounds.turns import Side
+
+LEAD_IN_S = 0.1
+"""The unmeasured start of a turn, in which the client opens its connections again."""
+TURN_OVERHEAD_S = 0.55
+"""The usual time that a turn needs for its lead-in, its last operations and a sync."""
+WARMUP_STEP_S = 3.0
+WARM_PERCENT = 2.0
+
+
+@dataclass(frozen=True)
+class Column:
+    """One cluster with one of the workloads SITE, BARE and PYTHON of `bench.report.rows`."""
+
+    side: Side
+    workload: str
+    is_hadoop: bool
+
+    def run(self, case: str, seconds: float) -> Rate | None:
+        """Repeats a case of ClientLoad.java. Records a failure, and then returns None."""
+        side, key = self.side, key_in(self.workload, case)
+        if key not in side.figures.failures:
+            with side.recording_failure(key):
+                return side.client.measure(case, side.daemons, min(seconds, LEAD_IN_S), seconds)
+        return None
+
+
+def measure(columns: Sequence[Column], mode: Mode, end_s: float, save: Callable[[], None]) -> None:
+    """Gives the warm-up all the time before `end_s` that the rounds do not need. Calls `save` after
+    each row, and leaves out a later round of which less than half would fit."""
+    cases = [row.key for row in JAVA_ROWS if mode.has(row.key)]
+    # The site's second turns have the reverse order, which cancels a drift of the machine's speed.
+    turns = [*columns, *(column for column in reversed(columns) if column.workload == SITE)]
+    round_s = len(cases) * len(turns) * (mode.turn_s + TURN_OVERHEAD_S)
+    for column in columns:
+        for case in cases:
+            column.run(case, 0)  # This writes the files, and shows a failure early.
+    warmup_s = min(end_s - monotonic() - mode.rounds * round_s, len(cases) * mode.java_warmup_s)
+    _warm_up([column for column in columns if column.is_hadoop] or columns[:1], cases, warmup_s)
+    for number in range(mode.rounds):
+        began_s = monotonic()
+        if number and began_s + round_s / 2 > end_s:
+            print(f"no time is left for round {number + 1}", flush=True)
+            return
+        print(f"round {number + 1}, {end_s - began_s:.0f} s left", flush=True)
+        for case in cases:
+            for column in turns:
+                _take_turn(column, case, number)
+            save()
+        round_s = monotonic() - began_s
+
+
+def _warm_up(columns: Sequence[Column], cases: Sequence[str], seconds: float) -> None:
+    """Always repeats the case with the largest share of the JIT compilers, until all are warm."""
+    end_s = monotonic() + seconds
+    print(f"warm-up of at most {max(0, seconds):.0f} s", flush=True)
+    # One low reading can be chance, so a case is judged by its last two.
+    shares = [(column, case, [100.0, 100.0]) for column in columns for case in cases]
+    while shares and (left_s := end_s - monotonic()) > 0:
+        column, case, percents = max(shares, key=lambda entry: sum(entry[2][-2:]))
+        if sum(percents[-2:]) / 2 < WARM_PERCENT:
+            return
+        rate = column.run(case, min(WARMUP_STEP_S, left_s))
+        percents.append(0 if rate is None else rate.jit_percent)
+        key = key_in(column.workload, case)
+        print(f"  {column.side.label:<7}{key:<15} JIT {percents[-1]:.0f} %", flush=True)
+
+
+def _take_turn(column: Column, case: str, number: int) -> None:
+    side, key = column.side, key_in(column.workload, case)
+    os.sync()  # Earlier writes would otherwise reach the disk during this turn.
+    if rate := column.run(case, side.mode.turn_s):
+        side.figures.add(key, rate.per_second, round=number, **rate.details())
+        costs = f"daemons {rate.daemons_us:,.0f} µs, JIT {rate.jit_percent:.0f} %"
+        print(f"{progress(side.label, key, side.figures)}, {costs}", flush=True)
