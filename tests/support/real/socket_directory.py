@@ -7,6 +7,7 @@ import tempfile
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
+from unittest import SkipTest
 
 from hdfsd.datanode.short_circuit.socket_path import problem_of
 
@@ -16,7 +17,8 @@ def socket_directory() -> Iterator[Path]:
     """Yields a new directory with a short and protected path, and removes it afterwards."""
     places = (os.environ.get("XDG_RUNTIME_DIR", ""), str(Path.home()), "/run", os.getcwd())
     usable = [p for p in places if os.access(p, os.W_OK) and not problem_of(f"{p}/{'x' * 40}")]
-    assert usable, f"none of {places} is both writable and protected from other users"
+    if not usable:
+        raise SkipTest(f"none of {places} is both writable and protected from other users")
     with tempfile.TemporaryDirectory(prefix=".hdfsd-", dir=usable[0]) as directory:
         yield Path(directory)
 

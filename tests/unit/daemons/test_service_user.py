@@ -15,7 +15,7 @@ from hdfsd.doctor.description import Cluster
 from hdfsd.doctor.machine_rules import directory_of_another_user
 from hdfsd.io.site import read_configuration
 
-OTHER = {service_user.KEY: "nobody"}
+OTHER = {service_user.KEY: "daemon"}
 
 
 @pytest.mark.parametrize(
@@ -40,7 +40,7 @@ def test_no_daemon_creates_a_directory_as_another_user(
     }
     command, *options = words.split()
     assert run(command, [*options, *(f"-D{key}={value}" for key, value in keys.items())]) == 1
-    assert "runuser -u nobody --" in capsys.readouterr().err
+    assert "runuser -u daemon --" in capsys.readouterr().err
     assert list(tmp_path.iterdir()) == []
 
 
@@ -56,10 +56,10 @@ def test_a_unit_names_the_user_only_for_its_own_configuration(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     unit = tmp_path / "hdfsd@.service"
-    unit.write_text(f"[Service]\nUser=nobody\nEnvironment=HADOOP_CONF_DIR={tmp_path}\n")
+    unit.write_text(f"[Service]\nUser=daemon\nEnvironment=HADOOP_CONF_DIR={tmp_path}\n")
     monkeypatch.setattr(service_user, "UNIT", unit)
     new = [str(tmp_path / "new")]
-    with pytest.raises(ConfigError, match="the service runs as nobody"):
+    with pytest.raises(ConfigError, match="the service runs as daemon"):
         service_user.require_service_user(read_configuration(str(tmp_path)), new)
     service_user.require_service_user(read_configuration(str(tmp_path.parent)), new)
     own = {service_user.KEY: str(os.geteuid())}

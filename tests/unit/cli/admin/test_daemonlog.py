@@ -40,7 +40,7 @@ def test_wrong_arguments(
 
 def test_the_answer(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> None:
     async def read(conf: object, url: str) -> str:
-        if "nobody" in url:
+        if "unreachable" in url:
             raise ConnectFailed("no answer")
         return PAGE
 
@@ -49,4 +49,4 @@ def test_the_answer(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixtu
     first, *lines = capsys.readouterr().out.splitlines()
     assert first.startswith("Connecting to http://nn1:9870/logLevel?log=a%3Cb&user.name=")
     assert lines == list(output(PAGE)) == ["Submitted Class Name: a<b", "Effective Level: INFO"]
-    assert main(["-getlevel", "nobody:1", "a"]) == 255
+    assert main(["-getlevel", "unreachable:1", "a"]) == 255
