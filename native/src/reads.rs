@@ -32,6 +32,7 @@ impl<'py> Reader<'py> {
     }
 
     pub fn resolve<'a>(&mut self, call: &Call, path: &'a str) -> Outcome<Place<'a>> {
+        self.who.switch_to(call)?;
         if let Some(observed_txid) = self.observed_txid {
             require(present(call.state_id)? <= observed_txid)?;
         }

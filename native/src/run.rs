@@ -35,8 +35,8 @@ pub struct Run<'py> {
 
 pub struct Call<'a> {
     pub id: CallId<'a>,
-    /// The index of the call among the run's events.
-    index: usize,
+    /// Python's `Caller`, if the run is shared by several connections.
+    pub caller: Option<&'a Py<PyAny>>,
     retry_count: i32,
     pub state_id: Option<i64>,
     pub parameter: &'a [u8],
@@ -101,14 +101,14 @@ impl<'py> Run<'py> {
             let Some(request) = attempted(self.request(index))? else { break };
             let (number, client, retry_count, state_id, _, parameter, context) = request;
             let id = CallId { client: client.as_bytes(), number };
-            if let Some(lines) = &lines {
-                if let Some(caller) = self.own_caller(index)? {
-                    lines.borrow_mut().set_caller(caller)?;
-                }
+            let caller = self.own_caller(index)?;
+            if let (Some(lines), Some(caller)) = (&lines, &caller) {
+                lines.borrow_mut().set_caller(caller.clone())?;
             }
+            let caller = caller.as_ref().map(Bound::as_unbound);
             let audit = lines.as_ref().map(|lines| lines as &dyn Notes);
             let call =
-                Call { id, index, retry_count, state_id, parameter: parameter.as_bytes(), audit };
+                Call { id, caller, retry_count, state_id, parameter: parameter.as_bytes(), audit };
             let Some(size) = attempted(serve(&call))? else { break };
             if let Some(lines) = &lines {
                 lines.borrow_mut().finish(context)?;
@@ -123,7 +123,8 @@ impl<'py> Run<'py> {
 
     /// Returns the address of the call's client, if the run is shared by several connections.
     pub fn own_address(&self, call: &Call) -> PyResult<Option<Object<'py>>> {
-        let Some(caller) = self.own_caller(call.index)? else { return Ok(None) };
+        let Some(caller) = call.caller else { return Ok(None) };
+        let caller = caller.bind(self.events.py());
         Ok(Some(attr!(caller.address)))
     }
 

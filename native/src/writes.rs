@@ -47,9 +47,6 @@ pub struct Writing<'py> {
     wall_ms: i64,
     now_ms: i64,
     finish_blocks: Object<'py>,
-    /// The object behind `who`, for its rarely needed attributes.
-    #[pyo3(attribute("who"))]
-    caller: Object<'py>,
 }
 
 /// A part of `namespace.state.inode.Limits`.
@@ -90,6 +87,7 @@ struct Writer<'py> {
 impl Handler for Writer<'_> {
     fn handle(&mut self, call: &Call, response: &mut Vec<u8>) -> Outcome {
         require(call.id.client.len() == CLIENT_ID_BYTES && !self.given.retry.knows(call.id))?;
+        self.given.who.switch_to(call)?;
         match &*self.given.method {
             "create" => return self.create(call, response),
             "mkdirs" => self.mkdirs(call)?,
@@ -297,7 +295,7 @@ impl Writer<'_> {
         let request: SetPermission = present(exactly(call.parameter))?;
         let mode = mode_of(request.permission, None)?;
         let place = self.editor.place(request.src())?;
-        let (tree, who, caller) = (&mut self.editor.tree, &self.given.who, &self.given.caller);
+        let (tree, who, caller) = (&mut self.editor.tree, &self.given.who, &self.given.who.object);
         let row = present(place.row)?;
         require(matches!(tree.kinds.get(row), FILE | DIRECTORY))?;
         let old = tree.permission(row)?;

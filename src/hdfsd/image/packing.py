@@ -21,7 +21,7 @@ _ID_MAX = (1 << 32) - 1
 class StringTable:
     """Strings by kind and serial, as read from an image. Unknown serials raise KeyError."""
 
-    __slots__ = ("_shift", "_strings")
+    __slots__ = ("_acls", "_shift", "_strings")
 
     def __init__(self, mask_bits: int) -> None:
         """Creates an empty table. With `mask_bits` 0 (layouts above -65), all kinds share one range
@@ -30,6 +30,7 @@ class StringTable:
             raise ValueError(f"the string table has {mask_bits} mask bits, not 0 to 8")
         self._shift = 32 - mask_bits
         self._strings: dict[int, str] = {}
+        self._acls: dict[tuple[int, ...], tuple[AclEntry, ...]] = {}
 
     def add(self, string_id: int, text: str) -> None:
         if string_id in self._strings:
@@ -56,7 +57,11 @@ class StringTable:
         )
 
     def acl(self, feature: pb.INodeSection.AclFeatureProto) -> tuple[AclEntry, ...]:
-        return tuple(self._acl_entry(packed) for packed in feature.entries)
+        """Returns the stored entries of an inode. Equal ACLs are one object."""
+        packed = tuple(feature.entries)
+        if (entries := self._acls.get(packed)) is None:
+            entries = self._acls[packed] = tuple(map(self._acl_entry, packed))
+        return entries
 
     def _acl_entry(self, packed: int) -> AclEntry:
         entry_type = packed >> 3 & 3

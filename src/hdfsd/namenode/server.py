@@ -256,6 +256,7 @@ class NameNodeServer:
             look_up=context.racks.after(principals.look_up),
             runs=runs,
             run_key=run_key if runs else None,
+            runs_mix_users=True,
             check_state=lifecycle.check_state,
             wait_for_takeover=lifecycle.wait_for_takeover,
             wait_for_state=lifecycle.wait_for_state,

@@ -163,7 +163,8 @@ class Intake:
             return None
         if (routers := self._policy.stages.routers) is not None and routers.includes(caller):
             return None
-        return header, caller.user, run_key(route.method, caller)
+        user = None if self._policy.stages.runs_mix_users else caller.user
+        return header, user, run_key(route.method, caller)
 
     def offer_run(
         self,

@@ -124,6 +124,9 @@ class Stages:
     call."""
     routers: Routers | None = None
     """The callers whose calls count as those of their clients, from the run handler on."""
+    runs_mix_users: bool = False
+    """Whether the run handlers take the user of each call from `Run.senders`. Otherwise only calls
+    of one user share a run."""
 
 
 class CallPolicy:

@@ -47,8 +47,8 @@ class Run:
     audit: RunAudit | None = None
     """The audit log of the answered calls; None if they are not logged."""
     senders: Sequence[Sender] | None = None
-    """The list of each event's connection, if several share the run. The audit log and the order
-    of replicas follow their callers."""
+    """The list of each event's connection, if several share the run. Permissions, the audit log
+    and the order of replicas follow their callers."""
 
 
 class Replies(Protocol):

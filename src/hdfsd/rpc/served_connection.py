@@ -3,7 +3,7 @@
 All complete requests of one read are served synchronously (D4), and `rpc.peer` sends the replies.
 A connection stops reading while its client does not read, or while too many of its calls are
 unanswered. A server with a call queue passes the calls of users through rpc.scheduling first.
-Without one, the single calls of clients share runs (rpc.shared_runs).
+While no call waits there, the single calls of clients share runs (rpc.shared_runs).
 """
 
 from __future__ import annotations
@@ -217,7 +217,7 @@ class ServedConnection(asyncio.Protocol):
         events = self._core.receive(data)
         self.run_keys = self._run_keys if self._core.is_between_calls else None
         is_waiting = self._backlog or self._is_client_slow or self._waiting_for is not None
-        if len(events) == 1 and server.scheduler is None and not is_waiting:
+        if len(events) == 1 and not is_waiting:
             request = events[0]
             if type(request) is Request:
                 if key := self._run_keys.get(request.header) or self._find_run_key(request.header):
@@ -268,7 +268,7 @@ class ServedConnection(asyncio.Protocol):
         """Serves a call from `take_call` that no shared run has answered."""
         if not self._server.is_broken:
             self.peer.mark_ns = self._now_ns()
-            self._process([request])
+            self._accept([request])
 
     def begin_calls(self) -> None:
         """Decides at the first call whether this connection's calls may share runs. Only clients

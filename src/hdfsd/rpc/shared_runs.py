@@ -135,7 +135,7 @@ class SharedRuns:
         server = self._server
         groups: Groups = defaultdict(dict)
         grouped_bytes, others = self._sockets.receive(
-            groups if server.scheduler is None else None,
+            groups,
             Request,
             server.limits.frame_bytes_max,
             self.now_ns(),
@@ -216,39 +216,50 @@ class SharedRuns:
             except Exception:  # noqa: BLE001 - outermost: a bug ends only its connection (P9)
                 _abort(member)
             self._send_if_due()
+        scheduler = self._server.scheduler
+        may_share = scheduler is None or scheduler.may_skip(sum(map(len, groups.values())))
         for group in groups.values():
             try:
-                self._serve_group(list(group), list(group.values()))
+                if may_share and len(group) > 1:
+                    self._serve_group(group)
+                else:
+                    for member, request in group.items():
+                        member.serve_call(request)
+                        self._send_if_due()
             except Exception:  # noqa: BLE001 - outermost: no client may wait for ever
                 _abort(*group)
 
-    def _serve_group(self, members: list[Member], requests: list[Request]) -> None:
-        """Serves calls with equal keys. The admission of the first call holds for the others,
-        unless the service-level rules have changed since one of them was admitted."""
-        index, first, is_shared = 0, members[0], False
-        if len(members) > 1:
-            if first.admit(requests[0]):
-                edition = first.peer.authorized_edition
-                is_shared = edition is None or all(
-                    member.peer.authorized_edition == edition for member in members
-                )
-            else:
-                index = 1
-        caller = first.caller
-        assert caller is not None
-        empty_runs, events = 0, cast(list[ServerEvent], requests)
+    def _serve_group(self, group: dict[Member, Request]) -> None:
+        """Serves calls with equal keys. A call that is not admitted stays with its connection."""
+        members, requests = [], []
+        for member, request in group.items():
+            try:
+                if member.admit(request):
+                    members.append(member)
+                    requests.append(request)
+            except Exception:  # noqa: BLE001 - outermost: a bug must not affect other users (P9)
+                _abort(member)
+        index, empty_runs = 0, 0
         while index < len(members):
-            if is_shared and empty_runs < EMPTY_RUNS_MAX and index + 1 < len(members):
-                peers = _Peers(self, members, index, self.now_ns())
-                count = self._intake.offer_run(
-                    peers, caller, events, index, BYTES_MAX, senders=members
-                )
+            if empty_runs < EMPTY_RUNS_MAX and index + 1 < len(members):
+                count = self._offer(members, requests, index)
                 index += count
                 empty_runs = 0 if count else empty_runs + 1
             if index < len(members):
                 members[index].serve_call(requests[index])
                 index += 1
             self._send_if_due()
+
+    def _offer(self, members: list[Member], requests: list[Request], start: int) -> int:
+        """Offers the calls from `start` on as a run, and returns the number of answered ones."""
+        caller, events = members[start].caller, cast(list[ServerEvent], requests)
+        assert caller is not None
+        peers = _Peers(self, members, start, self.now_ns())
+        count = self._intake.offer_run(peers, caller, events, start, BYTES_MAX, senders=members)
+        if count and (scheduler := self._server.scheduler) is not None:
+            users = [one.user for member in members[start:][:count] if (one := member.caller)]
+            scheduler.charge_skipped(users, requests[start], self.now_ns() - peers.began_ns)
+        return count
 
 
 def _abort(*members: Member) -> None:
@@ -281,9 +292,21 @@ class _Peers:
         self.runs.send_each(self.members, self.start, data)
 
     def end_dispatch(self, method: Method, answered: int) -> MethodCounts:
-        first = self.members[self.start].peer  # All calls of a run count for the same user.
+        first = self.members[self.start].peer
         first.mark_ns = self.began_ns
-        return first.end_dispatch(method, answered)
+        counts = first.end_dispatch(method, 0)
+        if answered:
+            self._count(method, answered, (first.mark_ns - self.began_ns) // answered)
+        return counts
+
+    def _count(self, method: Method, calls: int, each_ns: int) -> None:
+        """Counts each of the run's calls for its own user."""
+        name = method.name
+        for member in self.members[self.start : self.start + calls]:
+            assert member.peer.counts is not None
+            counts = member.peer.counts[name]
+            counts.calls += 1
+            counts.nanos += each_ns
 
     def defer(self, call: HeldRun, count: int) -> None:
         call.counts = self.end_dispatch(call.method, 0)
@@ -292,8 +315,7 @@ class _Peers:
             peer.count_held(1)
 
     def release(self, run: HeldRun) -> None:
-        run.counts.calls += run.count
-        run.counts.nanos += run.count * (self.runs.now_ns() - self.began_ns)
+        self._count(run.method, run.count, self.runs.now_ns() - self.began_ns)
         for peer in self.held:
             peer.count_held(-1)
         self.runs.send_together(partial(self.send_frames, run.frames))

@@ -55,6 +55,7 @@ class ServedNameNode(HandlerRig):
             audit=stage,
             routers=RoutedCalls(users) if (users := self.settings.ip_proxy_users) else None,
             run_key=run_key,
+            runs_mix_users=True,
         )
         self._network = OneAddress()
 

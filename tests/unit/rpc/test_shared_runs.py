@@ -13,7 +13,7 @@ from unittest.mock import patch
 import pytest
 import uvloop
 
-from hdfsd.base.errors import InvariantBroken, StandbyError
+from hdfsd.base.errors import AccessControl, InvariantBroken, StandbyError
 from hdfsd.base.ids import Address
 from hdfsd.base.logger_names import AUDIT
 from hdfsd.config.configuration import Configuration
@@ -27,6 +27,7 @@ from hdfsd.rpc.access.service_policy import service_rules
 from hdfsd.rpc.connection import OLD_CONNECTION, ClientConnection, Response
 from hdfsd.rpc.dispatcher import TOO_LATE
 from hdfsd.rpc.outbox import Outbox
+from hdfsd.rpc.scheduling import scheduler
 from hdfsd.rpc.served_connection import ServedConnection
 from hdfsd.rpc.server import ServerLimits
 from hdfsd.rpc.terms import Terms
@@ -135,7 +136,9 @@ async def test_replies_edits_audit_log_and_counts_are_those_of_python(
     ]
     calls = RandomCalls(seed, python)
     random = calls.random
-    places = list(product(sorted(set(USERS)), HOSTS, range(1, 4)))
+    places = [
+        (user, host, port) for host, user, port in product(HOSTS, sorted({*USERS}), (1, 2, 3))
+    ]
     peers = [
         [await connect(twin, Peer(*at, has_socket=twin is shared), user) for user, *at in places]
         for twin in twins
@@ -310,7 +313,38 @@ async def test_new_service_rules_apply_to_every_connection(node: ServedNameNode)
 
 
 @in_loop
-async def test_a_call_queue_gets_the_calls(node: ServedNameNode) -> None:
+async def test_few_calls_skip_an_empty_queue_and_are_charged(node: ServedNameNode) -> None:
+    peers = [await connect(node, Peer(HOSTS[0], 1), user) for user in ("alice", "bob", "alice")]
+    node.server.set_call_queue(node.server.read_call_queue(Configuration.parse([], FAIR)))
+    assert ids(await turn(peers, [frame_of("getFileInfo", STAT, 1)] * 3)) == [[1]] * 3
+    costs = node.server.scheduler.queue.priorities.costs
+    assert (node.longest_run, costs["alice"].raw, costs["bob"].raw) == (3, 2, 1)
+
+
+@in_loop
+async def test_no_call_skips_one_that_waits_in_the_queue(node: ServedNameNode) -> None:
+    peers = await three(node)
+    node.server.set_call_queue(node.server.read_call_queue(Configuration.parse([], FAIR)))
+    assert await turn(peers, [*mkdirs(1, 2), b"".join(mkdirs(3, 4))]) == [[], [], []]
+    await until(lambda: node.server.unanswered() == (0, 0))
+    assert ids([peer.replies() for peer in peers]) == [[1], [2], [3, 4]]
+
+
+@in_loop
+async def test_each_call_of_a_run_has_the_rights_of_its_own_user(node: ServedNameNode) -> None:
+    peers = [await connect(node, Peer(HOSTS[0], 1), user) for user in ("hdfs", "hdfs", "alice")]
+    node.ask("set_permission", c.SetPermissionRequestProto(src="/", permission={"perm": 0o700}))
+    for frames in (mkdirs(1, 2, 3), [frame_of("getFileInfo", STAT, 4)] * 3):
+        faults = [reply.fault for (reply,) in await turn(peers, frames)]
+        assert [isinstance(fault, AccessControl) for fault in faults] == [False, False, True]
+    assert node.longest_run == 2
+
+
+@in_loop
+async def test_a_call_queue_gets_many_calls(
+    node: ServedNameNode, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(scheduler, "SKIPPING_CALLS_MAX", 2)
     peers = await three(node)
     node.server.set_call_queue(node.server.read_call_queue(Configuration.parse([], FAIR)))
     assert await turn(peers, mkdirs(1, 2, 3)) == [[], [], []]
@@ -565,8 +599,9 @@ async def test_a_new_call_queue_gets_the_calls_of_a_crowd(crowd: Crowd) -> None:
     keys = {f"ipc.{server.address.port}.callqueue.impl": "org.apache.hadoop.ipc.FairCallQueue"}
     server.set_call_queue(server.read_call_queue(Configuration.parse([], keys)))
     crowd.node.longest_run = 0
-    await crowd.send(frame_of("getFileInfo", STAT, 4))
-    await until(lambda: server.unanswered() == (0, 0))
+    with patch.object(scheduler, "SKIPPING_CALLS_MAX", 1):
+        await crowd.send(frame_of("getFileInfo", STAT, 4))
+        await until(lambda: server.unanswered() == (0, 0))
     assert crowd.node.longest_run == 1
     assert ids(await crowd.replies()) == [list(range(5))] * CLIENTS
 

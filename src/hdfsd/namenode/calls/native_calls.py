@@ -38,6 +38,8 @@ _SUCCESSES = {
 }
 _SUMMARY_STEP_MAX = 100_000
 """The most inodes that the summaries of one run count, whatever the configured step is (P7)."""
+Who = tuple[Principal, Callable[[Caller], Principal]]
+"""The principal of a run's first caller, and the function that returns those of the others."""
 
 
 @dataclass(slots=True)
@@ -46,7 +48,7 @@ class Writing:
 
     method: str
     namespace: Namespace
-    who: Principal
+    who: Who
     address: str
     retry: object
     success: bytes | None
@@ -77,13 +79,15 @@ def run_handlers(context: HandlerContext) -> dict[tuple[str, str], RunHandler]:
 
 def run_key(method: Method, caller: Caller) -> Hashable:
     """Returns the caller's address if a run uses one address for all its calls (rpc.policy)."""
+    if method.name == "getBlockLocations":
+        return caller.user
     return caller.address if method.name == "create" else None
 
 
-def _reading(context: HandlerContext, run: Run) -> tuple[Namespace, Principal, int | None]:
+def _reading(context: HandlerContext, run: Run) -> tuple[Namespace, Who, int | None]:
     state = context.state
     observed_txid = state.applied_txid if state.ha_state is HAState.OBSERVER else None
-    return state.namespace, context.who(run.caller), observed_txid
+    return state.namespace, (context.who(run.caller), context.who), observed_txid
 
 
 def _get_file_info(context: HandlerContext, run: Run) -> Answered:
@@ -132,7 +136,7 @@ def _change(context: HandlerContext, method: str, run: Run) -> Answered:
     writing = Writing(
         method,
         ns,
-        context.who(run.caller),
+        (context.who(run.caller), context.who),
         run.caller.address,
         state.retry,
         _SUCCESSES.get(method),

@@ -33,7 +33,7 @@ ACTION_NAMES = (
 
 
 class Principal:
-    """A caller with its groups; reusable as long as the groups are valid.
+    """A caller with its groups; it never changes, so new groups need a new object.
 
     `is_superuser` is true for the NameNode's own user and for members of the supergroup.
     `is_unrestricted` is true for a superuser, and for any user with dfs.permissions.enabled=false.
@@ -56,6 +56,12 @@ class Principal:
         self.is_superuser = is_superuser
         self.permissions_enabled = permissions_enabled
         self.is_unrestricted = is_superuser or not permissions_enabled
+
+    def granted(self, permission: Permission, acl: tuple[AclEntry, ...] | None) -> int:
+        """Returns a number whose bit `1 << bits` is set if this caller has the access `bits`. The
+        extension remembers it. Three bits would not do: an ACL can allow reading through one group
+        and writing through another, but not both at once."""
+        return sum(_grants(self, permission, acl, bits) << bits for bits in range(ALL + 1))
 
 
 def mode_text(mode: int) -> str:
@@ -80,12 +86,15 @@ def describe(ns: Namespace, row: int) -> str:
 def allows(ns: Namespace, who: Principal, row: int, bits: int) -> bool:
     """Returns whether the mode bits or the access ACL grant `bits`. Superusers must be handled
     before this call."""
-    permission = ns.permissions[ns.perms[row]]
-    if ns.acls:
-        acl = ns.acls.get(row)
-        # A directory may have a default ACL and no access ACL.
-        if acl is not None and acl[0].scope == ACL_ACCESS:
-            return _acl_allows(who, permission, acl, bits)
+    return _grants(who, ns.permissions[ns.perms[row]], ns.acls.get(row), bits)
+
+
+def _grants(
+    who: Principal, permission: Permission, acl: tuple[AclEntry, ...] | None, bits: int
+) -> bool:
+    # A directory may have a default ACL and no access ACL.
+    if acl and acl[0].scope == ACL_ACCESS:
+        return _acl_allows(who, permission, acl, bits)
     user, group, mode = permission
     if who.user == user:
         granted = mode >> 6

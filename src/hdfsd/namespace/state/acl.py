@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
+from functools import lru_cache
 
 from hdfsd.base.errors import AclFault
 from hdfsd.editlog.ops import (
@@ -83,7 +84,14 @@ def split(full: Sequence[AclEntry], mode: int) -> tuple[tuple[AclEntry, ...], in
         stored = (*access[1:-2], *default)
         group = access[-2].permission
     mode = mode & ~0o777 | access[0].permission << 6 | group << 3 | access[-1].permission
-    return stored, mode
+    return _shared(stored), mode
+
+
+@lru_cache(maxsize=10_000)
+def _shared(stored: tuple[AclEntry, ...]) -> tuple[AclEntry, ...]:
+    """Returns one object for equal ACLs. That saves memory, and the extension recognises an ACL by
+    its address."""
+    return stored
 
 
 def removed(stored: Sequence[AclEntry], mode: int) -> int:

@@ -52,6 +52,14 @@ class FairQueue(Generic[L]):
     def __bool__(self) -> bool:
         return bool(self._users)
 
+    @property
+    def is_idle(self) -> bool:
+        """Whether no call waits, and no level backs off because of response times."""
+        priorities = self.priorities if self.settings.backs_off else None
+        return not self._users and not (
+            priorities and priorities.is_too_slow(len(priorities.levels) - 1)
+        )
+
     def advance(self, now_ms: int) -> None:
         if self.priorities is not None:
             self.priorities.advance(now_ms)

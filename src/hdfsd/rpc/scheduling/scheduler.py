@@ -8,7 +8,7 @@ sent in its turns too, so a client that ignores them gains nothing.
 from __future__ import annotations
 
 import asyncio
-from collections import deque
+from collections import Counter, deque
 from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Protocol
@@ -23,6 +23,9 @@ from hdfsd.wire import services
 
 SLICE_NS = 1_000_000
 SLICE_CALLS = 256
+SKIPPING_CALLS_MAX = 32
+"""The most calls of one turn of the loop that may skip an empty queue. With more, the order
+matters, because one user may have many connections."""
 TOO_BUSY = "Server too busy"
 UNQUEUED_PROTOCOLS = frozenset(
     {
@@ -108,6 +111,20 @@ class Scheduler:
         line.length += len(events)
         line.waiting += admitted
         self.update(line)
+
+    def may_skip(self, calls: int) -> bool:
+        """Returns whether calls that have arrived together may be answered in runs, without the
+        queue. They must overtake nobody, and none of them may have to back off."""
+        self.queue.advance(self._clock.now_ms())
+        return calls <= SKIPPING_CALLS_MAX and self.queue.is_idle
+
+    def charge_skipped(self, users: list[str], first: Request, busy_ns: int) -> None:
+        """Charges the user of each call of a run that has skipped the queue."""
+        if (priorities := self.queue.priorities) is not None:
+            is_change = self._weighs_time and self._is_change(first)
+            for user, calls in Counter(users).items():
+                share_ns = busy_ns * calls // len(users)
+                priorities.charge(user, Served(calls, calls if is_change else 0, share_ns))
 
     def update(self, line: Line) -> None:
         """Lets a line take turns if it has events and its connection is ready."""
