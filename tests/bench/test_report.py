@@ -18,10 +18,12 @@ from bench.experiments import (
     age,
     copies,
     datanode_start,
+    features,
     first_file,
     large_blocks,
     large_pair,
     mirror_lag,
+    python_reads,
     serial_reads,
 )
 from bench.report import baseline, pages, raw_results
@@ -195,6 +197,7 @@ def test_each_generated_part_of_the_pages_has_exactly_one_writer(tmp_path: Path)
         pages.BENCHMARKS: [
             *(part for name in run.TABLES for part in run.page_parts(name, *both)),
             *(one.PART for one in (journal, outages, copies, mirror_lag, first_file)),
+            *(features.PART, python_reads.PART),
         ],
         pages.README: ["headline"],
         pages.JOBS: [age.JOBS_PART],

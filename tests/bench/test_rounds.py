@@ -9,6 +9,7 @@ from typing import Any
 
 import pytest
 
+from bench.report.feature_table import FEATURES
 from bench.report.machine_facts import ROOT
 from bench.report.rows import ALL_ROWS
 
@@ -31,3 +32,11 @@ def test_a_quick_run_has_a_figure_for_each_row(
     for row in ALL_ROWS:
         if row.key in keys.split(","):
             assert float(ours[row.title].split()[0].replace(",", "")) > 0
+
+
+@pytest.mark.timeout(600)
+def test_every_feature_has_a_factor_for_each_of_its_calls() -> None:
+    command = [sys.executable, "-m", "bench.experiments.features", "--turns", "1"]
+    lines = subprocess.check_output(command, cwd=ROOT, text=True).splitlines()
+    for title, calls in FEATURES.values():
+        assert [line.count("×") for line in lines if f"| {title} |" in line] == [len(calls)]

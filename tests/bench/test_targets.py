@@ -1,0 +1,52 @@
+"""The tables that show figures beside their targets."""
+
+from __future__ import annotations
+
+from bench.report.feature_table import Cost, feature_table, python_table
+from bench.report.figures import Figures
+from bench.report.main_table import MainTable
+from bench.report.rows import JAVA_ROWS
+
+
+def add_rounds(figures: Figures, key: str, *rates: float, cpu_us: float = 10) -> None:
+    for number, rate in enumerate(rates):
+        figures.add(key, rate, round=number, p50_ms=1, p99_ms=1, daemons_us=cpu_us)
+
+
+def test_each_column_has_its_own_peer_and_the_range_of_its_rounds() -> None:
+    theirs, ours = Figures(), Figures()
+    add_rounds(theirs, "java_stat", 100, 200, 400)
+    add_rounds(ours, "java_stat", 300, 400, 600)
+    add_rounds(ours, "python_stat", 50, 100)
+    add_rounds(theirs, "bare_stat", 1000)
+    add_rounds(ours, "bare_stat", 4000)
+    table = MainTable(theirs, ours).parts("")["java-client"]
+    assert "| 2.00× (1.50–3.00) | 4.00× | 0.38× (0.50–0.50) | 200 /s | 400 /s |" in table
+
+
+def test_the_targets_of_the_site_need_all_rows() -> None:
+    theirs, ours = Figures(), Figures()
+    for key in (row.key for row in JAVA_ROWS):
+        add_rounds(theirs, key, 100)
+        is_slow = key == "java_spark"
+        add_rounds(ours, key, 90 if is_slow else 200, cpu_us=7 if is_slow else 5)
+
+    def results() -> list[str]:
+        lines = MainTable(theirs, ours).parts("")["java-targets"].splitlines()[2:]
+        return [line.strip("| ").split(" | ", 2)[2] for line in lines]
+
+    assert results() == ["0.90× | **no**", "1.89× | yes", "0.50 | yes", "0.70 | **no**"]
+    ours.fail("java_spark", "no reply")
+    assert results() == ["2.00× | rows are missing"] * 2 + ["0.50 | yes"]
+
+
+def test_a_larger_factor_of_hadoop_raises_the_target_of_a_feature() -> None:
+    ours = {"acls": {"mkdirs": Cost(10, 20, 2.0, declined=0.25)}}
+    assert feature_table(ours, {}).endswith("| **2.00×** (25 %) | **no** |")
+    theirs = {"acls": {"mkdirs": Cost(50, 150, 3.0)}}
+    assert feature_table(ours, theirs).endswith("| 2.00× (25 %); Hadoop 3.00× | yes |")
+
+
+def test_reads_in_python_must_take_half_the_time_of_the_reference() -> None:
+    table = python_table({"site": {"getListing": Cost(1000, 600, 0.6)}}, "abc")
+    assert table.endswith("| `getListing`, site | 1,000 | 600 | 0.60 | **no** |")
