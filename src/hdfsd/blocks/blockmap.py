@@ -53,6 +53,8 @@ class BlockState(IntEnum):
 
 
 BEING_WRITTEN = (BlockState.UNDER_CONSTRUCTION, BlockState.UNDER_RECOVERY)
+_STATES = tuple(BlockState)
+"""The states by number. Calling the enum takes ten times as long."""
 
 
 class AddResult(Enum):
@@ -155,6 +157,12 @@ class UnderConstruction:
     def drop_outdated(self, gen_stamp: int, *, keeps_newer: bool = False) -> None:
         """Moves replicas with an older stamp to `outdated` (getStaleReplicas). Replicas with a
         newer stamp are dropped too, unless the block may still get their stamp (`keeps_newer`)."""
+        for replica in self.replicas:
+            if replica.gen_stamp != gen_stamp:
+                self._sort_out(gen_stamp, keeps_newer)
+                return
+
+    def _sort_out(self, gen_stamp: int, keeps_newer: bool) -> None:
         for replica in self.replicas:
             if replica.reported and replica.gen_stamp < gen_stamp:
                 self.outdated = [r for r in self.outdated if r.storage is not replica.storage]
@@ -302,7 +310,7 @@ class BlockMap:
 
     def add(self, inode_id: InodeId, block: Block, replication: int, state: BlockState) -> int:
         """Adds a row without replicas. Raises InvariantBroken when the id is already there."""
-        ensure("B1", self.row(block.block_id) == NO_ROW, f"{block} is in the map already")
+        ensure("B1", self.row(block.block_id) == NO_ROW, "the block is in the map already", block)
         if self._free:
             row = self._free.pop()
             self._ids[row], self._stamps[row] = block.block_id, block.gen_stamp
@@ -527,7 +535,7 @@ class BlockMap:
         return self._replication[row]
 
     def state(self, row: int) -> BlockState:
-        return BlockState(self._states[row] & STATE)
+        return _STATES[self._states[row] & STATE]
 
     def is_complete(self, row: int) -> bool:
         return self._states[row] & STATE == BlockState.COMPLETE
@@ -554,7 +562,8 @@ class BlockMap:
             self.open.pop(row, None)
             self.complete_count += not was_complete
         else:
-            self.open.setdefault(row, UnderConstruction())
+            if row not in self.open:
+                self.open[row] = UnderConstruction()
             self.complete_count -= was_complete
         if row in self.layouts:
             for unit in self.unit_rows(row):
@@ -570,8 +579,8 @@ class BlockMap:
     def holders(self, row: int) -> list[Storage]:
         """Returns the storages with a finalized replica, corrupt ones included."""
         at = row * WIDTH
-        slots, storages = self._slots, self._storages
-        found = [storages[slots[i] - 1] for i in range(at, at + WIDTH) if slots[i]]
+        storages = self._storages
+        found = [storages[slot - 1] for slot in self._slots[at : at + WIDTH] if slot]
         if row in self._extra:
             found.extend(storages[index] for index in self._extra[row])
         return found
@@ -639,6 +648,30 @@ class BlockMap:
         self._add_holder(row, storage.index)
         self._recount(row)
         return result
+
+    def add_matching_replica(self, storage: Storage, block_id: int, length: int, stamp: int) -> int:
+        """Works like `add_replica` for the usual outcome of a write, and returns the row. The block
+        must be complete or under construction, match the replica, and have a free slot, no corrupt
+        replica and none on this node. Otherwise nothing changes, and the result is NO_ROW."""
+        row = self.row(block_id)
+        if row == NO_ROW or block_id < 0 or self._stamps[row] != stamp or row in self.corrupt:
+            return NO_ROW
+        flags, slots = self._states[row], self._slots
+        if flags & STATE != BlockState.UNDER_CONSTRUCTION:
+            if flags & STATE != BlockState.COMPLETE or self._lengths[row] != length:
+                return NO_ROW
+        at = row * WIDTH
+        while slot := slots[at]:
+            at += 1
+            if at % WIDTH == 0 or self._storages[slot - 1].node is storage.node:
+                return NO_ROW
+        slots[at] = storage.index + 1
+        storage.rows.add(row)
+        if storage.scan is not None:
+            storage.scan.add(row)
+        if not flags:  # The block is complete, but not safe yet.
+            self._recount(row)
+        return row
 
     def take_reported(
         self, storage: Storage, data: bytes, start: int, rules: ReportRules

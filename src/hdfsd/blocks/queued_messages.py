@@ -11,6 +11,7 @@ from dataclasses import dataclass
 
 from hdfsd.base.ids import Block, BlockId
 from hdfsd.blocks.datanodes import DataNode, Storage
+from hdfsd.wire.replica_state import ReplicaState
 
 
 @dataclass(frozen=True, slots=True)
@@ -52,6 +53,17 @@ class QueuedMessages:
 
     def of_block(self, block_id: BlockId) -> list[QueuedMessage]:
         return list(self._by_block.get(block_id, {}).values())
+
+    def agree_with(self, block: Block) -> bool:
+        """Returns whether all messages about a block fit an undisturbed write that ends in it."""
+        for message in self._by_block.get(block.block_id, {}).values():
+            if message.block.gen_stamp != block.gen_stamp:
+                return False
+            is_final = message.state == ReplicaState.FINALIZED
+            if not (is_final and message.block.num_bytes == block.num_bytes):
+                if message.state != ReplicaState.RBW:
+                    return False
+        return True
 
     def close(self) -> None:
         """Call this when no more edits will be applied: it drops all messages and accepts no new
@@ -95,11 +107,11 @@ class QueuedMessages:
             yield
 
     def take(self, block_id: BlockId) -> list[QueuedMessage]:
-        messages = list(self._by_block.pop(block_id, {}).values())
+        messages, size_bytes = list(self._by_block.pop(block_id, {}).values()), 0
         for message in messages:
+            size_bytes += message.size_bytes
             self._by_storage[message.storage.index].remove(block_id)
         self.count -= len(messages)
-        size_bytes = sum(message.size_bytes for message in messages)
         self.size_bytes -= size_bytes
         if block_id < 0:
             self.unit_bytes -= size_bytes

@@ -131,6 +131,31 @@ class Reconciler:
         elif self._blocks.is_unit(row):
             self._redundancy.groups.unfinished.note(row, storage)
 
+    def store_ordinary(self, storage: Storage, block_id: BlockId, length: int, stamp: int) -> bool:
+        """Works like `process_replica` for a finalized replica that a write has just produced, in
+        far fewer steps. Returns False, with nothing changed, if anything is unusual."""
+        redundancy, deletions = self._redundancy, storage.node.invalidate
+        if (
+            self._gaps
+            or stamp > self.gen_stamp_seen
+            or block_id in self.queued_messages.block_ids
+            or redundancy.excess_storages(block_id)
+            or deletions.get(block_id)
+        ):
+            return False
+        row = self._blocks.add_matching_replica(storage, block_id, length, stamp)
+        if row == NO_ROW:
+            return False
+        storage.deleted_replicas.discard(block_id)
+        deletions.stop_awaiting(block_id)
+        redundancy.pending.received(block_id, storage)
+        if (construction := self._blocks.open.get(row)) is not None:
+            construction.note(storage, stamp, ReplicaState.FINALIZED, length)
+            construction.drop_outdated(stamp, keeps_newer=True)
+        else:
+            redundancy.evaluate(row)
+        return True
+
     def _note_growth(self, row: int, storage: Storage, block: Block, state: int) -> bool:
         """Returns whether the replica has its block's bytes and then those of discarded appends.
         Such a replica is recorded for a cut, and counts as good if it is finalized."""
@@ -222,12 +247,15 @@ class Reconciler:
 
     def replay_messages(self, messages: Iterable[QueuedMessage]) -> None:
         for message in messages:
-            if message.storage.failed:
+            storage, block, state = message.storage, message.block, message.state
+            if storage.failed:
                 continue  # The storage has failed since the report, and its replicas are lost.
-            if message.state is None:
-                self.replica_deleted(message.storage, message.block)
-            else:
-                self.process_replica(message.storage, message.block, message.state)
+            if state is None:
+                self.replica_deleted(storage, block)
+            elif state != ReplicaState.FINALIZED or not self.store_ordinary(
+                storage, block.block_id, block.num_bytes, block.gen_stamp
+            ):
+                self.process_replica(storage, block, state)
 
     def _must_wait(self, block: Block, row: int) -> bool:
         for gap in self._gaps:

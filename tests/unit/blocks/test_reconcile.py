@@ -1,6 +1,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from random import Random
 
 import pytest
 
@@ -350,3 +351,62 @@ def test_messages_that_arrive_during_a_long_report_stay_queued(standby):
     assert queued(standby) == 1
     standby.add_block(STEP_REPLICAS + 3, stamp=1002)
     assert standby.holders(during) == ["a"]
+
+
+def random_event(world, random):
+    """Applies one report or edit to a few blocks."""
+    manager, pick = world.manager, random.choice
+    number, name, storage = random.randrange(2), pick("abcd"), pick((0, 0, 0, 1))
+    what = world.block(number, pick((100,) * 9 + (99,)), pick((SAME,) * 12 + (OLDER, NEWER)))
+    kind, row = random.randrange(14), manager.blocks.row(what.block_id)
+    if kind < 9:
+        status = pick((world.RECEIVED,) * 4 + (world.RECEIVING, world.DELETED))
+        world.change(name, status, what, storage=storage)
+    elif row < 0:
+        world.add_block(number, replication=pick((1, 3)), open_=True)
+        manager.writes.set_expected(what.block_id, [world.storage(name) for name in "abc"])
+    elif kind < 12:
+        manager.edits.update_block(16386 + number, what, what, True)
+    elif kind == 12:
+        world.commanded_deletions(*"abcd")
+    else:
+        manager.edits.remove_blocks([what.block_id])
+
+
+def knowledge(world):
+    """Yields what the NameNode knows and plans about the blocks of `random_event`."""
+    blocks, redundancy = world.manager.blocks, world.manager.redundancy
+    yield blocks.safe_count, blocks.complete_count, world.manager.reconciler.queued_messages.count
+    for row in blocks.rows():
+        yield blocks.state(row), [storage.index for storage in blocks.holders(row)]
+        yield blocks.corrupt.get(row)
+        if (record := blocks.open.get(row)) is not None:
+            for replicas in (record.replicas, record.outdated):
+                yield [(r.storage.index, r.gen_stamp, r.state, r.length) for r in replicas]
+    for block_id in (world.FIRST, world.FIRST + 1):
+        yield [storage.index for storage in redundancy.awaited(block_id)]
+        yield redundancy.needed.queue_of.get(block_id), redundancy.excess_storages(block_id)
+        for storage in world.manager.datanodes.storages:
+            yield storage.node.invalidate.get(block_id), storage.deleted_replicas.get(block_id)
+
+
+@pytest.mark.parametrize("active", [True, False])
+def test_the_shortcut_for_ordinary_replicas_changes_no_outcome(worlds, active):
+    taken = []
+    for seed in range(25):
+        short, long = twins = worlds(active=active), worlds(active=active)
+
+        def counted(*values, store=short.manager.reconciler.store_ordinary):
+            taken.append(store(*values))
+            return taken[-1]
+
+        short.manager.reconciler.store_ordinary = counted
+        long.manager.reconciler.store_ordinary = lambda *values: False
+        for world in twins:
+            for name in "abcd":
+                world.add_node(name, storages=2)
+        for step in range(60):
+            for world in twins:
+                random_event(world, Random(seed * 100 + step))
+            assert list(knowledge(short)) == list(knowledge(long)), (seed, step)
+    assert min(taken.count(True), taken.count(False)) > 50

@@ -178,7 +178,9 @@ class BlockLocations:
             units = [unit for unit in expected_units(self._blocks, row) if unit[1] in targets]
             if units:
                 return located_group(block, self._pool, offset, units)
-        return located.located_block(block, self._pool, offset, targets)
+        answer = hdfs.LocatedBlockProto()
+        self._located.fill(answer, block, offset, targets, corrupt=False)
+        return answer
 
     def renewed_block(self, block: Block, offset: int) -> hdfs.LocatedBlockProto:
         """Locates a block that is being written, for its writer's new generation stamp."""

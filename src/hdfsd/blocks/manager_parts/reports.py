@@ -18,6 +18,9 @@ from hdfsd.wire.integers import int64
 from hdfsd.wire.messages import datanode, hdfs
 from hdfsd.wire.replica_state import ReplicaState
 
+_RECEIVED = datanode.ReceivedDeletedBlockInfoProto.RECEIVED
+_RECEIVING = datanode.ReceivedDeletedBlockInfoProto.RECEIVING
+
 
 class ReplicaReports:
     """The handler of the messages in which DataNodes and clients report replicas."""
@@ -97,13 +100,18 @@ class ReplicaReports:
     def _process_change(
         self, storage: Storage, change: datanode.ReceivedDeletedBlockInfoProto
     ) -> None:
-        proto = change.block
-        block = Block(BlockId(int64(proto.blockId)), proto.numBytes, GenStamp(proto.genStamp))
-        if change.status == datanode.ReceivedDeletedBlockInfoProto.RECEIVED:
+        proto, status = change.block, change.status
+        block_id, length, stamp = BlockId(int64(proto.blockId)), proto.numBytes, proto.genStamp
+        if status == _RECEIVED and not change.deleteHint:
+            if self._reconciler.store_ordinary(storage, block_id, length, stamp):
+                storage.node.block_arrived(storage.storage_type)
+                return
+        block = Block(block_id, length, GenStamp(stamp))
+        if status == _RECEIVED:
             self._reconciler.replica_received(
                 storage, block, self._datanodes.get(change.deleteHint)
             )
-        elif change.status == datanode.ReceivedDeletedBlockInfoProto.RECEIVING:
+        elif status == _RECEIVING:
             self._reconciler.process_replica(storage, block, ReplicaState.RBW)
         else:
             self._reconciler.replica_deleted(storage, block)

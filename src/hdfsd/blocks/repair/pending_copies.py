@@ -75,7 +75,7 @@ class PendingCopies:
             return
         left = [t for t in pending.targets if t.node is not storage.node]
         self.arrived_count += not (left or pending.written)
-        self._set(block_id, pending._replace(targets=left) if left else None)
+        self._set(block_id, _Awaited(left, *pending[1:]) if left else None)
 
     def forget(self, block_id: BlockId) -> None:
         if block_id in self._pending:

@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 from enum import IntEnum
+from functools import lru_cache
 from typing import TypeVar
 
 from hdfsd.base.errors import InvalidToken
@@ -66,7 +67,9 @@ class BlockTokenIdentifier:
 
     def around_block_id(self, *, protobuf: bool) -> tuple[bytes, bytes]:
         """Returns the bytes before and after the block id, which the tokens of a reply share."""
-        modes, types = [mode.name for mode in self.modes], type_names(self.storage_types)
+        after = _after_block_id(
+            tuple(self.modes), tuple(self.storage_types), tuple(self.storage_ids), protobuf
+        )
         if protobuf:
             before = hdfs.BlockTokenSecretProto(
                 expiryDate=uint64(self.expiry_ms),
@@ -74,17 +77,9 @@ class BlockTokenIdentifier:
                 userId=self.user,
                 blockPoolId=self.pool_id,
             )
-            after = hdfs.BlockTokenSecretProto(
-                modes=modes, storageTypes=types, storageIds=self.storage_ids
-            )
-            return before.SerializeToString() + _BLOCK_ID_TAG, after.SerializeToString()
+            return before.SerializeToString() + _BLOCK_ID_TAG, after
         numbers = write_vlong(self.expiry_ms) + write_vlong(self.key_id)
-        return (
-            numbers + _write_string(self.user) + _write_string(self.pool_id),
-            _write_list(write_text, modes)
-            + _write_list(write_text, types)
-            + _write_list(_write_string, self.storage_ids),
-        )
+        return numbers + _write_string(self.user) + _write_string(self.pool_id), after
 
     @classmethod
     def decode(cls, data: bytes) -> BlockTokenIdentifier:
@@ -97,6 +92,21 @@ class BlockTokenIdentifier:
         except (ValueError, LookupError, DecodeError):
             cause = "" if data else ": the request has no block token"
             raise InvalidToken(f"Unable to de-serialize block token identifier{cause}") from None
+
+
+@lru_cache(maxsize=1024)
+def _after_block_id(
+    modes: tuple[AccessMode, ...], types: tuple[int, ...], ids: tuple[str, ...], protobuf: bool
+) -> bytes:
+    names, kinds = [mode.name for mode in modes], type_names(types)
+    if protobuf:
+        after = hdfs.BlockTokenSecretProto(modes=names, storageTypes=kinds, storageIds=ids)
+        return after.SerializeToString()
+    return (
+        _write_list(write_text, names)
+        + _write_list(write_text, kinds)
+        + _write_list(_write_string, ids)
+    )
 
 
 def encode_block_id(block_id: int, *, protobuf: bool) -> bytes:
