@@ -1,6 +1,6 @@
 //! Applies ordinary edits to the tree. Twin: `namespace.apply`.
 //!
-//! Each edit is checked before anything changes. Totals, leases and counters are collected here
+//! Each edit is checked before anything changes. Leases and counters are collected here
 //! and passed to Python by `finish`: a file that is opened and closed in one run needs no lease.
 
 use hashbrown::HashMap;
@@ -9,7 +9,8 @@ use pyo3::prelude::*;
 use pyo3::types::{PyBytes, PyString};
 
 use crate::column::{Column, packed};
-use crate::edits::{Block, NewFile, NewInode};
+use crate::edits::{Block, NO_ACL, NewFile, NewInode};
+use crate::history::History;
 use crate::objects::{Object, attr, call};
 use crate::outcome::{Outcome, present, require};
 use crate::tree::{
@@ -20,7 +21,10 @@ use crate::tree::{
 const INDEX_PAGE_BITS: u32 = 12;
 
 /// The number of inodes, the bytes of one replica, and the bytes of all replicas.
-type Usage = [i64; 3];
+pub type Usage = [i64; 3];
+
+/// The stored ACL of a new inode, if it has one, and its mode.
+type Access<'py> = (Option<Object<'py>>, u16);
 
 /// The most inodes of a tree that is moved or deleted.
 const SUBTREE_INODES_MAX: usize = 64;
@@ -31,7 +35,7 @@ pub struct Subtree<'a> {
     pub place: Place<'a>,
     /// The rows in the order of a recursive listing, which begins with the inode itself.
     pub rows: Vec<Row>,
-    usage: Usage,
+    pub usage: Usage,
 }
 
 struct Writer<'py> {
@@ -42,18 +46,20 @@ struct Writer<'py> {
 
 pub struct Editor<'py> {
     pub tree: Tree<'py>,
+    /// The module `namenode.state.native_rules`.
+    pub rules: Object<'py>,
     pub last_inode_id: i64,
     /// Blocks of deleted files, which the caller removes from the block map.
     pub removed_blocks: Vec<i64>,
     lease_ms: i64,
     children: Object<'py>,
     free_rows: Object<'py>,
-    /// Rows that were renamed out of a snapshot; `None` while there are no snapshots.
-    renamed: Option<SideTable<'py>>,
+    history: Option<History<'py>>,
     /// Ids and rows that are not in the index yet, ascending.
     new_inodes: Vec<(i64, Row)>,
     new_writers: HashMap<Row, Writer<'py>>,
     new_block_count: usize,
+    /// The bytes that have yet to be charged to directories with storage policies.
     usage: HashMap<Row, Usage>,
     texts: HashMap<String, Bound<'py, PyString>>,
     last_permission: Option<(String, String, u16, u32)>,
@@ -62,9 +68,7 @@ pub struct Editor<'py> {
 
 impl<'py> Editor<'py> {
     /// Starts a run of edits. No stepwise work may be in progress (`apply.is_settled`).
-    pub fn of(ns: &Object<'py>, lease_ms: i64) -> PyResult<Self> {
-        let has_snapshots = attr!(ns.snapshots.count).is_truthy()?;
-        let renamed = SideTable::of(attr!(ns.snapshots.renamed_from))?;
+    pub fn of(ns: &Object<'py>, rules: &Object<'py>, lease_ms: i64) -> PyResult<Self> {
         Ok(Self {
             tree: Tree::of(ns)?,
             last_inode_id: attr!(ns.last_inode_id).extract()?,
@@ -72,7 +76,8 @@ impl<'py> Editor<'py> {
             lease_ms,
             children: attr!(ns.children),
             free_rows: attr!(ns.free_rows),
-            renamed: has_snapshots.then_some(renamed),
+            rules: rules.clone(),
+            history: History::of(ns, rules)?,
             new_inodes: vec![],
             new_writers: HashMap::new(),
             new_block_count: 0,
@@ -83,32 +88,28 @@ impl<'py> Editor<'py> {
         })
     }
 
-    /// Resolves a path for an edit. Declines where a snapshot may have to keep the old state, or
-    /// where usage counts by storage type.
-    pub fn place<'a>(&mut self, path: &'a str) -> Outcome<Place<'a>> {
-        let tree = &mut self.tree;
-        let place = tree.place(path)?;
-        require(tree.inherited(&tree.policies, place.directory)?.is_none())?;
-        if let Some(renamed) = &self.renamed {
-            for row in tree.upwards(place.row.unwrap_or(place.directory)) {
-                require(!renamed.has(row)?)?;
-                if let Some(directory) = tree.snapshottable.get(row)? {
-                    require(attr!(directory.snapshots).is_empty()?)?;
-                }
-            }
-        }
+    /// Declines if a snapshot has to keep the present state of an inode.
+    pub fn check_change(&mut self, row: Row) -> Outcome {
+        self.history.as_mut().map_or(Ok(()), |history| history.check_change(&mut self.tree, row))
+    }
+
+    /// Resolves the path of an inode whose attributes or blocks are to change.
+    pub fn changeable<'a>(&mut self, path: &'a str) -> Outcome<Place<'a>> {
+        let place = self.tree.place(path)?;
+        self.check_change(present(place.row)?)?;
         Ok(place)
     }
 
     /// Resolves a path that is to be moved or deleted. Declines a large tree, and a tree with
-    /// anything that concerns snapshots or usage by storage type.
+    /// anything that is in a snapshot or has a storage policy of its own.
     pub fn subtree<'a>(&mut self, path: &'a str) -> Outcome<Subtree<'a>> {
-        let place = self.place(path)?;
+        let place = self.tree.place(path)?;
+        self.check_change(place.directory)?;
         let (mut rows, mut waiting, mut usage) = (vec![], vec![present(place.row)?], [0; 3]);
         while let Some(row) = waiting.pop() {
             rows.push(row);
-            if let Some(renamed) = &self.renamed {
-                require(!renamed.has(row)?)?;
+            if let Some(history) = &self.history {
+                history.check_removal(&mut self.tree, row)?;
             }
             let tree = &self.tree;
             if tree.kinds.get(row) == FILE {
@@ -132,13 +133,15 @@ impl<'py> Editor<'py> {
 
     pub fn add_file(&mut self, place: &Place, file: &NewFile) -> Outcome<Row> {
         require(file.inode.id > self.last_inode_id)?;
+        self.check_change(place.directory)?;
+        let access = self.access_of(&file.inode)?;
         if place.row.is_some() {
             require(file.overwrite)?;
             self.tree.file_at(place)?;
             let replaced = self.subtree(file.inode.path)?;
             self.delete(&replaced, file.inode.time_ms)?;
         }
-        let row = self.add_inode(place, &file.inode, FILE)?;
+        let row = self.add_inode(place, &file.inode, access, FILE)?;
         let layout = self.intern_layout(file)?;
         self.tree.layout_of.set(row, layout);
         self.tree.atimes.set(row, file.inode.time_ms);
@@ -150,12 +153,14 @@ impl<'py> Editor<'py> {
 
     /// Adds the first directory at `place`, and each further one inside the previous one.
     pub fn add_directories(&mut self, place: &Place, inodes: &[NewInode]) -> Outcome {
-        let (first, further) = present(inodes.split_first())?;
-        require(first.id > self.last_inode_id && place.row.is_none())?;
-        let mut row = self.add_inode(place, first, DIRECTORY)?;
-        for inode in further {
-            let name = inode.path.rsplit('/').next().unwrap_or_default();
-            row = self.add_inode(&self.tree.find(row, name.as_bytes())?, inode, DIRECTORY)?;
+        require(present(inodes.first())?.id > self.last_inode_id && place.row.is_none())?;
+        self.check_change(place.directory)?;
+        let accesses: Outcome<Vec<_>> = inodes.iter().map(|inode| self.access_of(inode)).collect();
+        let mut previous = None;
+        for (inode, access) in inodes.iter().zip(accesses?) {
+            let name = inode.path.rsplit('/').next().unwrap_or_default().as_bytes();
+            let place = previous.map_or(Ok(*place), |row| self.tree.find(row, name))?;
+            previous = Some(self.add_inode(&place, inode, access, DIRECTORY)?);
         }
         Ok(())
     }
@@ -164,9 +169,6 @@ impl<'py> Editor<'py> {
         self.pass_inodes()?;
         self.take_out(subtree, time_ms)?;
         for &row in subtree.rows.iter().rev() {
-            if let Some(usage) = self.usage.remove(&row) {
-                self.charge(subtree.place.directory, usage, 1); // The ancestors still lack it.
-            }
             let blocks: Vec<i64> = call!(self.tree.namespace, free_inode(row)).extract()?;
             self.removed_blocks.extend(blocks);
         }
@@ -175,15 +177,15 @@ impl<'py> Editor<'py> {
 
     pub fn rename(&mut self, source: &Subtree, target: &Place, time_ms: i64) -> Outcome {
         require(target.row.is_none() && !source.rows.contains(&target.directory))?;
+        self.check_change(target.directory)?;
         let row = source.rows[0];
         if self.tree.kinds.get(row) == DIRECTORY {
-            // Earlier changes of usage below the directory must reach its old ancestors.
-            self.finish()?;
+            self.tree.flush()?;
             call!(self.tree.namespace, set_parent(row, target.directory));
         }
         self.take_out(source, time_ms)?;
         self.link(&self.tree.find(target.directory, target.name)?, row)?;
-        self.charge(target.directory, source.usage, 1);
+        self.charge(target.directory, source.usage, 1)?;
         self.touch(target.directory, time_ms);
         Ok(())
     }
@@ -206,9 +208,9 @@ impl<'py> Editor<'py> {
     ) -> Outcome {
         let row = self.tree.file_at(place)?;
         let before = self.usage_of(row, old, present(self.is_last_open(row)?)?)?;
-        let after = self.usage_of(row, new, !closing)?;
-        self.charge(place.directory, before, -1);
-        self.charge(place.directory, after, 1);
+        let mut growth = self.usage_of(row, new, !closing)?;
+        add_usage(&mut growth, before, -1);
+        self.charge(place.directory, growth, 1)?;
         self.new_block_count += new.len() - old.len();
         self.set_blocks(row, new)?;
         if closing {
@@ -225,8 +227,23 @@ impl<'py> Editor<'py> {
 
     // --- rows ---
 
-    fn add_inode(&mut self, place: &Place, inode: &NewInode, kind: u8) -> PyResult<Row> {
-        let permission = self.intern_permission(inode.user, inode.group, inode.mode)?;
+    fn access_of(&self, inode: &NewInode) -> Outcome<Access<'py>> {
+        if inode.acl == NO_ACL {
+            return Ok((None, inode.mode));
+        }
+        let found = call!(self.rules, stored_acl(inode.acl, inode.mode));
+        let (stored, mode): (Object, _) = present(found.extract().ok())?;
+        Ok((stored.is_truthy()?.then_some(stored), mode))
+    }
+
+    fn add_inode(
+        &mut self,
+        place: &Place,
+        inode: &NewInode,
+        (acl, mode): Access,
+        kind: u8,
+    ) -> PyResult<Row> {
+        let permission = self.intern_permission(inode.user, inode.group, mode)?;
         let tree = &mut self.tree;
         let row = if self.free_rows.is_empty()? {
             tree.names.append(None::<()>)?;
@@ -240,9 +257,12 @@ impl<'py> Editor<'py> {
         tree.mtimes.set(row, inode.time_ms);
         tree.atimes.set(row, 0);
         tree.layout_of.set(row, 0);
+        if let Some(acl) = acl {
+            tree.acls.0.set_item(row, acl)?;
+        }
         self.set_blocks(row, &[])?; // A directory has its totals in these columns.
         self.link(place, row)?;
-        self.charge(place.directory, [1, 0, 0], 1);
+        self.charge(place.directory, [1, 0, 0], 1)?;
         self.touch(place.directory, inode.time_ms);
         self.new_inodes.push((inode.id, row));
         self.last_inode_id = inode.id;
@@ -266,7 +286,7 @@ impl<'py> Editor<'py> {
             self.tree.forget_directory(path, rows[0])?;
         }
         call!(self.children, remove_at(place.directory, place.index));
-        self.charge(place.directory, *usage, -1);
+        self.charge(place.directory, *usage, -1)?;
         self.touch(place.directory, time_ms);
         Ok(())
     }
@@ -321,8 +341,51 @@ impl<'py> Editor<'py> {
         Ok([1, size, size.wrapping_mul(layout.replication.into())])
     }
 
-    fn charge(&mut self, directory: Row, usage: Usage, sign: i64) {
-        add_usage(self.usage.entry(directory).or_default(), usage, sign);
+    /// Adds to the totals of a directory and its ancestors. From the first storage policy upwards,
+    /// the bytes are left to Python, which also divides them among storage types.
+    fn charge(&mut self, directory: Row, usage: Usage, sign: i64) -> PyResult<()> {
+        let [inodes, mut size, mut space] = usage.map(|part| part.wrapping_mul(sign));
+        let (tree, mut next) = (&mut self.tree, Some(directory));
+        while let Some(row) = next {
+            if (size, space) != (0, 0) && tree.policies.has(row)? {
+                add_usage(self.usage.entry(row).or_default(), [0, size, space], 1);
+                (size, space) = (0, 0);
+            }
+            let totals = [&mut tree.block_ids, &mut tree.block_lengths, &mut tree.block_stamps];
+            for (total, more) in totals.into_iter().zip([inodes, size, space]) {
+                total.set(row, total.get(row).wrapping_add(more));
+            }
+            next = tree.parent(row);
+        }
+        Ok(())
+    }
+
+    /// Returns whether more usage certainly fits into the quotas from `directory` up to `end`,
+    /// which is excluded. Twin: `namespace.checks.quota._has_ample_room`.
+    pub fn has_ample_room(&self, directory: Row, more: Usage, end: Option<Row>) -> PyResult<bool> {
+        let (tree, ns, [inodes, _, space]) =
+            (&self.tree, &self.tree.namespace, more.map(i128::from));
+        let (quotas, totals) = (SideTable::of(attr!(ns.quotas))?, attr!(ns.totals));
+        let pending_inodes: i64 = attr!(totals.pending_inodes_max).extract()?;
+        let Ok(pending_space) = attr!(totals.pending_space_max).extract::<i64>() else {
+            return Ok(false);
+        };
+        let unpassed: i128 = self.usage.values().map(|usage| i128::from(usage[2].max(0))).sum();
+        let fits = |quota: i64, used: i64, pending: i64, more: i128| {
+            quota < 0 || i128::from(used) + i128::from(pending) + more <= quota.into()
+        };
+        for row in tree.upwards(directory).take_while(|row| Some(*row) != end) {
+            let Some(own) = quotas.get(row)? else { continue };
+            let (inodes_max, space_max, _): (_, _, Object) = own.extract()?;
+            let has_space = space == 0
+                || (fits(space_max, tree.block_stamps.get(row), pending_space, unpassed + space)
+                    && !attr!(own.is_by_type).is_truthy()?);
+            if !has_space || !fits(inodes_max, tree.block_ids.get(row), pending_inodes, 1 + inodes)
+            {
+                return Ok(false);
+            }
+        }
+        Ok(true)
     }
 
     // --- values that many inodes share ---

@@ -18,7 +18,10 @@ const ALLOCATE_BLOCK_ID: u8 = 32;
 const ADD_BLOCK: u8 = 33;
 
 const NO_BLOCKS: &[u8] = &[0; 4];
-const NO_ACL_NOR_XATTRS: &[u8] = &[0; 5];
+pub const NO_ACL: &[u8] = &[0; 4];
+const ACL_ENTRY_HAS_NAME: u8 = 0x40;
+const NO_XATTRS: &[u8] = &[0];
+const NO_CALL: CallId = CallId { client: &[], number: -2 };
 const NO_POLICIES: &[u8] = &[0; 2];
 /// Names of users and groups up to this size have a length of one byte.
 const SHORT_TEXT_MAX: usize = 127;
@@ -45,6 +48,8 @@ pub struct NewInode<'a> {
     pub user: &'a str,
     pub group: &'a str,
     pub mode: u16,
+    /// The whole ACL, as the edit encodes it.
+    pub acl: &'a [u8],
 }
 
 pub struct NewFile<'a> {
@@ -158,8 +163,19 @@ impl<'a> Input<'a> {
 
     fn new_inode(&mut self, id: i64, path: &'a str, time_ms: i64) -> Option<NewInode<'a>> {
         let (user, group, mode) = (self.short_text()?, self.short_text()?, self.u16()?);
-        self.expect(NO_ACL_NOR_XATTRS)?;
-        Some(NewInode { id, path, time_ms, user, group, mode })
+        let acl = self.acl()?;
+        self.expect(NO_XATTRS)?;
+        Some(NewInode { id, path, time_ms, user, group, mode, acl })
+    }
+
+    fn acl(&mut self) -> Option<&'a [u8]> {
+        let start = self.0;
+        for _ in 0..self.u32()? {
+            if self.u8()? & ACL_ENTRY_HAS_NAME != 0 {
+                self.string()?;
+            }
+        }
+        Some(&start[..start.len() - self.0.len()])
     }
 
     fn string(&mut self) -> Option<&'a str> {
@@ -217,7 +233,7 @@ impl Frame {
         let (inode, mut frame) = (&file.inode, Frame::begin(ADD, txid));
         frame.long(inode.id).string(inode.path)?.raw(&file.replication.to_be_bytes());
         frame.long(inode.time_ms).long(inode.time_ms).long(file.block_size).raw(NO_BLOCKS);
-        frame.permission(inode)?.raw(NO_ACL_NOR_XATTRS);
+        frame.permission(inode)?.raw(inode.acl).raw(NO_XATTRS);
         frame.string(file.client_name)?.string(file.client_machine)?;
         frame.raw(&[file.overwrite.into()]).raw(NO_POLICIES).call(file.call)?;
         Some(frame.end())
@@ -226,7 +242,12 @@ impl Frame {
     pub fn mkdir(txid: i64, inode: &NewInode) -> Option<Vec<u8>> {
         let mut frame = Frame::begin(MKDIR, txid);
         frame.long(inode.id).string(inode.path)?;
-        frame.long(inode.time_ms).long(inode.time_ms).permission(inode)?.raw(NO_ACL_NOR_XATTRS);
+        frame
+            .long(inode.time_ms)
+            .long(inode.time_ms)
+            .permission(inode)?
+            .raw(inode.acl)
+            .raw(NO_XATTRS);
         Some(frame.end())
     }
 
@@ -236,18 +257,18 @@ impl Frame {
         Some(frame.end())
     }
 
-    /// Encodes the edit of rename, or with `overwrite` that of rename2.
+    /// Encodes the edit of rename, or with `options` that of rename2.
     pub fn rename(
         txid: i64,
         [source, target]: [&str; 2],
-        overwrite: Option<bool>,
+        options: Option<&[u8]>,
         time_ms: i64,
         call: CallId,
     ) -> Option<Vec<u8>> {
-        let mut frame = Frame::begin(if overwrite.is_some() { RENAME } else { RENAME_OLD }, txid);
+        let mut frame = Frame::begin(if options.is_some() { RENAME } else { RENAME_OLD }, txid);
         frame.string(source)?.string(target)?.long(time_ms);
-        if let Some(overwrite) = overwrite {
-            frame.raw(&1u32.to_be_bytes()).raw(&[overwrite.into()]);
+        if let Some(options) = options {
+            frame.raw(&(options.len() as u32).to_be_bytes()).raw(options);
         }
         frame.call(call)?;
         Some(frame.end())
@@ -257,6 +278,18 @@ impl Frame {
         let mut frame = Frame::begin(SET_PERMISSIONS, txid);
         frame.string(path)?.raw(&mode.to_be_bytes());
         Some(frame.end())
+    }
+
+    /// Encodes the three edits that give a file its first block.
+    pub fn first_block(txid: i64, path: &str, block: Block) -> Option<[Vec<u8>; 3]> {
+        let mut id = Frame::begin(ALLOCATE_BLOCK_ID, txid);
+        id.long(block.id);
+        let mut stamp = Frame::begin(SET_GENSTAMP_V2, txid + 1);
+        stamp.long(block.stamp);
+        let mut added = Frame::begin(ADD_BLOCK, txid + 2);
+        added.string(path)?.vlong(1)?.long(block.id).vlong(block.length)?.vlong(block.stamp)?;
+        added.call(NO_CALL)?;
+        Some([id, stamp, added].map(Frame::end))
     }
 
     pub fn close(txid: i64, file: &ClosedFile) -> Option<Vec<u8>> {
@@ -291,6 +324,16 @@ impl Frame {
 
     fn long(&mut self, value: i64) -> &mut Self {
         self.raw(&value.to_be_bytes())
+    }
+
+    /// Writes a number like Hadoop's WritableUtils.writeVLong. A negative one gives `None`.
+    fn vlong(&mut self, value: i64) -> Option<&mut Self> {
+        let unused = value.leading_zeros() as u8 / 8;
+        match value {
+            ..0 => None,
+            0..128 => Some(self.raw(&[value as u8])),
+            _ => Some(self.raw(&[136 + unused]).raw(&value.to_be_bytes()[unused.into()..])),
+        }
     }
 
     fn sized(&mut self, bytes: &[u8]) -> Option<&mut Self> {

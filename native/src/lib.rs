@@ -14,7 +14,11 @@ mod edits;
 mod frames;
 mod gathering;
 mod helpers;
+#[path = "namenode/history.rs"]
+mod history;
 mod id_index;
+#[path = "namenode/inheritance.rs"]
+mod inheritance;
 mod input;
 mod journal;
 mod listing;

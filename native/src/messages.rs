@@ -95,6 +95,17 @@ pub struct SetPermission {
     pub permission: Option<Mode>,
 }
 
+/// The request for a file's first block, without wishes about its DataNodes.
+#[derive(Message)]
+pub struct AddBlock {
+    #[prost(string, optional, tag = "1")]
+    pub src: Option<String>,
+    #[prost(string, optional, tag = "2")]
+    pub client_name: Option<String>,
+    #[prost(int64, optional, tag = "5")]
+    pub file_id: Option<i64>,
+}
+
 #[derive(Message)]
 pub struct Complete {
     #[prost(string, optional, tag = "1")]
@@ -122,7 +133,7 @@ pub struct ExtendedBlock {
 #[derive(Clone, Copy, Message)]
 pub struct Mode {
     #[prost(uint32, optional, tag = "1")]
-    perm: Option<u32>,
+    pub perm: Option<u32>,
 }
 
 /// Returns the mode of a new inode. The unmasked mode counts only below a default ACL, but must be

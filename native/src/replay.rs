@@ -26,14 +26,15 @@ pub struct Edits<'py> {
 pub fn replay<'py>(
     edits: Edits<'py>,
     namespace: &Object<'py>,
-    rules: BlockRules<'py>,
+    rules: &Object<'py>,
+    block_rules: BlockRules<'py>,
     retry: &mut RetryCache,
     now_ms: i64,
 ) -> PyResult<Option<Bound<'py, PyTuple>>> {
     let py = namespace.py();
     let mut replay = Replay {
-        editor: Editor::of(namespace, 0)?,
-        blocks: BlockChanges::new(rules),
+        editor: Editor::of(namespace, rules, 0)?,
+        blocks: BlockChanges::new(block_rules),
         retry,
         now_ms,
     };
@@ -66,12 +67,12 @@ impl Replay<'_, '_> {
         let editor = &mut self.editor;
         match edit {
             Edit::Add(file) => {
-                let place = editor.place(file.inode.path)?;
+                let place = editor.tree.place(file.inode.path)?;
                 let row = editor.add_file(&place, &file)?;
                 self.retry.remember(file.call, Answer::created(&editor.tree, row)?, self.now_ms);
             }
             Edit::Mkdir(inode) => {
-                let place = editor.place(inode.path)?;
+                let place = editor.tree.place(inode.path)?;
                 editor.add_directories(&place, &[inode])?;
             }
             Edit::Delete { path, time_ms, call } => {
@@ -80,12 +81,12 @@ impl Replay<'_, '_> {
                 self.remember(call);
             }
             Edit::Rename { source, target, time_ms, call } => {
-                let (source, target) = (editor.subtree(source)?, editor.place(target)?);
+                let (source, target) = (editor.subtree(source)?, editor.tree.place(target)?);
                 editor.rename(&source, &target, time_ms)?;
                 self.remember(call);
             }
             Edit::AddBlock { path, last_blocks, call } => {
-                let place = editor.place(path)?;
+                let place = editor.changeable(path)?;
                 let old = editor.tree.blocks(editor.tree.file_at(&place)?)?;
                 let new = [&old[..old.len().saturating_sub(1)], &last_blocks].concat();
                 require(new.len() == old.len() + 1)?;
@@ -93,7 +94,7 @@ impl Replay<'_, '_> {
                 self.remember(call);
             }
             Edit::Close { path, mtime_ms, atime_ms, blocks } => {
-                let place = editor.place(path)?;
+                let place = editor.changeable(path)?;
                 let row = editor.tree.file_at(&place)?;
                 let old = editor.tree.blocks(row)?;
                 require(old.is_empty() || old.len() == blocks.len())?;
@@ -102,7 +103,7 @@ impl Replay<'_, '_> {
                 self.editor.tree.atimes.set(row, atime_ms);
             }
             Edit::Times { path, mtime_ms, atime_ms } => {
-                let row = present(editor.place(path)?.row)?;
+                let row = present(editor.changeable(path)?.row)?;
                 let tree = &mut editor.tree;
                 for (times, time_ms) in [(&mut tree.mtimes, mtime_ms), (&mut tree.atimes, atime_ms)]
                 {
@@ -112,7 +113,7 @@ impl Replay<'_, '_> {
                 }
             }
             Edit::SetPermissions { path, mode } => {
-                let row = present(editor.place(path)?.row)?;
+                let row = present(editor.changeable(path)?.row)?;
                 editor.set_mode(row, mode)?;
             }
             Edit::GenStamp(stamp) => {

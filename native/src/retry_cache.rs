@@ -1,4 +1,4 @@
-//! Keeps the replies to at-most-once calls, in 70 bytes each. Twin: `namenode.state.retry_cache`.
+//! Keeps the replies to at-most-once calls, in 80 bytes each. Twin: `namenode.state.retry_cache`.
 //! Enforces P4.
 
 use std::collections::VecDeque;
@@ -9,6 +9,7 @@ use pyo3::prelude::*;
 
 use crate::edits::CallId;
 use crate::objects::{Object, attr};
+use crate::status::policy_below;
 use crate::tree::{Row, Tree};
 
 /// The index has many tables, so that none of them takes long to grow (P7).
@@ -26,6 +27,8 @@ pub enum Answer {
         time_ms: i64,
         permission: Py<PyAny>,
         layout: Py<PyAny>,
+        policy_id: u8,
+        has_acl: bool,
     },
 }
 
@@ -37,6 +40,8 @@ impl Answer {
             time_ms: tree.mtimes.get(file),
             permission: attr!(ns.permissions).get_item(tree.perms.get(file))?.unbind(),
             layout: attr!(ns.layouts).get_item(tree.layout_of.get(file))?.unbind(),
+            policy_id: policy_below(tree, file)? as u8,
+            has_acl: tree.acls.has(file)?,
         })
     }
 }
@@ -115,8 +120,7 @@ impl RetryCache {
         self.found_count += 1;
         let answer = match &entry.answer {
             Answer::Object(answer) => answer.clone_ref(py),
-            Answer::Created { inode_id, time_ms, permission, layout } => {
-                let (policy_id, has_acl) = (0, false);
+            Answer::Created { inode_id, time_ms, permission, layout, policy_id, has_acl } => {
                 let values = (inode_id, time_ms, time_ms, permission, layout, policy_id, has_acl);
                 self.created.call1(py, values)?
             }

@@ -1,29 +1,35 @@
 //! Handles the frequent changes. Twins: `namespace.mutate`, and its handlers in `namenode`.
 
+use std::iter::repeat_n;
+
+use pyo3::intern;
 use pyo3::prelude::*;
 use pyo3::pybacked::PyBackedStr;
 use pyo3::types::PyBytes;
 
 use crate::access::{EXECUTE, Principal, READ, WRITE};
-use crate::editor::{Editor, Subtree};
-use crate::edits::{ClosedFile, Frame, NewFile, NewInode};
-use crate::messages::{Complete, Create, Delete, Mkdirs, Rename, SetPermission, mode_of};
+use crate::editor::{Editor, Subtree, Usage};
+use crate::edits::{Block, ClosedFile, Frame, NO_ACL, NewFile, NewInode};
+use crate::inheritance::{Inherited, Modes, inherit};
+use crate::messages::{
+    AddBlock, Complete, Create, Delete, Mkdirs, Mode, Rename, SetPermission, mode_of,
+};
 use crate::objects::{Object, attr};
 use crate::outcome::{Outcome, Stop, attempted, present, require};
 use crate::output::Output;
 use crate::requests::exactly;
 use crate::retry_cache::{Answer, RetryCache};
 use crate::run::{Answered, Call, Handler, Run};
-use crate::status::write_unnamed;
-use crate::tree::{DIRECTORY, FILE, PATH_BYTES_MAX, Place, Row, SideTable, plain};
+use crate::status::{policy_below, write_unnamed};
+use crate::tree::{DIRECTORY, FILE, Layout, NO_BLOCK, PATH_BYTES_MAX, Place, Row, plain};
 
 /// Bits of CreateFlagProto.
 const CREATE: u32 = 1;
 const OVERWRITE: u32 = 2;
 const LAZY_PERSIST: u32 = 0x10;
 
-/// The bits that the owner gets on missing ancestors.
-const USER_WRITE_EXECUTE: u16 = 0o300;
+/// The storage policy that new files copy from their directory.
+const LAZY_PERSIST_ID: i64 = 15;
 const NEW_DIRECTORIES_MAX: usize = 8;
 
 /// The same values as in `editlog.limits`.
@@ -37,6 +43,7 @@ const CLIENT_ID_BYTES: usize = 16;
 pub struct Writing<'py> {
     method: PyBackedStr,
     namespace: Object<'py>,
+    rules: Object<'py>,
     who: Principal<'py>,
     address: PyBackedStr,
     retry: PyRefMut<'py, RetryCache>,
@@ -47,6 +54,7 @@ pub struct Writing<'py> {
     wall_ms: i64,
     now_ms: i64,
     finish_blocks: Object<'py>,
+    place_block: Object<'py>,
 }
 
 /// A part of `namespace.state.inode.Limits`.
@@ -67,7 +75,7 @@ pub fn change<'py>(
     writing: Writing<'py>,
 ) -> PyResult<(Answered<'py>, Bound<'py, PyBytes>, i64, Vec<i64>)> {
     let ns = writing.namespace.clone();
-    let editor = Editor::of(&ns, writing.now_ms)?;
+    let editor = Editor::of(&ns, &writing.rules, writing.now_ms)?;
     let limits = attr!(ns.limits).extract()?;
     let mut writer = Writer { given: writing, editor, limits, edits: vec![], edit_count: 0 };
     let answered = run.answer(&mut writer)?;
@@ -90,6 +98,7 @@ impl Handler for Writer<'_> {
         self.given.who.switch_to(call)?;
         match &*self.given.method {
             "create" => return self.create(call, response),
+            "addBlock" => return self.add_block(call, response),
             "mkdirs" => self.mkdirs(call)?,
             "delete" => self.delete(call)?,
             "complete" => self.complete(call)?,
@@ -118,19 +127,29 @@ impl Writer<'_> {
         require((0..=REPLICATION_MAX).contains(&replication.into()))?;
         require((limits.replication_min..=limits.replication_max).contains(&replication.into()))?;
         let (mut place, parents) = self.resolve_new(call, request.src(), request.create_parent)?;
-        self.check_new_name(&place)?;
+        self.check_name(&place)?;
+        self.check_room(place.directory, [parents.len() as i64 + 1, 0, 0], None)?;
         let tree = &mut self.editor.tree;
         if let Some(replaced) = place.row {
             self.given.who.check(tree, replaced, WRITE)?;
         }
-        // An attribute of a directory may ask for erasure coding.
-        require(tree.inherited(&tree.xattrs, place.directory)?.is_none())?;
+        for unusual in [&tree.coded, &tree.zones] {
+            require(tree.inherited(unusual, place.directory)?.is_none())?;
+        }
+        let policy = policy_below(tree, place.directory)?;
+        require(policy != LAZY_PERSIST_ID)?;
 
         let above = tree.permission(place.directory)?;
-        let mode = mode_of(request.masked, request.unmasked)?;
-        call.audit_permission(&self.given.who.user, &above.group, mode);
-        let mut file = NewFile {
-            inode: self.given.new_inode(&self.editor, request.src(), &above.group, mode),
+        let of_parents = Modes { masked: above.mode, unmasked: None }.for_parents();
+        let own = modes_of(request.masked, request.unmasked)?;
+        let wanted = repeat_n((of_parents, true), parents.len()).chain([(own, false)]);
+        let inherited = inherit(&self.editor, place.directory, wanted)?;
+        let paths = parents.into_iter().chain([request.src()]);
+        let mut parents = self.given.new_inodes(&self.editor, paths, &above.group, &inherited);
+        let inode = present(parents.pop())?;
+        call.audit_permission(inode.user, inode.group, inode.mode);
+        let file = NewFile {
+            inode,
             replication: present(replication.try_into().ok())?,
             block_size,
             client_name: present(request.client_name.as_deref())?,
@@ -138,9 +157,7 @@ impl Writer<'_> {
             overwrite: request.flags() & OVERWRITE != 0,
             call: call.id,
         };
-        let parents = self.given.new_parents(&self.editor, &parents, &above.group, above.mode);
         let mut frames = self.mkdir_frames(&parents)?;
-        file.inode.id += parents.len() as i64;
         frames.push(self.fitting(Frame::add(self.next_txid() + parents.len() as i64, &file))?);
         if !parents.is_empty() {
             self.editor.add_directories(&place, &parents)?;
@@ -150,12 +167,12 @@ impl Writer<'_> {
         frames.iter().for_each(|frame| self.log(frame));
         let tree = &mut self.editor.tree;
         self.given.retry.remember(call.id, Answer::created(tree, row)?, self.given.now_ms);
-        write_unnamed(response, tree, row, 0)
+        write_unnamed(response, tree, row, policy)
     }
 
     fn mkdirs(&mut self, call: &Call) -> Outcome {
         let request: Mkdirs = present(exactly(call.parameter))?;
-        let mode = mode_of(request.masked, request.unmasked)?;
+        let own = modes_of(request.masked, request.unmasked)?;
         let path = request.src();
         let (place, parents) = self.resolve_new(call, path, request.create_parent)?;
         if let Some(existing) = place.row {
@@ -163,13 +180,15 @@ impl Writer<'_> {
             call.audit_permission(&found.user, &found.group, found.mode);
             return require(self.editor.tree.kinds.get(existing) == DIRECTORY);
         }
-        self.check_new_name(&place)?;
+        self.check_name(&place)?;
+        self.check_room(place.directory, [parents.len() as i64 + 1, 0, 0], None)?;
 
         let above = self.editor.tree.permission(place.directory)?;
-        call.audit_permission(&self.given.who.user, &above.group, mode);
-        let mut inodes = self.given.new_parents(&self.editor, &parents, &above.group, mode);
-        let own = self.given.new_inode(&self.editor, path, &above.group, mode);
-        inodes.push(NewInode { id: own.id + parents.len() as i64, ..own });
+        let wanted = repeat_n((own.for_parents(), true), parents.len()).chain([(own, true)]);
+        let inherited = inherit(&self.editor, place.directory, wanted)?;
+        call.audit_permission(&self.given.who.user, &above.group, inherited[parents.len()].mode);
+        let paths = parents.into_iter().chain([path]);
+        let inodes = self.given.new_inodes(&self.editor, paths, &above.group, &inherited);
         let frames = self.mkdir_frames(&inodes)?;
         self.editor.add_directories(&place, &inodes)?;
         frames.iter().for_each(|frame| self.log(frame));
@@ -192,7 +211,7 @@ impl Writer<'_> {
         require(self.editor.last_inode_id < i64::MAX - NEW_DIRECTORIES_MAX as i64)?;
         let (place, mut parents) = self.first_missing(path)?;
         parents.pop();
-        require((present(create_parent)? && self.given.has_room.is_none()) || parents.is_empty())?;
+        require(present(create_parent)? || parents.is_empty())?;
         call.audit_path(path);
         self.given.who.check_traverse(&mut self.editor.tree, place.directory)?;
         Ok((place, parents))
@@ -203,7 +222,7 @@ impl Writer<'_> {
         require(path.len() <= PATH_BYTES_MAX)?;
         let mut missing = vec![path];
         loop {
-            if let Some(place) = attempted(self.editor.place(missing[0]))? {
+            if let Some(place) = attempted(self.editor.tree.place(missing[0]))? {
                 require(place.row.is_none() || missing.len() == 1)?;
                 return Ok((place, missing));
             }
@@ -223,12 +242,7 @@ impl Writer<'_> {
         let subtree = self.removable(request.src())?;
         require(present(request.recursive)? || subtree.rows.len() == 1)?;
         call.audit_path(request.src());
-        let (tree, who) = (&mut self.editor.tree, &self.given.who);
-        for &row in &subtree.rows[1..] {
-            let directory = present(tree.parent(row))?;
-            who.check(tree, directory, READ | WRITE | EXECUTE)?;
-            who.check_sticky(tree, directory, row)?;
-        }
+        self.check_contents(&subtree)?;
 
         let wall_ms = self.given.wall_ms;
         let frame =
@@ -239,26 +253,43 @@ impl Writer<'_> {
         Ok(())
     }
 
+    /// Checks that the caller may delete everything below the top of a tree.
+    fn check_contents(&mut self, subtree: &Subtree) -> Outcome {
+        let (tree, who) = (&mut self.editor.tree, &self.given.who);
+        for &row in &subtree.rows[1..] {
+            let directory = present(tree.parent(row))?;
+            who.check(tree, directory, READ | WRITE | EXECUTE)?;
+            who.check_sticky(tree, directory, row)?;
+        }
+        Ok(())
+    }
+
     /// Renames to a path that does not exist. `has_options` is true for rename2.
     fn rename(&mut self, call: &Call, has_options: bool) -> Outcome {
         let request: Rename = present(exactly(call.parameter))?;
-        require(request.overwrite.is_some() == has_options && !request.moves_to_trash())?;
+        require(request.overwrite.is_some() == has_options)?;
         let source = self.removable(request.src())?;
-        let target = self.editor.place(request.dst())?;
+        if request.moves_to_trash() {
+            self.check_contents(&source)?;
+        }
+        let target = self.editor.tree.place(request.dst())?;
         self.given.who.check_traverse(&mut self.editor.tree, target.directory)?;
         self.check_name(&target)?;
         self.check_move(&source, target.directory)?;
 
-        let options = match request.overwrite {
-            None => "",
-            Some(false) => " (options=[NONE])",
-            Some(true) => " (options=[OVERWRITE])",
-        };
+        let (logged, options): (Option<&[u8]>, _) =
+            match (request.overwrite, request.moves_to_trash()) {
+                (None, _) => (None, ""),
+                (Some(false), false) => (Some(&[0]), " (options=[NONE])"),
+                (Some(true), false) => (Some(&[1]), " (options=[OVERWRITE])"),
+                (Some(false), true) => (Some(&[2]), " (options=[TO_TRASH])"),
+                (Some(true), true) => (Some(&[1, 2]), " (options=[OVERWRITE, TO_TRASH])"),
+            };
         let own = self.editor.tree.permission(source.rows[0])?;
         call.audit_rename(options, request.src(), request.dst());
         call.audit_permission(&own.user, &own.group, own.mode);
         let (paths, wall_ms) = ([request.src(), request.dst()], self.given.wall_ms);
-        let frame = Frame::rename(self.next_txid(), paths, request.overwrite, wall_ms, call.id);
+        let frame = Frame::rename(self.next_txid(), paths, logged, wall_ms, call.id);
         let frame = self.fitting(frame)?;
         self.editor.rename(&source, &target, wall_ms)?;
         self.log(&frame);
@@ -266,18 +297,16 @@ impl Writer<'_> {
         Ok(())
     }
 
-    /// Declines a move that concerns an encryption zone, that enters a directory with a quota, or
-    /// that could make the path of an open file too long for its edits.
-    fn check_move(&self, source: &Subtree, to: Row) -> Outcome {
-        let (tree, ns, from) = (&self.editor.tree, &self.given.namespace, source.place.directory);
+    /// Declines a move that concerns an encryption zone, that exceeds a quota, or that could make
+    /// the path of an open file too long for its edits.
+    fn check_move(&mut self, source: &Subtree, to: Row) -> Outcome {
+        let (tree, from) = (&self.editor.tree, source.place.directory);
         for directory in [from, to] {
             require(tree.inherited(&tree.zones, directory)?.is_none())?;
         }
-        let quotas = SideTable::of(attr!(ns.quotas))?;
-        for row in tree.upwards(to) {
-            require(!quotas.has(row)? || tree.upwards(from).any(|common| common == row))?;
-        }
-        source.rows[1..].iter().try_for_each(|row| require(!tree.open_files.has(*row)?))
+        source.rows[1..].iter().try_for_each(|row| require(!tree.open_files.has(*row)?))?;
+        let common = tree.upwards(to).find(|row| tree.upwards(from).any(|other| other == *row));
+        self.check_room(to, source.usage, common)
     }
 
     /// Resolves a path that the caller may remove from its directory.
@@ -294,7 +323,7 @@ impl Writer<'_> {
     fn set_permission(&mut self, call: &Call) -> Outcome {
         let request: SetPermission = present(exactly(call.parameter))?;
         let mode = mode_of(request.permission, None)?;
-        let place = self.editor.place(request.src())?;
+        let place = self.editor.changeable(request.src())?;
         let (tree, who, caller) = (&mut self.editor.tree, &self.given.who, &self.given.who.object);
         let row = present(place.row)?;
         require(matches!(tree.kinds.get(row), FILE | DIRECTORY))?;
@@ -315,18 +344,58 @@ impl Writer<'_> {
         Ok(())
     }
 
-    /// Closes a file that is still at the path under which its writer knows it.
+    /// Resolves a file that the client has open, and that is still at the path that it knows.
+    fn leased<'a>(
+        &mut self,
+        path: &'a str,
+        id: i64,
+        client: Option<&str>,
+    ) -> Outcome<(Place<'a>, Row)> {
+        let place = self.editor.changeable(path)?;
+        let row = self.editor.tree.file_at(&place)?;
+        self.editor.current_usage(row)?;
+        let writer = present(self.editor.tree.open_files.get(row)?)?;
+        require(id == self.editor.tree.ids.get(row))?;
+        require(attr!(writer.client_name).eq(present(client)?)?)?;
+        Ok((place, row))
+    }
+
+    /// Gives a file its first block. Python chooses the DataNodes, after all other checks.
+    fn add_block(&mut self, call: &Call, response: &mut Vec<u8>) -> Outcome {
+        let request: AddBlock = present(exactly(call.parameter))?;
+        let (path, inode_id) = (request.src(), request.file_id());
+        let (place, row) = self.leased(path, inode_id, request.client_name.as_deref())?;
+        require(self.editor.tree.block_ids.get(row) == NO_BLOCK)?;
+        let Layout { replication, block_size, .. } = self.editor.tree.layout(row)?;
+        let space = present(block_size.checked_mul(replication.into()))?;
+        self.check_room(place.directory, [0, block_size, space], None)?;
+
+        let ns = &self.given.namespace;
+        require(
+            attr!(ns.gen_stamp_v1_limit).eq(0)? && attr!(ns.limits.blocks_per_file_max).gt(0)?,
+        )?;
+        let next =
+            |last: Object| present(last.extract::<i64>().ok().and_then(|last| last.checked_add(1)));
+        let (id, stamp) = (next(attr!(ns.last_block_id))?, next(attr!(ns.gen_stamp))?);
+        let block = Block { id, length: 0, stamp };
+        let frames = present(Frame::first_block(self.next_txid(), path, block))?;
+        require(id > 0 && frames.iter().all(|frame| frame.len() <= self.given.op_bytes_max))?;
+        let policy = policy_below(&self.editor.tree, place.directory)?;
+        let located = self.given.place_block.call1((call.caller, row, policy, (id, 0, stamp)))?;
+        response.bytes(1, present(located.extract()?)?);
+
+        ns.setattr(intern!(ns.py(), "last_block_id"), id)?;
+        ns.setattr(intern!(ns.py(), "gen_stamp"), stamp)?;
+        self.editor.grow_file(&place, &[], &[block], false)?;
+        frames.iter().for_each(|frame| self.log(frame));
+        Ok(())
+    }
+
     fn complete(&mut self, call: &Call) -> Outcome {
         let request: Complete = present(exactly(call.parameter))?;
         let (path, time_ms) = (request.src(), self.given.wall_ms);
-        let place = self.editor.place(path)?;
-        let row = self.editor.tree.file_at(&place)?;
-        self.editor.current_usage(row)?;
+        let (place, row) = self.leased(path, request.file_id(), request.client_name.as_deref())?;
         let tree = &mut self.editor.tree;
-        require(request.file_id() == tree.ids.get(row))?;
-        let writer = present(tree.open_files.get(row)?)?;
-        require(attr!(writer.client_name).eq(present(request.client_name.as_deref())?)?)?;
-
         let old = tree.blocks(row)?;
         let mut blocks = old.clone();
         require(request.last.is_none() == old.is_empty())?;
@@ -338,7 +407,7 @@ impl Writer<'_> {
         let (own, layout) = (tree.permission(row)?, tree.layout(row)?);
         let (user, group, mode) = (&own.user, &own.group, own.mode);
         let file = ClosedFile {
-            inode: NewInode { id: 0, path, time_ms, user, group, mode },
+            inode: NewInode { id: 0, path, time_ms, user, group, mode, acl: NO_ACL },
             replication: layout.replication,
             block_size: layout.block_size,
             atime_ms: tree.atimes.get(row),
@@ -368,14 +437,15 @@ impl Writer<'_> {
         require((place.child_count as i64) < self.limits.directory_items_max)
     }
 
-    fn check_new_name(&mut self, place: &Place) -> Outcome {
-        self.check_name(place)?;
-        require(!self.editor.tree.acls.has(place.directory)?)?; // The new inode may inherit an ACL.
-        if let Some(has_room) = &self.given.has_room {
-            self.editor.finish()?;
-            require(has_room.call1((place.directory,))?.is_truthy()?)?;
+    /// Checks the quotas from `directory` up to `end`, which is excluded.
+    fn check_room(&mut self, directory: Row, more: Usage, end: Option<Row>) -> Outcome {
+        let Some(has_room) = &self.given.has_room else { return Ok(()) };
+        if self.editor.has_ample_room(directory, more, end)? {
+            return Ok(());
         }
-        Ok(())
+        self.editor.finish()?;
+        let [inodes, size, space] = more;
+        require(has_room.call1((directory, (inodes, size, space), end))?.is_truthy()?)
     }
 
     fn next_txid(&self) -> i64 {
@@ -393,26 +463,29 @@ impl Writer<'_> {
 }
 
 impl Writing<'_> {
-    /// Returns the missing parents of a new inode, which their owner must be able to use.
-    fn new_parents<'a>(
+    fn new_inodes<'a>(
         &'a self,
         editor: &Editor,
-        paths: &[&'a str],
+        paths: impl Iterator<Item = &'a str>,
         group: &'a str,
-        mode: u16,
+        inherited: &'a [Inherited],
     ) -> Vec<NewInode<'a>> {
-        let first = self.new_inode(editor, "", group, mode & 0o777 | USER_WRITE_EXECUTE);
-        (first.id..).zip(paths).map(|(id, path)| NewInode { id, path, ..first }).collect()
+        let (time_ms, user) = (self.wall_ms, &self.who.user);
+        let numbered = paths.zip(inherited).zip(editor.last_inode_id + 1..);
+        numbered
+            .map(|((path, own), id)| NewInode {
+                id,
+                path,
+                time_ms,
+                user,
+                group,
+                mode: own.mode,
+                acl: own.acl(),
+            })
+            .collect()
     }
+}
 
-    fn new_inode<'a>(
-        &'a self,
-        editor: &Editor,
-        path: &'a str,
-        group: &'a str,
-        mode: u16,
-    ) -> NewInode<'a> {
-        let id = editor.last_inode_id + 1;
-        NewInode { id, path, time_ms: self.wall_ms, user: &self.who.user, group, mode }
-    }
+fn modes_of(masked: Option<Mode>, unmasked: Option<Mode>) -> Outcome<Modes> {
+    Ok(Modes { masked: mode_of(masked, unmasked)?, unmasked: unmasked.and_then(|mode| mode.perm) })
 }

@@ -12,6 +12,7 @@ from hdfsd.base.ids import Block
 from hdfsd.blocks.located import located_block
 from hdfsd.erasure.layout import Layout
 from hdfsd.erasure.policies import described
+from hdfsd.namespace.state import usage
 from hdfsd.namespace.state.inode import DIRECTORY, FILE
 from hdfsd.wire.messages import Message, acl, hdfs, xattr
 from hdfsd.wire.messages import client_namenode as c
@@ -25,7 +26,7 @@ ODD_NAMES = ("", ".", "..", ".snapshot", ".snapshot/s", ".reserved", "x:y", "ðŸ˜
 MODES = (0o777, 0o777, 0o777, 0o1777, 0o1777, 0o755, 0o770, 0o707, 0o711, 0o666, 0o7777)
 READING = ("getFileInfo", "getListing", "getBlockLocations", "getContentSummary")
 FREQUENT = (*READING, "create", "mkdirs", "delete")
-NATIVE = (*FREQUENT, "complete", "rename", "rename2", "setPermission")
+NATIVE = (*FREQUENT, "addBlock", "complete", "rename", "rename2", "setPermission")
 """The methods that the extension answers."""
 WRITING = ("create", "addBlock", "addBlock", "complete", "complete", "rename", "rename2")
 RARE = (
@@ -35,6 +36,10 @@ RARE = (
 JOBS = (
     *("create", "create", "mkdirs", "mkdirs", "addBlock", "complete", "complete"),
     *("rename", "rename2", "setPermission", "delete"),
+)
+SITE_CHANGES = (
+    *("modifyAclEntries", "setQuota", "setStoragePolicy"),
+    *("allowSnapshot", "createSnapshot", "deleteSnapshot"),
 )
 STRIPING = (
     *("setErasureCodingPolicy", "setErasureCodingPolicy", "unsetErasureCodingPolicy"),
@@ -99,9 +104,11 @@ class RandomCalls:
         path = self._path() if row is None else ns.path_of_row(row)
         last = None if row is None else ns.blocks.last(row)
         block = last and extended(written(last))
-        if method == "addBlock":
-            return c.AddBlockRequestProto(src=path, clientName="one", previous=block)
         file_id = None if row is None else ns.ids[row]
+        if method == "addBlock":
+            return c.AddBlockRequestProto(
+                src=path, clientName="one", previous=block, fileId=file_id
+            )
         return c.CompleteRequestProto(src=path, clientName="one", last=block, fileId=file_id)
 
     def _other(self, method: str) -> Message:
@@ -185,6 +192,9 @@ class JobCalls(RandomCalls):
                 request.recursive = self._usually(True, False)
             case "rename2":
                 request.overwriteDest, request.moveToTrash = flag, self._usually(False, True)
+            case "addBlock":
+                request.src = self._usually(request.src, self._existing(FILE))
+                request.fileId = self._usually(request.fileId, 0, request.fileId + 1)
             case "complete":
                 request.src = self._usually(request.src, self._existing(FILE))
                 request.fileId = self._usually(request.fileId, 0, request.fileId + 1)
@@ -198,6 +208,48 @@ class JobCalls(RandomCalls):
         """Keeps the DataNodes well, so that most files can be written."""
         name = self.random.choice(NODES)
         return lambda rig: rig.heartbeat(name)
+
+
+class SiteJobCalls(JobCalls):
+    """The calls of jobs among default ACLs, tight quotas, storage policies and many snapshots."""
+
+    def method(self) -> str:
+        return self.random.choice(SITE_CHANGES) if self.random.random() < 0.2 else super().method()
+
+    def request(self, method: str) -> Message:
+        request, pick = super().request(method), self.random.choice
+        inner = self._existing(DIRECTORY)
+        directory = pick(("/", inner, inner))
+        new_path = f"{inner.rstrip('/')}/n{self.random.randrange(99)}"
+        if method in ("rename", "rename2"):
+            request.dst = self._usually(new_path, request.dst)
+        match method:
+            case "create":
+                request.src = pick((new_path, new_path, request.src))
+            case "mkdirs" if pick((True, False)):
+                request.unmasked.CopyFrom(self._mode())
+            case "rename2":
+                request.moveToTrash = pick((True, False))
+            case "modifyAclEntries":
+                request.src, (entry,) = directory, request.aclSpec
+                entry.type, entry.name = pick(((0, "bob"), (1, "ann-group"), (1, ""), (2, "")))
+                entry.scope, entry.permissions = pick((0, 1, 1)), pick((7, 7, 5, 3))
+            case "setQuota" if inner == "/":
+                request.namespaceQuota = 999  # A full root would refuse most later calls.
+            case "setQuota":
+                request.path, used = inner, usage.of_tree(self._ns, self._ns.lookup(inner))
+                request.namespaceQuota = used.inodes + pick((1, 3, 30, 999))
+                request.storagespaceQuota = used.space + pick((29, 30, 70, 9999))
+                if self.random.random() < 0.2:
+                    request.namespaceQuota, request.storageType = LONG_MAX, hdfs.DISK
+            case "setStoragePolicy":
+                request.src = directory
+                request.policyName = self._usually(pick(("HOT", "ONE_SSD")), "LAZY_PERSIST")
+            case "allowSnapshot":
+                request.snapshotRoot = directory
+            case "createSnapshot" | "deleteSnapshot":
+                request.snapshotName = pick("stuvw")
+        return request
 
 
 class StripedCalls(RandomCalls):

@@ -170,6 +170,18 @@ def compare_jobs(seed: int) -> tuple[Counter[str], Counter[type]]:
     return active.answered_natively, compare_replay(seed, active)
 
 
+def compare_site_jobs(seed: int) -> tuple[Counter[str], Counter[type]]:
+    """Works like `compare_jobs` with the features of a real site, and also compares the images."""
+    twins = [ServedNameNode(extension=each, **KEYS[seed % len(KEYS)]) for each in (True, False)]
+    rust, python = twins
+    asyncio.run(_call(random_calls.SiteJobCalls(seed, python), *twins))
+    assert b"".join(rust.log.frames) == b"".join(python.log.frames)
+    assert rust.contents(CALL_IDS) == python.contents(CALL_IDS)
+    assert len({b"".join(save(twin.state.namespace, ImageHeader(77, 1))) for twin in twins}) == 1
+    check_usage(rust.state.namespace)
+    return rust.answered_natively, compare_replay(seed, rust)
+
+
 def compare_striped(seed: int) -> int:
     """Compares calls, replay and an image, with striped files among replicated ones. Returns the
     number of block groups that were allocated."""

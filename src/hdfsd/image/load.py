@@ -244,6 +244,7 @@ class _InodeLoader:
         if not self._has_root:
             raise records.corrupt(f"the root directory (inode {ROOT_INODE_ID}) is missing")
         self._namespace.last_inode_id = InodeId(self._last_id)
+        self._namespace.snapshots.last_inode_id = self._last_id
 
     def _restore_next(self, count: int) -> None:
         if self.count < COLUMNS_FROM:

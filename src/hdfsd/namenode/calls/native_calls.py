@@ -11,26 +11,41 @@ from __future__ import annotations
 from collections.abc import Callable, Hashable
 from dataclasses import dataclass
 from functools import partial
+from types import ModuleType
+from typing import ClassVar
 
 from hdfsd.base import native
-from hdfsd.base.errors import IOFault, NSQuotaExceeded
+from hdfsd.base.errors import (
+    DSQuotaExceeded,
+    IOFault,
+    NSQuotaExceeded,
+    RemoteFault,
+    TypeQuotaExceeded,
+)
 from hdfsd.base.ids import Block, BlockId, GenStamp, InodeId
 from hdfsd.config.protection.token_signing import SHA1
 from hdfsd.namenode.calls.handler_context import HandlerContext
+from hdfsd.namenode.state import native_rules
 from hdfsd.namenode.state.allowed_calls import HAState
 from hdfsd.namenode.state.state import NameNodeState
 from hdfsd.namenode.state.write_replies import packed
 from hdfsd.namespace.apply import is_settled
 from hdfsd.namespace.checks import quota
 from hdfsd.namespace.checks.permission import Principal
+from hdfsd.namespace.state.attributes import policy_or_default
+from hdfsd.namespace.state.inode import NO_ROW
 from hdfsd.namespace.state.tree import Namespace
-from hdfsd.namespace.state.usage import ONE_INODE
+from hdfsd.namespace.state.usage import Use
 from hdfsd.rpc.connection import Caller
 from hdfsd.rpc.runs import NONE_ANSWERED, Answered, Run, RunHandler
+from hdfsd.security.tokens.block_tokens import AccessMode
 from hdfsd.wire.messages import client_namenode
 from hdfsd.wire.services import CLIENT_PROTOCOL, Method
 
-_CHANGES = ("create", "mkdirs", "delete", "rename", "rename2", "setPermission", "complete")
+_CHANGES = (
+    *("create", "addBlock", "complete"),
+    *("mkdirs", "delete", "rename", "rename2", "setPermission"),
+)
 _SUCCESSES = {
     "delete": packed(client_namenode.DeleteResponseProto(result=True)),
     "rename": packed(client_namenode.RenameResponseProto(result=True)),
@@ -46,6 +61,7 @@ Who = tuple[Principal, Callable[[Caller], Principal]]
 class Writing:
     """The data that the extension needs to change the namespace for a caller."""
 
+    rules: ClassVar[ModuleType] = native_rules
     method: str
     namespace: Namespace
     who: Who
@@ -53,13 +69,16 @@ class Writing:
     retry: object
     success: bytes | None
     """The entry of a deletion or rename in the retry cache."""
-    has_room: Callable[[int], bool] | None
-    """Whether quotas allow another inode in a directory; None if there are no quotas."""
+    has_room: Callable[[int, tuple[int, int, int], int | None], bool] | None
+    """Whether quotas allow more usage in a directory; None if there are no quotas."""
     last_txid: int
     op_bytes_max: int
     wall_ms: int
     now_ms: int
     finish_blocks: Callable[[InodeId, str | None, list[BlockId], int, GenStamp], bool]
+    place_block: (
+        Callable[[Caller | None, int, int, tuple[BlockId, int, GenStamp]], bytes | None] | None
+    ) = None
 
 
 def run_handlers(context: HandlerContext) -> dict[tuple[str, str], RunHandler]:
@@ -146,12 +165,43 @@ def _change(context: HandlerContext, method: str, run: Run) -> Answered:
         context.clock.wall_ms(),
         context.clock.now_ms(),
         partial(_finish_blocks, state),
+        partial(_place_block, context, run),
     )
     answered, edits, edit_count, removed_blocks = native.extension.change(run, writing)
     if edit_count:
         state.blocks.edits.remove_blocks(removed_blocks)
         state.applied_txid = log.append(edits, edit_count)
     return answered
+
+
+def _place_block(
+    context: HandlerContext,
+    run: Run,
+    own_caller: Caller | None,
+    row: int,
+    policy_id: int,
+    values: tuple[BlockId, int, GenStamp],
+) -> bytes | None:
+    """Chooses the DataNodes of a file's first block, adds it to the block map, and returns its
+    LocatedBlockProto. Returns None, with nothing changed, if the call may have to wait or fail."""
+    ns, blocks, access = context.state.namespace, context.state.blocks, context.block_access
+    caller = own_caller or run.caller
+    inode_id, block = InodeId(ns.ids[row]), Block(*values)
+    replication, block_size, _, _ = ns.layouts[ns.layout_of[row]]
+    try:
+        if access is not None:
+            access.require_writer(context.who(caller), inode_id, ns.open_files[row].client_name)
+        targets = blocks.targets.choose_targets(
+            replication, block_size, writer=caller.address, policy=policy_or_default(ns, policy_id)
+        )
+    except RemoteFault:
+        return None
+    blocks.edits.add_block(inode_id, block, replication, True)
+    blocks.writes.set_expected(block.block_id, targets)
+    located = blocks.locations.new_located_block(block, targets, 0)
+    if access is not None:
+        access.allow(located, caller.user, AccessMode.WRITE)
+    return located.SerializeToString()
 
 
 def _finish_blocks(
@@ -177,9 +227,9 @@ def _finish_blocks(
     return True
 
 
-def _has_room(ns: Namespace, directory: int) -> bool:
+def _has_room(ns: Namespace, directory: int, more: tuple[int, int, int], end: int | None) -> bool:
     try:
-        quota.verify(ns, directory, ONE_INODE)
-    except NSQuotaExceeded:
+        quota.verify(ns, directory, Use(*more), NO_ROW if end is None else end)
+    except (NSQuotaExceeded, DSQuotaExceeded, TypeQuotaExceeded):
         return False
     return True

@@ -6,9 +6,14 @@ from __future__ import annotations
 from hdfsd.base import native
 from hdfsd.base.errors import ensure
 from hdfsd.base.ids import Block, BlockId, GenStamp, InodeId, TxId
+from hdfsd.blocks.manager import BlockManager
+from hdfsd.namenode.state import native_rules
 from hdfsd.namenode.state.state import NameNodeState
 from hdfsd.namespace.apply import is_settled
 from hdfsd.standby.replay import Edits
+
+_Step = tuple[int, int, tuple[int, int, int], int | None, bool]
+"""One change of a block (`Step` in native/src/block_changes.rs)."""
 
 
 def replay_run(state: NameNodeState, edits: Edits, now_ms: int) -> tuple[int, int]:
@@ -18,7 +23,9 @@ def replay_run(state: NameNodeState, edits: Edits, now_ms: int) -> tuple[int, in
     if not native.AVAILABLE or blocks.lifecycle.active or not is_settled(namespace):
         return edits.offset, 0
     ensure("P4", edits.first_txid == state.applied_txid + 1, edits.first_txid, state.applied_txid)
-    replayed = native.extension.replay(edits, namespace, blocks.edits.rules(), state.retry, now_ms)
+    replayed = native.extension.replay(
+        edits, namespace, native_rules, blocks.edits.rules(), state.retry, now_ms
+    )
     if replayed is None:
         return edits.offset, 0
     offset, count, (complete, being_written, completed, steps, removed) = replayed
@@ -28,18 +35,29 @@ def replay_run(state: NameNodeState, edits: Edits, now_ms: int) -> tuple[int, in
     for inode_id, values in completed:
         block = _block(*values)
         blocks.edits.update_block(InodeId(inode_id), block, block, True)
-    for gen_stamp, inode_id, values, new_replication, is_complete in steps:
-        block = _block(*values)
-        blocks.edits.update_gen_stamp(GenStamp(gen_stamp))
-        if new_replication is None:
-            blocks.edits.update_block(InodeId(inode_id), block, block, is_complete)
-        else:
-            blocks.edits.add_block(InodeId(inode_id), block, new_replication, not is_complete)
+    _apply_steps(blocks, steps)
     blocks.edits.remove_blocks(removed)
     blocks.edits.update_gen_stamp(namespace.gen_stamp)
     state.applied_txid = TxId(state.applied_txid + count)
     state.replayed_ms = now_ms
     return offset, count
+
+
+def _apply_steps(blocks: BlockManager, steps: list[_Step]) -> None:
+    """Applies changes of blocks that DataNodes may have reported already. If the reports agree with
+    a new block's later completion, the block is added as complete."""
+    edits, queued = blocks.edits, blocks.reconciler.queued_messages
+    completed = {step[2][0]: _block(*step[2]) for step in steps if step[3] is None}
+    for gen_stamp, inode_id, values, replication, is_complete in steps:
+        edits.update_gen_stamp(GenStamp(gen_stamp))
+        final = completed.get(values[0])
+        if replication is None:
+            if final is not None:
+                edits.update_block(InodeId(inode_id), final, final, is_complete)
+        elif final is not None and queued.agree_with(final):
+            edits.add_block(InodeId(inode_id), completed.pop(values[0]), replication, False)
+        else:
+            edits.add_block(InodeId(inode_id), _block(*values), replication, not is_complete)
 
 
 def _block(block_id: int, length: int, gen_stamp: int) -> Block:

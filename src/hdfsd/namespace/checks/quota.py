@@ -31,7 +31,8 @@ def verify(ns: Namespace, directory: int, more: Use, common_ancestor: int = NO_R
     row = directory
     while row not in (NO_ROW, common_ancestor):
         quotas = ns.quotas.get(row)
-        if quotas is not None:
+        if quotas is not None and not _has_ample_room(ns, row, quotas, more):
+            ns.totals.update()  # This also makes the next estimates exact.
             if quotas.is_by_type:
                 types = types or usage.types_at(ns, directory, more)
             try:
@@ -40,6 +41,16 @@ def verify(ns: Namespace, directory: int, more: Use, common_ancestor: int = NO_R
                 exceeded.awaits_removal = removal.is_snapshot_cleanup_waiting(ns)
                 raise
         row = ns.parents[row]
+
+
+def _has_ample_room(ns: Namespace, row: int, quotas: Quotas, more: Use) -> bool:
+    """Returns whether `more` fits into a directory's quotas even if all pending growth is there."""
+    totals = ns.totals
+    return not (
+        _violated(quotas.namespace, totals.inodes[row] + totals.pending_inodes_max + 1, more.inodes)
+        or _violated(quotas.space, totals.space[row] + totals.pending_space_max, more.space)
+        or quotas.is_by_type
+    )
 
 
 def _violated(quota: int, used: int, more: int) -> bool:

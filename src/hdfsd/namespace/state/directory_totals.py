@@ -44,7 +44,7 @@ class _Change:
 class DirectoryTotals:
     """The totals of all directories. Changes are collected by directory, and move up only as far as
     totals are read. So a walk that reads and changes the totals of each directory takes linear time
-    at any depth."""
+    at any depth. The extension also adds to the columns directly."""
 
     def __init__(
         self,
@@ -65,6 +65,8 @@ class DirectoryTotals:
         """Usage by storage type of directories with storage policies below them."""
         self.pending: dict[int, _Change] = {}
         """The pending changes, by row. Every directory comes after all of its ancestors."""
+        self.pending_inodes_max = self.pending_space_max = 0
+        """The pending changes add at most this much to the totals of any directory."""
         self._depth_max = 0
         self.levels_climbed = 0
         """Counts the work of `add`, for callers that work in steps."""
@@ -79,6 +81,10 @@ class DirectoryTotals:
         change.inodes += inodes
         change.size += size
         change.space += space
+        if inodes > 0:
+            self.pending_inodes_max += inodes
+        if space > 0:
+            self.pending_space_max += space
         if decided:
             change.decided = add_decided(change.decided, decided)
 
@@ -105,7 +111,7 @@ class DirectoryTotals:
     def update(self) -> None:
         """Brings all totals up to date."""
         self._apply(list(self.pending))
-        self._depth_max = 0
+        self._depth_max = self.pending_inodes_max = self.pending_space_max = 0
 
     def update_below(self, directory: int) -> None:
         """Applies the pending changes at and below a directory. Call this before its totals are

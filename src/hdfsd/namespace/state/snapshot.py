@@ -111,6 +111,8 @@ class SnapshotManager:
         self.counter = 0
         """Id of the next snapshot. Ids are never reused, even after all snapshots were deleted."""
         self.count = 0
+        self.last_inode_id = 0
+        """No snapshot contains an inode with a higher id."""
         self.directories: dict[int, SnapshottableDirectory] = {}
         """The snapshottable directories, by row."""
         self.versions: PagedDict[tuple[Version, ...]] = PagedDict()

@@ -391,6 +391,7 @@ def create_snapshot(
     snapshot = Snapshot(snapshots.counter, name)
     snapshots.counter += 1
     snapshots.count += 1
+    snapshots.last_inode_id = ns.last_inode_id
     record.add(snapshot)
     snapshots.forget_containing()
     copy = snapshot_copies.copy_inode(ns, row)

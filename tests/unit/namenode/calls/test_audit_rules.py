@@ -38,7 +38,11 @@ def test_runs_have_the_commands_of_single_calls(rig: HandlerRig) -> None:
         rule = RULE_MAKERS[name](request, ns) if name in RULE_MAKERS else RULES[protocol].get(name)
         commands = [entry[1] for entry in rule(request, None, ns)] if rule else []
         # Hadoop does not audit complete, and the extension adds the options of each rename2.
-        irregular = {"complete": [], "rename2": [f"{method.operation} (options=[NONE])"]}
+        irregular = {
+            "addBlock": [],
+            "complete": [],
+            "rename2": [f"{method.operation} (options=[NONE])"],
+        }
         assert commands == irregular.get(name, [method.operation])
 
 

@@ -7,12 +7,15 @@ from typing import NamedTuple
 import pytest
 
 from hdfsd.editlog import ops
+from hdfsd.image.load import load
+from hdfsd.image.save import save
+from hdfsd.image.sections import ImageHeader
 from hdfsd.wire.messages import Message, acl
 from hdfsd.wire.messages import client_namenode as c
 from tests.support.fakes.served_namenode import ServedNameNode, frame_of
 from tests.support.fakes.zones import Tree
 from tests.support.random_calls import JOBS, LONG_MAX
-from tests.support.twin_seeds import comparable, compare_jobs, compare_replay
+from tests.support.twin_seeds import comparable, compare_jobs, compare_replay, compare_site_jobs
 from tests.support.usage_from_scratch import check_usage
 
 pytestmark = pytest.mark.usefixtures("extension")
@@ -46,9 +49,9 @@ def rename(source: str, target: str) -> Step:
     return "rename", c.RenameRequestProto(src=source, dst=target)
 
 
-def quota(path: str) -> Step:
+def quota(path: str, inodes: int = 2, space: int = LONG_MAX) -> Step:
     return "setQuota", c.SetQuotaRequestProto(
-        path=path, namespaceQuota=2, storagespaceQuota=LONG_MAX
+        path=path, namespaceQuota=inodes, storagespaceQuota=space
     )
 
 
@@ -66,6 +69,15 @@ COLD = "setStoragePolicy", c.SetStoragePolicyRequestProto(src="/t/a/b", policyNa
 NOT_ANN = acl.AclEntryProto(type=0, scope=0, permissions=0, name="ann")
 ACL = "modifyAclEntries", acl.ModifyAclEntriesRequestProto(src="/t/a/b", aclSpec=[NOT_ANN])
 FROM_SNAPSHOT = [mkdirs("/s/old"), *snapshot("/s"), rename("/s/old", "/t/a/b/old")]
+FOR_BOB = acl.AclEntryProto(type=0, scope=1, permissions=7, name="bob")
+DEFAULT_ACL = "modifyAclEntries", acl.ModifyAclEntriesRequestProto(src="/t", aclSpec=[FOR_BOB])
+LAZY = "setStoragePolicy", c.SetStoragePolicyRequestProto(src="/t", policyName="LAZY_PERSIST")
+TRASH = (
+    "rename2",
+    c.Rename2RequestProto(src="/t/a", dst="/t/to/a", overwriteDest=False, moveToTrash=True),
+)
+SINCE_SNAPSHOT = [*snapshot("/t"), mkdirs("/t/a/new/x")]
+DELETE_NEW = "delete", c.DeleteRequestProto(src="/t/a/new", recursive=True)
 PROTECTED = {"fs.protected.directories": "/t/a/b"}
 UNCHECKED = {"dfs.permissions.enabled": "false"}
 
@@ -82,6 +94,17 @@ class Case(NamedTuple):
 CASES = {
     "create with parents": Case([], create("/t/x/y/f"), True),
     "create with parents below a quota": Case([quota("/t/to")], create("/t/to/y/f"), False),
+    "create up to a quota": Case([quota("/t/to", 3)], create("/t/to/y/f"), True),
+    "create below a default ACL": Case([DEFAULT_ACL], create("/t/x/y/f"), True),
+    "create below a storage policy": Case([COLD], create("/t/a/b/f"), True),
+    "create in memory": Case([LAZY], create("/t/f"), False),
+    "create first after a snapshot": Case(snapshot("/t"), create("/t/a/f"), False),
+    "create again after a snapshot": Case(SINCE_SNAPSHOT, create("/t/a/f"), True),
+    "delete what is newer than a snapshot": Case(SINCE_SNAPSHOT, DELETE_NEW, True),
+    "delete what a snapshot has": Case(SINCE_SNAPSHOT, DELETE, False),
+    "move to the trash": Case([], TRASH, True),
+    "move an unreadable directory to the trash": Case([chmod("/t/a/b", 0o773)], TRASH, False),
+    "move up to a quota": Case([quota("/t/to", 4)], MOVE, True),
     "delete an open file": Case([create("/t/a/b/f")], DELETE, True),
     "delete 64 inodes": Case([mkdirs(f"/t/a/{n}") for n in range(61)], DELETE, True),
     "delete 65 inodes": Case([mkdirs(f"/t/a/{n}") for n in range(62)], DELETE, False),
@@ -96,7 +119,7 @@ CASES = {
     "delete what has left a snapshot": Case(FROM_SNAPSHOT, DELETE, False),
     "move within a quota": Case([quota("/t")], MOVE, True),
     "move into a quota": Case([quota("/t/to")], MOVE, False),
-    "move into a snapshot": Case(snapshot("/t/to"), MOVE, False),
+    "move into a snapshot": Case(snapshot("/t/to"), MOVE, True),
     "move into itself": Case([], rename("/t/a", "/t/a/b/a"), False),
     "move a storage policy": Case([COLD], MOVE, False),
     "move a protected directory": Case([], MOVE, False, PROTECTED),
@@ -136,5 +159,51 @@ def test_a_change_has_the_same_outcome_as_in_python(case: Case) -> None:
 @pytest.mark.slow
 def test_the_calls_of_jobs_and_their_replay_are_those_of_python() -> None:
     calls, edits = (sum(of, Counter()) for of in zip(*map(compare_jobs, (0, 2)), strict=True))
-    assert {method for method, count in calls.items() if count > 5} == set(JOBS) - {"addBlock"}
+    assert {method for method, count in calls.items() if count > 5} == set(JOBS)
     assert edits[ops.SetPermissionsOp] > 5
+
+
+@pytest.mark.slow
+def test_jobs_with_acls_quotas_policies_and_snapshots_are_those_of_python() -> None:
+    calls, edits = (sum(of, Counter()) for of in zip(*map(compare_site_jobs, (0, 3)), strict=True))
+    assert set(calls) == set(JOBS)
+    assert min(edits[ops.AddOp], edits[ops.MkdirOp]) > 20
+
+
+@pytest.mark.soak
+@pytest.mark.parametrize("seed", range(4, 64))
+def test_more_jobs_with_those_features(seed: int) -> None:
+    compare_site_jobs(seed)
+
+
+async def refusals(node: ServedNameNode, *steps: Step) -> list[bool]:
+    first = node.state.applied_txid
+    frames = [frame_of(m, one.SerializeToString(), n) for n, (m, one) in enumerate(steps, first)]
+    return [reply.fault is not None for reply in node.send(await node.connect(), frames)]
+
+
+@pytest.mark.parametrize(("space", "fitting"), [(53, 1), (54, 2), (81, 3)])
+def test_the_blocks_of_one_run_share_a_quota_above_a_policy(space: int, fitting: int) -> None:
+    node, paths = ServedNameNode(extension=True), ["/q/p/0", "/q/p/1", "/q/p/2"]
+    ns, hot = node.state.namespace, c.SetStoragePolicyRequestProto(src="/q/p", policyName="HOT")
+
+    async def add_blocks() -> list[bool]:
+        await refusals(node, *map(create, paths), quota("/q", 9, space), ("setStoragePolicy", hot))
+        requests = [
+            c.AddBlockRequestProto(src=path, clientName="c", fileId=ns.ids[ns.lookup(path)])
+            for path in paths
+        ]
+        return await refusals(node, *[("addBlock", request) for request in requests])
+
+    assert asyncio.run(add_blocks()) == [number >= fitting for number in range(3)]
+    assert node.answered_natively["addBlock"] == fitting
+    check_usage(ns)
+
+
+def test_a_snapshot_from_an_image_keeps_its_inodes() -> None:
+    first, restarted = ServedNameNode(extension=True), ServedNameNode(extension=True)
+    asyncio.run(refusals(first, mkdirs("/t/a"), *snapshot("/t")))
+    ns = restarted.state.namespace
+    load(b"".join(save(first.state.namespace, ImageHeader(77, 4))), ns, "image")
+    kept = "getContentSummary", c.GetContentSummaryRequestProto(path="/t/.snapshot/s/a")
+    assert asyncio.run(refusals(restarted, DELETE, kept)) == [False, False]

@@ -1,0 +1,60 @@
+"""Core. Decides the intricate parts of a change for the extension, which calls these functions by
+name (D19). None of them may add a row, because the extension has borrowed the columns."""
+
+from __future__ import annotations
+
+from functools import lru_cache
+
+from hdfsd.editlog.fields import read_acl_list, write_acl_list
+from hdfsd.editlog.ops import AclEntry, PermissionStatus
+from hdfsd.namespace.mutate.names import Modes, inherit
+from hdfsd.namespace.state import acl
+from hdfsd.namespace.state.containing_snapshots import newest_snapshot
+from hdfsd.namespace.state.inode import DIRECTORY
+from hdfsd.namespace.state.snapshot import NO_SNAPSHOT
+from hdfsd.namespace.state.tree import Namespace
+
+_Acl = tuple[AclEntry, ...]
+_Inherited = tuple[int, bytes, _Acl]
+_CACHED_MAX = 4096
+_inherited: dict[tuple[object, ...], tuple[_Inherited, _Acl]] = {}
+"""The results of `inherited_acl`. Hashing an ACL is slow, so a key has the id of the parent's ACL,
+and the value keeps that ACL alive."""
+
+
+def inherited_acl(
+    ns: Namespace, parent: _Acl, masked: int, unmasked: int | None, is_directory: bool
+) -> _Inherited:
+    """Returns the mode of a new inode, the ACL field of its edit, and the ACL from which its own
+    children inherit."""
+    key = id(parent), masked, unmasked, is_directory, ns.limits.posix_acl_inheritance
+    if (known := _inherited.get(key)) is None:
+        if len(_inherited) >= _CACHED_MAX:
+            _inherited.clear()
+        status, modes = PermissionStatus("", "", masked), Modes(masked, unmasked)
+        status, logical, stored = inherit(ns, status, modes, parent, is_directory=is_directory)
+        known = _inherited[key] = (status.mode, write_acl_list(logical), stored), parent
+    return known[0]
+
+
+@lru_cache(maxsize=_CACHED_MAX)
+def stored_acl(field: bytes, mode: int) -> tuple[_Acl, int] | None:
+    """Returns the stored entries and the mode for the ACL field of an edit, or None if the field is
+    malformed."""
+    try:
+        return acl.split(read_acl_list(field, 0)[0], mode)
+    except (IndexError, ValueError):
+        return None
+
+
+def has_history(ns: Namespace, row: int) -> bool:
+    """Returns whether a snapshot contains the inode, at this place or an earlier one."""
+    return row in ns.snapshots.renamed_from or newest_snapshot(ns, row) != NO_SNAPSHOT
+
+
+def needs_record(ns: Namespace, row: int) -> bool:
+    """Returns whether `snapshot_history.record_modification` may have work to do for the row."""
+    if ns.kinds[row] != DIRECTORY:
+        return has_history(ns, row)
+    versions = ns.snapshots.versions.get(row)
+    return (versions[-1][0] if versions else NO_SNAPSHOT) < newest_snapshot(ns, row)
