@@ -14,7 +14,7 @@ use crate::inheritance::{Inherited, Modes, inherit};
 use crate::messages::{
     AddBlock, Complete, Create, Delete, Mkdirs, Mode, Rename, SetPermission, mode_of,
 };
-use crate::objects::{Object, attr};
+use crate::objects::{Object, attr, call};
 use crate::outcome::{Outcome, Stop, attempted, present, require};
 use crate::output::Output;
 use crate::requests::exactly;
@@ -297,12 +297,14 @@ impl Writer<'_> {
         Ok(())
     }
 
-    /// Declines a move that concerns an encryption zone, that exceeds a quota, or that could make
+    /// Declines a move that an encryption zone forbids, that exceeds a quota, or that could make
     /// the path of an open file too long for its edits.
     fn check_move(&mut self, source: &Subtree, to: Row) -> Outcome {
         let (tree, from) = (&self.editor.tree, source.place.directory);
-        for directory in [from, to] {
-            require(tree.inherited(&tree.zones, directory)?.is_none())?;
+        let zone = tree.inherited(&tree.zones, from)?.or(tree.inherited(&tree.zones, to)?);
+        if zone.is_some() {
+            let ns = &tree.namespace;
+            require(call!(self.given.rules, may_move_in_zone(ns, from, to)).is_truthy()?)?;
         }
         source.rows[1..].iter().try_for_each(|row| require(!tree.open_files.has(*row)?))?;
         let common = tree.upwards(to).find(|row| tree.upwards(from).any(|other| other == *row));

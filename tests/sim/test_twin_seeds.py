@@ -2,7 +2,13 @@
 
 import pytest
 
-from tests.support.twin_seeds import compare_calls, compare_jobs, compare_replay, compare_striped
+from tests.support.twin_seeds import (
+    compare_calls,
+    compare_jobs,
+    compare_replay,
+    compare_site_jobs,
+    compare_striped,
+)
 
 pytestmark = [pytest.mark.sim, pytest.mark.usefixtures("extension")]
 
@@ -21,3 +27,8 @@ def test_they_are_equal_with_the_calls_of_jobs() -> None:
 @pytest.mark.usefixtures("both_ways_to_load")
 def test_they_are_equal_with_striped_files() -> None:
     assert sum(map(compare_striped, range(300, 305))) > 25
+
+
+@pytest.mark.soak
+def test_they_are_equal_with_jobs_among_acls_quotas_and_snapshots() -> None:
+    assert all(calls and edits for calls, edits in map(compare_site_jobs, range(500, 530)))

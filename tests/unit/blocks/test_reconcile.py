@@ -402,6 +402,7 @@ def test_the_shortcut_for_ordinary_replicas_changes_no_outcome(worlds, active):
 
         short.manager.reconciler.store_ordinary = counted
         long.manager.reconciler.store_ordinary = lambda *values: False
+        long.manager.redundancy._is_sound = lambda row: False
         for world in twins:
             for name in "abcd":
                 world.add_node(name, storages=2)

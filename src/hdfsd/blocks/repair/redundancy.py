@@ -150,7 +150,7 @@ class Redundancy:
         move, `delete_hint` is its source and `added` its target."""
         if delete_hint is not None and added is not None and delete_hint is not added:
             self.removals.remember_move(self._blocks.block_id(row), delete_hint, added)
-        if not self.populating or not self._blocks.is_complete(row):
+        if not self.populating or not self._blocks.is_complete(row) or self._is_sound(row):
             return
         counts = self.requeue(row)
         replication = self._blocks.replication(row)
@@ -162,6 +162,25 @@ class Redundancy:
             for unit in self._blocks.unit_rows(row):
                 if unit in self._blocks.corrupt or self._blocks.live_count(unit) > 1:
                     self.evaluate(unit)
+
+    def _is_sound(self, row: int) -> bool:
+        """Returns whether a replicated block is in no queue and needs none, because exactly the
+        right replicas are present or awaited. This spares most new replicas a full count."""
+        blocks = self._blocks
+        block_id = blocks.block_id(row)
+        if (
+            block_id < 0
+            or row in blocks.corrupt
+            or block_id in self.excess.by_block
+            or block_id in self.needed.queue_of
+        ):
+            return False
+        holders, awaited = blocks.holders(row), self.awaited(block_id)
+        for storage in holders:
+            if not storage.node.in_service:
+                return False
+        is_enough = len(holders) + len(awaited) == blocks.replication(row)
+        return is_enough and (bool(awaited) or not self.is_misplaced(row))
 
     def expect(self, row: int, targets: Sequence[Storage], now_ms: int) -> None:
         """Call this when a block is committed. `targets` will report it soon, so it need not be

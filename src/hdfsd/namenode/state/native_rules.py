@@ -7,6 +7,7 @@ from functools import lru_cache
 
 from hdfsd.editlog.fields import read_acl_list, write_acl_list
 from hdfsd.editlog.ops import AclEntry, PermissionStatus
+from hdfsd.namespace.checks import zones
 from hdfsd.namespace.mutate.names import Modes, inherit
 from hdfsd.namespace.state import acl
 from hdfsd.namespace.state.containing_snapshots import newest_snapshot
@@ -58,3 +59,10 @@ def needs_record(ns: Namespace, row: int) -> bool:
         return has_history(ns, row)
     versions = ns.snapshots.versions.get(row)
     return (versions[-1][0] if versions else NO_SNAPSHOT) < newest_snapshot(ns, row)
+
+
+def may_move_in_zone(ns: Namespace, source: int, target: int) -> bool:
+    """Returns whether `zones.check_rename` allows a move between two directories, of which at least
+    one is in an encryption zone."""
+    root = zones.zone_above(ns, source)
+    return root == zones.zone_above(ns, target) and not zones.is_reencrypting(ns.zones[root])

@@ -126,6 +126,10 @@ CASES = {
     "move the parent of an open file": Case([create("/t/a/f")], MOVE, False),
     "move into a zone": Case([chmod("/z", 0o777)], rename("/t/a", "/z/a"), False),
     "move out of a zone": Case([mkdirs("/z/x/y")], rename("/z/x/y", "/t/y"), False),
+    "move within a zone": Case([mkdirs("/z/x/y")], rename("/z/x/y", "/z/x/new"), True),
+    "move between zones": Case(
+        [mkdirs("/z/x/y"), mkdirs("/z/nested/to")], rename("/z/x/y", "/z/nested/to/y"), False
+    ),
     "chmod as the owner": Case([TO_ANN], chmod("/t/a", 0o700), True),
     "chmod as another user": Case([], chmod("/t/a", 0o700), False),
     "chmod without access": Case([TO_ANN, chmod("/t", 0)], chmod("/t/a", 0), False, UNCHECKED),
@@ -168,12 +172,6 @@ def test_jobs_with_acls_quotas_policies_and_snapshots_are_those_of_python() -> N
     calls, edits = (sum(of, Counter()) for of in zip(*map(compare_site_jobs, (0, 3)), strict=True))
     assert set(calls) == set(JOBS)
     assert min(edits[ops.AddOp], edits[ops.MkdirOp]) > 20
-
-
-@pytest.mark.soak
-@pytest.mark.parametrize("seed", range(4, 64))
-def test_more_jobs_with_those_features(seed: int) -> None:
-    compare_site_jobs(seed)
 
 
 async def refusals(node: ServedNameNode, *steps: Step) -> list[bool]:
