@@ -156,6 +156,8 @@ class _AskedStream:
     def discard_until_closed(self) -> None:
         """Does nothing. The data port calls this after a refusal."""
 
+    await_message = message
+
 
 class _NoPeers:
     settings = None

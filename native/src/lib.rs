@@ -7,6 +7,8 @@ mod batch;
 mod block_changes;
 mod block_map;
 mod block_tokens;
+#[path = "datanode/change_reports.rs"]
+mod change_reports;
 mod client;
 mod column;
 mod editor;
@@ -28,6 +30,8 @@ mod objects;
 mod outcome;
 mod output;
 mod packets;
+#[path = "datanode/pipeline_reply.rs"]
+mod pipeline_reply;
 mod privacy;
 mod private_frames;
 mod read_runs;
@@ -36,6 +40,8 @@ mod relay;
 mod replay;
 mod replica_lists;
 mod replica_reads;
+#[path = "datanode/replica_writes.rs"]
+mod replica_writes;
 mod reports;
 mod requests;
 mod retry_cache;
@@ -46,7 +52,11 @@ mod sockets;
 mod status;
 mod summary;
 mod system_calls;
+#[path = "datanode/token_checks.rs"]
+mod token_checks;
 mod tree;
+#[path = "datanode/write_requests.rs"]
+mod write_requests;
 mod writes;
 
 // `batch` takes its locks from here, so that native/models can give it those of loom.
@@ -84,6 +94,11 @@ fn _native(module: &Bound<PyModule>) -> PyResult<()> {
     module.add_function(wrap_pyfunction!(replica_lists::list_replicas, module)?)?;
     module.add_function(wrap_pyfunction!(replica_lists::encode_report, module)?)?;
     module.add_class::<relay::Relay>()?;
+    module.add_function(wrap_pyfunction!(change_reports::encode_changes, module)?)?;
+    module.add_class::<write_requests::NewBlock>()?;
+    module.add_class::<token_checks::TokenChecks>()?;
+    module.add_function(wrap_pyfunction!(replica_writes::create_replica, module)?)?;
+    module.add_function(wrap_pyfunction!(replica_writes::rename_replica, module)?)?;
     module.add_class::<read_runs::ReadGrants>()?;
     module.add_class::<read_runs::ReadRuns>()?;
     module.add_function(wrap_pyfunction!(replica_reads::open_replica, module)?)?;

@@ -21,7 +21,10 @@ use crate::gathering::Gathering;
 use crate::input::Input;
 use crate::output::Output;
 use crate::packets::Checksum;
-use crate::system_calls::{drop_pages, poll, receive, send_now, start_writeback, write_at};
+use crate::pipeline_reply::Reply;
+use crate::system_calls::{
+    drop_pages, monotonic_s, poll, receive, send_now, start_writeback, write_at,
+};
 
 const CRC_BYTES: usize = 4;
 const META_HEADER_BYTES: usize = 7;
@@ -51,6 +54,7 @@ pub struct Rules {
     starts_writeback: bool,
     drops_pages: bool,
     run_ms: u64,
+    is_first: bool,
 }
 
 /// The fields of `datanode.transfer.native_relay.Outcome`.
@@ -64,21 +68,49 @@ pub struct Outcome {
     has_acknowledged: bool,
     unsent_packets: Vec<u8>,
     unsent_acks: Vec<u8>,
+    has_last: bool,
+    last_ack: Vec<u8>,
+    received_s: f64,
 }
 
-/// One run. Other threads may ask for its lengths at any time.
+/// The times since which the neighbours have waited. Twin: `PacketResponder`.
+#[derive(Default)]
+struct Waits {
+    for_mirror_s: Option<f64>,
+    of_upstream_s: Option<f64>,
+}
+
+/// One run. Other threads may call all methods but `run` at any time.
 #[pyclass(frozen)]
-pub struct Relay(Mutex<Lengths>);
+pub struct Relay {
+    lengths: Mutex<Lengths>,
+    waits: Mutex<Waits>,
+    reply: Reply,
+}
 
 #[pymethods]
 impl Relay {
     #[new]
-    fn new(lengths: Lengths) -> Self {
-        Self(Mutex::new(lengths))
+    #[pyo3(signature = (lengths, waiting_since_s = None))]
+    fn new(lengths: Lengths, waiting_since_s: Option<f64>) -> Self {
+        let waits = Waits { for_mirror_s: waiting_since_s, of_upstream_s: None };
+        Self { lengths: lengths.into(), waits: waits.into(), reply: Reply::default() }
     }
 
     fn lengths(&self) -> Lengths {
-        self.0.lock().unwrap().clone()
+        self.lengths.lock().unwrap().clone()
+    }
+
+    fn waiting_since_s(&self) -> Option<f64> {
+        self.waits.lock().unwrap().for_mirror_s
+    }
+
+    fn unanswered_since_s(&self) -> Option<f64> {
+        self.waits.lock().unwrap().of_upstream_s
+    }
+
+    fn withhold_reply(&self) -> bool {
+        self.reply.withhold()
     }
 
     fn run(
@@ -94,13 +126,14 @@ impl Relay {
             gathering: Gathering::new(upstream.0, upstream.1.len_bytes()),
             unsent_bytes: 0,
             rules,
-            lengths: &self.0,
+            lengths: &self.lengths,
+            waits: &self.waits,
             upstream: Stream::of(&mut upstream)?,
             mirror: mirror.as_mut().map(Stream::of).transpose()?,
             waiting: waiting.into(),
             outcome: Outcome::default(),
         };
-        py.detach(|| hop.run());
+        py.detach(|| hop.run(&self.reply));
         Ok(Outcome {
             unsent_packets: hop.unsent().to_vec(),
             upstream: (hop.upstream.start, hop.upstream.end),
@@ -165,21 +198,30 @@ struct PipelineAck {
 struct Packet<'a> {
     seqno: i64,
     offset: usize,
+    is_last: bool,
     crcs: &'a [u8],
     data: &'a [u8],
 }
 
 impl<'a> Packet<'a> {
-    /// Parses what follows the lengths of a packet that is not the last one.
+    /// Parses what follows the lengths of a packet.
     fn parse(mut input: Input<'a>, chunk_bytes: usize) -> Option<Self> {
         input.expect(&[0x09])?;
         let offset = usize::try_from(input.i64()?.swap_bytes()).ok()?;
         input.expect(&[0x11])?;
         let seqno = input.i64()?.swap_bytes();
-        input.expect(&[0x18, 0, 0x25])?;
+        input.expect(&[0x18])?;
+        let is_last = input.u8().filter(|&flag| flag <= 1)? == 1;
+        input.expect(&[0x25])?;
         let data_bytes = input.u32()?.swap_bytes() as usize;
         let crcs = input.take(data_bytes.div_ceil(chunk_bytes) * CRC_BYTES)?;
-        (input.0.len() == data_bytes).then_some(Self { seqno, offset, crcs, data: input.0 })
+        (input.0.len() == data_bytes).then_some(Self {
+            seqno,
+            offset,
+            is_last,
+            crcs,
+            data: input.0,
+        })
     }
 
     fn end(&self) -> usize {
@@ -199,6 +241,7 @@ struct Hop<'a> {
     /// The number of bytes before `upstream.start` that the next node has not accepted yet.
     unsent_bytes: usize,
     lengths: &'a Mutex<Lengths>,
+    waits: &'a Mutex<Waits>,
     upstream: Stream<'a>,
     mirror: Option<Stream<'a>>,
     waiting: VecDeque<Written>,
@@ -206,13 +249,24 @@ struct Hop<'a> {
 }
 
 impl Hop<'_> {
-    fn run(&mut self) -> Option<()> {
-        let end = Instant::now() + Duration::from_millis(self.rules.run_ms);
+    fn run(&mut self, reply: &Reply) -> Option<()> {
+        let limit = Duration::from_millis(self.rules.run_ms);
+        let end = Instant::now() + limit;
+        if self.rules.is_first {
+            self.outcome.unsent_acks =
+                reply.pass(self.upstream.socket, self.mirror.as_mut(), limit)?;
+            self.outcome.received_s = monotonic_s();
+            *self.waits.lock().unwrap() = Waits::default();
+            self.send_acks()?;
+        }
         let mirror = self.mirror.as_ref().map_or(-1, |next| next.socket);
-        loop {
+        while self.outcome.last_ack.is_empty() {
             let left = end.checked_duration_since(Instant::now())?;
             let [from_upstream, from_mirror] = if self.unsent_bytes > 0 {
                 poll([(-1, 0), (mirror, POLLIN | POLLOUT)], left)?
+            } else if self.outcome.has_last {
+                // After its last packet a client may close its side and still read acknowledgements.
+                poll([(-1, 0), (mirror, POLLIN)], left)?
             } else {
                 poll(
                     [(self.upstream.socket, POLLIN), (mirror, POLLIN)],
@@ -231,6 +285,7 @@ impl Hop<'_> {
                 self.gathering.note_pause();
             }
         }
+        None
     }
 
     fn unsent(&self) -> &[u8] {
@@ -242,7 +297,11 @@ impl Hop<'_> {
         self.upstream.fill()?;
         self.outcome.has_received = true;
         let result = self.write_packets();
+        self.outcome.received_s = monotonic_s();
         if let Some(mirror) = &self.mirror {
+            if !self.waiting.is_empty() {
+                self.waits.lock().unwrap().for_mirror_s.get_or_insert(self.outcome.received_s);
+            }
             let written = &self.upstream.buffer[..self.upstream.start];
             self.unsent_bytes = send_now(mirror.socket, written).len();
         } else {
@@ -257,9 +316,14 @@ impl Hop<'_> {
         let received = Input(&self.upstream.buffer[self.upstream.start..self.upstream.end]);
         let mut packets = Vec::new();
         let result = self.take_packets(received, &mut packets);
-        let adjacent = packets.chunk_by(|one, next| one.end() == next.offset);
+        let adjacent = packets.chunk_by(|one, next| one.end() == next.offset && !next.is_last);
         for batch in adjacent.flat_map(|all| all.chunks(PACKETS_PER_WRITE)) {
-            self.write(batch)?;
+            self.waits.lock().unwrap().of_upstream_s.get_or_insert_with(monotonic_s);
+            if batch[0].is_last {
+                self.outcome.has_last = true;
+            } else {
+                self.write(batch)?;
+            }
             for packet in batch {
                 self.waiting.push_back((packet.seqno, packet.end()));
                 self.outcome.seqno = Some(packet.seqno);
@@ -271,6 +335,7 @@ impl Hop<'_> {
     }
 
     /// Collects complete packets for as long as each starts at a chunk and extends the replica.
+    /// The first run of a block also takes an empty last packet.
     fn take_packets<'b>(&self, mut input: Input<'b>, packets: &mut Vec<Packet<'b>>) -> Option<()> {
         let (rules, mut length) = (&self.rules, self.lengths.lock().unwrap().0);
         while input.0.len() >= LENGTHS_BYTES {
@@ -281,6 +346,12 @@ impl Hop<'_> {
             // The packet's length counts its own four bytes, but not the header.
             let Some(rest) = input.take(HEADER_BYTES + packet_bytes.checked_sub(4)?) else { break };
             let packet = Packet::parse(Input(rest), rules.chunk_bytes.get())?;
+            if packet.is_last {
+                let is_ordinary =
+                    packet.seqno >= 0 && packet.offset == length && packet.data.is_empty();
+                return (rules.is_first && is_ordinary && input.0.is_empty())
+                    .then(|| packets.push(packet));
+            }
             let is_ordinary = packet.seqno >= 0
                 && packet.offset % rules.chunk_bytes == 0
                 && (rules.offset_min..=length).contains(&packet.offset)
@@ -344,7 +415,16 @@ impl Hop<'_> {
         let mut lengths = self.lengths.lock().unwrap();
         lengths.1 = lengths.1.max(end);
         self.outcome.has_acknowledged = true;
-        self.outcome.unsent_acks.delimited(|ack| {
+        let (outcome, now_s) = (&mut self.outcome, monotonic_s());
+        let is_last = outcome.has_last && self.waiting.is_empty();
+        let mut waits = self.waits.lock().unwrap();
+        waits.for_mirror_s = (!self.waiting.is_empty()).then_some(now_s);
+        // The last acknowledgement is due until Python has finalized the replica.
+        if !is_last {
+            waits.of_upstream_s = waits.for_mirror_s;
+        }
+        let acks = if is_last { &mut outcome.last_ack } else { &mut outcome.unsent_acks };
+        acks.delimited(|ack| {
             ack.number(1, seqno << 1 ^ seqno >> 63);
             (0..nodes).for_each(|_| ack.number(2, 0));
             ack.message(4, |flags| flags.resize(flags.len() + nodes, 0));

@@ -14,6 +14,14 @@ pub fn poll(wanted: [(RawFd, i16); 2], limit: Duration) -> Option<[i16; 2]> {
     (count >= 0).then(|| polled.map(|socket| socket.revents))
 }
 
+/// Returns the time of Python's `time.monotonic`.
+pub fn monotonic_s() -> f64 {
+    let mut now = libc::timespec { tv_sec: 0, tv_nsec: 0 };
+    // SAFETY: the pointer is that of `now`.
+    unsafe { libc::clock_gettime(libc::CLOCK_MONOTONIC, &mut now) };
+    now.tv_sec as f64 + now.tv_nsec as f64 / 1e9
+}
+
 /// Makes a socket readable only once it has this many bytes, or has ended.
 pub fn set_low_water(socket: RawFd, bytes: usize) {
     let value = bytes as libc::c_int;

@@ -1,6 +1,6 @@
 """The interface of the extension in native/."""
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sequence
 from typing import Any, Generic, TypeAlias, TypeVar
 
 from hdfsd.base.ids import BlockId, Epoch, TxId
@@ -78,7 +78,10 @@ _Connection: TypeAlias = tuple[int, memoryview, int, int]
 _FileRange: TypeAlias = tuple[int, int, int]
 
 class Relay:
-    def __init__(self, lengths: _Lengths) -> None: ...
+    def __init__(self, lengths: _Lengths, waiting_since_s: float | None = None) -> None: ...
+    def waiting_since_s(self) -> float | None: ...
+    def unanswered_since_s(self) -> float | None: ...
+    def withhold_reply(self) -> bool: ...
     def lengths(self) -> _Lengths: ...
     def run(
         self,
@@ -87,6 +90,31 @@ class Relay:
         mirror: _Connection | None,
         waiting: list[tuple[int, int]],
     ) -> dict[str, Any]: ...
+
+class TokenChecks:
+    def __init__(
+        self,
+        secrets: dict[tuple[str, int], bytes],
+        modes: Sequence[tuple[str, int]],
+        storage_types: Sequence[tuple[str, int]],
+    ) -> None: ...
+
+class NewBlock:
+    message: bytes
+    pool_id: str
+    block: tuple[Any, int, Any]  # These are the fields of a Block.
+    storage_type: str
+    drop_behind: bool | None
+    java_pipeline_size: int  # This is 0 unless `is_from_java_client` holds.
+    targets: list[tuple[str, int]]
+    for_mirror: bytes  # This is the whole operation for the first target.
+    @staticmethod
+    def parse(received: bytes) -> NewBlock | None: ...
+    def is_allowed(self, checks: TokenChecks, now_ms: int) -> bool: ...
+
+def encode_changes(changes: Sequence[object], storages: dict[str, bytes]) -> bytes | None: ...
+def create_replica(paths: tuple[str, str], header: bytes) -> tuple[int, int] | None: ...
+def rename_replica(old: tuple[str, str], new: tuple[str, str]) -> bool: ...
 
 class ReadGrants:
     def revoke(self) -> None: ...

@@ -140,7 +140,7 @@ class DataNodeServer:
             failures_max=settings.failed_volumes_tolerated,
             lock=ports.disk.lock,
         )
-        listener = EventLoopListener()
+        listener = EventLoopListener(ports.clock)
         store = Store(
             self._volumes,
             listener,
@@ -329,7 +329,7 @@ class DataNodeServer:
 
     def _add_pool(self) -> BlockPool:
         assert self._shared is not None
-        listener, first = EventLoopListener(), self._pools[0].nameservice
+        listener, first = EventLoopListener(self._ports.clock), self._pools[0].nameservice
         store = self._pools[0].store.for_another_pool(listener)
         port = PortPool(store, self._peers(store, listener))
         pool = self._new_pool(port, listener, first.addresses)

@@ -48,6 +48,10 @@ def install(faults: CurrentFaults, directory: str) -> Callable[[], None]:
             return real
         return replace(real, remaining=0, non_dfs_used=real.non_dfs_used + real.remaining)
 
+    @around(Volume, "free_bytes")
+    def free_bytes(original: Any, volume: Volume) -> int:
+        return volume.usage().remaining
+
     @around(ReplicaFiles, "write")
     def write(original: Any, files: ReplicaFiles, *rest: Any) -> None:
         if has(Kind.FILL_VOLUME, files.path):

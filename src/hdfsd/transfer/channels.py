@@ -11,6 +11,7 @@ import struct
 import threading
 import time
 from collections.abc import Callable
+from functools import lru_cache
 from typing import Protocol
 
 from hdfsd.base.errors import DeadlineExceeded, PeerError, SaslFailed
@@ -153,6 +154,7 @@ class UnprovenChannel:
         self._sock.sendall(data, flags)
 
 
+@lru_cache(maxsize=64)
 def timeval(ms: int) -> bytes:
     """Returns a time in the form of the socket options for timeouts."""
     return struct.pack("ll", ms // 1000, ms % 1000 * 1000)

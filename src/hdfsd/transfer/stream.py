@@ -210,13 +210,17 @@ class Stream:
 
     def message(self, kind: type[M]) -> M:
         """Receives one delimited message."""
+        start, self.start = self.await_message(kind)
+        return parse(kind, self.view[start : self.start])
+
+    def await_message(self, kind: type[Message]) -> tuple[int, int]:
+        """Waits until the buffer has a whole delimited message, and returns its body's bounds."""
         while (bounds := message_bounds(self.view, self.start, self.end)) is None:
             if self.end - self.start > MESSAGE_BYTES_MAX + 5:
                 raise PeerError(f"{kind.__name__} is longer than {MESSAGE_BYTES_MAX} bytes")
             self.make_room(min(MESSAGE_BYTES_MAX + 5, 2 * (self.end - self.start) + 64))
             self.fill()
-        self.start = bounds[1]
-        return parse(kind, self.view[bounds[0] : bounds[1]])
+        return bounds
 
     def acks(self) -> list[Ack]:
         """Returns the complete acknowledgements after one receive. Those that arrived together with

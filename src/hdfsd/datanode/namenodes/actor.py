@@ -156,6 +156,7 @@ class Actor:
         self._clock = clock
         self._dice = dice
         self._pending = PendingChanges()
+        self._reports: messages.IncrementalReports | None = None
         self._schedule = ReportSchedule(
             settings.heartbeat_interval_ms, settings.block_report_interval_ms
         )
@@ -166,6 +167,8 @@ class Actor:
         )
         self._absence = Absence()
         self._wake = asyncio.Event()
+        self._timer: asyncio.TimerHandle | None = None
+        """The timer that ends the current pause, if there is a pause."""
         self._changes_due_ms = 0
         self._is_standby = False
         self._lease_id = 0
@@ -204,17 +207,23 @@ class Actor:
 
     # -- called by other tasks of the event loop
 
-    def replica_changed(self, change: BlockChange) -> None:
-        """Queues a change for the next incremental report."""
-        due_ms = self._clock.now_ms() + change.delay_ms(
+    def replica_changed(self, change: BlockChange, age_ms: int = 0) -> None:
+        """Queues a change, which happened `age_ms` ago, for the next incremental report."""
+        now_ms = self._clock.now_ms()
+        delay_ms = change.delay_ms(
             self._settings.incremental_report_interval_ms,
             transfers=self._nameservice.transfers_running,
             # Without an active NameNode, a standby may take over and get clients at any moment.
             is_awaited=not (self._is_standby and self._nameservice.reaches_active),
         )
+        due_ms = now_ms - age_ms + delay_ms
         if not self._pending.changes or due_ms < self._changes_due_ms:
             self._changes_due_ms = due_ms
-            self._wake.set()
+            if due_ms <= now_ms:
+                self._wake.set()
+            elif self._timer is not None and due_ms < self._schedule.next_heartbeat:
+                self._timer.cancel()
+                self._timer = self._wake_after(due_ms - now_ms)
         if len(self._pending.changes) >= CHANGES_MAX:
             self._pending.take()
             self._schedule.full_report_wanted(self._clock.now_ms())
@@ -345,11 +354,15 @@ class Actor:
         if self._pending.changes:
             until = min(until, self._changes_due_ms)
         self._wake.clear()
-        timer = asyncio.get_running_loop().call_later((until - now_ms) / 1000, self._wake.set)
+        self._timer = self._wake_after(until - now_ms)
         try:
             await self._wake.wait()
         finally:
-            timer.cancel()
+            self._timer.cancel()
+            self._timer = None
+
+    def _wake_after(self, delay_ms: int) -> asyncio.TimerHandle:
+        return asyncio.get_running_loop().call_later(delay_ms / 1000, self._wake.set)
 
     def _heartbeat_request(
         self, registered: datanode.DatanodeRegistrationProto, *, wants_lease: bool = False
@@ -446,9 +459,13 @@ class Actor:
         """Sends the changes that are pending now, in as many calls as necessary."""
         for _ in range(0, len(self._pending.changes), CHANGES_PER_REPORT):
             changes, types = self._pending.take(CHANGES_PER_REPORT), self._dataset.storage_types()
-            request = messages.incremental_report(registered, self._pool_id(), changes, types)
+            reports = self._reports
+            if reports is None or reports.registered is not registered or reports.types != types:
+                self._reports = reports = messages.IncrementalReports(
+                    registered, self._pool_id(), types
+                )
             try:
-                await self._call("blockReceivedAndDeleted", request)
+                await self._send("blockReceivedAndDeleted", reports.encode(changes))
             except HdfsdError:
                 self._pending.put_back(changes)
                 raise
@@ -598,7 +615,12 @@ class Actor:
         await self._call("commitBlockSynchronization", request)
 
     async def _call(self, method: str, request: Message) -> Any:
+        return await self._send(method, request.SerializeToString())
+
+    async def _send(self, method: str, request: bytes) -> Any:
+        answer: asyncio.Future[Any] = asyncio.get_running_loop().create_future()
         with self._activity.timed(CALLS.get(method, "OtherCalls")):
-            return await self._client.call(
-                method, request, deadline_ms=self._settings.rpc_timeout_ms
+            self._client.send_now(
+                method, request, deadline_ms=self._settings.rpc_timeout_ms, waiter=answer
             )
+            return await answer

@@ -105,10 +105,10 @@ class Nameservice:
 
     # -- ReplicaListener, in the event loop
 
-    def replica_changed(self, change: BlockChange) -> None:
+    def replica_changed(self, change: BlockChange, age_ms: int = 0) -> None:
         self.cache.replica_changed(change)
         for actor in self._actors.values():
-            actor.replica_changed(change)
+            actor.replica_changed(change, age_ms)
 
     def replica_corrupt(self, block: Block, storage_id: str, reason: str) -> None:
         log.error("corrupt replica %s on %s: %s", block, storage_id, reason)

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import threading
 import time
-from collections import Counter
-from collections.abc import Callable, Iterable, Iterator, Mapping
-from contextlib import contextmanager
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Mapping
+from contextlib import AbstractContextManager
 
 SHORT_READS, READ_OPENINGS, WRITE_OPENINGS = "ShortReads", "ReadOpenings", "WriteOpenings"
 CLIENT_LATENCIES = (SHORT_READS, READ_OPENINGS, WRITE_OPENINGS)
@@ -19,8 +19,8 @@ class Activity:
 
     def __init__(self) -> None:
         self._lock = threading.Lock()
-        self._counts: Counter[str] = Counter()
-        self._nanos: Counter[str] = Counter()
+        self._counts: defaultdict[str, int] = defaultdict(int)
+        self._nanos: dict[str, int] = {}
         self.collect: Callable[[], None] = lambda: None
         """A function that adds what the extension has counted. Every look-up calls it first."""
         self._collecting = threading.Lock()
@@ -47,29 +47,26 @@ class Activity:
         else:
             self.add(WritesFromRemoteClient=1, RemoteBytesWritten=size)
 
-    @contextmanager
-    def timed(self, name: str) -> Iterator[None]:
+    def timed(self, name: str) -> AbstractContextManager[None]:
         """Counts an operation and its duration, unless it raises an error."""
-        began_ns = time.monotonic_ns()
-        yield
-        self.add_duration(name, time.monotonic_ns() - began_ns)
+        return _Timed(self, name)
 
     def add_duration(self, name: str, duration_ns: int, operations: int = 1) -> None:
         with self._lock:
             self._counts[name] += operations
-            self._nanos[name] += duration_ns
+            self._nanos[name] = self._nanos.get(name, 0) + duration_ns
 
     def count(self, name: str) -> int:
         with self._collecting:
             self.collect()
-        return self._counts[name]
+        return self._counts.get(name, 0)
 
     def totals(self, names: Iterable[str]) -> dict[str, tuple[int, int]]:
         """Returns the number and the total nanoseconds of each of these operations."""
         with self._collecting:
             self.collect()
         with self._lock:
-            return {name: (self._counts[name], self._nanos[name]) for name in names}
+            return {name: (self._counts[name], self._nanos.get(name, 0)) for name in names}
 
     def nanos(self) -> Mapping[str, int]:
         """Returns the total duration of each operation in nanoseconds."""
@@ -77,3 +74,19 @@ class Activity:
             self.collect()
         with self._lock:
             return dict(self._nanos)
+
+
+class _Timed:
+    """The context of `Activity.timed`. A generator would cost three times as much."""
+
+    __slots__ = ("_activity", "_began_ns", "_name")
+
+    def __init__(self, activity: Activity, name: str) -> None:
+        self._activity, self._name = activity, name
+
+    def __enter__(self) -> None:
+        self._began_ns = time.monotonic_ns()
+
+    def __exit__(self, kind: object, error: object, traceback: object) -> None:
+        if kind is None:
+            self._activity.add_duration(self._name, time.monotonic_ns() - self._began_ns)

@@ -126,10 +126,28 @@ class Replica:
     def after(self, event: ReplicaEvent) -> Replica:
         """Returns the replica in the state after `event`; raises IOFault if the current state does
         not allow it."""
+        return replace(self, state=self._state_after(event))
+
+    def completed(self, event: ReplicaEvent, length: int) -> Replica:
+        """Works like `after` for an open replica, all of whose `length` bytes are acknowledged."""
+        state = self._state_after(event)
+        return Replica(
+            self.block_id,
+            self.gen_stamp,
+            state,
+            length,
+            length,
+            self.storage_id,
+            self.corrupt,
+            self.recovery_id,
+            self.original,
+        )
+
+    def _state_after(self, event: ReplicaEvent) -> ReplicaState:
         state = TRANSITIONS.get((self.state, event))
         if state is None:
             raise IOFault(f"Cannot {event.value} {self.describe()}")
-        return replace(self, state=state)
+        return state
 
 
 def refuse_create(existing: Replica, wanted: Block) -> None:

@@ -48,12 +48,17 @@ class VolumeSpace:
 def volume_space(disk: DiskSpace, *, used: int, reserved: int, for_replicas: int) -> VolumeSpace:
     """Computes the space of a volume. `used` is taken by blocks, `reserved` is kept for other
     users, and `for_replicas` is kept for replicas that are being written."""
-    capacity = max(0, disk.total - reserved)
-    used_by_others = disk.total - disk.free - used
+    free = remaining_bytes(disk.total, disk.free, disk.available, used, reserved) - for_replicas
+    non_dfs_used = disk.total - disk.free - used - reserved
+    return VolumeSpace(max(0, disk.total - reserved), max(0, free), max(0, non_dfs_used))
+
+
+def remaining_bytes(total: int, free: int, available: int, used: int, reserved: int) -> int:
+    """Returns the space for further blocks, which may be negative. The first three arguments are
+    the fields of a DiskSpace."""
     # The part of the reserve that others already use need not be kept free as well.
-    still_reserved = max(0, reserved - used_by_others)
-    remaining = min(capacity - used, disk.available - still_reserved) - for_replicas
-    return VolumeSpace(capacity, max(0, remaining), max(0, used_by_others - reserved))
+    still_reserved = max(0, reserved - (total - free - used))
+    return min(total - reserved - used, available - still_reserved)
 
 
 def preferred_volumes(

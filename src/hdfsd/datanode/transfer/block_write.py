@@ -15,9 +15,10 @@ from collections.abc import Callable
 from dataclasses import replace
 
 from hdfsd.base.errors import ConnectFailed, IOFault, LinkError, PeerError, RemoteFault
-from hdfsd.base.ids import GenStamp
+from hdfsd.base.ids import Address, GenStamp
 from hdfsd.datanode.namenodes.messages import extended_block_of
 from hdfsd.datanode.replicas.activity import WRITE_OPENINGS
+from hdfsd.datanode.transfer.native_relay import FirstRun
 from hdfsd.datanode.transfer.peers import (
     OPERATION_ERRORS,
     Peers,
@@ -51,6 +52,15 @@ _TRANSFERS = (Stage.TRANSFER_RBW, Stage.TRANSFER_FINALIZED)
 class BlockWrite:
     """One WRITE_BLOCK operation."""
 
+    mirror: ReplicaStream | None = None
+    mirror_refusal = ""
+    """The reason with which a later node of the pipeline has refused the write, if any."""
+    _sync_offers = ""
+    """The offers of the later nodes to sync the block after its end."""
+    _to_mirror: socket.socket | None = None
+    _successor: Successor | None = None
+    _interrupted = _has_replied = _restarts = False
+
     def __init__(
         self,
         replicas: OpenReplicas,
@@ -69,17 +79,8 @@ class BlockWrite:
         self._sent = checksum_of(request.requestedChecksum)
         self.block = extended_block_of(request.header.baseHeader.block)
         self._new_stamp = GenStamp(request.latestGenerationStamp or self.block.gen_stamp)
-        self.mirror: ReplicaStream | None = None
-        self.mirror_refusal = ""
-        """The reason with which a later node of the pipeline has refused the write, if any."""
-        self._sync_offers = SYNC_OFFER
-        """The offers of this node and of the later ones to sync the block after its end."""
-        self._to_mirror: socket.socket | None = None
-        self._successor: Successor | None = None
-        self._interrupted = False
         self._replying = threading.Lock()
         """A lock that ensures that a restart notice is sent only after the reply to the request."""
-        self._has_replied = self._restarts = False
 
     def run(self) -> None:
         """Receives the block. Raises LinkError, BadChecksum, PeerError, RemoteFault or OSError.
@@ -95,14 +96,18 @@ class BlockWrite:
             raise
         discard = False
         try:
-            if self._set_up():
-                self._receive(opened)
+            self._write(opened)
         except OSError:
             discard = True
             raise
         finally:
             self._replicas.close(opened, discard=discard)
             self.close_mirror()
+            self._successor = None  # It refers to this object, and the cycle would be freed late.
+
+    def _write(self, opened: OpenReplica) -> None:
+        if self._set_up(*self.connect_mirror()):
+            self._receive(opened)
 
     def _interrupt(self) -> None:
         self._interrupted = True
@@ -111,13 +116,14 @@ class BlockWrite:
             with contextlib.suppress(OSError):
                 self._to_mirror.shutdown(socket.SHUT_RDWR)
 
-    def _open_mirror(self, sock: socket.socket) -> None:
+    def _open_mirror(self, sock: socket.socket, address: Address | None = None) -> None:
         self._to_mirror = sock
         if self._interrupted:
             raise ConnectionAbortedError("the writer was interrupted")
         if self._answers:
             self._unwatch_mirror()
-            address, began_s = self._peers.address_of(self._request.targets[0]), time.monotonic()
+            address = address or self._peers.address_of(self._request.targets[0])
+            began_s = time.monotonic()
             self._successor = Successor(
                 address, sock, lambda: began_s, upstream=self._stream.sock, leave=self._interrupt
             )
@@ -197,8 +203,12 @@ class BlockWrite:
         one piece."""
         with self._replying, contextlib.suppress(LinkError):
             self._restarts = True
-            if self._has_replied:
+            if self._is_reply_sent():
                 self._stream.send(ack_message(NOTICE_SEQNO, [Status.OOB_RESTART]))
+
+    def _is_reply_sent(self) -> bool:
+        """Returns whether the reply has been sent. If not, `_set_up` is going to send it."""
+        return self._has_replied
 
     def _restart_status(self) -> int:
         """Returns the status for a request that arrives while this DataNode is restarting. A new
@@ -220,17 +230,17 @@ class BlockWrite:
         self._stream.send(delimited(reply))
         self._stream.discard_until_closed()
 
-    def _set_up(self) -> bool:
-        """Connects to the rest of the pipeline and replies to the client;
-        returns False if that failed."""
-        status, bad_link = self.connect_mirror()
+    def _set_up(self, status: int, bad_link: str) -> bool:
+        """Replies to the client with the result of `connect_mirror`; returns False if the pipeline
+        is not ready."""
         if not self._answers:
             return True
         with self._replying:
             if self._restarts:
                 status, bad_link = self._restart_status(), self._peers.own_link
             is_ready = status == Status.SUCCESS
-            reply = op_reply(status, self._sync_offers if is_ready else self.mirror_refusal)
+            offers = SYNC_OFFER + self._sync_offers
+            reply = op_reply(status, offers if is_ready else self.mirror_refusal)
             reply.firstBadLink = bad_link
             self._stream.send(delimited(reply))
             self._has_replied = True
@@ -242,35 +252,47 @@ class BlockWrite:
     def connect_mirror(self) -> tuple[int, str]:
         """Connects to the next node, if there is one. Returns a status, and the address of the node
         that failed."""
-        targets, token = self._request.targets, self._request.header.baseHeader.token
-        if not targets:
+        return self._ask_mirror() or self._mirror_reply()
+
+    def _ask_mirror(self) -> tuple[int, str] | None:
+        """Sends the request to the next node, if any. Returns the result only after a failure."""
+        if targets := self._request.targets:
+            token = self._request.header.baseHeader.token
+            try:
+                self.mirror = self._peers.connect(
+                    targets[0], len(targets), self._open_mirror, token=token
+                )
+                self.mirror.send(operation(Op.WRITE_BLOCK, self._for_mirror()))
+            except (LinkError, PeerError, RemoteFault) as error:
+                return self._give_up_mirror(error)
+        return None
+
+    def _mirror_reply(self) -> tuple[int, str]:
+        if self.mirror is None or not self._answers:
             return Status.SUCCESS, ""
         try:
-            self.mirror = self._peers.connect(
-                targets[0], len(targets), self._open_mirror, token=token
-            )
-            self.mirror.send(operation(Op.WRITE_BLOCK, self._for_mirror()))
-            if not self._answers:
-                return Status.SUCCESS, ""
             reply = self.mirror.message(data_transfer.BlockOpResponseProto)
-            self.watch_mirror(lambda: None)
-            if reply.status == Status.SUCCESS:
-                self._sync_offers += reply.message
-            else:
-                self.mirror_refusal = reply.message
-            return reply.status, reply.firstBadLink or _blamed(reply.status, targets[0])
         except (LinkError, PeerError, RemoteFault) as error:
-            log.warning("%s: can't connect to the next node of the pipeline: %s", self.block, error)
-            is_unreachable = isinstance(error, ConnectFailed) and not is_refusal(error)
-            if is_unreachable and self._successor is not None and not self._interrupted:
-                self._peers.successors.report_unreachable(self._successor)
-            self.close_mirror()
-            if not self._client:
-                return Status.SUCCESS, ""
-            self.mirror_refusal = error.message if isinstance(error, RemoteFault) else ""
-            is_stale = isinstance(error, STALE_CREDENTIALS)
-            status = Status.ERROR_ACCESS_TOKEN if is_stale else Status.ERROR
-            return status, _blamed(status, targets[0])
+            return self._give_up_mirror(error)
+        self.watch_mirror(lambda: None)
+        if reply.status == Status.SUCCESS:
+            self._sync_offers = reply.message
+        else:
+            self.mirror_refusal = reply.message
+        return reply.status, reply.firstBadLink or _blamed(reply.status, self._request.targets[0])
+
+    def _give_up_mirror(self, error: Exception) -> tuple[int, str]:
+        log.warning("%s: can't connect to the next node of the pipeline: %s", self.block, error)
+        is_unreachable = isinstance(error, ConnectFailed) and not is_refusal(error)
+        if is_unreachable and self._successor is not None and not self._interrupted:
+            self._peers.successors.report_unreachable(self._successor)
+        self.close_mirror()
+        if not self._client:
+            return Status.SUCCESS, ""
+        self.mirror_refusal = error.message if isinstance(error, RemoteFault) else ""
+        is_stale = isinstance(error, STALE_CREDENTIALS)
+        status = Status.ERROR_ACCESS_TOKEN if is_stale else Status.ERROR
+        return status, _blamed(status, self._request.targets[0])
 
     def _for_mirror(self) -> data_transfer.OpWriteBlockProto:
         request = data_transfer.OpWriteBlockProto()
@@ -283,7 +305,7 @@ class BlockWrite:
         request.pinning = request.targetPinnings.pop(0) if request.targetPinnings else False
         return request
 
-    def _receive(self, opened: OpenReplica) -> None:
+    def _receive(self, opened: OpenReplica, first_run: FirstRun | None = None) -> None:
         settings, files = self._peers.settings, opened.files
         files.syncs_behind = settings.syncs_behind
         files.drops_behind = drops_pages(
@@ -303,9 +325,9 @@ class BlockWrite:
             packet_bytes_max=settings.packet_bytes_max,
         )
         self.watch_mirror(receiver.waiting_since_s)
-        before = opened.replica.on_disk
+        before = 0 if first_run else opened.replica.on_disk
         with self._peers.writers.serving(self._stream, self._request, receiver.unanswered_since_s):
-            receiver.run()
+            receiver.run(first_run)
         written = max(0, opened.replica.on_disk - before)
         self._peers.activity.wrote(written, local=self._stream.is_local)
         if self._answers:
@@ -326,7 +348,7 @@ class BlockWrite:
     def _close_recovered(self) -> None:
         self._replicas.recover_close(self.block, self._new_stamp, self._request.minBytesRcvd)
         try:
-            self._set_up()
+            self._set_up(*self.connect_mirror())
         finally:
             self.close_mirror()
 

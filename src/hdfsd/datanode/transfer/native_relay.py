@@ -14,7 +14,7 @@ from hdfsd.base import native
 from hdfsd.datanode.transfer.pipeline import WrittenPacket
 from hdfsd.datanode.transfer.stream import ReplicaStream
 from hdfsd.datanode.volumes.open_replicas import OpenReplica, OpenReplicas
-from hdfsd.datanode.volumes.replica_files import WRITEBACK_BYTES
+from hdfsd.datanode.volumes.replica_files import WRITEBACK_BYTES, ReplicaFiles
 
 RUN_MS_MAX = 250
 """The longest run. New settings apply after it, its bytes count as used space by then, and the wait
@@ -37,6 +37,8 @@ class Rules(NamedTuple):
     starts_writeback: bool
     drops_pages: bool
     run_ms: int
+    is_first: bool = False
+    """Whether the run begins with the reply to the request, and may go on to the block's end."""
 
 
 class Outcome(NamedTuple):
@@ -54,6 +56,21 @@ class Outcome(NamedTuple):
     unsent_packets: bytes
     """The bytes of written packets that the next node has not accepted yet."""
     unsent_acks: bytes
+    has_last: bool = False
+    """Whether `seqno` is the last packet of the block."""
+    last_ack: bytes = b""
+    """The acknowledgement of the last packet, if it is due once the replica is finalized."""
+    received_s: float = 0.0
+    """The time since which the upstream node has been silent, after the first run of a block."""
+
+    def waiting_packets(self) -> list[WrittenPacket]:
+        packets = [WrittenPacket(seqno, end, last=False) for seqno, end in self.waiting]
+        if self.has_last:
+            packets[-1] = packets[-1]._replace(last=True)
+        return packets
+
+
+FirstRun = tuple["native.extension.Relay", Outcome]
 
 
 def relay(
@@ -67,8 +84,31 @@ def relay(
 ) -> Outcome:
     """Makes one run, and updates the replica, the streams and `waiting`. Raises IOFault if the
     volume has failed."""
-    files, on_disk = opened.files, opened.replica.on_disk
-    timeouts_ms = [one.receive_ms for one in (upstream, mirror) if one and one.receive_ms]
+    run = native.extension.Relay((opened.replica.on_disk, opened.replica.acked, opened.last_crc))
+    with replicas.following(opened, run.lengths):
+        pairs = [(packet.seqno, packet.end) for packet in waiting]
+        outcome = make_run(
+            run, opened.files, upstream, mirror, waiting=pairs, packet_bytes_max=packet_bytes_max
+        )
+    waiting.clear()
+    waiting.extend(outcome.waiting_packets())
+    return outcome
+
+
+def make_run(
+    run: native.extension.Relay,
+    files: ReplicaFiles,
+    upstream: ReplicaStream,
+    mirror: ReplicaStream | None,
+    *,
+    waiting: list[tuple[int, int]] | None,
+    packet_bytes_max: int,
+) -> Outcome:
+    """Makes one run, and updates the streams. `waiting` is None for the first run of a block."""
+    run_ms = RUN_MS_MAX
+    for stream in (upstream, mirror):
+        if stream and 0 < stream.receive_ms < run_ms * RUNS_PER_TIMEOUT:
+            run_ms = stream.receive_ms // RUNS_PER_TIMEOUT
     rules = Rules(
         files.data,
         files.meta,
@@ -79,22 +119,16 @@ def relay(
         writeback_bytes=WRITEBACK_BYTES,
         starts_writeback=files.expects_sync or files.syncs_behind,
         drops_pages=files.drops_behind,
-        run_ms=min([RUN_MS_MAX, *(ms // RUNS_PER_TIMEOUT for ms in timeouts_ms)]),
+        run_ms=run_ms,
+        is_first=waiting is None,
     )
-    run = native.extension.Relay((on_disk, opened.replica.acked, opened.last_crc))
-    with replicas.following(opened, run.lengths):
-        found = run.run(
-            rules,
-            _connection(upstream),
-            _connection(mirror) if mirror else None,
-            [(packet.seqno, packet.end) for packet in waiting],
-        )
+    found = run.run(
+        rules, _connection(upstream), _connection(mirror) if mirror else None, waiting or []
+    )
     outcome = Outcome(**found)
     upstream.start, upstream.end = outcome.upstream
     if mirror is not None:
         mirror.start, mirror.end = outcome.mirror
-    waiting.clear()
-    waiting.extend(WrittenPacket(seqno, end, last=False) for seqno, end in outcome.waiting)
     return outcome
 
 

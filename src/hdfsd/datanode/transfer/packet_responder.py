@@ -10,6 +10,7 @@ import math
 import time
 from collections.abc import Callable, Sequence
 
+from hdfsd.base import native
 from hdfsd.base.errors import HdfsdError, LinkError
 from hdfsd.datanode.transfer.native_relay import Outcome, relay
 from hdfsd.datanode.transfer.pipeline import Acknowledgement, Hop, WrittenPacket
@@ -100,17 +101,33 @@ class PacketResponder:
             waiting=self._hop.waiting,
             packet_bytes_max=packet_bytes_max,
         )
+        self._send_rest(outcome)
+        if outcome.has_acknowledged or not was_owed:
+            self._owed_since_s = time.monotonic()
+            self._note_answer()
+        self._handle_left_acks()
+        return outcome
+
+    def resume(self, run: native.extension.Relay, outcome: Outcome) -> None:
+        """Takes over from the first run of a block. Raises the errors of `receive_acks`."""
+        self._owed_since_s = run.waiting_since_s() or 0.0
+        self._unanswered_since_s = run.unanswered_since_s()
+        self._hop.waiting.extend(outcome.waiting_packets())
+        self._send_rest(outcome)
+        if outcome.unsent_packets:
+            self._owed_since_s = time.monotonic()
+        self._handle_left_acks()
+
+    def _send_rest(self, outcome: Outcome) -> None:
         if outcome.unsent_acks:
             self._upstream.send(outcome.unsent_acks)
         if outcome.unsent_packets:
             self.forward(memoryview(outcome.unsent_packets))
-        if outcome.has_acknowledged or not was_owed:
-            self._owed_since_s = time.monotonic()
-            self._note_answer()
+
+    def _handle_left_acks(self) -> None:
         mirror = self.mirror
         if mirror is not None and message_bounds(mirror.view, mirror.start, mirror.end):
             self.receive_acks()
-        return outcome
 
     def forward(self, data: memoryview) -> None:
         """Sends packets, or parts of them, to the next node."""

@@ -13,6 +13,7 @@ import time
 from collections.abc import Callable
 
 from hdfsd.base import native
+from hdfsd.datanode.transfer.native_relay import FirstRun, Outcome
 from hdfsd.datanode.transfer.packet_responder import PacketResponder
 from hdfsd.datanode.transfer.packet_writer import BadChecksum, PacketWriter
 from hdfsd.datanode.transfer.stream import ReplicaStream
@@ -80,12 +81,16 @@ class BlockReceiver:
         self._received_s = time.monotonic()
         """When the upstream node last sent something."""
 
-    def run(self) -> None:
+    def run(self, first_run: FirstRun | None = None) -> None:
         """Runs until the last packet is handled. Raises LinkError, PeerError, OSError or
         BadChecksum; before an OSError or BadChecksum, a waiting client is sent an error status. A
-        client's replica is finalized here, but a copy must be finalized by the caller."""
+        client's replica is finalized here, but a copy must be finalized by the caller.
+        The transfer continues where `first_run` has ended."""
         try:
-            self._handle_packets()
+            if first_run is not None:
+                self._resume(*first_run)
+            if not self._responder.over:
+                self._handle_packets()
             while not self._responder.over:
                 if self._can_relay() and self._relay():
                     continue
@@ -97,6 +102,14 @@ class BlockReceiver:
         except OSError:
             self._responder.refuse(Status.ERROR, self._writer.seqno)
             raise
+
+    def _resume(self, run: native.extension.Relay, outcome: Outcome) -> None:
+        self._writer.seqno = outcome.seqno or 0
+        self._last_received, self._received_s = outcome.has_last, outcome.received_s
+        self._expects_ordinary = outcome.seqno is not None and not outcome.has_last
+        self._responder.resume(run, outcome)
+        if outcome.unsent_packets or outcome.unsent_acks:  # Sending them may have taken long.
+            self._received_s = time.monotonic()
 
     def _can_relay(self) -> bool:
         return (
@@ -182,3 +195,4 @@ class BlockReceiver:
                 self._pace(stream.start - packets[0].start)
             self._responder.forward(stream.view[packets[0].start : stream.start])
             self._responder.written(self._writer.write(packets, stream.view))
+            self._received_s = time.monotonic()

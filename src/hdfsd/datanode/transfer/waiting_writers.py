@@ -48,11 +48,17 @@ class WaitingWriters:
         self, stream: ReplicaStream, request: data_transfer.OpWriteBlockProto, owed: OwedSince
     ) -> Iterator[None]:
         if is_from_java_client(request):
-            self._open[stream] = (request.pipelineSize, owed)
+            self.add(stream, request.pipelineSize, owed)
         try:
             yield
         finally:
-            self._open.pop(stream, None)
+            self.discard(stream)
+
+    def add(self, stream: ReplicaStream, nodes: int, owed: OwedSince) -> None:
+        self._open[stream] = (nodes, owed)
+
+    def discard(self, stream: ReplicaStream) -> None:
+        self._open.pop(stream, None)
 
     async def watch(self, extension_ms: int) -> None:
         """Prolongs each wait by at most `extension_ms`. Runs until cancelled, unless that is 0."""

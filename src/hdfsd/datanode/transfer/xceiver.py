@@ -42,6 +42,7 @@ from hdfsd.datanode.transfer.block_write import BlockWrite
 from hdfsd.datanode.transfer.connection_threads import ConnectionThreads
 from hdfsd.datanode.transfer.local_operations import LocalOperations
 from hdfsd.datanode.transfer.native_reads import RUN_OPERATIONS, Grants, ReadRuns
+from hdfsd.datanode.transfer.native_write import NativeWrite, is_ordinary
 from hdfsd.datanode.transfer.op_rights import RIGHTS, base_header, check_request, token_refusal
 from hdfsd.datanode.transfer.packet_writer import BadChecksum
 from hdfsd.datanode.transfer.peers import (
@@ -275,7 +276,8 @@ class Xceiver:
         self._settings = peers.settings
         self._stream = stream
         self._idle_since_s: float | None = time.monotonic()
-        self._runs = ReadRuns(grants, self._pools, stream, self._local) if grants else None
+        self._grants = grants
+        self._runs: ReadRuns | None = None
 
     def idle_ms(self) -> int | None:
         """Returns how long the connection has waited for an operation, or None during an
@@ -314,6 +316,8 @@ class Xceiver:
         """Lets the native extension serve the next reads, until a request needs this class. If the
         extension returns a read whose final status it has not handled, that status is read here."""
         self._idle_since_s = None
+        if self._runs is None and self._grants is not None:
+            self._runs = ReadRuns(self._grants, self._pools, self._stream, self._local)
         if self._runs is None or (unconfirmed := self._runs.run()) is None:
             return
         read, elapsed_ns = unconfirmed
@@ -348,6 +352,8 @@ class Xceiver:
 
     def _dispatch(self, op: int) -> bool:
         """Handles one operation; returns whether another one may follow."""
+        if op == Op.WRITE_BLOCK and native.AVAILABLE and self._write_natively():
+            return False
         if op == Op.REQUEST_SHORT_CIRCUIT_SHM:
             return self._share_memory()
         if op == Op.RELEASE_SHORT_CIRCUIT_FDS:
@@ -506,16 +512,23 @@ class Xceiver:
 
     # -- writing
 
+    def _write_natively(self) -> bool:
+        """Handles a write if its request is ordinary, and returns whether it was."""
+        stream = self._stream
+        stream.await_message(data_transfer.OpWriteBlockProto)
+        new = native.extension.NewBlock.parse(stream.view[stream.start : stream.end].tobytes())
+        if not (new and (pool := self._pools.find(new.pool_id)) and is_ordinary(new, pool.peers)):
+            return False
+        stream.start, self._idle_since_s = stream.end, None
+        self._mark_proven()
+        _run_write(NativeWrite(pool.store.open_replicas, pool.peers, stream, new))
+        return True
+
     def _write_block(self, request: data_transfer.OpWriteBlockProto) -> bool:
         write = BlockWrite(self._store.open_replicas, self._peers, self._stream, request)
         is_copy, check = not request.header.clientName, self._stream.check_interrupted
-        try:
-            with self._peers.limits.repairs.one_arrival(check) if is_copy else nullcontext():
-                write.run()
-        except BadChecksum as error:
-            log.error("%s", error)
-        except LinkError as error:
-            log.info("%s: %s", write.block, error)
+        with self._peers.limits.repairs.one_arrival(check) if is_copy else nullcontext():
+            _run_write(write)
         return False
 
     def _sync_block(self, request: data_transfer.OpCopyBlockProto) -> bool:
@@ -554,6 +567,15 @@ class Xceiver:
 
     def _replace_block(self, request: data_transfer.OpReplaceBlockProto) -> bool:
         return BlockMove(self._store, self._peers, self._stream).replace(request)
+
+
+def _run_write(write: BlockWrite) -> None:
+    try:
+        write.run()
+    except BadChecksum as error:
+        log.error("%s", error)
+    except LinkError as error:
+        log.info("%s: %s", write.block, error)
 
 
 _HANDLERS: Mapping[int, Callable[[Xceiver, Any], bool]] = {

@@ -65,7 +65,10 @@ class Writer:
         self.stop_ms = stop_ms
         """How long `stop` waits (dfs.datanode.xceiver.stop.timeout.millis)."""
         self._interrupt = interrupt
-        self._ended = threading.Event()
+        self._has_ended = False
+        self._running = threading.Lock()
+        """A lock that is held until the writer's end. An event would cost far more to create."""
+        self._running.acquire()
 
     def interrupt(self) -> None:
         """Aborts the transfer; does not wait."""
@@ -78,11 +81,15 @@ class Writer:
 
     def wait(self, timeout_s: float) -> bool:
         """Waits for the writer's end; returns False if it is still running."""
-        return self._ended.wait(timeout_s)
+        if self._running.acquire(timeout=max(0, timeout_s)):
+            self._running.release()
+        return self._has_ended
 
     def ended(self) -> None:
         """Signals that the writer has closed the replica."""
-        self._ended.set()
+        if not self._has_ended:
+            self._has_ended = True
+            self._running.release()
 
 
 @dataclass(slots=True)
@@ -101,6 +108,8 @@ class OpenReplica:
     has_durable_names: bool = False
     beside: Replica | None = None
     """The valid replica that stays in the map while this copy of the same block arrives."""
+    lengths: Callable[[], tuple[int, int, bytes]] | None = None
+    """The argument of `follow`, while the extension writes the replica."""
 
 
 class OpenReplicas:
@@ -233,7 +242,7 @@ class OpenReplicas:
         volume = choose(reservation)
         replica = Replica(block.block_id, block.gen_stamp, state, 0, 0, volume.storage_id)
         removed: list[str] = []
-        with _reserved_if_opened(volume, reservation), self._lock:
+        with _ReservedIfOpened(volume, reservation), self._lock:
             self._check_running()
             if volume.failed:
                 raise OSError(errno.EIO, "the volume has failed", volume.path)
@@ -323,7 +332,7 @@ class OpenReplicas:
         reservation = self._volumes.reservation(block, new.on_disk)
         if old.state is ReplicaState.FINALIZED:
             self._volumes.reserve(volume, old, reservation)
-        with _reserved_if_opened(volume, reservation):
+        with _ReservedIfOpened(volume, reservation):
             # A failure before the move leaves the replica as it was.
             files = volume.open_files(old, writable=True)
             try:
@@ -375,10 +384,18 @@ class OpenReplicas:
     def following(
         self, opened: OpenReplica, lengths: Callable[[], tuple[int, int, bytes]]
     ) -> Iterator[None]:
+        """Follows a replica in this context. Raises IOFault at its end if the volume has failed."""
+        self.follow(opened, lengths)
+        try:
+            yield
+        finally:
+            self.unfollow(opened)
+
+    def follow(self, opened: OpenReplica, lengths: Callable[[], tuple[int, int, bytes]]) -> None:
         """Tracks a replica that the native extension writes, which can't take the lock to call
         `advance` and `acknowledge`. `lengths` returns the bytes on disk, the acknowledged bytes and
         `last_crc`. It is called whenever the replica is looked up, so readers see all acknowledged
-        bytes."""
+        bytes, until `unfollow` or `finalize`."""
 
         def update() -> None:
             on_disk, acked, last_crc = lengths()
@@ -389,15 +406,15 @@ class OpenReplicas:
                 opened.last_crc = last_crc
                 self._update(opened, old.with_lengths(on_disk, acked))
 
-        block_id = opened.replica.block_id
         with self._lock:
             self._check_owner(opened)
-            self._replicas.growing[block_id] = update
-        try:
-            yield
-        finally:
+            self._replicas.growing[opened.replica.block_id], opened.lengths = update, lengths
+
+    def unfollow(self, opened: OpenReplica) -> None:
+        if opened.lengths is not None:
             with self._lock:
-                self._replicas.growing.pop(block_id)()
+                opened.lengths = None
+                self._replicas.growing.pop(opened.replica.block_id)()
                 self._check_owner(opened)
 
     def sync(self, opened: OpenReplica) -> None:
@@ -448,12 +465,12 @@ class OpenReplicas:
         return _outranking(opened) or self._end(opened, ReplicaEvent.CONVERT, sync=True)
 
     def _end(self, opened: OpenReplica, event: ReplicaEvent, *, sync: bool) -> Replica:
-        if sync and not opened.files.is_durable:
+        if sync and (opened.lengths or not opened.files.is_durable):
             opened.files.sync()
         with self._lock:
             self._check_owner(opened)
             old, beside, extends = opened.replica, opened.beside, False
-            new = old.after(event).with_lengths(old.on_disk, old.on_disk)
+            new = old.completed(event, opened.lengths()[0] if opened.lengths else old.on_disk)
             if beside is not None:
                 self._replicas.require_unchanged(beside)
                 extends = new.state is ReplicaState.RBW and new.on_disk > beside.on_disk
@@ -474,7 +491,8 @@ class OpenReplicas:
         deleted. A client's replica is kept for the recovery of its pipeline, unless its disk failed
         (`discard`) before any byte of it was acknowledged."""
         try:
-            self._close(opened, discard=discard)
+            if opened.replica.state is not ReplicaState.FINALIZED:
+                self._close(opened, discard=discard)
         except OSError as error:
             log.warning("the files of %s can't be removed: %s", opened.replica.describe(), error)
         finally:
@@ -494,6 +512,8 @@ class OpenReplicas:
 
     def _release(self, opened: OpenReplica) -> None:
         del self._open[opened.replica.block_id]
+        self._replicas.growing.pop(opened.replica.block_id, None)
+        opened.lengths = None
         self._replicas.volume_of(opened.replica).reservations.discard(opened.reservation)
         opened.files.close()
 
@@ -525,12 +545,15 @@ def _truncate(files: ReplicaFiles, old: Replica, new: Replica) -> bytes:
     return files.crcs(start, length - start) if start < length else b""
 
 
-@contextlib.contextmanager
-def _reserved_if_opened(volume: Volume, reservation: Reservation) -> Iterator[None]:
-    """Reserves the space, and releases it if the replica can't be opened."""
-    volume.reservations.add(reservation)
-    try:
-        yield
-    except BaseException:
-        volume.reservations.discard(reservation)
-        raise
+class _ReservedIfOpened:
+    """A context that reserves the space, and releases it if the replica can't be opened."""
+
+    def __init__(self, volume: Volume, reservation: Reservation) -> None:
+        self._reservations, self._reservation = volume.reservations, reservation
+
+    def __enter__(self) -> None:
+        self._reservations.add(self._reservation)
+
+    def __exit__(self, kind: object, error: object, traceback: object) -> None:
+        if kind is not None:
+            self._reservations.discard(self._reservation)

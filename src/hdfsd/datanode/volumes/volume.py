@@ -13,6 +13,7 @@ import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import replace
 
+from hdfsd.base import native
 from hdfsd.base.errors import CorruptData, StorageError
 from hdfsd.base.ids import DATANODE_LAYOUT_VERSION, BlockId, NamespaceInfo
 from hdfsd.config.replicas.space import NO_RESERVE, Reserve
@@ -22,7 +23,13 @@ from hdfsd.datanode.replicas.dataset import StorageUsage
 from hdfsd.datanode.replicas.reconcile import BlockFiles
 from hdfsd.datanode.replicas.replica import Replica
 from hdfsd.datanode.replicas.scan_cursor import CURSOR, ScanCursor
-from hdfsd.datanode.replicas.space import RAM_DISK, DiskSpace, Reservation, volume_space
+from hdfsd.datanode.replicas.space import (
+    RAM_DISK,
+    DiskSpace,
+    Reservation,
+    remaining_bytes,
+    volume_space,
+)
 from hdfsd.datanode.replicas.volume_health import may_be_disk_failure
 from hdfsd.datanode.volumes.pool_upgrade import PoolUpgrade, unshare
 from hdfsd.datanode.volumes.replica_files import ReplicaFiles, blocks_in
@@ -222,18 +229,9 @@ class Volume:
         if not self.failed and may_be_disk_failure(error):
             self.on_error(block_id, error)
 
-    @contextlib.contextmanager
-    def reporting_errors(self, block_id: BlockId) -> Iterator[None]:
+    def reporting_errors(self, block_id: BlockId) -> contextlib.AbstractContextManager[None]:
         """Times an operation on file names and reports its errors."""
-        began_s, timed = time.monotonic(), self.timer_of(self.path)
-        try:
-            yield
-        except OSError as error:
-            self.report_error(error, block_id)
-            raise
-        finally:
-            if timed is not None:
-                timed("names", time.monotonic() - began_s)
+        return _NameOperation(self, block_id)
 
     def check(self) -> None:
         """Checks that every directory exists and can be listed, and that a file can be written and
@@ -361,6 +359,9 @@ class Volume:
         old_paths, new_paths = self.paths_of(old), self.paths_of(new)
         with self.reporting_errors(old.block_id):
             if new.state is ReplicaState.FINALIZED:
+                is_ordinary = native.AVAILABLE and not data_first
+                if is_ordinary and native.extension.rename_replica(old_paths, new_paths):
+                    return
                 _make_subdirs(os.path.dirname(new_paths[0]))
             # The meta file goes first: a finalized block file without one
             # would not count as a replica.
@@ -462,6 +463,19 @@ class Volume:
             other_pools_used=other_pools_used,
         )
         return usage
+
+    def free_bytes(self) -> int:
+        """Returns only the `remaining` of `usage`, which each new replica needs. Raises OSError."""
+        stat, used = os.statvfs(self.path), 0
+        for one in (self, *self.siblings):
+            used += one.used_bytes + (one.trash.used_bytes if one.trash else 0)
+        unit, total = stat.f_frsize, stat.f_blocks * stat.f_frsize
+        free = remaining_bytes(
+            total, stat.f_bfree * unit, stat.f_bavail * unit, used, self.reserve.of(total)
+        )
+        for reservation in tuple(self.reservations):
+            free -= reservation.left
+        return max(0, free)
 
     def usage_or_last(self) -> StorageUsage | None:
         """Returns the usage, or the last known usage if the disk fails. A check will then decide
@@ -597,6 +611,25 @@ class Volume:
         """Returns the replica that these files form."""
         directory = self.directory_of(block_id, ReplicaState.FINALIZED)
         return load_replica(directory, block_id, files, self.storage_id, ReplicaState.FINALIZED)
+
+
+class _NameOperation:
+    """The context of `Volume.reporting_errors`. A generator would cost three times as much."""
+
+    __slots__ = ("_began_s", "_block_id", "_volume")
+
+    def __init__(self, volume: Volume, block_id: BlockId) -> None:
+        self._volume, self._block_id = volume, block_id
+
+    def __enter__(self) -> None:
+        self._began_s = time.monotonic()
+
+    def __exit__(self, kind: object, error: object, traceback: object) -> None:
+        volume = self._volume
+        if isinstance(error, OSError):
+            volume.report_error(error, self._block_id)
+        if (timed := volume.timer_of(volume.path)) is not None:
+            timed("names", time.monotonic() - self._began_s)
 
 
 def _raise(error: OSError) -> None:

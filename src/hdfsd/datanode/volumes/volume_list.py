@@ -144,7 +144,9 @@ class VolumeList:
         return fitting[index]
 
     def _fitting(self, storage_type: str, storage_id: str) -> list[Volume]:
-        volumes = [v for v in self.in_use if not storage_id or v.storage_id == storage_id]
+        volumes = self.in_use
+        if storage_id:
+            volumes = [v for v in volumes if v.storage_id == storage_id]
         fitting = [v for v in volumes if v.storage_type == (storage_type or DISK)]
         if not storage_type:
             fitting = fitting or [volume for volume in volumes if not volume.is_transient]
@@ -164,6 +166,12 @@ class VolumeList:
 
 
 def _free_bytes(volume: Volume) -> int:
+    if volume.last_usage is not None:
+        try:
+            return volume.free_bytes()
+        except OSError as error:
+            volume.report_error(error)
+            return volume.last_usage.remaining
     usage = volume.usage_or_last()
     return usage.remaining if usage is not None else 0
 

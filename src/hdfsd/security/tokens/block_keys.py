@@ -13,6 +13,7 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Protocol
 
+from hdfsd.base import native
 from hdfsd.base.errors import InvalidEncryptionKey, InvalidToken
 from hdfsd.base.tokens import Token
 from hdfsd.config.protection.block_tokens import ENABLE_KEY, BlockTokenSettings
@@ -226,6 +227,8 @@ class DataNodeKeys:
         DataNodes may never have heard from a standby."""
         self._keys: Mapping[tuple[str, int], BlockKey] = {}
         self._signers: Mapping[str, Signer] = {}
+        self.checks: native.extension.TokenChecks | None = None
+        """The same keys, with which the extension checks the tokens of new blocks."""
 
     @classmethod
     def without_tokens(cls) -> DataNodeKeys:
@@ -250,6 +253,12 @@ class DataNodeKeys:
             received = (current, *(_key_of(one, digest) for one in exported.allKeys))
             kept = {name: key for name, key in self._keys.items() if key.expiry_ms >= now_ms}
             self._keys = kept | {(pool_id, key.key_id): key for key in received if key.secret}
+            if native.AVAILABLE and digest == SHA1:
+                self.checks = native.extension.TokenChecks(
+                    {name: key.secret for name, key in self._keys.items()},
+                    list(AccessMode.__members__.items()),
+                    hdfs.StorageTypeProto.items(),
+                )
             others = {node: one for node, one in self._signers.items() if node != namenode}
             signer = Signer(current, pool_id, exported.tokenLifeTime, self._settings)
             self._signers = others | {namenode: signer}

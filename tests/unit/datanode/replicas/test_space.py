@@ -13,6 +13,7 @@ from hdfsd.base.ids import BlockId
 from hdfsd.config.replicas.space import Reserve, SpacePreference
 from hdfsd.datanode.replicas.space import (
     DiskSpace,
+    Reservation,
     VolumeSpace,
     choose_volume,
     preferred_volumes,
@@ -163,3 +164,14 @@ def test_an_append_needs_space_for_the_rest_of_the_block(
 )
 def test_emptier_volumes_are_preferred(free: list[int], draw: float, expected: list[int]) -> None:
     assert preferred_volumes(free, 50, SpacePreference(100, 0.75), draw) == expected
+
+
+def test_the_choice_of_a_volume_sees_the_reported_space(
+    lab: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    (volume,) = lab.start().volumes
+    disk = os.statvfs_result((10, 10, 100, 50, 50, 0, 0, 0, 0, 0))
+    monkeypatch.setattr(os, "statvfs", lambda path: disk)
+    volume.used_bytes, volume.for_another_pool().used_bytes = 300, 200
+    volume.reservations.add(Reservation(100, written=30))
+    assert volume.free_bytes() == volume.usage().remaining == 430

@@ -112,7 +112,7 @@ def test_flushed_records_are_visible_although_python_does_not_write_them(
         (in_all,) = nodes[1].store.replicas_by_storage()[nodes[1].volumes[0].storage_id]
         assert reported.visible == in_all.visible == end
         assert lab.read(nodes[2], lab.block(), 0, end).data == DATA[:end]
-    assert len(calls) == len(nodes)
+    assert not calls
 
 
 @pytest.mark.parametrize("ending", ["pause", "sync"])
@@ -131,7 +131,7 @@ def test_a_stream_of_full_packets_passes_a_narrow_link_without_python(
         sync = ending == "sync" and at + FULL_BYTES == end
         writing.send(at, DATA[at : at + FULL_BYTES], sync=sync)
     assert [writing.ack() for _ in range(count)] == [(n, [0, 0]) for n in range(count)]
-    assert len(calls) == len(nodes) * (2 if ending == "sync" else 1)
+    assert len(calls) == len(nodes) * (ending == "sync")
     assert [node.store.find(lab.block().block_id).visible for node in nodes] == [end, end]
     writing.finish(end)
     for node in nodes:

@@ -13,6 +13,7 @@ from typing import Any
 
 import pytest
 
+from hdfsd.base import native
 from hdfsd.base.errors import LinkError
 from hdfsd.base.ids import GenStamp
 from hdfsd.datanode.replicas.block_change import BlockStatus
@@ -233,6 +234,7 @@ def test_a_full_disk_ends_the_write_and_frees_the_unacknowledged_bytes(
     lab: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     nodes = [lab.start(), lab.start()]
+    monkeypatch.setattr(native, "AVAILABLE", False)  # The extension does not call `os.pwritev`.
     writing = lab.Writing(nodes, lab.block())
     real = os.pwritev
 

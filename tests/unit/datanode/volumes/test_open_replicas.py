@@ -9,6 +9,7 @@ from typing import Any
 
 import pytest
 
+from hdfsd.base import native
 from hdfsd.datanode.replicas.block_change import BlockStatus
 from hdfsd.datanode.volumes import replica_files as files
 
@@ -94,6 +95,7 @@ def test_writeback_starts_early_only_if_the_previous_block_was_synced(
     writing.send(0, DATA, sync=True)
     writing.finish(len(DATA))
     ends: list[int] = []
+    monkeypatch.setattr(native, "AVAILABLE", False)  # The extension makes its own system calls.
     monkeypatch.setattr(files, "WRITEBACK_BYTES", 1000)
     monkeypatch.setattr(files, "start_writeback", lambda _, end: ends.append(end))
     lab.write([node], lab.block(2), DATA)

@@ -15,6 +15,7 @@ from typing import Any
 
 import pytest
 
+from hdfsd.base import native
 from hdfsd.base.errors import IOFault, RecoveryInProgress, ReplicaNotFound, StorageError
 from hdfsd.base.ids import Block, BlockId, GenStamp, NamespaceInfo, StorageInfo
 from hdfsd.config.settings.datanode import DataDirectory
@@ -357,6 +358,7 @@ def stop_at_second_rename(patch: pytest.MonkeyPatch, error: BaseException) -> No
             raise error
         rename(source, target)
 
+    patch.setattr(native, "AVAILABLE", False)  # The extension does not call `os.rename`.
     patch.setattr("hdfsd.datanode.volumes.volume.os.rename", stop)
 
 

@@ -1,0 +1,165 @@
+"""Adapter. The short way of WRITE_BLOCK for a client's new block.
+
+The extension reads the request, and one run then passes the reply, the packets and their
+acknowledgements. Python opens and finalizes the replica. If the run ends before the block does,
+`block_write`, which defines the behaviour, continues from that point.
+"""
+
+from __future__ import annotations
+
+import socket
+import threading
+import time
+from functools import cached_property
+
+from hdfsd.base import native
+from hdfsd.base.errors import ConnectFailed, InvalidToken, LinkError
+from hdfsd.base.ids import Address, Block
+from hdfsd.datanode.replicas.activity import WRITE_OPENINGS
+from hdfsd.datanode.transfer.block_write import BlockWrite
+from hdfsd.datanode.transfer.native_relay import Outcome, make_run
+from hdfsd.datanode.transfer.op_rights import check_request
+from hdfsd.datanode.transfer.packet_responder import PacketResponder
+from hdfsd.datanode.transfer.peers import Peers, wall_ms
+from hdfsd.datanode.transfer.stream import ReplicaStream
+from hdfsd.datanode.volumes.open_replicas import OpenReplica, OpenReplicas, Writer
+from hdfsd.wire.checksum import ChunkChecksum
+from hdfsd.wire.messages import data_transfer
+from hdfsd.wire.packets import Op, Stage, Status, parse
+
+
+def is_ordinary(new: native.extension.NewBlock, peers: Peers) -> bool:
+    """Returns whether the token is valid, and nothing has to be throttled, timed or signalled."""
+    keys, watch = peers.keys, peers.watch
+    is_timed = watch and watch.settings.finds_slow_nodes and len(new.targets) == 1
+    if is_timed or peers.limits.writes.is_limited() or peers.signals():
+        return False
+    if not keys.required or (keys.checks and new.is_allowed(keys.checks, wall_ms())):
+        return True
+    try:
+        request = parse(data_transfer.OpWriteBlockProto, new.message)
+        check_request(keys, Op.WRITE_BLOCK, request, now_ms=wall_ms())
+    except InvalidToken:
+        return False
+    return True
+
+
+class NativeWrite(BlockWrite):
+    """A write for which `is_ordinary` holds."""
+
+    _stage = Stage.PIPELINE_SETUP_CREATE
+    _client = _answers = True
+    _sent = ChunkChecksum()
+    _run: native.extension.Relay | None = None
+
+    def __init__(
+        self,
+        replicas: OpenReplicas,
+        peers: Peers,
+        stream: ReplicaStream,
+        new: native.extension.NewBlock,
+    ) -> None:
+        # The constructor of the base class would need the parsed request.
+        self._replicas, self._peers, self._stream, self._new = replicas, peers, stream, new
+        self.block = Block(*new.block)
+        self._replying = threading.Lock()
+
+    @cached_property
+    def _request(self) -> data_transfer.OpWriteBlockProto:  # type: ignore[override]
+        return parse(data_transfer.OpWriteBlockProto, self._new.message)
+
+    def open_replica(self) -> OpenReplica:
+        peers, began_ns = self._peers, time.monotonic_ns()
+        writer = Writer(
+            self._interrupt,
+            stop_ms=peers.settings.stop_writer_ms,
+            announce_restart=self._announce_restart,
+        )
+        opened = self._replicas.create_rbw(
+            self.block, self._sent, writer, storage_type=self._new.storage_type
+        )
+        peers.activity.add_duration(WRITE_OPENINGS, time.monotonic_ns() - began_ns)
+        return opened
+
+    def _is_reply_sent(self) -> bool:
+        return self._has_replied or (self._run is not None and self._run.withhold_reply())
+
+    def _write(self, opened: OpenReplica) -> None:
+        failure = self._ask_mirror()
+        outcome = None if failure else self._run_natively(opened)
+        if outcome is not None and outcome.last_ack:
+            self._peers.activity.wrote(opened.replica.on_disk, local=self._stream.is_local)
+        elif outcome is not None and self._run is not None and self._run.withhold_reply():
+            self._receive(opened, (self._run, outcome))
+        elif self._set_up(*(failure or self._mirror_reply())):
+            self._receive(opened)
+
+    def _ask_mirror(self) -> tuple[int, str] | None:
+        settings, targets = self._peers.settings, self._new.targets
+        if not targets:
+            return None
+        if settings.use_hostname or settings.security.levels or settings.security.encrypts:
+            return super()._ask_mirror()
+        try:
+            self._connect(*targets[0], nodes=len(targets)).send(self._new.for_mirror)
+        except LinkError as error:
+            return self._give_up_mirror(error)
+        return None
+
+    def _connect(self, ip: str, port: int, *, nodes: int) -> ReplicaStream:
+        """Works like `Peers.connect` for an IPv4 address without a handshake."""
+        settings, peer = self._peers.settings, f"{ip}:{port}"
+        timeout_ms = settings.extended(settings.timeout_ms, nodes)
+        try:
+            sock = socket.socket()
+            self.mirror = mirror = ReplicaStream(sock, peer, timeout_ms, is_crowded=True)
+            self._open_mirror(sock, Address(ip, port))
+            sock.settimeout(timeout_ms / 1000 or None)
+            sock.connect((ip, port))
+            sock.settimeout(None)
+        except OSError as error:
+            raise ConnectFailed(f"{peer}: {error}") from error
+        mirror.set_timeouts(timeout_ms, settings.extended(settings.write_timeout_ms, nodes))
+        return mirror
+
+    def _run_natively(self, opened: OpenReplica) -> Outcome | None:
+        """Makes the run if it can, and finalizes the replica if the run reaches the block's end."""
+        stream, mirror, files, successor = self._stream, self.mirror, opened.files, self._successor
+        if not (files.allows_native_writes() and stream.is_plain and (mirror or stream).is_plain):
+            return None
+        settings, writers, drops = self._peers.settings, self._peers.writers, self._new.drop_behind
+        files.syncs_behind = settings.syncs_behind
+        files.drops_behind = settings.drops_written_pages if drops is None else drops
+        run = native.extension.Relay(
+            (0, 0, b""), successor.waiting_since_s() if successor else None
+        )
+        with self._replying:
+            if self._restarts:
+                return None
+            self._run = run
+        self.watch_mirror(run.waiting_since_s)
+        self._replicas.follow(opened, run.lengths)
+        try:
+            if nodes := self._new.java_pipeline_size:
+                writers.add(stream, nodes, run.unanswered_since_s)
+            outcome = make_run(
+                run, files, stream, mirror, waiting=None, packet_bytes_max=settings.packet_bytes_max
+            )
+            if outcome.last_ack:
+                self._finalize(opened, outcome)
+        finally:
+            writers.discard(stream)
+            self._replicas.unfollow(opened)
+        return outcome
+
+    def _finalize(self, opened: OpenReplica, outcome: Outcome) -> None:
+        if outcome.unsent_acks:
+            self._stream.send(outcome.unsent_acks)
+        try:
+            self._replicas.finalize(opened)
+        except OSError:
+            self._peers.writers.discard(self._stream)
+            responder = PacketResponder(self._replicas, opened, self._stream, None, answers=True)
+            responder.refuse(Status.ERROR, outcome.seqno or 0)
+            raise
+        self._stream.send(outcome.last_ack)
