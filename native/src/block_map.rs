@@ -24,7 +24,7 @@ pub struct BlockMap<'py> {
     pub slots: Column<'py, i32>,
     /// The tables of unusual blocks: those with further replicas, with corrupt replicas, or not
     /// complete.
-    unusual: [SideTable<'py>; 3],
+    pub unusual: [SideTable<'py>; 3],
 }
 
 impl<'py> BlockMap<'py> {
@@ -41,9 +41,9 @@ impl<'py> BlockMap<'py> {
         })
     }
 
-    /// Returns the row of a block. Declines a block that is unknown or unusual, or has a random id.
-    pub fn row(&self, block_id: i64) -> Outcome<Row> {
-        self.ordinary(self.index.get(block_id as usize)? - 1)
+    /// Returns the row of a block with a sequential id, even an unusual one.
+    pub fn find(&self, block_id: i64) -> PyResult<Option<Row>> {
+        Ok((self.index.get(block_id as usize)? - 1).try_into().ok())
     }
 
     /// Returns the rows of a few blocks, with -1 for those that are not in the index. It also

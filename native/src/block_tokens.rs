@@ -1,11 +1,16 @@
 //! Signs block tokens. Twin: `security.tokens.block_keys.Template`.
 
+use std::sync::Arc;
+
+use hashbrown::HashMap;
 use hmac::{Hmac, Mac};
 use pyo3::prelude::*;
-use pyo3::pybacked::PyBackedBytes;
 use sha1::Sha1;
 
+use crate::objects::{Object, attr};
+use crate::outcome::{Outcome, present};
 use crate::output::Output;
+use crate::run::Call;
 
 const KIND: &[u8] = b"HDFS_BLOCK_TOKEN";
 /// An estimate of a token's encoded size without the head and the tail of its identifier.
@@ -19,17 +24,44 @@ pub struct Template {
     protobuf: bool,
 }
 
-impl Template {
-    pub fn of(template: &Bound<'_, PyAny>) -> PyResult<Self> {
-        let bytes = |of: &Bound<'_, PyAny>, name| -> PyResult<Vec<u8>> {
-            Ok(of.getattr(name)?.extract::<PyBackedBytes>()?.to_vec())
+/// The templates of the users of one run.
+pub struct Signers<'py> {
+    /// Python's template for the first caller, and the function that returns that of a user.
+    first: Object<'py>,
+    of_user: Object<'py>,
+    /// The template of each user. A run of one connection has only the key `None`.
+    known: HashMap<Option<String>, Arc<Template>>,
+}
+
+impl<'py> Signers<'py> {
+    pub fn new(first: Object<'py>, of_user: Object<'py>) -> Self {
+        Self { first, of_user, known: HashMap::new() }
+    }
+
+    /// Returns the template of the user who makes a call.
+    pub fn of(&mut self, call: &Call) -> Outcome<Arc<Template>> {
+        let user = match call.caller.map(|caller| caller.bind(self.first.py())) {
+            Some(caller) => Some(present(attr!(caller.user).extract().ok())?),
+            None => None,
         };
-        let secret = bytes(&template.getattr("key")?, "secret")?;
+        if let Some(known) = self.known.get(&user) {
+            return Ok(known.clone());
+        }
+        let own = user.as_ref().map(|user| self.of_user.call1((user,))).transpose()?;
+        let template = Arc::new(Template::of(own.as_ref().unwrap_or(&self.first))?);
+        self.known.insert(user, template.clone());
+        Ok(template)
+    }
+}
+
+impl Template {
+    fn of(template: &Object) -> PyResult<Self> {
+        let secret = attr!(template.key.secret);
         Ok(Self {
-            mac: Hmac::new_from_slice(&secret).expect("HMAC takes keys of any length"),
-            head: bytes(template, "head")?,
-            tail: bytes(template, "tail")?,
-            protobuf: template.getattr("protobuf")?.extract()?,
+            mac: Hmac::new_from_slice(secret.extract()?).expect("HMAC takes keys of any length"),
+            head: attr!(template.head).extract::<&[u8]>()?.to_vec(),
+            tail: attr!(template.tail).extract::<&[u8]>()?.to_vec(),
+            protobuf: attr!(template.protobuf).extract()?,
         })
     }
 

@@ -13,6 +13,8 @@ mod client;
 mod column;
 mod editor;
 mod edits;
+#[path = "namenode/file_keys.rs"]
+mod file_keys;
 mod frames;
 mod gathering;
 mod helpers;
@@ -24,16 +26,22 @@ mod inheritance;
 mod input;
 mod journal;
 mod listing;
+#[path = "namenode/located.rs"]
+mod located;
 mod locations;
 mod messages;
 mod objects;
 mod outcome;
 mod output;
 mod packets;
+#[path = "namenode/past.rs"]
+mod past;
 #[path = "datanode/pipeline_reply.rs"]
 mod pipeline_reply;
 mod privacy;
 mod private_frames;
+#[path = "namenode/ranking.rs"]
+mod ranking;
 mod read_runs;
 mod reads;
 mod relay;
@@ -49,7 +57,11 @@ mod run;
 mod sending;
 mod socket_jobs;
 mod sockets;
+#[path = "namenode/sparse.rs"]
+mod sparse;
 mod status;
+#[path = "namenode/striping.rs"]
+mod striping;
 mod summary;
 mod system_calls;
 #[path = "datanode/token_checks.rs"]

@@ -12,7 +12,7 @@ use pyo3::types::PyBytes;
 
 use crate::access::{EXECUTE, READ};
 use crate::helpers;
-use crate::locations::{Locator, closed_blocks};
+use crate::locations::Locator;
 use crate::messages::GetListing;
 use crate::objects::{Object, attr};
 use crate::outcome::{Outcome, present, require};
@@ -20,11 +20,13 @@ use crate::output::Output;
 use crate::reads::{Reader, Reading};
 use crate::requests::exactly;
 use crate::run::{Answered, Call, Run, write_frame};
-use crate::status::{Status, policy_below};
+use crate::status::{Status, or_else};
 use crate::tree::{DIRECTORY, FILE, Permission, Row};
 
 /// An encoded status without its texts has about this size.
 const STATUS_BYTES: usize = 56;
+/// The most bytes that are reserved for the further fields of each entry.
+const EXTRA_BYTES: usize = 2000;
 /// The size from which another thread encodes a page. Waking a thread takes longer than encoding a
 /// smaller one.
 const SHARED_BYTES_MIN: usize = 16 << 10;
@@ -77,8 +79,8 @@ struct Page {
     header: Vec<u8>,
     entries: Vec<Entry>,
     names: Vec<u8>,
-    /// The encoded locations of the files, if the call asks for them.
-    locations: Vec<u8>,
+    /// The encoded fields that `Status` lacks, such as the locations of files.
+    extras: Vec<u8>,
     permissions: Vec<Arc<Permission>>,
     remaining: usize,
     /// An estimate of the size of `frame`.
@@ -88,7 +90,7 @@ struct Page {
 
 struct Entry {
     status: Status,
-    /// The ends of the entry's parts of `Page::names` and `Page::locations`.
+    /// The ends of the entry's parts of `Page::names` and `Page::extras`.
     ends: (usize, usize),
     /// The index into `Page::permissions`.
     permission: usize,
@@ -104,12 +106,12 @@ impl Page {
     ) -> Outcome<Self> {
         let start_after = present(request.start_after.as_deref())?;
         require(!start_after.starts_with(b"/"))?;
-        let directory = present(reader.resolve(call, request.src())?.row)?;
+        let target = present(reader.resolve(call, request.src())?)?;
+        let (directory, policy) = (target.row, reader.policy_of(&target)?);
         let Reader { tree, who, .. } = reader;
         require(tree.kinds.get(directory) == DIRECTORY)?;
         who.check(tree, directory, READ | EXECUTE)?;
 
-        let policy = policy_below(tree, directory)?;
         let start = tree.find(directory, start_after)?;
         let first = start.index + usize::from(start.row.is_some());
         let children = tree.children_of(directory)?;
@@ -119,10 +121,12 @@ impl Page {
         let (mut page, mut replicas) = (Page::default(), 0);
         page.entries.reserve(shown.len());
         let mut last_permission = None;
-        for row in shown.iter().map(|row| row.get() as Row) {
+        for member in shown.iter().map(|row| row.get() as Row) {
             if replicas >= limit {
                 break;
             }
+            let Reader { tree, past, .. } = reader;
+            let row = target.snapshot.map_or(Ok(member), |id| past.version_at(member, id))?;
             if last_permission.replace(tree.perms.get(row)) != last_permission {
                 page.permissions.push(tree.permission(row)?);
             }
@@ -130,17 +134,22 @@ impl Page {
             let Permission { user, group, .. } = &*page.permissions[permission];
             page.size += STATUS_BYTES + user.len() + group.len();
             page.names.extend_from_slice(tree.name(row)?.as_bytes());
-            let status = Status::of(tree, row, policy)?;
-            if let Some(locator) = locator.as_mut().filter(|_| tree.kinds.get(row) == FILE) {
-                let blocks = closed_blocks(tree, row)?;
-                page.locations.message(12, |out| locator.write_whole(out, &blocks))?;
-                replicas += blocks.len() * tree.layout(row)?.replication as usize;
+            let mut status = reader.status(&target, row, policy, &mut page.extras)?;
+            if row != member {
+                let own = reader.past.latest_own_policy(&mut reader.tree, member)?;
+                status.policy = or_else(own, policy);
             }
-            let ends = (page.names.len(), page.locations.len());
+            if let Some(locator) = locator.as_mut().filter(|_| reader.tree.kinds.get(row) == FILE) {
+                replicas += locator.write_whole(&mut page.extras, reader, &target, row)?;
+            }
+            if page.entries.is_empty() {
+                page.extras.reserve(page.extras.len().min(EXTRA_BYTES) * shown.len());
+            }
+            let ends = (page.names.len(), page.extras.len());
             page.entries.push(Entry { status, ends, permission });
         }
         page.remaining = rest.len() - page.entries.len();
-        page.size += page.names.len() + page.locations.len();
+        page.size += page.names.len() + page.extras.len();
         Ok(page)
     }
 
@@ -159,10 +168,17 @@ impl Page {
     fn write(&self, listing: &mut Vec<u8>) {
         let mut starts = (0, 0);
         for Entry { status, ends, permission } in &self.entries {
-            listing.message(1, |out| {
+            let Permission { user, group, .. } = &*self.permissions[*permission];
+            let texts = user.len() + group.len() + (ends.0 - starts.0) + (ends.1 - starts.1);
+            let write = |out: &mut Vec<u8>| {
                 status.write(out, &self.names[starts.0..ends.0], &self.permissions[*permission]);
-                out.extend_from_slice(&self.locations[starts.1..ends.1]);
-            });
+                out.extend_from_slice(&self.extras[starts.1..ends.1]);
+            };
+            if STATUS_BYTES + texts < 0x80 {
+                listing.message(1, write)
+            } else {
+                listing.long_message(1, write)
+            }
             starts = *ends;
         }
         listing.number(2, self.remaining as i64);

@@ -2,39 +2,39 @@
 //! `namenode.services.client_reads` and `BlockManager.located_block`.
 //!
 //! The event loop looks up a few numbers for each block. The replies are ten times as large, and
-//! any thread can encode them from these numbers (`sending`). Python prepares the bytes of each
-//! storage once for the consecutive calls of one host.
-
-use std::ops::Range;
+//! any thread can encode them from these numbers (`located`). Each storage is ranked and encoded
+//! once for the consecutive calls of one host.
 
 use hashbrown::HashMap;
 use pyo3::prelude::*;
-use pyo3::pybacked::PyBackedBytes;
+use pyo3::types::{PyDict, PyList};
 
 use crate::access::READ;
 use crate::block_map::{BlockMap, WIDTH};
-use crate::block_tokens::Template;
+use crate::block_tokens::Signers;
 use crate::edits::Block;
+use crate::located::{File, Found, Holder, Located};
 use crate::messages::GetBlockLocations;
-use crate::objects::{Object, call};
-use crate::outcome::{Outcome, present, require};
+use crate::objects::{Object, attr, call};
+use crate::outcome::{Outcome, attempted, present, require};
 use crate::output::Output;
-use crate::reads::{Reader, Reading};
+use crate::ranking::{AVOIDED_RANK, Ranking};
+use crate::reads::{Reader, Reading, Target};
 use crate::requests::exactly;
-use crate::run::{Call, Run, write_frame};
-use crate::sending::{Encode, frames_or_replies};
-use crate::tree::{Row, Tree, total_length};
+use crate::run::Run;
+use crate::sending::frames_or_replies;
+use crate::sparse::Sparse;
+use crate::tree::{FILE, Row, Tree};
 
 /// The most blocks of a file that the extension handles. Python locates larger files in steps.
 const BLOCKS_MAX: usize = 1000;
-/// TokenProto with four empty fields.
-const NO_TOKEN: &[u8] = b"\x0a\0\x12\0\x1a\0\x22\0";
-/// Estimates of the encoded size of a block without its replicas, and of a replica without texts.
-const BLOCK_BYTES: usize = 100;
-const REPLICA_BYTES: usize = 10;
+const XATTR_SECURITY: u8 = 2;
+/// The bits of a block's state that are all clear once it is complete (`blockmap.STATE`).
+const STATE: u8 = 0x0f;
 
 /// Answers a run of calls. It declines a file whose access time is older than `atime_min_ms`,
-/// because updating it is an edit. `tokens` is the template of block tokens, if they are on.
+/// because updating it is an edit. If block tokens are on, `tokens` has the first caller's
+/// template, and the function that returns the template of a user.
 #[pyfunction]
 #[pyo3(signature = (run, reading, locations, address, atime_min_ms, tokens=None))]
 pub fn get_block_locations<'py>(
@@ -43,82 +43,49 @@ pub fn get_block_locations<'py>(
     locations: Object<'py>,
     address: Object<'py>,
     atime_min_ms: Option<i64>,
-    tokens: Option<Object<'py>>,
+    tokens: Option<(Object<'py>, Object<'py>)>,
 ) -> PyResult<(usize, Object<'py>)> {
     let py = locations.py();
     let mut reader = Reader::of(reading)?;
     let mut locator = Locator::of(locations, address)?;
-    locator.found.tokens = tokens.as_ref().map(Template::of).transpose()?;
+    let mut signers = tokens.map(|(first, of_user)| Signers::new(first, of_user));
     let count = run.each_call(|call| {
         let request: GetBlockLocations = present(exactly(call.parameter))?;
         let (offset, length) = (present(request.offset)?, present(request.length)?);
         require(offset >= 0 && length > 0)?;
-        let place = reader.resolve(call, request.src())?;
-        let Reader { tree, who, .. } = &mut reader;
-        let row = tree.file_at(&place)?;
+        let target = present(reader.resolve(call, request.src())?)?;
+        let (Reader { tree, who, .. }, row) = (&mut reader, target.row);
+        require(tree.kinds.get(row) == FILE)?;
         who.check(tree, row, READ)?;
-        // An attribute may keep even the superuser from reading.
-        require(!tree.xattrs.has(row)?)?;
-        require(atime_min_ms.is_none_or(|least| tree.atimes.get(row) >= least))?;
+        require_no_security_xattr(tree, row)?;
+        let is_recent = atime_min_ms.is_none_or(|least| tree.atimes.get(row) >= least);
+        require(is_recent || target.snapshot.is_some())?;
         locator.set_reader(run.own_address(call)?)?;
-        let file = locator.look_up(&closed_blocks(tree, row)?, offset, length)?;
+        let mut file = locator.look_up(&mut reader, &target, row, (offset, length))?;
+        require(file.is_located)?;
+        file.tokens = signers.as_mut().map(|signers| signers.of(call)).transpose()?;
         Ok(locator.found.add_reply(call, run.state_id, file))
     })?;
     Ok((count, frames_or_replies(py, locator.found)?))
 }
 
-/// Returns the blocks of a closed, replicated file that is not too large.
-pub fn closed_blocks(tree: &mut Tree, row: Row) -> Outcome<Vec<Block>> {
-    require(!tree.open_files.has(row)?)?;
-    tree.layout(row)?;
-    let blocks = tree.blocks(row)?;
-    require(blocks.len() <= BLOCKS_MAX && blocks.iter().all(|block| block.length > 0))?;
-    Ok(blocks)
-}
-
-/// All data that the replies of a run need.
-#[derive(Default)]
-struct Found {
-    pool: String,
-    /// The seed for the random order of replicas at the same distance.
-    seed: u64,
-    tokens: Option<Template>,
-    /// Each reply's range of `headers`, and its file.
-    replies: Vec<(Range<usize>, File)>,
-    headers: Vec<u8>,
-    blocks: Vec<Located>,
-    storages: Vec<Storage>,
-    size: usize,
-}
-
-/// One located file.
-struct File {
-    length: i64,
-    /// The range of `Found::blocks` with the blocks that the call asks for, and the last one.
-    blocks: Range<usize>,
-    /// An estimate of the encoded size.
-    size: usize,
-}
-
-struct Located {
-    block: Block,
-    offset: i64,
-    is_wanted: bool,
-    /// The indexes into `Found::storages`.
-    holders: [Option<usize>; WIDTH],
-}
-
-struct Storage {
-    distance: u8,
-    node: Vec<u8>,
-    kind: i64,
-    id: String,
+/// Declines a file with an attribute that may keep even the superuser from reading.
+fn require_no_security_xattr(tree: &Tree, file: Row) -> Outcome {
+    let Some(xattrs) = tree.xattrs.get(file)? else { return Ok(()) };
+    for xattr in xattrs.try_iter()? {
+        let xattr = xattr?;
+        require(attr!(xattr.namespace).extract::<u8>()? != XATTR_SECURITY)?;
+    }
+    Ok(())
 }
 
 pub struct Locator<'py> {
     blocks: BlockMap<'py>,
-    locations: Object<'py>,
-    address: Object<'py>,
+    /// The tables of `BlockMap::unusual`.
+    unusual: [Sparse<'py>; 3],
+    /// The rows of block groups and of blocks with random ids, by id.
+    other_rows: Bound<'py, PyDict>,
+    ranking: Ranking<'py>,
     /// The index into `Found::storages` of each storage that was prepared for this address.
     prepared: HashMap<i32, usize>,
     found: Found,
@@ -128,158 +95,164 @@ impl<'py> Locator<'py> {
     /// Creates a locator for the reader at an address.
     pub fn of(locations: Object<'py>, address: Object<'py>) -> PyResult<Self> {
         let (pool, seed, tables) = call!(locations, for_locating()).extract()?;
-        let found = Found { pool, seed, ..Found::default() };
+        let blocks = BlockMap::of(&tables)?;
         Ok(Self {
-            blocks: BlockMap::of(&tables)?,
-            locations,
-            address,
-            prepared: HashMap::new(),
-            found,
+            unusual: blocks.unusual.each_ref().map(Sparse::of),
+            other_rows: attr!(locations._blocks._others).cast_into()?,
+            blocks,
+            ranking: Ranking::of(locations, address)?,
+            prepared: HashMap::with_capacity(8),
+            found: Found::new(pool, seed),
         })
     }
 
     /// Orders the next replicas for the reader at another address, if there is one.
     pub fn set_reader(&mut self, address: Option<Object<'py>>) -> PyResult<()> {
         if let Some(address) = address {
-            if address.ne(&self.address)? {
-                self.address = address;
+            if address.ne(&self.ranking.address)? {
+                self.ranking = Ranking::of(self.ranking.locations.clone(), address)?;
                 self.prepared.clear();
             }
         }
         Ok(())
     }
 
-    /// Writes the LocatedBlocksProto of a whole file, without tokens.
-    pub fn write_whole(&mut self, out: &mut Vec<u8>, blocks: &[Block]) -> Outcome {
-        self.found.blocks.clear();
-        let file = self.look_up(blocks, 0, i64::MAX)?;
-        let mut random = fastrand::Rng::with_seed(self.found.seed);
-        self.found.write_file(out, &file, &mut random);
-        self.found.seed = random.get_seed();
+    /// Writes the locations of a listed file as a field of its status, without tokens. Returns the
+    /// number of replicas that count towards the limit of the listing.
+    pub fn write_whole(
+        &mut self,
+        out: &mut Vec<u8>,
+        reader: &mut Reader,
+        directory: &Target,
+        row: Row,
+    ) -> Outcome<usize> {
+        let file = self.look_up(reader, directory, row, (0, i64::MAX))?;
+        require(file.is_located || reader.observed_txid.is_none())?;
+        out.long_message(12, |out| self.found.take_file(out, &file));
+        Ok(file.blocks.len() * file.width)
+    }
+
+    /// Looks up the blocks in a range of a file, which is `target` or one of its children.
+    fn look_up(
+        &mut self,
+        reader: &mut Reader,
+        target: &Target,
+        row: Row,
+        (offset, length): (i64, i64),
+    ) -> Outcome<File> {
+        let Reader { tree, stripings, .. } = reader;
+        let (blocks, layout) = (tree.blocks(row)?, tree.any_layout(row)?);
+        require(blocks.len() <= BLOCKS_MAX)?;
+        // Python answers with an empty first block even if the range starts after it.
+        require(offset == 0 || blocks.first().is_none_or(|block| block.length > 0))?;
+        let mut file = self.found.begin_file();
+        if let Some(zone) = &target.zone {
+            zone.write_key(&mut self.found.fields, 6, tree, row)?;
+        }
+        let striping = stripings.get(&tree.namespace, layout.ec_policy_id)?;
+        if let Some(striping) = striping {
+            self.found.fields.bytes(7, &striping.message);
+        }
+        let units = striping.map(|striping| striping.units());
+        file.width = units.unwrap_or(layout.replication as usize);
+        let mut has_begun = offset == 0;
+        for (index, block) in blocks.iter().enumerate() {
+            require(block.length >= 0)?;
+            let (start, end) = (file.length, present(file.length.checked_add(block.length))?);
+            has_begun |= end > offset;
+            let is_wanted = has_begun && start - offset < length;
+            if is_wanted || index + 1 == blocks.len() {
+                let (block_row, located) = self.locate(block.id, units)?;
+                file.is_located &= !located.holders.is_empty();
+                file.is_last_complete = self.blocks.states.get(block_row) & STATE == 0;
+                self.found.blocks.push(Located { offset: start, is_wanted, ..located });
+            }
+            file.length = end;
+        }
+        let writer = tree.open_files.get(row)?.filter(|_| target.snapshot.is_none());
+        file.is_open = writer.is_some();
+        match (writer, blocks.last()) {
+            (Some(writer), Some(last)) if attr!(writer.last_open).is_truthy()? => {
+                (file.length, file.is_last_complete) = (file.length - last.length, false);
+            }
+            (None, Some(_)) => file.is_last_complete = true,
+            _ => {}
+        }
+        (file.blocks.end, file.fields.end) = (self.found.blocks.len(), self.found.fields.len());
+        Ok(file)
+    }
+
+    /// Looks up a block, or a group with this number of units, and returns its row too.
+    fn locate(&mut self, id: i64, units: Option<usize>) -> Outcome<(Row, Located)> {
+        let sequential = if units.is_none() { self.blocks.find(id)? } else { None };
+        let row = match sequential {
+            Some(row) => row,
+            None => present(self.other_rows.get_item(id)?)?.extract()?,
+        };
+        let (first, mut is_corrupt) = (self.found.holders.len(), false);
+        let added = match units {
+            Some(units) => self.add_units(row, units),
+            None => self.add_replicas(row, 0),
+        };
+        if attempted(added)?.is_some() {
+            self.found.sort_holders(first, units.is_none());
+        } else {
+            self.found.holders.truncate(first);
+            let Ranking { locations, address, .. } = &self.ranking;
+            let offered: Vec<(u8, Object)>;
+            (offered, is_corrupt) = call!(locations, offered(row, address)).extract()?;
+            for (unit, storage) in offered {
+                self.add_holder(attr!(storage.index).extract()?, unit)?;
+            }
+        }
+        let block =
+            Block { id, length: self.blocks.lengths.get(row), stamp: self.blocks.stamps.get(row) };
+        let (holders, is_group) = (first..self.found.holders.len(), units.is_some());
+        Ok((row, Located { block, offset: 0, is_wanted: false, is_corrupt, is_group, holders }))
+    }
+
+    /// Adds the storages of a group's units. Declines if readers should avoid one.
+    fn add_units(&mut self, group: Row, units: usize) -> Outcome {
+        require(self.blocks.states.get(group) & STATE == 0)?;
+        let first = self.found.holders.len();
+        for (unit, row) in (0..).zip(group + 1..=group + units) {
+            if self.blocks.lengths.get(row) != 0 {
+                self.add_replicas(row, unit)?;
+            }
+        }
+        require(self.found.holders[first..].iter().all(|holder| holder.rank < AVOIDED_RANK))
+    }
+
+    /// Adds the storages that have or receive a block. Declines if one is corrupt or not offered.
+    fn add_replicas(&mut self, row: Row, unit: u8) -> Outcome {
+        let [further, corrupt, open] = &mut self.unusual;
+        if let Some(construction) = open.get(row)? {
+            for replica in attr!(construction.replicas).cast_into::<PyList>()? {
+                self.add_holder(attr!(replica.storage.index).extract()?, unit)?;
+            }
+            return Ok(());
+        }
+        require(corrupt.get(row)?.is_none())?;
+        let further: Vec<i32> =
+            further.get(row)?.map_or(Ok(vec![]), |indexes| indexes.extract())?;
+        let slots: [_; WIDTH] =
+            std::array::from_fn(|slot| self.blocks.slots.get(row * WIDTH + slot) - 1);
+        let mut indexes = slots.into_iter().filter(|index| *index >= 0).chain(further);
+        indexes.try_for_each(|index| self.add_holder(index, unit))
+    }
+
+    #[inline]
+    fn add_holder(&mut self, index: i32, unit: u8) -> Outcome {
+        let place = self.prepared.get(&index).copied().map_or_else(|| self.prepare(index), Ok)?;
+        self.found.holders.push(Holder { place, unit, rank: self.found.storages[place].rank });
         Ok(())
     }
 
-    fn look_up(&mut self, blocks: &[Block], offset: i64, length: i64) -> Outcome<File> {
-        let (first, mut start, mut size) = (self.found.blocks.len(), 0_i64, 0);
-        for (index, block) in blocks.iter().enumerate() {
-            let end = present(start.checked_add(block.length))?;
-            let is_wanted = end > offset && start - offset < length;
-            let copies = usize::from(is_wanted) + usize::from(index + 1 == blocks.len());
-            if copies > 0 {
-                size += copies * self.locate(block.id, start, is_wanted)?;
-            }
-            start = end;
-        }
-        Ok(File { length: total_length(blocks), blocks: first..self.found.blocks.len(), size })
-    }
-
-    /// Looks up one block and returns its approximate encoded size. Declines a block without
-    /// replicas.
-    fn locate(&mut self, id: i64, offset: i64, is_wanted: bool) -> Outcome<usize> {
-        let row = self.blocks.row(id)?;
-        let indexes = {
-            let mut holders = self.blocks.holders(row);
-            [(); WIDTH].map(|()| holders.next())
-        };
-        present(indexes[0])?;
-        let mut size = BLOCK_BYTES + self.found.tokens.as_ref().map_or(0, Template::size);
-        let mut holders = [None; WIDTH];
-        for (holder, index) in holders.iter_mut().zip(indexes.into_iter().flatten()) {
-            let place = *holder.insert(self.prepare(index)?);
-            let storage = &self.found.storages[place];
-            size += REPLICA_BYTES + storage.node.len() + storage.id.len();
-        }
-        let (length, stamp) = (self.blocks.lengths.get(row), self.blocks.stamps.get(row));
-        let block = Block { id, length, stamp };
-        self.found.blocks.push(Located { block, offset, is_wanted, holders });
-        Ok(size)
-    }
-
-    /// Returns the place of a storage in `Found::storages`.
+    /// Adds a storage to `Found::storages`, and returns its place there.
     fn prepare(&mut self, index: i32) -> Outcome<usize> {
-        if let Some(&place) = self.prepared.get(&index) {
-            return Ok(place);
-        }
-        let prepared = call!(self.locations, prepared_location(index, &self.address));
-        let (distance, node, kind, id): (_, PyBackedBytes, _, _) = present(prepared.extract()?)?;
         let place = self.found.storages.len();
-        self.found.storages.push(Storage { distance, node: node.to_vec(), kind, id });
+        self.found.storages.push(self.ranking.storage(index)?);
         self.prepared.insert(index, place);
         Ok(place)
-    }
-}
-
-impl Encode for Found {
-    fn size(&self) -> usize {
-        self.size
-    }
-
-    fn encode(&self, frames: &mut Vec<u8>) {
-        let mut random = fastrand::Rng::with_seed(self.seed);
-        let mut located_blocks = vec![];
-        for (header, file) in &self.replies {
-            located_blocks.clear();
-            self.write_file(&mut located_blocks, file, &mut random);
-            write_frame(frames, |frame| {
-                frame.extend_from_slice(&self.headers[header.clone()]);
-                frame.delimited(|response| response.bytes(1, &located_blocks));
-            });
-        }
-    }
-}
-
-impl Found {
-    /// Adds the reply to a call, and returns its approximate size.
-    fn add_reply(&mut self, call: &Call, state_id: Option<i64>, file: File) -> usize {
-        let start = self.headers.len();
-        call.write_header(&mut self.headers, state_id);
-        let size = file.size + self.headers.len() - start;
-        self.replies.push((start..self.headers.len(), file));
-        self.size += size;
-        size
-    }
-
-    /// Writes a LocatedBlocksProto.
-    fn write_file(&self, out: &mut Vec<u8>, file: &File, random: &mut fastrand::Rng) {
-        let blocks = &self.blocks[file.blocks.clone()];
-        let mut last = Vec::with_capacity(file.size / blocks.len().max(1));
-        out.number(1, file.length);
-        for located in blocks {
-            last.clear();
-            self.write_block(&mut last, located, random);
-            if located.is_wanted {
-                out.bytes(2, &last);
-            }
-        }
-        out.number(3, 0); // underConstruction
-        if !blocks.is_empty() {
-            out.bytes(4, &last);
-        }
-        out.number(5, (!blocks.is_empty()).into()); // isLastBlockComplete
-    }
-
-    /// Writes a LocatedBlockProto.
-    fn write_block(&self, out: &mut Vec<u8>, located: &Located, random: &mut fastrand::Rng) {
-        let holders = located.holders.iter().flatten();
-        let mut storages: Vec<_> = holders.map(|&place| &self.storages[place]).collect();
-        random.shuffle(&mut storages);
-        storages.sort_by_key(|storage| storage.distance);
-
-        out.message(1, |block| {
-            block.bytes(1, self.pool.as_bytes());
-            block.number(2, located.block.id);
-            block.number(3, located.block.stamp);
-            block.number(4, located.block.length);
-        });
-        out.number(2, located.offset);
-        storages.iter().for_each(|storage| out.bytes(3, &storage.node));
-        out.number(4, 0); // corrupt
-        match &self.tokens {
-            Some(tokens) => out.message(5, |token| tokens.write(token, located.block.id)),
-            None => out.bytes(5, NO_TOKEN),
-        }
-        out.bytes(6, &[0; WIDTH][..storages.len()]); // isCached
-        storages.iter().for_each(|storage| out.number(7, storage.kind));
-        storages.iter().for_each(|storage| out.bytes(8, storage.id.as_bytes()));
     }
 }

@@ -7,6 +7,8 @@ pub trait Output {
     /// Writes what `write` adds, prefixed with its length.
     fn delimited<R>(&mut self, write: impl FnOnce(&mut Self) -> R) -> R;
     fn message<R>(&mut self, field: u64, write: impl FnOnce(&mut Self) -> R) -> R;
+    /// Works like `message`, and is faster if the message has between 128 bytes and 16 KiB.
+    fn long_message(&mut self, field: u64, write: impl FnOnce(&mut Self));
 }
 
 const DELIMITED: u64 = 2;
@@ -56,5 +58,21 @@ impl Output for Vec<u8> {
     fn message<R>(&mut self, field: u64, write: impl FnOnce(&mut Self) -> R) -> R {
         self.varint(field << 3 | DELIMITED);
         self.delimited(write)
+    }
+
+    #[inline]
+    fn long_message(&mut self, field: u64, write: impl FnOnce(&mut Self)) {
+        self.varint(field << 3 | DELIMITED);
+        let start = self.len();
+        self.extend([0; 2]);
+        write(self);
+        let size = self.len() - start - 2;
+        if (1 << 7..1 << 14).contains(&size) {
+            (self[start], self[start + 1]) = (size as u8 | 0x80, (size >> 7) as u8);
+        } else {
+            let mut length = vec![];
+            length.varint(size as u64);
+            self.splice(start..start + 2, length);
+        }
     }
 }

@@ -2,13 +2,16 @@
 
 use pyo3::prelude::*;
 
-use crate::outcome::{Outcome, Stop};
+use crate::outcome::Outcome;
 use crate::output::Output;
 use crate::tree::{DIRECTORY, FILE, Layout, Permission, Row, Tree};
 
 const IS_DIR: u8 = 1;
 const IS_FILE: u8 = 2;
+const IS_SYMLINK: u8 = 3;
 const HAS_ACL: u8 = 1;
+pub const HAS_CRYPT: u8 = 2;
+pub const HAS_EC: u8 = 4;
 const SNAPSHOT_ENABLED: u8 = 8;
 
 /// Returns the storage policy of the children of a directory, unless they have their own.
@@ -16,7 +19,22 @@ pub fn policy_below(tree: &Tree, directory: Row) -> PyResult<i64> {
     tree.inherited(&tree.policies, directory)?.map_or(Ok(0), |id| id.extract())
 }
 
-/// Writes the status without a name, as the first field of a response.
+/// Returns the storage policy that is set on the inode itself, or 0.
+#[inline]
+pub fn own_policy(tree: &mut Tree, row: Row) -> Outcome<i64> {
+    Ok(match tree.kinds.get(row) {
+        FILE => tree.any_layout(row)?.policy_id.into(),
+        _ => tree.policies.get(row)?.map_or(Ok(0), |id| id.extract())?,
+    })
+}
+
+/// Returns an inode's own storage policy if it has one, and otherwise the inherited one.
+pub fn or_else(own: i64, inherited: i64) -> i64 {
+    if own == 0 { inherited } else { own }
+}
+
+/// Writes the status of a file that is neither encrypted nor striped, without a name, as the first
+/// field of a response.
 pub fn write_unnamed(
     response: &mut Vec<u8>,
     tree: &mut Tree,
@@ -31,14 +49,14 @@ pub fn write_unnamed(
 /// The status of an inode as plain numbers, which any thread can encode.
 pub struct Status {
     kind: u8,
-    flags: u8,
+    pub flags: u8,
     id: i64,
     length: i64,
     mtime_ms: i64,
     atime_ms: i64,
-    layout: Layout,
+    pub layout: Layout,
     child_count: u32,
-    policy: i64,
+    pub policy: i64,
 }
 
 impl Status {
@@ -47,18 +65,17 @@ impl Status {
         let mut flags = if tree.acls.has(row)? { HAS_ACL } else { 0 };
         let (kind, length, layout, child_count, policy) = match tree.kinds.get(row) {
             FILE => {
-                let layout = tree.layout(row)?;
+                let layout = tree.any_layout(row)?;
                 (IS_FILE, tree.length(row)?, layout, 0, layout.policy_id.into())
             }
-            DIRECTORY if !tree.zones.has(row)? && !tree.coded.has(row)? => {
+            DIRECTORY => {
                 flags |= if tree.snapshottable.has(row)? { SNAPSHOT_ENABLED } else { 0 };
                 let child_count = tree.children.get(row)?.map_or(Ok(0), |rows| rows.len())?;
-                let policy = tree.policies.get(row)?.map_or(Ok(0), |id| id.extract())?;
-                (IS_DIR, 0, Layout::default(), child_count as u32, policy)
+                (IS_DIR, 0, Layout::default(), child_count as u32, own_policy(tree, row)?)
             }
-            _ => return Err(Stop::Declined),
+            _ => (IS_SYMLINK, 0, Layout::default(), 0, 0),
         };
-        let policy = if policy == 0 { inherited_policy } else { policy };
+        let policy = or_else(policy, inherited_policy);
         let (id, mtime_ms, atime_ms) =
             (tree.ids.get(row), tree.mtimes.get(row), tree.atimes.get(row));
         Ok(Self { kind, flags, id, length, mtime_ms, atime_ms, layout, child_count, policy })

@@ -1,22 +1,32 @@
-//! Answers getContentSummary. Twin: `namespace.query.tree_counts`.
+//! Answers getContentSummary. Twins: `namespace.query.tree_counts` and `namespace.state.usage`.
+
+use std::cell::Cell;
 
 use pyo3::prelude::*;
 
 use crate::access::{EXECUTE, READ};
 use crate::messages::GetFileInfo;
-use crate::objects::{Object, attr};
-use crate::outcome::{Outcome, present, require};
+use crate::objects::{attr, call};
+use crate::outcome::{Outcome, attempted, present, require};
 use crate::output::Output;
-use crate::reads::{Reader, Reading};
+use crate::past::{LEVELS_MAX, Version, last_copy};
+use crate::reads::{Reader, Reading, Target, rules};
 use crate::requests::exactly;
 use crate::run::{Answered, Call, Handler, Run};
-use crate::status::policy_below;
-use crate::tree::{DIRECTORY, FILE, Row, SideTable};
+use crate::sparse::{Paged, Sparse};
+use crate::status::{or_else, own_policy};
+use crate::striping::for_striped;
+use crate::tree::{DIRECTORY, FILE, Layout, MANY_BLOCKS, NO_BLOCK, Row, SideTable};
 
 /// The cost of a directory, and of each further part of its children, where a file costs 1.
 const PART_COST: usize = 5;
 const PART_MAX: usize = 1000;
 const NO_QUOTA: i64 = -1;
+/// The ordinal and the StorageTypeProto of each type that can have a quota.
+const QUOTA_TYPES: [(usize, i64); 5] = [(1, 2), (2, 1), (3, 3), (4, 5), (5, 6)];
+
+/// A number for each ordinal of a storage type.
+type ByType = [i64; 6];
 
 /// Answers calls while their trees together cost less than `step`. Python would pause there.
 #[pyfunction]
@@ -25,102 +35,313 @@ pub fn get_content_summary<'py>(
     reading: Reading<'py>,
     step: usize,
 ) -> PyResult<Answered<'py>> {
-    let ns = &reading.0;
-    let (quotas, versions) = (SideTable::of(attr!(ns.quotas))?, attr!(ns.snapshots.versions));
+    let reader = Reader::of(reading)?;
+    let ns = &reader.tree.namespace;
     run.answer(&mut Summary {
-        quotas,
-        versions: versions.is_truthy()?.then_some(versions),
         deleted_children: SideTable::of(attr!(ns.snapshots.deleted_children))?,
+        open_files: Sparse::of(&reader.tree.open_files),
         cost_left: step,
-        reader: Reader::of(reading)?,
+        types: vec![],
+        lengths: Vec::with_capacity(128),
+        reader,
     })
 }
 
 struct Summary<'py> {
     reader: Reader<'py>,
-    quotas: SideTable<'py>,
-    /// The inodes that have changed since a snapshot, if there are any.
-    versions: Option<Object<'py>>,
     deleted_children: SideTable<'py>,
+    open_files: Sparse<'py>,
     cost_left: usize,
+    /// The buffer of `count_alike`.
+    lengths: Vec<i64>,
+    /// Each storage policy so far, with the ordinals of the types of the first and other replicas.
+    types: Vec<(i64, Option<(usize, usize)>)>,
 }
 
+/// The totals of a tree. They are so wide that impossible lengths do not overflow.
 #[derive(Default)]
 struct Counts {
-    length: i64,
-    files: i64,
-    directories: i64,
-    space: i64,
+    length: i128,
+    files: i128,
+    directories: i128,
+    space: i128,
+    types: [i128; 6],
 }
+
+/// A directory and the storage policy of its children.
+type Parent = (Row, i64);
 
 impl Handler for Summary<'_> {
     fn handle(&mut self, call: &Call, response: &mut Vec<u8>) -> Outcome {
         // Both requests consist of a path in their first field.
         let request: GetFileInfo = present(exactly(call.parameter))?;
-        let place = self.reader.resolve(call, present(request.src.as_deref())?)?;
-        let (tree, top) = (&self.reader.tree, present(place.row)?);
-        require(tree.kinds.get(top) == DIRECTORY && policy_below(tree, top)? == 0)?;
-        let (inodes_max, space_max) = self.quotas_of(top)?;
-        let counts = self.count(top)?;
+        let top = present(self.reader.resolve(call, present(request.src.as_deref())?)?)?;
+        require(self.reader.tree.kinds.get(top.row) == DIRECTORY)?;
+        let (inodes_max, space_max, types_max) = self.quotas_of(&top)?;
+        let (counts, with_deleted) = self.count(&top)?;
+        let deleted = self.count_deleted(top.row, &with_deleted)?;
+        let narrow = |total: i128| present(i64::try_from(total).ok().filter(|total| *total >= 0));
         response.message(1, |out| {
-            let Counts { length, files, directories, space } = counts;
-            let totals = [length, files, directories, inodes_max, space, space_max];
-            (1..).zip(totals).for_each(|(field, total)| out.number(field, total));
-            out.bytes(7, b"");
-            // Snapshots add nothing to the trees that are counted here.
-            (8..=11).for_each(|field| out.number(field, 0));
-            out.bytes(12, b"");
-        });
-        Ok(())
+            out.number(1, narrow(counts.length + deleted.length)?);
+            out.number(2, narrow(counts.files + deleted.files)?);
+            out.number(3, narrow(counts.directories + deleted.directories)?);
+            out.number(4, inodes_max);
+            out.number(5, narrow(counts.space + deleted.space)?);
+            out.number(6, space_max);
+            let mut consumed = ByType::default();
+            for (ordinal, bytes) in consumed.iter_mut().enumerate() {
+                *bytes = narrow(counts.types[ordinal] + deleted.types[ordinal])?;
+            }
+            out.message(7, |out| write_types(out, types_max, consumed));
+            let Counts { length, files, directories, space, .. } = deleted;
+            for (field, total) in (8..).zip([length, files, directories, space]) {
+                out.number(field, narrow(total)?);
+            }
+            let name = top.ec_policy.as_ref().map_or(Ok(""), |name| name.extract())?;
+            out.bytes(12, name.as_bytes());
+            Ok(())
+        })
     }
 }
 
-impl Summary<'_> {
-    /// Returns the quotas for inodes and space. Declines quotas by storage type.
-    fn quotas_of(&self, directory: Row) -> Outcome<(i64, i64)> {
-        let Some(quotas) = self.quotas.get(directory)? else { return Ok((NO_QUOTA, NO_QUOTA)) };
-        let (inodes, space, types): (i64, i64, Vec<i64>) = present(quotas.extract().ok())?;
-        require(types.iter().all(|quota| *quota < 0))?;
-        Ok((inodes, space))
+/// Writes a StorageTypeQuotaInfosProto.
+fn write_types(out: &mut Vec<u8>, quotas: ByType, consumed: ByType) {
+    if quotas.iter().any(|quota| *quota >= 0) || consumed != ByType::default() {
+        for (ordinal, kind) in QUOTA_TYPES {
+            out.message(1, |info| {
+                info.number(1, kind);
+                info.number(2, quotas[ordinal]);
+                info.number(3, consumed[ordinal]);
+            });
+        }
+    }
+}
+
+impl<'py> Summary<'py> {
+    /// Returns the quotas for inodes, space and storage types.
+    fn quotas_of(&self, top: &Target) -> Outcome<(i64, i64, ByType)> {
+        let ns = &self.reader.tree.namespace;
+        let table = if top.row == top.member {
+            attr!(ns.quotas)
+        } else {
+            attr!(ns.snapshots.copied_quotas)
+        };
+        match SideTable::of(table)?.get(top.row)? {
+            Some(quotas) => present(quotas.extract().ok()),
+            None => Ok((NO_QUOTA, NO_QUOTA, [NO_QUOTA; 6])),
+        }
     }
 
-    fn count(&mut self, top: Row) -> Outcome<Counts> {
-        let (mut counts, mut directories) = (Counts::default(), vec![top]);
-        while let Some(directory) = directories.pop() {
+    fn spend(&mut self, cost: usize) -> Outcome {
+        require(cost < self.cost_left)?;
+        self.cost_left -= cost;
+        Ok(())
+    }
+
+    /// Counts a tree, and returns its directories that have deleted children, parents first.
+    fn count(&mut self, top: &Target) -> Outcome<(Counts, Vec<Parent>)> {
+        let (mut counts, mut with_deleted, mut others) =
+            (Counts::default(), vec![], Vec::with_capacity(32));
+        let mut directories = vec![(top.row, self.reader.policy_of(top)?)];
+        while let Some((directory, inherited)) = directories.pop() {
             let Reader { tree, who, .. } = &mut self.reader;
             who.check(tree, directory, READ | EXECUTE)?;
-            require(!tree.policies.has(directory)? && !self.deleted_children.has(directory)?)?;
+            let policy = or_else(own_policy(tree, directory)?, inherited);
+            if top.snapshot.is_none() && self.deleted_children.has(directory)? {
+                with_deleted.push((directory, policy));
+            }
             let children = tree.children_of(directory)?;
-            let rows = children.as_ref().map_or(&[][..], |column| column.cells());
-            let cost = rows.len() + PART_COST * (1 + rows.len() / PART_MAX);
-            require(cost < self.cost_left)?;
-            self.cost_left -= cost;
+            let mut rows = children.as_ref().map_or(&[][..], |column| column.cells());
+            self.spend(rows.len() + PART_COST * (1 + rows.len() / PART_MAX))?;
             counts.directories += 1;
-            for row in rows.iter().map(|row| row.get() as Row) {
-                match self.reader.tree.kinds.get(row) {
-                    DIRECTORY => directories.push(row),
-                    kind => {
-                        require(kind == FILE)?;
-                        self.count_file(row, &mut counts)?;
+            while !rows.is_empty() {
+                rows = self.count_alike(top, rows, policy, &mut counts, &mut others)?;
+            }
+            for member in others.drain(..) {
+                let Reader { tree, past, .. } = &mut self.reader;
+                let row = top.snapshot.map_or(Ok(member), |id| past.version_at(member, id))?;
+                match tree.kinds.get(row) {
+                    DIRECTORY => directories.push((row, policy)),
+                    FILE => {
+                        let policy = self.policy_of_file(top, member, policy)?;
+                        self.count_file(row, policy, &mut counts)?;
                     }
+                    _ => counts.files += 1,
+                }
+            }
+        }
+        Ok((counts, with_deleted))
+    }
+
+    fn policy_of_file(&mut self, top: &Target, file: Row, inherited: i64) -> Outcome<i64> {
+        let Reader { tree, past, .. } = &mut self.reader;
+        match top.snapshot {
+            Some(_) => past.latest_policy(tree, file),
+            None => Ok(or_else(own_policy(tree, file)?, inherited)),
+        }
+    }
+
+    /// Counts the closed files of at most one block that have not changed since a snapshot, and adds
+    /// all else to `others`. Stops at a second layout, and returns the rows from there on.
+    fn count_alike<'a>(
+        &mut self,
+        top: &Target,
+        mut rows: &'a [Cell<i32>],
+        inherited: i64,
+        counts: &mut Counts,
+        others: &mut Vec<Row>,
+    ) -> Outcome<&'a [Cell<i32>]> {
+        let Reader { tree, past, .. } = &mut self.reader;
+        let (kinds, layouts) = (tree.kinds.cells(), tree.layout_of.cells());
+        let (block_ids, block_lengths) = (tree.block_ids.cells(), tree.block_lengths.cells());
+        let mut first = None;
+        self.lengths.clear();
+        while let [row, rest @ ..] = rows {
+            let row = row.get() as Row;
+            let block_id = block_ids[row].get();
+            if kinds[row].get() != FILE
+                || block_id == MANY_BLOCKS
+                || (self.open_files.may_have(row) && self.open_files.get(row)?.is_some())
+                || (past.versions.may_have(row) && past.versions.get(row)?.is_some())
+            {
+                others.push(row);
+            } else if layouts[row] == layouts[*first.get_or_insert(row)] {
+                self.lengths.push(if block_id == NO_BLOCK { 0 } else { block_lengths[row].get() });
+            } else {
+                break;
+            }
+            rows = rest;
+        }
+        let Some(first) = first else { return Ok(rows) };
+        let policy = self.policy_of_file(top, first, inherited)?;
+        let Reader { tree, stripings, .. } = &mut self.reader;
+        let (layout, lengths) = (tree.any_layout(first)?, self.lengths.iter().copied());
+        let length: i128 = lengths.clone().map(i128::from).sum();
+        counts.files += lengths.len() as i128;
+        counts.length += length;
+        counts.space += match stripings.get(&tree.namespace, layout.ec_policy_id)? {
+            Some(striping) => lengths.map(|length| striping.stored_bytes(length)).sum(),
+            None => length * replicas(layout),
+        };
+        self.count_types(layout, policy, length, counts)?;
+        Ok(rows)
+    }
+
+    /// Counts any file. Its space includes the blocks that only its snapshots have.
+    fn count_file(&mut self, row: Row, policy: i64, counts: &mut Counts) -> Outcome {
+        let versions = self.reader.past.versions_of(row)?;
+        let Reader { tree, stripings, .. } = &mut self.reader;
+        let layout = tree.any_layout(row)?;
+        let striping = stripings.get(&tree.namespace, layout.ec_policy_id)?;
+        let stored = |length: i64| striping.map_or(length.into(), |one| one.stored_bytes(length));
+        let mut blocks = tree.blocks(row)?;
+        let length: i128 = blocks.iter().map(|block| i128::from(block.length)).sum();
+        let mut held = blocks.iter().map(|block| stored(block.length)).sum::<i128>();
+        if let (Some(record), Some(last)) = (self.open_files.get(row)?, blocks.last()) {
+            if attr!(record.last_open).is_truthy()? {
+                let units = striping.map_or(1, |striping| striping.units() as i128);
+                held += i128::from(layout.block_size) * units - stored(last.length);
+            }
+        }
+        let size = if striping.is_some() { length } else { held };
+        let (mut most_replicas, mut cost) = (replicas(layout), 0);
+        for version in versions.iter().flat_map(|versions| versions.iter_borrowed().rev()) {
+            let (_, copy): Version = version.extract()?;
+            let older = tree.blocks(copy)?;
+            cost += 1 + older.len() / PART_MAX;
+            require(cost < self.cost_left)?;
+            let common = older.iter().zip(&blocks).take_while(|(a, b)| a.id == b.id).count();
+            held += older[common..].iter().map(|block| stored(block.length)).sum::<i128>();
+            most_replicas = most_replicas.max(replicas(tree.any_layout(copy)?));
+            blocks = older;
+        }
+        counts.files += 1;
+        counts.length += length;
+        counts.space += if striping.is_some() { held } else { held * most_replicas };
+        self.spend(cost)?;
+        self.count_types(layout, policy, size, counts)
+    }
+
+    /// Divides the replicas of `size` bytes among the storage types of a policy.
+    fn count_types(
+        &mut self,
+        layout: Layout,
+        policy: i64,
+        size: i128,
+        counts: &mut Counts,
+    ) -> Outcome {
+        let policy = if layout.ec_policy_id == 0 { policy } else { for_striped(policy) };
+        if policy != 0 && self.types.iter().all(|(known, _)| *known != policy) {
+            let rules = rules(self.reader.tree.namespace.py())?;
+            self.types.push((policy, call!(rules, charged_types(policy)).extract()?));
+        }
+        if let Some((_, Some((first, other)))) = self.types.iter().find(|one| one.0 == policy) {
+            counts.types[*first] += size;
+            counts.types[*other] += size * (replicas(layout) - 1);
+        }
+        Ok(())
+    }
+
+    /// Counts what only snapshots contain below `top`. Python does that after intricate renames.
+    fn count_deleted(&mut self, top: Row, directories: &[Parent]) -> Outcome<Counts> {
+        if directories.is_empty() {
+            return Ok(Counts::default());
+        }
+        if let Some(counts) = attempted(self.count_last_copies(top, directories.to_vec()))? {
+            return Ok(counts);
+        }
+        let (tree, ns) = (&self.reader.tree, &self.reader.tree.namespace);
+        let ids: Vec<_> = directories.iter().rev().map(|(row, _)| tree.ids.get(*row)).collect();
+        let counted = call!(rules(ns.py())?, deleted_totals(ns, top, ids, self.cost_left));
+        let (cost, totals, types): (_, [i64; 4], ByType) = present(counted.extract().ok())?;
+        self.spend(cost)?;
+        let [length, files, directories, space] = totals.map(i128::from);
+        Ok(Counts { length, files, directories, space, types: types.map(i128::from) })
+    }
+
+    /// Counts the last copy of each former child. Declines if an inode may be found twice, which
+    /// takes the rename of a directory, or a second rename or a deletion of a renamed file.
+    fn count_last_copies(&mut self, top: Row, mut directories: Vec<Parent>) -> Outcome<Counts> {
+        let ns = &self.reader.tree.namespace;
+        let snapshots = attr!(ns.snapshots);
+        require(attr!(snapshots.is_clean).is_truthy()? && !attr!(ns.detached).is_truthy()?)?;
+        let renamed_from = SideTable::of(attr!(snapshots.renamed_from))?;
+        let renamed_to = SideTable::of(attr!(snapshots.renamed_to))?;
+        let mut counts = Counts::default();
+        while let Some((directory, inherited)) = directories.pop() {
+            let Some(rows) = self.deleted_children.get(directory)? else { continue };
+            let rows = Paged::of(rows)?.rows(self.cost_left)?;
+            self.spend(rows.len())?;
+            for row in rows {
+                let Reader { tree, past, .. } = &mut self.reader;
+                require(!renamed_from.has(row)?)?;
+                let copy = last_copy(&present(past.versions_of(row)?)?)?;
+                let mut policy = or_else(own_policy(tree, copy)?, inherited);
+                if let Some(renamed) = renamed_to.get(row)? {
+                    let renamed = renamed.extract()?;
+                    require(
+                        tree.kinds.get(row) == FILE && past.current(tree, row)? == Some(renamed),
+                    )?;
+                    require(tree.upwards(renamed).nth(LEVELS_MAX).is_none())?;
+                    if tree.upwards(renamed).any(|above| above == top) {
+                        continue;
+                    }
+                    policy = past.latest_policy(tree, row)?;
+                }
+                match tree.kinds.get(row) {
+                    DIRECTORY => {
+                        counts.directories += 1;
+                        directories.push((row, policy));
+                    }
+                    FILE => self.count_file(copy, policy, &mut counts)?,
+                    _ => counts.files += 1,
                 }
             }
         }
         Ok(counts)
     }
+}
 
-    /// Counts a closed file that has no storage policy and has not changed since a snapshot.
-    fn count_file(&mut self, row: Row, counts: &mut Counts) -> Outcome {
-        let tree = &mut self.reader.tree;
-        let (layout, length) = (tree.layout(row)?, tree.length(row)?);
-        require(layout.policy_id == 0 && length >= 0 && !tree.open_files.has(row)?)?;
-        if let Some(versions) = &self.versions {
-            require(!versions.contains(row)?)?;
-        }
-        let space = present(length.checked_mul(layout.replication.max(1).into()))?;
-        counts.space = present(counts.space.checked_add(space))?;
-        counts.length += length; // The length is at most the space, which has not overflowed.
-        counts.files += 1;
-        Ok(())
-    }
+fn replicas(layout: Layout) -> i128 {
+    layout.replication.max(1).into()
 }

@@ -34,6 +34,7 @@ pub struct Layout {
     pub replication: i16,
     pub block_size: i64,
     pub policy_id: i8,
+    pub ec_policy_id: i8,
 }
 
 /// A dictionary by row, for what few inodes have.
@@ -89,6 +90,7 @@ pub struct Tree<'py> {
     pub coded: SideTable<'py>,
     permissions: HashMap<u32, Arc<Permission>>,
     layouts: HashMap<u32, Layout>,
+    last_layout: (u32, Layout),
     /// The last directory that was looked up.
     last_directory: (String, Row),
 }
@@ -120,6 +122,7 @@ impl<'py> Tree<'py> {
             coded: SideTable::of(attr!(ns.directory_ec_policies))?,
             permissions: HashMap::new(),
             layouts: HashMap::new(),
+            last_layout: (u32::MAX, Layout::default()),
             last_directory: (String::new(), ROOT),
         })
     }
@@ -145,15 +148,25 @@ impl<'py> Tree<'py> {
     pub fn place<'a>(&mut self, path: &'a str) -> Outcome<Place<'a>> {
         require(path.starts_with('/') && path.len() <= PATH_BYTES_MAX)?;
         let (parent, name) = present(path.rsplit_once('/'))?;
-        if parent != self.last_directory.0 {
+        let (directory, exists) = self.nearest_directory(parent)?;
+        require(exists)?;
+        Ok(self.find(directory, plain(name)?)?)
+    }
+
+    /// Returns the last directory on a path ("" is the root), and whether the path ends there.
+    pub fn nearest_directory(&mut self, path: &str) -> Outcome<(Row, bool)> {
+        if path != self.last_directory.0 {
             let mut row = ROOT;
-            for name in parent.split('/').skip(1) {
-                row = present(self.find(row, plain(name)?)?.row)?;
-                require(self.kinds.get(row) == DIRECTORY)?;
+            for name in path.split('/').skip(1) {
+                let Some(child) = self.find(row, plain(name)?)?.row else {
+                    return Ok((row, false));
+                };
+                require(self.kinds.get(child) == DIRECTORY)?;
+                row = child;
             }
-            self.last_directory = (parent.to_owned(), row);
+            self.last_directory = (path.to_owned(), row);
         }
-        Ok(self.find(self.last_directory.1, plain(name)?)?)
+        Ok((self.last_directory.1, true))
     }
 
     /// Drops the cached paths at and below a directory, before it is moved or deleted.
@@ -229,14 +242,28 @@ impl<'py> Tree<'py> {
 
     /// Returns the layout of a replicated file, and declines a striped one.
     pub fn layout(&mut self, file: Row) -> Outcome<Layout> {
-        let (ns, index) = (&self.namespace, self.layout_of.get(file));
+        present(Some(self.any_layout(file)?).filter(|layout| layout.ec_policy_id == 0))
+    }
+
+    #[inline]
+    pub fn any_layout(&mut self, file: Row) -> Outcome<Layout> {
+        let index = self.layout_of.get(file);
+        if index != self.last_layout.0 {
+            self.last_layout = (index, self.layout_at(index)?);
+        }
+        Ok(self.last_layout.1)
+    }
+
+    #[cold]
+    fn layout_at(&mut self, index: u32) -> Outcome<Layout> {
+        let ns = &self.namespace;
         if let Some(known) = self.layouts.get(&index) {
             return Ok(*known);
         }
         let values = attr!(ns.layouts).get_item(index)?.extract::<(_, _, _, i8)>();
         let (replication, block_size, policy_id, ec_policy_id) = present(values.ok())?;
-        require(ec_policy_id == 0)?;
-        Ok(*self.layouts.entry(index).or_insert(Layout { replication, block_size, policy_id }))
+        let layout = Layout { replication, block_size, policy_id, ec_policy_id };
+        Ok(*self.layouts.entry(index).or_insert(layout))
     }
 
     pub fn blocks(&self, file: Row) -> Outcome<Vec<Block>> {
@@ -274,6 +301,6 @@ pub fn plain(name: &str) -> Outcome<&[u8]> {
 }
 
 /// Compares names by signed bytes, as Hadoop does (DFSUtilClient.compareBytes).
-fn name_order(one: &[u8], other: &[u8]) -> Ordering {
+pub fn name_order(one: &[u8], other: &[u8]) -> Ordering {
     one.iter().map(|byte| *byte as i8).cmp(other.iter().map(|byte| *byte as i8))
 }

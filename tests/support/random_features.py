@@ -52,16 +52,16 @@ WEIGHTS = {
 
 
 class FeatureWalk:
-    def __init__(self, seed: int, **keys: str) -> None:
+    def __init__(self, seed: int, rig: HandlerRig | None = None, **keys: str) -> None:
         self.random = Random(seed)
-        self.rig = rig = HandlerRig(
+        self.rig = rig = rig or HandlerRig(
             dfs__storage__policy__satisfier__mode="external",
             **keys,
         )
         self.accepted: Counter[str] = Counter()
         self._ns, self._blocks = rig.state.namespace, rig.state.blocks
         self._number = 0
-        rig.add_nodes(*NODES)
+        rig.add_nodes(*(name for name in NODES if name not in rig.nodes))
         enable_striping(rig)
         for root in ("/a", "/b", "/plain"):
             self.ask("mkdirs", c.MkdirsRequestProto(src=root, masked=MODE, createParent=True))

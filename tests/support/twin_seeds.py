@@ -106,6 +106,8 @@ def comparable(
     elif method == "getListing":
         response = client_namenode.GetListingResponseProto.FromString(reply.payload)
         files = [one.locations for one in response.dirList.partialListing]
+    elif method == "getFileInfo":
+        response, files = client_namenode.GetFileInfoResponseProto.FromString(reply.payload), []
     else:
         return reply
     assert response.IsInitialized()

@@ -7,7 +7,8 @@ few thousand entries at once.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from bisect import bisect_left
+from collections.abc import Iterator, Sequence
 from itertools import chain
 from typing import Generic, TypeVar, overload
 
@@ -84,6 +85,21 @@ class PagedDict(Generic[V]):
     def get(self, key: int, default: V | None = None) -> V | None:
         page = self._pages.get(key >> _PAGE_BITS)
         return default if page is None else page.get(key, default)
+
+    def among(self, keys: Sequence[int]) -> set[int]:
+        """Returns the keys that the dict has. It is fast for keys that are close to one another."""
+        if not self._pages:
+            return set()
+        ordered = sorted(keys)
+        found: set[int] = set()
+        start = 0
+        while start < len(ordered):
+            number = ordered[start] >> _PAGE_BITS
+            end = bisect_left(ordered, (number + 1) << _PAGE_BITS, start)
+            if (page := self._pages.get(number)) is not None:
+                found |= page.keys() & ordered[start:end]
+            start = end
+        return found
 
     def pop(self, key: int) -> V:
         value = self[key]

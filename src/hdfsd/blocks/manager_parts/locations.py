@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from functools import lru_cache
+from functools import lru_cache, partial
 
 from hdfsd.base.ids import Block, BlockId
 from hdfsd.blocks import located
 from hdfsd.blocks.blockmap import BlockMap, CorruptMark
 from hdfsd.blocks.datanodes import DataNode, DataNodeRegistry, Storage
+from hdfsd.blocks.manager_parts.small_files import SmallFiles
 from hdfsd.blocks.striped.locating import expected_units, readable_units
 from hdfsd.blocks.striped.messages import Placed, add_unknown_units, located_group
 from hdfsd.blocks.topology.racks import levels_apart
@@ -42,8 +43,8 @@ def _rack_distance(rack: str, readers_rack: str) -> int:
 
 
 class BlockLocations:
-    """The located blocks of replies. The extension calls two of these methods by name
-    (native/src/locations.rs)."""
+    """The located blocks of replies. The extension calls four of these methods by name
+    (`locations.rs` and `ranking.rs`)."""
 
     def __init__(
         self,
@@ -77,9 +78,24 @@ class BlockLocations:
         inside a reply. Raises KeyError."""
         row = self._blocks.require_row(block_id)
         answer = hdfs.LocatedBlockProto() if into is None else into
+        block = self._blocks.block(row)
         if row in self._blocks.layouts:
-            answer.CopyFrom(self._located_group(row, offset, reader))
-            return answer
+            units, corrupt = self._offered_units(row, reader)
+            answer.CopyFrom(located_group(block, self._pool, offset, units, corrupt=corrupt))
+        else:
+            storages, corrupt = self._offered_replicas(row, reader)
+            self._located.fill(answer, block, offset, storages, corrupt=corrupt)
+        return answer
+
+    def offered(self, row: int, reader: str) -> tuple[list[Placed], bool]:
+        """Returns the locations of a block or group in order, and whether they are corrupt. The
+        extension calls this for unusual ones."""
+        if row in self._blocks.layouts:
+            return self._offered_units(row, reader)
+        storages, corrupt = self._offered_replicas(row, reader)
+        return [(0, storage) for storage in storages], corrupt
+
+    def _offered_replicas(self, row: int, reader: str | None) -> tuple[list[Storage], bool]:
         construction = self._blocks.open.get(row)
         corrupt = False
         if construction is not None:
@@ -94,23 +110,21 @@ class BlockLocations:
                     storages = [s for s in storages if not self._may_differ(row, marks[s.index])]
         storages = list(filter(_is_offered, storages))
         self._sort_for_reader(storages, reader)
-        self._located.fill(answer, self._blocks.block(row), offset, storages, corrupt=corrupt)
-        return answer
+        return storages, corrupt
 
     def _may_differ(self, row: int, mark: CorruptMark) -> bool:
         """Returns whether a discarded history may have rewritten a corrupt replica. Its DataNode
         would serve it, and its checksums would be right."""
         return mark.gen_stamp > self._blocks.gen_stamp(row) and self._is_discarded(mark.gen_stamp)
 
-    def _located_group(self, row: int, offset: int, reader: str | None) -> hdfs.LocatedBlockProto:
+    def _offered_units(self, row: int, reader: str | None) -> tuple[list[Placed], bool]:
         """Locates the units of a group. Readers use the first location of each index."""
         good, damaged = readable_units(self._blocks, row)
         good.sort(key=lambda unit: self._rank(unit[1], reader))
         units = [(index, storage) for index, storage in good + damaged if _is_offered(storage)]
         if not damaged:
             units = self._without_suspects(row, units)
-        group = self._blocks.block(row)
-        return located_group(group, self._pool, offset, units, corrupt=bool(damaged))
+        return units, bool(damaged)
 
     def _without_suspects(self, row: int, units: list[Placed]) -> list[Placed]:
         """Leaves out the units on suspects if a reader can decode them and has a unit to spare.
@@ -155,10 +169,33 @@ class BlockLocations:
             return least
         return least + _rack_distance(node.location, self._datanodes.racks.of_host(reader))
 
+    def small_files(self, reader: str) -> SmallFiles:
+        """Returns a locator for the files of one listing. It is valid until the next pause."""
+        prepare = partial(self.prepared_location, reader=reader)
+        return SmallFiles(self._blocks, self._pool, self._dice, prepare)
+
     def for_locating(self) -> tuple[str, int, tuple[object, ...]]:
         """Returns what the extension needs: the pool, a seed for the order of replicas, and the
         block map."""
         return self._pool, int(self._dice.fraction() * 2**53), self._blocks.tables()
+
+    def plain_ranking(self, reader: str) -> tuple[object, ...] | None:
+        """Returns what the extension needs to rank sound storages: all storages, the reader's rack,
+        the distance of two racks, and the latest heartbeat that makes readers avoid a node. Returns
+        None if more than the network decides their order."""
+        settings, nodes = self._settings, self._datanodes
+        if (
+            not reader
+            or settings.read_order_is_random
+            or settings.read_considers_load
+            or settings.read_considers_storage_type
+            or settings.avoid_slow_for_read
+        ):
+            return None
+        stale_ms = (
+            nodes.now_ms - settings.stale_interval_ms if settings.avoid_stale_for_read else None
+        )
+        return nodes.storages, nodes.racks.of_host(reader), _rack_distance, stale_ms
 
     def prepared_location(self, index: int, reader: str) -> tuple[int, bytes, int, str] | None:
         """Returns the rank, node, type and id of a storage for the extension. Returns None if the

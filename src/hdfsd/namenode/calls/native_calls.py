@@ -98,8 +98,6 @@ def run_handlers(context: HandlerContext) -> dict[tuple[str, str], RunHandler]:
 
 def run_key(method: Method, caller: Caller) -> Hashable:
     """Returns the caller's address if a run uses one address for all its calls (rpc.policy)."""
-    if method.name == "getBlockLocations":
-        return caller.user
     return caller.address if method.name == "create" else None
 
 
@@ -135,8 +133,8 @@ def _get_block_locations(context: HandlerContext, run: Run) -> Answered:
     records_access = precision_ms > 0 and state.is_serving
     atime_min_ms = context.clock.wall_ms() - precision_ms if records_access else None
     access, caller = context.block_access, run.caller
-    tokens = None if access is None else access.read_template(caller.user)
-    if tokens is not None and tokens.key.digest != SHA1:
+    tokens = None if access is None else (access.read_template(caller.user), access.read_template)
+    if tokens is not None and tokens[0].key.digest != SHA1:
         return NONE_ANSWERED
     return native.extension.get_block_locations(
         run, _reading(context, run), state.blocks.locations, caller.address, atime_min_ms, tokens

@@ -29,6 +29,7 @@ FS_ACTION_BITS = 7
 LONG_MAX = (1 << 63) - 1
 BLOCKS_PER_STEP = 1000
 """The number of blocks that are located without yielding to the event loop."""
+_IS_FILE = hdfs.HdfsFileStatusProto.IS_FILE
 HA_STATES = {
     HAState.INITIALIZING: ha_service.INITIALIZING,
     HAState.ACTIVE: ha_service.ACTIVE,
@@ -72,7 +73,7 @@ class ClientReads:
         context = self._context
         who = context.who(call.caller)
         status = query.file_status(context.state.namespace, who, request.src)
-        if status is not None and status.fileType == hdfs.HdfsFileStatusProto.IS_FILE:
+        if status is not None and status.fileType == _IS_FILE:
             # A block token lets the caller read the data, so the caller needs read permission,
             # which `located_file` checks.
             signs = request.needBlockToken and context.block_access is not None
@@ -89,58 +90,72 @@ class ClientReads:
     ) -> Answer[client_namenode.GetListingResponseProto]:
         if request.needLocation:
             return self._get_located_listing(request, call)
-        listing = self._list(request, call)
-        if listing is None:
-            return client_namenode.GetListingResponseProto()
-        return client_namenode.GetListingResponseProto(
-            dirList=hdfs.DirectoryListingProto(
-                partialListing=listing.statuses, remainingEntries=listing.remaining
-            )
-        )
+        response = client_namenode.GetListingResponseProto()
+        self._list(request, call, response.dirList)
+        return response
 
     def _list(
-        self, request: client_namenode.GetListingRequestProto, call: Call
+        self,
+        request: client_namenode.GetListingRequestProto,
+        call: Call,
+        into: hdfs.DirectoryListingProto,
     ) -> query.Listing | None:
-        context = self._context
-        who = context.who(call.caller)
-        return query.listing(context.state.namespace, who, request.src, request.startAfter)
+        namespace, who = self._context.state.namespace, self._context.who(call.caller)
+        return query.listing(namespace, who, request.src, request.startAfter, into=into)
 
     @in_steps
     def _get_located_listing(
         self, request: client_namenode.GetListingRequestProto, call: Call
     ) -> Generator[None, None, client_namenode.GetListingResponseProto]:
-        listing = yield from self.partial_listing(request, call)
-        return client_namenode.GetListingResponseProto(dirList=listing)
+        response = client_namenode.GetListingResponseProto()
+        yield from self.partial_listing(request, call, into=response.dirList)
+        return response
 
     def partial_listing(
-        self, request: client_namenode.GetListingRequestProto, call: Call
+        self,
+        request: client_namenode.GetListingRequestProto,
+        call: Call,
+        *,
+        into: hdfs.DirectoryListingProto | None = None,
     ) -> Generator[None, None, hdfs.DirectoryListingProto | None]:
-        """Returns the next part of a listing, or None if the path does not exist."""
-        listing = self._list(request, call)
+        """Returns the next part of a listing, or None if the path does not exist. If `into` is
+        given, that message is filled instead of a new one."""
+        part = hdfs.DirectoryListingProto() if into is None else into
+        listing = self._list(request, call, part)
         if listing is None:
             return None
-        statuses = listing.statuses
         if request.needLocation:
-            statuses = yield from self._with_locations(listing, request.src, call)
-        left = listing.remaining + len(listing.statuses) - len(statuses)
-        return hdfs.DirectoryListingProto(partialListing=statuses, remainingEntries=left)
+            count = yield from self._locate_listed(listing, request.src, call)
+            part.remainingEntries += len(listing.statuses) - count
+            del part.partialListing[count:]
+        return part
 
-    def _with_locations(
+    def _locate_listed(
         self, listing: query.Listing, path: str, call: Call
-    ) -> Generator[None, None, list[hdfs.HdfsFileStatusProto]]:
+    ) -> Generator[None, None, int]:
         """Adds locations to the statuses and stops after dfs.ls.limit locations, so that the reply
-        stays small."""
-        namespace = self._context.state.namespace
+        stays small. Returns the number of finished statuses."""
+        namespace, blocks = self._context.state.namespace, self._context.state.blocks
         budget = namespace.limits.list_limit
+        small_files = (
+            None if len(blocks.cached) else blocks.locations.small_files(call.caller.address)
+        )
         for index, (status, row) in enumerate(zip(listing.statuses, listing.rows, strict=True)):
             if budget <= 0:
-                return listing.statuses[:index]
-            if status.fileType == hdfs.HdfsFileStatusProto.IS_FILE:
-                file = query.located_row(namespace, row, in_snapshot=listing.in_snapshot)
-                yield from self._add_locations(status, file, path, call)
-                each = file.ec_policy.layout.units if file.ec_policy else status.block_replication
-                budget -= len(status.locations.blocks) * each
-        return listing.statuses
+                return index
+            if status.fileType != _IS_FILE:
+                continue
+            block_id = query.only_block(namespace, row)
+            if small_files and block_id and small_files.locate(status, block_id):
+                budget -= status.block_replication
+                continue
+            file = query.located_row(namespace, row, in_snapshot=listing.in_snapshot)
+            if len(file.blocks) > BLOCKS_PER_STEP:
+                small_files = None  # Storages may change during the pauses.
+            yield from self._add_locations(status, file, path, call)
+            each = file.ec_policy.layout.units if file.ec_policy else status.block_replication
+            budget -= len(status.locations.blocks) * each
+        return len(listing.statuses)
 
     @in_steps
     def get_content_summary(

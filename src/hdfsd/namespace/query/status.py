@@ -20,7 +20,7 @@ from hdfsd.base.errors import (
     SnapshotFault,
     XAttrNotFound,
 )
-from hdfsd.base.ids import Block, InodeId
+from hdfsd.base.ids import Block, BlockId, InodeId
 from hdfsd.editlog.ops import XATTR_SECURITY, AclEntry, XAttr
 from hdfsd.namespace.checks import permission, zones
 from hdfsd.namespace.checks.permission import EXECUTE, READ, STICKY, Principal
@@ -61,6 +61,7 @@ from hdfsd.namespace.state.storage_policy import (
     TYPE_OF_ORDINAL,
 )
 from hdfsd.namespace.state.tree import Namespace
+from hdfsd.wire.framing import delimited
 from hdfsd.wire.integers import UINT64_MAX
 from hdfsd.wire.messages import acl, client_namenode, hdfs, xattr
 
@@ -75,6 +76,8 @@ _TYPE_OF_KIND = {
 }
 _HAS_ACL, _HAS_CRYPT, _HAS_EC, _SNAPSHOT_ENABLED = 1, 2, 4, 8
 """Bits of HdfsFileStatusProto.Flags."""
+_ENTRY_TAG = b"\x0a"
+"""The tag of DirectoryListingProto.partialListing."""
 _SNAPSHOT_SUFFIX = f"/{paths.SNAPSHOT_DIRECTORY}"
 _DOT_INODES_ID, _RAW_ID = 16387, 16388
 _REPLICATED_POLICY_NAME = "Replicated"
@@ -122,14 +125,19 @@ class ListedRows(NamedTuple):
 
 @lru_cache(maxsize=4096)
 def _template(
-    kind: int, permitted: Permission, layout: FileLayout | None, policy_id: int, flags: int
+    kind: int,
+    permitted: Permission,
+    layout: FileLayout | None,
+    policy_id: int,
+    flags: int,
+    coding: EcPolicyRecord | None,
 ) -> hdfs.HdfsFileStatusProto:
     """Returns a message with the fields that files of one owner and layout share. Copy the message,
     never change it.
 
     Copying is six times as fast as building a message field by field.
     """
-    return hdfs.HdfsFileStatusProto(
+    status = hdfs.HdfsFileStatusProto(
         fileType=_TYPE_OF_KIND[kind],
         path=b"",
         length=0,
@@ -144,6 +152,8 @@ def _template(
         storagePolicy=policy_id,
         flags=flags,
     )
+    add_ec_policy(status, coding)
+    return status
 
 
 def _status(
@@ -152,30 +162,71 @@ def _status(
     """Returns the status with an empty path. If `into` is given, that message is filled, for
     example one inside a reply."""
     status = hdfs.HdfsFileStatusProto() if into is None else into
-    kind = ns.kinds[row]
-    flags = _HAS_ACL if ns.acls and row in ns.acls else 0
-    if row in ns.snapshots.directories:
-        flags |= _SNAPSHOT_ENABLED
-    layout = ns.layouts[ns.layout_of[row]] if kind == FILE else None
-    status.CopyFrom(_template(kind, ns.permissions[ns.perms[row]], layout, policy_id, flags))
+    status.CopyFrom(_template_of(ns, row, policy_id))
     status.modification_time = ns.mtimes[row] & UINT64_MAX
     status.access_time = ns.atimes[row] & UINT64_MAX
     status.fileId = ns.ids[row]
-    if layout is not None:
+    _add_content(ns, row, status)
+    return status
+
+
+def _template_of(ns: Namespace, row: int, policy_id: int) -> hdfs.HdfsFileStatusProto:
+    kind = ns.kinds[row]
+    flags = _HAS_ACL if row in ns.acls else 0
+    if row in ns.snapshots.directories:
+        flags |= _SNAPSHOT_ENABLED
+    layout = ns.layouts[ns.layout_of[row]] if kind == FILE else None
+    coding = ns.retained.ec_policy(layout.ec_policy_id) if layout and layout.ec_policy_id else None
+    return _template(kind, ns.permissions[ns.perms[row]], layout, policy_id, flags, coding)
+
+
+def _add_content(ns: Namespace, row: int, status: hdfs.HdfsFileStatusProto) -> None:
+    """Adds a file's length, a directory's number of children, or a link's target."""
+    kind = ns.kinds[row]
+    if kind == FILE:
         status.length = ns.blocks.length(row)
-        if layout.ec_policy_id:
-            add_ec_policy(status, ns.retained.ec_policy(layout.ec_policy_id))
     elif kind == DIRECTORY:
         status.childrenNum = len(ns.children.rows.get(row, ()))
     else:
         status.symlink = ns.symlinks[row]
-    return status
 
 
-def _named_status(ns: Namespace, row: int, policy_id: int) -> hdfs.HdfsFileStatusProto:
-    status = _status(ns, row, policy_id)
-    status.path = ns.names[row]
-    return status
+def _named_statuses(
+    ns: Namespace, rows: Sequence[int], policy_id: int, into: hdfs.DirectoryListingProto
+) -> list[hdfs.HdfsFileStatusProto]:
+    """Fills an empty listing with the statuses of children that inherit a storage policy."""
+    into.MergeFromString(_encoded_templates(ns, rows, policy_id))
+    statuses = into.partialListing[:]
+    names, ids, kinds, mtimes, atimes = ns.names, ns.ids, ns.kinds, ns.mtimes, ns.atimes
+    block_ids, lengths = ns.blocks.ids, ns.blocks.lengths
+    for status, row in zip(statuses, rows, strict=True):
+        status.path = names[row]
+        status.modification_time = mtimes[row] & UINT64_MAX
+        status.access_time = atimes[row] & UINT64_MAX
+        status.fileId = ids[row]
+        if kinds[row] == FILE and block_ids[row] > 0:
+            status.length = lengths[row]  # The file has exactly one block.
+        else:
+            _add_content(ns, row, status)
+    return statuses
+
+
+def _encoded_templates(ns: Namespace, rows: Sequence[int], policy_id: int) -> bytes:
+    """Encodes a listing with the template of each row. Parsing it creates all statuses at once,
+    which is several times as fast as copying each template."""
+    kinds, perms, layout_of, acls = ns.kinds, ns.perms, ns.layout_of, ns.acls
+    policies, snapshottable = ns.directory_policies, ns.snapshots.directories
+    known: dict[tuple[int, ...], bytes] = {}
+    parts = []
+    for row in rows:
+        key: tuple[int, ...] = (perms[row], layout_of[row], row in acls)
+        if kinds[row] != FILE:
+            key += (kinds[row], policies.get(row, 0), row in snapshottable)
+        if (part := known.get(key)) is None:
+            template = _template_of(ns, row, attributes.own_policy(ns, row) or policy_id)
+            part = known[key] = _ENTRY_TAG + delimited(template.SerializeToString())
+        parts.append(part)
+    return b"".join(parts)
 
 
 def add_ec_policy(status: hdfs.HdfsFileStatusProto, policy: EcPolicyRecord | None) -> None:
@@ -293,20 +344,29 @@ def status_by_id(
 
 
 def listing(
-    namespace: Namespace, who: Principal | None, path: str, start_after: bytes
+    namespace: Namespace,
+    who: Principal | None,
+    path: str,
+    start_after: bytes,
+    *,
+    into: hdfs.DirectoryListingProto | None = None,
 ) -> Listing | None:
     """Answers getListing, or returns None for a missing path. A file is listed as one entry with an
-    empty name."""
+    empty name. If `into` is given, that empty message is filled, and has the statuses."""
     ns = namespace
     at = resolve(ns, who, path, reading=True)
     if start_after.startswith(b"/"):
         start_after = _start_name(ns, start_after)
-    found = _listing(ns, who, at, start_after)
-    if found is not None and ns.zones and at.path != paths.RESERVED:
+    into = hdfs.DirectoryListingProto() if into is None else into
+    found = _listing(ns, who, at, start_after, into)
+    if found is None:
+        return None
+    into.remainingEntries = found.remaining
+    if ns.zones and at.path != paths.RESERVED:
         root = zones.zone_at(ns, at)
         for status, row in zip(found.statuses, found.rows, strict=True):
             _add_encryption(ns, row, root, status, path)
-    if found is not None and ns.directory_ec_policies:
+    if ns.directory_ec_policies:
         is_of_snapshots = at.snapshots_of >= 0
         above = attributes.ec_policy_name_above
         inherited = (
@@ -319,16 +379,26 @@ def listing(
 
 
 def _listing(
-    ns: Namespace, who: Principal | None, at: Resolved, start_after: bytes
+    ns: Namespace,
+    who: Principal | None,
+    at: Resolved,
+    start_after: bytes,
+    into: hdfs.DirectoryListingProto,
 ) -> Listing | None:
     if at.row < 0:
-        return _virtual_listing(ns, at, start_after)
+        if (virtual := _virtual_listing(ns, at, start_after)) is None:
+            return None
+        into.partialListing.extend(virtual.statuses)
+        return virtual._replace(statuses=into.partialListing[:])
     policy, in_snapshot = _policy(ns, at), at.snapshot_id != CURRENT
     if ns.kinds[at.row] != DIRECTORY:
-        return Listing([_status(ns, at.row, policy)], [at.row], 0, in_snapshot)
+        status = _status(ns, at.row, policy, into.partialListing.add())
+        return Listing([status], [at.row], 0, in_snapshot)
     chosen, remaining = _page(ns, who, at, start_after)
-    own_policy = _latest_own_policy if in_snapshot else attributes.own_policy
-    statuses = [_named_status(ns, row, own_policy(ns, row) or policy) for row in chosen]
+    statuses = _named_statuses(ns, chosen, policy, into)
+    if in_snapshot:
+        for status, row in zip(statuses, chosen, strict=True):
+            status.storagePolicy = _latest_own_policy(ns, row) or policy
     return Listing(statuses, chosen, remaining, in_snapshot)
 
 
@@ -480,6 +550,12 @@ def _refuse_superuser(ns: Namespace, who: Principal, row: int) -> None:
 def located_row(namespace: Namespace, row: int, *, in_snapshot: bool) -> LocatedFile:
     """Works like `located_file`, for a file of a `Listing`."""
     return _located(namespace, row, False, in_snapshot=in_snapshot)
+
+
+def only_block(namespace: Namespace, row: int) -> BlockId | None:
+    """Returns the block of a closed, replicated file that has exactly one, and otherwise None."""
+    block_id = namespace.blocks.ids[row]
+    return BlockId(block_id) if block_id > 0 and row not in namespace.open_files else None
 
 
 def located_status(namespace: Namespace, path: str) -> LocatedFile:

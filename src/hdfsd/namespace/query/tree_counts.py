@@ -5,7 +5,8 @@ Each inode is counted as it is when the walk reaches it. (ContentSummaryComputat
 
 from __future__ import annotations
 
-from collections.abc import Generator, Iterable, Iterator, Sequence
+from collections import defaultdict
+from collections.abc import Generator, Iterable, Iterator, Mapping, Sequence
 from functools import partial
 
 from pyroaring import BitMap64
@@ -15,12 +16,14 @@ from hdfsd.namespace.checks.permission import EXECUTE, READ, Principal
 from hdfsd.namespace.checks.resolve import Resolved
 from hdfsd.namespace.state import attributes, usage
 from hdfsd.namespace.state import snapshot_history as history
+from hdfsd.namespace.state.children import name_order
 from hdfsd.namespace.state.containing_snapshots import newest_snapshot
+from hdfsd.namespace.state.file_blocks import MANY_BLOCKS, values_at
 from hdfsd.namespace.state.inode import DIRECTORY, FILE, NO_ROW, SYMLINK
 from hdfsd.namespace.state.snapshot import CURRENT, NO_SNAPSHOT
 from hdfsd.namespace.state.storage_policy import STORAGE_TYPE_COUNT
 from hdfsd.namespace.state.tree import Namespace
-from hdfsd.namespace.state.usage_by_type import by_type
+from hdfsd.namespace.state.usage_by_type import charged_types
 
 _PART_MAX = 1000
 """The number of children of a directory that are counted at once."""
@@ -50,8 +53,8 @@ def count(
         return counts, deleted
     with_deleted: list[int] = []
     yield from _in_steps(ns, _count_current(ns, who, at.row, counts, with_deleted))
-    rows_in_snapshots = _only_in_snapshots(ns, at.row, with_deleted)
-    yield from _in_steps(ns, _count_each(ns, None, rows_in_snapshots, deleted))
+    if with_deleted:
+        yield from _in_steps(ns, count_deleted(ns, at.row, with_deleted, deleted))
     return counts, deleted
 
 
@@ -95,10 +98,10 @@ def _count_current(
         cost = _SINGLE_COST
         children = ns.children.rows.get(directory)
         if children is not None:
-            at = ns.children.index_from(directory, first)
+            at = ns.children.index_from(directory, first) if first else 0
             if at + size < len(children):
                 stack.append((inode_id, ns.names[children[at + size]]))
-            part = children[at : at + size]
+            part = children[at : at + size].tolist()
             cost += len(part)
             for row in reversed(_count_ordinary(ns, directory, part, counts)):
                 if ns.kinds[row] == DIRECTORY:
@@ -112,41 +115,79 @@ def _count_current(
 def _count_ordinary(
     ns: Namespace, directory: int, rows: Sequence[int], counts: Counts
 ) -> list[int]:
-    """Counts the closed, replicated files that have not changed since a snapshot; returns the other
+    """Counts the closed, replicated files whose snapshots take no further space; returns the other
     rows. Their usage follows from their layouts and lengths alone, so it is computed once per
     layout.
     """
-    kinds, layout_of, open_files, blocks = ns.kinds, ns.layout_of, ns.open_files, ns.blocks
-    versions, has_versions = ns.snapshots.versions, bool(ns.snapshots.versions)
-    others: list[int] = []
-    lengths: dict[int, int] = {}
-    for row in rows:
-        if kinds[row] != FILE or row in open_files or (has_versions and row in versions):
-            others.append(row)
-        else:
-            index = layout_of[row]
-            lengths[index] = lengths.get(index, 0) + blocks.length(row)
-    if striped := {index for index in lengths if ns.layouts[index].ec_policy_id}:
-        known = set(others)
-        others = [row for row in rows if row in known or layout_of[row] in striped]
-        lengths = {index: length for index, length in lengths.items() if index not in striped}
-    counts.files += len(rows) - len(others)
-    for index, length in lengths.items():
+    others = {row for row in ns.snapshots.versions.among(rows) if not _holds_no_more(ns, row)}
+    if ns.open_files:
+        others |= ns.open_files.keys() & rows
+    if values_at(ns.kinds, rows).count(FILE) < len(rows):
+        others.update([row for row in rows if ns.kinds[row] != FILE])
+    if len(others) == len(rows):
+        return list(rows)
+    is_whole = len(rows) == len(ns.children.rows[directory])
+    if is_whole and not others and _count_from_totals(ns, directory, len(rows), counts):
+        return []
+    ordinary = [row for row in rows if row not in others] if others else rows
+    for index, files in _by_layout(ns, ordinary).items():
         layout = ns.layouts[index]
+        if layout.ec_policy_id:
+            others.update(files)
+            continue
+        length = ns.blocks.total_length(files)
         space = length * (layout.replication or 1)
+        counts.files += len(files)
         counts.length += length
         counts.space += space
         policy_id = layout.storage_policy_id or attributes.effective_policy(ns, directory)
         _count_types(counts, policy_id, length, space)
-    return others
+    return sorted(others, key=lambda row: name_order(ns.names[row]))
+
+
+def _holds_no_more(ns: Namespace, row: int) -> bool:
+    """Returns whether the snapshots of a changed file have its layout and its only block, as they
+    do after a change of its times or permissions."""
+    block_ids, layout_of = ns.blocks.ids, ns.layout_of
+    for _, copy in ns.snapshots.versions[row]:
+        if block_ids[copy] != block_ids[row] or layout_of[copy] != layout_of[row]:
+            return False
+    return block_ids[row] != MANY_BLOCKS
+
+
+def _count_from_totals(ns: Namespace, directory: int, files: int, counts: Counts) -> bool:
+    """Counts ordinary files from the totals of their directory (T1). Returns False
+    if the directory holds anything else, or a file that is striped or has its own policy."""
+    if directory in ns.snapshots.deleted_children:
+        return False
+    use = usage.below(ns, directory)
+    if use.inodes != files or use.decided:
+        return False
+    counts.files += files
+    counts.length += use.size
+    counts.space += use.space
+    _count_types(counts, attributes.effective_policy(ns, directory), use.size, use.space)
+    return True
+
+
+def _by_layout(ns: Namespace, files: Sequence[int]) -> Mapping[int, Sequence[int]]:
+    indexes = values_at(ns.layout_of, files)
+    if files and indexes.count(indexes[0]) == len(files):
+        return {indexes[0]: files}
+    groups = defaultdict(list)
+    for index, row in zip(indexes, files, strict=True):
+        groups[index].append(row)
+    return groups
 
 
 # ---- snapshots
 
 
-def _only_in_snapshots(ns: Namespace, top: int, directory_ids: list[int]) -> Iterator[int]:
-    """Yields each inode that was in one of the directories and is no longer below `top`, once, as
-    the newest snapshot contains it. Yields NO_ROW for each row that adds nothing."""
+def count_deleted(
+    ns: Namespace, top: int, directory_ids: list[int], counts: Counts
+) -> Iterator[int]:
+    """Counts each inode that was in one of the directories and is no longer below `top`, once, as
+    the newest snapshot contains it. Yields the cost of each piece of work."""
     known, walked = BitMap64(), BitMap64()
     below_top = ns.search_for((top,))
 
@@ -160,17 +201,34 @@ def _only_in_snapshots(ns: Namespace, top: int, directory_ids: list[int]) -> Ite
 
     for directory_id in directory_ids:
         for row in _deleted_below(ns, ns.row_of(directory_id)):
-            yield NO_ROW
+            yield _SINGLE_COST
+            if (copy := _copy_of_deleted_file(ns, row, directory_id)) != NO_ROW:
+                if ns.ids[row] not in known:
+                    known.add(ns.ids[row])
+                    _count_file(ns, copy, attributes.effective_policy(ns, copy), counts)
+                continue
             newest_id = newest_snapshot(ns, row)
             if newest_id == NO_SNAPSHOT or ns.is_current(row):
                 continue
             for member, copy in history.tree_at(ns, row, newest_id, partial(is_new, newest_id)):
                 inode_id = ns.ids[member]
-                if inode_id in known or below_top.covers(ns.row_of(inode_id)):
-                    yield NO_ROW
-                else:
+                if inode_id not in known and not below_top.covers(ns.row_of(inode_id)):
                     known.add(inode_id)
-                    yield copy
+                    _count_one(ns, None, copy, counts)
+                yield _SINGLE_COST
+
+
+def _copy_of_deleted_file(ns: Namespace, row: int, directory_id: int) -> int:
+    """Returns the last copy of a file that was deleted from a directory that still exists, or
+    NO_ROW. Unless a deletion is in progress, the newest snapshot of the file has that copy (S1)."""
+    snapshots = ns.snapshots
+    if ns.kinds[row] != FILE or ns.detached or not snapshots.is_clean:
+        return NO_ROW
+    versions = snapshots.versions.get(row)
+    if not versions or snapshots.deleted_inodes.get(ns.ids[row]) != row:
+        return NO_ROW
+    copy = versions[-1][1]
+    return copy if ns.parents[copy] == ns.index.find(directory_id) else NO_ROW
 
 
 def _deleted_below(ns: Namespace, directory: int) -> Iterator[int]:
@@ -202,8 +260,7 @@ def _count_each(
 ) -> Iterator[int]:
     """Counts the rows one by one and yields the cost of each."""
     for row in rows:
-        if row != NO_ROW:
-            _count_one(ns, who, row, counts)
+        _count_one(ns, who, row, counts)
         yield _SINGLE_COST
 
 
@@ -216,23 +273,24 @@ def _count_one(ns: Namespace, who: Principal | None, row: int, counts: Counts) -
     elif kind == SYMLINK:
         counts.files += 1
     elif kind == FILE:
-        _count_file(ns, row, counts)
+        _count_file(ns, row, attributes.latest_policy(ns, ns.ids[row]), counts)
 
 
-def _count_file(ns: Namespace, row: int, counts: Counts) -> None:
+def _count_file(ns: Namespace, row: int, policy_id: int, counts: Counts) -> None:
+    layout, length = ns.layouts[ns.layout_of[row]], ns.blocks.length(row)
+    is_open, replicas = row in ns.open_files, layout.replication or 1
+    is_ordinary = not (is_open or layout.ec_policy_id or row in ns.snapshots.versions)
     counts.files += 1
-    counts.length += ns.blocks.length(row)
-    counts.space += usage.held(ns, row)[1]
-    policy_id = attributes.latest_policy(ns, ns.ids[row])
-    if policy_id:
-        # Hadoop counts only the current file by storage type, not what snapshots hold, and
-        # of a striped file only its data.
-        layout = ns.layouts[ns.layout_of[row]]
-        raw = ns.blocks.length(row) if layout.ec_policy_id else usage.raw_bytes(ns, row)
-        _count_types(counts, policy_id, raw, raw * (layout.replication or 1))
+    counts.length += length
+    counts.space += length * replicas if is_ordinary else usage.held(ns, row)[1]
+    # Hadoop counts only the current file by storage type, not what snapshots hold, and of a
+    # striped file only its data.
+    raw = usage.raw_bytes(ns, row) if is_open and not layout.ec_policy_id else length
+    _count_types(counts, policy_id, raw, raw * replicas)
 
 
 def _count_types(counts: Counts, policy_id: int, size: int, space: int) -> None:
-    if policy_id:
-        for ordinal, consumed in enumerate(by_type(policy_id, size, space)):
-            counts.types[ordinal] += consumed
+    if policy_id and (charged := charged_types(policy_id)) is not None:
+        first, other = charged
+        counts.types[first] += size
+        counts.types[other] += space - size

@@ -7,6 +7,8 @@ from __future__ import annotations
 
 from array import array
 from collections.abc import Sequence
+from itertools import compress
+from operator import itemgetter
 
 from hdfsd.base.ids import Block, BlockId, GenStamp
 
@@ -14,6 +16,11 @@ NO_BLOCK = 0
 MANY_BLOCKS = -1
 """The marker in the column of ids for a file whose blocks are in `many`. No block has this id,
 because the ids of striped groups end in four zero bits."""
+
+
+def values_at(column: Sequence[int], rows: Sequence[int]) -> Sequence[int]:
+    """Returns the values of these rows, faster than a loop would."""
+    return itemgetter(*rows)(column) if len(rows) > 1 else [column[row] for row in rows]
 
 
 class FileBlocks:
@@ -77,6 +84,14 @@ class FileBlocks:
         if block_id == NO_BLOCK:
             return 0
         return self.lengths[row] if block_id != MANY_BLOCKS else sum(self.many[row][2::3])
+
+    def total_length(self, rows: Sequence[int]) -> int:
+        """Returns the sum of the lengths of different files."""
+        # The column of lengths is valid only for files with exactly one block.
+        total = sum(compress(values_at(self.lengths, rows), values_at(self.ids, rows)))
+        for row in self.many.keys() & rows if self.many else ():
+            total += self.length(row) - self.lengths[row]
+        return total
 
     def tail(self, row: int, index: int) -> tuple[list[int], int]:
         """Returns the ids of the blocks from `index` on, and their total size."""

@@ -10,6 +10,7 @@ Striped files follow only some policies, so their bytes are kept apart until a p
 from __future__ import annotations
 
 from collections.abc import Sequence
+from functools import cache
 
 from hdfsd.namespace.state.storage_policy import (
     ORDINAL_OF_TYPE,
@@ -44,16 +45,26 @@ def add_decided(first: Sequence[int], second: Sequence[int], sign: int = 1) -> D
     return total if any(total) else ()
 
 
+@cache
+def charged_types(policy_id: int) -> tuple[int, int] | None:
+    """Returns the ordinals of the types for which the first replica and the other replicas count,
+    or None for the unspecified policy."""
+    policy = POLICY_BY_ID.get(policy_id)
+    if policy is None:
+        return None
+    types = policy.storage_types
+    first, last = ORDINAL_OF_TYPE[types[0]], ORDINAL_OF_TYPE[types[-1]]
+    # A replica in memory counts for the type to which it will be saved.
+    return first if first in QUOTA_STORAGE_TYPES else last, last
+
+
 def by_type(policy_id: int, size: int, space: int) -> tuple[int, ...]:
     """Returns the bytes by storage type of files under a policy. They are 0 for the unspecified
     policy."""
     found = [0] * STORAGE_TYPE_COUNT
-    policy = POLICY_BY_ID.get(policy_id)
-    if policy is not None:
-        types = policy.storage_types
-        first, last = ORDINAL_OF_TYPE[types[0]], ORDINAL_OF_TYPE[types[-1]]
-        # A replica in memory counts for the type to which it will be saved.
-        found[first if first in QUOTA_STORAGE_TYPES else last] += size
+    if (charged := charged_types(policy_id)) is not None:
+        first, last = charged
+        found[first] += size
         found[last] += space - size
     return tuple(found)
 

@@ -91,3 +91,11 @@ def test_a_copy_lives_on_its_own() -> None:
     del copied[1]
     one.clear()
     assert (list(one), list(copied)) == ([], [PAGE])
+
+
+@given(st.sets(KEYS), st.lists(KEYS))
+def test_it_finds_its_keys_among_others(own: set[int], asked: list[int]) -> None:
+    paged: PagedDict[None] = PagedDict()
+    for key in own:
+        paged[key] = None
+    assert paged.among(asked) == own.intersection(asked)

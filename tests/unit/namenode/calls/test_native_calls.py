@@ -160,7 +160,7 @@ def test_an_authorization_header_is_accepted() -> None:
     assert [reply.fault for reply in asyncio.run(play())] == [None]
 
 
-def test_the_extension_leaves_encryption_zones_to_python() -> None:
+def test_the_extension_reads_in_encryption_zones_and_leaves_new_files_to_python() -> None:
     tree, node = Tree(), ServedNameNode(extension=True)
     tree.create("/z/d/f")
     node.context.commit(tree.ops)
@@ -174,13 +174,7 @@ def test_the_extension_leaves_encryption_zones_to_python() -> None:
         ("getBlockLocations", c.GetBlockLocationsRequestProto(src="/z/d/f", offset=0, length=1)),
     ):
         assert all(b"k@0" in reply.payload for reply in ask(node, method, request, times=2))
-    node.ask("mkdirs", c.MkdirsRequestProto(src="/o", masked=MODE, createParent=True))
-    node.ask("rename", c.RenameRequestProto(src="/z", dst="/o/z"))
-    ask(node, "getFileInfo", c.GetFileInfoRequestProto(src="/o/z"))
-    ask(node, "getListing", c.GetListingRequestProto(src="/o", startAfter=b"", needLocation=False))
-    assert not +node.answered_natively
-    ask(node, "getFileInfo", c.GetFileInfoRequestProto(src="/o"))
-    assert +node.answered_natively == {"getFileInfo": 1}
+    assert set(+node.answered_natively) == {"getFileInfo", "getListing", "getBlockLocations"}
 
 
 @pytest.mark.parametrize(

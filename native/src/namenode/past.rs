@@ -1,0 +1,138 @@
+//! Reads the states that snapshots keep. Twins: `namespace.state.snapshot`, and the storage
+//! policies of `namespace.state.attributes`.
+
+use std::cmp::Ordering;
+
+use pyo3::prelude::*;
+use pyo3::types::{PyList, PyTuple};
+
+use crate::id_index::IdIndex;
+use crate::objects::{Object, attr, call};
+use crate::outcome::{Outcome, Stop, present};
+use crate::reads::rules;
+use crate::sparse::Paged;
+use crate::status::own_policy;
+use crate::tree::{Row, Tree, name_order};
+
+/// Python searches among more ancestors than these, because it remembers the results (P7).
+pub const LEVELS_MAX: usize = 64;
+
+/// A snapshot's id and the row of a snapshot copy.
+pub type Version = (i64, Row);
+
+pub struct Past<'py> {
+    pub versions: Paged<'py>,
+    index: Option<IdIndex<'py>>,
+    /// The last directory whose storage policy was looked up, and that policy.
+    last_policy: Option<(Row, i64)>,
+}
+
+/// Returns the id of a directory's snapshot, and declines if there is none of this name.
+pub fn snapshot_named(tree: &Tree, directory: Row, name: &[u8]) -> Outcome<i64> {
+    let record = present(tree.snapshottable.get(directory)?)?;
+    let by_name = attr!(record.by_name).cast_into::<PyList>()?;
+    let (mut start, mut end) = (0, by_name.len());
+    while start < end {
+        let middle = usize::midpoint(start, end);
+        let snapshot = by_name.get_item(middle)?;
+        match name_order(present(attr!(snapshot.name).extract::<&str>().ok())?.as_bytes(), name) {
+            Ordering::Less => start = middle + 1,
+            Ordering::Greater => end = middle,
+            Ordering::Equal => return Ok(attr!(snapshot.snapshot_id).extract()?),
+        }
+    }
+    Err(Stop::Declined)
+}
+
+impl<'py> Past<'py> {
+    pub fn of(ns: &Object<'py>) -> PyResult<Self> {
+        Ok(Self {
+            versions: Paged::of(attr!(ns.snapshots.versions))?,
+            index: None,
+            last_policy: None,
+        })
+    }
+
+    /// Returns the versions of a row, oldest first.
+    #[inline]
+    pub fn versions_of(&mut self, row: Row) -> PyResult<Option<Bound<'py, PyTuple>>> {
+        Ok(self.versions.get(row)?.map(Bound::cast_into).transpose()?)
+    }
+
+    /// Returns the row that represents an inode in a snapshot that contains it.
+    #[inline]
+    pub fn version_at(&mut self, row: Row, snapshot: i64) -> PyResult<Row> {
+        let Some(versions) = self.versions_of(row)? else { return Ok(row) };
+        let (mut start, mut end, mut found) = (0, versions.len(), row);
+        while start < end {
+            let middle = usize::midpoint(start, end);
+            let (id, copy): Version = versions.get_borrowed_item(middle)?.extract()?;
+            if id < snapshot { start = middle + 1 } else { (end, found) = (middle, copy) }
+        }
+        Ok(found)
+    }
+
+    /// Returns the row that an inode has in the present tree, given any of its rows.
+    pub fn current(&mut self, tree: &Tree<'py>, row: Row) -> PyResult<Option<Row>> {
+        let ns = &tree.namespace;
+        let index = match &mut self.index {
+            Some(index) => index,
+            none => none.insert(IdIndex::of(&attr!(ns.index))?),
+        };
+        Ok(index.get(tree.ids.get(row) as usize)?.try_into().ok())
+    }
+
+    /// Returns the storage policy that is set on an inode now, or was set when it was deleted.
+    pub fn latest_own_policy(&mut self, tree: &mut Tree<'py>, row: Row) -> Outcome<i64> {
+        match self.latest_state(tree, row)? {
+            Some(state) => own_policy(tree, state),
+            None => {
+                let (ns, id) = (&tree.namespace, tree.ids.get(row));
+                Ok(call!(rules(ns.py())?, latest_own_policy(ns, id)).extract()?)
+            }
+        }
+    }
+
+    /// Returns the storage policy of an inode at its latest place, whether or not it is striped.
+    /// `row` is a child of a directory in a snapshot, and not the child's copy.
+    pub fn latest_policy(&mut self, tree: &mut Tree<'py>, row: Row) -> Outcome<i64> {
+        if let Some(state) = self.latest_state(tree, row)? {
+            let own = own_policy(tree, state)?;
+            if own != 0 || tree.policies.0.is_empty() {
+                return Ok(own);
+            }
+            if let Some(inherited) = self.policy_below(tree, present(tree.parent(state))?)? {
+                return Ok(inherited);
+            }
+        }
+        let (ns, id) = (&tree.namespace, tree.ids.get(row));
+        Ok(call!(rules(ns.py())?, latest_policy(ns, id)).extract()?)
+    }
+
+    /// Returns the current row of an inode, or its last copy if it was deleted at this place.
+    #[inline]
+    fn latest_state(&mut self, tree: &Tree<'py>, row: Row) -> PyResult<Option<Row>> {
+        let Some(versions) = self.versions_of(row)? else { return Ok(Some(row)) };
+        let (ns, current) = (&tree.namespace, self.current(tree, row)?);
+        if current.is_some() || attr!(ns.snapshots.renamed_to).contains(row)? {
+            return Ok(current);
+        }
+        Ok(Some(last_copy(&versions)?))
+    }
+
+    /// Returns the policy that a directory passes on, unless the directory is deleted or very deep.
+    pub fn policy_below(&mut self, tree: &Tree<'py>, directory: Row) -> PyResult<Option<i64>> {
+        if self.last_policy.is_none_or(|(last, _)| last != directory) {
+            let is_deep = tree.upwards(directory).nth(LEVELS_MAX).is_some();
+            if is_deep || self.current(tree, directory)? != Some(directory) {
+                return Ok(None);
+            }
+            self.last_policy = Some((directory, crate::status::policy_below(tree, directory)?));
+        }
+        Ok(self.last_policy.map(|(_, policy)| policy))
+    }
+}
+
+pub fn last_copy(versions: &Bound<PyTuple>) -> PyResult<Row> {
+    Ok(versions.get_borrowed_item(versions.len() - 1)?.extract::<Version>()?.1)
+}

@@ -1,0 +1,24 @@
+from collections import Counter
+
+import pytest
+
+from tests.support.random_calls import READING
+from tests.support.twin_reads import MARKS, compare_histories, compare_reads
+
+pytestmark = pytest.mark.usefixtures("extension")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seeds", [range(6), pytest.param(range(6, 80), marks=pytest.mark.soak)])
+def test_reads_with_all_features_are_those_of_python(seeds: range) -> None:
+    seen = sum(map(compare_reads, seeds), Counter())
+    in_snapshots = [f"{method} in a snapshot" for method in READING]
+    assert set(seen) == {*READING, *in_snapshots, *MARKS, "deleted", "refusal"}
+    assert min(seen[method] for method in READING) > 50 * len(seeds)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seeds", [range(8), pytest.param(range(8, 150), marks=pytest.mark.soak)])
+def test_reads_after_renames_and_deletions_are_those_of_python(seeds: range) -> None:
+    seen = sum(map(compare_histories, seeds), Counter())
+    assert min(seen["deleted"], seen["getContentSummary in a snapshot"]) > len(seeds)
