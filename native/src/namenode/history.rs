@@ -34,7 +34,7 @@ impl<'py> History<'py> {
         }))
     }
 
-    /// Checks an inode whose attributes, blocks or children are about to change.
+    /// Declines if a snapshot needs a copy of an inode before its attributes or contents change.
     pub fn check_change(&mut self, tree: &mut Tree, row: Row) -> Outcome {
         let id = tree.ids.get(row);
         if !self.changeable.contains(&id) && self.may_contain(tree, row)? {

@@ -6,6 +6,7 @@ use pyo3::pybacked::PyBackedBytes;
 use crate::editor::Editor;
 use crate::edits::NO_ACL;
 use crate::objects::{Object, call};
+use crate::outcome::{Outcome, present};
 use crate::tree::Row;
 
 /// The bits that the owner gets on missing ancestors.
@@ -43,12 +44,12 @@ pub fn inherit(
     editor: &Editor,
     directory: Row,
     wanted: impl Iterator<Item = (Modes, bool)>,
-) -> PyResult<Vec<Inherited>> {
+) -> Outcome<Vec<Inherited>> {
     let (ns, mut above) = (&editor.tree.namespace, editor.tree.acls.get(directory)?);
     let next = |(Modes { masked, unmasked }, is_directory)| {
         let Some(parent) = &above else { return Ok(Inherited { mode: masked, acl: None }) };
         let found = call!(editor.rules, inherited_acl(ns, parent, masked, unmasked, is_directory));
-        let (mode, acl, stored): (_, _, Object) = found.extract()?;
+        let (mode, acl, stored): (_, _, Object) = present(found.extract()?)?;
         above = Some(stored);
         Ok(Inherited { mode, acl })
     };

@@ -255,7 +255,8 @@ class BlockWrite:
         return self._ask_mirror() or self._mirror_reply()
 
     def _ask_mirror(self) -> tuple[int, str] | None:
-        """Sends the request to the next node, if any. Returns the result only after a failure."""
+        """Sends the request to the next node, if any. Returns None, or after a failure the status
+        and the address of that node."""
         if targets := self._request.targets:
             token = self._request.header.baseHeader.token
             try:

@@ -1,4 +1,4 @@
-"""Adapter. The short way of WRITE_BLOCK for a client's new block.
+"""Adapter. Handles WRITE_BLOCK for a client's new block with the help of the extension.
 
 The extension reads the request, and one run then passes the reply, the packets and their
 acknowledgements. Python opens and finalizes the replica. If the run ends before the block does,

@@ -17,6 +17,7 @@ from typing import ClassVar
 from hdfsd.base import native
 from hdfsd.base.errors import (
     DSQuotaExceeded,
+    InvariantBroken,
     IOFault,
     NSQuotaExceeded,
     RemoteFault,
@@ -165,10 +166,14 @@ def _change(context: HandlerContext, method: str, run: Run) -> Answered:
         partial(_finish_blocks, state),
         partial(_place_block, context, run),
     )
-    answered, edits, edit_count, removed_blocks = native.extension.change(run, writing)
-    if edit_count:
-        state.blocks.edits.remove_blocks(removed_blocks)
-        state.applied_txid = log.append(edits, edit_count)
+    try:
+        answered, edits, edit_count, removed_blocks = native.extension.change(run, writing)
+        if edit_count:
+            state.blocks.edits.remove_blocks(removed_blocks)
+            state.applied_txid = log.append(edits, edit_count)
+    except RemoteFault as fault:
+        # The server would take this fault to mean that nothing has changed (rpc.runs.RunHandler).
+        raise InvariantBroken(f"P1: edits may be applied but not logged: {fault!r}") from fault
     return answered
 
 

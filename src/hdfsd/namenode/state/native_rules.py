@@ -1,10 +1,12 @@
 """Core. Decides the intricate parts of a change for the extension, which calls these functions by
-name (D19). None of them may add a row, because the extension has borrowed the columns."""
+name (D19). None of them may add a row, because the extension has borrowed the columns. None may
+raise an error for a client's input, because an error in the middle of a run stops the NameNode."""
 
 from __future__ import annotations
 
 from functools import lru_cache
 
+from hdfsd.base.errors import IllegalArgument
 from hdfsd.editlog.fields import read_acl_list, write_acl_list
 from hdfsd.editlog.ops import AclEntry, PermissionStatus
 from hdfsd.namespace.checks import zones
@@ -25,16 +27,20 @@ and the value keeps that ACL alive."""
 
 def inherited_acl(
     ns: Namespace, parent: _Acl, masked: int, unmasked: int | None, is_directory: bool
-) -> _Inherited:
+) -> _Inherited | None:
     """Returns the mode of a new inode, the ACL field of its edit, and the ACL from which its own
-    children inherit."""
+    children inherit. Returns None if a name in the ACL is too long for that field."""
     key = id(parent), masked, unmasked, is_directory, ns.limits.posix_acl_inheritance
     if (known := _inherited.get(key)) is None:
         if len(_inherited) >= _CACHED_MAX:
             _inherited.clear()
         status, modes = PermissionStatus("", "", masked), Modes(masked, unmasked)
         status, logical, stored = inherit(ns, status, modes, parent, is_directory=is_directory)
-        known = _inherited[key] = (status.mode, write_acl_list(logical), stored), parent
+        try:
+            field = write_acl_list(logical)
+        except IllegalArgument:
+            return None
+        known = _inherited[key] = (status.mode, field, stored), parent
     return known[0]
 
 

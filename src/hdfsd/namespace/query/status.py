@@ -352,7 +352,7 @@ def listing(
     into: hdfs.DirectoryListingProto | None = None,
 ) -> Listing | None:
     """Answers getListing, or returns None for a missing path. A file is listed as one entry with an
-    empty name. If `into` is given, that empty message is filled, and has the statuses."""
+    empty name. If `into` is given, it must be empty, and the statuses are built inside it."""
     ns = namespace
     at = resolve(ns, who, path, reading=True)
     if start_after.startswith(b"/"):

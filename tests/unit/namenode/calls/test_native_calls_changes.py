@@ -6,10 +6,12 @@ from typing import NamedTuple
 
 import pytest
 
+from hdfsd.base.errors import InvariantBroken, IOFault
 from hdfsd.editlog import ops
 from hdfsd.image.load import load
 from hdfsd.image.save import save
 from hdfsd.image.sections import ImageHeader
+from hdfsd.namenode.state import native_rules
 from hdfsd.wire.messages import Message, acl
 from hdfsd.wire.messages import client_namenode as c
 from tests.support.fakes.served_namenode import ServedNameNode, frame_of
@@ -205,3 +207,27 @@ def test_a_snapshot_from_an_image_keeps_its_inodes() -> None:
     load(b"".join(save(first.state.namespace, ImageHeader(77, 4))), ns, "image")
     kept = "getContentSummary", c.GetContentSummaryRequestProto(path="/t/.snapshot/s/a")
     assert asyncio.run(refusals(restarted, DELETE, kept)) == [False, False]
+
+
+@pytest.mark.parametrize("make", [mkdirs, create])
+def test_an_acl_that_is_too_long_to_inherit_refuses_only_its_own_call(make) -> None:
+    entry = acl.AclEntryProto(type=0, scope=1, permissions=7, name="x" * 70_000)
+    long_acl = "modifyAclEntries", acl.ModifyAclEntriesRequestProto(src="/t", aclSpec=[entry])
+    steps = mkdirs("/t"), long_acl, make("/a"), make("/t/b"), make("/c")
+    rust, python = (ServedNameNode(extension=each) for each in (True, False))
+    for node in (rust, python):
+        assert asyncio.run(refusals(node, *steps)) == [False, False, False, True, False]
+    assert b"".join(rust.log.frames) == b"".join(python.log.frames)
+    check_usage(rust.state.namespace)
+
+
+def test_a_fault_in_the_middle_of_a_run_stops_the_namenode(monkeypatch: pytest.MonkeyPatch) -> None:
+    def fail(*_: object) -> None:
+        raise IOFault("unforeseen")
+
+    node = ServedNameNode(extension=True)
+    asyncio.run(refusals(node, mkdirs("/t"), DEFAULT_ACL))
+    monkeypatch.setattr(native_rules, "inherited_acl", fail)
+    assert asyncio.run(refusals(node, mkdirs("/a"), mkdirs("/t/b"))) == []
+    with pytest.raises(InvariantBroken, match="applied but not logged"):
+        asyncio.run(node.server.run())
