@@ -7,6 +7,9 @@ from dataclasses import dataclass, field
 from math import inf
 from statistics import geometric_mean, median
 
+NOT_SEEN = "not seen"
+"""The start of a reason that is no failure, because the benchmark only stopped watching."""
+
 
 @dataclass(frozen=True, slots=True)
 class Row:
@@ -135,7 +138,9 @@ def mean_line(
 def value_cell(row: Row, figures: Figures, *, with_spread: bool = True) -> str:
     value = figures.median(row.key)
     if value is None:
-        return f"failed: {figures.failures[row.key]}" if figures.has(row.key) else "–"
+        if (reason := figures.failures.get(row.key)) is None:
+            return "–"
+        return reason if reason.startswith(NOT_SEEN) else f"failed: {reason}"
     runs = figures.values[row.key]
     spread = f" ({number(min(runs))}–{number(max(runs))})" if with_spread and len(runs) > 1 else ""
     return f"{number(value)} {row.unit}{spread}"

@@ -12,7 +12,7 @@ from statistics import median
 from time import monotonic, sleep
 
 from bench.clients.java_client import JavaClient
-from bench.report.figures import Figures
+from bench.report.figures import NOT_SEEN, Figures
 from bench.report.rows import progress
 from bench.rounds.cluster_round import Mode
 from bench.servers.clusters import Installed
@@ -29,12 +29,18 @@ SETTINGS = {
     # This is Hadoop's default, which the clusters of the tests shorten.
     "dfs.heartbeat.interval": "3",
     "dfs.replication": "3",
+    # Hadoop would skip a busy one of the first three DataNodes. It would add the missing replicas
+    # later, and these would look like the start of the decommission.
+    "dfs.namenode.redundancy.considerLoad": "false",
     "dfs.datanode.data.transfer.bandwidthPerSec": str(COPY_LIMIT),
     "dfs.datanode.ec.reconstruct.read.bandwidthPerSec": str(READ_LIMIT),
 }
 WARMUP_S, BEFORE_S = 10.0, 6.0
 WINDOW_S = 18.0
-"""The longest time for which a repair is watched, unless it will soon end."""
+"""The time for which a repair is watched once it has begun, unless it will soon end."""
+PATIENCE_S = 120.0
+"""The longest wait for progress. Hadoop looks for leaving DataNodes only every 30 s."""
+UNSEEN = f"{NOT_SEEN} within {PATIENCE_S:.0f} s"
 RAMP_S = 4.0
 """The time after the first new byte, by which every DataNode has sent a heartbeat."""
 POLL_S = 0.5
@@ -84,11 +90,16 @@ class Repairs:
         """Decommissions dn0. A side that is far from done has its time computed from its rate."""
         cluster, targets = self._cluster, DATANODES[3:]
         before_ms, began_s = self._usual_p99_ms(), monotonic()
+        earlier, total = len(cluster.block_files(*targets)), len(cluster.block_files("dn0"))
+
+        def copied() -> int:
+            return len(cluster.block_files(*targets)) - earlier
+
         cluster.decommission("dn0")
-        self._wait(lambda: bool(cluster.block_files(*targets)))
+        self._wait(lambda: copied() > 0)
         with self._client.paced() as during:
-            rate = self._rate(lambda: len(cluster.block_files(*targets)), TINY_BLOCKS, WINDOW_S)
-        left_s = max(0, TINY_BLOCKS - len(cluster.block_files(*targets))) / rate
+            rate = self._rate(copied, total, WINDOW_S)
+        left_s = max(0, total - copied()) / rate
         if left_s < 2 * WINDOW_S:
             self._wait(cluster.is_decommissioned)
             left_s = 0
@@ -105,20 +116,19 @@ class Repairs:
         return before["p99_ms"]
 
     def _wait(self, condition: Callable[[], bool]) -> None:
-        end_s = monotonic() + 120
+        end_s = monotonic() + PATIENCE_S
         while not condition():
             if monotonic() > end_s:
-                raise TimeoutError("the repair makes no progress")
+                raise TimeoutError(UNSEEN)
             sleep(POLL_S / 2)
 
     def _rate(self, done: Callable[[], int], total: int, limit_s: float) -> float:
         """Returns the growth of `done` per second, until it reaches the total or time is up."""
         began_s, first = monotonic(), done()
         sleep(POLL_S)
+        self._wait(lambda: done() > first)
         while (now := done()) < total and monotonic() - began_s < limit_s:
             sleep(POLL_S)
-        if now == first:
-            raise TimeoutError("the repair makes no progress")
         return (now - first) / (monotonic() - began_s)
 
     def _add(
@@ -148,7 +158,7 @@ def _measure_on_a_new_cluster(side: str, figures: Figures, keys: Sequence[str]) 
             cluster.create()
             _measure(cluster, figures, keys)
     except (OSError, RuntimeError) as error:
-        print(f"  {side:<7}a repair failed: {error}", flush=True)
+        print(f"  {side:<7}a repair has no figure: {error}", flush=True)
         for key in keys:
             if not figures.has(key):
                 figures.fail(key, str(error))
