@@ -41,7 +41,7 @@ def main() -> None:
         metavar="FEATURE",
         help=f"measure Hadoop's factor where ours is above {FACTOR_TARGET}, in 90 s for each",
     )
-    add("--turns", type=int, default=9)
+    add("--turns", type=int, default=11)
     options = parser.parse_args()
     ours = measure(HDFSD, {name: FEATURES[name].calls for name in options.features}, options.turns)
     above = {

@@ -3,11 +3,9 @@
 from __future__ import annotations
 
 import os
-import re
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Sequence
 from contextlib import closing, contextmanager
-from http.client import HTTPConnection
 from itertools import count
 from statistics import median
 from time import monotonic
@@ -40,7 +38,6 @@ USUAL_STEPS = 12
 JVM_SCALE = 20
 """A JVM gets longer turns, because its compilers' time is known only in whole ticks."""
 JVM_WARMUP_S = 30.0
-DECLINED = re.compile(r'^\w*declined\w*\{[^}]*method="(\w+)"[^}]*\} (\S+)', re.MULTILINE)
 
 
 class Meter:
@@ -72,10 +69,10 @@ class Meter:
             client.call("getFileInfo", self._reads("getFileInfo")[: 2 * CONNECTIONS])
 
             def measure(call: str, requests: Sequence[Message]) -> list[Answer]:
-                before = self._declined_calls(call) if counts_declined else 0
+                before = self._native_calls(call) if counts_declined else 0
                 answers = self._timed(client, call, requests)
                 if counts_declined:
-                    self.declined[call] = (self._declined_calls(call) - before) / len(requests)
+                    self.declined[call] = 1 - (self._native_calls(call) - before) / len(requests)
                 return answers
 
             for call in (call for call in READS if call in calls):
@@ -130,11 +127,10 @@ class Meter:
             raise RuntimeError(f"{call} has a wrong result: {str(reply)[:200]}")
         return answers
 
-    def _declined_calls(self, call: str) -> float:
-        with closing(HTTPConnection(self._cluster.at("nn", "http"), timeout=30)) as connection:
-            connection.request("GET", "/metrics")
-            samples = DECLINED.findall(connection.getresponse().read().decode())
-        return sum(float(value) for method, value in samples if method == _method(call).name)
+    def _native_calls(self, call: str) -> int:
+        """Returns the number of these calls that the extension has answered."""
+        name, bean = _method(call).name, self._cluster.bean("nn", "RpcDetailedActivityForPort*")
+        return int(bean.get(f"{name[0].upper()}{name[1:]}NativeAnswered", 0))
 
 
 def compare(base: Meter, other: Meter, calls: Sequence[str], turns: int) -> dict[str, Cost]:

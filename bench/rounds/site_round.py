@@ -14,7 +14,7 @@ from bench.rounds.turns import Side
 
 LEAD_IN_S = 0.1
 """The unmeasured start of a turn, in which the client opens its connections again."""
-TURN_OVERHEAD_S = 0.55
+TURN_OVERHEAD_S = 0.65
 """The usual time that a turn needs for its lead-in, its last operations and a sync."""
 WARMUP_STEP_S = 3.0
 WARM_PERCENT = 2.0

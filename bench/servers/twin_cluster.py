@@ -106,7 +106,11 @@ class TwinCluster(HadoopCluster):
         cluster.launch_all(hadoop.HDFSD)
 
     def start(self) -> float:
-        seconds = super().start()
+        try:
+            seconds = super().start()
+        except TimeoutError as error:
+            error.add_note(self._cluster.processes.ends_of_logs())
+            raise
         self._cluster.wait_until_writable(self._ids[self.active()])
         return seconds
 
