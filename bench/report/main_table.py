@@ -32,7 +32,7 @@ class MainTable:
         self._sides = theirs, ours
 
     def parts(self, measured_with: str) -> dict[str, str]:
-        """Returns the parts of benchmarks.md, by their names."""
+        """Returns the parts of docs/reference/benchmarks.md, by their names."""
         sides = self._sides
         mean = mean_line(JAVA_ROWS, *sides, JAVA_DETAILS, OPERATION_COSTS)
         return {
