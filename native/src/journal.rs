@@ -5,8 +5,8 @@ use pyo3::prelude::*;
 
 use crate::frames::walk_frames;
 use crate::outcome::{Outcome, present, require};
-use crate::requests::exactly;
-use crate::run::{Answered, Call, Handler, Run};
+use crate::rpc::requests::exactly;
+use crate::rpc::run::{Answered, Call, Handler, Run};
 
 /// The fields of JournalRequestProto.
 #[derive(Message)]

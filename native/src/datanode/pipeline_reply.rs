@@ -7,9 +7,9 @@ use std::time::Duration;
 
 use libc::POLLIN;
 
+use crate::datanode::relay::Stream;
 use crate::input::Input;
 use crate::output::Output;
-use crate::relay::Stream;
 use crate::system_calls::{poll, send_now};
 
 /// The fields of a BlockOpResponseProto for the status SUCCESS and an empty `firstBadLink`.

@@ -6,8 +6,8 @@ use std::net::Ipv4Addr;
 use prost::Message;
 use pyo3::prelude::*;
 
+use crate::datanode::token_checks::{Access, TokenChecks};
 use crate::input::Input;
-use crate::token_checks::{Access, TokenChecks};
 
 /// The version of the protocol and the operation WRITE_BLOCK.
 const OPERATION: [u8; 3] = [0, 28, 80];

@@ -3,10 +3,10 @@
 use pyo3::prelude::*;
 use pyo3::types::{PyBytes, PyTuple};
 
+use crate::namenode::tree::{Row, Tree};
 use crate::objects::{Object, attr};
 use crate::outcome::{Outcome, present, require};
 use crate::output::Output;
-use crate::tree::{Row, Tree};
 
 const XATTR_RAW: u8 = 4;
 const KEY_XATTR: &str = "hdfs.crypto.file.encryption.info";

@@ -4,9 +4,9 @@
 use hashbrown::HashSet;
 use pyo3::prelude::*;
 
+use crate::namenode::tree::{Row, SideTable, Tree};
 use crate::objects::{Object, attr, call};
 use crate::outcome::{Outcome, require};
-use crate::tree::{Row, SideTable, Tree};
 
 pub struct History<'py> {
     rules: Object<'py>,

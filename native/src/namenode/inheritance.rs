@@ -3,11 +3,11 @@
 use pyo3::prelude::*;
 use pyo3::pybacked::PyBackedBytes;
 
-use crate::editor::Editor;
-use crate::edits::NO_ACL;
+use crate::namenode::editor::Editor;
+use crate::namenode::edits::NO_ACL;
+use crate::namenode::tree::Row;
 use crate::objects::{Object, call};
 use crate::outcome::{Outcome, present};
-use crate::tree::Row;
 
 /// The bits that the owner gets on missing ancestors.
 const USER_WRITE_EXECUTE: u16 = 0o300;

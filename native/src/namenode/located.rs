@@ -4,11 +4,11 @@ use std::iter::repeat_n;
 use std::ops::Range;
 use std::sync::Arc;
 
-use crate::block_tokens::Template;
-use crate::edits::Block;
+use crate::namenode::block_tokens::Template;
+use crate::namenode::edits::Block;
 use crate::output::Output;
-use crate::run::{Call, write_frame};
-use crate::sending::Encode;
+use crate::rpc::run::{Call, write_frame};
+use crate::rpc::sending::Encode;
 
 /// TokenProto with four empty fields.
 const NO_TOKEN: &[u8] = b"\x0a\0\x12\0\x1a\0\x22\0";

@@ -6,13 +6,13 @@ use std::cmp::Ordering;
 use pyo3::prelude::*;
 use pyo3::types::{PyList, PyTuple};
 
-use crate::id_index::IdIndex;
+use crate::namenode::id_index::IdIndex;
+use crate::namenode::reads::rules;
+use crate::namenode::sparse::Paged;
+use crate::namenode::status::own_policy;
+use crate::namenode::tree::{Row, Tree, name_order};
 use crate::objects::{Object, attr, call};
 use crate::outcome::{Outcome, Stop, present};
-use crate::reads::rules;
-use crate::sparse::Paged;
-use crate::status::own_policy;
-use crate::tree::{Row, Tree, name_order};
 
 /// Python searches among more ancestors than these, because it remembers the results (P7).
 pub const LEVELS_MAX: usize = 64;
@@ -127,7 +127,8 @@ impl<'py> Past<'py> {
             if is_deep || self.current(tree, directory)? != Some(directory) {
                 return Ok(None);
             }
-            self.last_policy = Some((directory, crate::status::policy_below(tree, directory)?));
+            self.last_policy =
+                Some((directory, crate::namenode::status::policy_below(tree, directory)?));
         }
         Ok(self.last_policy.map(|(_, policy)| policy))
     }

@@ -3,7 +3,7 @@
 
 use pyo3::prelude::*;
 
-use crate::located::Storage;
+use crate::namenode::located::Storage;
 use crate::objects::{Object, attr, call};
 use crate::outcome::{Outcome, present};
 

@@ -3,8 +3,8 @@
 use hashbrown::HashMap;
 use pyo3::prelude::*;
 
+use crate::namenode::tree::{Row, SideTable};
 use crate::objects::{Object, attr};
-use crate::tree::{Row, SideTable};
 
 /// The same value as `paged_dict._PAGE_BITS`.
 const PAGE_BITS: u32 = 12;

@@ -3,9 +3,9 @@
 use pyo3::prelude::*;
 use pyo3::pybacked::PyBackedBytes;
 
+use crate::namenode::reads::rules;
 use crate::objects::{Object, call};
 use crate::outcome::{Outcome, present, require};
-use crate::reads::rules;
 
 /// The storage policies COLD, HOT and ALL_SSD. Twin: `storage_policy.STRIPING_POLICY_IDS`.
 const STRIPING_POLICY_IDS: [i64; 3] = [2, 7, 12];

@@ -507,7 +507,7 @@ class BlockMap:
     # --- columns -------------------------------------------------------------------------------
 
     def tables(self) -> tuple[object, ...]:
-        """Returns the tables that the native extension works on (native/src/block_map.rs)."""
+        """Returns the tables that the extension works on (native/src/namenode/block_map.rs)."""
         columns = (self._stamps, self._lengths, self._states, self._slots)
         return self.sequential, *columns, self._extra, self.corrupt, self.open
 
@@ -678,8 +678,8 @@ class BlockMap:
     ) -> tuple[int, int]:
         """Lets the native extension add the replicas of an encoded full report, from offset `start`
         on. It stops at the first replica that needs more than `add_replica`
-        (native/src/reports.rs). Returns the offset at which it stopped, and the number of replicas
-        that it took."""
+        (native/src/namenode/reports.rs). Returns the offset at which it stopped, and the number of
+        replicas that it took."""
         blocks = self.tables(), self._storages, self._safe_replication
         end, packed, became_safe = native.extension.take_replicas(
             data, start, rules, storage, blocks

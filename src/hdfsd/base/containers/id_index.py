@@ -35,7 +35,7 @@ class IdIndex:
         self._missed = (0, 0)
         """The missing page of the latest ids that `put` has scattered, and their number."""
         self.tables = self.pages, page_bits, empty, self.scattered.firsts, self.scattered.chunks
-        """The parts that the extension reads (native/src/id_index.rs)."""
+        """The parts that the extension reads (native/src/namenode/id_index.rs)."""
 
     def get(self, key: int) -> int:
         value = self.pages.get(key >> self._bits, self._empty_page)[key & self._mask]

@@ -13,7 +13,7 @@ from hdfsd.namespace.apply import is_settled
 from hdfsd.standby.replay import Edits
 
 _Step = tuple[int, int, tuple[int, int, int], int | None, bool]
-"""One change of a block (`Step` in native/src/block_changes.rs)."""
+"""One change of a block (`Step` in native/src/namenode/block_changes.rs)."""
 
 
 def replay_run(state: NameNodeState, edits: Edits, now_ms: int) -> tuple[int, int]:

@@ -1,4 +1,4 @@
-"""Core. The parts of reads that the extension asks Python for, by name (native/src/reads.rs)."""
+"""Core. Computes the intricate parts of reads. The extension calls these functions by name."""
 
 from __future__ import annotations
 

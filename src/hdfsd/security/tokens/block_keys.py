@@ -52,7 +52,7 @@ class BlockKey:
 @dataclass(frozen=True, slots=True)
 class Template:
     """Tokens that differ only by their block. The extension reads these fields by name
-    (native/src/block_tokens.rs), and signs only with SHA-1."""
+    (native/src/namenode/block_tokens.rs), and signs only with SHA-1."""
 
     key: BlockKey
     head: bytes

@@ -87,7 +87,7 @@ async def play(*, extension: bool) -> tuple[list[object], Counter[str], ServedNa
 def test_the_extension_answers_all_allowed_calls_and_no_others() -> None:
     replies, allowed, node = asyncio.run(play(extension=True))
     assert replies == asyncio.run(play(extension=False))[0]
-    assert set(allowed - node.answered_natively) <= {"mkdirs"}
+    assert node.answered_natively == allowed
     assert 0.2 < allowed.total() / len(replies) < 0.8
     assert node.longest_run > len(USERS)
 

@@ -10,18 +10,18 @@ use std::sync::{Arc, OnceLock};
 use pyo3::prelude::*;
 use pyo3::types::PyBytes;
 
-use crate::access::{EXECUTE, READ};
 use crate::helpers;
-use crate::locations::Locator;
 use crate::messages::GetListing;
+use crate::namenode::access::{EXECUTE, READ};
+use crate::namenode::locations::Locator;
+use crate::namenode::reads::{Reader, Reading};
+use crate::namenode::status::{Status, or_else};
+use crate::namenode::tree::{DIRECTORY, FILE, Permission, Row};
 use crate::objects::{Object, attr};
 use crate::outcome::{Outcome, present, require};
 use crate::output::Output;
-use crate::reads::{Reader, Reading};
-use crate::requests::exactly;
-use crate::run::{Answered, Call, Run, write_frame};
-use crate::status::{Status, or_else};
-use crate::tree::{DIRECTORY, FILE, Permission, Row};
+use crate::rpc::requests::exactly;
+use crate::rpc::run::{Answered, Call, Run, write_frame};
 
 /// An encoded status without its texts has about this size.
 const STATUS_BYTES: usize = 56;

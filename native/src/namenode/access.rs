@@ -7,10 +7,10 @@ use hashbrown::HashMap;
 use pyo3::prelude::*;
 use pyo3::pybacked::PyBackedStr;
 
+use crate::namenode::tree::{Row, Tree};
 use crate::objects::{Object, attr, call};
 use crate::outcome::{Outcome, present, require};
-use crate::run::Call;
-use crate::tree::{Row, Tree};
+use crate::rpc::run::Call;
 
 pub const READ: u16 = 4;
 pub const WRITE: u16 = 2;

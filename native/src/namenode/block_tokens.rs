@@ -10,7 +10,7 @@ use sha1::Sha1;
 use crate::objects::{Object, attr};
 use crate::outcome::{Outcome, present};
 use crate::output::Output;
-use crate::run::Call;
+use crate::rpc::run::Call;
 
 const KIND: &[u8] = b"HDFS_BLOCK_TOKEN";
 /// An estimate of a token's encoded size without the head and the tail of its identifier.

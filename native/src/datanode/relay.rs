@@ -17,11 +17,11 @@ use pyo3::buffer::PyBuffer;
 use pyo3::exceptions::PyBufferError;
 use pyo3::prelude::*;
 
-use crate::gathering::Gathering;
+use crate::datanode::gathering::Gathering;
+use crate::datanode::pipeline_reply::Reply;
 use crate::input::Input;
 use crate::output::Output;
 use crate::packets::Checksum;
-use crate::pipeline_reply::Reply;
 use crate::system_calls::{
     drop_pages, monotonic_s, poll, receive, send_now, start_writeback, write_at,
 };

@@ -10,7 +10,7 @@ use pyo3::prelude::*;
 use pyo3::types::{PyBytes, PyDict, PyList};
 
 use crate::column::Column;
-use crate::edits::Block;
+use crate::namenode::edits::Block;
 use crate::objects::{Object, attr, call};
 use crate::outcome::{Outcome, present, require};
 

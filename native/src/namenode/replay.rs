@@ -4,13 +4,13 @@ use pyo3::intern;
 use pyo3::prelude::*;
 use pyo3::types::{PyBytes, PyTuple};
 
-use crate::block_changes::{BlockChanges, BlockRules, Growth};
-use crate::editor::Editor;
-use crate::edits::{Block, CallId, Edit, decode};
+use crate::namenode::block_changes::{BlockChanges, BlockRules, Growth};
+use crate::namenode::editor::Editor;
+use crate::namenode::edits::{Block, CallId, Edit, decode};
+use crate::namenode::retry_cache::{Answer, RetryCache};
+use crate::namenode::tree::Place;
 use crate::objects::{Object, attr};
 use crate::outcome::{Outcome, attempted, present, require};
-use crate::retry_cache::{Answer, RetryCache};
-use crate::tree::Place;
 
 /// The values of `standby.replay.Edits`.
 #[derive(FromPyObject)]

@@ -9,22 +9,22 @@ use hashbrown::HashMap;
 use pyo3::prelude::*;
 use pyo3::types::{PyDict, PyList};
 
-use crate::access::READ;
-use crate::block_map::{BlockMap, WIDTH};
-use crate::block_tokens::Signers;
-use crate::edits::Block;
-use crate::located::{File, Found, Holder, Located};
 use crate::messages::GetBlockLocations;
+use crate::namenode::access::READ;
+use crate::namenode::block_map::{BlockMap, WIDTH};
+use crate::namenode::block_tokens::Signers;
+use crate::namenode::edits::Block;
+use crate::namenode::located::{File, Found, Holder, Located};
+use crate::namenode::ranking::{AVOIDED_RANK, Ranking};
+use crate::namenode::reads::{Reader, Reading, Target};
+use crate::namenode::sparse::Sparse;
+use crate::namenode::tree::{FILE, Row, Tree};
 use crate::objects::{Object, attr, call};
 use crate::outcome::{Outcome, attempted, present, require};
 use crate::output::Output;
-use crate::ranking::{AVOIDED_RANK, Ranking};
-use crate::reads::{Reader, Reading, Target};
-use crate::requests::exactly;
-use crate::run::Run;
-use crate::sending::frames_or_replies;
-use crate::sparse::Sparse;
-use crate::tree::{FILE, Row, Tree};
+use crate::rpc::requests::exactly;
+use crate::rpc::run::Run;
+use crate::rpc::sending::frames_or_replies;
 
 /// The most blocks of a file that the extension handles. Python locates larger files in steps.
 const BLOCKS_MAX: usize = 1000;

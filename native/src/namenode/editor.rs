@@ -9,13 +9,13 @@ use pyo3::prelude::*;
 use pyo3::types::{PyBytes, PyString};
 
 use crate::column::{Column, packed};
-use crate::edits::{Block, NO_ACL, NewFile, NewInode};
-use crate::history::History;
-use crate::objects::{Object, attr, call};
-use crate::outcome::{Outcome, present, require};
-use crate::tree::{
+use crate::namenode::edits::{Block, NO_ACL, NewFile, NewInode};
+use crate::namenode::history::History;
+use crate::namenode::tree::{
     DIRECTORY, FILE, MANY_BLOCKS, NO_BLOCK, Place, Row, SideTable, Tree, total_length,
 };
+use crate::objects::{Object, attr, call};
+use crate::outcome::{Outcome, present, require};
 
 /// The same value as `inode_index.PAGE_BITS`.
 const INDEX_PAGE_BITS: u32 = 12;

@@ -7,8 +7,8 @@ use pyo3::types::{PyList, PyTuple};
 use crate::input::Input;
 use crate::objects::{Object, attr};
 use crate::output::Output;
-use crate::requests::exactly;
-use crate::run::write_frame;
+use crate::rpc::requests::exactly;
+use crate::rpc::run::write_frame;
 
 const RPC_PROTOCOL_BUFFER: i64 = 2;
 const RPC_FINAL_PACKET: i64 = 0;

@@ -7,12 +7,12 @@ use prost::encoding::decode_varint;
 use pyo3::prelude::*;
 use pyo3::types::{PyBytes, PyList};
 
-use crate::block_map::{BlockMap, WIDTH};
 use crate::column::packed;
-use crate::id_index::BATCH_IDS;
+use crate::namenode::block_map::{BlockMap, WIDTH};
+use crate::namenode::id_index::BATCH_IDS;
+use crate::namenode::tree::Row;
 use crate::objects::{Object, attr};
 use crate::outcome::{Outcome, attempted, require};
-use crate::tree::Row;
 
 /// The same value as `ReplicaState.FINALIZED`.
 const FINALIZED: u64 = 0;

@@ -5,8 +5,8 @@ use pyo3::prelude::*;
 
 use crate::input::Input;
 use crate::output::Output;
-use crate::privacy::Privacy;
-use crate::run::write_frame;
+use crate::rpc::privacy::Privacy;
+use crate::rpc::run::write_frame;
 
 /// The start of an RpcSaslProto: the state WRAP, and the tag of the token.
 const WRAP: &[u8] = &[0x10, 5, 0x1a];

@@ -5,10 +5,10 @@ use std::hint::black_box;
 use pyo3::prelude::*;
 
 use crate::column::Column;
-use crate::id_index::IdIndex;
+use crate::namenode::id_index::IdIndex;
+use crate::namenode::tree::{Row, SideTable};
 use crate::objects::Object;
 use crate::outcome::{Outcome, present, require};
-use crate::tree::{Row, SideTable};
 
 /// The same value as `blockmap.WIDTH`.
 pub const WIDTH: usize = 3;

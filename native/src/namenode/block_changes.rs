@@ -7,7 +7,7 @@ use pyo3::prelude::*;
 use pyo3::types::{PyBytes, PyDict};
 
 use crate::column::packed;
-use crate::edits::Block;
+use crate::namenode::edits::Block;
 use crate::objects::{Object, attr};
 use crate::outcome::{Outcome, require};
 

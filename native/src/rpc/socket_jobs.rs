@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use pyo3::Py;
 
-use crate::private_frames::PrivateFrames;
+use crate::rpc::private_frames::PrivateFrames;
 use crate::system_calls;
 
 const READ_BYTES_MAX: usize = 64 << 10;

@@ -7,8 +7,8 @@ use pyo3::prelude::*;
 use pyo3::types::{PyBytes, PyList};
 
 use crate::column::{Column, packed};
+use crate::namenode::tree::SideTable;
 use crate::objects::{Object, attr};
-use crate::tree::SideTable;
 
 /// The most ids that are worth looking up together.
 pub const BATCH_IDS: usize = 64;

@@ -2,9 +2,9 @@
 
 use pyo3::prelude::*;
 
+use crate::namenode::tree::{DIRECTORY, FILE, Layout, Permission, Row, Tree};
 use crate::outcome::Outcome;
 use crate::output::Output;
-use crate::tree::{DIRECTORY, FILE, Layout, Permission, Row, Tree};
 
 const IS_DIR: u8 = 1;
 const IS_FILE: u8 = 2;

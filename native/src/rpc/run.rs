@@ -5,11 +5,11 @@ use std::cell::RefCell;
 use pyo3::prelude::*;
 use pyo3::types::{PyBytes, PyDict, PyList};
 
-use crate::audit::{Audit, Lines};
-use crate::edits::CallId;
+use crate::namenode::edits::CallId;
 use crate::objects::{Object, attr};
 use crate::outcome::{Outcome, attempted, present, require};
 use crate::output::Output;
+use crate::rpc::audit::{Audit, Lines};
 
 const SUCCESS: i64 = 0;
 const IPC_VERSION: i64 = 9;

@@ -7,21 +7,21 @@ use pyo3::prelude::*;
 use pyo3::pybacked::PyBackedStr;
 use pyo3::types::PyBytes;
 
-use crate::access::{EXECUTE, Principal, READ, WRITE};
-use crate::editor::{Editor, Subtree, Usage};
-use crate::edits::{Block, ClosedFile, Frame, NO_ACL, NewFile, NewInode};
-use crate::inheritance::{Inherited, Modes, inherit};
 use crate::messages::{
     AddBlock, Complete, Create, Delete, Mkdirs, Mode, Rename, SetPermission, mode_of,
 };
+use crate::namenode::access::{EXECUTE, Principal, READ, WRITE};
+use crate::namenode::editor::{Editor, Subtree, Usage};
+use crate::namenode::edits::{Block, ClosedFile, Frame, NO_ACL, NewFile, NewInode};
+use crate::namenode::inheritance::{Inherited, Modes, inherit};
+use crate::namenode::retry_cache::{Answer, RetryCache};
+use crate::namenode::status::{policy_below, write_unnamed};
+use crate::namenode::tree::{DIRECTORY, FILE, Layout, NO_BLOCK, PATH_BYTES_MAX, Place, Row, plain};
 use crate::objects::{Object, attr, call};
 use crate::outcome::{Outcome, Stop, attempted, present, require};
 use crate::output::Output;
-use crate::requests::exactly;
-use crate::retry_cache::{Answer, RetryCache};
-use crate::run::{Answered, Call, Handler, Run};
-use crate::status::{policy_below, write_unnamed};
-use crate::tree::{DIRECTORY, FILE, Layout, NO_BLOCK, PATH_BYTES_MAX, Place, Row, plain};
+use crate::rpc::requests::exactly;
+use crate::rpc::run::{Answered, Call, Handler, Run};
 
 /// Bits of CreateFlagProto.
 const CREATE: u32 = 1;

@@ -4,18 +4,18 @@
 use pyo3::prelude::*;
 use pyo3::sync::PyOnceLock;
 
-use crate::access::{EXECUTE, Principal};
-use crate::file_keys::Zone;
 use crate::messages::GetFileInfo;
+use crate::namenode::access::{EXECUTE, Principal};
+use crate::namenode::file_keys::Zone;
+use crate::namenode::past::{Past, snapshot_named};
+use crate::namenode::status::{HAS_CRYPT, HAS_EC, Status, or_else, own_policy, policy_below};
+use crate::namenode::striping::{Stripings, for_striped};
+use crate::namenode::tree::{DIRECTORY, FILE, PATH_BYTES_MAX, Row, Tree, plain};
 use crate::objects::{Object, attr};
 use crate::outcome::{Outcome, present, require};
 use crate::output::Output;
-use crate::past::{Past, snapshot_named};
-use crate::requests::exactly;
-use crate::run::{Answered, Call, Handler, Run};
-use crate::status::{HAS_CRYPT, HAS_EC, Status, or_else, own_policy, policy_below};
-use crate::striping::{Stripings, for_striped};
-use crate::tree::{DIRECTORY, FILE, PATH_BYTES_MAX, Row, Tree, plain};
+use crate::rpc::requests::exactly;
+use crate::rpc::run::{Answered, Call, Handler, Run};
 
 /// The namespace, the caller, and on an observer its last transaction.
 pub type Reading<'py> = (Object<'py>, Principal<'py>, Option<i64>);

@@ -7,10 +7,10 @@ use std::hash::BuildHasher;
 use hashbrown::{DefaultHashBuilder, HashTable};
 use pyo3::prelude::*;
 
-use crate::edits::CallId;
+use crate::namenode::edits::CallId;
+use crate::namenode::status::policy_below;
+use crate::namenode::tree::{Row, Tree};
 use crate::objects::{Object, attr};
-use crate::status::policy_below;
-use crate::tree::{Row, Tree};
 
 /// The index has many tables, so that none of them takes long to grow (P7).
 const TABLES: usize = 64;

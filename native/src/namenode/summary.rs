@@ -4,19 +4,19 @@ use std::cell::Cell;
 
 use pyo3::prelude::*;
 
-use crate::access::{EXECUTE, READ};
 use crate::messages::GetFileInfo;
+use crate::namenode::access::{EXECUTE, READ};
+use crate::namenode::past::{LEVELS_MAX, Version, last_copy};
+use crate::namenode::reads::{Reader, Reading, Target, rules};
+use crate::namenode::sparse::{Paged, Sparse};
+use crate::namenode::status::{or_else, own_policy};
+use crate::namenode::striping::for_striped;
+use crate::namenode::tree::{DIRECTORY, FILE, Layout, MANY_BLOCKS, NO_BLOCK, Row, SideTable};
 use crate::objects::{attr, call};
 use crate::outcome::{Outcome, attempted, present, require};
 use crate::output::Output;
-use crate::past::{LEVELS_MAX, Version, last_copy};
-use crate::reads::{Reader, Reading, Target, rules};
-use crate::requests::exactly;
-use crate::run::{Answered, Call, Handler, Run};
-use crate::sparse::{Paged, Sparse};
-use crate::status::{or_else, own_policy};
-use crate::striping::for_striped;
-use crate::tree::{DIRECTORY, FILE, Layout, MANY_BLOCKS, NO_BLOCK, Row, SideTable};
+use crate::rpc::requests::exactly;
+use crate::rpc::run::{Answered, Call, Handler, Run};
 
 /// The cost of a directory, and of each further part of its children, where a file costs 1.
 const PART_COST: usize = 5;

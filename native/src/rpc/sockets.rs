@@ -14,9 +14,9 @@ use pyo3::types::{PyBytes, PyDict, PyList};
 use crate::helpers;
 use crate::input::Input;
 use crate::objects::{Object, attr};
-use crate::private_frames::PrivateFrames;
-use crate::requests::Requests;
-use crate::socket_jobs::{Protection, Receiving, Sending};
+use crate::rpc::private_frames::PrivateFrames;
+use crate::rpc::requests::Requests;
+use crate::rpc::socket_jobs::{Protection, Receiving, Sending};
 
 /// The most sockets of one turn. Longer turns lose their data from the processor's cache, and delay
 /// the journals' replies and new connections.

@@ -1,0 +1,12 @@
+//! Transfers and reports the replicas of a DataNode. Read `relay` first.
+
+pub mod change_reports;
+pub mod gathering;
+pub mod pipeline_reply;
+pub mod read_runs;
+pub mod relay;
+pub mod replica_lists;
+pub mod replica_reads;
+pub mod replica_writes;
+pub mod token_checks;
+pub mod write_requests;
