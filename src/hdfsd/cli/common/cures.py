@@ -68,6 +68,8 @@ _COMMAND_CURES = {
 def cure_for(line: str, *, may_be_parsed: bool = False) -> str | None:
     """Returns the cure for an error line, which begins with the name of its command. The first
     matching row applies. If a script may parse the line, errors about files get no cure."""
+    if "blk_" in line:
+        return None  # The addresses of a block are those of DataNodes, which no user has typed.
     cures = _COMMAND_CURES if may_be_parsed else _FILE_CURES | _COMMAND_CURES
     return next((cure for pattern, cure in cures.items() if re.search(pattern, line)), None)
 
