@@ -187,7 +187,7 @@ test-packages: $(MOUNT) $(KUBERNETES)/bin/kube-apiserver
 	  chromium chromium "tests of web pages"
 
 test: $(READY)
-	$(PYTEST) -n auto $(SPREAD) $(ORDINARY) $(QUICK)
+	$(PYTEST) -n $(INTEROP_WORKERS) $(SPREAD) $(ORDINARY) $(QUICK)
 
 test-rest: test-packages $(READY)
 	$(PYTEST) -n $(WORKERS) $(SPREAD) $(ORDINARY) $(addprefix --ignore=,tests/apps tests/sim $(QUICK)) tests
