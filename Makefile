@@ -358,11 +358,12 @@ $(HADOOP)/apps/pyspark/.complete: tests/apps/spark/requirements.txt
 	$(@D)/bin/pip install -q --disable-pip-version-check --require-hashes -r $<
 	@touch $@
 
-# Benchmarks and their daemons run in an environment of their own, which has only what users install.
+# Benchmarks and their daemons run in an environment of their own. It has only what users install,
+# and the client hdfs-native.
 $(BENCH_VENV)/.ready: pyproject.toml hatch_build.py $(wildcard native/Cargo.*) \
   $(shell find src proto native/src -name __pycache__ -prune -o -print) | $(MOUNT)
 	$(BIN)/python -m venv --clear $(BENCH_VENV)
-	$(BENCH_VENV)/bin/pip install -q --disable-pip-version-check '.[mount]'
+	$(BENCH_VENV)/bin/pip install -q --disable-pip-version-check '.[mount]' hdfs-native
 	@touch $@
 
 $(HADOOP)/newest/native: | $(HADOOP)/newest/.complete $(LIBHADOOP)
