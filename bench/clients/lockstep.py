@@ -12,7 +12,9 @@ from hdfsd.base.ids import Address
 from hdfsd.wire.messages import Message
 from hdfsd.wire.services import CLIENT_PROTOCOL
 
-CONNECTIONS = 16
+CONNECTIONS = 24
+"""This must exceed `rpc.shared_runs.UNGATHERED` by more than one. Otherwise the call with which the
+server tries to gather again can be alone in every step, so that it never forms a run."""
 REPLY_S = 60.0
 
 
