@@ -257,7 +257,8 @@ class SharedRuns:
         peers = _Peers(self, members, start, self.now_ns())
         count = self._intake.offer_run(peers, caller, events, start, BYTES_MAX, senders=members)
         if count and (scheduler := self._server.scheduler) is not None:
-            users = [one.user for member in members[start:][:count] if (one := member.caller)]
+            answered = members[start : start + count]
+            users = [one.user for member in answered if (one := member.caller)]
             scheduler.charge_skipped(users, requests[start], self.now_ns() - peers.began_ns)
         return count
 

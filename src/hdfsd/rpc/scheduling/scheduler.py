@@ -24,7 +24,7 @@ from hdfsd.wire import services
 SLICE_NS = 1_000_000
 SLICE_CALLS = 256
 SKIPPING_CALLS_MAX = 32
-"""The most calls of one turn of the loop that may skip an empty queue. With more, the order
+"""At most this many calls of one turn of the loop may skip an empty queue. With more, the order
 matters, because one user may have many connections."""
 TOO_BUSY = "Server too busy"
 UNQUEUED_PROTOCOLS = frozenset(

@@ -228,7 +228,7 @@ class DataNodeKeys:
         self._keys: Mapping[tuple[str, int], BlockKey] = {}
         self._signers: Mapping[str, Signer] = {}
         self.checks: native.extension.TokenChecks | None = None
-        """The same keys, with which the extension checks the tokens of new blocks."""
+        """The extension checks the tokens of new blocks with this copy of the keys."""
 
     @classmethod
     def without_tokens(cls) -> DataNodeKeys:
