@@ -43,12 +43,17 @@ Field = Literal["file", "directory", "symlink"]
 T = TypeVar("T")
 
 
-def load(data: bytes, namespace: Namespace, where: str) -> ImageHeader:
+def load(
+    data: bytes, namespace: Namespace, where: str, repaired: Callable[[str], None] | None = None
+) -> ImageHeader:
     """Fills a new Namespace from the image `where` (a file name, for errors).
+
+    If `repaired` is given, the contradictions that Hadoop tolerates are repaired, and the function
+    receives a sentence for each repair. Otherwise they are errors.
 
     Raises CorruptData or NotBuilt; the namespace must be discarded then.
     """
-    return result_of(load_in_steps(data, namespace, where))
+    return result_of(load_in_steps(data, namespace, where, repaired))
 
 
 def result_of(steps: Generator[object, None, T]) -> T:
@@ -62,7 +67,7 @@ def result_of(steps: Generator[object, None, T]) -> T:
 
 
 def load_in_steps(
-    data: bytes, namespace: Namespace, where: str
+    data: bytes, namespace: Namespace, where: str, repaired: Callable[[str], None] | None = None
 ) -> Generator[tuple[int, int], None, ImageHeader]:
     """Works like `load`, but pauses now and then. It yields (inodes loaded, total inodes)."""
     reader = ImageReader(data, where)
