@@ -99,6 +99,13 @@ RECOVERY_WAITS = Kind(
 RECOVERY_DONE = Kind(
     "recovery {} of blk_{} has ended: {}", "finished block recoveries", RECOVERIES_MAX
 )
+EDIT_SKIPPED = Kind("skipped an edit {}, as Hadoop does: {}", "skipped edits", BLOCKS_MAX, True)
+SNAPSHOTS_CHANGED = Kind(
+    "the edit {} has taken bytes of {} from the snapshots that had them",
+    "edits that changed snapshots",
+    RECOVERIES_MAX,
+    True,
+)
 
 
 class Event(NamedTuple):

@@ -16,15 +16,14 @@ from collections.abc import Callable, Sequence
 from dataclasses import replace
 from typing import Any
 
-from hdfsd.base.errors import InvariantBroken
 from hdfsd.base.ids import Block, BlockId, GenStamp, InodeId
 from hdfsd.editlog import ops
 from hdfsd.editlog.ops import EditOp
-from hdfsd.namespace import unfinished_blocks
+from hdfsd.namespace import snapshot_losses, unfinished_blocks
+from hdfsd.namespace.edit_paths import directory_at, file_at, mismatch, place_of, plain, row_at
 from hdfsd.namespace.snapshot_sharing import ACCESS_TIMES, WRITES, is_shared
 from hdfsd.namespace.state import acl, attributes, removal, usage
 from hdfsd.namespace.state import snapshot_history as history
-from hdfsd.namespace.state.containing_snapshots import newest_snapshot
 from hdfsd.namespace.state.effects import (
     BlockCopied,
     BlockGivenUp,
@@ -33,7 +32,9 @@ from hdfsd.namespace.state.effects import (
     BlocksMoved,
     BlocksRemoved,
     BlockUpdated,
+    EditSkipped,
     Effect,
+    SnapshotsChanged,
 )
 from hdfsd.namespace.state.inode import (
     DIRECTORY,
@@ -46,7 +47,7 @@ from hdfsd.namespace.state.inode import (
     Quotas,
 )
 from hdfsd.namespace.state.pending_recovery import PendingRecovery
-from hdfsd.namespace.state.snapshot import NO_SNAPSHOT, QUOTA_MAX, Snapshot, SnapshottableDirectory
+from hdfsd.namespace.state.snapshot import QUOTA_MAX, SnapshottableDirectory
 from hdfsd.namespace.state.snapshot_history import Freed
 from hdfsd.namespace.state.storage_policy import with_policy
 from hdfsd.namespace.state.stored_names import names_in_acl
@@ -59,7 +60,8 @@ def apply(namespace: Namespace, op: EditOp, now_ms: int = 0) -> Sequence[Effect]
     """Applies one op and returns its effects on blocks. `now_ms` is used only for leases: a replay
     passes 0 and calls `leases.renew_all` afterwards.
 
-    Raises InvariantBroken when the op doesn't fit the tree (a replayed log must always fit).
+    Raises InvariantBroken when the op doesn't fit the tree, except where Hadoop's replay skips
+    the op. The effect is EditSkipped then.
     """
     return _APPLIERS[type(op)](namespace, op, now_ms)
 
@@ -78,47 +80,8 @@ def is_settled(namespace: Namespace) -> bool:
     return not namespace.watches and not removal.is_waiting(namespace)
 
 
-# ---- finding the rows that an op refers to
-
-
-def _plain(path: str) -> str:
-    return path if len(path) == 1 or not path.endswith("/") else path.rstrip("/") or "/"
-
-
-def _mismatch(op: EditOp, why: str) -> InvariantBroken:
-    return InvariantBroken(f"P4: {op.NAME} does not fit the namespace: {why}: {op}")
-
-
-def _row(ns: Namespace, op: EditOp, path: str) -> int:
-    row = ns.lookup(_plain(path))
-    if row < 0:
-        raise _mismatch(op, f"{path} does not exist")
-    return row
-
-
-def _file(ns: Namespace, op: EditOp, path: str) -> int:
-    row = _row(ns, op, path)
-    if ns.kinds[row] != FILE:
-        raise _mismatch(op, f"{path} is not a file")
-    return row
-
-
-def _directory(ns: Namespace, op: EditOp, path: str) -> int:
-    row = _row(ns, op, path)
-    if ns.kinds[row] != DIRECTORY:
-        raise _mismatch(op, f"{path} is not a directory")
-    return row
-
-
-def _place(ns: Namespace, op: EditOp, path: str) -> tuple[int, bytes]:
-    """Returns the parent's row and the last name of a path that may not exist yet."""
-    parent, _, name = path.rpartition("/")
-    if not name:
-        parent, _, name = _plain(path).rpartition("/")
-    directory = ns.directory_row(parent)
-    if directory < 0 or not name:
-        raise _mismatch(op, f"{path} has no parent directory")
-    return directory, name.encode()
+def _skipped(op: EditOp, why: str) -> Sequence[Effect]:
+    return (EditSkipped(op.NAME, why),)
 
 
 def _id(ns: Namespace, row: int) -> InodeId:
@@ -135,18 +98,18 @@ def _inode_id(ns: Namespace, wanted: int) -> int:
 
 
 def _add(ns: Namespace, op: ops.AddOp, now_ms: int) -> Sequence[Effect]:
-    directory, name = _place(ns, op, op.path)
+    directory, name = place_of(ns, op, op.path)
     if op.erasure_coding_policy_id:
         try:
             ns.retained.ec_policy(op.erasure_coding_policy_id)
         except KeyError:
-            raise _mismatch(op, "its erasure coding policy is unknown") from None
+            raise mismatch(op, "its erasure coding policy is unknown") from None
     old = ns.children.find(directory, name)
     effects: Sequence[Effect] = _NOTHING
     if old >= 0:
         if not op.overwrite:
             return _reopen_by_add(ns, op, old, now_ms)
-        effects = _remove(ns, old, _plain(op.path), op.mtime)
+        effects = _remove(ns, old, plain(ns, op.path), op.mtime)
     history.record_modification(ns, directory)
     status = op.permissions
     mode = status.mode
@@ -182,7 +145,7 @@ def _reopen_by_add(ns: Namespace, op: ops.AddOp, row: int, now_ms: int) -> Seque
     """Reopens a file for an append. Before OP_APPEND existed, Hadoop logged an append as a second
     OP_ADD with the file's blocks."""
     if ns.kinds[row] != FILE:
-        raise _mismatch(op, f"{op.path} exists and is not a file")
+        raise mismatch(op, f"{op.path} exists and is not a file")
     history.record_modification(ns, row)
     if row not in ns.open_files:
         ns.open_file(row, op.client_name, op.client_machine, False, now_ms)
@@ -191,9 +154,10 @@ def _reopen_by_add(ns: Namespace, op: ops.AddOp, row: int, now_ms: int) -> Seque
 
 
 def _mkdir(ns: Namespace, op: ops.MkdirOp, now_ms: int) -> Sequence[Effect]:
-    directory, name = _place(ns, op, op.path)
+    directory, name = place_of(ns, op, op.path)
     if ns.children.find(directory, name) >= 0:
-        raise _mismatch(op, f"{op.path} exists")
+        ns.last_inode_id = InodeId(max(ns.last_inode_id, op.inode_id))
+        return _skipped(op, f"{op.path} exists")
     history.record_modification(ns, directory)
     status = op.permissions
     mode = status.mode
@@ -217,9 +181,9 @@ def _mkdir(ns: Namespace, op: ops.MkdirOp, now_ms: int) -> Sequence[Effect]:
 
 
 def _symlink(ns: Namespace, op: ops.SymlinkOp, now_ms: int) -> Sequence[Effect]:
-    directory, name = _place(ns, op, op.path)
+    directory, name = place_of(ns, op, op.path)
     if ns.children.find(directory, name) >= 0:
-        raise _mismatch(op, f"{op.path} exists")
+        raise mismatch(op, f"{op.path} exists")
     history.record_modification(ns, directory)
     status = op.permissions
     row = ns.add_inode(
@@ -259,25 +223,27 @@ def _touch_directory(ns: Namespace, directory: int, mtime_ms: int) -> None:
 
 
 def _delete(ns: Namespace, op: ops.DeleteOp, now_ms: int) -> Sequence[Effect]:
-    path = _plain(op.path)
-    row = _row(ns, op, path)
+    path = plain(ns, op.path)
+    row = ns.lookup(path)
+    if row < 0:
+        return _skipped(op, f"{path} does not exist")
     if row == ROOT:
-        raise _mismatch(op, "the root can't be deleted")
+        return _skipped(op, "the root can't be deleted")
     return _remove(ns, row, path, op.timestamp)
 
 
 def _move(
     ns: Namespace, op: EditOp, src: str, dst: str, timestamp: int, overwrite: bool
 ) -> Sequence[Effect]:
-    row = _row(ns, op, src)
-    directory, name = _place(ns, op, dst)
+    row = row_at(ns, op, src)
+    directory, name = place_of(ns, op, dst)
     if row == ROOT or src == dst or dst.startswith(src + "/"):
-        raise _mismatch(op, f"{src} can't be renamed to {dst}")
+        raise mismatch(op, f"{src} can't be renamed to {dst}")
     effects: Sequence[Effect] = _NOTHING
     replaced = ns.children.find(directory, name)
     if replaced >= 0:
         if not overwrite:
-            raise _mismatch(op, f"{dst} exists")
+            raise mismatch(op, f"{dst} exists")
         effects = _remove(ns, replaced, dst, timestamp)
     if ns.kinds[row] == DIRECTORY:
         ns.forget_directory(src, row)
@@ -299,19 +265,23 @@ def _move(
 
 
 def _rename_old(ns: Namespace, op: ops.RenameOldOp, now_ms: int) -> Sequence[Effect]:
-    src, dst = _plain(op.src), _plain(op.dst)
+    src, dst = plain(ns, op.src), plain(ns, op.dst)
     if src == dst:
         return _NOTHING
     target = ns.lookup(dst)
     if target >= 0 and ns.kinds[target] == DIRECTORY:
         # In old logs, `dst` may be the directory to move into instead of the new path.
         dst = f"{dst.rstrip('/')}/{src.rpartition('/')[2]}"
+        target = ns.lookup(dst)
+    is_free = target < 0 and ns.directory_row(dst.rpartition("/")[0]) >= 0
+    if not is_free or ns.lookup(src) <= ROOT or dst.startswith(src + "/"):
+        return _skipped(op, f"{src} can't be renamed to {dst}")
     return _move(ns, op, src, dst, op.timestamp, overwrite=False)
 
 
 def _rename(ns: Namespace, op: ops.RenameOp, now_ms: int) -> Sequence[Effect]:
     overwrite = ops.RENAME_OVERWRITE in op.options
-    return _move(ns, op, _plain(op.src), _plain(op.dst), op.timestamp, overwrite)
+    return _move(ns, op, plain(ns, op.src), plain(ns, op.dst), op.timestamp, overwrite)
 
 
 # ---- blocks
@@ -330,9 +300,9 @@ def _update_blocks(
     old = ns.blocks.of(row)
     common = min(len(old), len(new))
     if any(old[at].block_id != new[at].block_id for at in range(common)):
-        raise _mismatch(op, f"block ids differ from {[str(b) for b in old]}")
+        raise mismatch(op, f"block ids differ from {[str(b) for b in old]}")
     if len(old) > len(new) + 1:
-        raise _mismatch(op, "more than the last block is missing")
+        raise mismatch(op, "more than the last block is missing")
     history.record_write(ns, row, is_shared(ns, row, WRITES))
     before = usage.held(ns, row)
     inode_id = _id(ns, row)
@@ -362,7 +332,7 @@ def _update_blocks(
 
 
 def _close(ns: Namespace, op: ops.CloseOp, now_ms: int) -> Sequence[Effect]:
-    row = _file(ns, op, op.path)
+    row = file_at(ns, op, op.path)
     effects = _update_blocks(ns, op, row, op.blocks, closing=True)
     if is_shared(ns, row, WRITES):
         history.record_modification(ns, row)
@@ -371,16 +341,16 @@ def _close(ns: Namespace, op: ops.CloseOp, now_ms: int) -> Sequence[Effect]:
 
 
 def _update(ns: Namespace, op: ops.UpdateBlocksOp, now_ms: int) -> Sequence[Effect]:
-    return _update_blocks(ns, op, _file(ns, op, op.path), op.blocks, closing=False)
+    return _update_blocks(ns, op, file_at(ns, op, op.path), op.blocks, closing=False)
 
 
 def _add_block(ns: Namespace, op: ops.AddBlockOp, now_ms: int) -> Sequence[Effect]:
-    row = _file(ns, op, op.path)
+    row = file_at(ns, op, op.path)
     if not 1 <= len(op.blocks) <= 2:
-        raise _mismatch(op, f"it has {len(op.blocks)} blocks instead of one or two")
+        raise mismatch(op, f"it has {len(op.blocks)} blocks instead of one or two")
     record = ns.open_files.get(row)
     if record is None:
-        raise _mismatch(op, f"{op.path} is not under construction")
+        raise mismatch(op, f"{op.path} is not under construction")
     history.record_write(ns, row, is_shared(ns, row, WRITES))
     before = usage.held(ns, row)
     inode_id = _id(ns, row)
@@ -389,11 +359,11 @@ def _add_block(ns: Namespace, op: ops.AddBlockOp, now_ms: int) -> Sequence[Effec
     if len(op.blocks) == 2:
         penultimate = op.blocks[0]
         if last is None or last.block_id != penultimate.block_id:
-            raise _mismatch(op, f"the last block is {last}")
+            raise mismatch(op, f"the last block is {last}")
         ns.blocks.replace_last(row, penultimate)
         effects.append(BlockUpdated(inode_id, last, penultimate, True))
     elif last is not None:
-        raise _mismatch(op, f"the penultimate block {last} is missing")
+        raise mismatch(op, f"the penultimate block {last} is missing")
     new = op.blocks[-1]
     ns.blocks.append(row, new)
     record.last_open = True
@@ -403,9 +373,9 @@ def _add_block(ns: Namespace, op: ops.AddBlockOp, now_ms: int) -> Sequence[Effec
 
 
 def _append(ns: Namespace, op: ops.AppendOp, now_ms: int) -> Sequence[Effect]:
-    row = _file(ns, op, op.path)
+    row = file_at(ns, op, op.path)
     if row in ns.open_files:
-        raise _mismatch(op, f"{op.path} is under construction")
+        return _skipped(op, f"{op.path} is under construction")
     history.record_modification(ns, row)
     before = usage.held(ns, row)
     last = ns.blocks.last(row)
@@ -420,13 +390,13 @@ def _append(ns: Namespace, op: ops.AppendOp, now_ms: int) -> Sequence[Effect]:
 
 
 def _truncate(ns: Namespace, op: ops.TruncateOp, now_ms: int) -> Sequence[Effect]:
-    row = _file(ns, op, op.src)
+    row = file_at(ns, op, op.src)
     history.record_modification(ns, row)
     before = usage.held(ns, row)
     old = ns.blocks.of(row)
     kept, length = blocks_up_to(old, op.new_length)
     if length != op.new_length and (op.truncate_block is None or not kept):
-        raise _mismatch(op, f"{op.new_length} is not on a block boundary of {length} bytes")
+        raise mismatch(op, f"{op.new_length} is not on a block boundary of {length} bytes")
     ns.mtimes[row] = op.timestamp
     effects: list[Effect] = []
     if kept < len(old):
@@ -447,7 +417,10 @@ def _cut(ns: Namespace, op: ops.TruncateOp, row: int, last: Block, less: int) ->
     in_place = op.truncate_block.block_id == last.block_id
     ns.set_recovery(row, PendingRecovery(cut_to, None if in_place else last))
     if in_place:
-        return (BlockReopened(_id(ns, row), last, cut_to),)
+        reopened = BlockReopened(_id(ns, row), last, cut_to)
+        if snapshot_losses.shorten_last_block(ns, row, cut_to):
+            return reopened, SnapshotsChanged(op.NAME, op.src)
+        return (reopened,)
     copy = replace(op.truncate_block, num_bytes=cut_to)
     # `is_held` says whether a snapshot has the old block. If none has, the copy is made only so
     # that a pending upgrade can be rolled back.
@@ -469,23 +442,20 @@ def blocks_up_to(blocks: Sequence[Block], length: int) -> tuple[int, int]:
 
 
 def _concat(ns: Namespace, op: ops.ConcatDeleteOp, now_ms: int) -> Sequence[Effect]:
-    target = _file(ns, op, op.trg)
-    sources = [_file(ns, op, path) for path in op.srcs]
+    target = file_at(ns, op, op.trg)
+    sources = [file_at(ns, op, path) for path in op.srcs]
     directory = ns.parents[target]
     before = usage.held(ns, target)
     moved: list[Block] = []
     freed = Freed()
     if any(ns.parents[row] != directory or row == target for row in sources):
-        raise _mismatch(op, "a source is the target or not in its directory")
-    for row in sources:
-        history.release_deleted_versions(ns, row, freed)
-    if any(
-        newest_snapshot(ns, r) != NO_SNAPSHOT or r in ns.snapshots.renamed_from for r in sources
-    ):
-        raise _mismatch(op, "a source is in a snapshot")
+        raise mismatch(op, "a source is the target or not in its directory")
     history.record_modification(ns, target)
     history.record_modification(ns, directory)
-    for row in sources:
+    effects: list[Effect] = []
+    for row, path in zip(sources, op.srcs, strict=True):
+        if snapshot_losses.remove_from_snapshots(ns, row, freed):
+            effects.append(SnapshotsChanged(op.NAME, path))
         moved.extend(ns.blocks.of(row))
         usage.charge(ns, directory, usage.of_inode(ns, row), -1)
         ns.unlink(row)
@@ -494,7 +464,7 @@ def _concat(ns: Namespace, op: ops.ConcatDeleteOp, now_ms: int) -> Sequence[Effe
     ns.mtimes[target] = op.timestamp
     _touch_directory(ns, directory, op.timestamp)
     usage.change(ns, target, before)
-    effects = list(freed.effects(ns))
+    effects += freed.effects(ns)
     if moved:
         ids = tuple(block.block_id for block in moved)
         effects.append(BlocksMoved(_id(ns, target), ids, history.replication(ns, target)))
@@ -502,10 +472,10 @@ def _concat(ns: Namespace, op: ops.ConcatDeleteOp, now_ms: int) -> Sequence[Effe
 
 
 def _reassign_lease(ns: Namespace, op: ops.ReassignLeaseOp, now_ms: int) -> Sequence[Effect]:
-    row = _file(ns, op, op.path)
+    row = file_at(ns, op, op.path)
     record = ns.open_files.get(row)
     if record is None:
-        raise _mismatch(op, f"{op.path} is not under construction")
+        raise mismatch(op, f"{op.path} is not under construction")
     record.client_name = op.new_holder
     ns.set_recovery(row, record.recovery or PendingRecovery())
     ns.leases.remove(_id(ns, row))
@@ -517,7 +487,9 @@ def _reassign_lease(ns: Namespace, op: ops.ReassignLeaseOp, now_ms: int) -> Sequ
 
 
 def _set_replication(ns: Namespace, op: ops.SetReplicationOp, now_ms: int) -> Sequence[Effect]:
-    row = _file(ns, op, op.path)
+    row = ns.lookup(plain(ns, op.path))
+    if row < 0 or ns.kinds[row] != FILE or attributes.ec_policy_id(ns, row):
+        return _skipped(op, f"{op.path} is not a replicated file")
     history.record_modification(ns, row)
     before = usage.held(ns, row)
     wanted = history.replication(ns, row)
@@ -530,7 +502,7 @@ def _set_replication(ns: Namespace, op: ops.SetReplicationOp, now_ms: int) -> Se
 
 
 def _set_permissions(ns: Namespace, op: ops.SetPermissionsOp, now_ms: int) -> Sequence[Effect]:
-    row = _row(ns, op, op.src)
+    row = row_at(ns, op, op.src)
     history.record_modification(ns, row)
     user, group, _ = ns.permissions[ns.perms[row]]
     ns.perms[row] = ns.intern_permission(user, group, op.mode & 0o1777)
@@ -538,7 +510,7 @@ def _set_permissions(ns: Namespace, op: ops.SetPermissionsOp, now_ms: int) -> Se
 
 
 def _set_owner(ns: Namespace, op: ops.SetOwnerOp, now_ms: int) -> Sequence[Effect]:
-    row = _row(ns, op, op.src)
+    row = row_at(ns, op, op.src)
     history.record_modification(ns, row)
     user, group, mode = ns.permissions[ns.perms[row]]
     ns.perms[row] = ns.intern_permission(op.username or user, op.groupname or group, mode)
@@ -546,7 +518,7 @@ def _set_owner(ns: Namespace, op: ops.SetOwnerOp, now_ms: int) -> Sequence[Effec
 
 
 def _times(ns: Namespace, op: ops.TimesOp, now_ms: int) -> Sequence[Effect]:
-    row = _row(ns, op, op.path)
+    row = row_at(ns, op, op.path)
     if op.mtime >= 0 or not is_shared(ns, row, ACCESS_TIMES):
         history.record_modification(ns, row)
     if op.mtime >= 0:
@@ -569,24 +541,24 @@ def _change_quota(ns: Namespace, row: int, namespace_quota: int, space_quota: in
 
 
 def _set_quota(ns: Namespace, op: ops.SetQuotaOp, now_ms: int) -> Sequence[Effect]:
-    _change_quota(ns, _directory(ns, op, op.src), op.ns_quota, op.ds_quota)
+    _change_quota(ns, directory_at(ns, op, op.src), op.ns_quota, op.ds_quota)
     return _NOTHING
 
 
 def _set_ns_quota(ns: Namespace, op: ops.SetNSQuotaOp, now_ms: int) -> Sequence[Effect]:
-    _change_quota(ns, _directory(ns, op, op.src), op.ns_quota, QUOTA_DONT_SET)
+    _change_quota(ns, directory_at(ns, op, op.src), op.ns_quota, QUOTA_DONT_SET)
     return _NOTHING
 
 
 def _clear_ns_quota(ns: Namespace, op: ops.ClearNSQuotaOp, now_ms: int) -> Sequence[Effect]:
-    _change_quota(ns, _directory(ns, op, op.src), QUOTA_RESET, QUOTA_DONT_SET)
+    _change_quota(ns, directory_at(ns, op, op.src), QUOTA_RESET, QUOTA_DONT_SET)
     return _NOTHING
 
 
 def _set_type_quota(
     ns: Namespace, op: ops.SetQuotaByStorageTypeOp, now_ms: int
 ) -> Sequence[Effect]:
-    row = _directory(ns, op, op.src)
+    row = directory_at(ns, op, op.src)
     history.record_modification(ns, row)
     old = attributes.quotas_of(ns, row)
     types = list(old.types)
@@ -596,7 +568,7 @@ def _set_type_quota(
 
 
 def _set_storage_policy(ns: Namespace, op: ops.SetStoragePolicyOp, now_ms: int) -> Sequence[Effect]:
-    row = _row(ns, op, op.path)
+    row = row_at(ns, op, op.path)
     history.record_modification(ns, row)
     if ns.kinds[row] == FILE:
         usage.charge(ns, ns.parents[row], usage.of_inode(ns, row), -1)
@@ -619,7 +591,7 @@ def _set_xattrs(ns: Namespace, row: int, xattrs: tuple[ops.XAttr, ...]) -> None:
 
 
 def _set_acl(ns: Namespace, op: ops.SetAclOp, now_ms: int) -> Sequence[Effect]:
-    row = _row(ns, op, op.src)
+    row = row_at(ns, op, op.src)
     history.record_modification(ns, row)
     user, group, mode = ns.permissions[ns.perms[row]]
     if op.entries:
@@ -651,7 +623,7 @@ def _finish_block(ns: Namespace, block_id: BlockId, recovered: Block | None) -> 
 def _set_xattr(ns: Namespace, op: ops.SetXAttrOp, now_ms: int) -> Sequence[Effect]:
     if (result := unfinished_blocks.result_in(op.xattrs)) is not None:
         return _finish_block(ns, *result)
-    row = _row(ns, op, op.src)
+    row = row_at(ns, op, op.src)
     history.record_modification(ns, row)
     kept = [
         old for old in ns.xattrs.get(row, ()) if not any(_same_xattr(old, new) for new in op.xattrs)
@@ -661,7 +633,7 @@ def _set_xattr(ns: Namespace, op: ops.SetXAttrOp, now_ms: int) -> Sequence[Effec
 
 
 def _remove_xattr(ns: Namespace, op: ops.RemoveXAttrOp, now_ms: int) -> Sequence[Effect]:
-    row = _row(ns, op, op.src)
+    row = row_at(ns, op, op.src)
     history.record_modification(ns, row)
     kept = [
         old for old in ns.xattrs.get(row, ()) if not any(_same_xattr(old, new) for new in op.xattrs)
@@ -704,34 +676,27 @@ def _retain(ns: Namespace, op: EditOp, now_ms: int) -> Sequence[Effect]:
 
 
 def _snapshottable(ns: Namespace, op: EditOp, path: str) -> tuple[int, SnapshottableDirectory]:
-    row = _directory(ns, op, path)
+    row = directory_at(ns, op, path)
     record = ns.snapshots.directories.get(row)
     if record is None:
-        raise _mismatch(op, f"{path} is not snapshottable")
+        raise mismatch(op, f"{path} is not snapshottable")
     return row, record
 
 
-def _named(op: EditOp, record: SnapshottableDirectory, name: str) -> Snapshot:
-    snapshot = record.named(name)
-    if snapshot is None:
-        raise _mismatch(op, f"it has no snapshot {name}")
-    return snapshot
-
-
 def _allow_snapshot(ns: Namespace, op: ops.AllowSnapshotOp, now_ms: int) -> Sequence[Effect]:
-    row = _directory(ns, op, op.snapshot_root)
+    row = directory_at(ns, op, op.snapshot_root)
     record = ns.snapshots.directories.setdefault(row, SnapshottableDirectory(QUOTA_MAX))
     record.quota = QUOTA_MAX
     return _NOTHING
 
 
 def _disallow_snapshot(ns: Namespace, op: ops.DisallowSnapshotOp, now_ms: int) -> Sequence[Effect]:
-    row = _directory(ns, op, op.snapshot_root)
+    row = directory_at(ns, op, op.snapshot_root)
     record = ns.snapshots.directories.get(row)
     if record is None:
         return _NOTHING
     if record.snapshots:
-        raise _mismatch(op, f"{op.snapshot_root} has snapshots")
+        raise mismatch(op, f"{op.snapshot_root} has snapshots")
     if row == ROOT:
         record.quota = 0
     else:
@@ -755,9 +720,11 @@ deletion and ignores the second."""
 
 def _delete_snapshot(ns: Namespace, op: ops.DeleteSnapshotOp, now_ms: int) -> Sequence[Effect]:
     row, record = _snapshottable(ns, op, op.snapshot_root)
-    if record.named(op.snapshot_name) is None and _DELETED_IN_ORDER.search(op.snapshot_name):
-        return _NOTHING
-    snapshot = _named(op, record, op.snapshot_name)
+    snapshot = record.named(op.snapshot_name)
+    if snapshot is None:
+        if _DELETED_IN_ORDER.search(op.snapshot_name):
+            return _NOTHING
+        return _skipped(op, f"{op.snapshot_root} has no snapshot {op.snapshot_name}")
     history.delete_snapshot(ns, record, snapshot)
     _touch_directory(ns, row, op.mtime)
     return free_next(ns)
@@ -765,7 +732,9 @@ def _delete_snapshot(ns: Namespace, op: ops.DeleteSnapshotOp, now_ms: int) -> Se
 
 def _rename_snapshot(ns: Namespace, op: ops.RenameSnapshotOp, now_ms: int) -> Sequence[Effect]:
     row, record = _snapshottable(ns, op, op.snapshot_root)
-    snapshot = _named(op, record, op.snapshot_old_name)
+    snapshot = record.named(op.snapshot_old_name)
+    if snapshot is None:
+        raise mismatch(op, f"it has no snapshot {op.snapshot_old_name}")
     if op.snapshot_new_name != op.snapshot_old_name:
         record.rename(snapshot, op.snapshot_new_name)
         # Only the snapshot's version of the directory gets the new time, not the directory itself.

@@ -22,8 +22,10 @@ from hdfsd.namespace.state.effects import (
     BlocksMoved,
     BlocksRemoved,
     BlockUpdated,
+    EditSkipped,
     ReplicationChanged,
 )
+from tests.support.odd_edits import SKIPPED_BY_HADOOP, TREE
 
 STATUS = ops.PermissionStatus("alice", "staff", 0o644)
 
@@ -46,14 +48,10 @@ def test_every_op_class_has_an_applier() -> None:
     ("op", "why"),
     [
         (ops.CreateSnapshotOp("/d", "s", 1), "/d is not snapshottable"),
-        (ops.DeleteSnapshotOp("/", "s", 1), "it has no snapshot s"),
         (ops.RenameSnapshotOp("/", "s", "t", 1), "it has no snapshot s"),
         (ops.AllowSnapshotOp("/none"), "/none does not exist"),
         (ops.DisallowSnapshotOp("/none"), "/none does not exist"),
-        (ops.DeleteOp("/none", 1), "/none does not exist"),
-        (ops.DeleteOp("/", 1), "the root can't be deleted"),
         (ops.MkdirOp(20001, "/no/parent", 1, 1, STATUS), "has no parent directory"),
-        (ops.MkdirOp(20001, "/d", 1, 1, STATUS), "/d exists"),
         (ops.MkdirOp(20001, "/", 1, 1, STATUS), "has no parent directory"),
         (ops.SymlinkOp(20001, "/d", "/x", 1, 1, STATUS), "/d exists"),
         (ops.SetPermissionsOp("/none", 0o700), "/none does not exist"),
@@ -61,7 +59,6 @@ def test_every_op_class_has_an_applier() -> None:
         (ops.AddBlockOp("/f", (block(1),)), "/f is not under construction"),
         (ops.AddBlockOp("/open", ()), "instead of one or two"),
         (ops.AddBlockOp("/open", (block(1), block(2))), "the last block is None"),
-        (ops.AppendOp("/open", "c2", "host1", False), "/open is under construction"),
         (ops.RenameOp("/d", "/d/below", 1, b"\x00"), "can't be renamed"),
         (ops.RenameOp("/d", "/f", 1, b"\x00"), "/f exists"),
         (ops.RenameOp("/", "/g", 1, b"\x00"), "can't be renamed"),
@@ -83,6 +80,15 @@ def test_an_op_that_does_not_fit_stops_the_process(world: Any, op: ops.EditOp, w
     with pytest.raises(InvariantBroken, match="P4") as caught:
         apply(world.ns, op)
     assert why in str(caught.value)
+    assert world.dump() == before
+
+
+@pytest.mark.parametrize("op", SKIPPED_BY_HADOOP, ids=lambda op: op.NAME)
+def test_an_op_that_hadoop_skips_changes_nothing(world: Any, op: ops.EditOp) -> None:
+    for earlier in TREE:
+        apply(world.ns, earlier)
+    before = world.dump()
+    assert [type(effect) for effect in apply(world.ns, op)] == [EditSkipped]
     assert world.dump() == before
 
 

@@ -13,6 +13,7 @@ from typing import Protocol
 from hdfsd.base import native
 from hdfsd.base.errors import IllegalArgument, InvariantBroken, StandbyError
 from hdfsd.base.ids import InodeId, NamespaceInfo, TxId
+from hdfsd.blocks import events
 from hdfsd.blocks.blockmap import NO_ROW
 from hdfsd.blocks.manager import BlockManager
 from hdfsd.config.replicas.caching import CachingSettings
@@ -45,8 +46,10 @@ from hdfsd.namespace.state.effects import (
     BlocksMoved,
     BlocksRemoved,
     BlockUpdated,
+    EditSkipped,
     Effect,
     ReplicationChanged,
+    SnapshotsChanged,
 )
 from hdfsd.namespace.state.inode import COLUMNS_FROM, FILE, Permission
 from hdfsd.namespace.state.tree import Namespace
@@ -205,7 +208,7 @@ class NameNodeState:
             if self.namespace.stored_names.is_any_full:
                 self.namespace.stored_names.check(op)
         for op, frame in encoded:
-            self._apply(op, now_ms)
+            self._apply(op, now_ms, is_own=True)
             self.applied_txid = log.append(frame)
 
     def replay(self, op: EditOp, txid: TxId, now_ms: int) -> None:
@@ -216,7 +219,7 @@ class NameNodeState:
         self._apply(op, 0)
         self.applied_txid = txid
         self.replayed_ms = now_ms
-        if getattr(op, "client_id", NO_CLIENT_ID):
+        if getattr(op, "client_id", NO_CLIENT_ID) and is_still_known(op, self.namespace):
             self._remember_call(op, known_from(op, self.namespace, self.blocks), now_ms)
 
     def recall(self, op: EditOp, txid: TxId, now_ms: int) -> None:
@@ -254,8 +257,10 @@ class NameNodeState:
         for effect in free_next(self.namespace):
             self._update_blocks(effect)
 
-    def _apply(self, op: EditOp, now_ms: int) -> None:
+    def _apply(self, op: EditOp, now_ms: int, *, is_own: bool = False) -> None:
         for effect in apply(self.namespace, op, now_ms):
+            if is_own and isinstance(effect, (EditSkipped, SnapshotsChanged)):
+                raise InvariantBroken(f"P4: a new edit does not fit the namespace: {effect}")
             self._update_blocks(effect)
         self.blocks.edits.update_gen_stamp(self.namespace.gen_stamp)
         if type(op) is SetXAttrOp and op.src == "/":
@@ -289,6 +294,10 @@ class NameNodeState:
                 blocks.edits.move_blocks(inode_id, moved, replication)
             case ReplicationChanged(_, changed, replication):
                 blocks.edits.set_replication(changed, replication)
+            case EditSkipped(name, reason):
+                blocks.events.add(events.EDIT_SKIPPED, name, reason)
+            case SnapshotsChanged(name, path):
+                blocks.events.add(events.SNAPSHOTS_CHANGED, name, path)
 
 
 def new_namespace(settings: NameNodeSettings, superuser: str, now_ms: int) -> Namespace:

@@ -96,6 +96,22 @@ class ReplicationChanged:
     replication: int
 
 
+@dataclass(frozen=True, slots=True)
+class EditSkipped:
+    """An edit that does not fit the tree, and that Hadoop's replay skips too."""
+
+    op_name: str
+    reason: str
+
+
+@dataclass(frozen=True, slots=True)
+class SnapshotsChanged:
+    """An edit of Hadoop that has taken bytes of a file from its snapshots."""
+
+    op_name: str
+    path: str
+
+
 Effect = (
     BlocksAdded
     | BlockUpdated
@@ -105,4 +121,6 @@ Effect = (
     | BlocksRemoved
     | BlocksMoved
     | ReplicationChanged
+    | EditSkipped
+    | SnapshotsChanged
 )

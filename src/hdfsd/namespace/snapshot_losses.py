@@ -1,0 +1,56 @@
+"""Core. Follows the edits with which Hadoop has changed the contents of a snapshot.
+
+After renames, Hadoop may overlook that a snapshot contains a file. It then concatenates the file,
+or truncates its block in place. hdfsd logs no such edits, but it has to replay them.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from hdfsd.namespace.state import snapshot_history as history
+from hdfsd.namespace.state import usage
+from hdfsd.namespace.state.containing_snapshots import newest_snapshot
+from hdfsd.namespace.state.snapshot import NO_SNAPSHOT
+from hdfsd.namespace.state.snapshot_history import Freed
+from hdfsd.namespace.state.tree import Namespace
+
+
+def remove_from_snapshots(ns: Namespace, row: int, freed: Freed) -> bool:
+    """Takes a file out of all snapshots, before its blocks move to another file. Returns whether
+    a snapshot had it. Call `record_modification` on its directory first."""
+    snapshots = ns.snapshots
+    history.release_deleted_versions(ns, row, freed)
+    if newest_snapshot(ns, row) == NO_SNAPSHOT and row not in snapshots.renamed_from:
+        return False
+    for member in snapshots.all_rows(row):
+        name = ns.names[member]
+        for holder in snapshots.all_rows(ns.parents[member]):
+            for _, copy in snapshots.versions.get(holder, ()):
+                if ns.children.find(copy, name) == member:
+                    # Copies may share a list, so this one gets a list of its own.
+                    ns.children.copy(copy, copy)
+                    ns.children.remove(copy, member)
+        for snapshot_id, _ in snapshots.versions.get(member, ()):
+            del snapshots.rows_by_snapshot[snapshot_id][member]
+            history.release_version(ns, member, snapshot_id, freed)
+    return True
+
+
+def shorten_last_block(ns: Namespace, row: int, length: int) -> bool:
+    """Limits the length of a file's last block in its snapshots, so that they promise no bytes
+    that the DataNodes have cut off. Returns whether a snapshot had more. The caller charges the
+    usage of `row` itself."""
+    snapshots, count, is_shortened = ns.snapshots, ns.blocks.count(row), False
+    for member in snapshots.all_rows(row):
+        before = usage.held(ns, member)
+        for snapshot_id, copy in snapshots.versions.get(member, ()):
+            is_shared = ns.blocks.common(row, copy) == count
+            if is_shared and ns.blocks.at(copy, count - 1).num_bytes > length:
+                blocks = list(ns.blocks.of(copy))
+                blocks[count - 1] = replace(blocks[count - 1], num_bytes=length)
+                ns.blocks.set(copy, blocks)
+                is_shortened |= snapshot_id not in snapshots.deleted_snapshots
+        if member != row:
+            usage.change(ns, member, before)
+    return is_shortened

@@ -1,0 +1,54 @@
+"""The namespace stays consistent when edits ignore that snapshots contain a file."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+import pytest
+
+from hdfsd.base.ids import Block, GenStamp
+from hdfsd.editlog import ops
+from tests.support.random_snapshots import Node, Walk
+
+
+class CarelessWalk(Walk):
+    def in_snapshots(self) -> list[Node]:
+        return [node for tree in self.snapshots.values() for _, node in tree.walk()]
+
+    def step_concat(self) -> None:
+        source = self.draw(files=True, directories=False)
+        if not source or not (target := self.free_name(source.rpartition("/")[0])):
+            return
+        self.ids += 1
+        self._write(target, self.ids, 2, [])
+        self.apply(ops.ConcatDeleteOp(target, (source,), self.now_ms))
+        gone = self._take(source)
+        self._enter(target, Node(self.ids, 0o644, self.now_ms, 2, gone.blocks))
+        for node in self.in_snapshots():
+            if node.children:
+                pairs = node.children.items()
+                node.children = {name: one for name, one in pairs if one.inode_id != gone.inode_id}
+
+    def step_cut(self) -> None:
+        path = self.draw(files=True, directories=False)
+        if not path or not (file := self.find(path)).blocks or file.blocks[0].num_bytes < 2:
+            return
+        old = file.blocks[0]
+        cut = Block(old.block_id, old.num_bytes // 2, GenStamp(old.gen_stamp + 1))
+        self.apply(ops.TruncateOp(path, "c", "m", cut.num_bytes, self.later(), cut))
+        file.blocks, file.mtime_ms = [cut], self.now_ms
+        self._close(path, file.blocks)
+        for node in self.in_snapshots():
+            if node.blocks and (first := node.blocks[0]).block_id == cut.block_id:
+                node.blocks[0] = replace(first, num_bytes=min(first.num_bytes, cut.num_bytes))
+
+
+@pytest.mark.parametrize("seed", range(25))
+def test_snapshots_lose_only_the_bytes_that_the_edit_takes(seed: int) -> None:
+    walk = CarelessWalk(seed)
+    with walk.operations_in_failures():
+        for _ in range(40):
+            for _ in range(5):
+                walk.step()
+            walk.dice.choice((walk.step_concat, walk.step_cut))()
+            walk.check()
