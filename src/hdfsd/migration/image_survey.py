@@ -1,8 +1,8 @@
-"""Core. Counts what an image holds, and computes the memory that a NameNode needs for it."""
+"""Core. Counts what an image holds, and estimates the memory that a NameNode needs for it."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 
 from hdfsd.base.containers.id_index import THIN_BITS
@@ -20,6 +20,7 @@ MIB_PER_MILLION_REPLICAS = 21.5 / 3
 """The slopes of docs/reference/scale.md, whose files have one block with three replicas."""
 SPARSE_ID_BYTES = 8
 """The memory that a scattered id needs beyond one in a full page (base.containers.id_index)."""
+PROGRESS_INODES = 10_000
 
 
 @dataclass(slots=True)
@@ -38,6 +39,8 @@ class Survey:
     inode_ids: int = 0
     block_ids: int = 0
     """The ids that the namespace has ever given out, also to files that are deleted now."""
+    namespace_id: int = 0
+    txid: int = 0
 
     @property
     def is_older(self) -> bool:
@@ -50,7 +53,12 @@ class Survey:
         from its block, so the larger of both numbers counts."""
         files = max(self.inodes, self.blocks) * MIB_PER_MILLION_FILES
         gaps = _gap_bytes(self.inodes, self.inode_ids) + _gap_bytes(self.blocks, self.block_ids)
-        return gaps + round((files + self.replicas * MIB_PER_MILLION_REPLICAS) / 1e6 * 2**20)
+        return gaps + round(files / 1e6 * 2**20) + self.replica_bytes
+
+    @property
+    def replica_bytes(self) -> int:
+        """The memory that the reports of the DataNodes add to a loaded namespace."""
+        return round(self.replicas * MIB_PER_MILLION_REPLICAS / 1e6 * 2**20)
 
 
 def _gap_bytes(used: int, given: int) -> int:
@@ -58,18 +66,24 @@ def _gap_bytes(used: int, given: int) -> int:
     return used * SPARSE_ID_BYTES if given > used << THIN_BITS else 4 * max(0, given - used)
 
 
-def survey(reader: ImageReader) -> Survey:
-    """Reads every record of an image without keeping it. Raises CorruptData."""
+def survey(reader: ImageReader, progress: Callable[[int, int], None] | None = None) -> Survey:
+    """Reads every record of an image without keeping it. `progress` gets the number of inodes that
+    are done and their total. Raises CorruptData."""
     found, layouts = Survey(reader.layout_version), dict(BUILT_IN) | dict(_own_layouts(reader))
     unknown: set[str] = set()
+    total = 0
     for name in reader.sections:
         for message in reader.messages(name):
             if isinstance(message, pb.NameSystemSection):
+                found.namespace_id, found.txid = message.namespaceId, message.transactionId
                 found.is_upgrading = message.HasField("rollingUpgradeStartTime")
                 found.block_ids = message.lastAllocatedBlockId - FIRST_BLOCK_ID + 1
             elif isinstance(message, pb.INodeSection):
+                total = message.numInodes
                 found.inode_ids = message.lastInodeId - ROOT_INODE_ID + 1
             elif isinstance(message, pb.INodeSection.INode):
+                if progress and found.inodes % PROGRESS_INODES == 0:
+                    progress(found.inodes, total)
                 found.inodes += 1
                 file, blocks = message.file, len(message.file.blocks)
                 found.provided += file.storagePolicyID == PROVIDED_ID

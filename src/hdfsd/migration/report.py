@@ -8,6 +8,41 @@ from dataclasses import asdict, dataclass, field
 from hdfsd.migration.image_survey import Survey
 from hdfsd.migration.steps import Nameservice, Step, steps_in, steps_out
 
+REPAIRS_MAX = 100
+"""The number of repairs that a report lists. It only counts the others."""
+_VERDICTS = {
+    True: "hdfsd can take over this cluster.",
+    False: "hdfsd can't take over this cluster yet. Correct what it would refuse, and check again.",
+    None: "The start was not rehearsed, so it is unknown whether hdfsd loads this namespace.",
+}
+
+
+@dataclass(slots=True)
+class Rehearsal:
+    """The result of loading the image and replaying the edits after it."""
+
+    failure: str = ""
+    """The error that would end the NameNode's start."""
+    seconds: float = 0
+    cpu_seconds: float = 0
+    memory_bytes: int = 0
+    """The growth of the process when everything was loaded."""
+    peak_bytes: int = 0
+    """The largest growth on the way."""
+    transactions: int = 0
+    last_txid: int = 0
+    obstacle: str = ""
+    """The reason why edits after `last_txid` may exist that were not replayed."""
+    has_gap: bool = False
+    """Whether edits are missing in the directories of a NameNode that has no shared journal."""
+    repair_count: int = 0
+    repairs: list[str] = field(default_factory=list)
+
+    def add_repair(self, text: str) -> None:
+        self.repair_count += 1
+        if len(self.repairs) < REPAIRS_MAX:
+            self.repairs.append(text)
+
 
 @dataclass(slots=True)
 class Report:
@@ -17,6 +52,35 @@ class Report:
     services: Sequence[Nameservice] = ()
     image_path: str = ""
     image: Survey | None = None
+    rehearsal: Rehearsal | None = None
+    """The rehearsal, if it has succeeded."""
+
+    @property
+    def can_take_over(self) -> bool | None:
+        """The verdict, which is None if nothing is refused but the start was not rehearsed."""
+        return False if self.refused else True if self.rehearsal else None
+
+    def add_rehearsal(self, found: Rehearsal, *, is_newest_image: bool) -> None:
+        """Records a rehearsal. The edits after an older image may have been purged, so a gap
+        prevents the start only after the newest one."""
+        if found.failure or (found.has_gap and is_newest_image):
+            self.refused.append(found.failure or found.obstacle)
+            return
+        self.rehearsal = found
+        if found.obstacle:
+            self.not_checked.append(f"edits after transaction {found.last_txid}: {found.obstacle}")
+        if found.repair_count:
+            self.different.append(
+                "the image has records that contradict each other. Hadoop tolerates them, and hdfsd"
+                " repairs them when it loads the image"
+            )
+
+    def _memory(self, image: Survey) -> tuple[int, int]:
+        """Returns a NameNode's memory at rest, and while its child loads a new image."""
+        if self.rehearsal is None:
+            return image.memory_bytes, 2 * image.memory_bytes
+        at_rest = self.rehearsal.memory_bytes + image.replica_bytes
+        return at_rest, at_rest + self.rehearsal.peak_bytes
 
     def steps(self) -> tuple[list[Step], list[Step]]:
         """Returns the steps in and out. There are none while hdfsd would refuse something."""
@@ -27,6 +91,7 @@ class Report:
     def as_json(self) -> dict[str, object]:
         image, (way_in, way_out) = self.image, self.steps()
         return {
+            "canTakeOver": self.can_take_over,
             "refused": self.refused,
             "different": self.different,
             "notChecked": self.not_checked,
@@ -40,32 +105,34 @@ class Report:
                 "stripedFiles": image.striped_files,
             },
             "memory": image
-            and {"namespaceBytes": image.memory_bytes, "peakBytes": 2 * image.memory_bytes},
+            and dict(zip(("namespaceBytes", "peakBytes"), self._memory(image), strict=True)),
+            "rehearsal": self.rehearsal and _rehearsal_as_json(self.rehearsal),
             "stepsIn": list(map(_step_as_json, way_in)),
             "stepsOut": list(map(_step_as_json, way_out)),
         }
 
     def as_text(self) -> Iterator[str]:
-        yield (
-            "hdfsd can't take over this cluster yet. Correct what it would refuse, and check again."
-            if self.refused
-            else "hdfsd can take over this cluster."
-        )
+        yield _VERDICTS[self.can_take_over]
         for title, texts in (
             ("Refused", self.refused),
             ("Treated differently", self.different),
             ("Not checked", self.not_checked),
         ):
             if texts:
-                yield from ("", f"{title}:", *(f"  - {text}" for text in texts))
+                yield from ("", f"{title}:", *(f"  - {_printable(text)}" for text in texts))
         if image := self.image:
+            at_rest, peak = map(_size, self._memory(image))
             yield from (
                 "",
                 f"Image {self.image_path}:",
                 f"  {image.inodes:,} inodes, {image.blocks:,} blocks, {image.replicas:,} replicas",
-                f"  Each NameNode needs about {_size(image.memory_bytes)} more than an empty one,"
-                f" and up to {_size(2 * image.memory_bytes)} while it saves or checks an image.",
+                f"  Each NameNode needs about {at_rest} more than an empty one,"
+                f" and up to {peak} while it saves or checks an image.",
             )
+            if self.rehearsal is None:
+                yield "  This is an estimate. Long names, attributes and snapshots need more."
+            else:
+                yield from _rehearsal_as_text(self.rehearsal)
         for title, steps in zip(("Steps in", "Steps out"), self.steps(), strict=True):
             if steps:
                 yield from ("", f"{title} (repeat each check until it passes):")
@@ -76,6 +143,38 @@ class Report:
 def _size(size_bytes: int) -> str:
     mib = size_bytes / 2**20
     return f"{mib / 1024:.1f} GiB" if mib >= 1024 else f"{max(mib, 1):.0f} MiB"
+
+
+def _rehearsal_as_json(found: Rehearsal) -> dict[str, object]:
+    return {
+        "seconds": round(found.seconds, 3),
+        "cpuSeconds": round(found.cpu_seconds, 3),
+        "memoryBytes": found.memory_bytes,
+        "peakBytes": found.peak_bytes,
+        "transactions": found.transactions,
+        "lastTxId": found.last_txid,
+        "repairCount": found.repair_count,
+        "repairs": found.repairs,
+    }
+
+
+def _rehearsal_as_text(found: Rehearsal) -> Iterator[str]:
+    yield from (
+        "",
+        "Rehearsal of the start, without the reports of DataNodes:",
+        f"  It loaded the image and {found.transactions:,} edits, up to transaction"
+        f" {found.last_txid}, in {found.seconds:.1f} s ({found.cpu_seconds:.1f} s of CPU time).",
+        f"  It took {_size(found.memory_bytes)}, and {_size(found.peak_bytes)} at its peak.",
+        f"  Repairs: {found.repair_count:,}",
+        *(f"  - {_printable(text)}" for text in found.repairs),
+    )
+    if more := found.repair_count - len(found.repairs):
+        yield f"  - and {more:,} more"
+
+
+def _printable(text: str) -> str:
+    """Escapes control characters, which the names of users' files may contain."""
+    return "".join(one if one.isprintable() else ascii(one)[1:-1] for one in text)
 
 
 def _step_as_json(step: Step) -> dict[str, object]:

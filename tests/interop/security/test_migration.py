@@ -188,6 +188,8 @@ def test_in_and_out_without_a_failed_call(site: Site) -> None:
     assert code in (0, 1), said
     plan = json.JSONDecoder().raw_decode(said)[0]  # Standard error follows.
     assert plan["image"]["stripedFiles"] > 0
+    assert (plan["canTakeOver"], plan["notChecked"]) == (True, []), said
+    assert plan["rehearsal"]["transactions"] > 0
 
     operator = Operator(site, client)
     operator.follow(plan["stepsIn"])

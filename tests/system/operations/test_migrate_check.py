@@ -2,27 +2,42 @@
 
 from __future__ import annotations
 
+import gzip
 import json
+import os
 import shutil
+from contextlib import suppress
 from pathlib import Path
+from typing import Any
 
 import pytest
 
+from hdfsd.editlog import codec, segment
+from hdfsd.editlog.ops import SetReplicationOp
 from tests.interop.hadoop import GOLDEN, write_conf
+from tests.interop.image_trees import loaded
 from tests.support.real.commands import run_hdfsd
 from tests.support.real.ports import HOST, free_ports
 
 pytestmark = pytest.mark.system
 
 IMAGE = "fsimage_0000000000000000330"
+EDITS = "edits_0000000000000000331-0000000000000000382"
+OPEN = "edits_inprogress_0000000000000000383"
 
 
 def site(root: Path, keys: dict[str, str] | None = None) -> str:
     """Writes the site files and the name directory of a cluster without HA."""
     current = root / "name/current"
     current.mkdir(parents=True)
-    for name in (IMAGE, f"{IMAGE}.md5"):
+    for name in (IMAGE, f"{IMAGE}.md5", EDITS):
         shutil.copy(GOLDEN / name, current)
+    (current / OPEN).write_bytes(gzip.decompress((GOLDEN / f"{OPEN}.gz").read_bytes()))
+    (current / "seen_txid").write_text("383\n")
+    (current / "VERSION").write_text(
+        f"namespaceID={loaded(GOLDEN / IMAGE)[1].namespace_id}\nclusterID=c\ncTime=1\n"
+        "storageType=NAME_NODE\nblockpoolID=BP-1\nlayoutVersion=-67\n"
+    )
     (current / "fsimage_0000000000000000001").write_bytes(b"an older image")
     servers = ("namenode.rpc-", "namenode.http-", "datanode.", "datanode.http.", "datanode.ipc.")
     hdfs = {f"dfs.{key}address": f"{HOST}:{port}" for key, port in zip(servers, free_ports(5))}
@@ -35,12 +50,21 @@ def check(conf: str, *words: str) -> tuple[int, str, str]:
     return done.returncode, done.stdout.decode(), done.stderr.decode()
 
 
+def report_of(conf: str, *options: str) -> tuple[int, Any]:
+    code, out, err = check(conf, "check", "--json", *options)
+    assert err == ""
+    return code, json.loads(out)
+
+
 def test_it_reads_the_newest_image_and_changes_nothing(tmp_path: Path) -> None:
     conf = site(tmp_path)
     before = {path: path.stat().st_mtime_ns for path in tmp_path.rglob("*")}
     code, out, err = check(conf, "check", "--json")
     assert (code, err) == (0, "")
     assert json.loads(out)["image"]["path"].endswith(IMAGE)
+    rehearsal = json.loads(out)["rehearsal"]
+    assert rehearsal["lastTxId"] == 330 + rehearsal["transactions"] >= 383
+    assert rehearsal["peakBytes"] >= rehearsal["memoryBytes"]
     assert {path: path.stat().st_mtime_ns for path in tmp_path.rglob("*")} == before
 
 
@@ -79,10 +103,81 @@ def test_a_damaged_image_is_refused(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize(
-    "line", ["", "run", "check --fast", "check --image", "check --image absent", "check"]
+    "line",
+    [
+        "",
+        "run",
+        "check --fast",
+        "check --memory much",
+        "check --image",
+        "check --image absent",
+        "check",
+    ],
 )
 def test_wrong_use_gets_one_line(tmp_path: Path, line: str) -> None:
     conf = site(tmp_path)
     shutil.rmtree(tmp_path / "name")
     code, out, err = check(conf, *line.split())
     assert (code, out, err.count("\n")) == (3, "", 1)
+
+
+def test_an_edit_that_stops_the_namenode_is_refused(tmp_path: Path) -> None:
+    conf = site(tmp_path)
+    frame = codec.encode(SetReplicationOp("/absent", 2), 383)
+    (tmp_path / "name/current" / OPEN).write_bytes(segment.header() + frame)
+    code, report = report_of(conf)
+    assert (code, report["canTakeOver"], report["stepsIn"]) == (2, False, [])
+    assert "can't replay transaction 383" in report["refused"][0]
+    assert run_hdfsd("--config", conf, "namenode").returncode != 0
+
+
+@pytest.mark.parametrize("lost", [[EDITS], [EDITS, OPEN]])
+def test_missing_edits_are_refused_only_after_the_newest_image(
+    tmp_path: Path, lost: list[str]
+) -> None:
+    conf, current = site(tmp_path), tmp_path / "name/current"
+    for name in lost:
+        (current / name).unlink()
+    assert report_of(conf)[1]["refused"] == ["no edits directory has an intact transaction 331"]
+    code, report = report_of(conf, "--image", str(current / IMAGE))
+    assert code == 0
+    assert "edits after transaction 330" in report["notChecked"][-1]
+
+
+def test_another_copy_replaces_a_damaged_segment(tmp_path: Path) -> None:
+    conf = site(tmp_path, {"dfs.namenode.name.dir": f"{tmp_path}/name,{tmp_path}/second"})
+    shutil.copytree(tmp_path / "name", tmp_path / "second")
+    for directory, wanted in ("second", 0), ("name", 2):
+        os.truncate(tmp_path / directory / "current" / EDITS, 1000)
+        assert report_of(conf)[0] == wanted
+
+
+def test_a_copied_directory_is_rehearsed_with_its_edits(tmp_path: Path) -> None:
+    conf = site(tmp_path)
+    copy = (tmp_path / "name").rename(tmp_path / "copy") / "current"
+    assert report_of(conf, "--image", str(copy / IMAGE))[1]["rehearsal"]["lastTxId"] >= 383
+    (copy / "VERSION").unlink()
+    report = report_of(conf, "--image", str(copy / IMAGE))[1]
+    assert report["rehearsal"]["transactions"] == 0
+    assert "edits after transaction 330" in report["notChecked"][-1]
+
+
+@pytest.mark.parametrize("options", ["--no-rehearsal", "--memory 1k"])
+def test_it_claims_nothing_without_a_rehearsal(tmp_path: Path, options: str) -> None:
+    code, out, _ = check(site(tmp_path), "check", *options.split())
+    assert code == 3
+    assert out.startswith("The start was not rehearsed")
+    assert "can take over" not in out
+
+
+def test_a_terminal_shows_the_progress(tmp_path: Path) -> None:
+    ours, theirs = os.openpty()
+    environment = {**os.environ, "TERM": "xterm"}
+    run_hdfsd("--config", site(tmp_path), "migrate", "check", stderr=theirs, env=environment)
+    os.close(theirs)
+    shown = b""
+    with open(ours, "rb", buffering=0) as terminal, suppress(OSError):
+        while b"Replaying the edits" not in shown:
+            shown += terminal.read(4096)
+    assert b"Loading the image" in shown
+    assert b"Replaying the edits" in shown

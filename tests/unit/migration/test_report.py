@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 
 from hdfsd.migration.image_survey import Survey
-from hdfsd.migration.report import Report
+from hdfsd.migration.report import REPAIRS_MAX, Rehearsal, Report
 from hdfsd.migration.steps import own_nameservices
 from tests.support.fakes.described_cluster import settings
 
@@ -26,3 +26,23 @@ def test_a_refusal_withholds_the_steps() -> None:
     report = Report(["a reason"], services=own_nameservices(settings()), image=IMAGE)
     assert report.steps() == ([], [])
     assert "  - a reason" in report.as_text()
+
+
+def test_measurements_replace_the_estimate() -> None:
+    report = Report(image=IMAGE)
+    assert report.can_take_over is None
+    report.add_rehearsal(Rehearsal(memory_bytes=3 << 30, peak_bytes=4 << 30), is_newest_image=True)
+    text = "\n".join(report.as_text())
+    assert text.startswith("hdfsd can take over")
+    assert "about 3.2 GiB more than an empty one, and up to 7.2 GiB" in text
+
+
+def test_repairs_are_a_difference_and_their_list_is_bounded() -> None:
+    report, rehearsal = Report(image=IMAGE), Rehearsal()
+    for _ in range(REPAIRS_MAX + 7):
+        rehearsal.add_repair("/a\x1b[2J")
+    report.add_rehearsal(rehearsal, is_newest_image=True)
+    lines = list(report.as_text())
+    assert len(report.different) == 1
+    assert lines.count("  - /a\\x1b[2J") == REPAIRS_MAX
+    assert "  - and 7 more" in lines

@@ -83,6 +83,12 @@ MIGRATE = Syntax(
                 Argument("FILE", Source.LOCAL_FILES),
                 description="the image to read (default: the newest in dfs.namenode.name.dir)",
             ),
+            Option(
+                "--memory",
+                Argument("SIZE"),
+                description="the most that the rehearsal takes (never above 3/4 of what is free)",
+            ),
+            Option("--no-rehearsal", description="do not load the namespace"),
         )
     }
 )

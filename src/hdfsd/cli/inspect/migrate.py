@@ -1,6 +1,6 @@
 """Adapter. `hdfsd migrate check`: plans the move of a Hadoop cluster to hdfsd and back.
 
-It reads the site files and one image, asks no daemon, and changes nothing.
+It reads the site files, rehearses the start of a NameNode, and changes nothing.
 """
 
 from __future__ import annotations
@@ -8,26 +8,36 @@ from __future__ import annotations
 import json
 import sys
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import suppress
+from contextlib import contextmanager, suppress
+from functools import partial
 from pathlib import Path
+
+from rich.console import Console
+from rich.progress import Progress as Bars
 
 from hdfsd.base.command_parser import parse_line
 from hdfsd.base.command_syntax import HELP
 from hdfsd.base.errors import ConfigError, CorruptData, HdfsdError, NotBuilt, UsageError
 from hdfsd.cli.common.local_files import check_digest, mapped
+from hdfsd.cli.common.valued_options import size_of_option
 from hdfsd.cli.inspect.command_lines import MIGRATE
+from hdfsd.config.checks.unusable_values import without_unusable_values
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.fields import directories
+from hdfsd.config.settings.namenode import NameNodeSettings
 from hdfsd.config.web_addresses import HttpPolicy, http_policy
 from hdfsd.daemons.impersonation import service_authorization_of
 from hdfsd.editlog import files
 from hdfsd.image.sections import ImageReader
 from hdfsd.io.host_files import read_host_lists
+from hdfsd.io.process.limited_child import ChildStopped, Progress, run_limited, spare_bytes
 from hdfsd.io.rack_files import read_rack_source
 from hdfsd.io.security.web_tls import server_tls
-from hdfsd.io.site import configuration_of, impersonation_rules
+from hdfsd.io.site import configuration_of, impersonation_rules, is_local_host
 from hdfsd.migration import assessment
-from hdfsd.migration.image_survey import survey
+from hdfsd.migration.image_survey import Survey, survey
+from hdfsd.migration.reachable_edits import directories_of
+from hdfsd.migration.rehearsal import RehearsedStart
 from hdfsd.migration.report import Report
 from hdfsd.migration.steps import own_nameservices
 
@@ -35,11 +45,12 @@ READY, DIFFERENT, REFUSED, UNKNOWN = 0, 1, 2, 3
 CHECK = MIGRATE.commands["check"]
 USAGE = f"""\
 Usage: hdfsd migrate check {CHECK}
-Reads a Hadoop cluster's site files and latest image. Lists what hdfsd would refuse or treat
-differently, the memory that it needs, and the steps in and out again, each with its checks.
+Reads a Hadoop cluster's site files, and rehearses a NameNode's start from its latest image and
+edits. Lists what hdfsd would refuse or treat differently, the memory and time that it needs, and
+the steps in and out again, each with its checks.
 {CHECK.help_table()}
 It changes nothing. Exit codes: 0 nothing found, 1 differences only, 2 hdfsd would refuse something,
-3 the site files or the image can't be read, or wrong use."""
+3 there was no rehearsal, the site files or the image can't be read, or wrong use."""
 
 
 def main(arguments: Sequence[str]) -> int:
@@ -52,8 +63,11 @@ def main(arguments: Sequence[str]) -> int:
         if words[:1] != ["check"]:
             raise UsageError(f"write hdfsd migrate check {CHECK}")
         wrong = "{word} is not an option, or lacks its value"
-        line = parse_line(CHECK, words[1:], wrong, {"--image": Path})
-        report = examine(conf, arguments, line.get("--image"))
+        memory = partial(size_of_option, "--memory")
+        line = parse_line(CHECK, words[1:], wrong, {"--image": Path, "--memory": memory})
+        limit = 0 if "--no-rehearsal" in line else line.get("--memory", sys.maxsize)
+        with _progress_bar() as progress:
+            report = examine(conf, arguments, line.get("--image"), limit, progress)
     except HdfsdError as error:
         print(f"hdfsd migrate: {error}", file=sys.stderr)
         return UNKNOWN
@@ -62,11 +76,31 @@ def main(arguments: Sequence[str]) -> int:
         return UNKNOWN
     as_json = "--json" in line
     print(json.dumps(report.as_json(), indent=2) if as_json else "\n".join(report.as_text()))
+    if report.can_take_over is None:
+        return UNKNOWN
     return REFUSED if report.refused else DIFFERENT if report.different else READY
 
 
-def examine(conf: Configuration, arguments: Sequence[str], image: Path | None) -> Report:
-    """Examines the cluster. Raises ConfigError or OSError if it lacks something to examine."""
+@contextmanager
+def _progress_bar() -> Iterator[Progress]:
+    """Shows a bar on a terminal. It has no thread of its own, because the command forks."""
+    console, is_hidden = Console(stderr=True), not sys.stderr.isatty()
+    with Bars(console=console, auto_refresh=False, transient=True, disable=is_hidden) as bars:
+        bar = bars.add_task("Reading the site files", total=None)
+        yield lambda title, done, total: bars.update(
+            bar, description=title, completed=done, total=total or None, refresh=True
+        )
+
+
+def examine(
+    conf: Configuration,
+    arguments: Sequence[str],
+    image: Path | None,
+    limit_bytes: int = sys.maxsize,
+    progress: Progress = lambda title, done, total: None,
+) -> Report:
+    """Examines the cluster. The rehearsal takes at most `limit_bytes`, and 0 leaves it out. Raises
+    HdfsdError or OSError if there is nothing to examine."""
     report = Report(refused=assessment.refused_settings(conf))
     try:
         report.services = own_nameservices(conf)
@@ -85,7 +119,16 @@ def examine(conf: Configuration, arguments: Sequence[str], image: Path | None) -
             "dfs.namenode.name.dir has no image on this machine: run this command on a NameNode, or"
             " name a copy from `hdfs dfsadmin -fetchImage` with --image FILE"
         )
-    _read_image(image, report)
+    with open(image, "rb") as file, mapped(file) as data:
+        _read_image(image, data, report, progress)
+        if (counts := report.image) is not None:
+            try:
+                limit = _memory_limit(counts.memory_bytes + len(data), limit_bytes)
+                start = RehearsedStart(conf, _settings(conf, report, counts), image, counts)
+                found = run_limited(partial(start.run, data), limit, progress)
+                report.add_rehearsal(found, is_newest_image=image == own_image)
+            except HdfsdError as error:
+                report.not_checked.append(f"the start of a NameNode was not rehearsed: {error}")
     if len(report.services) > 1:
         report.not_checked.append("the images of the other nameservices: run this for each")
     return report
@@ -103,18 +146,54 @@ def _newest_image(conf: Configuration, report: Report) -> Path | None:
     return max(found)[1] if found else None
 
 
-def _read_image(path: Path, report: Report) -> None:
-    """Adds what the image shows. The NameNode's own reader decides whether hdfsd accepts it."""
+def _read_image(path: Path, data: bytes, report: Report, progress: Progress) -> None:
+    """Adds what the image holds. A child reads it, because a compressed one takes much memory."""
     report.image_path = str(path)
-    with open(path, "rb") as file, mapped(file) as data:
+
+    def read(tell: Progress) -> Survey | str:
         try:
             check_digest(str(path))
-            report.image = survey(ImageReader(data, str(path)))
+            return survey(ImageReader(data, str(path)), partial(tell, "Reading the image"))
         except (CorruptData, NotBuilt) as error:
-            report.refused.append(str(error))
-            return
-    report.refused += assessment.refused_contents(report.image)
-    report.different += assessment.different_contents(report.image)
+            return str(error)
+
+    try:
+        found = run_limited(read, spare_bytes(), progress)
+    except ChildStopped as error:
+        report.not_checked.append(f"the image was not read to its end: {error}")
+        return
+    if isinstance(found, str):
+        report.refused.append(found)
+    else:
+        report.image = found
+        report.refused += assessment.refused_contents(found)
+        report.different += assessment.different_contents(found)
+
+
+def _memory_limit(needed: int, allowed: int) -> int:
+    """Returns the bytes that the rehearsal may take. Raises HdfsdError if they are too few."""
+    if not allowed:
+        raise HdfsdError("--no-rehearsal was given")
+    if needed > (limit := min(allowed, spare_bytes())):
+        raise HdfsdError(
+            f"it needs about {(needed >> 20) + 1:,} MiB or more, and its limit is {limit >> 20:,}"
+            " MiB. On a machine with more memory, use --image with a copy of the name directory"
+        )
+    return limit
+
+
+def _settings(conf: Configuration, report: Report, image: Survey) -> NameNodeSettings:
+    """Returns the settings of the NameNode whose directories hold the image's namespace. Several
+    NameNodes may name the same directories, so one with an address on this machine is preferred."""
+    ranked = []
+    for node in (node for service in report.services for node in service.namenodes):
+        read = partial(
+            NameNodeSettings.of_namenode, nameservice=node.nameservice, node_id=node.node_id
+        )
+        settings = read(without_unusable_values(conf, read)[0])
+        holds = bool(directories_of(settings, image.namespace_id))
+        ranked.append(((holds, holds and is_local_host(node.rpc.host)), settings))
+    return max(ranked, key=lambda pair: pair[0])[1]
 
 
 def _errors_of_files(conf: Configuration, arguments: Sequence[str]) -> Iterator[str]:

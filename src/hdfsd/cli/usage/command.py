@@ -10,6 +10,7 @@ import tempfile
 import time
 from collections.abc import Sequence
 from contextlib import ExitStack, closing
+from functools import partial
 
 from rich.console import Console
 from rich.progress import Progress as Bars
@@ -18,9 +19,9 @@ from hdfsd.base import uris
 from hdfsd.base.command_parser import CommandLine, Messages, Types, not_empty, parse_line
 from hdfsd.base.command_syntax import HELP
 from hdfsd.base.errors import FileNotFound, UsageError
-from hdfsd.base.units import parse_size_bytes
 from hdfsd.cli.common.daemon_calls import http_address, must_be_hdfs
 from hdfsd.cli.common.paths_and_commands import absolute
+from hdfsd.cli.common.valued_options import size_of_option
 from hdfsd.cli.inspect.command_lines import USAGE_REPORT
 from hdfsd.cli.usage.images import SMALL_BYTES, Image, fetch
 from hdfsd.cli.usage.text import report_text
@@ -46,7 +47,12 @@ def main(arguments: Sequence[str]) -> int:
     if HELP.intersection(words):
         print(USAGE)
         return 0
-    types: Types = {"--image": not_empty, "--since": not_empty, "--top": _rows, "--small": _size}
+    types: Types = {
+        "--image": not_empty,
+        "--since": not_empty,
+        "--top": _rows,
+        "--small": partial(size_of_option, "--small"),
+    }
     messages = Messages(
         lambda one: f"{one.word!r} is not an option\n{USAGE}",
         lambda one: f"{one.word} needs a value",
@@ -66,16 +72,6 @@ def _rows(text: str) -> int:
     if not re.fullmatch(r"0*[1-9][0-9]{0,5}", text):
         raise UsageError(f"--top {text!r}: write a number from 1 to 999999")
     return int(text)
-
-
-def _size(text: str) -> int:
-    try:
-        size = parse_size_bytes(re.sub(r"(?i)i?b$", "", text.strip()))
-    except ValueError:
-        size = 0
-    if not 0 < size < 1 << 63:
-        raise UsageError(f"--small {text!r}: write a size above 0, such as 4096, 64k or 10m")
-    return size
 
 
 def _report(conf: Configuration, line: CommandLine, bars: Bars) -> Row:

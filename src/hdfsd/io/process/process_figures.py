@@ -43,7 +43,7 @@ class RealProcess:
             self._collected_ns[info["generation"]] += time.monotonic_ns() - self._began_ns
 
     def figures(self) -> ProcessFigures:
-        own, machine = _sizes("/proc/self/status"), _sizes("/proc/meminfo")
+        own, machine = sizes_in("/proc/self/status"), sizes_in("/proc/meminfo")
         system = os.uname()
         return ProcessFigures(
             pid=os.getpid(),
@@ -75,7 +75,7 @@ class RealProcess:
         )
 
 
-def _sizes(path: str) -> dict[str, int]:
+def sizes_in(path: str) -> dict[str, int]:
     """Parses the lines of a /proc file whose value is a number, such as `VmRSS:  1234 kB`."""
     found = {}
     for line in Path(path).read_text("latin-1").splitlines():

@@ -1,0 +1,43 @@
+"""Adapter. Finds how much memory this process can take without swapping or exceeding a limit."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import suppress
+from pathlib import Path, PurePath
+
+from hdfsd.io.process.process_figures import KIB, sizes_in
+
+_FILES = {
+    "": (("memory.max", "memory.high"), "memory.current", ""),
+    "memory": (("memory.limit_in_bytes",), "memory.usage_in_bytes", "total_"),
+}
+"""For versions 2 and 1 of control groups, by their controller's name: the files with the limits,
+the file with the usage, and the prefix of the keys in memory.stat."""
+
+
+def free_bytes(root: Path = Path("/")) -> int:
+    """Returns the least of what is left on the machine and in each enclosing control group."""
+    machine = sizes_in(f"{root}/proc/meminfo")["MemAvailable"] * KIB
+    return max(0, min([machine, *_left_in_groups(root)]))
+
+
+def _left_in_groups(root: Path) -> Iterator[int]:
+    with suppress(FileNotFoundError):
+        for line in (root / "proc/self/cgroup").read_text().splitlines():
+            _, controller, path = line.split(":", 2)
+            if controller in _FILES:
+                own = PurePath(path.lstrip("/"))
+                for group in (own, *own.parents):
+                    with suppress(OSError):  # A container does not see the groups around it.
+                        yield from _left_in(root / "sys/fs/cgroup" / controller / group, controller)
+
+
+def _left_in(group: Path, controller: str) -> Iterator[int]:
+    limits, usage, prefix = _FILES[controller]
+    counts = dict(line.split() for line in (group / "memory.stat").read_text().splitlines())
+    cached = sum(int(counts.get(f"{prefix}{kind}_file", 0)) for kind in ("active", "inactive"))
+    used = int((group / usage).read_text()) - cached
+    for name in limits:
+        if (limit := (group / name).read_text().strip()).isdigit():
+            yield int(limit) - used

@@ -1,0 +1,116 @@
+"""Adapter. Runs a command's work in a forked child, which is ended before memory runs short.
+
+The parent watches the child's memory. A resource limit would not notice other programs that grow
+meanwhile, and libraries report a refused allocation as damaged input or abort.
+"""
+
+from __future__ import annotations
+
+import logging
+import multiprocessing
+import os
+import signal
+import time
+from collections.abc import Callable
+from contextlib import suppress
+from multiprocessing.connection import Connection
+from pathlib import Path
+from typing import NamedTuple, TypeVar, cast
+
+from hdfsd.base.errors import HdfsdError
+from hdfsd.io.process.free_memory import free_bytes
+from hdfsd.io.process.process_figures import KIB, sizes_in
+
+WATCH_S = 0.02
+PROGRESS_S = 0.1
+RESERVED_SHARE = 0.25
+"""The share of the memory that is free at the child's start and must stay free."""
+
+Progress = Callable[[str, int, int], None]
+"""A function that takes the title of a step, the amount done, and the total or 0 if unknown."""
+T = TypeVar("T")
+
+
+class ChildStopped(HdfsdError):
+    """The child has ended without a result, for a reason that says nothing about its input."""
+
+
+class _Step(NamedTuple):
+    title: str
+    done: int
+    total: int
+
+
+def spare_bytes() -> int:
+    """Returns the memory that a child could take if it started now."""
+    return int(free_bytes() * (1 - RESERVED_SHARE))
+
+
+def own_bytes(pid: int | str = "self") -> int:
+    """Returns the memory of a process without its mapped files, which the kernel can drop."""
+    sizes = sizes_in(f"/proc/{pid}/status")
+    return (sizes.get("RssAnon", 0) + sizes.get("VmSwap", 0)) * KIB
+
+
+def peak_bytes() -> int:
+    """Returns the highest value that `own_bytes` has had in this process."""
+    sizes = sizes_in("/proc/self/status")
+    return max(own_bytes(), (sizes["VmHWM"] - sizes["RssFile"]) * KIB)
+
+
+def run_limited(work: Callable[[Progress], T], limit_bytes: int, progress: Progress) -> T:
+    """Returns the result of `work`, which may grow by `limit_bytes`. Raises ChildStopped."""
+    context = multiprocessing.get_context("fork")
+    reader, writer = context.Pipe(duplex=False)
+    child = context.Process(target=_child, args=(work, reader, writer))
+    size_max, reserve = own_bytes() + limit_bytes, free_bytes() * RESERVED_SHARE
+    with writer:
+        child.start()
+    assert child.pid is not None
+    try:
+        while True:
+            if own_bytes(child.pid) > size_max:
+                raise ChildStopped(f"it needed more than its limit of {limit_bytes >> 20:,} MiB")
+            if free_bytes() < reserve:
+                raise ChildStopped("the machine's memory became short")
+            if reader.poll(WATCH_S):
+                message = reader.recv()
+                if isinstance(message, ChildStopped):
+                    raise message
+                if not isinstance(message, _Step):
+                    return cast("T", message)
+                progress(*message)
+    except EOFError:
+        child.join()
+        raise ChildStopped(f"its process ended with status {child.exitcode}") from None
+    finally:
+        reader.close()
+        child.kill()
+        child.join()
+
+
+def _child(work: Callable[[Progress], object], reader: Connection, writer: Connection) -> None:
+    with suppress(OSError):  # If memory runs out nevertheless, the kernel ends this process first.
+        Path("/proc/self/oom_score_adj").write_text("1000")
+    os.nice(10)
+    signal.signal(signal.SIGINT, signal.SIG_IGN)
+    logging.disable()
+    reader.close()
+    next_s = 0.0
+
+    def send(message: object) -> None:
+        try:
+            writer.send(message)
+        except BrokenPipeError:  # The parent was killed, so nobody watches the memory any more.
+            os._exit(1)
+
+    def progress(title: str, done: int, total: int) -> None:
+        nonlocal next_s
+        if not done or time.monotonic() >= next_s:
+            next_s = time.monotonic() + PROGRESS_S
+            send(_Step(title, done, total))
+
+    try:
+        send(work(progress))
+    except (MemoryError, OSError) as error:
+        send(ChildStopped(str(error) or "it ran out of memory"))
