@@ -7,7 +7,7 @@ section, so an image that loads is complete. The caller verifies the MD5 digest.
 from __future__ import annotations
 
 import itertools
-from collections.abc import Callable, Generator, Sequence
+from collections.abc import Callable, Generator
 from typing import Any, Literal, TypeVar, cast
 
 from hdfsd.base.errors import CorruptData
@@ -24,7 +24,8 @@ from hdfsd.image import sections
 from hdfsd.image.inodes import InodeUnpacker
 from hdfsd.image.load_snapshots import SnapshotLoader
 from hdfsd.image.packing import StringTable
-from hdfsd.image.sections import ImageHeader, ImageReader
+from hdfsd.image.repairs import Repairs
+from hdfsd.image.sections import ImageHeader, ImageReader, Records
 from hdfsd.image.string_table import read_strings
 from hdfsd.namespace.state import inode_records, usage
 from hdfsd.namespace.state.inode import BATCH_ROWS, COLUMNS_FROM
@@ -70,27 +71,23 @@ def load_in_steps(
     data: bytes, namespace: Namespace, where: str, repaired: Callable[[str], None] | None = None
 ) -> Generator[tuple[int, int], None, ImageHeader]:
     """Works like `load`, but pauses now and then. It yields (inodes loaded, total inodes)."""
-    reader = ImageReader(data, where)
+    reader, repairs = ImageReader(data, where), Repairs(repaired)
     for name in REQUIRED_SECTIONS:
         if name not in reader.sections:
             raise CorruptData(where, None, f"the section {name} is missing")
     header = _load_header(reader, namespace)
     strings = read_strings(reader)
     _load_erasure_coding(reader, namespace)
-    inodes = _InodeLoader(reader, namespace, strings)
+    inodes = _InodeLoader(reader, namespace, strings, repairs)
     yield from inodes.run()
-    snapshots = SnapshotLoader(reader, namespace, inodes.unpacker)
+    snapshots = SnapshotLoader(reader, namespace, inodes.unpacker, repairs)
     snapshots.references()
     snapshots.snapshots()
-    yield from _load_directories(reader, namespace, snapshots, inodes.count)
+    yield from _load_directories(reader, snapshots, inodes.count)
     snapshots.diffs()
-    _load_files_under_construction(reader, namespace)
+    _load_files_under_construction(reader, namespace, repairs)
     _load_secrets(reader, namespace)
     _load_cache(reader, namespace)
-    try:
-        inode_records.check_restored(namespace)
-    except CorruptData as error:
-        raise CorruptData(f"{where} ({sections.INODE_DIR})", None, error.cause) from error
     usage.count_all(namespace)
     return header
 
@@ -135,16 +132,25 @@ def _ec_policy(
     return EcPolicyRecord(policy.id, layout.name, state, schema)
 
 
-def _load_files_under_construction(reader: ImageReader, namespace: Namespace) -> None:
+def _load_files_under_construction(
+    reader: ImageReader, namespace: Namespace, repairs: Repairs
+) -> None:
     # Checks that the section agrees with the leases, which were restored with the files.
     records = reader.records(sections.FILES_UNDERCONSTRUCTION)
     while records:
         entry = records.take(pb.FilesUnderConstructionSection.FileUnderConstructionEntry)
         inode_id = InodeId(entry.inodeId)
         if not namespace.has(inode_id) or namespace.writer_of(inode_id) is None:
-            raise records.corrupt(
+            problem = (
                 f"{entry.fullPath!r} (inode {inode_id}) is listed as open, but is not an open file"
             )
+            _tolerate(repairs, records, problem, "it gets no lease")
+
+
+def _tolerate(repairs: Repairs, records: Records, problem: str, remedy: str) -> None:
+    if repairs.is_strict:
+        raise records.corrupt(problem)
+    repairs.note(problem, remedy)
 
 
 def _load_secrets(reader: ImageReader, namespace: Namespace) -> None:
@@ -229,7 +235,10 @@ def _field(message: Any, name: str) -> Any:
 class _InodeLoader:
     """Loads the section INODE into rows."""
 
-    def __init__(self, reader: ImageReader, namespace: Namespace, strings: StringTable) -> None:
+    def __init__(
+        self, reader: ImageReader, namespace: Namespace, strings: StringTable, repairs: Repairs
+    ) -> None:
+        self._repairs = repairs
         self._records = reader.records(sections.INODE)
         self._namespace = namespace
         self.unpacker = InodeUnpacker(namespace, strings)
@@ -245,6 +254,13 @@ class _InodeLoader:
         for start in range(0, self.count, STEP_INODES):
             yield start, self.count
             self._restore_next(min(STEP_INODES, self.count - start))
+            if not records and not self._repairs.is_strict:
+                break
+        # Hadoop reads to the end of the section, whatever its head says.
+        while records and not self._repairs.is_strict:
+            self._next()
+        if (found := self._namespace.inode_count) != self.count:
+            self._repairs.note(f"the image has {found} inodes, not {self.count}", "all are loaded")
         records.finish()
         if not self._has_root:
             raise records.corrupt(f"the root directory (inode {ROOT_INODE_ID}) is missing")
@@ -265,12 +281,16 @@ class _InodeLoader:
 
     def _next(self) -> None:
         records = self._records
+        if not records and not self._repairs.is_strict:
+            return
         inode = records.take(pb.INodeSection.INode)
         field, restore_inode = _RESTORE[inode.type]
-        if not inode.HasField(field) or inode.id > self._last_id:
-            raise records.corrupt(
-                f"inode {inode.id} has no {field} data, or is above the last id {self._last_id}"
-            )
+        if not inode.HasField(field):
+            raise records.corrupt(f"inode {inode.id} has no {field} data")
+        if inode.id > self._last_id:
+            problem = f"inode {inode.id} is above the last id {self._last_id}"
+            _tolerate(self._repairs, records, problem, "the last id is raised")
+            self._last_id = inode.id
         try:
             restore_inode(self, inode)
         except (KeyError, ValueError, OverflowError) as error:
@@ -308,7 +328,7 @@ a cycle that keeps the whole image in memory."""
 
 
 def _load_directories(
-    reader: ImageReader, namespace: Namespace, snapshots: SnapshotLoader, inodes: int
+    reader: ImageReader, snapshots: SnapshotLoader, inodes: int
 ) -> Generator[tuple[int, int], None, None]:
     records = reader.records(sections.INODE_DIR)
     for number in itertools.count(1):
@@ -317,13 +337,6 @@ def _load_directories(
         if number % STEP_DIRECTORIES == 0:
             yield inodes, inodes
         entry = records.take(pb.INodeDirectorySection.DirEntry)
-        try:
-            inode_records.restore_children(
-                namespace, InodeId(entry.parent), cast("Sequence[InodeId]", entry.children)
-            )
-        except OverflowError as error:
-            raise records.corrupt(str(error)) from error
-        except CorruptData as error:
-            raise records.corrupt(error.cause) from error
+        snapshots.children(records, entry)
         if entry.refChildren:
             snapshots.moved_children(records, entry)

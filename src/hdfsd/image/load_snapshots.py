@@ -12,6 +12,7 @@ from contextlib import contextmanager
 from hdfsd.base.errors import CorruptData
 from hdfsd.image import sections
 from hdfsd.image.inodes import InodeUnpacker, blocks_of
+from hdfsd.image.repairs import Repairs
 from hdfsd.image.restore_snapshots import (
     DirectoryDiff,
     FileDiff,
@@ -19,8 +20,8 @@ from hdfsd.image.restore_snapshots import (
     SnapshotRestorer,
 )
 from hdfsd.image.sections import ImageReader, Records
-from hdfsd.namespace.state.inode import DirectoryRow
 from hdfsd.namespace.state.tree import Namespace
+from hdfsd.wire.integers import int32
 from hdfsd.wire.messages import fsimage as pb
 
 _Entry = pb.SnapshotDiffSection.DiffEntry
@@ -28,15 +29,20 @@ _Entry = pb.SnapshotDiffSection.DiffEntry
 
 class SnapshotLoader:
     """Loads the sections about snapshots, in this order: references, snapshots, children (the
-    caller does that, with `moved_children`), diffs."""
+    caller does that, with `children` and `moved_children`), diffs."""
 
-    def __init__(self, reader: ImageReader, namespace: Namespace, unpacker: InodeUnpacker) -> None:
+    def __init__(
+        self,
+        reader: ImageReader,
+        namespace: Namespace,
+        unpacker: InodeUnpacker,
+        repairs: Repairs | None = None,
+    ) -> None:
         self._reader = reader
         self._snapshots = namespace.snapshots
         self._unpacker = unpacker
-        self._restorer = SnapshotRestorer(namespace)
-        self._roots: dict[tuple[int, int], DirectoryRow] = {}
-        """The snapshottable directory at the time of each snapshot, by (inode id, snapshot id)."""
+        self._repairs = repairs or Repairs()
+        self._restorer = SnapshotRestorer(namespace, repairs)
 
     def references(self) -> None:
         """Loads the section INODE_REFERENCE."""
@@ -67,12 +73,18 @@ class SnapshotLoader:
             message = records.take(pb.SnapshotSection.Snapshot)
             root, snapshot_id = message.root, message.snapshotId
             with _described(records):
-                name = root.name.decode()
-                self._restorer.add_snapshot(root.id, snapshot_id, name)
-                self._roots[root.id, snapshot_id] = self._unpacker.directory(
-                    root.id, root.name, root.directory
-                )
+                record = self._unpacker.directory(root.id, root.name, root.directory)
+                self._restorer.add_snapshot(root.id, snapshot_id, root.name.decode(), record)
         records.finish()
+
+    def children(self, records: Records, entry: pb.INodeDirectorySection.DirEntry) -> None:
+        """Loads the children in an entry of INODE_DIR that are no references."""
+        try:
+            self._restorer.add_children(entry.parent, entry.children)
+        except OverflowError as error:
+            raise records.corrupt(str(error)) from error
+        except CorruptData as error:
+            raise records.corrupt(error.cause) from error
 
     def moved_children(self, records: Records, entry: pb.INodeDirectorySection.DirEntry) -> None:
         """Loads the renamed children in an entry of INODE_DIR."""
@@ -92,6 +104,8 @@ class SnapshotLoader:
                 found = [self._directory(records, entry.inodeId) for _ in range(entry.numOfDiff)]
                 with _described(records):
                     self._restorer.add_directory(entry.inodeId, found)
+        if sections.SNAPSHOT_DIFF not in self._reader.sections:
+            records.where = f"{self._reader.where} ({sections.INODE_DIR})"
         with _described(records):
             self._restorer.finish()
 
@@ -101,15 +115,21 @@ class SnapshotLoader:
         with _described(records):
             if message.HasField("snapshotCopy"):
                 record = self._unpacker.file(inode_id, message.name, message.snapshotCopy)
-            return FileDiff(message.snapshotId, message.fileSize, blocks_of(message.blocks), record)
+            return FileDiff(
+                int32(message.snapshotId), message.fileSize, blocks_of(message.blocks), record
+            )
 
     def _directory(self, records: Records, inode_id: int) -> DirectoryDiff:
         message = records.take(pb.SnapshotDiffSection.DirectoryDiff)
-        record = None
-        if message.isSnapshotRoot:
-            record = self._roots.get((inode_id, message.snapshotId))
-            if record is None:
-                raise records.corrupt(f"inode {inode_id} has no snapshot {message.snapshotId}")
+        record, root = None, self._restorer.roots.get(message.snapshotId)
+        if root is not None and root.inode_id == inode_id:
+            record = root
+        elif message.isSnapshotRoot:
+            problem = f"inode {inode_id} has no snapshot {message.snapshotId}"
+            if root is None or self._repairs.is_strict:
+                raise records.corrupt(problem)
+            self._repairs.note(problem, "its diff has the attributes of that snapshot's root")
+            record = root
         elif message.HasField("snapshotCopy"):
             with _described(records):
                 record = self._unpacker.directory(inode_id, message.name, message.snapshotCopy)
@@ -118,7 +138,7 @@ class SnapshotLoader:
             for _ in range(message.createdListSize)
         ]
         return DirectoryDiff(
-            message.snapshotId,
+            int32(message.snapshotId),
             message.childrenSize,
             record,
             tuple(created),

@@ -1,40 +1,33 @@
 """Core. Restores snapshot states from an image into a Namespace that has all current inodes.
 
-Hadoop stores diffs of an inode that go back from its last state, whatever its places were. Here
-each version belongs to the row of the place in which snapshots contain the inode, and has the id of
-the newest of these snapshots. Diffs and inodes that Hadoop kept although no snapshot contains them
-are dropped.
+Hadoop stores diffs of an inode that go back from its last state, whatever its places were. They are
+checked here, and divided into the places of inodes (`places`) and their states. `snapshot_rows`
+builds the snapshots from both.
 
-Raises CorruptData when the image contradicts itself.
+Raises CorruptData for records that Hadoop refuses too. `Repairs` decides about other
+contradictions.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
-from typing import NamedTuple, TypeVar
+from bisect import bisect_left
+from collections.abc import Sequence
+from typing import NamedTuple, TypeVar, cast
 
 from hdfsd.base.errors import CorruptData
-from hdfsd.base.ids import Block
+from hdfsd.base.ids import Block, InodeId
+from hdfsd.image.places import ChildChanges, Place, Places, effective_ids
+from hdfsd.image.repairs import Repairs, corrupt
 from hdfsd.image.saved_snapshots import cut
+from hdfsd.image.snapshot_rows import SnapshotRows
 from hdfsd.namespace.state import inode_records, snapshot_copies
-from hdfsd.namespace.state import snapshot_history as history
-from hdfsd.namespace.state.containing_snapshots import newest_snapshot
-from hdfsd.namespace.state.inode import (
-    DIRECTORY,
-    FILE,
-    FREE,
-    NO_ROW,
-    ROOT,
-    SYMLINK,
-    DirectoryRow,
-    FileRow,
-)
+from hdfsd.namespace.state.inode import DIRECTORY, FILE, NO_ROW, DirectoryRow, FileRow
 from hdfsd.namespace.state.snapshot import (
     NO_SNAPSHOT,
     QUOTA_MAX,
+    SNAPSHOT_ID_MAX,
     Snapshot,
     SnapshottableDirectory,
-    Version,
 )
 from hdfsd.namespace.state.tree import Namespace
 
@@ -73,27 +66,20 @@ _D = TypeVar("_D", FileDiff, DirectoryDiff)
 
 
 class SnapshotRestorer:
-    """Restores the snapshots of one image. Add all references, snapshots and diffs, in this order,
-    and then call `finish`."""
+    """Restores the snapshots of one image. Add all references, snapshots, children and diffs, in
+    this order, and then call `finish`."""
 
-    def __init__(self, namespace: Namespace) -> None:
-        """Starts with a namespace that has all inodes. Their children are restored after the
-        references."""
+    def __init__(self, namespace: Namespace, repairs: Repairs | None = None) -> None:
+        """Starts with a namespace that has all inodes."""
         self._namespace = namespace
-        self._references: list[int] = []
-        """Row of each reference, by its number."""
+        self._repairs = repairs or Repairs()
+        self._places = Places(namespace, self._repairs)
+        self._rows = SnapshotRows(namespace, self._places, self._repairs)
+        self._references: Sequence[InodeReference] = ()
         self._used: set[int] = set()
         """Numbers of the references that were found in a directory."""
-        self._last_snapshots: dict[int, int] = {}
-        """The newest snapshot that contains each row that a rename left behind."""
-        self._deleted: list[int] = []
-        """Rows of inodes that were deleted from a current directory or a copy."""
-        self._real_blocks: dict[int, Block] = {}
-        """Blocks of diffs by id, as DataNodes have them."""
-        self._block_counts: dict[int, tuple[int, int]] = {}
-        """The inode id and the number of blocks in the last state, by the newest row of each inode
-        with versions."""
-        self._snapshot_ids: set[int] = set()
+        self.roots: dict[int, DirectoryRow] = {}
+        """The snapshottable directory at the time of each snapshot, by snapshot id."""
 
     # ---- snapshots
 
@@ -103,64 +89,70 @@ class SnapshotRestorer:
         record = ns.snapshots.directories.setdefault(row, SnapshottableDirectory(QUOTA_MAX))
         record.quota = QUOTA_MAX
 
-    def add_snapshot(self, inode_id: int, snapshot_id: int, name: str) -> None:
-        ns = self._namespace
-        record = ns.snapshots.directories.get(self._directory(inode_id))
+    def add_snapshot(
+        self, inode_id: int, snapshot_id: int, name: str, root: DirectoryRow | None = None
+    ) -> None:
+        ns, row = self._namespace, self._directory(inode_id)
+        record = ns.snapshots.directories.get(row)
         if record is None or not record.quota:
-            raise _corrupt(f"inode {inode_id} has a snapshot, but is not snapshottable")
-        if snapshot_id in self._snapshot_ids or not 0 <= snapshot_id < ns.snapshots.counter:
-            raise _corrupt(
-                f"snapshot {snapshot_id} occurs twice, or its id is not below the counter"
-                f" {ns.snapshots.counter}"
-            )
+            raise corrupt(f"inode {inode_id} has a snapshot, but is not snapshottable")
+        if snapshot_id in self.roots or not 0 <= snapshot_id <= SNAPSHOT_ID_MAX:
+            raise corrupt(f"snapshot {snapshot_id} occurs twice, or its id is out of range")
+        if snapshot_id >= ns.snapshots.counter:
+            problem = f"snapshot {snapshot_id} is not below the counter {ns.snapshots.counter}"
+            self._repairs.tolerate(problem, "the counter is raised")
+            ns.snapshots.counter = snapshot_id + 1
         if record.named(name) is not None:
-            raise _corrupt(f"two snapshots of inode {inode_id} have the name {name!r}")
-        self._snapshot_ids.add(snapshot_id)
+            raise corrupt(f"two snapshots of inode {inode_id} have the name {name!r}")
+        self.roots[snapshot_id] = root or inode_records.directory_record(ns, row)
         record.add(Snapshot(snapshot_id, name))
         ns.snapshots.count += 1
 
-    # ---- references
+    # ---- references and children
 
     def add_references(self, references: Sequence[InodeReference]) -> None:
         """Takes all references of the image, in its order."""
-        by_inode: dict[int, list[int]] = {}
-        for index, reference in enumerate(references):
-            by_inode.setdefault(reference.inode_id, []).append(index)
-        self._references = [NO_ROW] * len(references)
-        for inode_id, indexes in by_inode.items():
-            row = self._row(inode_id)
-            moved = [index for index in indexes if references[index].name is None]
-            left = [index for index in indexes if references[index].name is not None]
-            left.sort(key=lambda index: references[index].last_snapshot_id)
-            ids = {references[index].last_snapshot_id for index in left}
-            if len(moved) > 1 or len(ids) < len(left):
-                raise _corrupt(f"two references to inode {inode_id} have the same last snapshot")
-            self._add_places(row, [(index, references[index]) for index in left + moved])
+        self._references = references
+        seen = set()
+        for inode_id, name, last_snapshot_id in references:
+            self._places.referred.add(self._row(inode_id))
+            key = (inode_id, None if name is None else last_snapshot_id)
+            if key in seen:
+                problem = f"two references to inode {inode_id} have the same last snapshot"
+                if name is not None:
+                    raise corrupt(problem)
+                self._repairs.tolerate(problem, "both are followed")
+            seen.add(key)
 
-    def _add_places(self, row: int, places: Sequence[tuple[int, InodeReference]]) -> None:
-        """Adds the places of an inode, oldest first; its own row is the newest one."""
-        ns, snapshots = self._namespace, self._namespace.snapshots
-        older = NO_ROW
-        for index, reference in places:
-            member = row if index == places[-1][0] else snapshot_copies.copy_identity(ns, row)
-            self._references[index] = member
-            if reference.name is not None:
-                ns.names[member] = reference.name
-                self._last_snapshots[member] = reference.last_snapshot_id
-            if older != NO_ROW:
-                snapshots.renamed_from[member] = older
-                snapshots.renamed_to[older] = member
-            older = member
+    def add_children(self, inode_id: int, children: Sequence[int]) -> None:
+        """Adds children to a directory, by their inode ids."""
+        ns = self._namespace
+        try:
+            inode_records.restore_children(
+                ns, InodeId(inode_id), cast("Sequence[InodeId]", children)
+            )
+        except CorruptData as error:
+            if self._repairs.is_strict:
+                raise
+            directory = self._directory(inode_id)
+            for child in children:
+                self._places.add_child(self._child(directory, child), is_reference=False)
+            self._repairs.note(error.cause, "the list is rebuilt")
 
     def add_moved_children(self, inode_id: int, indexes: Sequence[int]) -> None:
         """Adds renamed children to a directory, by the numbers of their references."""
-        ns = self._namespace
         directory = self._directory(inode_id)
         for index in indexes:
-            row = self._free_reference(index)
-            if row in self._last_snapshots or ns.children.find(directory, ns.names[row]) != NO_ROW:
-                raise _corrupt(f"reference {index} is not a child of inode {inode_id}")
-            ns.link(directory, row)
+            place = self._referred(directory, index)
+            if (
+                self._namespace.parents[place.inode] != NO_ROW
+                and self._references[index].name is None
+            ):
+                self._repairs.tolerate(f"reference {index} is in two places", "both are followed")
+            if self._references[index].name is not None:
+                problem = f"reference {index} is not a child of inode {inode_id}, but a former one"
+                self._repairs.tolerate(problem, "it is followed")
+            self._places.add_child(place, is_reference=True)
 
     # ---- diffs, newest first
 
@@ -168,276 +160,149 @@ class SnapshotRestorer:
         ns = self._namespace
         row = self._row(inode_id)
         if ns.kinds[row] != FILE:
-            raise _corrupt(f"inode {inode_id} has diffs of a file, but is not a file")
+            raise corrupt(f"inode {inode_id} has diffs of a file, but is not a file")
         record = inode_records.file_record(ns, row)
         blocks = record.blocks
-        found: dict[int, list[Version]] = {}
-        for diff, member in self._placed(row, diffs):
+        # As in Hadoop, the first record of a block gives its length and generation stamp.
+        real = {block.block_id: block for block in blocks}
+        last_count, states = len(real), []
+        for diff in self._ordered(row, diffs):
             record = diff.record or record
-            blocks = diff.blocks or blocks
-            self._real_blocks.update((block.block_id, block) for block in diff.blocks)
+            if diff.blocks:
+                blocks = tuple([real.setdefault(block.block_id, block) for block in diff.blocks])
             then = cut(blocks, diff.size)
-            copy = snapshot_copies.copy_identity(ns, member)
+            copy = snapshot_copies.copy_identity(ns, row)
             inode_records.fill(ns, copy, record._replace(blocks=then))
             ns.blocks.total -= len(then)
-            found.setdefault(member, []).append((diff.snapshot_id, copy))
-        self._add_versions(row, found)
+            states.append((diff.snapshot_id, copy))
+            if (size := ns.blocks.length(copy)) < diff.size:
+                problem = (
+                    f"the blocks of inode {inode_id} have {size} bytes in snapshot"
+                    f" {diff.snapshot_id}, not {diff.size}"
+                )
+                self._repairs.note(problem, "the length is corrected", self._places.path(row))
+        self._rows.states[row] = tuple(reversed(states))
+        if len(real) > last_count:
+            self._rows.older_blocks[row] = tuple(real.values())[last_count:]
 
     def add_directory(self, inode_id: int, diffs: Sequence[DirectoryDiff]) -> None:
-        ns = self._namespace
         row = self._directory(inode_id)
-        record = inode_records.directory_record(ns, row)
-        newer = row
-        found: dict[int, list[Version]] = {}
-        for diff, member in self._placed(row, diffs):
+        record = inode_records.directory_record(self._namespace, row)
+        states, changes = [], []
+        for diff in self._ordered(row, diffs):
             record = diff.record or record
-            copy = snapshot_copies.copy_identity(ns, member)
-            inode_records.fill(ns, copy, record)
-            self._restore_children(row, member, diff, newer=newer, copy=copy)
-            if member in found:
-                ns.children.share_if_equal(copy, newer)
-            newer = copy
-            if (quotas := inode_records.quotas_of(record)).is_any:
-                ns.snapshots.copied_quotas[copy] = quotas
-            found.setdefault(member, []).append((diff.snapshot_id, copy))
-        self._add_versions(row, found)
+            states.append((diff.snapshot_id, self._directory_state(row, record)))
+            deleted = [self._child(row, child) for child in diff.deleted]
+            deleted += [self._referred(row, index) for index in diff.deleted_references]
+            changes.append(
+                ChildChanges(diff.snapshot_id, diff.children_count, diff.created, deleted)
+            )
+        self._places.add_diffs(row, changes)
+        self._rows.states[row] = tuple(reversed(states))
 
-    def _placed(self, row: int, diffs: Sequence[_D]) -> Iterator[tuple[_D, int]]:
-        """Yields each diff, with the row of the place in which its snapshot contains the inode."""
-        snapshots = self._namespace.snapshots
-        if row in snapshots.versions or row in self._block_counts:
-            raise _corrupt(f"the diffs of inode {self._namespace.ids[row]} are listed twice")
-        newer = snapshots.counter
-        member = row
+    def _directory_state(self, row: int, record: DirectoryRow) -> int:
+        ns = self._namespace
+        copy = snapshot_copies.copy_identity(ns, row)
+        inode_records.fill(ns, copy, record)
+        if (quotas := inode_records.quotas_of(record)).is_any:
+            ns.snapshots.copied_quotas[copy] = quotas
+        return copy
+
+    def _ordered(self, row: int, diffs: Sequence[_D]) -> Sequence[_D]:
+        """Returns the diffs of an inode with ids that never rise."""
+        ns = self._namespace
+        self._places.settle()
+        if row in self._rows.states:
+            raise corrupt(f"the diffs of inode {ns.ids[row]} are listed twice")
+        newer = ns.snapshots.counter
         for diff in diffs:
-            snapshot_id = diff.snapshot_id
-            if not NO_SNAPSHOT < snapshot_id < newer:
-                raise _corrupt(
-                    f"the diff of inode {self._namespace.ids[row]} for snapshot {snapshot_id}"
+            if not NO_SNAPSHOT < diff.snapshot_id < newer:
+                problem = (
+                    f"the diff of inode {ns.ids[row]} for snapshot {diff.snapshot_id}"
                     f" does not precede snapshot {newer}"
                 )
-            newer = snapshot_id
-            older = snapshots.renamed_from.get(member, NO_ROW)
-            while older != NO_ROW and snapshot_id <= self._last_snapshots[older]:
-                member = older
-                older = snapshots.renamed_from.get(member, NO_ROW)
-            yield diff, member
-
-    def _add_versions(self, row: int, found: dict[int, list[Version]]) -> None:
-        self._count(row)
-        for member, versions in found.items():
-            self._namespace.snapshots.versions[member] = tuple(reversed(versions))
-
-    def _count(self, row: int) -> None:
-        ns = self._namespace
-        self._block_counts.setdefault(row, (ns.ids[row], ns.blocks.count(row)))
-
-    def _restore_children(
-        self, row: int, member: int, diff: DirectoryDiff, *, newer: int, copy: int
-    ) -> None:
-        """Gives a copy its children, derived from those of the state that followed it."""
-        ns = self._namespace
-        changes: dict[bytes, int] = {}
-        for name in diff.created:
-            if name in changes or ns.children.find(newer, name) == NO_ROW:
-                raise _corrupt(
-                    f"the created list of inode {ns.ids[row]} has {name!r}, which is not a child"
-                )
-            changes[name] = NO_ROW
-        deleted = [self._deleted_child(row, member, inode_id) for inode_id in diff.deleted]
-        deleted += [self._deleted_reference(member, index) for index in diff.deleted_references]
-        for child in deleted:
-            changes[ns.names[child]] = child
-            ns.snapshots.unlinked_after.setdefault(child, diff.snapshot_id)
-        ns.children.copy_changed(newer, copy, changes)
-        if (count := len(ns.children.rows.get(copy, ()))) != diff.children_count:
-            raise _corrupt(
-                f"inode {ns.ids[row]} has {count} children in snapshot"
-                f" {diff.snapshot_id}, not {diff.children_count}"
-            )
-
-    def _deleted_child(self, row: int, member: int, inode_id: int) -> int:
-        ns = self._namespace
-        child = self._row(inode_id)
-        if ns.kinds[child] == SYMLINK and ns.parents[child] == row:
-            return child  # The symlink was changed, and Hadoop's image has only its current state.
-        return self._attach(member, child)
-
-    def _deleted_reference(self, member: int, index: int) -> int:
-        return self._attach(member, self._free_reference(index))
-
-    def _attach(self, member: int, child: int) -> int:
-        """Puts a deleted child into the directory in which the newest snapshot contains it."""
-        ns = self._namespace
-        if child == ROOT or ns.parents[child] != NO_ROW:
-            raise _corrupt(f"inode {ns.ids[child]} is in a deleted list, but not deleted")
-        ns.parents[child] = member
-        if ns.is_current(child):
-            self._deleted.append(child)
-        return child
+                self._places.tolerate(row, problem, "it applies where Hadoop applies it")
+                ids = effective_ids([one.snapshot_id for one in diffs])
+                return [one._replace(snapshot_id=n) for one, n in zip(diffs, ids, strict=True)]
+            newer = diff.snapshot_id
+        return diffs
 
     # ---- the end
 
     def finish(self) -> None:
-        ns, snapshots = self._namespace, self._namespace.snapshots
-        for index, row in enumerate(self._references):
+        self._places.settle()
+        for index, reference in enumerate(self._references):
             if index not in self._used:
-                raise _corrupt(f"reference {index}, to inode {ns.ids[row]}, is in no directory")
-        self._check_roots()
-        deleted = self._all_deleted()
-        self._add_last_versions(deleted)
-        self._set_snapshot_ids()
-        snapshots.unlinked_after.clear()
-        snapshots.forget_containing()
-        self._record_grown_blocks(set(deleted))
-        # Children are emptied before their parents, as when a tree is deleted.
-        for row in reversed(deleted):
-            if row in ns.open_files and (last := ns.blocks.last(row)) is not None:
-                if last.block_id in history.snapshot_blocks(ns, row):
-                    snapshot_copies.note_unfinished_block(ns, row)
-            snapshot_copies.empty(ns, row)
-            snapshots.deleted_inodes[ns.ids[row]] = row
-        deleted_rows = [*reversed(deleted), *self._last_snapshots]
-        for row in deleted_rows:
-            snapshots.add_deleted_child(ns.parents[row], row)
-        for row in deleted_rows:
-            if ns.kinds[row] != FREE:
-                history.place_or_free(ns, row)
-        for row, (inode_id, count) in self._block_counts.items():
-            head = row if ns.kinds[row] != FREE else snapshots.deleted_inodes.get(inode_id, NO_ROW)
-            held = 0 if head == NO_ROW else len(history.all_blocks(ns, head))
-            ns.blocks.total += held - count
+                problem = f"reference {index}, to inode {reference.inode_id}, is in no directory"
+                self._repairs.tolerate(problem, "it is dropped")
+        self._check_connected()
+        for row, record in list(self._namespace.snapshots.directories.items()):
+            self._check_root(row, record)
+        self._rows.build()
+        inode_records.check_restored(self._namespace)
 
-    def _check_roots(self) -> None:
+    def _check_connected(self) -> None:
+        """Reports the inodes to which no list of children and no deleted list leads."""
+        ns, places = self._namespace, self._places
+        lost = places.absent.copy()
+        waiting = [row for row in places.former_children if row not in lost]
+        while waiting:
+            for place in places.former_children.get(waiting.pop(), ()):
+                if place.inode in lost:
+                    del lost[place.inode]
+                    waiting.append(place.inode)
+        for row in lost:
+            has_diffs = "has diffs, but " if self._rows.states.get(row) else ""
+            problem = f"inode {ns.ids[row]} {has_diffs}is in no directory"
+            places.tolerate(row, problem, "it is dropped")
+
+    def _check_root(self, row: int, record: SnapshottableDirectory) -> None:
         ns = self._namespace
-        for row, record in ns.snapshots.directories.items():
-            ids = {snapshot_id for snapshot_id, _ in ns.snapshots.versions.get(row, ())}
-            for snapshot in record.snapshots:
-                if snapshot.snapshot_id not in ids:
-                    raise _corrupt(
-                        f"the snapshot {snapshot.name!r} of inode {ns.ids[row]} has no diff"
-                    )
-
-    def _all_deleted(self) -> list[int]:
-        """Returns the rows of all inodes that no longer exist, parents first."""
-        ns = self._namespace
-        rows: dict[int, None] = {}
-        for top in self._deleted:
-            rows.update(dict.fromkeys(ns.subtree(top)))
-        connected = {ROOT}
-        for row in (*rows, *self._last_snapshots, *ns.snapshots.versions):
-            path: dict[int, None] = {}
-            while row not in connected:
-                path[row] = None
-                row = ns.parents[row]
-                if row == NO_ROW or row in path:
-                    first = ns.ids[next(iter(path))]
-                    raise _corrupt(f"inode {first} has diffs, but is in no directory")
-            connected.update(path)
-        return list(rows)
-
-    def _add_last_versions(self, deleted: Sequence[int]) -> None:
-        """Gives each row that is not current a version for the newest snapshot that may contain it.
-        Where there is no diff for that snapshot, the inode was in the state that followed."""
-        snapshots = self._namespace.snapshots
-        for row in deleted:
-            self._count(row)
-            self._append(row, snapshots.counter, row)
-        # The newest place of an inode comes first, because an older place may need its oldest
-        # version.
-        for row in sorted(self._last_snapshots, key=self._last_snapshots.__getitem__, reverse=True):
-            versions = snapshots.versions.get(row)
-            if not versions or versions[-1][0] < self._last_snapshots[row]:
-                self._append(row, self._last_snapshots[row], self._following(row))
-
-    def _append(self, row: int, snapshot_id: int, state: int) -> None:
-        versions = self._namespace.snapshots.versions
-        versions[row] = (*versions.get(row, ()), (snapshot_id, self._copy_for(row, state)))
-
-    def _following(self, row: int) -> int:
-        """Returns the state of an inode right after it left this place."""
-        snapshots = self._namespace.snapshots
-        while row in snapshots.renamed_to:
-            row = snapshots.renamed_to[row]
-            if row in snapshots.versions:
-                return snapshots.versions[row][0][1]
-        return row
-
-    def _copy_for(self, row: int, state: int) -> int:
-        ns = self._namespace
-        copy = snapshot_copies.copy_inode(ns, state)
-        ns.names[copy] = ns.names[row]
-        ns.parents[copy] = ns.parents[row]
-        return copy
-
-    def _set_snapshot_ids(self) -> None:
-        """Gives each version the id of the newest snapshot that contains it, and drops versions
-        that no snapshot contains."""
-        ns, snapshots = self._namespace, self._namespace.snapshots
-        found = {row: self._versions_in_snapshots(row) for row in snapshots.versions}
-        for row, kept in found.items():
-            copies = {copy for _, copy in kept}
-            for _, copy in snapshots.versions[row]:
-                ns.parents[copy] = ns.parents[row]
-                if copy not in copies:
-                    snapshot_copies.free(ns, copy)
-            if kept:
-                snapshots.versions[row] = kept
-            else:
-                del snapshots.versions[row]
-            for snapshot_id, _ in kept:
-                snapshots.index_version(row, snapshot_id)
-
-    def _versions_in_snapshots(self, row: int) -> tuple[Version, ...]:
-        ns = self._namespace
-        kept: list[Version] = []
-        last = NO_SNAPSHOT
-        for snapshot_id, copy in ns.snapshots.versions[row]:
-            newest = newest_snapshot(ns, row, snapshot_id + 1)
-            if newest > last:
-                kept.append((newest, copy))
-                last = newest
-        return tuple(kept)
-
-    def _record_grown_blocks(self, deleted: set[int]) -> None:
-        """Records blocks that are longer or newer than their copies in snapshots, unless the
-        current file has them."""
-        ns, snapshots = self._namespace, self._namespace.snapshots
-        for row in self._block_counts:
-            last = {block.block_id: block for block in ns.blocks.of(row)}
-            is_current = row not in deleted
-            for member in snapshots.earlier_rows(row):
-                for _, copy in snapshots.versions.get(member, ()):
-                    for block in ns.blocks.of(copy):
-                        if is_current and block.block_id in last:
-                            continue
-                        real = last.get(block.block_id) or self._real_blocks.get(block.block_id)
-                        if real is not None and real != block:
-                            snapshots.grown_blocks[block.block_id] = real
+        if row in self._places.absent:
+            problem = f"inode {ns.ids[row]} is snapshottable, but deleted"
+            self._places.tolerate(row, problem, f"its {len(record.snapshots)} snapshot(s) are too")
+            ns.snapshots.count -= len(record.snapshots)
+            del ns.snapshots.directories[row]
+            return
+        states = list(self._rows.states.get(row, ()))
+        for snapshot in record.snapshots:
+            snapshot_id = snapshot.snapshot_id
+            at = bisect_left(states, (snapshot_id,))
+            if at == len(states) or states[at][0] != snapshot_id:
+                problem = f"the snapshot {snapshot.name!r} of inode {ns.ids[row]} has no diff"
+                self._places.tolerate(row, problem, "it has the children of the next state")
+                states.insert(
+                    at, (snapshot_id, self._directory_state(row, self.roots[snapshot_id]))
+                )
+        if states:
+            self._rows.states[row] = tuple(states)
 
     # ---- lookups
 
     def _row(self, inode_id: int) -> int:
         row = self._namespace.row_of(inode_id)
         if row == NO_ROW:
-            raise _corrupt(f"there is no inode {inode_id}")
+            raise corrupt(f"there is no inode {inode_id}")
         return row
 
     def _directory(self, inode_id: int) -> int:
         row = self._row(inode_id)
         if self._namespace.kinds[row] != DIRECTORY:
-            raise _corrupt(f"inode {inode_id} is not a directory")
+            raise corrupt(f"inode {inode_id} is not a directory")
         return row
 
-    def _free_reference(self, index: int) -> int:
+    def _child(self, directory: int, inode_id: int) -> Place:
+        row = self._row(inode_id)
+        return Place(row, directory, self._namespace.names[row])
+
+    def _referred(self, directory: int, index: int) -> Place:
         if index >= len(self._references):
-            raise _corrupt(f"there is no reference {index}")
-        row = self._references[index]
-        if row == ROOT or index in self._used or self._namespace.parents[row] != NO_ROW:
-            raise _corrupt(f"reference {index} is in two places")
+            raise corrupt(f"there is no reference {index}")
+        inode_id, name, _ = self._references[index]
+        if index in self._used:
+            problem = f"reference {index} is in two places"
+            self._repairs.tolerate(problem, f"both lead to inode {inode_id}")
         self._used.add(index)
-        return row
-
-
-def _corrupt(cause: str) -> CorruptData:
-    return CorruptData("image", None, cause)
+        place = self._child(directory, inode_id)
+        place.name = name or place.name
+        return place

@@ -86,6 +86,8 @@ def _inodes(namespace: Namespace, packer: InodePacker) -> Iterator[bytes]:
 
     def encoded(row: int) -> bytes:
         record = inode_records.record_of(namespace, saved_snapshots.last_state(namespace, row))
+        if record.name != namespace.names[row]:
+            record = record._replace(name=namespace.names[row])
         if isinstance(record, FileRow) and namespace.snapshots.grown_blocks:
             record = record._replace(blocks=saved_snapshots.last_blocks(namespace, row))
         if isinstance(record, FileRow) and record.blocks and unfinished:

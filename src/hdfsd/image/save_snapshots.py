@@ -30,6 +30,7 @@ class SnapshotSaver:
         self._namespace = namespace
         self._packer = packer
         self._references: list[bytes] = []
+        self._last_snapshots: dict[int, int] = {}
         self._latest_snapshots: dict[int, int] = {}
 
     def directories(self, rows: Iterator[int]) -> Iterator[bytes]:
@@ -66,7 +67,9 @@ class SnapshotSaver:
         reference = pb.INodeReferenceSection.INodeReference(referredId=ns.ids[row])
         if row in ns.snapshots.renamed_to:
             reference.name = ns.names[row]
-            reference.lastSnapshotId = ns.snapshots.versions[row][-1][0]
+            if row not in self._last_snapshots:
+                self._last_snapshots.update(saved_snapshots.last_snapshots(ns, row))
+            reference.lastSnapshotId = self._last_snapshots.pop(row)
         else:
             reference.dstSnapshotId = saved_snapshots.destination_snapshot(
                 ns, row, self._latest_snapshots

@@ -9,6 +9,7 @@ from __future__ import annotations
 from bisect import bisect_left
 from collections.abc import Iterator, Sequence
 from heapq import merge
+from operator import itemgetter
 
 from hdfsd.base.ids import Block
 from hdfsd.namespace.state.containing_snapshots import newest_snapshot
@@ -29,7 +30,12 @@ def all_rows(ns: Namespace) -> Iterator[int]:
 
 def last_state(ns: Namespace, row: int) -> int:
     """Returns the row with the last state of an inode. `row` is the inode's newest row."""
-    return row if ns.is_current(row) else ns.snapshots.versions[row][-1][1]
+    if ns.is_current(row):
+        return row
+    versions = ns.snapshots.versions
+    if row not in ns.snapshots.renamed_from:
+        return versions[row][-1][1]
+    return max((versions[one][-1] for one in ns.snapshots.earlier_rows(row)), key=itemgetter(0))[1]
 
 
 def last_children(ns: Namespace, row: int) -> Sequence[int]:
@@ -49,7 +55,10 @@ def all_versions(ns: Namespace, row: int) -> list[tuple[int, int, int]]:
         for member in reversed(ns.snapshots.earlier_rows(row))
         for snapshot_id, copy in ns.snapshots.versions.get(member, ())
     ]
-    if len(versions) == 1 and not ns.is_current(row):
+    if row in ns.snapshots.renamed_from:
+        # The snapshots of its places may overlap, but an inode has one state in each.
+        versions = sorted({version[0]: version for version in versions}.values())
+    elif len(versions) == 1 and not ns.is_current(row):
         copy = versions[0][1]
         is_all = len(last_children(ns, row)) == len(ns.children.rows.get(copy, ()))
         if is_all and last_blocks(ns, row) == ns.blocks.of(copy):
@@ -88,6 +97,16 @@ def cut(blocks: Sequence[Block], size: int) -> tuple[Block, ...]:
         )
         left -= block.num_bytes
     return tuple(kept)
+
+
+def last_snapshots(ns: Namespace, row: int) -> dict[int, int]:
+    """Returns the id of the last snapshot for each row that an inode has left behind. Hadoop
+    refuses equal ids, so a second place in the same snapshot gets the next id."""
+    versions = ns.snapshots.versions
+    found, last = {}, NO_SNAPSHOT
+    for member in sorted(ns.snapshots.all_rows(row)[:0:-1], key=lambda one: versions[one][-1][0]):
+        found[member] = last = max(versions[member][-1][0], last + 1)
+    return found
 
 
 def destination_snapshot(ns: Namespace, row: int, known: dict[int, int] | None = None) -> int:

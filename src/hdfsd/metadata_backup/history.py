@@ -13,6 +13,7 @@ from hdfsd.base.ids import TxId
 from hdfsd.config.settings.namespace import Limits
 from hdfsd.editlog import codec, ops, segment
 from hdfsd.image.load import load
+from hdfsd.image.repairs import reported
 from hdfsd.metadata_backup.deletions import Deletions
 from hdfsd.metadata_backup.manifest import SavedNamespace
 from hdfsd.namespace.apply import apply, free_next
@@ -42,6 +43,8 @@ class Proof:
     in_rolling_upgrade: bool
     modified_ms: int
     """The newest modification time of any inode, ignoring times after the backup was taken."""
+    repairs: tuple[str, ...] = ()
+    """The reports of what the loader has repaired in the image."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -73,7 +76,9 @@ def prove(saved: SavedNamespace, read: Read, last_txid: TxId) -> Proof:
     NotBuilt."""
     # Striping cells may have any size: a limit below the NameNode's would disable policies.
     namespace = Namespace(Limits(ec_cell_bytes_max=1 << 32), Permission("", "", 0), 0)
-    header = load(read(saved.image_file), namespace, saved.image_file)
+    repairs: list[str] = []
+    with reported(saved.image_file, repairs.append) as repaired:
+        header = load(read(saved.image_file), namespace, saved.image_file, repaired)
     if (header.namespace_id, header.txid) != (saved.info.storage.namespace_id, saved.image_txid):
         cause = f"it is the image of namespace {header.namespace_id} at txid {header.txid}"
         raise CorruptData(saved.image_file, None, cause)
@@ -101,6 +106,7 @@ def prove(saved: SavedNamespace, read: Read, last_txid: TxId) -> Proof:
         tuple(describe(*deletion) for deletion in deletions.chosen()),
         namespace.retained.rolling_upgrade_start_ms is not None,
         max(filter(saved.taken_ms.__ge__, namespace.mtimes), default=0),
+        tuple(repairs),
     )
 
 

@@ -45,6 +45,7 @@ def verify(backup: Backup, store_password: str | None = None) -> Verdict:
         for saved, proof in proofs
         if proof.in_rolling_upgrade
     ]
+    warnings += [repair for _, proof in proofs for repair in proof.repairs]
     warnings += _key_warnings(backup, [proof for _, proof in proofs], store_password)
     return Verdict(manifest, backup.is_encrypted, proofs, warnings)
 

@@ -17,6 +17,7 @@ from hdfsd.config.settings.namespace import Limits
 from hdfsd.editlog.frames import FrameScanner
 from hdfsd.editlog.ops import EditOp
 from hdfsd.image.load import load
+from hdfsd.image.repairs import reported
 from hdfsd.image.save import save
 from hdfsd.image.sections import ImageHeader
 from hdfsd.namespace.apply import apply, free_next
@@ -40,15 +41,18 @@ def merged(
     read_image: Callable[[], bytes],
     segments: Sequence[SegmentToMerge],
     codec: str,
+    *,
+    warn: Callable[[str], None] = lambda _: None,
 ) -> Iterator[bytes]:
     """Yields the chunks of the new image, which ends with the last segment. While nothing is ready,
-    it yields empty chunks to show progress.
+    it yields empty chunks to show progress. `warn` receives the repairs of the old image.
 
     Raises CorruptData, NotBuilt or InvariantBroken if the files can't be merged.
     """
     # The NameNode's limit is unknown here, and a lower one would disable its policies.
     namespace = Namespace(Limits(ec_cell_bytes_max=1 << 32), Permission("", "", 0), 0)
-    header = load(read_image(), namespace, image_path)
+    with reported(image_path, warn) as repaired:
+        header = load(read_image(), namespace, image_path, repaired)
     if header.namespace_id != info.storage.namespace_id:
         raise CorruptData(image_path, None, f"the image belongs to namespace {header.namespace_id}")
     yield b""

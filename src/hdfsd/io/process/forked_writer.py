@@ -6,6 +6,7 @@ import asyncio
 import contextlib
 import gc
 import hashlib
+import io
 import logging
 import os
 import signal
@@ -15,8 +16,10 @@ from pathlib import Path
 from hdfsd.io.daemon_threads import in_daemon_thread
 from hdfsd.ports.forked_writer import SnapshotFailed, SnapshotLost, WrittenFile
 
+log = logging.getLogger(__name__)
+
 BUFFER_BYTES = 1 << 20
-REPORT_BYTES_MAX = 1 << 14
+REPORT_BYTES_MAX = 1 << 16
 CLEAN_UP_S = 2
 FILE_MODE = 0o644
 DONE = "done"
@@ -24,6 +27,8 @@ DONE = "done"
 FAILED = "failed"
 NO_MEMORY = "memory"
 """The first word in the report of a child that ran out of memory."""
+SEPARATOR = "\0"
+"""In a report, this character precedes each warning that the child has logged."""
 
 
 class ForkingSnapshotWriter:
@@ -78,6 +83,9 @@ async def _in_child(work: Callable[[], str]) -> str:
     finally:
         os.close(reader)
         await _clean_up(lambda: os.waitpid(child, 0))
+    report, *warnings = report.split(SEPARATOR)
+    for warning in warnings:
+        log.warning("%s", warning)
     word, _, rest = report.partition(" ")
     if word == DONE:
         return rest
@@ -125,13 +133,13 @@ async def _read_all(pipe: int) -> str:
 def _child(pipe: int, work: Callable[[], str]) -> None:
     """Runs the child's work and exits. It never returns, because the child must not run the
     parent's loop, handlers or exit hooks."""
-    code = 1
+    code, warnings = 1, io.StringIO()
     try:
         # Sockets and locks held here would outlive a killed parent.
         os.closerange(3, pipe)
         os.closerange(pipe + 1, os.sysconf("SC_OPEN_MAX"))
         # The log's descriptor is closed, and the image file may reuse it.
-        logging.disable()
+        _log_to(warnings)
         # A collection would touch every page and undo copy-on-write.
         gc.disable()
         signal.signal(signal.SIGTERM, signal.SIG_DFL)
@@ -146,8 +154,22 @@ def _child(pipe: int, work: Callable[[], str]) -> None:
         report = f"{word} {type(error).__name__}: {error}"
     finally:
         with contextlib.suppress(OSError):
-            os.write(pipe, report.encode()[:REPORT_BYTES_MAX])
+            os.write(
+                pipe, (report + warnings.getvalue()).encode(errors="replace")[:REPORT_BYTES_MAX]
+            )
         os._exit(code)
+
+
+def _log_to(warnings: io.StringIO) -> None:
+    """Replaces all handlers by one that collects warnings for the parent's log."""
+    for logger in logging.root.manager.loggerDict.values():
+        if isinstance(logger, logging.Logger):
+            logger.handlers = [logging.NullHandler()]
+    handler = logging.StreamHandler(warnings)
+    handler.terminator = ""
+    handler.setFormatter(logging.Formatter(f"{SEPARATOR}%(message)s"))
+    logging.root.handlers = [handler]
+    logging.disable(logging.INFO)
 
 
 def _while_child_of(parent: int, chunks: Iterator[bytes]) -> Iterator[bytes]:

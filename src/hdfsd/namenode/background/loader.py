@@ -19,6 +19,7 @@ from hdfsd.config.replicas.caching import CachingSettings
 from hdfsd.config.settings.namenode import NameNodeSettings
 from hdfsd.editlog import segment
 from hdfsd.image import load as image_load
+from hdfsd.image.repairs import reported
 from hdfsd.image.sections import ImageHeader
 from hdfsd.namenode.edits.local_edits import LocalEdits
 from hdfsd.namenode.state.native_replay import replay_run
@@ -94,9 +95,10 @@ def load_image_in_steps(
         try:
             data = _read(storage, image)
             progress.begin(Phase.LOADING_FSIMAGE, now_ms(), file=image.path, size=len(data))
-            loading = image_load.load_in_steps(data, namespace, image.path)
-            del data  # Nothing may keep the bytes of the whole image after the load.
-            header = yield from _counted(loading, progress)
+            with reported(image.path, log.warning) as repaired:
+                loading = image_load.load_in_steps(data, namespace, image.path, repaired)
+                del data  # Nothing may keep the bytes of the whole image after the load.
+                header = yield from _counted(loading, progress)
             if header.namespace_id != info.storage.namespace_id:
                 raise CorruptData(
                     image.path,

@@ -6,33 +6,46 @@ can continue meanwhile (P7).
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable
+import logging
+from collections.abc import Awaitable
+from typing import Protocol
 
 from hdfsd.base.errors import CorruptData
 from hdfsd.base.ids import TxId
 from hdfsd.config.settings.namespace import Limits
 from hdfsd.image.load import load
+from hdfsd.image.repairs import reported
 from hdfsd.namespace.state.inode import Permission
 from hdfsd.namespace.state.tree import Namespace
 from hdfsd.ports.disk import Disk
 from hdfsd.ports.forked_writer import SnapshotWriter
 
-CheckImage = Callable[[str, TxId, int | None], Awaitable[None]]
-"""A function that checks an image, given its path, transaction and namespace id (None accepts any
-id). It raises HdfsdError if the image can't be loaded, and SnapshotLost if it could not be
-checked."""
+log = logging.getLogger(__name__)
+
+
+class CheckImage(Protocol):
+    def __call__(
+        self, path: str, txid: TxId, namespace_id: int | None, /, *, is_own: bool = True
+    ) -> Awaitable[None]:
+        """Checks an image. A `namespace_id` of None accepts any id. An image that this process has
+        saved must need no repairs. Raises HdfsdError if the image can't be loaded, and SnapshotLost
+        if it could not be checked."""
 
 
 def checker(disk: Disk, snapshots: SnapshotWriter) -> CheckImage:
-    async def check(path: str, txid: TxId, namespace_id: int | None) -> None:
-        await snapshots.look(lambda: _load(disk, path, txid, namespace_id))
+    async def check(
+        path: str, txid: TxId, namespace_id: int | None, *, is_own: bool = True
+    ) -> None:
+        await snapshots.look(lambda: _load(disk, path, txid, namespace_id, is_own=is_own))
 
     return check
 
 
-def _load(disk: Disk, path: str, txid: TxId, namespace_id: int | None) -> None:
+def _load(disk: Disk, path: str, txid: TxId, namespace_id: int | None, *, is_own: bool) -> None:
     namespace = Namespace(Limits(), Permission("", "", 0), 0)
-    header = load(disk.read(path, limit=disk.size(path)), namespace, path)
+    data = disk.read(path, limit=disk.size(path))
+    with reported(path, log.warning) as repaired:
+        header = load(data, namespace, path, None if is_own else repaired)
     if header.txid != txid:
         raise CorruptData(path, None, f"it ends at transaction {header.txid}, not {txid}")
     if namespace_id not in (None, header.namespace_id):

@@ -122,6 +122,8 @@ class NameStorage:
         self.being_written: dict[TxId, str] = {}
         """The images that are being received or saved, each with its sender. The sender of a saved
         image is empty."""
+        self._received: set[TxId] = set()
+        """The new images that came from another NameNode, which may be Hadoop's."""
         self.unchecked: list[TxId] = []
         """The images that `drop_unloadable` has not checked yet."""
         self.last_loaded: TxId | None = None
@@ -396,7 +398,7 @@ class NameStorage:
                 await self._publish(txid, written)
                 self.last_loaded = max(txid, self.last_loaded or txid)
             else:
-                await self._publish_checked(txid, written, check_later=check_later)
+                await self._publish_checked(txid, written, check_later=check_later, is_own=False)
         finally:
             del self.being_written[txid]
         return self._require_image(txid)
@@ -448,8 +450,11 @@ class NameStorage:
         return kept.done if kept is not None and kept.announced == announced else 0
 
     async def _publish_checked(
-        self, txid: TxId, written: WrittenFile, *, check_later: bool
+        self, txid: TxId, written: WrittenFile, *, check_later: bool, is_own: bool = True
     ) -> None:
+        self._received &= set(self.unchecked) | self.being_written.keys() - {txid}
+        if not is_own:
+            self._received.add(txid)
         if not check_later:
             await self._refuse_unloadable(txid)
         await self._publish(txid, written)
@@ -504,7 +509,10 @@ class NameStorage:
         if self._check is None:
             return
         try:
-            await self._check(path, txid, self._namespace_id)
+            if txid in self._received:
+                await self._check(path, txid, self._namespace_id, is_own=False)
+            else:
+                await self._check(path, txid, self._namespace_id)
         except SnapshotLost as error:
             if not self._has_warned_unchecked:
                 log.warning(

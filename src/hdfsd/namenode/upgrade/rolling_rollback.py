@@ -18,6 +18,7 @@ from hdfsd.editlog import files
 from hdfsd.editlog.frames import offset_of
 from hdfsd.erasure.layout import UNITS_MAX
 from hdfsd.image.load import load
+from hdfsd.image.repairs import reported
 from hdfsd.image.save import save
 from hdfsd.image.sections import ImageHeader
 from hdfsd.namenode.edits.shared_journal import open_journal, write_empty_segment
@@ -100,7 +101,8 @@ class RollingRollback:
         the upgrade as in progress."""
         settings, storage = self._settings, self._storage
         namespace = new_namespace(settings, self._user, self._ports.clock.wall_ms())
-        txid = load(storage.read_image(image), namespace, image.path).txid
+        with reported(image.path, log.warning) as repaired:
+            txid = load(storage.read_image(image), namespace, image.path, repaired).txid
         namespace.retained.rolling_upgrade_start_ms = None
         namespace.gen_stamp = GenStamp(namespace.gen_stamp + SKIPPED_IDS)
         namespace.last_block_id = BlockId(namespace.last_block_id + SKIPPED_IDS)

@@ -54,7 +54,7 @@ def _holders(ns: Namespace, row: int) -> list[int]:
     directory = ns.parents[row]
     if directory == NO_ROW or ns.kinds[directory] != DIRECTORY:
         return []
-    return ns.snapshots.earlier_rows(directory)
+    return ns.snapshots.all_rows(directory)
 
 
 def _learn(ns: Namespace, directory: int) -> None:
@@ -90,15 +90,20 @@ def _derive(ns: Namespace, row: int, so_far: Spans) -> Spans:
         for span in ns.snapshots.containing[holder]:
             if (part := _with_child(ns, holder, row, span)) is not None:
                 found.append(part)
-    if len(found) < 2:
-        return tuple(found)
-    merged: list[Span] = []
-    for root, start, end in sorted(found):
-        if merged and merged[-1][0] == root and merged[-1][2] >= start:
-            merged[-1] = (root, merged[-1][1], max(merged[-1][2], end))
+    return merged(found)
+
+
+def merged(spans: list[Span]) -> Spans:
+    """Returns the union of spans."""
+    if len(spans) < 2:
+        return tuple(spans)
+    union: list[Span] = []
+    for root, start, end in sorted(spans):
+        if union and union[-1][0] == root and union[-1][2] >= start:
+            union[-1] = (root, union[-1][1], max(union[-1][2], end))
         else:
-            merged.append((root, start, end))
-    return tuple(merged)
+            union.append((root, start, end))
+    return tuple(union)
 
 
 def _with_child(ns: Namespace, holder: int, row: int, span: Span) -> Span | None:
@@ -133,7 +138,7 @@ def _last_with_child(ns: Namespace, holder: int, row: int, span: Span) -> int | 
     versions = ns.snapshots.versions.get(row)
     if not versions:
         return None
-    last = record.count_below(ns.snapshots.unlinked_after.get(row, versions[-1][0]) + 1) - 1
+    last = record.count_below(versions[-1][0] + 1) - 1
     if start <= last < end - 1 and has_child(ns, holder, record.snapshots[last].snapshot_id, row):
         return last
     return None

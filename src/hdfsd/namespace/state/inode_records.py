@@ -170,7 +170,7 @@ def _new_row(ns: Namespace, inode_id: int, name: bytes, kind: int, permission: i
 
 def restore_children(ns: Namespace, parent: InodeId, children: Sequence[InodeId]) -> None:
     """Sets the children of a directory, which must be in name order. Raises CorruptData for unknown
-    ids, a parent that is not a directory, or a wrong order."""
+    ids, a parent that is not a directory, or a wrong order, and changes nothing then."""
     directory = ns.row_of(parent)
     if directory < 0 or ns.kinds[directory] != DIRECTORY:
         raise CorruptData("image", None, f"inode {parent} has children, but is not a directory")
@@ -181,18 +181,46 @@ def restore_children(ns: Namespace, parent: InodeId, children: Sequence[InodeId]
             raise CorruptData(
                 "image", None, f"child {inode_id} of {parent} is missing or has another parent"
             )
-        parents[row] = directory
     if not are_sorted([ns.names[row] for row in rows]):
-        raise CorruptData("image", None, f"children of {parent} are not in name order")
+        raise CorruptData("image", None, f"children of {parent} are repeated or not in name order")
     if rows and directory in ns.children.rows:
         raise CorruptData("image", None, f"the children of inode {parent} are listed twice")
+    for row in rows:
+        parents[row] = directory
     ns.children.set_all(directory, rows)
+
+
+def unreachable_rows(ns: Namespace) -> Iterator[int]:
+    """Yields the rows that are not below the root. Call this before snapshots are restored."""
+    yield from _without_parent(ns)
+    parents, seen, reached = ns.parents, bytearray(len(ns.ids)), bytearray(len(ns.ids))
+    seen[ROOT] = reached[ROOT] = True
+    for directory, children in ns.children.rows.items():
+        row, path = directory, []
+        while row != NO_ROW and not seen[row]:
+            seen[row] = True
+            path.append(row)
+            row = parents[row]
+        if row == NO_ROW or not reached[row]:
+            yield from children
+            continue
+        for row in path:
+            reached[row] = True
+
+
+def _without_parent(ns: Namespace) -> Iterator[int]:
+    row = ROOT
+    while True:
+        try:
+            row = ns.parents.index(NO_ROW, row + 1)
+        except ValueError:
+            return
+        # The snapshot copies of the root have no parent either.
+        if ns.kinds[row] != FREE and ns.ids[row] != ROOT_INODE_ID:
+            yield row
 
 
 def check_restored(ns: Namespace) -> None:
     """Raises CorruptData unless every inode is in a directory. Call `usage.count_all` next."""
-    for row, parent in enumerate(ns.parents):
-        if parent != NO_ROW or ns.kinds[row] == FREE:
-            continue
-        if ns.ids[row] != ROOT_INODE_ID:  # The root and its snapshot copies have no parent.
-            raise CorruptData("image", None, f"inode {ns.ids[row]} is in no directory")
+    for row in _without_parent(ns):
+        raise CorruptData("image", None, f"inode {ns.ids[row]} is in no directory")

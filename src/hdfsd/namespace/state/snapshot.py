@@ -101,7 +101,8 @@ class SnapshotManager:
     It also represents all older snapshots of the inode, down to the previous version. A *deleted
     row* is a row that is no longer current (its inode was deleted or renamed away) but has
     versions. The deleted row that a rename leaves behind has the same inode id and the versions of
-    the old place.
+    the old place. In a namespace from Hadoop's image, the snapshots of an inode's rows may
+    alternate or overlap, but all rows have the same state in one snapshot.
 
     Invariants: the id of every version is that of a snapshot that contains the inode; a deleted row
     has at least one version; an unchanged inode has none, and snapshots contain its current row.
@@ -145,9 +146,6 @@ class SnapshotManager:
         left behind."""
         self.unused_rows: dict[int, None] = {}
         """Deleted directories that have lost their last former child, and wait to be freed."""
-        self.unlinked_after: dict[int, int] = {}
-        """The id of the parent's last version that has each former child. It has entries only while
-        an image is loaded, until the children's own versions have the right ids."""
         self.containing: PagedDict[Spans] = PagedDict()
         """A cache of the snapshots that contain each directory, by its row
         (`containing_snapshots`)."""

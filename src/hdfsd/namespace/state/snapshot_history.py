@@ -11,6 +11,7 @@ from __future__ import annotations
 from array import array
 from bisect import bisect_left
 from collections.abc import Callable, Collection, Iterator, Sequence
+from itertools import pairwise
 
 from hdfsd.base.ids import Block, BlockId, InodeId
 from hdfsd.namespace.state import snapshot_copies, usage
@@ -288,17 +289,31 @@ def _replace_child(ns: Namespace, directory: int, row: int, deleted_row: int) ->
 def place(ns: Namespace, row: int) -> None:
     """Moves a deleted row to its parent directory in the newest snapshot that contains the row.
     That directory may have been renamed since (S3)."""
+    directory = _proper_parent(ns, row)
+    if directory == ns.parents[row]:
+        return
+    path = [row, directory]
+    if row in ns.snapshots.deleted_children:
+        # The new parent may still be below the row, as a deleted snapshot had it. So the deleted
+        # directories above are placed first, from the top, and no move closes a cycle.
+        while ns.is_deleted(path[-1]):
+            path.append(_proper_parent(ns, path[-1]))
+    for parent, child in pairwise(reversed(path)):
+        if ns.parents[child] != parent:
+            _move(ns, child, parent)
+
+
+def _proper_parent(ns: Namespace, row: int) -> int:
     snapshots, directory = ns.snapshots, ns.parents[row]
     if directory not in snapshots.renamed_from and directory not in snapshots.renamed_to:
-        return
+        return directory
     newest_id = newest_snapshot(ns, row)
     if newest_id == NO_SNAPSHOT:
-        return
+        return directory
     for member in snapshots.all_rows(directory):
         if has_child(ns, member, newest_id, row) and is_in_snapshot(ns, member, newest_id):
-            if member != directory:
-                _move(ns, row, member)
-            return
+            return member
+    return directory
 
 
 def _move(ns: Namespace, row: int, directory: int) -> None:

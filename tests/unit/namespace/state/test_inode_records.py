@@ -132,7 +132,7 @@ def _restored() -> Namespace:
         (lambda ns: restore_children(ns, 16385, [16400, 16401]), "not in name order"),
         (
             lambda ns: restore_children(ns, 16385, [16400, 16400]),
-            "is missing or has another parent",
+            "are repeated",
         ),
         (check_restored, "inode 16400 is in no directory"),
     ],

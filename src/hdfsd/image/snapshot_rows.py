@@ -1,0 +1,187 @@
+"""Core. Builds the rows and versions of snapshots from the places and states in an image.
+
+Each place that a snapshot shows gets a row, and the row gets a version for each state that is shown
+there. The result satisfies S1 to S3 by construction, whatever else the image contains. States and
+inodes that no snapshot shows are dropped.
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_left
+from collections.abc import Sequence
+from itertools import pairwise
+
+from hdfsd.base.ids import Block
+from hdfsd.image.places import Place, Places
+from hdfsd.image.repairs import Repairs
+from hdfsd.image.visibility import Visibility
+from hdfsd.namespace.state import snapshot_copies
+from hdfsd.namespace.state.inode import DIRECTORY, FILE, NO_ROW
+from hdfsd.namespace.state.snapshot import NO_SNAPSHOT, Spans, Version
+from hdfsd.namespace.state.tree import Namespace
+
+_Member = tuple[int, Spans]
+"""One of the rows of an inode, and the snapshots that show it."""
+
+
+class SnapshotRows:
+    def __init__(self, namespace: Namespace, places: Places, repairs: Repairs) -> None:
+        self._namespace = namespace
+        self._places = places
+        self._repairs = repairs
+        self._shown = Visibility(namespace, places)
+        self.states: dict[int, tuple[Version, ...]] = {}
+        """The id of each diff of an inode and a copy without children, oldest first."""
+        self.older_blocks: dict[int, tuple[Block, ...]] = {}
+        """The blocks that only the diffs of each file have, as DataNodes have them."""
+        self._renamed: dict[int, list[_Member]] = {}
+        """The rows of each directory that has several, oldest first."""
+        self._holders: dict[tuple[int, int], int] = {}
+
+    def build(self) -> None:
+        ns, places = self._namespace, self._places
+        self._shown.cut_cycles()
+        inodes = list(
+            dict.fromkeys((*self.states, *places.former, *places.changes, *places.absent))
+        )
+        for row in inodes:
+            self._add_versions(row, self._members(row))
+            if ns.kinds[row] == FILE:
+                self._count_blocks(row)
+        for row in inodes:
+            if ns.kinds[row] == DIRECTORY:
+                self._add_children(row)
+        for row in places.absent:
+            self._delete(row)
+        for former in places.former.values():
+            for place in former:
+                if place.row != NO_ROW:
+                    self._attach(place)
+
+    def _members(self, row: int) -> list[_Member]:
+        """Gives a row to each place of an inode that is shown, and returns them, oldest first. The
+        inode's own row is the last."""
+        ns, shown, is_absent = self._namespace, self._shown, row in self._places.absent
+        found = [
+            (one, spans) for one in self._places.former.get(row, ()) if (spans := shown.of(one))
+        ]
+        if len(found) > 1:
+            found.sort(
+                key=lambda one: (shown.newest(one[1]), ns.ids[one[0].directory], one[0].name)
+            )
+        members = []
+        for place, spans in found:
+            is_last = is_absent and place is found[-1][0]
+            place.row = row if is_last else snapshot_copies.copy_identity(ns, row)
+            ns.names[place.row] = place.name
+            members.append((place.row, spans))
+        if not is_absent:
+            members.append((row, shown.of_present(row)))
+        if len(members) > 1:
+            for (older, _), (newer, _) in pairwise(members):
+                ns.snapshots.renamed_from[newer] = older
+                ns.snapshots.renamed_to[older] = newer
+            if ns.kinds[row] == DIRECTORY:
+                self._renamed[row] = members
+        return members
+
+    def _add_versions(self, row: int, members: Sequence[_Member]) -> None:
+        ns, shown = self._namespace, self._shown
+        states = self.states.pop(row, ())
+        unused = {copy for _, copy in states}
+        changes = [NO_SNAPSHOT, *(snapshot_id for snapshot_id, _ in states)]
+        if row in self._places.changes:
+            changes = sorted((*changes, *self._places.changes[row]))
+        for member, spans in members:
+            # The snapshots after the last change share the present row.
+            is_present = member == row and row not in self._places.absent
+            snapshot_id = shown.newest(spans, changes[-1]) if is_present else shown.newest(spans)
+            versions = []
+            while snapshot_id != NO_SNAPSHOT:
+                at = bisect_left(states, (snapshot_id,))
+                copy = states[at][1] if at < len(states) else row
+                if copy in unused:
+                    unused.remove(copy)
+                else:
+                    copy = snapshot_copies.copy_inode(ns, copy)
+                ns.names[copy] = ns.names[member]
+                versions.append((snapshot_id, copy))
+                ns.snapshots.index_version(member, snapshot_id)
+                before = changes[bisect_left(changes, snapshot_id) - 1]
+                snapshot_id = before if before == NO_SNAPSHOT else shown.newest(spans, before)
+            if versions:
+                ns.snapshots.versions[member] = tuple(reversed(versions))
+                if versions[0][0] > changes[-1]:
+                    changes.append(versions[0][0])
+        for copy in unused:
+            snapshot_copies.free(ns, copy)
+
+    def _count_blocks(self, row: int) -> None:
+        """Counts the blocks that a file keeps, and records those that are longer or newer than
+        their copies in snapshots, unless the present file has them."""
+        ns, snapshots = self._namespace, self._namespace.snapshots
+        last, is_absent = ns.blocks.of(row), row in self._places.absent
+        others = (*self.older_blocks.pop(row, ()), *(last if is_absent else ()))
+        if not others:
+            return
+        real, kept = {block.block_id: block for block in others}, set()
+        for member in snapshots.earlier_rows(row):
+            for _, copy in snapshots.versions.get(member, ()):
+                for block in ns.blocks.of(copy):
+                    if block.block_id in real:
+                        kept.add(block.block_id)
+                        if real[block.block_id] != block:
+                            snapshots.grown_blocks[block.block_id] = real[block.block_id]
+        ns.blocks.total += len(kept) - (len(last) if is_absent else 0)
+        if is_absent and last and last[-1].block_id in kept:
+            snapshot_copies.note_unfinished_block(ns, row)
+        if len(kept) < len(real):
+            problem = f"no path leads to {len(real) - len(kept)} block(s) of inode {ns.ids[row]}"
+            self._repairs.note(problem, "they are released", self._places.path(row))
+
+    def _add_children(self, row: int) -> None:
+        ns = self._namespace
+        versions = [
+            (snapshot_id, copy, member)
+            for member in ns.snapshots.earlier_rows(row)
+            for snapshot_id, copy in ns.snapshots.versions.get(member, ())
+        ]
+        versions.sort(reverse=True)
+        steps = self._places.going_back(row, [snapshot_id for snapshot_id, _, _ in versions])
+        newer = row
+        neighbours: dict[int, int] = {}
+        for (_, copy, member), changes in zip(versions, steps, strict=True):
+            ns.children.clear(copy)
+            ns.children.copy_changed(newer, copy, changes)
+            if member in neighbours:
+                ns.children.share_if_equal(copy, neighbours[member])
+            newer = neighbours[member] = copy
+
+    def _delete(self, row: int) -> None:
+        ns = self._namespace
+        snapshot_copies.empty(ns, row)
+        if row in ns.snapshots.versions:
+            ns.snapshots.deleted_inodes[ns.ids[row]] = row
+        else:
+            ns.free_row(row)
+
+    def _attach(self, place: Place) -> None:
+        """Puts a deleted row into the row of its directory that its newest snapshot shows (S3)."""
+        ns = self._namespace
+        versions = ns.snapshots.versions[place.row]
+        holder = self._holder(place.directory, versions[-1][0])
+        ns.parents[place.row] = holder
+        for _, copy in versions:
+            ns.parents[copy] = holder
+        ns.snapshots.add_deleted_child(holder, place.row)
+
+    def _holder(self, directory: int, snapshot_id: int) -> int:
+        if directory not in self._renamed:
+            return directory
+        if (directory, snapshot_id) not in self._holders:
+            self._holders[directory, snapshot_id] = next(
+                member
+                for member, spans in reversed(self._renamed[directory])
+                if self._shown.newest(spans, snapshot_id) == snapshot_id
+            )
+        return self._holders[directory, snapshot_id]
