@@ -23,6 +23,7 @@ from hdfsd.namespace.state.tree import Namespace
 from hdfsd.wire.messages import fsimage as pb
 from tests.support.snapshot_tree import OWNER
 from tests.support.usage_from_scratch import check_usage
+from tests.support.usage_images import usage_of
 
 View = dict[tuple[int, bytes], tuple[int, int, tuple[tuple[int, int], ...]]]
 """The inode id, the mode, and the id and length of each block, by snapshot id and path."""
@@ -156,6 +157,19 @@ def view_of(ns: Namespace) -> View:
     assert ns.inode_count == len({ns.ids[row] for row in rows})
     assert ns.blocks.total == len(block_ids)
     return found
+
+
+def check_usage_report(data: bytes, view: View) -> None:
+    """Checks that `hdfsd usage` takes an image, and counts its present tree exactly."""
+    usage = usage_of(data)
+    root, present = usage.tree.root, [one for key, one in view.items() if key[0] == CURRENT]
+    files, directories, size = (
+        usage.columns[name][root] - usage.columns[f"snapshot_{name}"][root]
+        for name in ("files", "directories", "bytes")
+    )
+    assert files + directories == len(present)
+    assert size == sum(length for _, _, blocks in present for _, length in blocks)
+    assert all(min(sizes) >= 0 for sizes in usage.by_snapshot(root).values())
 
 
 def check_goes_on(ns: Namespace, dice: random.Random, changes: int = 2) -> None:

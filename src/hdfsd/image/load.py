@@ -87,7 +87,7 @@ def load_in_steps(
     snapshots.diffs()
     _load_files_under_construction(reader, namespace, repairs)
     _load_secrets(reader, namespace)
-    _load_cache(reader, namespace)
+    _load_cache(reader, namespace, repairs)
     usage.count_all(namespace)
     return header
 
@@ -180,7 +180,7 @@ def _load_secrets(reader: ImageReader, namespace: Namespace) -> None:
             )
 
 
-def _load_cache(reader: ImageReader, namespace: Namespace) -> None:
+def _load_cache(reader: ImageReader, namespace: Namespace, repairs: Repairs) -> None:
     retained = namespace.retained
     for message in reader.messages(sections.CACHE_MANAGER):
         if isinstance(message, pb.CacheManagerSection):
@@ -203,19 +203,15 @@ def _load_cache(reader: ImageReader, namespace: Namespace) -> None:
                     None,
                     f"directive {directive.id} is in the pool {directive.pool!r}, which is missing",
                 )
-            retained.cache_directives[directive.id] = _directive(directive, reader.where)
+            if directive.expiration.isRelative:
+                problem = f"directive {directive.id} has a relative expiration"
+                records = reader.records(sections.CACHE_MANAGER)
+                _tolerate(repairs, records, problem, "it is taken as a time")
+            retained.cache_directives[directive.id] = _directive(directive)
 
 
-def _directive(message: client_namenode.CacheDirectiveInfoProto, where: str) -> CacheDirective:
-    expiration = None
-    if message.HasField("expiration"):
-        if message.expiration.isRelative:
-            raise CorruptData(
-                f"{where} (CACHE_MANAGER)",
-                None,
-                f"directive {message.id} has a relative expiration",
-            )
-        expiration = message.expiration.millis
+def _directive(message: client_namenode.CacheDirectiveInfoProto) -> CacheDirective:
+    expiration = message.expiration.millis if message.HasField("expiration") else None
     return CacheDirective(
         message.id,
         _field(message, "path"),

@@ -254,6 +254,9 @@ class SnapshotRestorer:
         for row in lost:
             has_diffs = "has diffs, but " if self._rows.states.get(row) else ""
             problem = f"inode {ns.ids[row]} {has_diffs}is in no directory"
+            if not ns.snapshots.counter and ns.kinds[row] == FILE and ns.blocks.count(row):
+                # There never was a snapshot, so this is no deleted file that Hadoop failed to free.
+                raise corrupt(f"{problem}, and its blocks would be lost")
             places.tolerate(row, problem, "it is dropped")
 
     def _check_root(self, row: int, record: SnapshottableDirectory) -> None:

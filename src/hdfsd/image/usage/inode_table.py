@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from array import array
 from collections.abc import Callable, Sequence
+from contextlib import suppress
 
 import numpy as np
 from numpy.typing import NDArray
@@ -69,9 +70,7 @@ class InodeTable:
         self.parents: Indexes = np.full(count, len(self.names), np.int32)
         """The index of the directory that lists each inode, or `tree.outside`."""
         with valid_values(self._entries):
-            self._read_children()
-            parents = np.append(self.parents[self.directory_rows], np.int32(len(self.names)))
-            self.tree = DirectoryTree(parents, int(self.indexes_of([ROOT_INODE_ID])[0]))
+            self.tree = self._tree(is_each_listed_once=self._read_children())
 
     def _add(self, batch: InodeBatch, rows: slice, now_ms: int) -> None:
         columns = batch.columns
@@ -121,7 +120,33 @@ class InodeTable:
         if len(twice := self.ids[1:][self.ids[1:] == self.ids[:-1]]):
             raise self.batches.records.corrupt(f"inode {twice[0]} occurs twice")
 
-    def _read_children(self) -> None:
+    def _tree(self, *, is_each_listed_once: bool) -> DirectoryTree:
+        root, outside = int(self.indexes_of([ROOT_INODE_ID])[0]), np.int32(len(self.names))
+        if is_each_listed_once:
+            with suppress(ValueError):  # A directory is its own ancestor.
+                return DirectoryTree(np.append(self.parents[self.directory_rows], outside), root)
+        self._choose_parents(root)
+        return DirectoryTree(np.append(self.parents[self.directory_rows], outside), root)
+
+    def _choose_parents(self, root: int) -> None:
+        """Makes a forest of lists that contradict each other. The present tree is walked first, so
+        a deleted directory that still lists an inode does not take it."""
+        outside = len(self.names)
+        tops = np.flatnonzero(self.parents[self.directory_rows] == outside).tolist()
+        self.parents[:] = outside
+        is_placed = np.zeros(len(self.ids), np.bool_)
+        for top in (root, *tops, *range(outside)):
+            waiting = [] if is_placed[self.directory_rows[top]] else [top]
+            is_placed[self.directory_rows[top]] = True
+            for directory in waiting:
+                rows = self.children(directory)
+                rows = rows[~is_placed[rows]]
+                is_placed[rows], self.parents[rows] = True, directory
+                below = rows[self.kinds[rows] == DIRECTORY]
+                waiting += np.searchsorted(self.directory_rows, below).tolist()
+
+    def _read_children(self) -> bool:
+        """Sets the parents. Returns False if an inode is listed twice, or the root at all."""
         records = self._entries
         listed = 0
         while records:
@@ -138,8 +163,8 @@ class InodeTable:
             self.parents[self.rows_of(children)] = np.repeat(indexes, counts)
             listed += len(children)
         has_parent = self.parents != len(self.names)
-        if listed != np.count_nonzero(has_parent) or has_parent[self.rows_of([ROOT_INODE_ID])[0]]:
-            raise ValueError("an inode is in two directories, or the root is in one")
+        is_root_listed = has_parent[self.rows_of([ROOT_INODE_ID])[0]]
+        return not is_root_listed and listed == int(np.count_nonzero(has_parent))
 
     def _child_ids(self, entry: pb.INodeDirectorySection.DirEntry) -> list[int]:
         return entry.children[:] + [self.references[at].referredId for at in entry.refChildren]

@@ -113,9 +113,15 @@ class SnapshotDiffs:
         left: dict[bytes, int] = {}
         for diff in diffs:
             for name in diff.created:
-                (by_name if name in by_name else left).pop(name)
-            by_name |= {table.inode(child).name: child for child in diff.deleted.rows.tolist()}
-            left |= {table.references[number].name: number for number in diff.deleted.left}
+                by_name.pop(name, None)
+                left.pop(name, None)
+            # A deleted child hides a newer one of its name that Hadoop did not list as created.
+            for child in diff.deleted.rows.tolist():
+                by_name[name := table.inode(child).name] = child
+                left.pop(name, None)
+            for number in diff.deleted.left:
+                left[name := table.references[number].name] = number
+                by_name.pop(name, None)
         return Children(np.array(list(by_name.values()), np.int64), list(left.values()))
 
     def file_at(self, row: int, snapshot_id: int) -> tuple[int, int]:

@@ -178,6 +178,8 @@ class Usage:
             for one in reader.messages(sections.SNAPSHOT):
                 if isinstance(one, pb.SnapshotSection.Snapshot):
                     directory = int(self.table.indexes_of([one.root.id])[0])
+                    if not self.tree.is_current[directory]:
+                        continue
                     name = one.root.name.decode(errors="replace")
                     found[one.snapshotId] = f"{self.path(directory).rstrip('/')}/.snapshot/{name}"
         return found

@@ -103,6 +103,20 @@ class InodePaths:
             entry = records.take(pb.INodeDirectorySection.DirEntry)
             self._parents.add_all(children_of(records, entry, referred), entry.parent)
         self._parents.finish()
+        self._prefer_present_parents()
+
+    def _prefer_present_parents(self) -> None:
+        """Chooses the parent of each inode that a deleted directory lists as well."""
+        keys, values = self._parents.keys, self._parents.values
+        repeated = ((keys[1:] == keys[:-1]).nonzero()[0] + 1).tolist()
+        is_changed = True
+        while is_changed:
+            is_changed = False
+            for at in repeated:
+                first = int(keys.searchsorted(keys[at]))
+                if self.path(int(values[at])) and not self.path(int(values[first])):
+                    values[first], is_changed = values[at], True
+            self._outside.clear()
 
     def parents(self, inode_ids: Sequence[int] | Numbers) -> list[int]:
         """Returns the parent of each inode, with 0 for the root and for inodes that only snapshots

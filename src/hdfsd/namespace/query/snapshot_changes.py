@@ -82,6 +82,8 @@ class Search:
         self._looked = 0
         self._later_paths: dict[int, LinkedPath | None] = {}
         """Results of `_later_path` for directories."""
+        self._repeated: dict[tuple[int, int], bool] = {}
+        """Results of `_has_several_paths`, by inode id and snapshot id."""
         self._shape_changes = -1
         self._leading = _leading_to_changes(ns, asked)
 
@@ -129,7 +131,7 @@ class Search:
     def created(self, pair: Pair, first: bytes = b"") -> Iterator[Child | None]:
         """Yields the children that only the later state of a directory has, from this name on."""
         for old, new in self._parts(pair, first):
-            for child in [_child(self._ns, row) for row in _without(new, old)]:
+            for child in [self._child(row) for row in _without(new, old)]:
                 self._looked += pair.place.depth // LEVELS_PER_INODE
                 yield child
                 yield from self._pause()
@@ -137,27 +139,26 @@ class Search:
 
     def deleted(self, pair: Pair, first: bytes = b"") -> Iterator[Child | None]:
         """Yields the children that only the earlier state has, from this name on."""
-        ns, asked = self._ns, self._asked
         for old, new in self._parts(pair, first):
             for row in _without(old, new):
-                target = self._later_path(_renamed_to(ns, asked, row))
+                target = self._later_path(self._renamed_to(row))
                 depth = pair.place.depth + (0 if target is None else target.depth)
                 self._looked += depth // LEVELS_PER_INODE
-                yield _child(ns, row, None if target is None else target.names())
+                yield self._child(row, None if target is None else target.names())
                 yield from self._pause()
             yield from self._pause()
 
     def _candidates(self, pair: Pair, first: bytes) -> Iterator[Pair | None]:
         """Yields the children that are in both states, possibly under another name, and that may
         have changed."""
-        ns, asked = self._ns, self._asked
+        ns = self._ns
         kinds, versions, leading = ns.kinds, ns.snapshots.versions, self._leading
         yield from self._pause()
         for old, new in self._parts(pair, first):
             gone = set(_without(old, new))
             for row in old:
                 if row in gone:
-                    renamed = _renamed_to(ns, asked, row)
+                    renamed = self._renamed_to(row)
                     if self._later_path(renamed) is not None:
                         yield self._pair(row, renamed, LinkedPath(pair.place, ns.names[row]))
                 elif (kinds[row] == DIRECTORY or row in versions) and (
@@ -165,6 +166,36 @@ class Search:
                 ):
                     yield self._pair(row, row, LinkedPath(pair.place, ns.names[row]))
             yield from self._pause()
+
+    def _child(self, row: int, target: Names | None = None) -> Child:
+        return Child(self._ns.ids[row], self._ns.names[row], self._is_renamed(row), target)
+
+    def _renamed_to(self, row: int) -> int:
+        """Returns the row in the later state of a child that left its directory, or NO_ROW if it
+        was deleted."""
+        return member_at(self._ns, row, self._asked.later) if self._is_renamed(row) else NO_ROW
+
+    def _is_renamed(self, row: int) -> bool:
+        """Returns whether a rename can describe an inode's change of place. A snapshot from
+        Hadoop's image may have an inode at several paths; it is reported as deleted and created."""
+        snapshots, asked = self._ns.snapshots, self._asked
+        if row not in snapshots.renamed_from and row not in snapshots.renamed_to:
+            return False
+        states = {asked.earlier, asked.later} - {CURRENT}
+        return not any(self._has_several_paths(row, state) for state in states)
+
+    def _has_several_paths(self, row: int, snapshot_id: int) -> bool:
+        ns, known, unknown = self._ns, self._repeated, []
+        while (key := (ns.ids[row], snapshot_id)) not in known:
+            unknown.append(key)
+            rows = [r for r in ns.snapshots.all_rows(row) if is_in_snapshot(ns, r, snapshot_id)]
+            if len(rows) == 1 and ns.parents[rows[0]] != NO_ROW and rows[0] != self._asked.root:
+                row = ns.parents[rows[0]]
+            else:
+                known[key] = len(rows) > 1
+        self._looked += len(unknown)
+        known.update(dict.fromkeys(unknown, known[key]))
+        return known[key]
 
     def _pair(self, row: int, later_row: int, place: LinkedPath) -> Pair:
         version_at, asked = self._ns.snapshots.version_at, self._asked
@@ -275,12 +306,6 @@ def require_snapshots(ns: Namespace, asked: Comparison) -> None:
         raise SnapshotFault("Cannot find the snapshot: it was deleted while it was compared")
 
 
-def _child(ns: Namespace, row: int, target: Names | None = None) -> Child:
-    snapshots = ns.snapshots
-    moved = row in snapshots.renamed_from or row in snapshots.renamed_to
-    return Child(ns.ids[row], ns.names[row], moved, target)
-
-
 def member_at(ns: Namespace, row: int, state: int) -> int:
     """Returns the row that represents an inode in a state, or NO_ROW when the inode isn't in it."""
     members = ns.snapshots.all_rows(row)
@@ -292,19 +317,11 @@ def member_at(ns: Namespace, row: int, state: int) -> int:
     return NO_ROW
 
 
-def _renamed_to(ns: Namespace, asked: Comparison, row: int) -> int:
-    """Returns the row in the later state of a child that left its directory, or NO_ROW if it was
-    deleted."""
-    if row not in ns.snapshots.renamed_to:
-        return NO_ROW
-    return member_at(ns, row, asked.later)
-
-
 def _holder_at(ns: Namespace, row: int, state: int) -> int:
     parent = ns.parents[row]
     if state == CURRENT or parent == NO_ROW:
         return parent
-    for holder in ns.snapshots.earlier_rows(parent):
+    for holder in ns.snapshots.all_rows(parent):
         if has_child(ns, holder, state, row) and is_in_snapshot(ns, holder, state):
             return holder
     return NO_ROW

@@ -31,9 +31,6 @@ def test_rows_are_in_the_order_of_ids() -> None:
     [
         ({ROOT: [17001]}, "there is no inode 17001"),
         ({19000: [17000]}, "no directory has children"),
-        ({ROOT: [17000, 19000], 17000: [19000]}, "in two directories"),
-        ({ROOT: [17000], 17000: [ROOT]}, "the root is in one"),
-        ({18000: [17000], 17000: [18000]}, "its own ancestor"),
     ],
 )
 def test_a_wrong_tree_is_refused(children: dict[int, list[int]], cause: str) -> None:
