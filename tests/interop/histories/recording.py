@@ -219,6 +219,8 @@ def running_oracle(lib: Path) -> Iterator[Oracle]:
         hadoop = Hadoop(lib, root)
         hadoop.class_path.append(compiled_programs(jars() or lib))
         command = hadoop.command(conf, MAIN_CLASS, heap="128m")
+        # Hadoop catches this error, and the history would be left out as one that it can't load.
+        command.insert(1, "-XX:+ExitOnOutOfMemoryError")
         with (
             open(root / "log", "wb") as log,
             subprocess.Popen(

@@ -69,7 +69,14 @@ def unreadable_in_hadoop(found: Difference, history: History, source: str) -> bo
     return source != SAVED and is_in_snapshot(found.path) and is_broken
 
 
+def unlisted_in_hadoop(found: Difference, history: History, source: str) -> bool:
+    """Hadoop opens a path in a snapshot, but ends the listing at a stale number of children. We
+    list the path too."""
+    return source != SAVED and found.field == "unlisted"
+
+
 RULES: tuple[Callable[[Difference, History, str], bool], ...] = (
+    unlisted_in_hadoop,
     unreadable_in_hadoop,
     snapshot_changed_in_hadoop,
     restart_changed_hadoop,

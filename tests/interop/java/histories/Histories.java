@@ -2,8 +2,10 @@ package org.apache.hadoop.hdfs.server.namenode;
 
 import com.google.gson.Gson;
 import java.io.*;
+import java.lang.management.ManagementFactory;
 import java.lang.reflect.*;
 import java.util.*;
+import javax.management.*;
 import org.apache.hadoop.HadoopIllegalArgumentException;
 import org.apache.hadoop.conf.Configuration;
 import org.apache.hadoop.crypto.key.*;
@@ -11,8 +13,10 @@ import org.apache.hadoop.hdfs.*;
 import org.apache.hadoop.hdfs.server.blockmanagement.*;
 import org.apache.hadoop.hdfs.server.common.HdfsServerConstants.NamenodeRole;
 import org.apache.hadoop.hdfs.server.namenode.ha.HAContext;
+import org.apache.hadoop.metrics2.impl.MetricsSystemImpl;
 import org.apache.hadoop.metrics2.lib.DefaultMetricsSystem;
 import org.apache.hadoop.util.ExitUtil;
+import org.apache.hadoop.util.ShutdownHookManager;
 
 /**
  * Runs Hadoop's namesystem on one name directory after another, without servers and background
@@ -121,11 +125,18 @@ public class Histories {
     return ids;
   }
 
-  private void unload() {
+  private void unload() throws JMException {
     FSNamesystem closing = system;
     system = null;
     steps = null;
     if (closing != null) closing.close();
+    // These registries would keep every namesystem in memory.
+    MBeanServer beans = ManagementFactory.getPlatformMBeanServer();
+    for (ObjectName name : beans.queryNames(new ObjectName("Hadoop:*"), null)) {
+      beans.unregisterMBean(name);
+    }
+    DefaultMetricsSystem.setInstance(new MetricsSystemImpl());
+    ShutdownHookManager.get().clearShutdownHooks();
   }
 
   /** Does the work of a background thread at once, so that a history can be repeated. */

@@ -6,10 +6,15 @@ import org.apache.hadoop.fs.XAttr;
 import org.apache.hadoop.fs.permission.AclEntry;
 import org.apache.hadoop.hdfs.protocol.*;
 import org.apache.hadoop.hdfs.server.blockmanagement.BlockInfo;
+import org.apache.hadoop.hdfs.server.namenode.FSDirectory.DirOp;
 import org.apache.hadoop.hdfs.server.namenode.snapshot.Snapshot;
 
 /** The files that Hadoop shows, in the form of tests/interop/histories/dumps.py. */
 class HistoryDump {
+  /** The names that the steps give to files and directories. */
+  private static final String NAMES = "pqrst";
+
+  private final Set<Long> ancestors = new HashSet<>();
   private final FSNamesystem system;
   private final FSPermissionChecker checker;
   private final Map<String, Map<String, Object>> entries = new LinkedHashMap<>();
@@ -89,13 +94,33 @@ class HistoryDump {
 
   private void addDirectory(String path, HdfsFileStatus status, Map<String, Object> entry)
       throws IOException {
+    if (path.contains("/.snapshot/")) {
+      if (!ancestors.add(status.getFileId())) throw new IOException("a directory is inside itself");
+      try {
+        list(path);
+      } finally {
+        addUnlisted(path);
+        ancestors.remove(status.getFileId());
+      }
+      return;
+    }
     list(path);
-    if (path.contains("/.snapshot/")) return;
     QuotaCounts quota = system.dir.getINode(path).getQuotaCounts();
     entry.put("quota", List.of(quota.getNameSpace(), quota.getStorageSpace()));
     if (status.isSnapshotEnabled()) {
       entry.put("snapshottable", true);
       list(path + "/.snapshot");
+    }
+  }
+
+  /** Adds the children that Hadoop finds by name, although its listing lacks them. */
+  private void addUnlisted(String directory) throws IOException {
+    for (char name : NAMES.toCharArray()) {
+      String path = directory + "/" + name;
+      if (!entries.containsKey(path) && system.dir.getINode(path, DirOp.READ_LINK) != null) {
+        add(path, system.getFileInfo(path, false, false, false));
+        entries.get(path).put("unlisted", true);
+      }
     }
   }
 
