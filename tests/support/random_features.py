@@ -52,6 +52,9 @@ WEIGHTS = {
 
 
 class FeatureWalk:
+    base = ""
+    """The directory that contains the walk's trees."""
+
     def __init__(self, seed: int, rig: HandlerRig | None = None, **keys: str) -> None:
         self.random = Random(seed)
         self.rig = rig = rig or HandlerRig(
@@ -64,9 +67,11 @@ class FeatureWalk:
         rig.add_nodes(*(name for name in NODES if name not in rig.nodes))
         enable_striping(rig)
         for root in ("/a", "/b", "/plain"):
-            self.ask("mkdirs", c.MkdirsRequestProto(src=root, masked=MODE, createParent=True))
+            self.ask(
+                "mkdirs", c.MkdirsRequestProto(src=self.base + root, masked=MODE, createParent=True)
+            )
         for root in ("/a", "/b"):
-            self.ask("allow_snapshot", c.AllowSnapshotRequestProto(snapshotRoot=root))
+            self.ask("allow_snapshot", c.AllowSnapshotRequestProto(snapshotRoot=self.base + root))
         rig.state.commit(
             [ops.AddCachePoolOp(ops.CachePool("p", "hdfs", "g", 0o755, 1 << 60, 1 << 60, 2))], 0
         )
@@ -94,7 +99,7 @@ class FeatureWalk:
 
     def _existing(self, *kinds: int) -> str:
         rows = [row for row in self._ns.rows_by_id() if self._ns.kinds[row] in kinds]
-        paths = [path for path in map(self._ns.path_of_row, rows) if path != "/"]
+        paths = [path for path in map(self._ns.path_of_row, rows) if path not in ("/", self.base)]
         return self.random.choice(paths or ["/missing"])
 
     def _new_path(self) -> str:
@@ -153,7 +158,8 @@ class FeatureWalk:
             synced = c.FsyncRequestProto(src=path, client=WRITER, lastBlockLength=last.num_bytes)
             if self._blocks.status.truncating_to(last.block_id) is None:
                 self.ask("fsync", synced)
-            root, name = f"/{path.split('/')[1]}", f"t{self._number}"
+            root = f"{self.base}/{path.removeprefix(self.base).split('/')[1]}"
+            name = f"t{self._number}"
             self.ask(
                 "create_snapshot",
                 c.CreateSnapshotRequestProto(snapshotRoot=root, snapshotName=name),
@@ -174,9 +180,9 @@ class FeatureWalk:
         written = [row for row in self._ns.rows_by_id() if self._ns.kinds[row] == FILE]
         if written := [row for row in written if self._ns.blocks.count(row)]:
             file = pick((file, *(self._ns.path_of_row(pick(written)),) * 4))
-        root, name = pick(("/a", "/a", "/b")), f"s{self.random.randrange(4)}"
+        root, name = self.base + pick(("/a", "/a", "/b")), f"s{self.random.randrange(4)}"
         other = self._existing(FILE, FILE, DIRECTORY)
-        other = file if other.count("/") == 1 else other
+        other = file if other.removeprefix(self.base).count("/") == 1 else other
         match handler:
             case "create":
                 return c.CreateRequestProto(
@@ -184,6 +190,7 @@ class FeatureWalk:
                     masked=MODE,
                     clientName=WRITER,
                     createFlag=c.CREATE | c.OVERWRITE,
+                    createParent=False,
                     replication=pick((1, 2, 3)),
                     blockSize=BLOCK_BYTES,
                     storagePolicy=pick((None, None, *POLICIES)),

@@ -23,6 +23,6 @@ def used_below(ns: Namespace) -> dict[int, Use]:
 
 def check_usage(ns: Namespace) -> None:
     """Compares the incrementally updated usage with a full recount."""
-    kept = used_below(ns)
+    kept = used_below(ns), ns.totals.repeated_space
     usage.count_all(ns)
-    assert used_below(ns) == kept
+    assert (used_below(ns), ns.totals.repeated_space) == kept

@@ -3,6 +3,7 @@
 use std::cell::Cell;
 
 use pyo3::prelude::*;
+use pyo3::types::PyDict;
 
 use crate::messages::GetFileInfo;
 use crate::namenode::access::{EXECUTE, READ};
@@ -12,7 +13,7 @@ use crate::namenode::sparse::{Paged, Sparse};
 use crate::namenode::status::{or_else, own_policy};
 use crate::namenode::striping::for_striped;
 use crate::namenode::tree::{DIRECTORY, FILE, Layout, MANY_BLOCKS, NO_BLOCK, Row, SideTable};
-use crate::objects::{attr, call};
+use crate::objects::{Object, attr, call};
 use crate::outcome::{Outcome, attempted, present, require};
 use crate::output::Output;
 use crate::rpc::requests::exactly;
@@ -40,8 +41,12 @@ pub fn get_content_summary<'py>(
     run.answer(&mut Summary {
         deleted_children: SideTable::of(attr!(ns.snapshots.deleted_children))?,
         open_files: Sparse::of(&reader.tree.open_files),
+        renamed_from: Sparse::of(&SideTable::of(attr!(ns.snapshots.renamed_from))?),
+        grown_blocks: attr!(ns.snapshots.grown_blocks).cast_into()?,
+        unfinished_blocks: attr!(ns.snapshots.unfinished_blocks).cast_into()?,
         cost_left: step,
         types: vec![],
+        dropped: vec![],
         lengths: Vec::with_capacity(128),
         reader,
     })
@@ -51,9 +56,14 @@ struct Summary<'py> {
     reader: Reader<'py>,
     deleted_children: SideTable<'py>,
     open_files: Sparse<'py>,
+    renamed_from: Sparse<'py>,
+    grown_blocks: Bound<'py, PyDict>,
+    unfinished_blocks: Bound<'py, PyDict>,
     cost_left: usize,
     /// The buffer of `count_alike`.
     lengths: Vec<i64>,
+    /// The buffer of `count_file`: the ids and lengths of the blocks that only snapshots have.
+    dropped: Vec<(i64, i64)>,
     /// Each storage policy so far, with the ordinals of the types of the first and other replicas.
     types: Vec<(i64, Option<(usize, usize)>)>,
 }
@@ -164,7 +174,7 @@ impl<'py> Summary<'py> {
                     DIRECTORY => directories.push((row, policy)),
                     FILE => {
                         let policy = self.policy_of_file(top, member, policy)?;
-                        self.count_file(row, policy, &mut counts)?;
+                        self.count_file(row, row, policy, &mut counts)?;
                     }
                     _ => counts.files += 1,
                 }
@@ -203,6 +213,7 @@ impl<'py> Summary<'py> {
                 || block_id == MANY_BLOCKS
                 || (self.open_files.may_have(row) && self.open_files.get(row)?.is_some())
                 || (past.versions.may_have(row) && past.versions.get(row)?.is_some())
+                || (self.renamed_from.may_have(row) && self.renamed_from.get(row)?.is_some())
             {
                 others.push(row);
             } else if layouts[row] == layouts[*first.get_or_insert(row)] {
@@ -227,33 +238,57 @@ impl<'py> Summary<'py> {
         Ok(rows)
     }
 
-    /// Counts any file. Its space includes the blocks that only its snapshots have.
-    fn count_file(&mut self, row: Row, policy: i64, counts: &mut Counts) -> Outcome {
-        let versions = self.reader.past.versions_of(row)?;
-        let Reader { tree, stripings, .. } = &mut self.reader;
+    /// Counts any state of a file. Its space includes the blocks that only the snapshots of `charged`
+    /// have, which is the same row unless the file was deleted. Twin: `usage_of_files.held`.
+    fn count_file(&mut self, row: Row, charged: Row, policy: i64, counts: &mut Counts) -> Outcome {
+        let Reader { tree, stripings, past, .. } = &mut self.reader;
         let layout = tree.any_layout(row)?;
         let striping = stripings.get(&tree.namespace, layout.ec_policy_id)?;
         let stored = |length: i64| striping.map_or(length.into(), |one| one.stored_bytes(length));
-        let mut blocks = tree.blocks(row)?;
+        let units = striping.map_or(1, |striping| striping.units() as i128);
+        let full = i128::from(layout.block_size) * units;
+        let blocks = tree.blocks(row)?;
         let length: i128 = blocks.iter().map(|block| i128::from(block.length)).sum();
         let mut held = blocks.iter().map(|block| stored(block.length)).sum::<i128>();
         if let (Some(record), Some(last)) = (self.open_files.get(row)?, blocks.last()) {
             if attr!(record.last_open).is_truthy()? {
-                let units = striping.map_or(1, |striping| striping.units() as i128);
-                held += i128::from(layout.block_size) * units - stored(last.length);
+                held += full - stored(last.length);
             }
         }
         let size = if striping.is_some() { length } else { held };
         let (mut most_replicas, mut cost) = (replicas(layout), 0);
-        for version in versions.iter().flat_map(|versions| versions.iter_borrowed().rev()) {
-            let (_, copy): Version = version.extract()?;
-            let older = tree.blocks(copy)?;
-            cost += 1 + older.len() / PART_MAX;
-            require(cost < self.cost_left)?;
-            let common = older.iter().zip(&blocks).take_while(|(a, b)| a.id == b.id).count();
-            held += older[common..].iter().map(|block| stored(block.length)).sum::<i128>();
-            most_replicas = most_replicas.max(replicas(tree.any_layout(copy)?));
-            blocks = older;
+        self.dropped.clear();
+        if charged != row {
+            held = 0;
+            self.dropped.extend(blocks.iter().map(|block| (block.id, block.length)));
+        }
+        let mut next = Some(charged);
+        while let Some(place) = next {
+            let versions = past.versions_of(place)?;
+            for version in versions.iter().flat_map(|versions| versions.iter_borrowed().rev()) {
+                let (_, copy): Version = version.extract()?;
+                if copy == row {
+                    continue;
+                }
+                let older = tree.blocks(copy)?;
+                cost += 1 + older.len() / PART_MAX;
+                require(cost < self.cost_left)?;
+                let common = older.iter().zip(&blocks).take_while(|(a, b)| a.id == b.id).count();
+                self.dropped.extend(older[common..].iter().map(|block| (block.id, block.length)));
+                most_replicas = most_replicas.max(replicas(tree.any_layout(copy)?));
+            }
+            next = self.renamed_from.get(place)?.map(|earlier| earlier.extract()).transpose()?;
+        }
+        self.dropped.sort_by_key(|(id, _)| *id);
+        self.dropped.dedup_by_key(|(id, _)| *id);
+        for &(id, length) in &self.dropped {
+            held += if entry_of(&self.unfinished_blocks, id)?.is_some() {
+                full
+            } else if let Some(grown) = entry_of(&self.grown_blocks, id)? {
+                stored(present(attr!(grown.num_bytes).extract().ok())?)
+            } else {
+                stored(length)
+            };
         }
         counts.files += 1;
         counts.length += length;
@@ -305,7 +340,6 @@ impl<'py> Summary<'py> {
         let ns = &self.reader.tree.namespace;
         let snapshots = attr!(ns.snapshots);
         require(attr!(snapshots.is_clean).is_truthy()? && !attr!(ns.detached).is_truthy()?)?;
-        let renamed_from = SideTable::of(attr!(snapshots.renamed_from))?;
         let renamed_to = SideTable::of(attr!(snapshots.renamed_to))?;
         let mut counts = Counts::default();
         while let Some((directory, inherited)) = directories.pop() {
@@ -314,9 +348,10 @@ impl<'py> Summary<'py> {
             self.spend(rows.len())?;
             for row in rows {
                 let Reader { tree, past, .. } = &mut self.reader;
-                require(!renamed_from.has(row)?)?;
+                require(self.renamed_from.get(row)?.is_none())?;
                 let copy = last_copy(&present(past.versions_of(row)?)?)?;
                 let mut policy = or_else(own_policy(tree, copy)?, inherited);
+                let mut charged = row;
                 if let Some(renamed) = renamed_to.get(row)? {
                     let renamed = renamed.extract()?;
                     require(
@@ -326,20 +361,24 @@ impl<'py> Summary<'py> {
                     if tree.upwards(renamed).any(|above| above == top) {
                         continue;
                     }
-                    policy = past.latest_policy(tree, row)?;
+                    (charged, policy) = (copy, past.latest_policy(tree, row)?);
                 }
                 match tree.kinds.get(row) {
                     DIRECTORY => {
                         counts.directories += 1;
                         directories.push((row, policy));
                     }
-                    FILE => self.count_file(copy, policy, &mut counts)?,
+                    FILE => self.count_file(copy, charged, policy, &mut counts)?,
                     _ => counts.files += 1,
                 }
             }
         }
         Ok(counts)
     }
+}
+
+fn entry_of<'py>(table: &Bound<'py, PyDict>, block_id: i64) -> PyResult<Option<Object<'py>>> {
+    if table.is_empty() { Ok(None) } else { table.get_item(block_id) }
 }
 
 fn replicas(layout: Layout) -> i128 {

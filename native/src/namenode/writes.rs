@@ -180,6 +180,12 @@ impl Writer<'_> {
             require(call!(self.given.rules, may_move_in_zone(ns, from, to)).is_truthy()?)?;
         }
         source.rows[1..].iter().try_for_each(|row| require(!tree.open_files.has(*row)?))?;
+        if self.given.has_room.is_some() && from != to && source.usage[2] != 0 {
+            // Below a snapshot, the quotas by type of the common ancestors apply too.
+            let (ns, is_alike) =
+                (&tree.namespace, policy_below(tree, from)? == policy_below(tree, to)?);
+            require(is_alike || !attr!(ns.snapshots.count).is_truthy()?)?;
+        }
         let common = tree.upwards(to).find(|row| tree.upwards(from).any(|other| other == *row));
         self.check_room(to, source.usage, common)
     }
@@ -242,8 +248,7 @@ impl Writer<'_> {
         let (place, row) = self.leased(path, inode_id, request.client_name.as_deref())?;
         require(self.editor.tree.block_ids.get(row) == NO_BLOCK)?;
         let Layout { replication, block_size, .. } = self.editor.tree.layout(row)?;
-        let space = present(block_size.checked_mul(replication.into()))?;
-        self.check_room(place.directory, [0, block_size, space, 0], None)?;
+        require(block_size.checked_mul(replication.into()).is_some())?;
 
         let ns = &self.given.namespace;
         require(
@@ -253,6 +258,9 @@ impl Writer<'_> {
             |last: Object| present(last.extract::<i64>().ok().and_then(|last| last.checked_add(1)));
         let (id, stamp) = (next(attr!(ns.last_block_id))?, next(attr!(ns.gen_stamp))?);
         let block = Block { id, length: 0, stamp };
+        let [_, size, space, striped] = self.editor.usage_of(row, &[block], true)?;
+        self.check_room(place.directory, [0, size, space, striped], None)?;
+        let ns = &self.given.namespace;
         let frames = present(Frame::first_block(self.next_txid(), path, block))?;
         require(id > 0 && frames.iter().all(|frame| frame.len() <= self.given.op_bytes_max))?;
         let policy = policy_below(&self.editor.tree, place.directory)?;

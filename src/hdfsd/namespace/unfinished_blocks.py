@@ -12,6 +12,7 @@ from collections.abc import Sequence
 
 from hdfsd.base.ids import Block, BlockId, GenStamp
 from hdfsd.editlog.ops import XATTR_SYSTEM, EditOp, RemoveXAttrOp, SetXAttrOp, XAttr
+from hdfsd.namespace.state import usage
 from hdfsd.namespace.state.effects import BlockGivenUp, BlockUpdated, Effect
 from hdfsd.namespace.state.tree import Namespace
 
@@ -41,10 +42,12 @@ def result_in(xattrs: Sequence[XAttr]) -> tuple[BlockId, Block | None] | None:
 
 def finish(ns: Namespace, block_id: BlockId, recovered: Block | None) -> Sequence[Effect]:
     """Applies the result of a recovery, unless the block's last snapshot has been deleted."""
-    unfinished = ns.snapshots.unfinished_blocks.pop(block_id, None)
+    unfinished = ns.snapshots.unfinished_blocks.get(block_id)
     if unfinished is None:
         return ()
-    if recovered is None:
-        return (BlockGivenUp(block_id),)
-    ns.snapshots.grown_blocks[block_id] = recovered
+    with usage.recounting(ns, [ns.newest_row(unfinished.inode_id)]):
+        del ns.snapshots.unfinished_blocks[block_id]
+        if recovered is None:
+            return (BlockGivenUp(block_id),)
+        ns.snapshots.grown_blocks[block_id] = recovered
     return (BlockUpdated(unfinished.inode_id, unfinished.block, recovered, True),)

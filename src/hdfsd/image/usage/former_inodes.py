@@ -4,7 +4,8 @@ include them.
 The rule is that of a content summary (namespace.query.tree_counts). A deleted or renamed inode
 counts for its *holder*, the nearest directory above its former place that still exists, and for the
 holder's ancestors. A directory counts each inode once: as it is now if it is still below that
-directory, and otherwise as the newest snapshot shows it.
+directory, and otherwise as the newest snapshot shows it. A deleted file has the space of all the
+blocks that its snapshots keep.
 """
 
 from __future__ import annotations
@@ -41,13 +42,17 @@ def former_inodes(table: InodeTable, diffs: SnapshotDiffs) -> FormerInodes:
     found = np.concatenate([np.zeros((4, 0), np.int64), *_appearances(table, diffs)], axis=1)
     rows, snapshot_ids, holders, has_left = found[:, np.lexsort((-found[1], found[0]))]
     lengths, spaces = table.lengths[rows], table.spaces[rows]
-    is_unchanged = table.is_current(rows) & (has_left == 0)
+    is_current = table.is_current(rows)
+    is_unchanged = is_current & (has_left == 0)
     for at in np.flatnonzero(table.is_open[rows] | np.isin(rows, list(diffs.files))).tolist():
         row, snapshot_id = int(rows[at]), int(snapshot_ids[at])
         changes = diffs.files.get(row)
         # A file that has not changed since the snapshot keeps its current length and space.
         if not is_unchanged[at] or (changes and changes[0].snapshot_id >= snapshot_id):
             lengths[at], spaces[at] = diffs.file_at(row, snapshot_id)
+        if not is_current[at]:
+            is_newest = at == 0 or rows[at - 1] != row
+            spaces[at] = diffs.held(row, snapshot_id)[2] if is_newest else spaces[at - 1]
     holders = holders.astype(np.int32)
     return FormerInodes(rows, snapshot_ids, lengths, spaces, holders, _ends(table, rows, holders))
 

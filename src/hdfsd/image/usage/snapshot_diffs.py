@@ -9,7 +9,6 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterator
-from itertools import takewhile
 from typing import NamedTuple
 
 import numpy as np
@@ -22,6 +21,7 @@ from hdfsd.image.saved_snapshots import cut
 from hdfsd.image.usage.directory_tree import Values
 from hdfsd.image.usage.inode_table import InodeTable
 from hdfsd.namespace.state.inode import FILE
+from hdfsd.namespace.state.snapshot import CURRENT
 from hdfsd.wire.messages import fsimage as pb
 
 _Section = pb.SnapshotDiffSection
@@ -128,38 +128,43 @@ class SnapshotDiffs:
         """Returns the length of a file in a snapshot that contains it, and its bytes on the
         disks."""
         file = self._table.inode(row).file
-        *_, (_, blocks, replication) = self._states(row, file, snapshot_id)
-        lengths = [block.num_bytes for block in blocks]
+        *_, (_, blocks, length, replication) = self._states(row, file, snapshot_id)
+        lengths = [block.num_bytes for block in cut(blocks, length)]
         space = self._table.batches.space_of(lengths, replication, file.erasureCodingPolicyID)
         return sum(lengths), space
 
-    def held(self, row: int) -> tuple[int, int, int]:
-        """Counts the truncated blocks and extra replicas that snapshots keep for a current file,
-        without the snapshots from before its last rename. Returns the newest snapshot that keeps
-        any, the length of these blocks, and the file's whole space
-        (INodeFile.storagespaceConsumed)."""
+    def held(self, row: int, newest_id: int = CURRENT) -> tuple[int, int, int]:
+        """Counts the truncated blocks and extra replicas that snapshots keep for a file. Returns
+        the newest snapshot that keeps any, the length of these blocks, and the file's whole space
+        (INodeFile.storagespaceConsumed). `newest_id` is the last snapshot of a deleted file."""
         table, file = self._table, self._table.inode(row).file
-        places = self.former_places.get(row)
-        (_, newer, most), *older = self._states(row, file, places[-1][0] + 1 if places else 0)
-        holder, tails = -1, []
-        for snapshot_id, blocks, replication in older:
-            pairs = takewhile(lambda two: two[0].block_id == two[1].block_id, zip(blocks, newer))
-            tail = [block.num_bytes for block in blocks[len(list(pairs)) :]]
+        (_, last, _, most), *older = self._states(row, file, 0)
+        ids = (block.block_id for block in last)
+        real = dict(zip(ids, table.batches.counted_lengths(file), strict=True))
+        counted, holder, dropped = dict(real), -1, 0
+        if older and older[0][0] >= newest_id:
+            counted, most = {}, 0  # No snapshot has the state in which the file was deleted.
+        for snapshot_id, blocks, length, replication in older:
+            tail = {
+                block.block_id: real.get(block.block_id, block.num_bytes)
+                for block in blocks[: len(cut(blocks, length))]
+                if block.block_id not in counted
+            }
             if tail or replication > most:
                 holder = max(holder, snapshot_id)
-            tails += tail
-            newer, most = blocks, max(most, replication)
-        lengths = table.batches.counted_lengths(file) + tails
-        return holder, sum(tails), table.batches.space_of(lengths, most, file.erasureCodingPolicyID)
+            counted |= tail
+            dropped, most = dropped + sum(tail.values()), max(most, replication)
+        space = table.batches.space_of(counted.values(), most, file.erasureCodingPolicyID)
+        return holder, dropped, space
 
     def _states(
         self, row: int, file: pb.INodeSection.INodeFile, oldest_id: int
-    ) -> Iterator[tuple[int, tuple[Block, ...], int]]:
-        """Yields the snapshot id, blocks and replication of a file's last state, and then those of
-        its earlier states, back to a snapshot."""
+    ) -> Iterator[tuple[int, tuple[Block, ...], int, int]]:
+        """Yields the snapshot id, blocks, length and replication of a file's last state, and then
+        those of its earlier states, back to a snapshot. The blocks may go beyond the length."""
         blocks, replication = blocks_of(file.blocks), file.replication
-        yield -1, blocks, replication
+        yield -1, blocks, sum(block.num_bytes for block in blocks), replication
         for diff in self.files.get(row, ()):
             if diff.snapshot_id >= oldest_id:
                 blocks, replication = diff.blocks or blocks, diff.replication or replication
-                yield diff.snapshot_id, cut(blocks, diff.length), replication
+                yield diff.snapshot_id, blocks, diff.length, replication

@@ -5,10 +5,14 @@ from __future__ import annotations
 from hdfsd.base.errors import DSQuotaExceeded, NSQuotaExceeded, TypeQuotaExceeded
 from hdfsd.base.units import human_size
 from hdfsd.namespace.state import removal, usage
+from hdfsd.namespace.state.attributes import effective_policy
+from hdfsd.namespace.state.containing_snapshots import newest_snapshot
 from hdfsd.namespace.state.inode import NO_ROW, QUOTA_DONT_SET, ROOT, Quotas
+from hdfsd.namespace.state.snapshot import NO_SNAPSHOT
 from hdfsd.namespace.state.storage_policy import STORAGE_TYPE_NAMES
 from hdfsd.namespace.state.tree import Namespace
 from hdfsd.namespace.state.usage import Use
+from hdfsd.namespace.state.usage_of_files import Planned
 
 
 def is_unlimited(ns: Namespace) -> bool:
@@ -25,7 +29,7 @@ def verify(ns: Namespace, directory: int, more: Use, common_ancestor: int = NO_R
     nearest directory first. The error has `awaits_removal` set while it is not known yet which
     deleted inodes snapshots still contain.
 
-    Directories from `common_ancestor` upward are skipped: a rename changes nothing for them.
+    Directories from `common_ancestor` upward are skipped.
     """
     types: tuple[int, ...] = ()
     row = directory
@@ -41,6 +45,45 @@ def verify(ns: Namespace, directory: int, more: Use, common_ancestor: int = NO_R
                 exceeded.awaits_removal = removal.is_snapshot_cleanup_waiting(ns)
                 raise
         row = ns.parents[row]
+
+
+def verify_change(ns: Namespace, row: int, planned: Planned) -> None:
+    """Raises a quota error when the charge for a change of a file exceeds a quota."""
+    if not is_unlimited(ns):
+        verify(ns, ns.parents[row], usage.of_change(ns, row, planned))
+
+
+def verify_move(ns: Namespace, row: int, directory: int, replaced: int) -> None:
+    """Raises a quota error when the charge for a rename exceeds a quota. `replaced` is the row at
+    the destination, or negative."""
+    source = ns.parents[row]
+    if is_unlimited(ns):
+        return
+    common, left = _common_ancestor(ns, source, directory), usage.of_departure(ns, row)
+    changes_all = left.inodes or effective_policy(ns, source) != effective_policy(ns, directory)
+    if common == directory and not changes_all:
+        return
+    moved = usage.of_tree(ns, row)
+    arriving = usage.add(moved, usage.of_removal(ns, replaced)) if replaced >= 0 else moved
+    verify(ns, directory, arriving, common)
+    # Hadoop checks the directories above both places only in a snapshot (FSDirectory.verifyQuota).
+    if changes_all and newest_snapshot(ns, common) != NO_SNAPSHOT:
+        leaving = usage.decided_at(ns, source, usage.add(moved, left, -1))
+        verify(ns, common, usage.add(usage.decided_at(ns, directory, arriving), leaving, -1))
+
+
+def _common_ancestor(ns: Namespace, first: int, second: int) -> int:
+    if first == second:
+        return first
+    above = set()
+    row = first
+    while row != NO_ROW:
+        above.add(row)
+        row = ns.parents[row]
+    row = second
+    while row not in above:
+        row = ns.parents[row]
+    return row
 
 
 def _has_ample_room(ns: Namespace, row: int, quotas: Quotas, more: Use) -> bool:
@@ -61,15 +104,15 @@ def _verify_one(
     ns: Namespace, row: int, quotas: Quotas, more: Use, more_by_type: tuple[int, ...]
 ) -> None:
     used = usage.below(ns, row)
-    inodes = used.inodes + 1
+    inodes, space = used.inodes + 1, usage.charged_space(ns, row, used)
     if _violated(quotas.namespace, inodes, more.inodes):
         raise NSQuotaExceeded(
             "The NameSpace quota (directories and files) of directory "
             f"{ns.path_of_row(row)} is exceeded: "
             f"quota={quotas.namespace} file count={inodes + more.inodes}"
         )
-    if _violated(quotas.space, used.space, more.space):
-        count = used.space + more.space
+    if _violated(quotas.space, space, more.space):
+        count = space + more.space
         raise DSQuotaExceeded(
             f"The DiskSpace quota of {ns.path_of_row(row)} is exceeded: "
             f"quota = {quotas.space} B = {binary_prefix(quotas.space)}"

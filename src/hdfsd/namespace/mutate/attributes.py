@@ -40,10 +40,11 @@ from hdfsd.namespace.checks.resolve import (
 from hdfsd.namespace.mutate.files import check_replication, require_policy
 from hdfsd.namespace.mutate.requests import XATTR_CREATE, XATTR_REPLACE, RequestInfo
 from hdfsd.namespace.mutate.zones import check_raw_xattr
-from hdfsd.namespace.state import acl, attributes, usage
+from hdfsd.namespace.state import acl, attributes
 from hdfsd.namespace.state.inode import DIRECTORY, FILE, QUOTA_DONT_SET, QUOTA_RESET, ROOT
 from hdfsd.namespace.state.storage_policy import UNSPECIFIED_ID
 from hdfsd.namespace.state.tree import Namespace
+from hdfsd.namespace.state.usage_of_files import Planned
 from hdfsd.wire.storage_policies import POLICY_BY_ID
 
 _UNREADABLE_BY_SUPERUSER = "hdfs.unreadable.by.superuser"
@@ -147,9 +148,7 @@ def set_replication(
     layout = ns.layouts[ns.layout_of[at.row]] if ns.kinds[at.row] == FILE else None
     if layout is None or layout.ec_policy_id:
         return None
-    if replication > layout.replication and not quota.is_unlimited(ns):
-        space = usage.raw_bytes(ns, at.row) * (replication - layout.replication)
-        quota.verify(ns, at.directory, usage.of_bytes(ns, at.row, 0, space))
+    quota.verify_change(ns, at.row, Planned(replication=replication))
     return [ops.SetReplicationOp(at.path, replication)]
 
 

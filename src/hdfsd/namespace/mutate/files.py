@@ -71,6 +71,7 @@ from hdfsd.namespace.state.snapshot import NO_SNAPSHOT
 from hdfsd.namespace.state.storage_policy import LAZY_PERSIST_ID, PROVIDED_ID, UNSPECIFIED_ID
 from hdfsd.namespace.state.tree import Namespace
 from hdfsd.namespace.state.usage import Use
+from hdfsd.namespace.state.usage_of_files import Planned
 from hdfsd.wire.storage_policies import POLICY_BY_NAME, BlockStoragePolicy
 
 _FILE_BYTES_MAX = LONG_MAX - BLOCK_BYTES_MAX
@@ -182,9 +183,9 @@ def _creation(
         above = [base_mode.with_user_write_execute()] * len(names)
         made, parent_acl = make_directories(ns, request, at, names, above)
     check_component(ns, at.name, parent_of(at.path))
-    # A replaced file makes room for the new one, unless a snapshot keeps it.
-    if not quota.is_unlimited(ns) and (at.row < 0 or newest_snapshot(ns, at.row) != NO_SNAPSHOT):
-        quota.verify(ns, at.ancestor, Use(len(made) + 1))
+    if not quota.is_unlimited(ns):
+        replaced = usage.of_removal(ns, at.row).inodes if at.row >= 0 else 0
+        quota.verify(ns, at.ancestor, Use(len(made) + 1 + replaced))
     status = PermissionStatus(request.who.user, group, new.mode & 0o1777)
     logical: tuple[AclEntry, ...] = ()
     if parent_acl:
@@ -374,12 +375,9 @@ def _new_block(
             f" (dfs.namenode.fs-limits.max-blocks-per-file): {len(file.blocks)} >= {limit}"
         )
     if not quota.is_unlimited(ns):
-        row, size = ns.row_of(file.inode_id), file.block_size
-        if file.striping is None:
-            more = usage.of_bytes(ns, row, size, size * file.replication)
-        else:
-            more = usage.of_bytes(ns, row, 0, size * file.striping.units)
-        quota.verify(ns, ns.parents[row], more)
+        last_bytes = previous.num_bytes if previous else None
+        planned = Planned(last_bytes=last_bytes, added=(0,), last_open=True)
+        quota.verify_change(ns, ns.row_of(file.inode_id), planned)
     block_id = _next_block_id(ns, blocks) if file.striping is None else _next_group_id(ns, blocks)
     block = Block(BlockId(block_id), 0, GenStamp(ns.gen_stamp + 1))
     logged: tuple[Block, ...] = (block,)
@@ -568,7 +566,8 @@ def append(
     if last is not None:
         _check_appendable(at.path, last, blocks)
         if not is_striped:
-            _verify_reopened(ns, row, last)
+            # Hadoop demands this room even if the writer asks for a new block.
+            quota.verify_change(ns, row, Planned(last_open=True))
         # An image has only the whole length of a file in a snapshot. If a block in its middle grew,
         # the snapshot would get these bytes, and lose as many at its end.
         if last.num_bytes < ns.layouts[ns.layout_of[row]].block_size:
@@ -590,17 +589,6 @@ def _check_appendable(path: str, last: Block, blocks: BlockStates) -> None:
         )
     if blocks.is_complete(last.block_id) and not blocks.is_sufficiently_replicated(last.block_id):
         raise IOFault(f"append: lastBlock={last} of src={path} is not sufficiently replicated yet.")
-
-
-def _verify_reopened(ns: Namespace, row: int, last: Block) -> None:
-    """Checks quotas for a reopened last block, which counts as full while it is written
-    (verifyQuotaForUCBlock)."""
-    if quota.is_unlimited(ns):
-        return
-    layout = ns.layouts[ns.layout_of[row]]
-    more = layout.block_size - last.num_bytes
-    use = usage.of_bytes(ns, row, more, more * layout.replication)
-    quota.verify(ns, ns.parents[row], use)
 
 
 def truncate(
@@ -679,12 +667,14 @@ def _truncation(
     recovery_id = GenStamp(ns.gen_stamp + 1)
     length = last.num_bytes - (size - new_length)
     cut = replace(last, gen_stamp=recovery_id)
-    recovered = last
+    recovered, planned = last, Planned(kept, last_open=True)
     made: list[EditOp] = [ops.SetGenstampV2Op(recovery_id)]
     if copies or history.is_block_in_snapshot(ns, row, kept - 1):
         # A snapshot or a rollback needs the old block, so a shorter copy replaces it.
         cut = recovered = Block(BlockId(_next_block_id(ns, blocks)), length, recovery_id)
         made.insert(0, ops.AllocateBlockIdOp(cut.block_id))
+        planned = Planned(kept - 1, added=(length,), last_open=True)
+    quota.verify_change(ns, row, planned)
     made.append(ops.TruncateOp(path, client[0], client[1], new_length, request.now_ms, cut))
     recovery = Recovery(InodeId(ns.ids[row]), recovered, recovery_id, length)
     return EditPlan(made, recovery, result=False)
@@ -772,10 +762,8 @@ def _check_concat_source(
 def _verify_concat(ns: Namespace, target: int, sources: Sequence[int]) -> None:
     if quota.is_unlimited(ns):
         return
-    replication = ns.layouts[ns.layout_of[target]].replication
-    more = Use(-len(sources))
+    moved = [length for row in sources for length in ns.blocks.lengths_of(row)]
+    more = usage.of_change(ns, target, Planned(added=moved))
     for row in sources:
-        own = ns.layouts[ns.layout_of[row]].replication
-        space = ns.blocks.length(row) * (replication - own)
-        more = usage.add(more, usage.of_bytes(ns, row, 0, space))
+        more = usage.add(more, usage.of_removal(ns, row))
     quota.verify(ns, ns.parents[target], more)

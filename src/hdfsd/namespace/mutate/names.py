@@ -31,7 +31,7 @@ from hdfsd.namespace.checks import open_paths, permission, protected, quota, zon
 from hdfsd.namespace.checks.permission import ALL, EXECUTE, WRITE, SubtreeCheck
 from hdfsd.namespace.checks.resolve import Resolved, invalid_path, resolve
 from hdfsd.namespace.mutate.requests import RequestInfo
-from hdfsd.namespace.state import acl, removal, usage
+from hdfsd.namespace.state import acl, removal
 from hdfsd.namespace.state import snapshot_history as history
 from hdfsd.namespace.state.inode import DIRECTORY, FILE, NO_ROW, ROOT, SYMLINK
 from hdfsd.namespace.state.tree import Namespace
@@ -357,24 +357,7 @@ def _check_move(ns: Namespace, src: Resolved, dst: Resolved) -> None:
     source = ns.parents[src.row]
     if source != dst.directory:
         check_directory_items(ns, dst.directory)
-    if source == dst.directory or quota.is_unlimited(ns):
-        return
-    more = usage.of_tree(ns, src.row)
-    if dst.row >= 0:
-        more = usage.add(more, usage.of_tree(ns, dst.row), -1)
-    quota.verify(ns, dst.directory, more, _common_ancestor(ns, source, dst.directory))
-
-
-def _common_ancestor(ns: Namespace, first: int, second: int) -> int:
-    above = set()
-    row = first
-    while row != NO_ROW:
-        above.add(row)
-        row = ns.parents[row]
-    row = second
-    while row not in above:
-        row = ns.parents[row]
-    return row
+    quota.verify_move(ns, src.row, dst.directory, dst.row)
 
 
 def _refuse_reserved(src: Resolved, dst: Resolved) -> None:

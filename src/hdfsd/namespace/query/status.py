@@ -784,7 +784,8 @@ def quota_usage(
         types = tuple(counts.types)
     else:
         used = usage.of_tree(ns, at.row)
-        inodes, space, types = used.inodes, used.space, usage.types_at(ns, at.row, used)
+        inodes, space = used.inodes, usage.charged_space(ns, at.row, used)
+        types = usage.types_at(ns, at.row, used)
     answer = hdfs.QuotaUsageProto(
         fileAndDirectoryCount=inodes,
         quota=quotas.namespace & _U64,

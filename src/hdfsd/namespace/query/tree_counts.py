@@ -130,6 +130,9 @@ def _count_ordinary(
     others: set[int] = set()
     if versions := ns.snapshots.versions:
         others.update([row for row in versions.among(rows) if not _holds_no_more(ns, row)])
+    if ns.snapshots.renamed_from:
+        renamed = ns.snapshots.renamed_from.keys() & rows
+        others.update([row for row in renamed if not _holds_no_more(ns, row)])
     if ns.open_files:
         others |= ns.open_files.keys() & rows
     pick = picker_of(rows)
@@ -159,11 +162,14 @@ def _count_ordinary(
 
 def _holds_no_more(ns: Namespace, row: int) -> bool:
     """Returns whether the snapshots of a changed file have its layout and its only block, as they
-    do after a change of its times or permissions."""
-    block_ids, layout_of = ns.blocks.ids, ns.layout_of
-    for _, copy in ns.snapshots.versions[row]:
-        if block_ids[copy] != block_ids[row] or layout_of[copy] != layout_of[row]:
-            return False
+    do after a change of its name, times or permissions."""
+    block_ids, layout_of, snapshots = ns.blocks.ids, ns.layout_of, ns.snapshots
+    place = row
+    while place != NO_ROW:
+        for _, copy in snapshots.versions.get(place, ()):
+            if block_ids[copy] != block_ids[row] or layout_of[copy] != layout_of[row]:
+                return False
+        place = snapshots.renamed_from.get(place, NO_ROW)
     return block_ids[row] != MANY_BLOCKS
 
 
@@ -202,9 +208,10 @@ def count_deleted(
     ns: Namespace, top: int, directory_ids: list[int], counts: Counts
 ) -> Iterator[int]:
     """Counts each inode that was in one of the directories and is no longer below `top`, once, as
-    the newest snapshot contains it. Yields the cost of each piece of work."""
+    the newest snapshot contains it. A deleted file has the space of all its blocks. Yields the
+    cost of each piece of work."""
     known, walked = BitMap64(), BitMap64()
-    below_top = ns.search_for((top,))
+    below_top, deleted = ns.search_for((top,)), ns.snapshots.deleted_inodes
     changing: dict[int, tuple[int, Counts]] = {}
     """The snapshot id and the counts of each file that a newer snapshot may show differently."""
 
@@ -217,10 +224,11 @@ def count_deleted(
             _count_one(ns, None, copy, counts)
         elif inode_id not in changing and not _has_several_states(ns, row):
             known.add(inode_id)
-            _count_file(ns, copy, policy_id, counts)
+            is_whole = not _may_have_grown(ns, copy)
+            _count_file(ns, copy, policy_id, counts, None if is_whole else deleted.get(inode_id))
         elif snapshot_id > (earlier := changing.get(inode_id, (NO_SNAPSHOT, Counts())))[0]:
             changing[inode_id] = snapshot_id, (newer := Counts())
-            _count_file(ns, copy, policy_id, newer)
+            _count_file(ns, copy, policy_id, newer, deleted.get(inode_id))
             counts.add(earlier[1], -1)
             counts.add(newer)
 
@@ -254,6 +262,15 @@ def _has_several_states(ns: Namespace, row: int) -> bool:
     snapshots = ns.snapshots
     is_renamed = row in snapshots.renamed_from or row in snapshots.renamed_to
     return is_renamed or len(snapshots.versions.get(row) or ()) + ns.is_current(row) > 1
+
+
+def _may_have_grown(ns: Namespace, copy: int) -> bool:
+    """Returns whether a block may take more space than a snapshot copy shows."""
+    block_id = ns.blocks.ids[copy]
+    grown, unfinished = ns.snapshots.grown_blocks, ns.snapshots.unfinished_blocks
+    if block_id == MANY_BLOCKS:
+        return bool(grown or unfinished)
+    return block_id in grown or block_id in unfinished
 
 
 def _copy_of_deleted_file(ns: Namespace, row: int, directory_id: int) -> int:
@@ -314,13 +331,18 @@ def _count_one(ns: Namespace, who: Principal | None, row: int, counts: Counts) -
         _count_file(ns, row, attributes.latest_policy(ns, ns.ids[row]), counts)
 
 
-def _count_file(ns: Namespace, row: int, policy_id: int, counts: Counts) -> None:
+def _count_file(
+    ns: Namespace, row: int, policy_id: int, counts: Counts, charged: int | None = None
+) -> None:
+    """Counts a state of a file. The space is that of the row `charged`, if one is given."""
     layout, length = ns.layouts[ns.layout_of[row]], ns.blocks.length(row)
     is_open, replicas = row in ns.open_files, layout.replication or 1
-    is_ordinary = not (is_open or layout.ec_policy_id or row in ns.snapshots.versions)
+    has_past = row in ns.snapshots.versions or row in ns.snapshots.renamed_from
+    if charged is None and (is_open or layout.ec_policy_id or has_past):
+        charged = row
     counts.files += 1
     counts.length += length
-    counts.space += length * replicas if is_ordinary else usage.held(ns, row)[1]
+    counts.space += length * replicas if charged is None else usage.held(ns, charged)[1]
     # Hadoop counts only the current file by storage type, not what snapshots hold, and of a
     # striped file only its data.
     raw = usage.raw_bytes(ns, row) if is_open and not layout.ec_policy_id else length

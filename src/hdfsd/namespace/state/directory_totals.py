@@ -61,6 +61,8 @@ class DirectoryTotals:
         self.inodes = inodes
         self.size = size
         self.space = space
+        self.repeated_space = 0
+        """The space that renamed files count for at their former places."""
         self.decided: dict[int, Decided] = {}
         """Usage by storage type of directories with storage policies below them."""
         self.pending: dict[int, _Change] = {}

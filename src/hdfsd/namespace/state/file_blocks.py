@@ -88,6 +88,13 @@ class FileBlocks:
             return 0
         return self.lengths[row] if block_id != MANY_BLOCKS else sum(self.many[row][2::3])
 
+    def lengths_of(self, row: int, index: int = 0) -> list[int]:
+        """Returns the lengths of the blocks from `index` on."""
+        block_id = self.ids[row]
+        if block_id == MANY_BLOCKS:
+            return self.many[row][3 * index + 2 :: 3].tolist()
+        return [] if block_id == NO_BLOCK or index else [self.lengths[row]]
+
     def total_length(self, rows: Sequence[int], pick: Picker) -> int:
         """Returns the sum of the lengths of different files. `pick` is the picker of `rows`."""
         # The column of lengths is valid only for files with exactly one block.

@@ -252,7 +252,7 @@ def leave_deleted_row(ns: Namespace, row: int) -> None:
     snapshots = ns.snapshots
     if row not in snapshots.versions:
         return
-    directory, use = ns.parents[row], usage.of_inode(ns, row)
+    directory = ns.parents[row]
     deleted_row = snapshot_copies.copy_identity(ns, row)
     snapshots.versions[deleted_row] = snapshots.versions.pop(row)
     for snapshot_id, _ in snapshots.versions[deleted_row]:
@@ -268,8 +268,9 @@ def leave_deleted_row(ns: Namespace, row: int) -> None:
     for holder in snapshots.earlier_rows(directory):
         _replace_child(ns, holder, row, deleted_row)
     snapshots.containing.discard(row)
-    usage.charge(ns, directory, usage.add(usage.of_inode(ns, row), use, -1))
-    usage.charge(ns, directory, usage.of_inode(ns, deleted_row))
+    use = usage.of_inode(ns, deleted_row)
+    usage.charge(ns, directory, use)
+    ns.totals.repeated_space += use.space
     snapshots.add_deleted_child(directory, deleted_row)
     place(ns, deleted_row)
     if row in snapshots.deleted_children:
@@ -393,7 +394,8 @@ def _free_deleted_row(ns: Namespace, row: int) -> None:
     if after is None:
         # The deleted row at its previous place represents the inode now.
         assert before is not None
-        del snapshots.renamed_to[before]
+        with usage.recounting(ns, [before]):
+            del snapshots.renamed_to[before]
         snapshots.deleted_inodes[inode_id] = before
     elif before is None:
         del snapshots.renamed_from[after]
@@ -447,14 +449,13 @@ def release_version(ns: Namespace, row: int, snapshot_id: int, freed: Freed) -> 
         snapshots.versions[row] = (*versions[:at], (next_older, copy), *versions[at + 1 :])
         snapshots.index_version(row, next_older)
     else:
-        use = usage.of_inode(ns, row)
         freed.note(ns, row)
-        if len(versions) > 1:
-            snapshots.versions[row] = versions[:at] + versions[at + 1 :]
-        else:
-            del snapshots.versions[row]
-        freed.blocks += _free_copy(ns, row, copy)
-        usage.charge(ns, ns.parents[row], usage.add(usage.of_inode(ns, row), use, -1))
+        with usage.recounting(ns, {row, ns.newest_row(ns.ids[row])} - {NO_ROW}):
+            if len(versions) > 1:
+                snapshots.versions[row] = versions[:at] + versions[at + 1 :]
+            else:
+                del snapshots.versions[row]
+            freed.blocks += _free_copy(ns, row, copy)
     if ns.is_deleted(row):
         place_or_free(ns, row)
 

@@ -3,20 +3,23 @@
 Totals are updated by differences: each change of an inode, or of its place, is charged to the
 directories above. So setting quotas and moving or deleting trees needs no count.
 
-Usage is counted as in Hadoop (INodeFile.storagespaceConsumed): every block times the file's
-replication, and a block that is being written as a full one. A block group counts with the bytes of
-all its units, and has no bytes "of one replica".
+`usage_of_files` computes the space of a file, both for these charges and for the checks of quotas.
 `usage_by_type` divides it among storage types.
+
+A file that was renamed out of a snapshot counts at its old place too, as in Hadoop, because its
+blocks stay there when the file is deleted. The space of the root leaves these repetitions out.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
+from contextlib import contextmanager
 from typing import NamedTuple
 
-from hdfsd.erasure.layout import Layout
 from hdfsd.namespace.state import attributes
-from hdfsd.namespace.state.inode import COLUMNS_FROM, DIRECTORY, FILE, FREE, NO_ROW
+from hdfsd.namespace.state.containing_snapshots import newest_snapshot
+from hdfsd.namespace.state.inode import COLUMNS_FROM, DIRECTORY, FILE, FREE, NO_ROW, ROOT
+from hdfsd.namespace.state.snapshot import NO_SNAPSHOT
 from hdfsd.namespace.state.tree import Namespace
 from hdfsd.namespace.state.usage_by_type import (
     Decided,
@@ -25,6 +28,8 @@ from hdfsd.namespace.state.usage_by_type import (
     of_striped,
     types_of,
 )
+from hdfsd.namespace.state.usage_of_files import DELETION, DEPARTURE, Planned
+from hdfsd.namespace.state.usage_of_files import held as held
 
 
 class Use(NamedTuple):
@@ -53,8 +58,13 @@ def add(first: Use, second: Use, sign: int = 1) -> Use:
 
 def types_at(ns: Namespace, directory: int, use: Use) -> tuple[int, ...]:
     """Returns the bytes by storage type of usage that is in a directory or will be added to it."""
+    return types_of(decided_at(ns, directory, use).decided)
+
+
+def decided_at(ns: Namespace, directory: int, use: Use) -> Use:
+    """Returns a usage with all its bytes divided among storage types as in this directory."""
     policy_id = attributes.effective_policy(ns, directory)
-    return types_of(decide(policy_id, use.size, use.space, use.decided))
+    return Use(use.inodes, use.size, use.space, decide(policy_id, use.size, use.space, use.decided))
 
 
 # ---- usage of inodes and trees
@@ -75,39 +85,8 @@ def raw_bytes(ns: Namespace, row: int) -> int:
 def held_bytes(ns: Namespace, row: int) -> tuple[int, int]:
     """Returns the size of one replica of all blocks that a file and its snapshots hold at this
     place, and the highest replication that any of them requires."""
-    size = raw_bytes(ns, row)
-    replication = ns.layouts[ns.layout_of[row]].replication or 1
-    versions = ns.snapshots.versions.get(row)
-    if versions is None:
-        return size, replication
-    if ns.is_deleted(row):
-        replication = 1
-    newer = row
-    for _, copy in reversed(versions):
-        replication = max(replication, ns.layouts[ns.layout_of[copy]].replication)
-        size += ns.blocks.tail(copy, ns.blocks.common(copy, newer))[1]
-        newer = copy
-    return size, replication
-
-
-def _held_by_groups(ns: Namespace, row: int) -> int:
-    """Returns the bytes of all units that a file and its snapshots hold at this place."""
-    striping = attributes.striping(ns, row)
-    assert striping is not None
-    space = _stored_bytes(ns, row, 0, striping)
-    record = ns.open_files.get(row)
-    if record is not None and record.last_open and (last := ns.blocks.last(row)) is not None:
-        full = ns.layouts[ns.layout_of[row]].block_size * striping.units
-        space += full - striping.stored_bytes(last.num_bytes)
-    newer = row
-    for _, copy in reversed(ns.snapshots.versions.get(row, ())):
-        space += _stored_bytes(ns, copy, ns.blocks.common(copy, newer), striping)
-        newer = copy
-    return space
-
-
-def _stored_bytes(ns: Namespace, row: int, first: int, striping: Layout) -> int:
-    return sum(striping.stored_bytes(group.num_bytes) for group in ns.blocks.of(row)[first:])
+    size, space = held(ns, row)
+    return size, space // size if size else ns.layouts[ns.layout_of[row]].replication or 1
 
 
 def of_bytes(ns: Namespace, row: int, size: int, space: int) -> Use:
@@ -151,6 +130,44 @@ def of_tree(ns: Namespace, row: int) -> Use:
     return Use(use.inodes + 1, use.size, use.space, decided)
 
 
+def charged_space(ns: Namespace, directory: int, use: Use) -> int:
+    """Returns the space that counts towards a directory's quota, given the usage of its tree."""
+    if directory != ROOT or not ns.totals.repeated_space:
+        return use.space
+    # A deleted tree may leave the totals before its rows are freed.
+    return max(0, use.space - ns.totals.repeated_space)
+
+
+# ---- planned changes
+
+
+def of_change(ns: Namespace, row: int, planned: Planned) -> Use:
+    """Returns the usage that a change of a file will be charged."""
+    (size, space), (old_size, old_space) = held(ns, row, planned), held(ns, row)
+    return of_bytes(ns, row, size - old_size, space - old_space)
+
+
+def of_removal(ns: Namespace, row: int) -> Use:
+    """Returns the usage, which is negative or zero, that the removal of a file or of an empty
+    directory is sure to be charged."""
+    if newest_snapshot(ns, row) == NO_SNAPSHOT:
+        return add(Use(0), of_inode(ns, row), -1)
+    if ns.kinds[row] != FILE or row in ns.open_files:
+        return Use(0)
+    return of_change(ns, row, DELETION)
+
+
+def of_departure(ns: Namespace, row: int) -> Use:
+    """Returns the usage that a rename will leave at the old place of an inode."""
+    newest_id = newest_snapshot(ns, row)
+    if newest_id == NO_SNAPSHOT:
+        return Use(0)
+    if ns.kinds[row] != FILE:
+        return ONE_INODE
+    shown = ns.snapshots.version_at(row, newest_id)
+    return add(ONE_INODE, of_bytes(ns, shown, *held(ns, row, DEPARTURE)))
+
+
 # ---- changes
 
 
@@ -160,12 +177,21 @@ def charge(ns: Namespace, directory: int, use: Use, sign: int = 1) -> None:
     ns.totals.add(directory, sign * use.inodes, sign * use.size, sign * use.space, decided)
 
 
-def held(ns: Namespace, row: int) -> tuple[int, int]:
-    """Returns the bytes of a file in one replica and in all replicas."""
-    if attributes.ec_policy_id(ns, row):
-        return 0, _held_by_groups(ns, row)
-    size, replication = held_bytes(ns, row)
-    return size, size * replication
+@contextmanager
+def recounting(ns: Namespace, rows: Iterable[int]) -> Iterator[None]:
+    """Charges the difference that the enclosed code makes to the usage of these rows, which must
+    stay in their directories."""
+    before = {
+        row: (of_inode(ns, row), row in ns.snapshots.renamed_to)
+        for row in rows
+        if ns.kinds[row] == FILE
+    }
+    yield
+    for row, (old, had_left) in before.items():
+        new, has_left = of_inode(ns, row), row in ns.snapshots.renamed_to
+        if new != old:
+            charge(ns, ns.parents[row], add(new, old, -1))
+        ns.totals.repeated_space += has_left * new.space - had_left * old.space
 
 
 def change(ns: Namespace, row: int, before: tuple[int, int]) -> None:
@@ -189,6 +215,7 @@ def count_all(ns: Namespace) -> None:
     totals = ns.totals
     totals.update()
     totals.decided.clear()
+    totals.repeated_space = sum(of_inode(ns, row).space for row in ns.snapshots.renamed_to)
     copies = {row for versions in ns.snapshots.versions.values() for _, row in versions}
     directories = [
         row for row, kind in enumerate(ns.kinds) if kind == DIRECTORY and row not in copies

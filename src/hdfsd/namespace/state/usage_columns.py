@@ -26,7 +26,7 @@ def count_ordinary(ns: Namespace) -> tuple[Iterator[tuple[int, int, int, int]], 
     )
     ordinary = (kinds == FILE) & (ids != MANY_BLOCKS)
     ordinary[ordinary] = ~has_policy[layouts[ordinary]]
-    ordinary[list(ns.open_files)] = False
+    ordinary[[*ns.open_files, *ns.snapshots.renamed_from]] = False
     for row, versions in ns.snapshots.versions.items():
         ordinary[[row, *(copy for _, copy in versions)]] = False
 

@@ -43,4 +43,4 @@ def test_the_newer_of_two_places_wins_where_they_meet() -> None:
     planted.apply(ops.SetReplicationOp("/d/b/f", 1))
     planted.snapshot("/d", "new")
     planted.delete("/d/b/f")
-    assert entries(planted) == [(b"f", 10, b"b", None), (b"f", 30, b"a", b"d")]
+    assert entries(planted) == [(b"f", 30, b"b", None), (b"f", 30, b"a", b"d")]

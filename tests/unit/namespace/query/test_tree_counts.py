@@ -79,7 +79,7 @@ def test_the_first_closed_directory_is_named(world: Any) -> None:
 @pytest.mark.parametrize(
     "places", [("/d/a/f", "/d/a/g"), ("/d/a/f", "/d/b/f"), ("/d/b/f", "/d/a/f")]
 )
-def test_a_file_that_was_in_two_places_counts_as_in_its_newest_snapshot(
+def test_a_file_that_was_in_two_places_has_its_newest_length_and_highest_replication(
     world: Any, places: tuple[str, str]
 ) -> None:
     first, second = places
@@ -90,7 +90,9 @@ def test_a_file_that_was_in_two_places_counts_as_in_its_newest_snapshot(
     world.do(snapshots.create, "/d", "old")
     world.do(mutate.rename, first, second, overwrite=False)
     world.do(mutate.set_replication, second, 1)
+    world.write(f"{second}2", 5)
+    world.do(mutate.concat, second, [f"{second}2"])
     world.do(snapshots.create, "/d", "new")
     world.do(mutate.delete, second, False)
     _, deleted = finished(counting(world.ns, "/d"))
-    assert (deleted.files, deleted.length, deleted.space) == (1, 10, 10)
+    assert (deleted.files, deleted.length, deleted.space) == (1, 15, 45)

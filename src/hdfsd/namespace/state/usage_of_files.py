@@ -1,0 +1,119 @@
+"""Core. Computes the space of one file, as it is or as an operation would leave it.
+
+A file counts each of its blocks once, including those that only snapshots have, with the length
+that DataNodes store and the highest replication that the file or a snapshot requires. A block that
+is being written counts as full (INodeFile.storagespaceConsumed). All of that belongs to the file's
+newest row. A row that a rename has left behind counts only what its own snapshots show.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import NamedTuple
+
+from hdfsd.namespace.state.containing_snapshots import newest_snapshot
+from hdfsd.namespace.state.snapshot import NO_SNAPSHOT
+from hdfsd.namespace.state.tree import Namespace
+
+
+class Planned(NamedTuple):
+    """A change of a current file. Each default means that this property stays as it is."""
+
+    kept: int | None = None
+    """The number of blocks, from the start, that remain in the file."""
+    last_bytes: int | None = None
+    """The new length of the last of those blocks."""
+    added: Sequence[int] = ()
+    """The lengths of the blocks that are added behind them."""
+    last_open: bool | None = None
+    replication: int | None = None
+    has_left: bool = False
+    """Whether the file is renamed, and the result is wanted for its old place."""
+
+
+DELETION = Planned(kept=0, replication=0)
+DEPARTURE = DELETION._replace(has_left=True)
+_UNCHANGED = Planned()
+
+
+def held(ns: Namespace, row: int, planned: Planned = _UNCHANGED) -> tuple[int, int]:
+    """Returns the bytes of a file in one replica and in all replicas. The former are 0 for a
+    striped file."""
+    kept, last_bytes, added, last_open, replication, has_left = planned
+    layout, lengths = ns.layouts[ns.layout_of[row]], ns.blocks.lengths_of(row)
+    if kept is None:
+        kept = len(lengths)
+    if replication is None:
+        replication = layout.replication
+    if last_open is None:
+        last_open = row in ns.open_files and ns.open_files[row].last_open
+    has_left = has_left or row in ns.snapshots.renamed_to
+    states = _snapshot_states(ns, row, has_left) if ns.extra_rows else []
+    if planned is not _UNCHANGED:
+        if last_bytes is not None:
+            lengths[kept - 1] = last_bytes
+        lengths[kept:] = added
+        if _is_shown_by_snapshot(ns, row):
+            states.insert(0, row)
+    full = 0
+    if last_open and lengths:
+        lengths.pop()
+        full = 1
+    if states:
+        layouts = [ns.layouts[ns.layout_of[state]] for state in states]
+        own = 0 if ns.is_deleted(row) else replication
+        layout, replication = layouts[0], max(own, *[one.replication for one in layouts])
+        finished, unfinished = _dropped_blocks(ns, row, kept, states, has_left)
+        lengths += finished
+        full += unfinished
+    if layout.ec_policy_id:
+        striping = ns.retained.ec_policy(layout.ec_policy_id).layout
+        stored = sum(map(striping.stored_bytes, lengths))
+        return 0, stored + full * layout.block_size * striping.units
+    size = sum(lengths) + full * layout.block_size
+    return size, size * (replication or 1)
+
+
+def _snapshot_states(ns: Namespace, row: int, has_left: bool) -> list[int]:
+    """Returns the snapshot copies that count for a row, newest first."""
+    snapshots = ns.snapshots
+    versions = snapshots.versions.get(row)
+    states = [copy for _, copy in reversed(versions)] if versions else []
+    is_last_place = row in snapshots.renamed_from and not has_left
+    # A deleted row without versions is about to be freed, and the previous place takes over.
+    if is_last_place and (states or not ns.is_deleted(row)):
+        for earlier in snapshots.earlier_rows(row)[1:]:
+            states += [copy for _, copy in reversed(snapshots.versions.get(earlier, ()))]
+    return states
+
+
+def _is_shown_by_snapshot(ns: Namespace, row: int) -> bool:
+    """Returns whether a snapshot has the present state of a row, and keeps it after a change."""
+    versions = ns.snapshots.versions.get(row)
+    return newest_snapshot(ns, row) > (versions[-1][0] if versions else NO_SNAPSHOT)
+
+
+def _dropped_blocks(
+    ns: Namespace, row: int, kept: int, states: list[int], has_left: bool
+) -> tuple[list[int], int]:
+    """Finds the blocks of `states` that are not among the first `kept` of the file. Returns the
+    lengths of the finished ones, and the number of the others."""
+    snapshots, blocks = ns.snapshots, ns.blocks
+    found: dict[int, int] = {}
+    newer, shared, longest = row, kept, 0
+    for state in states:
+        first, count = min(shared, blocks.common(state, newer)), blocks.count(state)
+        if first < count:
+            # In an image from Hadoop, a state may lack a block that older and newer ones have.
+            present = 0 if has_left else blocks.common(state, row)
+            first, longest = max(first, present), max(longest, present)
+            ids, lengths = blocks.tail(state, first)[0], blocks.lengths_of(state, first)
+            for block_id, length in zip(ids, lengths, strict=True):
+                grown = None if has_left else snapshots.grown_blocks.get(block_id)
+                found.setdefault(block_id, length if grown is None else grown.num_bytes)
+        newer, shared = state, count
+    unfinished = () if has_left else found.keys() & snapshots.unfinished_blocks.keys()
+    finished = [length for block_id, length in found.items() if block_id not in unfinished]
+    if longest > kept:
+        finished += blocks.lengths_of(row)[kept:longest]  # A planned change drops these.
+    return finished, len(unfinished)

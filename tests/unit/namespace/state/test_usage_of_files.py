@@ -1,0 +1,65 @@
+"""The charged space equals what blocks occupy, and a check of quotas agrees with the charge."""
+
+from __future__ import annotations
+
+import asyncio
+from collections import Counter
+
+import pytest
+
+from hdfsd.base import native
+from hdfsd.editlog import ops
+from tests.support.fakes.served_namenode import ServedNameNode
+from tests.support.random_quotas import QuotaWalk, occupied, spaces_of_root
+from tests.support.random_snapshots import Walk
+
+SEEDS = [*range(8), *(pytest.param(seed, marks=pytest.mark.soak) for seed in range(8, 150))]
+CHECKED = {"create", "mkdirs", "addBlock", "append", "truncate", "setReplication", "rename2"}
+
+
+@pytest.mark.parametrize("seed", SEEDS)
+def test_the_root_is_charged_for_the_blocks_of_random_edits(seed: int) -> None:
+    walk = Walk(seed)
+    for _ in range(8):
+        for _ in range(40):
+            walk.step()
+        stored = sum(walk.written[one].num_bytes * count for one, count in walk.held.items())
+        found = spaces_of_root(walk.ns)
+        assert found == dict.fromkeys(found, stored)
+
+
+def _is_native(seed: int) -> bool:
+    return native.AVAILABLE and seed % 2 == 0
+
+
+async def _play(seed: int, *, tight: bool) -> Counter[str]:
+    captures = ("true", "false")[seed // 2 % 2]
+    node = ServedNameNode(
+        extension=_is_native(seed), dfs__namenode__snapshot__capture__openfiles=captures
+    )
+    walk = QuotaWalk(seed, node, await node.connect("hdfs"), tight=tight)
+    for turn in range(8):
+        if turn == 6:
+            node.state.commit([ops.RollingUpgradeStartOp(1)], 0)
+        for _ in range(60):
+            walk.step()
+        walk.come_to_rest()
+        if not tight:
+            found = spaces_of_root(node.state.namespace) | {"served": walk.served_space()}
+            assert found == dict.fromkeys(found, occupied(node.state.blocks.blocks))
+    await node.server.stop()
+    return walk.refused if tight else node.answered_natively
+
+
+@pytest.mark.parametrize("seed", SEEDS)
+def test_the_root_is_charged_for_the_blocks_of_random_calls(seed: int) -> None:
+    natively = asyncio.run(_play(seed, tight=False))
+    assert not _is_native(seed) or natively["getContentSummary"]
+
+
+@pytest.mark.parametrize(
+    "first", [0, *(pytest.param(seed, marks=pytest.mark.soak) for seed in range(8, 120, 8))]
+)
+def test_a_call_is_refused_if_its_charge_exceeds_a_quota(first: int) -> None:
+    plays = (asyncio.run(_play(seed, tight=True)) for seed in range(first, first + 8))
+    assert sum(plays, Counter[str]()).keys() >= CHECKED
