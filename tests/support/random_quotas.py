@@ -131,8 +131,11 @@ class QuotaWalk(FeatureWalk):
         )
 
     def _is_unchecked(self, method: str, request: Any, root: str, kind: str) -> bool:
-        """Returns whether Hadoop, too, accepts a call whatever this quota is."""
+        """Returns whether a call may exceed this quota. It stores no new byte in such a case."""
         if method == "rename2":
+            if kind in TYPES and self._ns.lookup(request.src) in self._ns.directory_policies:
+                return True  # Its deleted files stay at the old place, without that policy.
+            # Hadoop checks no other directories either.
             common = commonpath([dirname(request.src), dirname(request.dst)])
             return not request.dst.startswith(f"{root}/") or (
                 common != BASE and newest_snapshot(self._ns, self._ns.lookup(common)) == NO_SNAPSHOT

@@ -201,7 +201,9 @@ def change(ns: Namespace, row: int, before: tuple[int, int]) -> None:
         return
     size, space = size - before[0], space - before[1]
     layout = ns.layouts[ns.layout_of[row]]
-    if layout.storage_policy_id or layout.ec_policy_id:
+    if has_left := row in ns.snapshots.renamed_to:
+        ns.totals.repeated_space += space
+    if has_left or layout.storage_policy_id or layout.ec_policy_id:
         charge(ns, ns.parents[row], of_bytes(ns, row, size, space))
     else:
         ns.totals.add(ns.parents[row], size=size, space=space)

@@ -7,9 +7,11 @@ from typing import Any
 
 import pytest
 
+from hdfsd.editlog.ops import SetQuotaOp
 from hdfsd.namespace import mutate
 from hdfsd.namespace.checks import quota
 from hdfsd.namespace.checks.quota import binary_prefix
+from hdfsd.namespace.mutate import snapshots
 from hdfsd.namespace.state import usage
 from hdfsd.namespace.state.inode import QUOTA_DONT_SET, QUOTA_RESET
 from hdfsd.namespace.state.storage_policy import ARCHIVE, SSD
@@ -156,3 +158,30 @@ def test_unlimited(world: Any) -> None:
     assert not quota.is_unlimited(world.ns)
     world.do(mutate.set_quota, "/", QUOTA_RESET, QUOTA_DONT_SET)
     assert quota.is_unlimited(world.ns)
+
+
+def test_concatenated_blocks_get_the_replication_that_a_snapshot_keeps(world: Any) -> None:
+    world.write("/q/f", 100)
+    world.do(snapshots.allow, "/q")
+    world.do(snapshots.create, "/q", "s")
+    world.do(mutate.set_replication, "/q/f", 1)
+    world.write("/q/g", 50, replication=1)
+    world.apply([SetQuotaOp("/q", QUOTA_DONT_SET, 449)])
+    assert world.refusal(mutate.concat, "/q/f", ["/q/g"])[0] == "DSQuotaExceededException"
+    world.apply([SetQuotaOp("/q", QUOTA_DONT_SET, 450)])
+    world.do(mutate.concat, "/q/f", ["/q/g"])
+    assert used(world, "/q") == (2, 450)
+
+
+def test_a_renamed_file_counts_at_both_places_but_once_for_the_root(world: Any) -> None:
+    world.write("/q/f", 100)
+    world.mkdir("/r")
+    world.do(snapshots.allow, "/q")
+    world.do(snapshots.create, "/q", "s")
+    world.do(mutate.rename, "/q/f", "/r/f", overwrite=False)
+    assert used(world, "/q") == used(world, "/r") == (2, 300)
+    world.apply([SetQuotaOp("/", QUOTA_DONT_SET, 400)])
+    world.do(mutate.set_replication, "/r/f", 4)
+    assert "consumed = 500 B" in world.refusal(mutate.set_replication, "/r/f", 5)[1]
+    world.do(mutate.delete, "/r/f", False)
+    assert (used(world, "/q"), used(world, "/r")) == ((2, 300), (1, 0))
