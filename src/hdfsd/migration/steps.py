@@ -2,13 +2,16 @@
 
 The way in replaces JournalNodes, DataNodes, and then NameNodes with their controllers. The way out
 takes these groups in the opposite order, so it can begin wherever the way in has stopped.
+
+After some renames under snapshots, Hadoop can't carry out a deletion that hdfsd has logged, and
+exits when it replays that edit. On the way out, each NameNode therefore starts from a new image.
 """
 
 from __future__ import annotations
 
 import shlex
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from hdfsd.base.ids import Address
 from hdfsd.config.configuration import Configuration
@@ -19,6 +22,7 @@ from hdfsd.config.nameservices import (
     namenodes,
     nameservice_ids,
 )
+from hdfsd.wire.extension_ids import CATCH_UP
 
 HADOOP, HDFSD = "hdfs", "hdfsd"
 """The two programs that start and stop daemons."""
@@ -117,9 +121,9 @@ def steps_in(services: Sequence[Nameservice], *, upgrades: bool = False) -> list
 def steps_out(services: Sequence[Nameservice]) -> list[Step]:
     """Returns the steps from hdfsd to Hadoop 3.4."""
     steps = [_save_image(service) for service in services]
-    steps += _replace_secondaries(services, HDFSD, HADOOP)
     for service in services:
         steps += _replace_namenodes(service, HDFSD, HADOOP)
+    steps += _replace_secondaries(services, HDFSD, HADOOP)
     steps.append(_replace_datanodes(services, HDFSD, HADOOP))
     steps += _replace_journalnodes(services, HDFSD, HADOOP)
     return [*steps, _confirm(services)]
@@ -217,7 +221,8 @@ def _replace_namenodes(
         yield _activate(service, last)
         for node in others:
             yield from _replace_namenode(service, node, old, new, options)
-        yield _activate(service, others[0], last.node_id)
+        failover = _activate(service, others[0], last.node_id)
+        yield _with_remedy(failover) if new == HADOOP else failover
     yield from _replace_namenode(service, last, old, new, options)
 
 
@@ -244,10 +249,33 @@ def _replace_namenode(
         title = f"Replace the standby NameNode {node.node_id} of {service.uri}"
         checks.append(_doctor("[datanode-unknown-to-standby]"))
     host = node.rpc.host
-    yield Step(title, _swap("namenode", old, new, options), tuple(checks), host, node.node_id)
+    swap = Step(title, _swap("namenode", old, new, options), tuple(checks), host, node.node_id)
+    if new == HADOOP:
+        yield _save_for_hadoop(service, node)
+    yield _with_remedy(swap) if new == HADOOP else swap
     if service.has_controllers:
         title = f"Replace the failover controller of {node.node_id}"
         yield Step(title, _swap("zkfc", old, new), (_doctor("[controller-"),), host, node.node_id)
+
+
+def _save_for_hadoop(service: Nameservice, node: NameNodeAddresses) -> Step:
+    admin = ("dfsadmin", "-fs", f"hdfs://{node.rpc}")
+    title = f"Save an image on hdfsd's NameNode {node.rpc}, so that Hadoop skips the edits so far"
+    # The image is saved by a check, because the operator must not go on without it.
+    saved = Check(_ours(*admin, "-saveNamespace"), "Save namespace successful")
+    if not service.has_ha:
+        enter = _ours(*admin, "-safemode", "enter")
+        return Step(f"{title}. Clients can't write from now on", (enter,), (saved,))
+    catch_up = _ours("dfsadmin", "-refresh", str(node.for_servers), CATCH_UP)
+    return Step(title, (service.dfsadmin("-rollEdits"), catch_up), (saved,), member=node.node_id)
+
+
+def _with_remedy(step: Step) -> Step:
+    remedy = (
+        f"If Hadoop's NameNode exits, run `{HDFSD} --daemon start namenode` on its machine, and"
+        " go back to the step that saves its image"
+    )
+    return replace(step, title=f"{step.title}. {remedy}")
 
 
 def _replace_secondaries(services: Sequence[Nameservice], old: str, new: str) -> Iterator[Step]:

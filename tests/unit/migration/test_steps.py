@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Sequence
+from itertools import pairwise
 
 from hdfsd.doctor.diagnosis import RULES
 from hdfsd.migration.steps import Step, own_nameservices, steps_in, steps_out
@@ -57,6 +58,19 @@ def test_a_cluster_without_ha() -> None:
         "hdfsd namenode one",
         "hdfsd secondarynamenode two",
     ]
+
+
+def test_hadoops_secondary_starts_after_its_namenode() -> None:
+    found = starts(steps_out(own_nameservices(settings(SINGLE))))
+    assert found[:2] == ["hdfs namenode one", "hdfs secondarynamenode two"]
+
+
+def test_each_of_hadoops_namenodes_gets_a_new_image() -> None:
+    steps = steps_out(own_nameservices(settings(**SECOND)))
+    pairs = [pair for pair in pairwise(steps) if "hdfs --daemon start namenode" in pair[1].commands]
+    assert len(pairs) == 5
+    for save, swap in pairs:
+        assert re.search(rf"//{swap.host}:\d+ -saveNamespace", save.checks[0].command)
 
 
 def test_an_older_hadoop_gets_a_rolling_upgrade() -> None:
