@@ -115,10 +115,10 @@ class Oracle:
         return reply["result"]
 
     @contextmanager
-    def _loaded(self, history: History) -> Iterator[None]:
+    def _loaded(self, history: History, command: str = "load") -> Iterator[None]:
         """Runs the namesystem on the directory `name`."""
         try:
-            self.ask(f"load {self.root / 'name'} {history.captures_open_files}")
+            self.ask(f"{command} {self.root / 'name'} {history.captures_open_files}")
             yield
         finally:
             with suppress(HadoopFailed):
@@ -141,8 +141,7 @@ class Oracle:
         """Plays the seed's steps, or the given ones, and then tries each start."""
         history = History(directory, seed)
         shutil.copytree(self.formatted, self.root / "name")
-        with self._loaded(history):
-            self.ask("serve")
+        with self._loaded(history, "serve"):
             for step in self._chosen(seed) if steps is None else steps:
                 history.steps.append(step)
                 history.results.append(self._play(history, step))

@@ -24,9 +24,21 @@ import org.apache.hadoop.util.ShutdownHookManager;
  * The class is in Hadoop's package because the methods behind the RPCs are not public.
  */
 public class Histories {
-  private final Configuration conf = new HdfsConfiguration();
+  private static final String KEY_STORE = "hadoop.security.key.provider.path";
+
+  private final Configuration conf = new Configuration(false);
+  private final String keyStore;
   private FSNamesystem system;
   private HistorySteps steps;
+
+  /** Reads the configuration once. Each namesystem would parse its files several times. */
+  private Histories() throws ReflectiveOperationException {
+    new HdfsConfiguration().forEach(entry -> conf.set(entry.getKey(), entry.getValue()));
+    keyStore = conf.get(KEY_STORE);
+    Field files = Configuration.class.getDeclaredField("defaultResources");
+    files.setAccessible(true);
+    ((List<?>) files.get(null)).clear();
+  }
 
   public static void main(String[] arguments) throws Exception {
     PrintStream out = System.out;
@@ -68,8 +80,11 @@ public class Histories {
   private Object run(String[] words) throws Exception {
     switch (words[0]) {
       case "format": format(words[1]); break;
-      case "load": load(words[1], words[2]); break;
-      case "serve": steps = new HistorySteps(system); break;
+      case "load": load(words[1], words[2], ""); break;
+      case "serve":
+        load(words[1], words[2], keyStore);
+        steps = new HistorySteps(system);
+        break;
       case "save": system.getFSImage().saveNamespace(system); break;
       case "unload": unload(); break;
       case "blocks": return blockIds();
@@ -94,7 +109,8 @@ public class Histories {
     NameNode.format(conf);
   }
 
-  private void load(String directory, String capturesOpenFiles) throws Exception {
+  private void load(String directory, String capturesOpenFiles, String keys) throws Exception {
+    conf.set(KEY_STORE, keys);
     conf.set("dfs.namenode.name.dir", "file://" + directory);
     conf.set("dfs.namenode.snapshot.capture.openfiles", capturesOpenFiles);
     system = FSNamesystem.loadFromDisk(conf);
