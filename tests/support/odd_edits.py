@@ -1,8 +1,11 @@
-"""Data. Edits that do not fit a small tree, and that Hadoop's replay skips."""
+"""Adapter. Edits that Hadoop skips in a replay, and a reader of the edits in a directory."""
 
 from __future__ import annotations
 
-from hdfsd.editlog import ops
+from pathlib import Path
+
+from hdfsd.base.ids import NAMENODE_LAYOUT_VERSION
+from hdfsd.editlog import codec, ops, segment
 
 OWNER = ops.PermissionStatus("alice", "staff", 0o755)
 TREE = (
@@ -26,3 +29,13 @@ SKIPPED_BY_HADOOP = (
     ops.AppendOp("/open", "other", "m", False),
     ops.DeleteSnapshotOp("/d", "none", 9),
 )
+
+
+def logged_in(current: Path) -> list[ops.EditOp]:
+    found = []
+    for file in sorted(current.glob("edits_*")):
+        data, offset = file.read_bytes(), len(segment.header())
+        while not codec.at_clean_end(data, offset):
+            op, _, offset = codec.next_op(data, offset, NAMENODE_LAYOUT_VERSION, file.name, None)
+            found.append(op)
+    return found

@@ -1,28 +1,20 @@
 """An operator follows the steps of `hdfsd migrate check` on a secure Hadoop cluster with HA, racks
-and striped files, to hdfsd and back, while Hadoop's Java client writes and reads.
-
-The test runs each printed command and check. Only `--daemon start|stop|status` is carried out by
-the harness, which has to own the processes.
-"""
+and striped files, to hdfsd and back, while Hadoop's Java client writes and reads."""
 
 from __future__ import annotations
 
 import json
 import re
-import shlex
 import sys
-import time
 from collections.abc import Iterator, Mapping
-from typing import Any
 
 import pytest
 
 from hdfsd.minicluster.realm import NAME, Realm
 from tests.interop.hadoop import HADOOP, HDFSD, Hadoop, all_of, compiled_programs
 from tests.interop.java_writer import JavaWriter
+from tests.interop.printed_steps import PATIENCE_S, Operator
 from tests.interop.security.secure_cluster import SecureCluster, superuser_variables
-from tests.support.real.commands import run_hdfsd
-from tests.support.waiting import wait_for
 
 pytestmark = [
     pytest.mark.interop,
@@ -39,7 +31,6 @@ POLICY = """<?xml version="1.0"?><configuration><layoutversion>1</layoutversion>
 <schemas><schema id="xor"><codec>xor</codec><k>2</k><m>1</m></schema></schemas>
 <policies><policy><schema>xor</schema><cellsize>4096</cellsize></policy></policies></configuration>
 """
-PATIENCE_S = 300
 SETTINGS = {
     MAPPING: "RacksByName",
     "dfs.datanode.kerberos.principal": f"dn/localhost@{NAME}",
@@ -60,7 +51,6 @@ SETTINGS = {
     "dfs.client.datanode-restart.timeout": f"{PATIENCE_S}s",
     "dfs.datanode.restart.replica.expiration": str(PATIENCE_S),
 }
-Json = Mapping[str, Any]
 
 
 class Site(SecureCluster):
@@ -74,77 +64,6 @@ class Site(SecureCluster):
             own["dfs.datanode.hostname"] = HOSTS[name]
         is_hadoops = name == "client" or self.kind_of.get(name) == HADOOP
         return own if is_hadoops else own | dict(self.for_hdfsd)
-
-    def hdfsd(self, *words: str) -> tuple[int, str]:
-        """Runs a command on the operator's machine. Returns its exit code and all its output."""
-        conf = str(self.conf_of("operator"))
-        done = run_hdfsd("--config", conf, *words, cwd=self.local, timeout=PATIENCE_S)
-        return done.returncode, (done.stdout + done.stderr).decode()
-
-
-class Operator:
-    """Carries out steps in the JSON form of `hdfsd migrate check`."""
-
-    def __init__(self, site: Site, client: JavaWriter) -> None:
-        self._site, self._client = site, client
-
-    def follow(self, steps: list[Json]) -> None:
-        for step in steps:
-            for datanode in HOSTS if step["host"] == "each DataNode" else [""]:
-                sys.stdout.write(f"{time.strftime('%X')} {step['title']} {datanode}\n")
-                for command in step["commands"]:
-                    self._run(command, step["member"], datanode)
-                self._client.wait_for_files(2, PATIENCE_S)
-                for check in step["checks"]:
-                    self._await(check, step["whileFailing"], datanode)
-                self._client.wait_for_files(2, PATIENCE_S)
-
-    def _run(self, command: str, member: str, datanode: str) -> None:
-        site = self._site
-        if not (control := re.search(r"(hdfsd?) --daemon (\w+) (\w+)", command)):
-            code, said = self._hdfsd(command, datanode)
-            assert code == 0, f"{command}: {said}"
-            return
-        program, action, daemon = control.groups()
-        journalnodes = {site.at(name): name for name in site.named("jn")}
-        names = {"namenode": member, "zkfc": f"zkfc-{member}", "datanode": datanode}
-        name = names.get(daemon) or journalnodes[member]
-        kind = HDFSD if program == "hdfsd" else HADOOP
-        if action == "start":
-            assert not site.is_running(name)
-            site.kind_of[name] = kind
-            site.launch(name)  # Like `--daemon start`, this does not wait: the checks must.
-            return
-        assert site.kind_of[name] == kind
-        if action == "stop":
-            site.stop(name)
-        else:
-            site.processes[name].wait(PATIENCE_S)
-
-    def _hdfsd(self, command: str, datanode: str) -> tuple[int, str]:
-        if datanode:
-            ports = self._site.ports[datanode]
-            for word, value in ("IPC_PORT", ports["rpc"]), ("WEB_PORT", ports["http"]):
-                command = command.replace(word, str(value))
-        program, *words = shlex.split(command.replace("HOST", "localhost"))
-        assert program == "hdfsd"
-        return self._site.hdfsd(*words)
-
-    def _await(self, check: Json, while_failing: str, datanode: str) -> None:
-        said = [""]
-
-        def passes() -> bool:
-            self._client.process.assert_running()
-            said[0] = self._hdfsd(check["command"], datanode)[1]
-            if check["prints"] in said[0] and not (check["lacks"] and check["lacks"] in said[0]):
-                return True
-            if while_failing:
-                said[0] += self._hdfsd(while_failing, datanode)[1]
-            (self._site.root / "failed-check").write_text(f"{check}\n{said[0]}")
-            time.sleep(1)  # Each check costs the daemons several logins.
-            return False
-
-        wait_for(str(check), passes, PATIENCE_S, lambda: said[0])
 
 
 @pytest.fixture
@@ -175,7 +94,8 @@ def assert_all_are(site: Site, kind: str) -> None:
 def test_in_and_out_without_a_failed_call(site: Site) -> None:
     client = JavaWriter(site.hadoop, site.conf, "MigrationClient")
     client.wait_for_files(3, PATIENCE_S)
-    code, said = site.hdfsd("migrate", "check")
+    operator = Operator(site, lambda: client.wait_for_files(2, PATIENCE_S))
+    code, said = operator.hdfsd("migrate", "check")
     assert code == 2, said
     assert f"{MAPPING}=RacksByName" in said
     table = site.root / "racks"
@@ -184,14 +104,13 @@ def test_in_and_out_without_a_failed_call(site: Site) -> None:
         MAPPING: "org.apache.hadoop.net.TableMapping",
         "net.topology.table.file.name": str(table),
     }
-    code, said = site.hdfsd("migrate", "check", "--json")
+    code, said = operator.hdfsd("migrate", "check", "--json")
     assert code in (0, 1), said
     plan = json.JSONDecoder().raw_decode(said)[0]  # Standard error follows.
     assert plan["image"]["stripedFiles"] > 0
     assert (plan["canTakeOver"], plan["notChecked"]) == (True, []), said
     assert plan["rehearsal"]["transactions"] > 0
 
-    operator = Operator(site, client)
     operator.follow(plan["stepsIn"])
     assert_all_are(site, HDFSD)
     operator.follow(plan["stepsOut"])
