@@ -312,6 +312,8 @@ def _update_blocks(
         complete = closing or at < last
         if old[at] != new[at] or (closing and at == last):
             effects.append(BlockUpdated(inode_id, old[at], new[at], complete))
+    if closing and len(old) == len(new) > 0 and new[-1].num_bytes < old[-1].num_bytes:
+        effects += _shorten_snapshots(ns, op, row, new[-1].num_bytes)
     if len(new) > common:
         effects.append(_added(ns, row, new[common:], not closing))
     if old != new:
@@ -329,6 +331,12 @@ def _update_blocks(
         ns.close_file(row)
     usage.change(ns, row, before)
     return effects
+
+
+def _shorten_snapshots(ns: Namespace, op: EditOp, row: int, length: int) -> Sequence[Effect]:
+    if not snapshot_losses.shorten_last_block(ns, row, length):
+        return _NOTHING
+    return (SnapshotsChanged(op.NAME, ns.path_of_row(row)),)
 
 
 def _close(ns: Namespace, op: ops.CloseOp, now_ms: int) -> Sequence[Effect]:
@@ -417,10 +425,7 @@ def _cut(ns: Namespace, op: ops.TruncateOp, row: int, last: Block, less: int) ->
     in_place = op.truncate_block.block_id == last.block_id
     ns.set_recovery(row, PendingRecovery(cut_to, None if in_place else last))
     if in_place:
-        reopened = BlockReopened(_id(ns, row), last, cut_to)
-        if snapshot_losses.shorten_last_block(ns, row, cut_to):
-            return reopened, SnapshotsChanged(op.NAME, op.src)
-        return (reopened,)
+        return BlockReopened(_id(ns, row), last, cut_to), *_shorten_snapshots(ns, op, row, cut_to)
     copy = replace(op.truncate_block, num_bytes=cut_to)
     # `is_held` says whether a snapshot has the old block. If none has, the copy is made only so
     # that a pending upgrade can be rolled back.

@@ -1,7 +1,9 @@
-"""Core. Follows the edits with which Hadoop has changed the contents of a snapshot.
+"""Core. Follows the edits that take bytes from a snapshot.
 
 After renames, Hadoop may overlook that a snapshot contains a file. It then concatenates the file,
-or truncates its block in place. hdfsd logs no such edits, but it has to replay them.
+or truncates its block in place. hdfsd logs no such edits, but it has to replay them. A recovery
+may also end with a block that is shorter than a snapshot says: Hadoop's images do not record an
+unfinished truncation.
 """
 
 from __future__ import annotations

@@ -9,6 +9,7 @@ import pytest
 from hdfsd.base.ids import Block, GenStamp
 from hdfsd.editlog import ops
 from tests.support.random_snapshots import Node, Walk
+from tests.support.usage_from_scratch import check_usage
 
 
 class CarelessWalk(Walk):
@@ -52,3 +53,14 @@ def test_snapshots_lose_only_the_bytes_that_the_edit_takes(seed: int) -> None:
                 walk.step()
             walk.dice.choice((walk.step_concat, walk.step_cut))()
             walk.check()
+
+
+def test_a_recovery_that_finds_fewer_bytes_shortens_the_snapshot() -> None:
+    walk = Walk(0)
+    block = walk.new_block(70)
+    walk._write("/a/f", 20000, 1, [block])
+    walk.apply(ops.AppendOp("/a/f", "c", "m", False))
+    walk.apply(ops.CreateSnapshotOp("/a", "s", 9))
+    walk._close("/a/f", [Block(block.block_id, 35, GenStamp(2000))])
+    assert walk.ns.blocks.length(walk.ns.snapshots.version_at(walk.ns.lookup("/a/f"), 0)) == 35
+    check_usage(walk.ns)

@@ -20,7 +20,7 @@ from hdfsd.config.replicas.caching import CachingSettings
 from hdfsd.config.settings.namenode import NameNodeSettings
 from hdfsd.editlog import codec
 from hdfsd.editlog.limits import check_loadable
-from hdfsd.editlog.ops import NO_CALL_ID, NO_CLIENT_ID, EditOp, SetXAttrOp
+from hdfsd.editlog.ops import NO_CALL_ID, NO_CLIENT_ID, CloseOp, EditOp, SetXAttrOp
 from hdfsd.namenode.state.allowed_calls import HAState
 from hdfsd.namenode.state.caching import Caching
 from hdfsd.namenode.state.edit_counts import EditCounts
@@ -208,7 +208,7 @@ class NameNodeState:
             if self.namespace.stored_names.is_any_full:
                 self.namespace.stored_names.check(op)
         for op, frame in encoded:
-            self._apply(op, now_ms, is_own=True)
+            self._apply(op, now_ms, is_strict=type(op) is not CloseOp)
             self.applied_txid = log.append(frame)
 
     def replay(self, op: EditOp, txid: TxId, now_ms: int) -> None:
@@ -257,9 +257,11 @@ class NameNodeState:
         for effect in free_next(self.namespace):
             self._update_blocks(effect)
 
-    def _apply(self, op: EditOp, now_ms: int, *, is_own: bool = False) -> None:
+    def _apply(self, op: EditOp, now_ms: int, *, is_strict: bool = False) -> None:
+        """Applies an op. `is_strict` refuses the faults that only Hadoop's edits may have. It is
+        not for a close, which has to accept the length that a recovery has found."""
         for effect in apply(self.namespace, op, now_ms):
-            if is_own and isinstance(effect, (EditSkipped, SnapshotsChanged)):
+            if is_strict and isinstance(effect, (EditSkipped, SnapshotsChanged)):
                 raise InvariantBroken(f"P4: a new edit does not fit the namespace: {effect}")
             self._update_blocks(effect)
         self.blocks.edits.update_gen_stamp(self.namespace.gen_stamp)

@@ -106,7 +106,7 @@ class EditSkipped:
 
 @dataclass(frozen=True, slots=True)
 class SnapshotsChanged:
-    """An edit of Hadoop that has taken bytes of a file from its snapshots."""
+    """An edit that has taken bytes of a file from its snapshots."""
 
     op_name: str
     path: str
