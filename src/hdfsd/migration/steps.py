@@ -29,6 +29,11 @@ HADOOP, HDFSD = "hdfs", "hdfsd"
 EACH_DATANODE = "each DataNode"
 DATANODE_HOST, IPC_PORT, WEB_PORT, ACTIVE = "HOST", "IPC_PORT", "WEB_PORT", "ACTIVE"
 """The words in commands that the operator replaces, because the site files lack them."""
+_SNAPSHOT_KEYS = (
+    "If the cluster has snapshots, first add hdfsd.namenode.snapshot.replay-like-hadoop=true to"
+    " hdfs-site.xml, and dfs.namenode.snapshot.capture.openfiles=false unless that key is set"
+)
+"""Hadoop's edits do not record that its snapshots of open files grow (`snapshot_sharing`)."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -248,6 +253,8 @@ def _replace_namenode(
     if service.has_ha:
         title = f"Replace the standby NameNode {node.node_id} of {service.uri}"
         checks.append(_doctor("[datanode-unknown-to-standby]"))
+    if new == HDFSD:
+        title += f". {_SNAPSHOT_KEYS}"
     host = node.rpc.host
     swap = Step(title, _swap("namenode", old, new, options), tuple(checks), host, node.node_id)
     if new == HADOOP:
