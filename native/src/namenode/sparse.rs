@@ -26,6 +26,10 @@ impl<'py> Sparse<'py> {
         Self { table: SideTable(table.0.clone()), misses_left: size.div_ceil(2), filter }
     }
 
+    pub fn is_empty(&self) -> bool {
+        self.table.0.is_empty()
+    }
+
     #[inline]
     pub fn get(&mut self, row: Row) -> PyResult<Option<Object<'py>>> {
         if self.may_have(row) { self.look_up(row) } else { Ok(None) }

@@ -204,7 +204,7 @@ impl<'py> Summary<'py> {
         let Reader { tree, past, .. } = &mut self.reader;
         let (kinds, layouts) = (tree.kinds.cells(), tree.layout_of.cells());
         let (block_ids, block_lengths) = (tree.block_ids.cells(), tree.block_lengths.cells());
-        let mut first = None;
+        let (mut first, has_renames) = (None, !self.renamed_from.is_empty());
         self.lengths.clear();
         while let [row, rest @ ..] = rows {
             let row = row.get() as Row;
@@ -213,7 +213,7 @@ impl<'py> Summary<'py> {
                 || block_id == MANY_BLOCKS
                 || (self.open_files.may_have(row) && self.open_files.get(row)?.is_some())
                 || (past.versions.may_have(row) && past.versions.get(row)?.is_some())
-                || (self.renamed_from.may_have(row) && self.renamed_from.get(row)?.is_some())
+                || (has_renames && self.renamed_from.get(row)?.is_some())
             {
                 others.push(row);
             } else if layouts[row] == layouts[*first.get_or_insert(row)] {

@@ -159,7 +159,8 @@ def of_removal(ns: Namespace, row: int) -> Use:
 
 def of_departure(ns: Namespace, row: int) -> Use:
     """Returns the usage that a rename will leave at the old place of an inode."""
-    newest_id = newest_snapshot(ns, row)
+    is_new = ns.ids[row] > ns.snapshots.last_inode_id
+    newest_id = NO_SNAPSHOT if is_new else newest_snapshot(ns, row)
     if newest_id == NO_SNAPSHOT:
         return Use(0)
     if ns.kinds[row] != FILE:

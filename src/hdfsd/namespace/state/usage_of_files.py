@@ -12,6 +12,7 @@ from collections.abc import Sequence
 from typing import NamedTuple
 
 from hdfsd.namespace.state.containing_snapshots import newest_snapshot
+from hdfsd.namespace.state.file_blocks import MANY_BLOCKS, NO_BLOCK
 from hdfsd.namespace.state.snapshot import NO_SNAPSHOT
 from hdfsd.namespace.state.tree import Namespace
 
@@ -47,22 +48,26 @@ def held(ns: Namespace, row: int, planned: Planned = _UNCHANGED) -> tuple[int, i
         replication = layout.replication
     if last_open is None:
         last_open = row in ns.open_files and ns.open_files[row].last_open
-    has_left = has_left or row in ns.snapshots.renamed_to
-    states = _snapshot_states(ns, row, has_left) if ns.extra_rows else []
+    states = None
+    if ns.ids[row] <= ns.snapshots.last_inode_id:
+        has_left = has_left or row in ns.snapshots.renamed_to
+        states = _snapshot_states(ns, row, has_left)
+        if planned is not _UNCHANGED and _is_shown_by_snapshot(ns, row):
+            states.insert(0, row)
     if planned is not _UNCHANGED:
         if last_bytes is not None:
             lengths[kept - 1] = last_bytes
         lengths[kept:] = added
-        if _is_shown_by_snapshot(ns, row):
-            states.insert(0, row)
     full = 0
     if last_open and lengths:
         lengths.pop()
         full = 1
     if states:
-        layouts = [ns.layouts[ns.layout_of[state]] for state in states]
-        own = 0 if ns.is_deleted(row) else replication
-        layout, replication = layouts[0], max(own, *[one.replication for one in layouts])
+        if ns.is_deleted(row):
+            replication = 0
+        for state in states:
+            layout = ns.layouts[ns.layout_of[state]]
+            replication = max(replication, layout.replication)
         finished, unfinished = _dropped_blocks(ns, row, kept, states, has_left)
         lengths += finished
         full += unfinished
@@ -99,6 +104,13 @@ def _dropped_blocks(
     """Finds the blocks of `states` that are not among the first `kept` of the file. Returns the
     lengths of the finished ones, and the number of the others."""
     snapshots, blocks = ns.snapshots, ns.blocks
+    if len(states) == 1 and (only := blocks.ids[states[0]]) not in (NO_BLOCK, MANY_BLOCKS):
+        # Most files have one block and one copy.
+        if kept and blocks.ids[row] == only:
+            return [], 0
+        has_changed = only in snapshots.grown_blocks or only in snapshots.unfinished_blocks
+        if blocks.ids[row] == NO_BLOCK and not has_changed:
+            return [blocks.lengths[states[0]]], 0
     found: dict[int, int] = {}
     newer, shared, longest = row, kept, 0
     for state in states:
