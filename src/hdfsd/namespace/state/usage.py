@@ -174,6 +174,8 @@ def of_departure(ns: Namespace, row: int) -> Use:
 
 def charge(ns: Namespace, directory: int, use: Use, sign: int = 1) -> None:
     """Adds a usage to every directory from `directory` up to the root."""
+    if not any(use):
+        return
     decided = add_decided((), use.decided, sign)
     ns.totals.add(directory, sign * use.inodes, sign * use.size, sign * use.space, decided)
 
