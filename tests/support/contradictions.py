@@ -131,8 +131,9 @@ class Records:
                     mode = roots[diff.snapshotId].directory.permission
         lengths = []
         for block in blocks:
-            lengths.append((block.blockId, min(block.numBytes, left)))
-            left -= block.numBytes
+            size = inode.file.preferredBlockSize if block.numBytes >> 62 else block.numBytes
+            lengths.append((block.blockId, min(size, left)))
+            left -= size
         return mode, tuple(one for one in lengths if one[1] > 0)
 
 

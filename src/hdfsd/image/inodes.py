@@ -8,12 +8,17 @@ from collections.abc import Iterable
 from hdfsd.base.ids import Block, BlockId, GenStamp, InodeId
 from hdfsd.editlog.ops import AclEntry
 from hdfsd.image.packing import StringNumbers, StringTable
+from hdfsd.image.repairs import Repairs
 from hdfsd.namespace.state.inode import DirectoryRow, FileLayout, FileRow, SymlinkRow
 from hdfsd.namespace.state.storage_policy import ORDINAL_OF_TYPE, TYPE_OF_ORDINAL
 from hdfsd.namespace.state.tree import Namespace
 from hdfsd.wire.integers import UINT64_MAX, int64
 from hdfsd.wire.messages import fsimage as pb
 from hdfsd.wire.messages import hdfs
+
+DELETED_BLOCK_BYTES = (1 << 63) - 1
+"""The length with which Hadoop marks a block that it deletes (BlockCommand.NO_ACK). An image has it
+if a file or a diff still lists that block."""
 
 
 class InodePacker:
@@ -197,6 +202,27 @@ def add_blocks(
         message.blocks.add(
             blockId=block.block_id & UINT64_MAX, genStamp=block.gen_stamp, numBytes=block.num_bytes
         )
+
+
+def without_marks(blocks: tuple[Block, ...], block_size: int) -> tuple[Block, ...]:
+    """Gives the blocks that Hadoop has deleted the length of a full block, so that sums do not
+    overflow. They stay in the file as missing blocks, and readers get an error."""
+    return tuple(
+        Block(b.block_id, block_size, b.gen_stamp) if b.num_bytes == DELETED_BLOCK_BYTES else b
+        for b in blocks
+    )
+
+
+def repaired_blocks(
+    inode_id: int, blocks: tuple[Block, ...], block_size: int, repairs: Repairs
+) -> tuple[Block, ...]:
+    """Works like `without_marks`, and reports a change."""
+    for block in blocks:
+        if block.num_bytes == DELETED_BLOCK_BYTES:
+            problem = f"inode {inode_id} has blocks that Hadoop has deleted"
+            repairs.note(problem, "they count as missing blocks of full length")
+            return without_marks(blocks, block_size)
+    return blocks
 
 
 def blocks_of(blocks: Iterable[hdfs.BlockProto]) -> tuple[Block, ...]:

@@ -21,7 +21,7 @@ from hdfsd.editlog.ops import (
 from hdfsd.erasure.layout import BUILT_IN
 from hdfsd.erasure.policies import CODERS
 from hdfsd.image import sections
-from hdfsd.image.inodes import InodeUnpacker
+from hdfsd.image.inodes import InodeUnpacker, repaired_blocks
 from hdfsd.image.load_snapshots import SnapshotLoader
 from hdfsd.image.packing import StringTable
 from hdfsd.image.repairs import Repairs
@@ -297,9 +297,12 @@ class _InodeLoader:
             raise records.corrupt(error.cause) from error
 
     def _file(self, inode: pb.INodeSection.INode) -> None:
-        inode_records.restore_file(
-            self._namespace, self.unpacker.file(inode.id, inode.name, inode.file)
-        )
+        file = inode.file
+        row = self.unpacker.file(inode.id, inode.name, file)
+        blocks = repaired_blocks(row.inode_id, row.blocks, file.preferredBlockSize, self._repairs)
+        if blocks is not row.blocks:
+            row = row._replace(blocks=blocks)
+        inode_records.restore_file(self._namespace, row)
 
     def _directory(self, inode: pb.INodeSection.INode) -> None:
         row = self.unpacker.directory(inode.id, inode.name, inode.directory)

@@ -16,6 +16,7 @@ from typing import NamedTuple, TypeVar, cast
 
 from hdfsd.base.errors import CorruptData
 from hdfsd.base.ids import Block, InodeId
+from hdfsd.image.inodes import repaired_blocks
 from hdfsd.image.places import ChildChanges, Place, Places, effective_ids
 from hdfsd.image.repairs import Repairs, corrupt
 from hdfsd.image.saved_snapshots import cut
@@ -169,7 +170,10 @@ class SnapshotRestorer:
         for diff in self._ordered(row, diffs):
             record = diff.record or record
             if diff.blocks:
-                blocks = tuple([real.setdefault(block.block_id, block) for block in diff.blocks])
+                block_size = ns.layouts[record.layout].block_size
+                blocks = tuple([real.get(block.block_id, block) for block in diff.blocks])
+                blocks = repaired_blocks(inode_id, blocks, block_size, self._repairs)
+                real.update((block.block_id, block) for block in blocks)
             then = cut(blocks, diff.size)
             copy = snapshot_copies.copy_identity(ns, row)
             inode_records.fill(ns, copy, record._replace(blocks=then))

@@ -138,6 +138,22 @@ def test_all_inodes_are_read_whatever_their_count_says(count: int) -> None:
     assert repairs == [f"the image has 8 inodes, not {count}; all are loaded"]
 
 
+@pytest.mark.parametrize("columns_from", [1, 1000])
+def test_blocks_that_hadoop_has_deleted_get_a_possible_length(
+    columns_from: int, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("hdfsd.image.load.COLUMNS_FROM", columns_from)
+    image, repairs = records(), []
+    for inode_id in OLD, NEW:
+        image.inodes[inode_id].file.blocks[0].numBytes = 2**63 - 1
+    image.diffs[FILE][0][0].blocks.add(blockId=6, genStamp=1001, numBytes=2**63 - 1)
+    ns = loaded(image.encoded(), repairs)
+    assert "\n".join(repairs).count("that Hadoop has deleted") == 3
+    assert view_of(ns) == image.view()
+    check_usage_report(image.encoded(), image.view())
+    check_goes_on(ns, random.Random(0))
+
+
 def test_an_inode_keeps_one_place_in_the_present_tree() -> None:
     image, repairs = records(), []
     image.entries[B].children.append(FILE)

@@ -33,3 +33,15 @@ def test_an_unrecorded_move(moved: str, paths: set[bytes], repair: str) -> None:
     # Both former places may end with the same snapshot now, which Hadoop's format forbids.
     apply(ns, ops.RenameOp("/x/new", "/last", 9, bytes([ops.RENAME_NONE])))
     check_goes_on(ns, random.Random(0))
+
+
+@pytest.mark.parametrize("seed", range(6))
+def test_deleted_directories_that_were_inside_each_other(seed: int) -> None:
+    made = Tree("/a", "/a/z", "/a/z/y", "/a/z/y/w", "/a/z/y/w/x")
+    made.snapshot("/a")
+    made.move("/a/z/y/w", "/a/w")
+    made.move("/a/z", "/a/w/x/z")
+    made.snapshot("/a")
+    made.delete("/a/w")
+    for ns in loaded(saved(made.ns)), made.ns:
+        check_goes_on(ns, random.Random(seed), changes=0)

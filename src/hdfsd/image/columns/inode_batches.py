@@ -17,7 +17,7 @@ from hdfsd.base.errors import IllegalArgument
 from hdfsd.erasure.layout import BUILT_IN, Layout, layout_of
 from hdfsd.image import sections
 from hdfsd.image.columns.file_columns import DirectoryColumns, FileColumns, Places
-from hdfsd.image.inodes import blocks_of
+from hdfsd.image.inodes import DELETED_BLOCK_BYTES, blocks_of
 from hdfsd.image.sections import ImageReader, Records
 from hdfsd.image.string_table import read_strings
 from hdfsd.namespace.state.inode import DIRECTORY, FILE, SYMLINK
@@ -106,7 +106,7 @@ class InodeBatches:
 
     def counted_lengths(self, file: pb.INodeSection.INodeFile) -> list[int]:
         """Returns the lengths of a file's blocks. One that is being written counts as full."""
-        lengths = [block.numBytes for block in file.blocks]
+        lengths = _lengths(file)
         if lengths and file.HasField("fileUC"):
             machine, _ = parse_machine(file.fileUC.clientMachine)
             if parse_machine_after(machine, blocks_of(file.blocks[-1:])[0])[1]:
@@ -138,6 +138,8 @@ class InodeBatches:
 
     def _files(self, data: bytes, places: Places) -> tuple[Column, Mapping[str, Column]]:
         files = FileColumns(data, places, 0)
+        for rows, lengths in files.blocks:
+            files.fits[rows] &= lengths != DELETED_BLOCK_BYTES
         policies = np.where(files.fits, files.ec_policy, 0)
         space = files.size * np.where(policies, 1, np.maximum(files.replication, 1)).astype("u8")
         for policy in np.unique(policies[policies > 0]).tolist():
@@ -180,7 +182,7 @@ class InodeBatches:
             "accessed_ms": file.accessTime,
             "has_acl": bool(file.acl.entries),
             "is_open": file.HasField("fileUC"),
-            "length": sum([block.numBytes for block in file.blocks]),
+            "length": sum(_lengths(file)),
             "space": self.space_of(self.counted_lengths(file), file.replication, policy),
             "blocks": len(file.blocks),
             "replication": file.replication,
@@ -188,6 +190,11 @@ class InodeBatches:
             "storage_policy": file.storagePolicyID,
             "ec_policy": policy,
         }
+
+
+def _lengths(file: pb.INodeSection.INodeFile) -> list[int]:
+    lengths = [block.numBytes for block in file.blocks]
+    return [file.preferredBlockSize if one == DELETED_BLOCK_BYTES else one for one in lengths]
 
 
 def _directories(data: bytes, places: Places) -> tuple[Column, Mapping[str, Column]]:

@@ -12,7 +12,7 @@ from numpy.typing import NDArray
 from hdfsd.editlog.ops import AclEntry
 from hdfsd.image.columns.decode import Numbers
 from hdfsd.image.columns.plain_inodes import POLICY_BITS, REPLICATION_BITS, PlainInodes, decode
-from hdfsd.image.inodes import InodeUnpacker
+from hdfsd.image.inodes import DELETED_BLOCK_BYTES, InodeUnpacker
 from hdfsd.image.sections import Records
 from hdfsd.namespace.state import inode_columns
 from hdfsd.namespace.state.inode import FILE, FREE, FileLayout
@@ -51,7 +51,7 @@ def _restore_columns(
     if not starts:
         return ()
     found = decode(data, np.asarray(starts, np.int64), np.asarray(ends, np.int64))
-    found.kinds[found.ids > last_id] = FREE
+    found.kinds[(found.ids > last_id) | (found.lengths == DELETED_BLOCK_BYTES)] = FREE
     try:
         columns = _columns(data, found, unpacker)
     except (KeyError, DecodeError):

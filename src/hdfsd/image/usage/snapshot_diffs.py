@@ -16,7 +16,7 @@ import numpy as np
 from hdfsd.base.ids import Block
 from hdfsd.image import sections
 from hdfsd.image.columns.inode_batches import valid_values
-from hdfsd.image.inodes import blocks_of
+from hdfsd.image.inodes import blocks_of, without_marks
 from hdfsd.image.saved_snapshots import cut
 from hdfsd.image.usage.directory_tree import Values
 from hdfsd.image.usage.inode_table import InodeTable
@@ -162,9 +162,11 @@ class SnapshotDiffs:
     ) -> Iterator[tuple[int, tuple[Block, ...], int, int]]:
         """Yields the snapshot id, blocks, length and replication of a file's last state, and then
         those of its earlier states, back to a snapshot. The blocks may go beyond the length."""
-        blocks, replication = blocks_of(file.blocks), file.replication
+        block_size, replication = file.preferredBlockSize, file.replication
+        blocks = without_marks(blocks_of(file.blocks), block_size)
         yield -1, blocks, sum(block.num_bytes for block in blocks), replication
         for diff in self.files.get(row, ()):
             if diff.snapshot_id >= oldest_id:
-                blocks, replication = diff.blocks or blocks, diff.replication or replication
+                blocks = without_marks(diff.blocks, block_size) or blocks
+                replication = diff.replication or replication
                 yield diff.snapshot_id, blocks, diff.length, replication
