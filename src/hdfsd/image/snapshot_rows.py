@@ -45,8 +45,12 @@ class SnapshotRows:
             dict.fromkeys((*self.states, *places.former, *places.changes, *places.absent))
         )
         for row in inodes:
-            self._add_versions(row, self._members(row))
-            if ns.kinds[row] == FILE:
+            members = self._members(row)
+            is_kept_whole = members and row not in self.states and row not in ns.open_files
+            self._add_versions(row, members)
+            if row in self.older_blocks or (
+                not is_kept_whole and ns.kinds[row] == FILE and row in places.absent
+            ):
                 self._count_blocks(row)
         for row in inodes:
             if ns.kinds[row] == DIRECTORY:
@@ -62,6 +66,8 @@ class SnapshotRows:
         """Gives a row to each place of an inode that is shown, and returns them, oldest first. The
         inode's own row is the last."""
         ns, shown, is_absent = self._namespace, self._shown, row in self._places.absent
+        if not is_absent and row not in self._places.former:
+            return [(row, shown.of_present(row))]
         found = [
             (one, spans) for one in self._places.former.get(row, ()) if (spans := shown.of(one))
         ]
@@ -88,8 +94,10 @@ class SnapshotRows:
     def _add_versions(self, row: int, members: Sequence[_Member]) -> None:
         ns, shown = self._namespace, self._shown
         states = self.states.pop(row, ())
-        unused = {copy for _, copy in states}
-        changes = [NO_SNAPSHOT, *(snapshot_id for snapshot_id, _ in states)]
+        unused, changes = set(), [NO_SNAPSHOT]
+        for snapshot_id, copy in states:
+            unused.add(copy)
+            changes.append(snapshot_id)
         if row in self._places.changes:
             changes = sorted((*changes, *self._places.changes[row]))
         for member, spans in members:
@@ -122,8 +130,6 @@ class SnapshotRows:
         ns, snapshots = self._namespace, self._namespace.snapshots
         last, is_absent = ns.blocks.of(row), row in self._places.absent
         others = (*self.older_blocks.pop(row, ()), *(last if is_absent else ()))
-        if not others:
-            return
         real, kept = {block.block_id: block for block in others}, set()
         for member in snapshots.earlier_rows(row):
             for _, copy in snapshots.versions.get(member, ()):
