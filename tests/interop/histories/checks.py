@@ -9,7 +9,7 @@ from dataclasses import dataclass, field
 from tests.interop.histories.dumps import Dump, block_ids, is_in_snapshot, is_within
 from tests.interop.histories.our_side import OurNameNode
 from tests.interop.histories.recording import STARTS, HadoopFailed, History, Oracle
-from tests.interop.histories.rules import SAVED, differences, rule_for
+from tests.interop.histories.rules import DELETION, SAVED, differences, rule_for, rule_for_block
 
 
 @dataclass(slots=True)
@@ -63,10 +63,12 @@ class _Check:
                 self.verdict.notes.add(f"the loader repaired {self.start}")
             shown = namenode.dump()
             self._compare(shown, self.history.restarted[self.start], self.start)
+            self._check_kept_blocks(namenode)
+            self._check_leaks(namenode, shown)
             self._delete_snapshots(namenode, shown)
         except HadoopFailed as error:
             self._fault(str(error))
-        except Exception as error:
+        except Exception as error:  # noqa: BLE001 - one fault must not end the campaign.
             place = traceback.extract_tb(error.__traceback__)[-1].name
             self._fault(f"{type(error).__name__} in {place}: {error}")
 
@@ -92,15 +94,25 @@ class _Check:
             namenode.delete_snapshot(root, name, shown[root]["mtime"])
             rest = {p: entry for p, entry in shown.items() if not is_within(p, snapshot)}
             shown = namenode.dump()
-            for found in differences(shown, rest):
-                self._fault(f"{found} after {order[: number + 1]}")
+            self._compare(shown, rest, DELETION)
+            self._check_leaks(namenode, shown)
         self.stage = "end"
-        if leaked := namenode.block_ids() - block_ids(shown) - namenode.source_ids():
-            self._fault(f"leaked blocks: {sorted(leaked)} after {order}")
         ns = namenode.state.namespace
         if ns.inode_count != len(shown) + 1 or ns.snapshots.versions:
             self._fault(f"leaked inodes or states: {ns.inode_count} for {len(shown) + 1} paths")
         self._save(namenode, shown, None if order else self.oracle)
+
+    def _check_leaks(self, namenode: OurNameNode, shown: Dump) -> None:
+        hidden = namenode.block_ids() - block_ids(shown)
+        if leaked := hidden and hidden - namenode.unfinished_ids(shown):
+            self._fault(f"leaked blocks: {sorted(leaked)}")
+
+    def _check_kept_blocks(self, namenode: OurNameNode) -> None:
+        for block_id in set(self.history.kept[self.start]) - namenode.block_ids():
+            if rule := rule_for_block(block_id, self.history, self.start):
+                self.verdict.notes.add(f"rule {rule}")
+            else:
+                self._fault(f"dropped block: Hadoop keeps {block_id}")
 
     def _save(self, namenode: OurNameNode, shown: Dump, oracle: Oracle | None) -> None:
         self.stage = "own image"

@@ -16,6 +16,7 @@ from hdfsd.namenode.state.native_replay import replay_run
 from hdfsd.namenode.state.state import NameNodeState, new_namespace
 from hdfsd.namespace.mutate import snapshots
 from hdfsd.namespace.mutate.requests import RequestInfo
+from hdfsd.namespace.query.status import located_status
 from hdfsd.sim.ports.randomness import SimDice
 from hdfsd.standby.replay import replay
 from tests.interop.histories.dumps import SUPERUSER, Dump, dump_of
@@ -82,9 +83,13 @@ class OurNameNode:
         blocks = self.state.blocks.blocks
         return {blocks.block_id(row) for row in blocks.rows()}
 
-    def source_ids(self) -> set[int]:
-        """Returns the blocks that unfinished truncations copy from."""
+    def unfinished_ids(self, shown: Dump) -> set[int]:
+        """Returns the blocks that are in use although no file shows a byte of them: the empty last
+        blocks of files in snapshots, and the sources of unfinished truncations."""
         ns = self.state.namespace
         recoveries = [file.recovery for file in ns.open_files.values()]
         recoveries += [block.recovery for block in ns.snapshots.unfinished_blocks.values()]
-        return {each.source.block_id for each in recoveries if each and each.source}
+        found: set[int] = {each.source.block_id for each in recoveries if each and each.source}
+        for path in (path for path, entry in shown.items() if "blocks" in entry):
+            found.update(block.block_id for block in located_status(ns, path).blocks)
+        return found

@@ -1,4 +1,7 @@
-"""Core. The differences from Hadoop that are tolerated. Each rule's docstring gives its reason."""
+"""Core. The differences from Hadoop that are tolerated. Each rule's docstring gives its reason.
+
+Where Hadoop contradicts itself, most rules demand one of the values that Hadoop has shown.
+"""
 
 from __future__ import annotations
 
@@ -6,11 +9,23 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from typing import Any
 
-from tests.interop.histories.dumps import Dump, is_in_snapshot
-from tests.interop.histories.recording import History
+from tests.interop.histories.dumps import Dump, Entry, block_ids, is_in_snapshot
+from tests.interop.histories.recording import STARTS, History
 
+REPLAYS = ("edits", "middle")
 SAVED = "saved"
-"""The source of a comparison in which Hadoop has loaded an image of ours."""
+"""The comparison after Hadoop has loaded an image of ours."""
+DELETION = "deletion"
+"""The comparison of our files before and after we delete a snapshot."""
+CONTENT = ("length", "blocks")
+
+
+def _value(entry: Entry, name: str) -> Any:
+    if name == "blocks" and name in entry:
+        return [(block_id, length) for block_id, _, length in entry[name]]
+    if name == "stamps":
+        return {block_id: stamp for block_id, stamp, _ in entry.get("blocks", ())}
+    return entry.get(name)
 
 
 @dataclass(frozen=True, slots=True)
@@ -22,10 +37,12 @@ class Difference:
     theirs: Dump
 
     def value_in(self, dump: Dump) -> Any:
-        return dump.get(self.path, {}).get(self.field)
+        return _value(dump.get(self.path, {}), self.field)
 
     def agrees_with(self, dump: Dump) -> bool:
-        return bool(self.value_in(self.ours) == self.value_in(dump))
+        """Whether we have the path, with the value that it has in the dump."""
+        is_in_both = self.path in self.ours and self.path in dump
+        return is_in_both and self.value_in(self.ours) == self.value_in(dump)
 
     def __str__(self) -> str:
         ours, theirs = self.value_in(self.ours), self.value_in(self.theirs)
@@ -37,52 +54,127 @@ class Difference:
 
 
 def differences(ours: Dump, theirs: Dump) -> Iterator[Difference]:
-    for path in sorted(ours.keys() | theirs.keys()):
+    for path in ours | theirs:
         one, other = ours.get(path, {}), theirs.get(path, {})
         if one.get("id") != other.get("id"):
             yield Difference(path, "id", ours, theirs)
         elif "error" in other:
             yield Difference(path, "error", ours, theirs)
         elif one != other:
-            fields = [name for name in one | other if one.get(name) != other.get(name)]
+            fields = [name for name in one | other if _value(one, name) != _value(other, name)]
+            stamps, others = _value(one, "stamps"), _value(other, "stamps")
+            if stamps | others != others | stamps:
+                fields.append("stamps")
             yield from (Difference(path, name, ours, theirs) for name in fields)
 
 
-def snapshot_changed_in_hadoop(found: Difference, history: History, source: str) -> bool:
-    """Later calls changed a snapshot in Hadoop. We show what Hadoop showed when it was taken,
-    or when it saved the image that we started from."""
-    if source == "image" and found.path not in found.ours:
-        return False
-    earlier = history.middle if source == "middle" else history.taken
-    agrees = found.agrees_with(history.taken) or found.agrees_with(earlier)
-    return source != SAVED and is_in_snapshot(found.path) and agrees
+def unlisted_in_hadoop(found: Difference, history: History) -> bool:
+    """Hadoop opens a path, but ends the listing at a stale number of children. We list it too."""
+    return found.field == "unlisted"
 
 
-def restart_changed_hadoop(found: Difference, history: History, source: str) -> bool:
+def unreadable_in_hadoop(found: Difference, history: History) -> bool:
+    """Hadoop fails to open a path that it lists, or shows a directory inside itself without end."""
+    return "error" in found.theirs.get(found.path, {})
+
+
+def changed_in_hadoop(found: Difference, history: History) -> bool:
+    """Later calls changed the snapshot in Hadoop. We show what Hadoop showed when it was taken."""
+    return found.agrees_with(history.taken) and not _may_grow(found, history)
+
+
+def changed_since_image(found: Difference, history: History) -> bool:
+    """Calls before and after the image changed the snapshot in Hadoop. We show the image's."""
+    return found.agrees_with(history.middle) and not _may_grow(found, history)
+
+
+def _may_grow(found: Difference, history: History) -> bool:
+    """Whether the snapshot has an open file, whose growth until it is closed is intended."""
+    is_open = "open" in history.taken.get(found.path, {})
+    return found.field in CONTENT and is_open and history.captures_open_files == "false"
+
+
+def appeared_in_hadoop(found: Difference, history: History) -> bool:
+    """Later calls added a path to the snapshot in Hadoop. Our replay leaves the snapshot alone."""
+    return found.path not in found.ours and found.path not in history.taken
+
+
+def changed_by_restart(found: Difference, history: History) -> bool:
     """Hadoop shows another value after its restart. We show the one that its clients last saw."""
-    return source != SAVED and found.path in found.ours and found.agrees_with(history.running)
+    return found.agrees_with(history.running)
 
 
-def unreadable_in_hadoop(found: Difference, history: History, source: str) -> bool:
-    """Hadoop lists a path in a snapshot, but fails to open it, so there is nothing to compare."""
-    is_broken = "error" in found.theirs.get(found.path, {})
-    return source != SAVED and is_in_snapshot(found.path) and is_broken
+def taken_during_truncation(found: Difference, history: History) -> bool:
+    """Hadoop's snapshot counts bytes that the DataNodes were already cutting off. Ours does not."""
+    taken = history.taken.get(found.path, {})
+    if found.field not in CONTENT or "cut" not in taken:
+        return False
+    *first, (last, length) = _value(taken, "blocks")
+    cut = {
+        "length": taken["length"] - taken["cut"],
+        "blocks": [*first, (last, length - taken["cut"])],
+    }
+    return bool(found.value_in(found.ours) == cut[found.field])
 
 
-def unlisted_in_hadoop(found: Difference, history: History, source: str) -> bool:
-    """Hadoop opens a path in a snapshot, but ends the listing at a stale number of children. We
-    list the path too."""
-    return source != SAVED and found.field == "unlisted"
+def policy_of_deleted_inode(found: Difference, history: History) -> bool:
+    """Snapshots show the storage policy of an inode's present place. If it or its directory was
+    deleted, Hadoop follows stale pointers to parents, and we use the newest snapshot."""
+    if found.field != "policy":
+        return False
+    present = {entry["id"] for path, entry in found.ours.items() if not is_in_snapshot(path)}
+    return (
+        not {
+            found.ours[p]["id"]
+            for p in (found.path, found.path.rpartition("/")[0])
+            if p in found.ours
+        }
+        <= present
+    )
 
 
-RULES: tuple[Callable[[Difference, History, str], bool], ...] = (
-    unlisted_in_hadoop,
-    unreadable_in_hadoop,
-    snapshot_changed_in_hadoop,
-    restart_changed_hadoop,
-)
+def striping_of_snapshot_root(found: Difference, history: History) -> bool:
+    """A listing of `.snapshot` has the directory's present erasure coding policy in Hadoop. Ours
+    has the snapshot's, as getFileInfo has on both sides."""
+    root, _, name = found.path.partition("/.snapshot/")
+    is_present = found.value_in(found.theirs) == found.theirs[root].get("striping")
+    return found.field == "striping" and "/" not in name and is_present
 
 
-def rule_for(found: Difference, history: History, source: str) -> str | None:
-    """Names the rule that tolerates a difference after a start, or in an image that we SAVED."""
-    return next((rule.__name__ for rule in RULES if rule(found, history, source)), None)
+Rules = dict[Callable[[Difference, History], bool], tuple[str, ...]]
+IN_SNAPSHOTS: Rules = {
+    unlisted_in_hadoop: STARTS,
+    unreadable_in_hadoop: STARTS,
+    striping_of_snapshot_root: (*STARTS, SAVED),
+    changed_in_hadoop: STARTS,
+    changed_since_image: ("middle",),
+    appeared_in_hadoop: REPLAYS,
+    changed_by_restart: STARTS,
+    taken_during_truncation: REPLAYS,
+    policy_of_deleted_inode: (*STARTS, SAVED, DELETION),
+}
+"""The rules for paths in snapshots, with the comparisons to which they apply."""
+IN_THE_PRESENT: Rules = {changed_by_restart: REPLAYS}
+
+
+def rule_for(found: Difference, history: History, comparison: str) -> str | None:
+    """Returns the name of the rule that tolerates a difference."""
+    for rule, comparisons in (
+        IN_SNAPSHOTS if is_in_snapshot(found.path) else IN_THE_PRESENT
+    ).items():
+        if comparison in comparisons and rule(found, history):
+            return rule.__name__
+    return None
+
+
+def rule_for_block(block_id: int, history: History, start: str) -> str | None:
+    """Returns the name of the rule that lets us drop a block that Hadoop keeps after a start."""
+    shown = history.restarted[start]
+    if block_id not in block_ids(shown):
+        # No path lets a client of Hadoop read the block.
+        return "block_leaked_in_hadoop"
+    present = {path: entry for path, entry in shown.items() if not is_in_snapshot(path)}
+    if start in REPLAYS and block_id not in block_ids(history.taken | present):
+        # The block was deleted, and only a change to a snapshot has kept it in Hadoop.
+        return "block_appeared_in_hadoop"
+    return None

@@ -55,8 +55,18 @@ class HistoryDump {
     return entries;
   }
 
+  /** Dumps a new snapshot. It marks open files, and the bytes that a truncation is cutting off. */
   Object snapshot(String path) throws IOException {
     add(path, system.getFileInfo(path, false, false, false));
+    for (Map<String, Object> entry : entries.values()) {
+      INode inode = system.dir.getInode((Long) entry.get("id"));
+      if (inode == null || !inode.isFile() || !inode.asFile().isUnderConstruction()) continue;
+      entry.put("open", true);
+      BlockInfo last = inode.asFile().getLastBlock();
+      if (last == null || last.isComplete()) continue;
+      Block cut = last.getUnderConstructionFeature().getTruncateBlock();
+      if (last.equals(cut)) entry.put("cut", last.getNumBytes() - cut.getNumBytes());
+    }
     return entries;
   }
 
@@ -141,7 +151,9 @@ class HistoryDump {
     for (LocatedBlock each : located.getLocatedBlocks()) {
       Block block = each.getBlock().getLocalBlock();
       BlockInfo stored = system.getStoredBlock(block);
-      if (stored == null) throw new IOException("a block of the file was deleted");
+      if (stored == null || block.getNumBytes() == Long.MAX_VALUE) {
+        throw new IOException("a block of the file was deleted");
+      }
       long bytes = Math.min(block.getNumBytes(), status.getLen() - each.getStartOffset());
       if (bytes > 0 || located.isUnderConstruction()) {
         blocks.add(List.of(block.getBlockId(), stored.getGenerationStamp(), bytes));
