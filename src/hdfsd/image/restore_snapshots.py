@@ -66,6 +66,16 @@ class DirectoryDiff(NamedTuple):
 _D = TypeVar("_D", FileDiff, DirectoryDiff)
 
 
+def _before_gap(blocks: tuple[Block, ...], size: int, block_size: int) -> tuple[Block, ...]:
+    """Returns the blocks of a diff whose offsets are certain. If they have fewer bytes than the
+    diff says, Hadoop has truncated one in place, and can't open the file in this snapshot."""
+    if sum(block.num_bytes for block in blocks) < size:
+        for count, block in enumerate(blocks, 1):
+            if block.num_bytes < block_size:
+                return blocks[:count]
+    return blocks
+
+
 class SnapshotRestorer:
     """Restores the snapshots of one image. Add all references, snapshots, children and diffs, in
     this order, and then call `finish`."""
@@ -174,6 +184,7 @@ class SnapshotRestorer:
                 blocks = tuple([real.get(block.block_id, block) for block in diff.blocks])
                 blocks = repaired_blocks(inode_id, blocks, block_size, self._repairs)
                 real.update((block.block_id, block) for block in blocks)
+                blocks = _before_gap(blocks, diff.size, block_size)
             then = cut(blocks, diff.size)
             copy = snapshot_copies.copy_identity(ns, row)
             inode_records.fill(ns, copy, record._replace(blocks=then))

@@ -41,7 +41,6 @@ def merged(
     read_image: Callable[[], bytes],
     segments: Sequence[SegmentToMerge],
     codec: str,
-    *,
     warn: Callable[[str], None] = lambda _: None,
 ) -> Iterator[bytes]:
     """Yields the chunks of the new image, which ends with the last segment. While nothing is ready,

@@ -203,7 +203,7 @@ class CheckpointWorkflow:
                         lambda: storage.read_image(base),
                         sources,
                         self._settings.codec,
-                        warn=log.warning,
+                        log.warning,
                     ),
                     self._snapshots,
                     before_publishing=_nothing,

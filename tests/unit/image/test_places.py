@@ -154,6 +154,18 @@ def test_blocks_that_hadoop_has_deleted_get_a_possible_length(
     check_goes_on(ns, random.Random(0))
 
 
+def test_a_file_ends_with_a_block_that_was_truncated_under_its_snapshot() -> None:
+    image, repairs = records(), []
+    diff = image.diffs[FILE][0][0]
+    diff.fileSize = 105
+    diff.blocks.add(blockId=7, genStamp=1001, numBytes=100)
+    diff.blocks.add(blockId=6, genStamp=1001, numBytes=5)
+    ns = loaded(image.encoded(), repairs)
+    assert view_of(ns)[2, b"/f"][2] == ((7, 90),)
+    assert "have 90 bytes in snapshot 2, not 105" in repairs[0]
+    check_goes_on(ns, random.Random(0))
+
+
 def test_an_inode_keeps_one_place_in_the_present_tree() -> None:
     image, repairs = records(), []
     image.entries[B].children.append(FILE)

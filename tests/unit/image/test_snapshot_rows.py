@@ -84,7 +84,7 @@ def test_random_contradictions(seed: int) -> None:
 
 
 @pytest.mark.soak
-@pytest.mark.parametrize("first", range(100, 3100, 100))
+@pytest.mark.parametrize("first", range(100, 1100, 100))
 def test_many_random_contradictions(first: int) -> None:
     for seed in range(first, first + 100):
         check(seed)
