@@ -12,8 +12,8 @@ _FILES = {
     "": (("memory.max", "memory.high"), "memory.current", ""),
     "memory": (("memory.limit_in_bytes",), "memory.usage_in_bytes", "total_"),
 }
-"""For versions 2 and 1 of control groups, by their controller's name: the files with the limits,
-the file with the usage, and the prefix of the keys in memory.stat."""
+"""The files with the limits, the file with the usage, and the prefix of the keys in memory.stat.
+The first entry describes version 2 of control groups, whose controller has no name."""
 
 
 def free_bytes(root: Path = Path("/")) -> int:

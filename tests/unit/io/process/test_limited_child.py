@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import os
 import signal
-import time
 from pathlib import Path
 
 import pytest
@@ -18,7 +17,7 @@ MIB = 1 << 20
 def hold_memory(progress: Progress) -> int:
     progress("pid", 0, os.getpid())
     data = b"x" * (100 * MIB)
-    time.sleep(60)
+    signal.pause()
     return len(data)
 
 
