@@ -3,6 +3,10 @@
     python -m bench.experiments.features [--features acls quotas] [--hadoop tokens]
 
 Each feature gets a new cluster, whose NameNode takes turns with that of a bare cluster.
+
+A light client sends one call on each of 24 connections and waits for all replies. It shares a core
+with the NameNode's event loop, so that the number of wake-ups stays the same. Reads ask for a
+directory of 100 files with one block each, and changes work on new, empty files.
 """
 
 from __future__ import annotations

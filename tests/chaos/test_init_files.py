@@ -6,6 +6,15 @@
 Java clients work on each server and on a fourth machine during the rounds of short_faults.py.
 Porcupine must find their calls linearizable. At each acknowledgement, the disks of two machines
 must hold the bytes, and at the end all acknowledged bytes must be readable.
+
+The seed shuffles the rounds, and about 400 seconds cover all kinds. A `rename` takes effect at most
+once. Retries may repeat a `setOwner`, but only until the call returns. A call that ended with an
+exception may take effect at any later time, or never. The model does not excuse the late attempts
+of docs/users/clients.md#repeated-calls.
+
+All writers continue after each round. Where a takeover or a returned JournalNode should help, a
+write must succeed within 90 % of `dfs.qjournal.write-txns.timeout.ms`. While only one DataNode at a
+time is paused or cut off, the streams of the fourth machine must get no error.
 """
 
 from __future__ import annotations

@@ -2,6 +2,8 @@
 
 `parse_line` converts the values and reports mistakes. Hadoop's tools disagree about which words are
 options, so a command may choose the `Scanner` that finds them.
+
+With `parse_options_first`, as in most of `dfs`, `-rm a -r` removes a file named `-r`.
 """
 
 from __future__ import annotations

@@ -7,6 +7,8 @@ outlives a call must store block ids.
 An erasure-coded block group has a row without replicas, followed by one row for each of its data
 and parity blocks, which are called units. A unit has a replication of 1, and its file, state,
 generation stamp and length follow from those of its group.
+
+A group of RS-6-3 takes about 580 bytes.
 """
 
 from __future__ import annotations

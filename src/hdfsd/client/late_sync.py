@@ -2,6 +2,10 @@
 
 A writer can then leave the wait for the disks until somebody asks for durability. Source:
 docs/reference/protocol.md#syncing-a-finished-block.
+
+The client asks all DataNodes of the pipeline. If none confirms, it asks the NameNode whether the
+file still has the block, and then tries any new holders. A DataNode refuses a replica of another
+length, and first verifies one that it may have stored before a restart.
 """
 
 from __future__ import annotations

@@ -1,4 +1,8 @@
-"""Adapter. Asks file systems whether a source and a target are the same place, or nested."""
+"""Adapter. Asks file systems whether a source and a target are the same place, or nested.
+
+The `-tmp` of `-atomic` counts as a target too. A snapshot may be copied over its own directory, and
+`-rdiff` may name one directory twice.
+"""
 
 from __future__ import annotations
 

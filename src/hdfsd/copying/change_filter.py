@@ -3,6 +3,8 @@
 Such a copy lacks the source's excluded entries, and may have excluded entries of its own. A rename
 is repeated only if that makes no difference. Otherwise it becomes a deletion and a creation, whose
 entries are judged one by one. The result depends only on snapshots, so a second run gets the same.
+
+With `-diff` and `-rdiff`, a filter may match the source's URI with or without `/.snapshot/NAME`.
 """
 
 from __future__ import annotations

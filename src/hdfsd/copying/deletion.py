@@ -1,6 +1,9 @@
 """Core. What a copy may delete in its target. Excluded entries stay, with the directories above.
 
 Paths are relative to the target. The caller supplies the tree as a function that lists it.
+
+An excluded directory that the source has lost keeps its content. For `-delete`, an entry is
+excluded if a filter matches its own URI, or the URI that it would have in any of the sources.
 """
 
 from __future__ import annotations

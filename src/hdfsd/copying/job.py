@@ -1,4 +1,9 @@
-"""Adapter. One run of `hdfsd distcp`: checks its paths, copies, and commits."""
+"""Adapter. One run of `hdfsd distcp`: checks its paths, copies, and commits.
+
+Memory grows with the number of sources, and with their direct children if several are merged.
+WebHDFS and fsspec list each directory in one piece. The files of `-f` and `-filters` may have 16
+MiB.
+"""
 
 from __future__ import annotations
 

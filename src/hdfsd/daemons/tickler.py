@@ -2,6 +2,8 @@
 
 The ticklers of a nameservice send each other their machines' connections to the address
 (docs/reference/protocol.md#ticklers). `failover.address.tickles` decides which ones to reset.
+
+A tickler can miss a connection that is younger than 0.2 s.
 """
 
 from __future__ import annotations

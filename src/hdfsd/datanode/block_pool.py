@@ -1,6 +1,8 @@
 """Driver. All that a DataNode runs for one nameservice: actors, a cache, checks and scans.
 
 The ports, the limits and the directories are shared by all block pools; `server` owns them.
+
+An operation chooses its pool once, in `datanode.transfer.port_pools`.
 """
 
 from __future__ import annotations

@@ -1,6 +1,10 @@
 """Adapter. The libraries that multiply buffers by a matrix: Intel's ISA-L, or else numpy.
 
 Nothing is loaded before the first use, and a library must give a known result before it is used.
+
+pyeclib's own interface is of no use, because it divides the data itself, adds headers and lacks
+Hadoop's legacy matrix. The `isal` package contains only ISA-L's compression. A Rust crate would be
+missing wherever hdfsd is installed without the native extension.
 """
 
 from __future__ import annotations

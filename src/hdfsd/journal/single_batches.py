@@ -2,6 +2,9 @@
 
 The extension reads the request, checks its edits and prepares the reply. The journal appends and
 syncs at once, without its queue. Every other case is left to journal.service.
+
+A bare loop from socket to disk, without any checks, is 30 % faster. hdfsd has no such loop, because
+it would keep tailers and other journals waiting, outside the simulator's reach.
 """
 
 from __future__ import annotations

@@ -1,4 +1,11 @@
-"""Core. Decides which places a restore fills, and which appends it can take back."""
+"""Core. Decides which places a restore fills, and which appends it can take back.
+
+From the first backup on, a `truncate` within a block copies the part that stays, as it does for a
+file in a snapshot. A restore relies on that to undo appends. It can't do so if, at the backup, a
+NameNode was Hadoop's or none was active, or if no backup has reached all NameNodes. Nor can it if
+it stops before an earlier restore, or before more than 100 truncations that preceded the first
+backup.
+"""
 
 from __future__ import annotations
 

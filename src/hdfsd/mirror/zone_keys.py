@@ -1,4 +1,7 @@
-"""Adapter. Checks that the target's KMS can open the encrypted files that a round will copy."""
+"""Adapter. Checks that the target's KMS can open the encrypted files that a round will copy.
+
+Files that a round does not touch are not checked again.
+"""
 
 from __future__ import annotations
 

@@ -2,6 +2,9 @@
 
 An event loop receives the requests. It answers those that need no waiting, and passes all others to
 threads.
+
+pyfuse3 does not pass on the inode of a `statfs`, or the flags of a write or of `setxattr`. At most
+64 requests are served at a time.
 """
 
 from __future__ import annotations

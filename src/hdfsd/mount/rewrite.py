@@ -1,4 +1,8 @@
-"""Adapter. Changes bytes within a file, which HDFS can't do, by replacing the whole file."""
+"""Adapter. Changes bytes within a file, which HDFS can't do, by replacing the whole file.
+
+The mount holds the file's lease from the last comparison to the replacement, so an append in that
+moment is refused instead.
+"""
 
 from __future__ import annotations
 

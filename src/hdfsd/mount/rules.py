@@ -1,4 +1,9 @@
-"""Core. Decides how a mount carries out a change, or refuses it with an OSError."""
+"""Core. Decides how a mount carries out a change, or refuses it with an OSError.
+
+Changes through a mapping may pass `rewrite_limit`. The mount can't tell them from other writes of
+whole pages through a descriptor with `O_RDWR`, so those pass the limit too. A limit of 0 forbids
+both.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""Adapter. The finished blocks that wait for an `fsync`, like the dirty pages of a local disk."""
+"""Adapter. The finished blocks that wait for an `fsync`, like the dirty pages of a local disk.
+
+Blocks that have less than 1 MiB or took more than 20 s are synced at their end.
+"""
 
 from __future__ import annotations
 

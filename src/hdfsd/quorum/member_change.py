@@ -1,4 +1,8 @@
-"""Driver. Changes the set of JournalNodes while their writer goes on. Enforces M5 and M7."""
+"""Driver. Changes the set of JournalNodes while their writer goes on. Enforces M5 and M7.
+
+A new JournalNode has 10 seconds for its first answer, or a twelfth of
+`dfs.qjournal.get-journal-state.timeout.ms` if that is longer.
+"""
 
 from __future__ import annotations
 

@@ -9,6 +9,11 @@ While many connections are ready in each turn, the extension reads their sockets
 transports, groups their calls, and sends their replies together. It spreads the system calls over
 several cores while the loop waits. A transport takes its socket back when reading pauses, fails or
 ends.
+
+Each caller of such a run counts as one writer for the group commit (D3). Each call has the rights
+of its own user, and only a run of `create` is limited to one host. No runs are shared with the log
+of slow calls, or in the simulator. With a call queue, calls share runs while the queue is empty and
+a turn has at most 32 of them; their users are charged as usual.
 """
 
 from __future__ import annotations

@@ -1,4 +1,7 @@
-"""`hdfsd mirror` between two real clusters."""
+"""`hdfsd mirror` between two real clusters.
+
+The mirror is not in the simulator, because it runs on the synchronous client.
+"""
 
 from __future__ import annotations
 

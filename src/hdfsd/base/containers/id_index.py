@@ -3,6 +3,8 @@
 New ids are consecutive, so they lie in pages, which are arrays with a slot for each id. Most files
 are deleted sooner or later. A page that has become thin is therefore dissolved into `scattered`,
 which is slower but has no gaps. An id is either in its page or in `scattered`.
+
+An id takes 4 bytes in a page, and about 12 in `scattered`.
 """
 
 from __future__ import annotations

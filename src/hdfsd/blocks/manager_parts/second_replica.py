@@ -2,6 +2,9 @@
 
 A writer that has only one DataNode gets a second one that the usual rules would not give it. If
 there is none, the writer waits while one may return, and then fails.
+
+The rule is in the NameNode because no client setting covers new blocks, and because not all clients
+know `min-replication`.
 """
 
 from __future__ import annotations

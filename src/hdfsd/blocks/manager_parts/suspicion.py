@@ -6,6 +6,10 @@ DataNode whose pulses say that its link loses many packets counts as silent too.
 
 Suspicion changes only where clients and new replicas are sent. No count of replicas depends on it,
 so it never causes a deletion or a copy (invariant P17).
+
+Suspicion ends as soon as the DataNode is heard, or after 10 steady seconds if it was silent twice
+within a minute. Each further relapse within a minute doubles that time, up to 80 s. If more than
+half of the DataNodes are silent, none is suspected.
 """
 
 from __future__ import annotations

@@ -3,6 +3,10 @@
 Nothing is deleted while a storage with the block is stale after a failover, nor before enough other
 DataNodes with the block have sent a heartbeat since the decision (P5). Behaviour: Hadoop's
 BlockManager and InvalidateBlocks.
+
+A NameNode orders a deletion again, at most twice, if the DataNode has not confirmed it within 20
+heartbeat intervals. The unfinished replicas of a file that was deleted while it was open go after
+about a minute, which ends its writer.
 """
 
 from __future__ import annotations

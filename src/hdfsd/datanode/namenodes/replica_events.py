@@ -1,4 +1,9 @@
-"""Driver. Passes events from the transfer threads to the event loop, in order."""
+"""Driver. Passes events from the transfer threads to the event loop, in order.
+
+hdfsd reports an unfinished replica after 20 ms and a finished one at once, so a small file needs
+one report. A DataNode with four or more data connections collects the changes for a standby for 50
+ms, as long as it is connected to the active NameNode.
+"""
 
 from __future__ import annotations
 

@@ -2,6 +2,9 @@
 
 Without clients there is no limit. With clients, the rate falls whenever their operations take much
 longer than they do without repairs, and rises again while they do not.
+
+The DataNode measures short reads and the opening of replicas, so it does not notice a stream that
+only flushes.
 """
 
 from __future__ import annotations

@@ -2,6 +2,10 @@
 
 A client chooses a slot and marks it as valid; the DataNode clears that flag when the replica
 changes. Source: docs/reference/protocol.md#short-circuit-reads; Hadoop's ShortCircuitShm.
+
+A slot is anchorable while its replica is cached, so that the client may read without checksums. An
+uncached replica stays in memory until such readers have left, for at most
+`dfs.datanode.cache.revocation.timeout.ms`.
 """
 
 from __future__ import annotations

@@ -2,6 +2,11 @@
 
 The "mirror" is the next DataNode of the pipeline. Source:
 docs/reference/protocol.md#writing-blocks; Hadoop's DataXceiver.writeBlock and BlockReceiver.
+
+hdfsd finalizes a replica that it must sync as soon as only the empty last packet is unacknowledged,
+so all DataNodes sync at the same time. With `hdfsd.short-timeouts.ignored`, a slow answer to a
+client's operation 80 or 86 has 2,048 bytes and arrives in pieces. It repeats the field `status`,
+whose last value counts.
 """
 
 from __future__ import annotations

@@ -4,6 +4,9 @@ Every system call of an operation would hand the GIL to another thread, so the e
 all. It takes the GIL once per request, for the decisions of this module, and not at all for a read
 whose block and token were granted a moment ago. It leaves everything unusual to `xceiver`, which
 defines the behaviour.
+
+A grant lasts for 500 ms, so new settings may lag by that time. The files are opened for each
+request, so a lost or shortened file is noticed at once.
 """
 
 from __future__ import annotations

@@ -3,6 +3,12 @@
 Every system call of a Python thread hands the GIL to another thread, and only one thread at a time
 can parse packets. The extension therefore handles a run of ordinary packets without the GIL. It
 leaves everything else to `receiver`, which defines the behaviour.
+
+A pipeline's run publishes the replica's lengths before each acknowledgement, so readers see all
+acknowledged bytes. Used space and new bandwidth limits may lag by one run, which lasts at most 250
+ms. Once a writer has sent 8 MiB of a run without a pause or a flush, the node waits up to 2 ms for
+512 KiB, and then writes, forwards and acknowledges them together. Daemons with injected faults make
+no such runs.
 """
 
 from __future__ import annotations

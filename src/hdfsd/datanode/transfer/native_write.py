@@ -3,6 +3,11 @@
 The extension reads the request, and one run then passes the reply, the packets and their
 acknowledgements. Python opens and finalizes the replica. If the run ends before the block does,
 `block_write`, which defines the behaviour, continues from that point.
+
+The run publishes since when each neighbour has waited, so silent nodes are probed and writers get
+heartbeats on time. A socket's timeout may end later by one run, which is at most a tenth of that
+timeout. If the replica must be synced, the run ends when only the last packet is unacknowledged.
+Python then syncs while the later nodes do, and a second run waits for their acknowledgement.
 """
 
 from __future__ import annotations

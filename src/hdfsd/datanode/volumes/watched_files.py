@@ -2,6 +2,9 @@
 
 After a failed sync, Linux may treat the unwritten pages as clean. Reads still show them, and the
 next sync succeeds without writing them. Only a new write of those pages makes them durable.
+
+A failed sync ends the write of its replica, which counts as durable again only after it has been
+verified and rewritten. If the disk fails the sync of a directory, the volume fails.
 """
 
 from __future__ import annotations

@@ -2,6 +2,10 @@
 
 The znodes are those of Hadoop's failover controllers, so that both can take part in one election
 (docs/reference/protocol.md#znodes).
+
+To seize the lock, one transaction writes the breadcrumb again on the condition of its version,
+deletes the lock and creates its own. The lock's own version can't be the condition, because it is
+always 0.
 """
 
 from __future__ import annotations

@@ -1,4 +1,8 @@
-"""Driver. Periodic work of a NameNode: blocks, leases, disk space. It makes no decisions."""
+"""Driver. Periodic work of a NameNode: blocks, leases, disk space. It makes no decisions.
+
+After a failover, a lease recovery drops an unreported block only after a new full report of every
+DataNode. These reports are requested 10 s after the NameNode has become active.
+"""
 
 from __future__ import annotations
 

@@ -5,6 +5,8 @@ recent image and takes over at once would execute a retried call twice if its fi
 the image; Hadoop's NameNode does so. Therefore the journal is read backwards, as far as the
 lifetime of a reply reaches. The edits of a quiet cluster contain no times, so their age is
 estimated from the number of rolls.
+
+After a forward jump of the clock, only the last 5,000 edits of the image are sure to be read.
 """
 
 from __future__ import annotations

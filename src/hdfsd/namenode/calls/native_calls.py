@@ -4,6 +4,12 @@ docs/contributors/native.md).
 This module checks what holds for a whole run, and the extension checks what holds for each call.
 Neither refuses a call: they leave it to its handler in `client_reads`, `client_files` or
 `client_names`.
+
+The handlers also get files of more than 1,000 blocks, changes of trees of more than 64 inodes,
+paths with more than seven missing parents, a directory's first change after a snapshot, changes
+near a quota, and all changes during a large deletion. The extension may write a reply's fields in
+another order than Python. The retry cache keeps the whole reply to the creation of an encrypted or
+striped file, because the key or the policy is part of it.
 """
 
 from __future__ import annotations

@@ -5,6 +5,8 @@ An entry is created when the call's transaction is logged, or when a standby rep
 journal; in the latter case the reply may be unknown, and is created if a retry asks for it. There
 may be hundreds of thousands of entries, so each is only a key and a tuple. The extension has an
 equivalent cache that needs a quarter of the memory.
+
+The extension's cache holds 1,000,000 entries instead of 300,000.
 """
 
 from __future__ import annotations

@@ -8,6 +8,8 @@ unknown protobuf fields fill what the reply leaves free:
 
 Java's client accepts no message after the header of an error. It then reports "RPC response length
 mismatch" and closes the connection, so errors complete the frame only if nothing else can.
+
+Errors and replies above 64 KiB on the same connection can be delayed until the long call ends.
 """
 
 from __future__ import annotations
