@@ -33,6 +33,7 @@ CLUSTER_MEMBER_SEEDS ?= 500
 MACHINE_SEEDS ?= 1000
 BLOCK_SEEDS ?= 20000
 PIPELINE_SEEDS ?= 300
+HISTORIES ?= 1000
 FUZZ ?= 30
 FUZZ_SEED ?= 0
 CHAOS ?= 600
@@ -62,7 +63,7 @@ export HDFSD_BOOKKEEPER_LIB ?= $(abspath $(HADOOP)/bookkeeper)
 
 .PHONY: help setup lint lint-rust check test test-rest test-all test-packages \
   test-sim test-python test-python-cluster test-conda \
-  test-soak soak sim sim-part sim-blocks sim-pipelines sim-journal sim-quiet sim-members sim-machines sim-pairs sim-remember fuzz chaos interop interop-setup apps \
+  test-soak soak sim sim-part sim-blocks sim-pipelines sim-journal sim-quiet sim-members sim-machines sim-pairs sim-remember fuzz chaos histories interop interop-setup apps \
   compiled test-compiled wheels deb bench bench-check bench-slopes bench-journal $(EXPERIMENTS) demo docs site \
   bench-outages bench-repairs bench-failover bench-lock-outages lock clean
 
@@ -92,6 +93,7 @@ help:
 	@echo "make sim-machines MACHINE_SEEDS=$(MACHINE_SEEDS) seeds in which machines are lost, and as many with deposed NameNodes"
 	@echo "make sim-pairs    a fault at every call of a takeover and of a change of JournalNodes, then at every pair"
 	@echo "                  (PAIRS=kinds: without repeats on other journals)"
+	@echo "make histories HISTORIES=$(HISTORIES) random histories of each Hadoop release, from which hdfsd must start"
 	@echo "make fuzz     FUZZ=$(FUZZ) seconds each of coverage-guided fuzzing: edits, journals, credentials"
 	@echo "make chaos    CHAOS=$(CHAOS) seconds of faults in real clusters, chosen by SEED=$(SEED)"
 	@echo "              (JOURNAL=power CUTS=50: only power cuts of a whole cluster)"
@@ -265,6 +267,12 @@ interop-setup: $(READY) $(MOUNT) $(HADOOP)/lib/classes.jsa $(HADOOP)/bookkeeper/
 
 interop: interop-setup
 	$(PYTEST) -n $(INTEROP_WORKERS) $(SPREAD) -m "interop and not soak" $(call marked,interop)
+
+histories: $(HADOOP)/lib/classes.jsa $(HADOOP)/newest/.complete
+	failed=0; for lib in $(HDFSD_HADOOP_LIB) $(HADOOP)/newest; do \
+	  $(BIN)/python -m tests.interop.histories.run --lib $$lib \
+	    --seed $(FIRST_SEED) --seeds $(HISTORIES) $(SIM) || failed=1; \
+	done; exit $$failed
 
 # One application runs at a time. APPS=tests/apps/test_flink.py chooses one.
 apps: $(READY) $(HADOOP)/lib/.complete $(APPLICATIONS)

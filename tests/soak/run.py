@@ -44,7 +44,7 @@ class Outcome:
 
 
 def seeds(*counts: str, commands: int = 1) -> Callable[[float, int], list[str]]:
-    """Divides the seconds among the target's `commands` runs of the simulator. `counts` names the
+    """Divides the seconds among the target's `commands` runs of seeds. `counts` names the
     variables with the numbers of seeds, which are set so high that the time ends each run."""
     return lambda seconds, seed: [
         f"FIRST_SEED={seed}",
@@ -69,6 +69,7 @@ CAMPAIGNS = (
     Campaign("apps", 4, test_budget),
     Campaign("test-soak", 10, test_budget),
     Campaign("test-python", 4, test_budget),
+    Campaign("histories", 3, seeds("HISTORIES", commands=2)),
     Campaign("fuzz", 1, fuzzing),
     Campaign("sim-blocks", 6, seeds("BLOCK_SEEDS")),
     Campaign("sim-pipelines", 2, seeds("PIPELINE_SEEDS")),

@@ -26,7 +26,7 @@ def snapshots_in(dump: Dump) -> list[str]:
 
 def started(history: History, start: str) -> OurNameNode:
     image = history.image(start).read_bytes()
-    namenode = OurNameNode(image, history.captures_open_files, is_strict=False)
+    namenode = OurNameNode(image, history.settings, is_strict=False)
     for segment in history.segments(start):
         namenode.replay(segment)
     return namenode
@@ -117,7 +117,7 @@ class _Check:
     def _save(self, namenode: OurNameNode, shown: Dump, oracle: Oracle | None) -> None:
         self.stage = "own image"
         image = namenode.image()
-        again = OurNameNode(image, self.history.captures_open_files, is_strict=True)
+        again = OurNameNode(image, self.history.settings, is_strict=True)
         for found in differences(again.dump(), shown):
             self._fault(str(found))
         if changed := again.block_ids() ^ namenode.block_ids():

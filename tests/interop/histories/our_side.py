@@ -26,8 +26,8 @@ _settings = cache(settings)
 
 
 class OurNameNode:
-    def __init__(self, image: bytes, captures_open_files: str, *, is_strict: bool) -> None:
-        chosen = _settings(dfs__namenode__snapshot__capture__openfiles=captures_open_files)
+    def __init__(self, image: bytes, keys: dict[str, str], *, is_strict: bool) -> None:
+        chosen = _settings(**keys)
         namespace = new_namespace(chosen, "hdfs", 0)
         self.repairs: list[str] = []
         self._header = load(image, namespace, "image", None if is_strict else self.repairs.append)

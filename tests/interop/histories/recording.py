@@ -10,12 +10,13 @@ import json
 import shutil
 import subprocess
 import tempfile
-from collections.abc import Iterable, Iterator
-from contextlib import contextmanager, suppress
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import contextmanager
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
+from hdfsd.editlog.ops import EditOp
 from tests.interop.hadoop import Hadoop, compiled_programs, jars, write_conf
 from tests.interop.histories.dumps import Dump, is_within
 from tests.interop.histories.steps import Chooser, plain
@@ -65,6 +66,14 @@ class History:
     """The ids in Hadoop's block map after those starts."""
     unloadable: dict[str, str] = field(default_factory=dict)
     """Hadoop's error for each start that failed."""
+
+    @property
+    def settings(self) -> dict[str, str]:
+        """The keys with which our NameNode takes over from this Hadoop."""
+        return {
+            "dfs.namenode.snapshot.capture.openfiles": self.captures_open_files,
+            "hdfsd.namenode.snapshot.replay-like-hadoop": "true",
+        }
 
     @property
     def captures_open_files(self) -> str:
@@ -121,13 +130,17 @@ class Oracle:
             self.ask(f"{command} {self.root / 'name'} {history.captures_open_files}")
             yield
         finally:
-            with suppress(HadoopFailed):
+            try:
                 self.ask("unload")
+            except HadoopFailed as error:
+                raise SystemExit(f"Java can't go on with another history: {error}") from error
             shutil.rmtree(self.root / "name")
 
-    def shown_in(self, history: History, image: bytes, txid: int) -> Dump:
-        """Starts Hadoop from another image of a history. Raises HadoopFailed."""
-        made_name_dir(self.root / "name", history.directory, image, txid)
+    def shown_in(
+        self, history: History, image: bytes, txid: int, edits: Sequence[EditOp] = ()
+    ) -> Dump:
+        """Starts Hadoop from our files for the namespace of a history. Raises HadoopFailed."""
+        made_name_dir(self.root / "name", history.directory, image, txid, edits)
         with self._loaded(history):
             return dict(self.ask("dump"))
 

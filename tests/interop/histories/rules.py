@@ -78,6 +78,13 @@ def unreadable_in_hadoop(found: Difference, history: History) -> bool:
     return "error" in found.theirs.get(found.path, {})
 
 
+def time_of_directory(found: Difference, history: History) -> bool:
+    """Hadoop gives a directory the time of a later change to its children. We keep the time that
+    it had when the snapshot was taken, or in the image."""
+    is_earlier = found.agrees_with(history.taken) or found.agrees_with(history.middle)
+    return found.field == "mtime" and is_earlier and "length" not in found.ours[found.path]
+
+
 def changed_in_hadoop(found: Difference, history: History) -> bool:
     """Later calls changed the snapshot in Hadoop. We show what Hadoop showed when it was taken."""
     return found.agrees_with(history.taken) and not _may_grow(found, history)
@@ -141,11 +148,11 @@ def striping_of_snapshot_root(found: Difference, history: History) -> bool:
     return found.field == "striping" and "/" not in name and is_present
 
 
-Rules = dict[Callable[[Difference, History], bool], tuple[str, ...]]
-IN_SNAPSHOTS: Rules = {
+RULES: dict[Callable[[Difference, History], bool], tuple[str, ...]] = {
     unlisted_in_hadoop: STARTS,
     unreadable_in_hadoop: STARTS,
     striping_of_snapshot_root: (*STARTS, SAVED),
+    time_of_directory: REPLAYS,
     changed_in_hadoop: STARTS,
     changed_since_image: ("middle",),
     appeared_in_hadoop: REPLAYS,
@@ -153,16 +160,13 @@ IN_SNAPSHOTS: Rules = {
     taken_during_truncation: REPLAYS,
     policy_of_deleted_inode: (*STARTS, SAVED, DELETION),
 }
-"""The rules for paths in snapshots, with the comparisons to which they apply."""
-IN_THE_PRESENT: Rules = {changed_by_restart: REPLAYS}
+"""The comparisons to which each rule applies. No rule applies to the present tree."""
 
 
 def rule_for(found: Difference, history: History, comparison: str) -> str | None:
     """Returns the name of the rule that tolerates a difference."""
-    for rule, comparisons in (
-        IN_SNAPSHOTS if is_in_snapshot(found.path) else IN_THE_PRESENT
-    ).items():
-        if comparison in comparisons and rule(found, history):
+    for rule, comparisons in RULES.items():
+        if is_in_snapshot(found.path) and comparison in comparisons and rule(found, history):
             return rule.__name__
     return None
 

@@ -141,7 +141,7 @@ public class Histories {
     return ids;
   }
 
-  private void unload() throws JMException {
+  private void unload() throws JMException, ReflectiveOperationException {
     FSNamesystem closing = system;
     system = null;
     steps = null;
@@ -153,6 +153,10 @@ public class Histories {
     }
     DefaultMetricsSystem.setInstance(new MetricsSystemImpl());
     ShutdownHookManager.get().clearShutdownHooks();
+    // A thread reuses its ops, so the ACL of a replayed edit would get into the next log.
+    Field ops = FSEditLogOp.OpInstanceCache.class.getDeclaredField("CACHE");
+    ops.setAccessible(true);
+    ((ThreadLocal<?>) ops.get(null)).remove();
   }
 
   /** Does the work of a background thread at once, so that a history can be repeated. */
