@@ -19,6 +19,7 @@ from hdfsd.image.sections import ImageHeader
 from hdfsd.namespace.query import status as query
 from hdfsd.namespace.state.inode import FILE, NO_ROW, Permission
 from hdfsd.namespace.state.tree import Namespace
+from hdfsd.wire.integers import int64
 from hdfsd.wire.messages import client_namenode, hdfs
 from tests.interop.clusters import SingleCluster
 from tests.interop.hadoop import HADOOP, Hadoop
@@ -114,7 +115,7 @@ async def _below(side: Side, top: str, lines: list[str]) -> list[str]:
     assert not answer.dirList.remainingEntries, f"{top}: more than one page"
     for status in answer.dirList.partialListing:
         path = f"{top}/{status.path.decode()}"
-        lines.append(_line(path, status, [b.b.blockId for b in status.locations.blocks]))
+        lines.append(_line(path, status, [int64(b.b.blockId) for b in status.locations.blocks]))
         if status.fileType == hdfs.HdfsFileStatusProto.IS_DIR:
             await _below(side, path, lines)
     return lines

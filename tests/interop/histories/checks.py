@@ -32,7 +32,13 @@ def started(history: History, start: str) -> OurNameNode:
     return namenode
 
 
-def check(history: History, oracle: Oracle | None, starts: tuple[str, ...] = STARTS) -> Verdict:
+def check(
+    history: History,
+    oracle: Oracle | None,
+    starts: tuple[str, ...] = STARTS,
+    *,
+    deletes: bool = True,
+) -> Verdict:
     """Checks a history. Hadoop loads our images only if there is an oracle."""
     verdict = Verdict()
     if any(result.startswith("crashed") for result in history.results):
@@ -44,7 +50,7 @@ def check(history: History, oracle: Oracle | None, starts: tuple[str, ...] = STA
     for start in starts:
         if start in history.restarted:
             verdict.notes.add(f"started from {start}")
-            _Check(history, start, oracle, verdict).run()
+            _Check(history, start, oracle, verdict).run(deletes)
     return verdict
 
 
@@ -56,7 +62,7 @@ class _Check:
     verdict: Verdict
     stage: str = "start"
 
-    def run(self) -> None:
+    def run(self, deletes: bool) -> None:
         try:
             namenode = started(self.history, self.start)
             if namenode.repairs:
@@ -65,7 +71,8 @@ class _Check:
             self._compare(shown, self.history.restarted[self.start], self.start)
             self._check_kept_blocks(namenode)
             self._check_leaks(namenode, shown)
-            self._delete_snapshots(namenode, shown)
+            if deletes:
+                self._delete_snapshots(namenode, shown)
         except HadoopFailed as error:
             self._fault(str(error))
         except Exception as error:  # noqa: BLE001 - one fault must not end the campaign.
