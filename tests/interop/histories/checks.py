@@ -9,7 +9,13 @@ from dataclasses import dataclass, field
 from tests.interop.histories.dumps import Dump, block_ids, is_in_snapshot, is_within
 from tests.interop.histories.our_side import OurNameNode
 from tests.interop.histories.recording import STARTS, HadoopFailed, History, Oracle
-from tests.interop.histories.rules import DELETION, SAVED, differences, rule_for, rule_for_block
+from tests.interop.histories.rules import (
+    DELETION,
+    SAVED,
+    block_leaked_in_hadoop,
+    differences,
+    rule_for,
+)
 
 
 @dataclass(slots=True)
@@ -45,6 +51,8 @@ def check(
         verdict.notes.add("a call crashed in Hadoop")
     if set(filter(is_in_snapshot, history.running)) != history.taken.keys():
         verdict.notes.add("a snapshot lost or gained a path in Hadoop")
+    if not history.restarted:
+        verdict.notes.add("left out: Hadoop fails on every start")
     for start, error in history.unloadable.items():
         verdict.notes.add(f"left out: Hadoop fails on {start}: {error.partition(':')[0]}")
     for start in starts:
@@ -116,8 +124,8 @@ class _Check:
 
     def _check_kept_blocks(self, namenode: OurNameNode) -> None:
         for block_id in set(self.history.kept[self.start]) - namenode.block_ids():
-            if rule := rule_for_block(block_id, self.history, self.start):
-                self.verdict.notes.add(f"rule {rule}")
+            if block_leaked_in_hadoop(block_id, self.history.restarted[self.start]):
+                self.verdict.notes.add("rule block_leaked_in_hadoop")
             else:
                 self._fault(f"dropped block: Hadoop keeps {block_id}")
 

@@ -74,8 +74,14 @@ def unlisted_in_hadoop(found: Difference, history: History) -> bool:
 
 
 def unreadable_in_hadoop(found: Difference, history: History) -> bool:
-    """Hadoop fails to open a path that it lists, or shows a directory inside itself without end."""
-    return "error" in found.theirs.get(found.path, {})
+    """Hadoop lists a path, but fails to open it. We have the same inode there."""
+    return found.field == "error"
+
+
+def directory_inside_itself(found: Difference, history: History) -> bool:
+    """Hadoop shows a directory inside itself, without end. We leave the inner one out."""
+    error = found.theirs.get(found.path, {}).get("error", "")
+    return found.path not in found.ours and "inside itself" in error
 
 
 def time_of_directory(found: Difference, history: History) -> bool:
@@ -151,6 +157,7 @@ def striping_of_snapshot_root(found: Difference, history: History) -> bool:
 RULES: dict[Callable[[Difference, History], bool], tuple[str, ...]] = {
     unlisted_in_hadoop: STARTS,
     unreadable_in_hadoop: STARTS,
+    directory_inside_itself: STARTS,
     striping_of_snapshot_root: (*STARTS, SAVED),
     time_of_directory: REPLAYS,
     changed_in_hadoop: STARTS,
@@ -171,14 +178,6 @@ def rule_for(found: Difference, history: History, comparison: str) -> str | None
     return None
 
 
-def rule_for_block(block_id: int, history: History, start: str) -> str | None:
-    """Returns the name of the rule that lets us drop a block that Hadoop keeps after a start."""
-    shown = history.restarted[start]
-    if block_id not in block_ids(shown):
-        # No path lets a client of Hadoop read the block.
-        return "block_leaked_in_hadoop"
-    present = {path: entry for path, entry in shown.items() if not is_in_snapshot(path)}
-    if start in REPLAYS and block_id not in block_ids(history.taken | present):
-        # The block was deleted, and only a change to a snapshot has kept it in Hadoop.
-        return "block_appeared_in_hadoop"
-    return None
+def block_leaked_in_hadoop(block_id: int, theirs: Dump) -> bool:
+    """Hadoop keeps a block although no file that it can open has it. We free it."""
+    return block_id not in block_ids(theirs)

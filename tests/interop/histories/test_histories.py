@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import random
+import re
 from itertools import chain, zip_longest
 
 import pytest
@@ -83,8 +84,14 @@ def test_real_namenodes(hadoop: Hadoop, batch: History, start: str) -> None:
         if start == "middle":
             cluster.stop("nn")
             cluster.start("nn", kind=HADOOP)
-            assert asyncio.run(_after_deleting(cluster, expected, [])) == lines
+            theirs = asyncio.run(_after_deleting(cluster, expected, []))
+            assert list(map(_comparable, theirs)) == list(map(_comparable, lines))
             assert cluster.bean("nn", "FSNamesystem")["BlocksTotal"] == count
+
+
+def _comparable(line: str) -> str:
+    """Images lack the access times of directories, and Hadoop's listings the empty last blocks."""
+    return re.sub(r"access_time: \d+" if "IS_DIR" in line else "blocks=.*", "", line)
 
 
 async def _after_deleting(
