@@ -90,6 +90,7 @@ class RehearsedStart:
             retry_life_ms=settings.retry_cache_expiry_ms,
             caching=settings.caching,
         )
+        state.on_odd_edit = lambda kind, *values: repaired(kind.text.format(*values))
         for done in state.load_blocks_in_steps():
             progress("Building the block map", done, namespace.inode_count)
         return state

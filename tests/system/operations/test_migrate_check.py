@@ -13,7 +13,7 @@ from typing import Any
 import pytest
 
 from hdfsd.editlog import codec, segment
-from hdfsd.editlog.ops import SetReplicationOp
+from hdfsd.editlog.ops import SetPermissionsOp, SetReplicationOp
 from tests.interop.hadoop import GOLDEN, write_conf
 from tests.interop.image_trees import loaded
 from tests.support.real.commands import run_hdfsd
@@ -121,9 +121,19 @@ def test_wrong_use_gets_one_line(tmp_path: Path, line: str) -> None:
     assert (code, out, err.count("\n")) == (3, "", 1)
 
 
-def test_an_edit_that_stops_the_namenode_is_refused(tmp_path: Path) -> None:
+def test_a_skipped_edit_is_listed(tmp_path: Path) -> None:
     conf = site(tmp_path)
     frame = codec.encode(SetReplicationOp("/absent", 2), 383)
+    (tmp_path / "name/current" / OPEN).write_bytes(segment.header() + frame)
+    code, report = report_of(conf)
+    assert (code, report["canTakeOver"]) == (1, True)
+    (repair,) = report["rehearsal"]["repairs"]
+    assert repair.startswith("skipped an edit OP_SET_REPLICATION")
+
+
+def test_an_edit_that_stops_the_namenode_is_refused(tmp_path: Path) -> None:
+    conf = site(tmp_path)
+    frame = codec.encode(SetPermissionsOp("/absent", 0), 383)
     (tmp_path / "name/current" / OPEN).write_bytes(segment.header() + frame)
     code, report = report_of(conf)
     assert (code, report["canTakeOver"], report["stepsIn"]) == (2, False, [])

@@ -67,8 +67,8 @@ def test_snapshots_that_hadoop_deletes_in_order(ns: Namespace) -> None:
     for name in ("s1", "s0", "s1#1"):
         delete(name)
     assert ns.snapshots.count == 0
-    with pytest.raises(Exception, match="it has no snapshot s1"):
-        delete("s1")
+    assert not delete("s1#1")
+    assert [skipped.reason for skipped in delete("s1")] == ["/d has no snapshot s1"]
 
 
 def test_the_docs_name_every_feature() -> None:

@@ -8,7 +8,9 @@ import pytest
 
 from hdfsd.base.ids import Block, GenStamp
 from hdfsd.editlog import ops
-from tests.support.random_snapshots import Node, Walk
+from hdfsd.namespace.apply import apply
+from hdfsd.namespace.state.effects import SnapshotsChanged
+from tests.support.random_snapshots import OWNER, Node, Walk
 from tests.support.usage_from_scratch import check_usage
 
 
@@ -61,6 +63,7 @@ def test_a_recovery_that_finds_fewer_bytes_shortens_the_snapshot() -> None:
     walk._write("/a/f", 20000, 1, [block])
     walk.apply(ops.AppendOp("/a/f", "c", "m", False))
     walk.apply(ops.CreateSnapshotOp("/a", "s", 9))
-    walk._close("/a/f", [Block(block.block_id, 35, GenStamp(2000))])
+    close = ops.CloseOp(0, "/a/f", 1, 9, 9, 100, (replace(block, num_bytes=35),), OWNER)
+    assert SnapshotsChanged(close.NAME, "/a/f") in apply(walk.ns, close)
     assert walk.ns.blocks.length(walk.ns.snapshots.version_at(walk.ns.lookup("/a/f"), 0)) == 35
     check_usage(walk.ns)

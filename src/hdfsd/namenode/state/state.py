@@ -119,6 +119,8 @@ class NameNodeState:
         """The time at which the last transaction of another NameNode was applied."""
         self.log: Log | None = None
         """The open edit log; None unless this NameNode is active."""
+        self.on_odd_edit: Callable[[events.Kind, str, str], None] = blocks.events.add
+        """The receiver of the events about edits that were skipped or have changed snapshots."""
         self.on_waiting: Callable[[], None] | None = None
         """The function to call if deleted trees are too large to be freed at once, so that
         `free_waiting` has work."""
@@ -297,9 +299,9 @@ class NameNodeState:
             case ReplicationChanged(_, changed, replication):
                 blocks.edits.set_replication(changed, replication)
             case EditSkipped(name, reason):
-                blocks.events.add(events.EDIT_SKIPPED, name, reason)
+                self.on_odd_edit(events.EDIT_SKIPPED, name, reason)
             case SnapshotsChanged(name, path):
-                blocks.events.add(events.SNAPSHOTS_CHANGED, name, path)
+                self.on_odd_edit(events.SNAPSHOTS_CHANGED, name, path)
 
 
 def new_namespace(settings: NameNodeSettings, superuser: str, now_ms: int) -> Namespace:

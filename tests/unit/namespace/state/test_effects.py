@@ -39,8 +39,9 @@ def test_every_kind_of_effect_occurs(world: Any) -> None:
         "BlockUpdated",
         "BlockCopied",
     ]
-    # test_unfinished_blocks.py covers BlockGivenUp, which only a block recovery causes.
-    assert {*kinds, "BlockGivenUp"} == {kind.__name__ for kind in typing.get_args(effects.Effect)}
+    # Only block recoveries and Hadoop's edits cause the other effects.
+    others = ("BlockGivenUp", "EditSkipped", "SnapshotsChanged")
+    assert {*kinds, *others} == {kind.__name__ for kind in typing.get_args(effects.Effect)}
 
 
 def test_effects_add_up_to_the_blocks_of_the_namespace(world: Any) -> None:
