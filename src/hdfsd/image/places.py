@@ -211,7 +211,8 @@ class Places:
         return True
 
     def hide(self, place: Place, snapshot_id: int) -> None:
-        """Removes a place from one snapshot. The older snapshots get a place of their own."""
+        """Removes a place from one snapshot by splitting its range. `place` keeps the newer
+        snapshots, and a copy gets the older ones."""
         if place.after < snapshot_id - 1:
             self._add(replace(place, until=snapshot_id - 1, row=NO_ROW))
         place.after = snapshot_id
@@ -235,8 +236,8 @@ class Places:
 
     def going_back(self, directory: int, snapshot_ids: Iterable[int]) -> Iterator[dict[bytes, int]]:
         """Yields for each snapshot, newest first, how a directory's children differ from those in
-        the one before: the row of each changed name, or NO_ROW. The first is compared with the
-        present tree. Places that have no row are left out."""
+        the next newer one: the row of each changed name, or NO_ROW. The first is compared with
+        the present tree. Places that have no row are left out."""
         ns, after = self._namespace, self._linked_after
         events = [
             (after[row], True, ns.names[row], NO_ROW)

@@ -26,7 +26,7 @@ class Repairs:
         self.note(problem, remedy, path)
 
     def note(self, problem: str, remedy: str, path: str = "") -> None:
-        """Reports a repair that a strict load makes too."""
+        """Reports a repair and never raises. A strict load makes the repair silently."""
         if self._repaired is not None:
             self._repaired(f"{path}{': ' if path else ''}{problem}; {remedy}")
 

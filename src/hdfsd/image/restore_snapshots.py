@@ -224,7 +224,8 @@ class SnapshotRestorer:
         return copy
 
     def _ordered(self, row: int, diffs: Sequence[_D]) -> Sequence[_D]:
-        """Returns the diffs of an inode with ids that never rise."""
+        """Returns the diffs of an inode in the given order. If their ids do not descend, each
+        gets the id up to which Hadoop applies it."""
         ns = self._namespace
         self._places.settle()
         if row in self._rows.states:

@@ -31,7 +31,8 @@ class SnapshotRows:
         self._repairs = repairs
         self._shown = Visibility(namespace, places)
         self.states: dict[int, tuple[Version, ...]] = {}
-        """The id of each diff of an inode and a copy without children, oldest first."""
+        """The diffs of each inode, oldest first. Each is a snapshot id and a row with the inode's
+        state at that time. The rows of directories get their children later."""
         self.older_blocks: dict[int, tuple[Block, ...]] = {}
         """The blocks that only the diffs of each file have, as DataNodes have them."""
         self._renamed: dict[int, list[_Member]] = {}

@@ -65,9 +65,11 @@ class ReachableEdits:
             self.obstacle = f"the shared journal can't be read: {error}"
 
     def from_directories(self, currents: Sequence[Path], *, is_copy: bool) -> Iterator[EditsChunk]:
-        """Reads segments, and goes on with another copy after damage. With `is_copy`, a shared
-        journal decides what counts, and an open segment here may have edits that it has dropped.
-        Such a segment is read only from its beginning, and nothing is read after it."""
+        """Reads local segments. After damage, it continues in another directory's segment.
+
+        `is_copy` means that the directories only mirror a shared journal, so an open segment may
+        have edits that the journal has dropped. Such a segment is used only if it begins with the
+        next transaction, and no later segment is read."""
         begun = max(map(_seen_txid, currents))
         found = [(one, at) for at in currents for one in files.segments_in(os.listdir(at))]
         found.sort(key=lambda pair: (pair[0].first_txid, pair[0].in_progress))

@@ -1,4 +1,4 @@
-"""Core. Follows the edits that take bytes from a snapshot.
+"""Core. Updates snapshots when an edit removes bytes that they contain.
 
 After renames, Hadoop may overlook that a snapshot contains a file. It then concatenates the file,
 or truncates its block in place. hdfsd logs no such edits, but it has to replay them. A recovery

@@ -24,7 +24,7 @@ from hdfsd.io.process.process_figures import KIB, sizes_in
 WATCH_S = 0.02
 PROGRESS_S = 0.1
 RESERVED_SHARE = 0.25
-"""The share of the memory that is free at the child's start and must stay free."""
+"""The child is ended when free memory falls below this share of what was free at its start."""
 
 Progress = Callable[[str, int, int], None]
 """A function that takes the title of a step, the amount done, and the total or 0 if unknown."""
@@ -59,7 +59,8 @@ def peak_bytes() -> int:
 
 
 def run_limited(work: Callable[[Progress], T], limit_bytes: int, progress: Progress) -> T:
-    """Returns the result of `work`, which may grow by `limit_bytes`. Raises ChildStopped."""
+    """Runs `work` in a child and returns its result. Raises ChildStopped if the child grows by
+    more than `limit_bytes`, if free memory runs short, or if the child fails."""
     context = multiprocessing.get_context("fork")
     reader, writer = context.Pipe(duplex=False)
     child = context.Process(target=_child, args=(work, reader, writer))

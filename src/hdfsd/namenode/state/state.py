@@ -260,8 +260,9 @@ class NameNodeState:
             self._update_blocks(effect)
 
     def _apply(self, op: EditOp, now_ms: int, *, is_strict: bool = False) -> None:
-        """Applies an op. `is_strict` refuses the faults that only Hadoop's edits may have. It is
-        not for a close, which has to accept the length that a recovery has found."""
+        """Applies an op. With `is_strict`, it raises InvariantBroken afterwards if the op was
+        skipped or has changed a snapshot. A close is never strict, because it has to accept the
+        length that a recovery has found."""
         for effect in apply(self.namespace, op, now_ms):
             if is_strict and isinstance(effect, (EditSkipped, SnapshotsChanged)):
                 raise InvariantBroken(f"P4: a new edit does not fit the namespace: {effect}")

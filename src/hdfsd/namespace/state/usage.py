@@ -148,8 +148,8 @@ def of_change(ns: Namespace, row: int, planned: Planned) -> Use:
 
 
 def of_removal(ns: Namespace, row: int) -> Use:
-    """Returns the usage, which is negative or zero, that the removal of a file or of an empty
-    directory is sure to be charged."""
+    """Returns the usage that removing a file or an empty directory is certain to free, as a
+    negative amount or zero."""
     if newest_snapshot(ns, row) == NO_SNAPSHOT:
         return add(Use(0), of_inode(ns, row), -1)
     if ns.kinds[row] != FILE or row in ns.open_files:
