@@ -220,7 +220,11 @@ def repaired_blocks(
     for block in blocks:
         if block.num_bytes == DELETED_BLOCK_BYTES:
             problem = f"inode {inode_id} has blocks that Hadoop has deleted"
-            repairs.note(problem, "they count as missing blocks of full length")
+            remedy = (
+                "they count as missing, which can keep the NameNode in safe mode"
+                " (`hdfsd fsck / -includeSnapshots` lists the paths)"
+            )
+            repairs.note(problem, remedy)
             return without_marks(blocks, block_size)
     return blocks
 
