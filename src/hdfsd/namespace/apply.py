@@ -107,9 +107,11 @@ def _add(ns: Namespace, op: ops.AddOp, now_ms: int) -> Sequence[Effect]:
     old = ns.children.find(directory, name)
     effects: Sequence[Effect] = _NOTHING
     if old >= 0:
+        if ns.kinds[old] != FILE:
+            raise mismatch(op, f"{op.path} exists and is not a file")
         if not op.overwrite:
             return _reopen_by_add(ns, op, old, now_ms)
-        effects = _remove(ns, old, plain(ns, op.path), op.mtime)
+        effects = _remove(ns, op, old, plain(ns, op.path), op.mtime)
     history.record_modification(ns, directory)
     status = op.permissions
     mode = status.mode
@@ -144,8 +146,6 @@ def _add(ns: Namespace, op: ops.AddOp, now_ms: int) -> Sequence[Effect]:
 def _reopen_by_add(ns: Namespace, op: ops.AddOp, row: int, now_ms: int) -> Sequence[Effect]:
     """Reopens a file for an append. Before OP_APPEND existed, Hadoop logged an append as a second
     OP_ADD with the file's blocks."""
-    if ns.kinds[row] != FILE:
-        raise mismatch(op, f"{op.path} exists and is not a file")
     history.record_modification(ns, row)
     if row not in ns.open_files:
         ns.open_file(row, op.client_name, op.client_machine, False, now_ms)
@@ -199,11 +199,13 @@ def _symlink(ns: Namespace, op: ops.SymlinkOp, now_ms: int) -> Sequence[Effect]:
     return _NOTHING
 
 
-def _remove(ns: Namespace, row: int, path: str, mtime_ms: int) -> Sequence[Effect]:
+def _remove(ns: Namespace, op: EditOp, row: int, path: str, mtime_ms: int) -> Sequence[Effect]:
     """Removes the inode and everything below it."""
     directory, freed = ns.parents[row], Freed()
     is_directory = ns.kinds[row] == DIRECTORY
     if is_directory:
+        if any(record.snapshots for _, record in history.snapshottable_below(ns, row)):
+            raise mismatch(op, f"a directory at or below {path} has snapshots")
         ns.forget_directory(path, row)
     history.record_modification(ns, directory)
     removal.remove(ns, row, freed)
@@ -229,7 +231,7 @@ def _delete(ns: Namespace, op: ops.DeleteOp, now_ms: int) -> Sequence[Effect]:
         return _skipped(op, f"{path} does not exist")
     if row == ROOT:
         return _skipped(op, "the root can't be deleted")
-    return _remove(ns, row, path, op.timestamp)
+    return _remove(ns, op, row, path, op.timestamp)
 
 
 def _move(
@@ -244,7 +246,11 @@ def _move(
     if replaced >= 0:
         if not overwrite:
             raise mismatch(op, f"{dst} exists")
-        effects = _remove(ns, replaced, dst, timestamp)
+        if (ns.kinds[row] == DIRECTORY) != (ns.kinds[replaced] == DIRECTORY):
+            raise mismatch(op, f"only one of {src} and {dst} is a directory")
+        if replaced in ns.children.rows:
+            raise mismatch(op, f"{dst} is not empty")
+        effects = _remove(ns, op, replaced, dst, timestamp)
     if ns.kinds[row] == DIRECTORY:
         ns.forget_directory(src, row)
     source = ns.parents[row]

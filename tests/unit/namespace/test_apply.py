@@ -62,6 +62,12 @@ def test_every_op_class_has_an_applier() -> None:
         (ops.RenameOp("/d", "/d/below", 1, b"\x00"), "can't be renamed"),
         (ops.RenameOp("/d", "/f", 1, b"\x00"), "/f exists"),
         (ops.RenameOp("/", "/g", 1, b"\x00"), "can't be renamed"),
+        (replace(add_op("/d"), overwrite=True), "/d exists and is not a file"),
+        (ops.RenameOp("/f", "/d", 1, b"\x01"), "only one of /f and /d is a directory"),
+        (ops.RenameOp("/d", "/f", 1, b"\x01"), "only one of /d and /f is a directory"),
+        (ops.RenameOp("/empty", "/d", 1, b"\x01"), "/d is not empty"),
+        (ops.RenameOp("/empty", "/kept", 1, b"\x01"), "/kept has snapshots"),
+        (ops.DeleteOp("/kept", 1), "/kept has snapshots"),
         (ops.ReassignLeaseOp("c1", "/f", "c2"), "/f is not under construction"),
         (ops.SetQuotaOp("/f", 1, 1), "/f is not a directory"),
         (ops.ConcatDeleteOp("/f", ("/d/g",), 1), "not in its directory"),
@@ -76,6 +82,10 @@ def test_an_op_that_does_not_fit_stops_the_process(world: Any, op: ops.EditOp, w
     world.write("/d/g", 10)
     world.write("/f", 10)
     world.open("/open")
+    world.mkdir("/empty")
+    world.mkdir("/kept")
+    apply(world.ns, ops.AllowSnapshotOp("/kept"))
+    apply(world.ns, ops.CreateSnapshotOp("/kept", "s", 1))
     before = world.dump()
     with pytest.raises(InvariantBroken, match="P4") as caught:
         apply(world.ns, op)
