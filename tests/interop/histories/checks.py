@@ -47,7 +47,7 @@ def check(
 ) -> Verdict:
     """Checks a history. Hadoop loads our images only if there is an oracle."""
     verdict = Verdict()
-    if any(result.startswith("crashed") for result in history.results):
+    if history.has_crashed_call:
         verdict.notes.add("a call crashed in Hadoop")
     if set(filter(is_in_snapshot, history.running)) != history.taken.keys():
         verdict.notes.add("a snapshot lost or gained a path in Hadoop")

@@ -57,7 +57,7 @@ class History:
     taken: Dump = field(default_factory=dict)
     """The remaining snapshots, as Hadoop showed each directly after its creation."""
     middle: Dump = field(default_factory=dict)
-    """Like `taken`, but older snapshots are as Hadoop showed them at the image in the middle."""
+    """The files that Hadoop shows from the image in the middle, with the last snapshot names."""
     running: Dump = field(default_factory=dict)
     """The files that Hadoop showed after the last step."""
     restarted: dict[str, Dump] = field(default_factory=dict)
@@ -66,6 +66,11 @@ class History:
     """The ids in Hadoop's block map after those starts."""
     unloadable: dict[str, str] = field(default_factory=dict)
     """Hadoop's error for each start that failed."""
+
+    @property
+    def has_crashed_call(self) -> bool:
+        """Whether a call failed halfway, so that its changes are in memory but not in the log."""
+        return any(result.startswith("crashed") for result in self.results)
 
     @property
     def settings(self) -> dict[str, str]:
@@ -171,6 +176,8 @@ class Oracle:
                     history.kept[start] = self.ask("blocks")
             except HadoopFailed as error:
                 history.unloadable[start] = str(error)
+        if "middle" in history.restarted:
+            history.middle = self._shown_in_middle(history)
         return history
 
     def _chosen(self, seed: int) -> Iterator[str]:
@@ -198,7 +205,6 @@ class Oracle:
 
     def _play(self, history: History, step: str) -> str:
         if step == SAVE:
-            history.middle = self.ask("dump")
             return self._save(history, "middle")
         try:
             if not self.ask(step):
@@ -206,17 +212,34 @@ class Oracle:
         except HadoopFailed as error:
             return f"{'crashed' if error.crashed else 'refused'}: {error}"
         verb, root, *names = step.split()
-        paths = [f"{plain(root)}/.snapshot/{name}" for name in names]
         if verb == "createSnapshot":
-            snapshot = self.ask(f"dumpSnapshot {paths[0]}")
-            history.taken |= snapshot
-            history.middle |= snapshot
-        elif verb in ("deleteSnapshot", "renameSnapshot"):
-            for dump in history.taken, history.middle:
-                moved = {path: dump.pop(path) for path in list(dump) if is_within(path, paths[0])}
-                if verb == "renameSnapshot":
-                    dump.update({p.replace(paths[0], paths[1]): e for p, e in moved.items()})
+            history.taken |= self.ask(f"dumpSnapshot {plain(root)}/.snapshot/{names[0]}")
+        _follow(history.taken, step)
         return ""
+
+    def _shown_in_middle(self, history: History) -> Dump:
+        try:
+            dump = self.shown_in(
+                history, history.image("middle").read_bytes(), history.images["middle"]
+            )
+        except HadoopFailed:
+            return {}  # Only the later edits make this image usable.
+        later = history.steps.index(SAVE) + 1
+        for step, failure in zip(history.steps[later:], history.results[later:], strict=True):
+            if not failure:
+                _follow(dump, step)
+        return dump
+
+
+def _follow(dump: Dump, step: str) -> None:
+    """Deletes or renames a snapshot in the dump if the step does so."""
+    verb, root, *names = step.split()
+    if verb in ("deleteSnapshot", "renameSnapshot"):
+        old, *new = (f"{plain(root)}/.snapshot/{name}" for name in names)
+        for path in [path for path in dump if is_within(path, old)]:
+            entry = dump.pop(path)
+            if new:
+                dump[path.replace(old, new[0])] = entry
 
 
 @contextmanager

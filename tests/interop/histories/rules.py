@@ -78,6 +78,12 @@ def unreadable_in_hadoop(found: Difference, history: History) -> bool:
     return found.field == "error"
 
 
+def only_listed_in_hadoop(found: Difference, history: History) -> bool:
+    """Hadoop lists a name, but answers that its path does not exist. We do not list it."""
+    error = found.theirs.get(found.path, {}).get("error", "")
+    return found.path not in found.ours and "does not exist" in error
+
+
 def directory_inside_itself(found: Difference, history: History) -> bool:
     """Hadoop shows a directory inside itself, without end. We leave the inner one out."""
     error = found.theirs.get(found.path, {}).get("error", "")
@@ -89,6 +95,14 @@ def time_of_directory(found: Difference, history: History) -> bool:
     it had when the snapshot was taken, or in the image."""
     is_earlier = found.agrees_with(history.taken) or found.agrees_with(history.middle)
     return found.field == "mtime" and is_earlier and "length" not in found.ours[found.path]
+
+
+def time_after_crashed_call(found: Difference, history: History) -> bool:
+    """This is `time_of_directory` if a call that was never logged has set the time that Hadoop
+    showed when the snapshot was taken. Our time is then only known to be earlier."""
+    if found.field != "mtime" or "length" in found.ours[found.path]:
+        return False
+    return history.has_crashed_call and found.value_in(found.ours) < found.value_in(found.theirs)
 
 
 def changed_in_hadoop(found: Difference, history: History) -> bool:
@@ -148,18 +162,24 @@ def policy_of_deleted_inode(found: Difference, history: History) -> bool:
 
 def striping_of_snapshot_root(found: Difference, history: History) -> bool:
     """A listing of `.snapshot` has the directory's present erasure coding policy in Hadoop. Ours
-    has the snapshot's, as getFileInfo has on both sides."""
+    has the snapshot's, and so have the directories that inherit it. These too have the present
+    one in Hadoop if it has lost the snapshot's diff."""
     root, _, name = found.path.partition("/.snapshot/")
-    is_present = found.value_in(found.theirs) == found.theirs[root].get("striping")
-    return found.field == "striping" and "/" not in name and is_present
+    if found.field != "striping" or "length" in found.ours[found.path]:
+        return False
+    snapshot = found.ours[f"{root}/.snapshot/{name.partition('/')[0]}"]
+    expected = snapshot.get("striping"), found.theirs[root].get("striping")
+    return (found.value_in(found.ours), found.value_in(found.theirs)) == expected
 
 
 RULES: dict[Callable[[Difference, History], bool], tuple[str, ...]] = {
     unlisted_in_hadoop: STARTS,
     unreadable_in_hadoop: STARTS,
+    only_listed_in_hadoop: STARTS,
     directory_inside_itself: STARTS,
     striping_of_snapshot_root: (*STARTS, SAVED),
     time_of_directory: REPLAYS,
+    time_after_crashed_call: REPLAYS,
     changed_in_hadoop: STARTS,
     changed_since_image: ("middle",),
     appeared_in_hadoop: REPLAYS,
