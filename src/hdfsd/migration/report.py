@@ -71,8 +71,8 @@ class Report:
             self.not_checked.append(f"edits after transaction {found.last_txid}: {found.obstacle}")
         if found.repair_count:
             self.different.append(
-                "the image has records that contradict each other. Hadoop tolerates them, and hdfsd"
-                " repairs them when it loads the image"
+                "the image or the edits have records that contradict each other. Hadoop tolerates"
+                " them, and hdfsd repairs them at its start"
             )
 
     def _memory(self, image: Survey) -> tuple[int, int]:
