@@ -186,9 +186,10 @@ class SnapshotRows:
         if directory not in self._renamed:
             return directory
         if (directory, snapshot_id) not in self._holders:
-            self._holders[directory, snapshot_id] = next(
-                member
-                for member, spans in reversed(self._renamed[directory])
-                if self._shown.newest(spans, snapshot_id) == snapshot_id
-            )
+            members, newest = self._renamed[directory], self._shown.newest
+            # All rows but the last are sorted by their newest snapshots.
+            at = bisect_left(members, snapshot_id, hi=len(members) - 1, key=lambda m: newest(m[1]))
+            while newest(members[at][1], snapshot_id) != snapshot_id:
+                at += 1
+            self._holders[directory, snapshot_id] = members[at][0]
         return self._holders[directory, snapshot_id]
