@@ -10,6 +10,7 @@ from hdfsd.migration.steps import Nameservice, Step, steps_in, steps_out
 
 REPAIRS_MAX = 100
 """The number of repairs that a report lists. It only counts the others."""
+REMEDY = "Let the running NameNode save a new image, or try an older one with --image"
 _VERDICTS = {
     True: "hdfsd can take over this cluster.",
     False: "hdfsd can't take over this cluster yet. Correct what it would refuse, and check again.",
@@ -64,7 +65,7 @@ class Report:
         """Records a rehearsal. The edits after an older image may have been purged, so a gap
         prevents the start only after the newest one."""
         if found.failure or (found.has_gap and is_newest_image):
-            self.refused.append(found.failure or found.obstacle)
+            self.refused.append(f"{found.failure or found.obstacle}. {REMEDY}")
             return
         self.rehearsal = found
         if found.obstacle:
@@ -112,7 +113,13 @@ class Report:
         }
 
     def as_text(self) -> Iterator[str]:
-        yield _VERDICTS[self.can_take_over]
+        if self.can_take_over and self.rehearsal and self.rehearsal.obstacle:
+            yield (
+                f"hdfsd can take over this cluster as of transaction {self.rehearsal.last_txid}."
+                " Later edits were not rehearsed."
+            )
+        else:
+            yield _VERDICTS[self.can_take_over]
         for title, texts in (
             ("Refused", self.refused),
             ("Treated differently", self.different),

@@ -148,7 +148,7 @@ def test_missing_edits_are_refused_only_after_the_newest_image(
     conf, current = site(tmp_path), tmp_path / "name/current"
     for name in lost:
         (current / name).unlink()
-    assert report_of(conf)[1]["refused"] == ["no edits directory has an intact transaction 331"]
+    assert "no edits directory has an intact transaction 331" in report_of(conf)[1]["refused"][0]
     code, report = report_of(conf, "--image", str(current / IMAGE))
     assert code == 0
     assert "edits after transaction 330" in report["notChecked"][-1]
@@ -169,6 +169,7 @@ def test_a_copied_directory_is_rehearsed_with_its_edits(tmp_path: Path) -> None:
     (copy / "VERSION").unlink()
     report = report_of(conf, "--image", str(copy / IMAGE))[1]
     assert report["rehearsal"]["transactions"] == 0
+    assert "Later edits were not rehearsed" in check(conf, "check", "--image", str(copy / IMAGE))[1]
     assert "edits after transaction 330" in report["notChecked"][-1]
 
 

@@ -42,6 +42,8 @@ from hdfsd.migration.report import Report
 from hdfsd.migration.steps import own_nameservices
 
 READY, DIFFERENT, REFUSED, UNKNOWN = 0, 1, 2, 3
+SURVEY_BYTES = 16 << 20
+"""The memory for counting the records of an image, even if `--memory` allows less."""
 CHECK = MIGRATE.commands["check"]
 USAGE = f"""\
 Usage: hdfsd migrate check {CHECK}
@@ -120,7 +122,7 @@ def examine(
             " name a copy from `hdfs dfsadmin -fetchImage` with --image FILE"
         )
     with open(image, "rb") as file, mapped(file) as data:
-        _read_image(image, data, report, progress)
+        _read_image(image, data, report, max(limit_bytes or sys.maxsize, SURVEY_BYTES), progress)
         if (counts := report.image) is not None:
             try:
                 limit = _memory_limit(counts.memory_bytes + len(data), limit_bytes)
@@ -146,7 +148,7 @@ def _newest_image(conf: Configuration, report: Report) -> Path | None:
     return max(found)[1] if found else None
 
 
-def _read_image(path: Path, data: bytes, report: Report, progress: Progress) -> None:
+def _read_image(path: Path, data: bytes, report: Report, limit: int, progress: Progress) -> None:
     """Adds what the image holds. A child reads it, because a compressed one takes much memory."""
     report.image_path = str(path)
 
@@ -158,7 +160,7 @@ def _read_image(path: Path, data: bytes, report: Report, progress: Progress) -> 
             return str(error)
 
     try:
-        found = run_limited(read, spare_bytes(), progress)
+        found = run_limited(read, min(limit, spare_bytes()), progress)
     except ChildStopped as error:
         report.not_checked.append(f"the image was not read to its end: {error}")
         return
