@@ -97,7 +97,7 @@ class HistoryDump {
       if (status.isDirectory()) addDirectory(path, status, entry);
       else addFile(path, status, entry);
       addAttributes(path, entry);
-    } catch (IOException | RuntimeException | AssertionError error) {
+    } catch (IOException | RuntimeException | AssertionError | StackOverflowError error) {
       entry.put("error", Histories.describe(error));
     }
   }
