@@ -20,7 +20,7 @@ from hdfsd.failover.active_periods import active_periods
 from hdfsd.failover.causes import OWN_BREADCRUMB, dead_process
 from hdfsd.failover.forecast import UNKNOWN, NodeView, Timing, forecast, obstacle_in_controller
 from hdfsd.failover.policy import ServiceState
-from hdfsd.failover.timeline import with_reason
+from hdfsd.failover.timeline import FAILOVERS_MAX, with_reason
 
 
 @dataclass(slots=True)
@@ -119,23 +119,46 @@ def _with_restarts(node: NodeReport, reports: Sequence[NodeReport]) -> NodeRepor
     again in time answers while it is fenced, so only its own record shows that it died."""
     if not node.controller.get("failovers"):
         return node
-    records = {other.addresses.node_id: other.transition_records for other in reports}
+    own = node.addresses.node_id
+    nodes = {other.addresses.node_id: other for other in reports}
 
     def completed(failover: dict[str, Any]) -> dict[str, Any]:
-        former = failover.get("former", "")
-        if any(step["detail"] == OWN_BREADCRUMB for step in failover.get("steps", ())):
-            former = node.addresses.node_id
-        before = [
-            r for r in records.get(former, ()) if r["began_wall_ms"] < failover["began_wall_ms"]
-        ]
-        if failover.get("former_ended_by") or not _was_never_active(before):
+        former, ended_by = _ending(failover, own, nodes)
+        if not ended_by or failover.get("former_ended_by"):
             return failover
-        ended_by = f"{dead_process(former)} and was started again"
         cause = with_reason(failover["cause"], ended_by)
         return {**failover, "cause": cause, "former": former, "former_ended_by": ended_by}
 
     failovers = [completed(failover) for failover in node.controller["failovers"]]
     return replace(node, controller={**node.controller, "failovers": failovers})
+
+
+def _ending(failover: dict[str, Any], own: str, nodes: dict[str, NodeReport]) -> tuple[str, str]:
+    """Returns the NameNode that a failover to `own` replaced, and what happened to it, or "".
+
+    An attempt that fails may leave its NameNode in the breadcrumb. The next attempt then finds a
+    NameNode that was never active, and its real cause is that of the failed attempt.
+    """
+    former = failover.get("former", "")
+    if any(step["detail"] == OWN_BREADCRUMB for step in failover.get("steps", ())):
+        former = own
+    if failover.get("former_ended_by") or former not in nodes:
+        return former, failover.get("former_ended_by", "")
+    kept = nodes[former].controller.get("failovers", ())
+    # All attempts count from the moment when the lock became free, so their ends give the order.
+    attempts = [one for one in kept if _end_ms(one) < _end_ms(failover)]
+    if attempts and not attempts[-1]["succeeded"]:
+        return _ending(attempts[-1], former, nodes)
+    began_ms = failover["began_wall_ms"]
+    records = [one for one in nodes[former].transition_records if one["began_wall_ms"] < began_ms]
+    has_forgotten_attempts = not attempts and len(kept) >= FAILOVERS_MAX
+    if has_forgotten_attempts or not _was_never_active(records):
+        return former, ""
+    return former, f"{dead_process(former)} and was started again"
+
+
+def _end_ms(failover: dict[str, Any]) -> int:
+    return int(failover["began_wall_ms"] + failover["millis"])
 
 
 def _was_never_active(records: Sequence[dict[str, Any]]) -> bool:

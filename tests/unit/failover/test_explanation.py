@@ -12,7 +12,7 @@ from hdfsd.config.nameservices import NameNodeAddresses
 from hdfsd.failover.causes import OWN_BREADCRUMB
 from hdfsd.failover.explanation import NodeReport, explanation, timing_of
 from hdfsd.failover.policy import ServiceState
-from hdfsd.failover.timeline import LOCK_FREED
+from hdfsd.failover.timeline import FAILOVERS_MAX, LOCK_FREED
 
 ADDRESS = Address("nn1", 8020)
 
@@ -67,3 +67,29 @@ def test_a_namenode_that_was_restarted_before_its_lock_expired_had_died() -> Non
 )
 def test_no_death_is_claimed_without_evidence(records: list[tuple[str, str, int]]) -> None:
     assert after_a_failover(records, former="nn1")["active"]["because"] == LOCK_FREED
+
+
+@pytest.mark.parametrize("winner", ["nn2", "nn3"])
+@pytest.mark.parametrize("retries", [0, 1, FAILOVERS_MAX])
+def test_a_failed_attempt_is_no_death(winner: str, retries: int) -> None:
+    nodes = {
+        name: NodeReport(NameNodeAddresses("ns", name, ADDRESS, None, None, ADDRESS, ADDRESS))
+        for name in ("nn1", "nn2", "nn3")
+    }
+    nodes["nn2"].transition_records = [
+        {"from": "initializing", "to": "standby", "began_wall_ms": 1, "millis": 0}
+    ]
+    again: dict[str, Any] = {"steps": [{"detail": OWN_BREADCRUMB}]}
+    attempts = [
+        ("nn2", {"former": "nn1", "former_ended_by": "nn1 ended"}),
+        *[("nn2", again)] * retries,
+        (winner, (again if winner == "nn2" else {"former": "nn2"}) | {"succeeded": True}),
+    ]
+    for ms, (name, fields) in enumerate(attempts):
+        one = {"cause": LOCK_FREED, "began_wall_ms": 500, "millis": ms, "succeeded": False} | fields
+        kept = [*nodes[name].controller.get("failovers", ()), one][-FAILOVERS_MAX:]
+        nodes[name].controller = {"election": {"state": "ACTIVE"}, "failovers": kept}
+    nodes[winner].state = ServiceState.ACTIVE
+    report = explanation("ns", list(nodes.values()), timing_of(Configuration.defaults()), 900)
+    assert report["active"]["because"] == ("nn1 ended" if retries < 2 else LOCK_FREED)
+    assert "nn2 was dead" not in str(report)
