@@ -28,7 +28,7 @@ from hdfsd.namespace.apply import apply
 from hdfsd.namespace.state.inode import Permission
 from hdfsd.namespace.state.tree import Namespace
 from hdfsd.ports.coordination import Breadcrumb
-from tests.formats import copies
+from tests.formats import copies, restores
 from tests.formats.features import ARCHIVE, FILES, POLICY, PORT_BASE
 from tests.support.archives import unpack
 from tests.support.image_records import records
@@ -170,6 +170,22 @@ def test_a_backup_is_restored_and_its_mirror_continues(
     cluster.must(*copies.MIRROR)
     wanted = copies.MIRRORED | copies.PENDING
     assert {name: cluster.api.fs.cat_file(f"/target/{name}") for name in wanted} == wanted
+
+
+@pytest.mark.system
+@pytest.mark.parametrize(
+    "archive", sorted(HERE.glob(f"*/{restores.ARCHIVE}")), ids=lambda p: p.parent.name
+)
+def test_a_restored_cluster_still_knows_its_discarded_history(
+    archive: Path, tmp_path: Path, start_own_cluster: Callable[..., Any]
+) -> None:
+    unpack(archive, tmp_path)
+    assert restores.holds_discarded(tmp_path / "data")
+    cluster = start_own_cluster("--port-base", str(cluster_ports(40)[0]), directory=tmp_path)
+    cluster.wait_for(
+        "the old replicas to go", lambda: not restores.holds_discarded(tmp_path / "data")
+    )
+    assert cluster.api.fs.cat("/*") == restores.FILES
 
 
 def await_closed(cluster: Any, path: str) -> None:

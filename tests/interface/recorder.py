@@ -1,7 +1,7 @@
 """Adapter. What users' programs rely on, asked from outside: a running cluster and its commands.
 
-The files `recorded-1.json` to `recorded-4.json` hold the answers of the releases 7ccf253, b957bb6c,
-315cea63 and 52888e77. Whatever is in them stays. A release adds a file of its own:
+The files `recorded-1.json` to `recorded-5.json` hold the answers of the releases 7ccf253, b957bb6c,
+315cea63, 52888e77 and bbabd438. Whatever is in them stays. A release adds a file of its own:
 
     python -m tests.interface.recorder > tests/interface/recorded-N.json
 """
@@ -30,6 +30,7 @@ COMMANDS = (
     *("debug", "jmxget", "daemonlog", "cacheadmin", "doctor", "oiv", "classpath", "envvars"),
     *("completion", "kms", "init", "prepare", "fetchdt", "kerbname", "key", "ec", "crypto"),
     *("diskbalancer", "balancer", "mover", "sps", "migrate", "credential"),
+    *("backup", "distcp", "mirror", "mount", "usage", "ok-to-stop", "tickler"),
 )
 USAGES = (
     *((command, "--help") for command in COMMANDS),
@@ -96,6 +97,11 @@ CALLS = (
     "diskbalancer -report",
     "journal members",
     "journal resume",
+    "usage /missing",
+    "ok-to-stop",
+    "backup verify /missing",
+    "distcp /missing /copy",
+    "mirror status /missing",
 )
 """Run in this order; the exit code of each is recorded."""
 DAEMON_PAGES = ("/", "/jmx", "/metrics", "/prom", "/conf", "/stacks", "/logLevel", "/lastErrors")
@@ -113,6 +119,7 @@ JSON_COMMANDS = (
     "haadmin -explain --json",
     "journal verify --json",
     "journal members --json",
+    "usage --json",
     "journal recover --dry-run --json",
     "dfsadmin -report --json",
     "dfsadmin -safemode get --json",

@@ -26,7 +26,7 @@ from tests.system.witnesses import Watch, ask_active
 
 pytestmark = pytest.mark.system
 
-FIRST_RELEASE, LAST_RELEASE = "7ccf253", "52888e77"
+FIRST_RELEASE, LAST_RELEASE = "7ccf253", "bbabd438"
 DATANODES = 3
 BLOCK_BYTES = 1 << 20
 PACKETS = 8
