@@ -65,6 +65,7 @@ def run(page: str, directory: Path, *, with_hadoop: bool = False, path: str = ""
             check=False,
         )
         assert done.returncode == 0, done.stdout[-5000:]
+        assert "/ has 0 files" not in done.stdout
     finally:
         run_hdfsd("cluster", "down", cwd=directory)
 

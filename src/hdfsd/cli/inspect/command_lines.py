@@ -98,12 +98,12 @@ USAGE_REPORT = Syntax(
     Option(
         "--image",
         Argument("FILE", Source.LOCAL_FILES),
-        description="read this image, and ask no cluster",
+        description="read this image, or the newest in this directory, and ask no cluster",
     ),
     Option(
         "--since",
         Argument("IMAGE", Source.LOCAL_FILES),
-        description="also show what has grown since this older image",
+        description="also show what has grown since an older image, or an age such as 7d",
     ),
     Option("--top", Argument("N"), description="the number of rows in each list (default: 10)"),
     Option(

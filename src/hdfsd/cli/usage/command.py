@@ -23,6 +23,7 @@ from hdfsd.cli.common.daemon_calls import http_address, must_be_hdfs
 from hdfsd.cli.common.paths_and_commands import absolute
 from hdfsd.cli.common.valued_options import size_of_option
 from hdfsd.cli.inspect.command_lines import USAGE_REPORT
+from hdfsd.cli.usage.image_choice import earlier_image, is_image, newest_image
 from hdfsd.cli.usage.images import SMALL_BYTES, Image, fetch
 from hdfsd.cli.usage.text import report_text
 from hdfsd.config.configuration import Configuration
@@ -83,13 +84,13 @@ def _report(conf: Configuration, line: CommandLine, bars: Bars) -> Row:
     url, path = _place(conf, line)
     earlier, before = None, {}
     if "--since" in line:
-        image = Image.in_file(line.get("--since", ""))
+        image = Image.in_file(earlier_image(line.get("--since", ""), line.get("--image", "")))
         with image.usage(small_bytes, bar("Reading the earlier image")) as usage:
             earlier, before = EarlierUsage(usage, path), image.described(usage)
         del usage  # The figures of two images would need twice the memory.
     with ExitStack() as stack:
         if url is None:
-            image = Image.in_file(line.get("--image", ""))
+            image = Image.in_file(newest_image(line.get("--image", "")))
         else:
             directory = stack.enter_context(tempfile.TemporaryDirectory(prefix="hdfsd-usage-"))
             image = asyncio.run(fetch(conf, url, directory, bar("Downloading the checkpoint")))
@@ -111,6 +112,11 @@ def _place(conf: Configuration, line: CommandLine) -> tuple[str | None, str]:
     typed = line.arguments[0] if line.arguments else "/"
     if typed.startswith("//"):
         raise UsageError(f"{typed!r} would name a host: begin the path with a single /")
+    if is_image(typed):
+        option = "--since" if "--image" in line else "--image"
+        raise UsageError(
+            f"{typed!r} is an image, but the path names a directory in HDFS: put {option} before it"
+        )
     if "--image" in line:
         if not (path := uris.parse(typed).path or "/").startswith("/"):
             raise UsageError(f"{typed!r}: with --image, the path must begin with /")

@@ -90,7 +90,7 @@ def _lists(report: Row) -> Iterator[str]:
     yield _table("Largest owners", sizes | small | _OWNER, report["owners"])
     yield _table(
         f"Small files, below {binary_prefix(report['small_bytes'])}: {total['small_files']:,}",
-        small | {"OF ITS FILES": lambda row: _percent(row["small_files"], row["files"])} | _PATH,
+        small | {"OF ITS FILES": _small_share} | _PATH,
         report["small_files"],
         empty="",
     )
@@ -121,6 +121,11 @@ def _lists(report: Row) -> Iterator[str]:
         "OF": lambda row: row["kind"],
     }
     yield _table("Nearly full quotas", quotas | _PATH, report["quotas"])
+
+
+def _small_share(row: Row) -> str:
+    """Only present files count as small, so the files of snapshots are left out of the whole."""
+    return _percent(row["small_files"], row["files"] - row["snapshot_files"])
 
 
 def _age(row: Row) -> str:

@@ -21,7 +21,7 @@ function parts(directory, measure, levels) {
 // holds counts in two children but once in their parent, so a difference can be negative.
 function remainder(directory, children) {
   const left = (value) => Math.max(0, children.reduce((sum, child) => sum - value(child), value(directory)));
-  const keys = ["files", "bytes", "disk_bytes", "small_files"];
+  const keys = ["files", "bytes", "disk_bytes", "small_files", "snapshot_files"];
   return {
     ...Object.fromEntries(keys.map((key) => [key, left((one) => one[key])])),
     disk_bytes_by_age: directory.disk_bytes_by_age.map((_, age) => left((one) => one.disk_bytes_by_age[age])),

@@ -100,7 +100,7 @@ function draw(answer) {
 }
 
 function describe(one) {
-  return [one.name, bytes(one.disk_bytes), plural(one.files, "file"), `${percent(one.small_files, one.files)} small`];
+  return [one.name, bytes(one.disk_bytes), plural(one.files, "file"), `${percent(one.small_files, one.files - one.snapshot_files)} small`];
 }
 
 function trail(directory, link) {
@@ -119,7 +119,7 @@ const present = (directory) => directory.disk_bytes_by_age.reduce((sum, one) => 
 
 // Returns the class of a directory's colour. Its age is that of its median byte.
 function shade(directory) {
-  if (view.colour === "small") return `shade-${SMALL_SHARES.filter((least) => directory.small_files >= least * Math.max(1, directory.files)).length}`;
+  if (view.colour === "small") return `shade-${SMALL_SHARES.filter((least) => directory.small_files >= least * Math.max(1, directory.files - directory.snapshot_files)).length}`;
   const current = present(directory);
   if (directory.disk_bytes > 2 * current) return "shade-snapshot";
   let left = current / 2;

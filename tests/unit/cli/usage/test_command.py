@@ -56,11 +56,31 @@ def test_options(image: Path) -> None:
         ("/a /b", "second path"),
         ("--top 0", "from 1 to"),
         ("--small 1.5x", "write a size"),
+        ("--since 7d", "-fetchImage"),
+        ("--since 2026-03-01", "-fetchImage"),
         ("--since missing", "missing: No such file"),
     ],
 )
 def test_wrong_use(image: Path, words: str, cause: str) -> None:
     assert cause in refusal("--image", image, *words.split())
+
+
+def test_a_name_directory_and_an_age(image: Path) -> None:
+    (current := image.parent / "name/current").mkdir(parents=True)
+    assert "has no file fsimage_" in refusal("--image", current.parent)
+    older = image.with_name("earlier").rename(current / f"fsimage_{5:019}")
+    os.utime(older, ns=(0, (NOW_MS - 8 * 86_400_000) * 10**6))
+    image.rename(current / f"fsimage_{900:019}")
+    (current / f"fsimage.ckpt_{901:019}").write_text("unfinished")
+    for directory in current, current.parent:
+        done = run_hdfsd("usage", "--json", "--image", str(directory), "--since", "7d")
+        assert json.loads(done.stdout)["growth"]["total"]["bytes"] == 2000
+    assert "-fetchImage" in refusal("--image", current, "--since", "9d")
+
+
+def test_an_image_as_the_path(image: Path) -> None:
+    assert "put --image before it" in refusal(image)
+    assert "put --since before it" in refusal("--image", image, image)
 
 
 def test_swapped_images(image: Path) -> None:

@@ -62,3 +62,13 @@ def test_changes_have_signs() -> None:
     planted.delete("/d")
     planted.write("/d/large", 1026)
     assert "The change is -1 files, +1 KB, and +3 KB on the disks." in text_of(planted, earlier)
+
+
+def test_the_share_of_small_files_leaves_out_snapshots() -> None:
+    planted = Planted()
+    for name in "abcd":
+        planted.write(f"/logs/{name}", 1)
+    planted.snapshot("/logs", "s")
+    for name in "abc":
+        planted.delete(f"/logs/{name}")
+    assert "100 %  /logs\n" in text_of(planted)

@@ -1,0 +1,57 @@
+"""Adapter. Finds the local image that an option of `hdfsd usage` means."""
+
+from __future__ import annotations
+
+import os
+import re
+from contextlib import suppress
+from pathlib import Path
+
+from hdfsd.base.errors import UsageError
+from hdfsd.base.units import parse_duration_ms
+from hdfsd.editlog.files import parse_image
+from hdfsd.image.sections import MAGIC
+
+
+def is_image(path: str) -> bool:
+    if os.path.isfile(path):
+        with suppress(OSError), open(path, "rb") as file:
+            return file.read(len(MAGIC)) == MAGIC
+    return False
+
+
+def newest_image(typed: str) -> str:
+    """Returns a file's own path, or the newest image of a directory. Raises UsageError."""
+    if not os.path.isdir(typed):
+        return typed
+    if not (images := _images_in(Path(typed))):
+        raise UsageError(f"{typed} has no file fsimage_TXID: name an image or a name directory")
+    return str(images[0])
+
+
+def earlier_image(typed: str, later: str) -> str:
+    """Returns the image for `--since`. An age chooses among the images beside the `later` one,
+    counted back from its time. Raises UsageError."""
+    if os.path.exists(typed) or not re.fullmatch(r"\d[\w :+-]*|yesterday", typed):
+        return newest_image(typed)
+    if later:
+        newest = Path(newest_image(later))
+        with suppress(ValueError):
+            limit_s = newest.stat().st_mtime - parse_duration_ms(typed, "d") / 1000
+            for image in _images_in(newest.parent):
+                if image.stat().st_mtime <= limit_s:
+                    return str(image)
+    raise UsageError(
+        f"--since {typed}: found no image of that name or age. NameNodes keep only recent ones, so"
+        " run `hdfsd dfsadmin -fetchImage DIR` regularly. Then use `--since DIR/FILE`, or"
+        " `--image DIR --since 7d`"
+    )
+
+
+def _images_in(directory: Path) -> list[Path]:
+    """Returns the complete images of a directory or of its `current`, the newest first."""
+    current = directory / "current"
+    paths = (current if current.is_dir() else directory).iterdir()
+    found = ((parse_image(path.name), path) for path in paths)
+    images = [(one.txid, path) for one, path in found if one and one.kind == "fsimage"]
+    return [path for _, path in sorted(images, reverse=True)]
