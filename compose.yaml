@@ -2,6 +2,7 @@
 # Start it with `docker compose up --wait`. docs/users/containers.md explains how to connect.
 name: hdfsd
 
+# src/hdfsd/config/site_defaults.py has the source of these settings.
 x-settings: &settings
   CORE-SITE.XML_fs.defaultFS: hdfs://hdfsd
   CORE-SITE.XML_ha.zookeeper.quorum: zk1:2181,zk2:2181,zk3:2181
@@ -21,6 +22,7 @@ x-settings: &settings
   HDFS-SITE.XML_dfs.namenode.name.dir: /data/name
   HDFS-SITE.XML_dfs.journalnode.edits.dir: /data/journal
   HDFS-SITE.XML_dfs.datanode.data.dir: /data/blocks
+  HDFS-SITE.XML_dfs.hosts.exclude: /data/exclude
   HDFS-SITE.XML_dfs.datanode.synconclose: "true"
   # With these, a lost machine stops Hadoop's client for seconds: see docs/users/clients.md.
   CORE-SITE.XML_ipc.client.rpc-timeout.ms: "2000"
@@ -69,7 +71,7 @@ x-namenode: &namenode
     - bash
     - -c
     - |
-      hdfsd prepare namenode zkfc || exit
+      touch /data/exclude && hdfsd prepare namenode zkfc || exit
       trap 'wait; exit 0' TERM
       hdfsd namenode &
       hdfsd zkfc &

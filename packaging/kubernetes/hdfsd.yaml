@@ -35,6 +35,9 @@ apiVersion: v1
 kind: ConfigMap
 metadata: {name: site, namespace: hdfsd}
 data:
+  # The DataNodes to decommission, separated by spaces.
+  exclude: ""
+  # src/hdfsd/config/site_defaults.py has the source of these settings.
   core-site.xml: |
     <configuration>
       <property><name>fs.defaultFS</name><value>hdfs://hdfsd</value></property>
@@ -63,6 +66,7 @@ data:
       <property><name>dfs.namenode.name.dir</name><value>/data/name</value></property>
       <property><name>dfs.journalnode.edits.dir</name><value>/data/journal</value></property>
       <property><name>dfs.datanode.data.dir</name><value>/data/blocks</value></property>
+      <property><name>dfs.hosts.exclude</name><value>/etc/hadoop/exclude</value></property>
       <property><name>dfs.datanode.synconclose</name><value>true</value></property>
       <property><name>dfs.client.failover.sleep.base.millis</name><value>50</value></property>
       <property><name>dfs.client.failover.sleep.max.millis</name><value>500</value></property>

@@ -87,6 +87,7 @@ def _parsers() -> tuple[argparse.ArgumentParser, ...]:
     parser = argparse.ArgumentParser(prog="hdfsd cluster", allow_abbrev=False)
     commands = parser.add_subparsers(dest="command", required=True)
     up = commands.add_parser("up", help="start the cluster of a directory, or create one")
+    up.add_argument("--name", metavar="NAME", help="the name in the cluster's URL; default: hdfsd")
     up.add_argument("--namenodes", type=int, metavar="N", help="number of NameNodes; default: 2")
     up.add_argument(
         "--nameservices",
@@ -193,7 +194,7 @@ def _parsers() -> tuple[argparse.ArgumentParser, ...]:
 def _up(options: argparse.Namespace) -> int:
     names: tuple[str, ...] = ("namenodes", "journalnodes", "datanodes", "volumes", "zookeeper")
     names += ("bind", "advertise", "standard_ports", "secure", "protection", "kms", "racks")
-    names += ("erasure_coding", "nameservices")
+    names += ("erasure_coding", "nameservices", "name")
     requested = {
         name: getattr(options, name) for name in names if getattr(options, name) is not None
     }

@@ -43,6 +43,9 @@ def main(arguments: Sequence[str]) -> int:
         **(keepalived.files_of(plan, conf) if has_address else {}),
     }
     out = Path(options.out or plan.conf_dir)
+    for name, text in site_plan.operator_files(plan).items():
+        if not os.path.lexists(out / name):
+            files[name] = text
     _write(out, files, force=options.force)
     print(f"Wrote to {out}: {', '.join(files)}.")
     print(
@@ -105,7 +108,11 @@ def _parser() -> argparse.ArgumentParser:
         add(option, metavar=metavar, default=default, help=f"{meaning}; default: %(default)s")
     add("--out", metavar="DIR", help="where to write the files now; default: --conf-dir")
     add("-D", action="append", default=[], metavar="key=value", help="a setting for the site files")
-    add("--force", action="store_true", help="replace files that have another content")
+    add(
+        "--force",
+        action="store_true",
+        help="replace files that have another content, except exclude",
+    )
     return parser
 
 

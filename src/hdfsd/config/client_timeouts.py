@@ -1,7 +1,7 @@
 """Data. The time-outs and retries with which a lost machine stops clients for only seconds.
 
-`hdfsd init` writes them, `hdfsd doctor` recommends them, and a test keeps the Kubernetes manifests
-and the Compose file equal to them. docs/users/clients.md gives the reason for each value.
+They are part of `site_defaults`, and `hdfsd doctor` recommends them.
+docs/users/clients.md gives the reason for each value.
 """
 
 from __future__ import annotations

@@ -9,10 +9,16 @@ from dataclasses import dataclass, field
 from html import escape
 
 from hdfsd.base.errors import ConfigError
-from hdfsd.config.client_timeouts import RECOMMENDED
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.second_replica import SECOND_REPLICA_KEY
 from hdfsd.config.settings.locks import LockKind, lock_kind
+from hdfsd.config.site_defaults import (
+    EXCLUDE_FILE,
+    EXCLUDE_KEY,
+    PROXY_PROVIDER,
+    differences_of_init,
+    is_core_key,
+    settings_with,
+)
 from hdfsd.deploy.roles import DATANODE, JOURNALNODE, NAMENODE, WORKERS, ZKFC
 
 DAEMON_UNIT, ZOOKEEPER_UNIT = "hdfsd@.service", "hdfsd-zookeeper@.service"
@@ -23,8 +29,6 @@ HOSTS_MIN = 3
 _LABEL = r"[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?"
 _HOST = re.compile(rf"(?=.{{1,253}}$){_LABEL}(\.{_LABEL})*")
 _PATH = re.compile(r"(/[\w.+@-]+)+", re.ASCII)
-_CORE_KEYS = ("fs.", "ha.", "hadoop.", "io.", "ipc.", "net.")
-_PROVIDER = "org.apache.hadoop.hdfs.server.namenode.ha.ConfiguredFailoverProxyProvider"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -131,7 +135,6 @@ def settings_of(plan: SitePlan) -> dict[str, str]:
     nodes = {f"nn{number}": host for number, host in enumerate(placement.namenodes, 1)}
     journals = ";".join(f"{host}:8485" for host in placement.journalnodes)
     quorum = plan.zookeeper or ",".join(f"{host}:2181" for host in plan.zookeepers)
-    few = {"dfs.replication": str(len(placement.datanodes))}
     return {
         "fs.defaultFS": f"hdfs://{name}",
         **({"ha.zookeeper.quorum": quorum} if quorum else {}),
@@ -139,18 +142,14 @@ def settings_of(plan: SitePlan) -> dict[str, str]:
         f"dfs.ha.namenodes.{name}": ",".join(nodes),
         **{f"dfs.namenode.rpc-address.{name}.{n}": f"{host}:8020" for n, host in nodes.items()},
         **{f"dfs.namenode.http-address.{name}.{n}": f"{host}:9870" for n, host in nodes.items()},
-        f"dfs.client.failover.proxy.provider.{name}": _PROVIDER,
+        f"dfs.client.failover.proxy.provider.{name}": PROXY_PROVIDER,
         "dfs.namenode.shared.edits.dir": f"qjournal://{journals}/{name}",
-        "dfs.ha.automatic-failover.enabled": "true",
-        "dfs.ha.fencing.methods": "shell(/bin/true)",
         "dfs.journalnode.edits.dir": f"{plan.storage}/journal",
         "dfs.namenode.name.dir": f"{plan.storage}/name",
         "dfs.datanode.data.dir": f"{plan.storage}/data",
-        "dfs.datanode.synconclose": "true",
+        EXCLUDE_KEY: f"{plan.conf_dir}/{EXCLUDE_FILE}",
         "hdfsd.service.user": plan.user,
-        **(few if len(placement.datanodes) < HOSTS_MIN else {}),
-        **RECOMMENDED,
-        SECOND_REPLICA_KEY: str(len(placement.datanodes) > 1).lower(),
+        **settings_with(differences_of_init(len(placement.datanodes))),
         **plan.settings,
     }
 
@@ -158,7 +157,7 @@ def settings_of(plan: SitePlan) -> dict[str, str]:
 def site_files(plan: SitePlan) -> dict[str, str]:
     """Returns the configuration files by name. They are the same for all hosts."""
     settings = settings_of(plan)
-    core = {key: value for key, value in settings.items() if key.startswith(_CORE_KEYS)}
+    core = {key: value for key, value in settings.items() if is_core_key(key)}
     files = {
         "core-site.xml": _xml(core),
         "hdfs-site.xml": _xml({key: value for key, value in settings.items() if key not in core}),
@@ -183,6 +182,12 @@ def site_files(plan: SitePlan) -> dict[str, str]:
             *(f"server.{n}={host}:2888:3888" for n, host in enumerate(plan.zookeepers, 1)),
         )
     return files
+
+
+def operator_files(plan: SitePlan) -> dict[str, str]:
+    """Returns the first content of the files that only the operator may change."""
+    is_used = settings_of(plan)[EXCLUDE_KEY] == f"{plan.conf_dir}/{EXCLUDE_FILE}"
+    return {EXCLUDE_FILE: ""} if is_used else {}
 
 
 def _xml(values: Mapping[str, str]) -> str:

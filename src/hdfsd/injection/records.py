@@ -5,6 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 from enum import StrEnum
 
+from hdfsd.config import site_defaults
+
 
 class Kind(StrEnum):
     """A kind of fault. Its value is the name of its subcommand of `hdfsd cluster`."""
@@ -28,10 +30,8 @@ class Kind(StrEnum):
 OF_CALLS = frozenset((Kind.DROP_REPLIES, Kind.FAIL_CALLS))
 INJECTED = OF_CALLS | {Kind.PARTITION, Kind.DELAY, Kind.FILL_VOLUME, Kind.FAIL_VOLUME}
 """The kinds that a daemon carries out itself, and only in a cluster that has asked for them."""
-EXCLUSION_MS = 500
-CLIENT_SETTINGS = {"dfs.client.write.exclude.nodes.cache.expiry.interval.millis": str(EXCLUSION_MS)}
-"""The defaults of clusters with faults. Clients would avoid a healed DataNode for ten minutes, and
-in a small cluster their files would soon get only one replica."""
+EXCLUSION_MS = site_defaults.EXCLUSION_MS
+CLIENT_SETTINGS = site_defaults.LOCAL_WITH_FAULTS
 
 
 @dataclass(frozen=True, slots=True)

@@ -14,7 +14,7 @@ from hdfsd.minicluster.exposure import HOST, check_advertised, check_bind, stand
 from hdfsd.minicluster.hardware import layout_named, racks_of, volume_types_of
 
 NAMESERVICE = "hdfsd"
-"""The name of a cluster's only nameservice, or of the mount table of a federation."""
+"""The default name of a cluster's only nameservice, or of the mount table of a federation."""
 NAMESERVICES_MAX = 16
 JOURNAL_KEY = "dfs.namenode.shared.edits.dir"
 PORT_MAX = 65535
@@ -69,15 +69,21 @@ class ClusterOptions:
     """The policy that this start sets on the root. The namespace keeps it, not cluster.json."""
     nameservices: int = 1
     """The number of nameservices. Each has `namenodes` NameNodes, and all share the rest."""
+    name: str = NAMESERVICE
+    """The authority of the cluster's URL."""
 
     @property
     def nameservice_ids(self) -> tuple[str, ...]:
         if self.nameservices == 1:
-            return (NAMESERVICE,)
+            return (self.name,)
         return tuple(f"ns{number}" for number in range(1, self.nameservices + 1))
 
     def check(self) -> None:
         """Raises ConfigError for a cluster that could not work."""
+        if not re.fullmatch(r"[a-z]([a-z0-9-]{0,61}[a-z0-9])?", self.name):
+            raise ConfigError(f"--name {self.name!r}: write a word in lower case, such as east-2")
+        if self.name != NAMESERVICE and self.name in ("localhost", self.advertise):
+            raise ConfigError(f"--name {self.name} is also a host: choose another name")
         if not 1 <= self.nameservices <= NAMESERVICES_MAX:
             raise ConfigError(
                 f"--nameservices {self.nameservices}: write a number from 1 to {NAMESERVICES_MAX}"
@@ -166,7 +172,7 @@ class ClusterPlan:
     @property
     def url(self) -> str:
         """The default file system: the nameservice, or the mount table of a federation."""
-        return f"{'hdfs' if self.options.nameservices == 1 else 'viewfs'}://{NAMESERVICE}"
+        return f"{'hdfs' if self.options.nameservices == 1 else 'viewfs'}://{self.options.name}"
 
     def resolve(self, path: str) -> tuple[str, str]:
         """Returns the nameservice of a path in the default file system, and the path there. In a
@@ -230,6 +236,7 @@ class ClusterPlan:
         return {
             "format": FORMAT_VERSION,
             "directory": self.directory,
+            "name": options.name,
             "nameservices": options.nameservices,
             "namenodes": options.namenodes,
             "journalnodes": options.journalnodes,
@@ -259,6 +266,7 @@ class ClusterPlan:
                 " bring it down with the version that made it, or use another directory"
             )
         options = ClusterOptions(
+            name=found.get("name", NAMESERVICE),
             nameservices=found.get("nameservices", 1),
             namenodes=found["namenodes"],
             journalnodes=found["journalnodes"],

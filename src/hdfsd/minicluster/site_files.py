@@ -12,19 +12,25 @@ from html import escape
 from urllib.parse import quote
 
 from hdfsd.base.ids import Address
+from hdfsd.config import site_defaults
 from hdfsd.config.http.web import CROSS_ORIGIN_FILTER
 from hdfsd.config.keys import DEPRECATED
+from hdfsd.config.site_defaults import (
+    EXCLUDE_FILE,
+    EXCLUDE_KEY,
+    FENCING_KEY,
+    PROXY_PROVIDER,
+    is_core_key,
+)
 from hdfsd.minicluster import secure_site
 from hdfsd.minicluster.layout import (
     JOURNAL_KEY,
-    NAMESERVICE,
     ClusterDaemon,
     ClusterPlan,
 )
 
-PROXY_PROVIDER = "org.apache.hadoop.hdfs.server.namenode.ha.ConfiguredFailoverProxyProvider"
 TABLE = "conf/topology.table"
-USERS_FILES = ("kms-acls.xml", "hadoop-policy.xml")
+USERS_FILES = ("kms-acls.xml", "hadoop-policy.xml", EXCLUDE_FILE)
 """The files that are written only once, because writing them again would undo the user's rules."""
 _LAYOUT_KEY = re.compile(
     r"fs\.defaultFS|hadoop\.tmp\.dir|dfs\.(internal\.)?nameservice.*|dfs\.datanode\.hostname"
@@ -33,7 +39,7 @@ _LAYOUT_KEY = re.compile(
     r"|dfs\.datanode\.address"
 )
 """Matches the keys that name the daemons of a cluster, their addresses and their directories."""
-_LOCAL_PATH = re.compile(r"\.name\.dir\.|\.keytab")
+_LOCAL_PATH = re.compile(r"\.name\.dir\.|\.keytab|\.hosts\.exclude")
 
 
 def is_layout_key(key: str) -> bool:
@@ -58,9 +64,24 @@ def _path_or_uri(path: str) -> str:
 def needs_working_directory(plan: ClusterPlan, daemon: ClusterDaemon) -> bool:
     """Returns whether a daemon's settings have paths that are relative to the cluster's directory.
     dfs.datanode.data.dir has no escapes, so some absolute paths can't be written there. The same
-    holds for the topology table."""
-    has_plain_paths = daemon.role == "datanode" or (daemon.role == "namenode" and _table(plan))
-    return bool(has_plain_paths) and not _is_literal(plan.directory.replace("%", ""))
+    holds for the topology table and the list of excluded DataNodes."""
+    return daemon.role in ("datanode", "namenode") and _has_relative_paths(plan)
+
+
+def _has_relative_paths(plan: ClusterPlan) -> bool:
+    return not _is_literal(plan.directory.replace("%", ""))
+
+
+def _plain_path(plan: ClusterPlan, name: str) -> str:
+    return name if _has_relative_paths(plan) else f"{plan.directory}/{name}"
+
+
+def _defaults(plan: ClusterPlan) -> dict[str, str]:
+    return site_defaults.settings_with(
+        site_defaults.LOCAL,
+        site_defaults.LOCAL_WITH_ZOOKEEPER if plan.options.zookeeper else {},
+        site_defaults.LOCAL_WITH_STANDARD_PORTS if plan.options.standard_ports else {},
+    )
 
 
 def core_site(plan: ClusterPlan) -> dict[str, str]:
@@ -68,18 +89,10 @@ def core_site(plan: ClusterPlan) -> dict[str, str]:
     values = {
         **_default_file_system(plan),
         "hadoop.tmp.dir": f"{plan.directory}/tmp",
-        "ha.health-monitor.check-interval.ms": "500",
-        "ha.health-monitor.connect-retry-interval.ms": "100",
-        "ha.health-monitor.sleep-after-disconnect.ms": "100",
-        "ha.health-monitor.rpc-timeout.ms": "1000",
-        "ha.failover-controller.graceful-fence.rpc-timeout.ms": "1000",
+        **{key: value for key, value in _defaults(plan).items() if is_core_key(key)},
     }
     if not _is_literal(plan.directory):
         del values["hadoop.tmp.dir"]  # The cluster's own daemons do not use it.
-    if plan.options.standard_ports:
-        # Clients may know only the port of nn1, so a pause of the container must not cause a
-        # failover. A NameNode that has ended is still replaced at once.
-        values["ha.health-monitor.rpc-timeout.ms"] = "45000"
     if plan.options.zookeeper is None:
         values["hdfsd.ha.lock.dir"] = _path_or_uri(f"{plan.directory}/lock")
     else:
@@ -88,7 +101,6 @@ def core_site(plan: ClusterPlan) -> dict[str, str]:
         name = f"-{plan.options.advertise}" if plan.options.advertise else ""
         values["ha.zookeeper.quorum"] = plan.options.zookeeper
         values["ha.zookeeper.parent-znode"] = f"/hdfsd-{min(_all_ports(plan))}{name}"
-        values["ha.zookeeper.session-timeout.ms"] = "4000"
     return values | _overridden(plan, _security_keys(plan) | secure_site.core_paths(plan))
 
 
@@ -96,7 +108,7 @@ def _default_file_system(plan: ClusterPlan) -> dict[str, str]:
     """Returns fs.defaultFS, and the mount table of a federation with the user's further links."""
     values, names = {"fs.defaultFS": plan.url}, plan.options.nameservice_ids
     if len(names) > 1:
-        table = f"fs.viewfs.mounttable.{NAMESERVICE}"
+        table = f"fs.viewfs.mounttable.{plan.options.name}"
         values |= {f"{table}.link./{name}": f"hdfs://{name}/" for name in names}
         values[f"{table}.linkFallback"] = f"hdfs://{names[0]}/"
         values |= {k: v for k, v in plan.options.overrides.items() if k.startswith(f"{table}.")}
@@ -151,28 +163,10 @@ def hdfs_site(plan: ClusterPlan) -> dict[str, str]:
         journal_key = f"{JOURNAL_KEY}.{name}" if names[1:] else JOURNAL_KEY
         values[journal_key] = f"qjournal://{journals}/{name}"
     values |= {
-        "dfs.ha.automatic-failover.enabled": "true",
-        "dfs.ha.fencing.methods": _fencing(plan),
-        "dfs.ha.tail-edits.in-progress": "true",
-        "dfs.ha.tail-edits.period": "100ms",
+        **{key: value for key, value in _defaults(plan).items() if not is_core_key(key)},
+        FENCING_KEY: _fencing(plan),
+        EXCLUDE_KEY: _plain_path(plan, f"conf/{EXCLUDE_FILE}"),
         "dfs.replication": str(plan.replication),
-        "dfs.namenode.safemode.extension": "0",
-        "dfs.namenode.fs-limits.min-block-size": "0",
-        "dfs.namenode.datanode.registration.ip-hostname-check": "false",
-        "dfs.heartbeat.interval": "1s",
-        "dfs.namenode.heartbeat.recheck-interval": "1000",
-        "dfs.namenode.stale.datanode.interval": "3000",
-        "dfs.namenode.redundancy.interval.seconds": "1s",
-        # In a cluster of three, one connection more than the others makes a DataNode "too busy":
-        # files would get two replicas, and an append to such a file fails in the client.
-        "dfs.namenode.redundancy.considerLoad": "false",
-        # By default, Hadoop requires 1 GiB of free space beyond the size of a block.
-        "dfs.datanode.round-robin-volume-choosing-policy.additional-available-space": "0",
-        # nn1 is usually the first active NameNode, so clients find it at once.
-        "dfs.client.failover.random.order": "false",
-        "dfs.client.failover.sleep.base.millis": "50",
-        "dfs.client.failover.sleep.max.millis": "500",
-        "dfs.client.failover.max.attempts": "100",
     }
     for daemon, controller in zip(plan.of_role("namenode"), plan.of_role("zkfc"), strict=True):
         suffix = f"{daemon.nameservice}.{daemon.id}"
@@ -200,7 +194,7 @@ def _fencing(plan: ClusterPlan) -> str:
     in the lock of the NameNode's name directory."""
     journals = [v for key, v in plan.options.overrides.items() if key.startswith(JOURNAL_KEY)]
     if not any(journal.startswith(("file:", "/")) for journal in journals):
-        return "shell(/bin/true)"
+        return site_defaults.COMMON[FENCING_KEY]
     return (
         r'shell(path=${dfs_namenode_name_dir:7}; printf -v path %b "${path//%/\\x}";'
         ' pid=$(sed "s/@.*//" "$path/in_use.lock") || exit 0;'
@@ -234,7 +228,7 @@ def own_site(plan: ClusterPlan, daemon: ClusterDaemon) -> dict[str, str]:
                 "dfs.ha.namenode.id": daemon.id,
                 **_own_nameservice(plan, daemon),
                 **_bind_hosts(plan, "namenode"),
-                **_topology(plan, daemon),
+                **_topology(plan),
             }
         case "kms":
             return {}
@@ -294,13 +288,12 @@ def _table(plan: ClusterPlan) -> str:
     )
 
 
-def _topology(plan: ClusterPlan, namenode: ClusterDaemon) -> dict[str, str]:
+def _topology(plan: ClusterPlan) -> dict[str, str]:
     if not _table(plan):
         return {}
-    is_relative = needs_working_directory(plan, namenode)
     return {
         "net.topology.node.switch.mapping.impl": "org.apache.hadoop.net.TableMapping",
-        "net.topology.table.file.name": TABLE if is_relative else f"{plan.directory}/{TABLE}",
+        "net.topology.table.file.name": _plain_path(plan, TABLE),
     }
 
 
@@ -338,6 +331,7 @@ def site_files(plan: ClusterPlan, user: str = "") -> Iterator[tuple[str, str]]:
     for directory, own in directories.items():
         for name, values in (everywhere | own).items():
             yield f"{directory}/{name}", site_xml(values)
+    yield f"{plan.conf_dir}/{EXCLUDE_FILE}", ""
     if table := _table(plan):
         yield f"{plan.directory}/{TABLE}", table
     if plan.options.advertise is not None:

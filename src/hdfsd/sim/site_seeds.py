@@ -85,14 +85,14 @@ class Episode:
 
 
 def init_options(layout: Layout) -> dict[str, str]:
-    """Returns the settings of `hdfsd init` without its directories, and the defaults of the keys
+    """Returns the settings of `hdfsd init` without its paths, and the defaults of the keys
     that the simulator's checks read."""
     placement = place(SERVERS, journalnodes=layout.journalnodes)
     written = settings_of(SitePlan(placement=placement, name=NAMESERVICE))
     conf = Configuration.parse([], written)
     keys = (*written, *KEPT, "dfs.namenode.checkpoint.txns")
     paths = ("dfs.namenode.name.dir", "dfs.journalnode.edits.dir", "dfs.datanode.data.dir")
-    return {key: str(conf.get(key)) for key in keys if key not in paths}
+    return {key: str(conf.get(key)) for key in keys if key not in (*paths, "dfs.hosts.exclude")}
 
 
 class SiteRun(ClusterRun):

@@ -44,6 +44,7 @@ class Pods:
             (self.root / pod / "site").mkdir(parents=True)
             for name, text in site.items():
                 moved = text.replace(">/data/", f">{self.root}/{pod}/")
+                moved = moved.replace(">/etc/hadoop/", f">{self.root}/{pod}/site/")
                 (self.root / pod / "site" / name).write_text(moved)
 
     def _get(self, kind: str, name: str) -> Any:

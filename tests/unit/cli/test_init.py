@@ -25,6 +25,18 @@ def test_other_content_is_replaced_only_on_request(tmp_path: Path) -> None:
     assert (tmp_path / "workers").read_text() == "a\nb\nd\n"
 
 
+def test_the_list_of_excluded_datanodes_is_created_and_never_replaced(tmp_path: Path) -> None:
+    words, excluded = ["--conf-dir", str(tmp_path), "a,b,c"], tmp_path / "exclude"
+    init.main([*words, "-Ddfs.hosts.exclude=/elsewhere"])
+    assert not excluded.exists()
+    init.main([*words, "--force"])
+    assert f"<value>{excluded}</value>" in (tmp_path / "hdfs-site.xml").read_text()
+    assert excluded.read_text() == ""
+    excluded.write_text("c\n")
+    assert init.main(words) == init.main([*words, "d", "--force"]) == 0
+    assert excluded.read_text() == "c\n"
+
+
 @pytest.mark.parametrize(
     "words", [("-D", "dfs.replication=many"), ("-D", "dfs.replication"), ("--zookeeper", "z:port")]
 )

@@ -156,7 +156,8 @@ def test_all_addresses_and_directories_count_as_layout() -> None:
     for daemon in cluster.daemons:
         for key, entry in conf_of(cluster, daemon.id).set_keys():
             if any(part in entry.value for part in ("127.0.0.1", "0.0.0.0", f"{DIRECTORY}/")):
-                assert is_layout_key(key), key
+                # A variable may name another list of DataNodes, which the cluster only reads.
+                assert is_layout_key(key) or key == "dfs.hosts.exclude", key
     assert all(map(is_layout_key, ["fs.default.name", "dfs.name.dir", "dfs.namenode.edits.dir"]))
     assert not any(map(is_layout_key, ["dfs.replication", "dfs.datanode.du.reserved"]))
 
