@@ -13,6 +13,7 @@ from hdfsd.base.command_parser import parse_line
 from hdfsd.base.command_syntax import HELP, Argument, Option, Source, Syntax, help_table
 from hdfsd.base.errors import ConfigError
 from hdfsd.fs.filesystem_types import status_or_none
+from hdfsd.io.installation import how_to_install
 from hdfsd.io.site import configuration_of, generic_options
 from hdfsd.mount.options import MountOptions
 
@@ -78,7 +79,8 @@ def _mount(
     except (ImportError, OSError) as error:
         raise ConfigError(
             f"{error}. A mount needs the package fuse3, and the extra `mount` of hdfsd:"
-            ' apt-get install fuse3 libfuse3-dev pkgconf gcc python3-dev; pip install ".[mount]"'
+            " apt-get install fuse3 libfuse3-dev pkgconf gcc python3-dev;"
+            f" {how_to_install('pyfuse3')}"
         ) from None
     from hdfsd.daemons.run_daemon import allow_descriptors
     from hdfsd.mount.users import Users

@@ -14,6 +14,7 @@ from hdfsd.client.new_file import NewFile
 from hdfsd.copying.handles import Handle
 from hdfsd.fs.filesystem_types import FileStatus
 from hdfsd.fs.local_filesystem import chunks_of
+from hdfsd.io.installation import how_to_install
 
 log = logging.getLogger(__name__)
 
@@ -42,7 +43,10 @@ class FsspecHandle(Handle):
                 self._files, top = url_to_fs(f"{root}/", use_listings_cache=False)
             except (ValueError, ImportError) as error:
                 scheme = root.partition(":")[0]
-                raise ConfigError(f'No FileSystem for scheme "{scheme}": {error}') from error
+                message = f'No FileSystem for scheme "{scheme}": {error}'
+                if isinstance(cause := error.__cause__, ModuleNotFoundError) and cause.name:
+                    message += f": {how_to_install(cause.name.partition('.')[0])}"
+                raise ConfigError(message) from error
         self._bucket = top.partition("/")[0]
         self.path = (top.rstrip("/") + path).rstrip("/") or "/"
 

@@ -34,6 +34,7 @@ from hdfsd.image.viewer.corruption import CorruptionReport
 from hdfsd.image.viewer.delimited import Columns, DelimitedText
 from hdfsd.image.viewer.distribution import Distribution
 from hdfsd.image.viewer.inode_paths import InodePaths
+from hdfsd.io.installation import how_to_install
 from hdfsd.io.site import configuration_of, generic_options
 
 log = logging.getLogger(__name__)
@@ -207,7 +208,7 @@ def _parquet(options: Values) -> None:
     try:
         from hdfsd.image.viewer import parquet
     except ModuleNotFoundError as error:
-        raise ConfigError(f'Parquet needs {error.name}: pip install ".[parquet]"') from error
+        raise ConfigError(f"Parquet needs {error.name}: {how_to_install('pyarrow')}") from error
     with opened_image(options["i"]) as reader, columns_in(options.get("t")) as make_column:
         check_digest(options["i"])
         with _output(options) as target:
