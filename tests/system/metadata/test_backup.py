@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import os
 import re
 import shlex
 import shutil
@@ -30,6 +31,7 @@ def follow(title: str, cluster: MiniCluster, daemon: str, root: Path, *more: str
     """Runs a block of the page with the site files of a daemon, and returns its last output."""
     (block,) = [b for b in commands_of("docs/operators/backup.md") if b.title == title]
     text = block.text.replace("/etc/", f"{root}/").replace("/backups/", f"{root}/")
+    text = text.replace("runuser -u hdfs -- ", "").replace(" hdfs: ", f" {os.getuid()} ")
     output = ""
     for line in text.splitlines()[1:]:
         if not line.startswith("hdfsd "):

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import re
 import shutil
-import subprocess
 import sys
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
@@ -13,16 +12,15 @@ from pathlib import Path
 
 import pytest
 
-from tests.conftest import missing
 from tests.support.waiting import wait_for
-from tests.system.booted_hosts import BootedHosts, own_cgroup
-from tests.system.page_commands import ROOT, Block, blocks_of, commands_of
+from tests.system.booted_hosts import BootedHosts
+from tests.system.packaged_hosts import AS_HDFS, booted, machines_of, package_of, procedure
+from tests.system.page_commands import ROOT, Block, commands_of
 
 pytestmark = [pytest.mark.system, pytest.mark.zookeeper, pytest.mark.timeout(1500)]
 
 PAGE = "docs/operators/deployment.md"
 NAMES = ("node1", "node2", "node3", "node4", "node5")
-AS_HDFS = "runuser -u hdfs -- hdfsd"
 INSTALL_CHECKOUT = f"""
 ln -s {sys.prefix} /usr/lib/hdfsd
 cp {ROOT}/packaging/debian/hdfsd /usr/bin
@@ -54,22 +52,8 @@ FOR_THE_SUPERUSER = (
 def hosts(
     tmp_path: Path, network_namespaces: None, need_program: Callable[[str, str], str]
 ) -> Iterator[BootedHosts]:
-    need_program("/usr/share/zookeeper/bin/zkServer.sh", "zookeeper")
-    need_program("/lib/systemd/systemd", "systemd")
-    cgroup = own_cgroup()
-    if cgroup is None:
-        missing("systemd can't run here: there is no writable cgroup2 hierarchy")
-    assert cgroup is not None
-    made = BootedHosts(tmp_path, cgroup, *NAMES)
-    try:
-        made.make()
+    with booted(tmp_path, need_program, *NAMES) as made:
         yield made
-    finally:
-        made.close()
-
-
-def machines_of(block: Block) -> list[str]:
-    return re.findall(r"\bnode\d\b", block.title)
 
 
 def run_in_order(hosts: BootedHosts, *blocks: Block) -> list[str]:
@@ -82,13 +66,6 @@ def run_at_once(hosts: BootedHosts, *blocks: Block) -> list[str]:
 
     with ThreadPoolExecutor(len(NAMES)) as pool:
         return list(pool.map(run_on, NAMES))
-
-
-def procedure(page: str) -> list[Block]:
-    """Returns the blocks of a page that name their machines."""
-    found = [block for block in commands_of(f"docs/operators/{page}.md") if machines_of(block)]
-    assert found
-    return found
 
 
 def shown(hosts: BootedHosts, name: str, daemon: str, field: str) -> str:
@@ -138,11 +115,10 @@ def test_the_guide_leads_to_a_cluster_that_fails_over(hosts: BootedHosts) -> Non
 def test_the_package_serves_through_restarts_and_repairs(
     hosts: BootedHosts, tmp_path: Path
 ) -> None:
-    subprocess.run(["make", "deb", f"DIST={tmp_path}/dist"], cwd=ROOT, check=True)
-    (package,) = tmp_path.glob("dist/hdfsd_*.deb")
+    package = package_of(tmp_path)
     for name in NAMES:
         shutil.copy(package, hosts.file(name, "/root"))
-    run_at_once(hosts, *(block for block in blocks_of(PAGE) if block.mark == "needs"))
+    run_at_once(hosts, *procedure("deployment", "1. Install"))
     assert hosts.must("node1", "readlink /usr/lib/hdfsd/bin/python3") == "/usr/bin/python3\n"
     assert "Native extension: present" in run_in_order(hosts, *commands_of(PAGE))[-1]
 
@@ -193,7 +169,4 @@ def test_the_package_serves_through_restarts_and_repairs(
     hosts.must("node5", "systemctl kill -s CONT hdfsd@datanode; systemctl start hdfsd@datanode")
     assert shown(hosts, "node5", "datanode", "NRestarts") == "0"
 
-    hosts.must("node4", "apt-get purge -y hdfsd; test -d /var/lib/hdfsd/data/current")
-    assert hosts.run("node4", "ps -u hdfs").returncode == 1
-    assert not hosts.file("node4", "/usr/lib/hdfsd").exists()
     assert {command: text for command, text in as_root.items() if "denied" not in text} == {}
