@@ -21,6 +21,7 @@ from hdfsd.injection.records import CLIENT_SETTINGS, FaultRecord, Kind
 from hdfsd.io.site import current_user
 from hdfsd.minicluster import cluster as local_cluster
 from hdfsd.minicluster.credentials import namenode_login
+from hdfsd.minicluster.layout import NAMESERVICE
 from hdfsd.minicluster.secure_site import CA_FILE, SUPERUSER
 from hdfsd.testing import namespace, replicas
 from hdfsd.testing.chaos import Chaos
@@ -30,7 +31,7 @@ from hdfsd.testing.datanode import DataNode
 from hdfsd.testing.errors import ClusterError, ClusterTimeout
 from hdfsd.testing.fault import Fault, begin, heal_all, in_effect
 from hdfsd.testing.logs import last_warnings
-from hdfsd.testing.running import RUNNING
+from hdfsd.testing.running import NAMES, RUNNING
 from hdfsd.testing.user import User, environment_of
 
 if TYPE_CHECKING:
@@ -38,6 +39,8 @@ if TYPE_CHECKING:
 
 TIMEOUT_S = 60.0
 USER_NAME = re.compile(r"[a-z_][a-z0-9_.-]*")
+_NAMING_OPTION = re.compile(rf"--name(=|$)|[^=]*\.{NAMESERVICE}[.=]")
+"""Matches an option that gives the cluster's name, or a key that depends on the default name."""
 
 
 class Cluster:
@@ -137,6 +140,9 @@ class Cluster:
         command = [sys.executable, "-P", "-m", "hdfsd", "cluster", "up", *self._options]
         command += [f"--dir={self._directory}", f"--owner={os.getpid()}"]
         command += ["--temporary"] if self._is_temporary else []
+        if not (self.directory / "cluster.json").exists():
+            if not any(map(_NAMING_OPTION.match, self._options)):
+                command.append(f"--name={NAMES.choose(self, NAMESERVICE)}")
         done = subprocess.run(
             command, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False
         )
@@ -153,6 +159,7 @@ class Cluster:
         for planned in control.plan.daemons:
             kind = DataNode if planned.role == "datanode" else Daemon
             self._daemons.setdefault(planned.id, kind(control, planned.id))
+        NAMES.hold(self, control.plan.options.name)
         RUNNING[self] = self.directory
 
     def stop(self) -> None:
@@ -163,6 +170,7 @@ class Cluster:
 
     def close(self) -> None:
         """Stops the cluster, unless it is only attached, and deletes a temporary directory."""
+        NAMES.release(self)
         try:
             self._disconnect()
         finally:
@@ -190,7 +198,14 @@ class Cluster:
         self.close()
 
     async def __aenter__(self) -> Self:
-        return await asyncio.to_thread(self.__enter__)
+        starting = asyncio.get_running_loop().run_in_executor(None, self.__enter__)
+        try:
+            return await asyncio.shield(starting)
+        except asyncio.CancelledError:
+            # The thread can't be cancelled, and no block would close the cluster that it starts.
+            await asyncio.gather(starting, return_exceptions=True)
+            await asyncio.to_thread(self.close)
+            raise
 
     async def __aexit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
         await asyncio.to_thread(self.__exit__, kind, error, traceback)

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from hdfsd.testing.logs import last_warnings, log_sizes
-from hdfsd.testing.running import RUNNING
+from hdfsd.testing.running import NAMES, RUNNING
 
 if TYPE_CHECKING:
     from hdfsd.testing.cluster import Cluster
@@ -58,6 +58,7 @@ def hdfs_tmp_path(hdfs_cluster: Cluster, request: pytest.FixtureRequest) -> Pure
 
 @pytest.hookimpl(tryfirst=True)
 def pytest_runtest_setup(item: pytest.Item) -> None:
+    NAMES.begin_test(getattr(item, "funcargs", {}))
     if RUNNING:
         item.stash[_LOG_SIZES] = {path: log_sizes(path) for path in list(RUNNING.values())}
 

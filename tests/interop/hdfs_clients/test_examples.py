@@ -75,12 +75,12 @@ def test_the_go_example(checkout: Path, need_program: Callable[[str, str], str])
 
 
 def test_the_extension_and_the_junit_example(checkout: Path, maven: list[str]) -> None:
-    assert passed_in_each_module(run(checkout, *maven, "test", "-DexcludedGroups=soak")) == [7, 1]
+    assert passed_in_each_module(run(checkout, *maven, "test", "-DexcludedGroups=soak")) == [10, 1]
 
 
 @pytest.mark.soak
 @pytest.mark.parametrize(
-    ("version", "options", "tests"), [("2.10.2", HADOOP_2, 8), ("3.5.0", [], 9)]
+    ("version", "options", "tests"), [("2.10.2", HADOOP_2, 11), ("3.5.0", [], 12)]
 )
 def test_the_same_classes_work_with_another_client(
     checkout: Path, maven: list[str], version: str, options: list[str], tests: int

@@ -9,8 +9,9 @@ from pathlib import Path
 
 import pytest
 
+from hdfsd.minicluster.cluster import load
 from hdfsd.testing import Cluster, ClusterError
-from tests.support.real.commands import run_hdfsd
+from tests.support.real.commands import output_of, run_hdfsd
 from tests.support.real.mini_cluster import PATIENT
 from tests.system.witnesses import processes_in
 
@@ -70,6 +71,42 @@ def test_a_cluster_works_inside_an_event_loop_and_starts_again_with_its_data() -
         left_open.close()  # The end of the cluster has abandoned the file instead of waiting.
 
     asyncio.run(use())
+
+
+def test_a_cancelled_start_leaves_no_process(tmp_path: Path) -> None:
+    async def use() -> None:
+        async with asyncio.timeout(0), Cluster(directory=tmp_path, journalnodes=1, datanodes=1):
+            pytest.fail("the start was not cancelled")
+
+    with pytest.raises(TimeoutError):
+        asyncio.run(use())
+    assert processes_in(tmp_path) == {}
+
+
+def test_a_second_cluster_has_another_url_and_keeps_it() -> None:
+    source, target = (Cluster(journalnodes=1, datanodes=1, settings=PATIENT) for _ in range(2))
+    with source, target:
+        assert (source.url, target.url) == ("hdfs://hdfsd", "hdfs://hdfsd-2")
+        source.fs.pipe_file("/a", b"hello")
+        with pytest.raises(ValueError, match="Wrong FS"):
+            source.fs.cp_file(f"{source.url}/a", f"{target.url}/b")
+        paths = f"hdfs://{source.active.address}/a", f"{target.url}/b"
+        output_of(run_hdfsd("dfs", "-cp", *paths, env=target.env))
+        source.close()
+        target.stop()
+        assert target.start().fs.cat_file("hdfs://hdfsd-2/b") == b"hello"
+
+
+def test_the_list_of_excluded_datanodes_applies_and_outlasts_a_restart(tmp_path: Path) -> None:
+    directory, settings = tmp_path / "a,${b}", PATIENT | {"dfs.replication": 1}
+    with Cluster(directory=directory, journalnodes=1, datanodes=2, settings=settings) as cluster:
+        line = f"{load(str(directory)).plan.find('dn2').address('data')}\n"
+        (cluster.conf_dir / "exclude").write_text(line)
+        output_of(run_hdfsd("dfsadmin", "-refreshNodes", env=cluster.env))
+        report = output_of(run_hdfsd("dfsadmin", "-report", env=cluster.env))
+        assert "Decommission Status : Decommission" in report
+        cluster.stop()
+        assert (cluster.start().conf_dir / "exclude").read_text() == line
 
 
 @pytest.mark.parametrize(

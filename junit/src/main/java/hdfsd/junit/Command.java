@@ -35,23 +35,65 @@ final class Command {
     errors = readInBackground(process.getErrorStream());
   }
 
-  /** Waits for the command, prints its warnings and returns its output. An interrupt ends it. */
+  /**
+   * Waits for the command, prints its warnings and returns its output. An interrupt during the wait
+   * ends the command, as a time-out of JUnit requires. An earlier interrupt only stays set.
+   */
   String result() {
+    boolean interrupted = Thread.interrupted();
     try {
-      if (process.waitFor() != 0) {
-        throw new ClusterException(String.join(" ", line) + " failed:\n" + errors.get());
-      }
-      if (!errors.get().isEmpty()) {
-        System.err.println(errors.get());
-      }
-      return output.get();
+      process.waitFor();
+      return resultDespiteInterrupts();
     } catch (InterruptedException error) {
-      Thread.currentThread().interrupt();
+      interrupted = true;
+      process.destroy();
+      await(process::waitFor); // A fault must not begin after the test's faults were healed.
       throw new ClusterException(String.join(" ", line) + " was interrupted", error);
+    } finally {
+      restoreInterrupt(interrupted);
+    }
+  }
+
+  /** Returns the result of a command that must finish, because it cleans up. */
+  String resultDespiteInterrupts() {
+    try {
+      if (await(process::waitFor) != 0) {
+        throw new ClusterException(String.join(" ", line) + " failed:\n" + await(errors::get));
+      }
+      String warnings = await(errors::get);
+      if (!warnings.isEmpty()) {
+        System.err.println(warnings);
+      }
+      return await(output::get);
+    } finally {
+      process.destroy();
+    }
+  }
+
+  static void restoreInterrupt(boolean interrupted) {
+    if (interrupted) {
+      Thread.currentThread().interrupt();
+    }
+  }
+
+  private interface Wait<T> {
+    T get() throws InterruptedException, ExecutionException;
+  }
+
+  private <T> T await(Wait<T> wait) {
+    boolean interrupted = false;
+    try {
+      while (true) {
+        try {
+          return wait.get();
+        } catch (InterruptedException error) {
+          interrupted = true;
+        }
+      }
     } catch (ExecutionException error) {
       throw new ClusterException("can't read the output of " + String.join(" ", line), error);
     } finally {
-      process.destroy();
+      restoreInterrupt(interrupted);
     }
   }
 

@@ -5,6 +5,7 @@ import java.util.Map;
 
 /** The fields of {@code hdfsd cluster up --json} that this module uses. */
 final class Description {
+  String url;
   Map<String, String> settings;
   Map<String, String> env;
   String superuser;

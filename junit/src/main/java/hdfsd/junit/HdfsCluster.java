@@ -15,6 +15,7 @@ import java.util.Comparator;
 import java.util.Deque;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 import javax.security.auth.login.LoginException;
 import org.apache.hadoop.conf.Configuration;
@@ -33,25 +34,43 @@ public final class HdfsCluster implements AutoCloseable {
   private final Deque<AutoCloseable> cleanups = new ArrayDeque<>();
 
   private Path directory;
-  private Description description;
+  private volatile Description description;
   private volatile boolean disturbed;
 
-  private HdfsCluster() {}
+  /** Whether {@link WithHdfs} has started the cluster, so that only certain tests can use it. */
+  private final boolean scoped;
+
+  private HdfsCluster(boolean scoped) {
+    this.scoped = scoped;
+  }
 
   /** Runs {@code hdfsd cluster up} with these options, and returns when a write would succeed. */
   public static HdfsCluster start(String... options) {
-    HdfsCluster cluster = new HdfsCluster();
+    return start(new HdfsCluster(false), options, other -> true);
+  }
+
+  /** Starts the cluster of an annotation, whose tests can also use the {@code outer} clusters. */
+  static HdfsCluster startScoped(String[] options, List<HdfsCluster> outer) {
+    return start(new HdfsCluster(true), options, other -> !other.scoped || outer.contains(other));
+  }
+
+  private static HdfsCluster start(
+      HdfsCluster cluster, String[] options, Predicate<HdfsCluster> isNeighbour) {
+    boolean interrupted = Thread.interrupted();
     try {
-      cluster.up(options);
+      cluster.cleanups.push(() -> RunningClusters.remove(cluster));
+      cluster.up(RunningClusters.add(cluster, options, isNeighbour), options);
       return cluster;
     } catch (IOException | LoginException | RuntimeException cause) {
       ClusterException error = new ClusterException("no cluster: " + cause.getMessage(), cause);
       cluster.cleanUp().forEach(error::addSuppressed);
       throw error;
+    } finally {
+      Command.restoreInterrupt(interrupted);
     }
   }
 
-  private void up(String[] options) throws IOException, LoginException {
+  private void up(String name, String[] options) throws IOException, LoginException {
     if (!"Linux".equals(System.getProperty("os.name"))) {
       throw new ClusterException("hdfsd needs Linux: run the tests in a container or in WSL 2");
     }
@@ -59,6 +78,7 @@ public final class HdfsCluster implements AutoCloseable {
     cleanups.push(this::deleteDirectory);
     List<String> words = new ArrayList<>(Arrays.asList("up", "--json", "--faults", "--temporary"));
     words.add("--owner=" + Files.readSymbolicLink(Paths.get("/proc/self")));
+    words.add("--name=" + name);
     words.addAll(Arrays.asList(options));
     Command up = new Command(directory, words);
     try {
@@ -67,7 +87,7 @@ public final class HdfsCluster implements AutoCloseable {
       FileSystem.getFileSystemClass("hdfs", new Configuration());
     } finally {
       description = new Gson().fromJson(up.result(), Description.class);
-      cleanups.push(() -> call("down"));
+      cleanups.push(() -> finish("down"));
     }
     if (description.security != null) {
       KerberosLogin login = new KerberosLogin();
@@ -76,16 +96,30 @@ public final class HdfsCluster implements AutoCloseable {
     }
   }
 
-  /** Returns a new configuration whose default file system is this cluster. */
+  /** Returns {@code hdfs://hdfsd}, or {@code hdfs://hdfsd-2} and so on beside other clusters. */
+  public String url() {
+    return description.url;
+  }
+
+  /** Returns the settings for clients, which are empty until the cluster has started. */
+  Map<String, String> settings() {
+    return description == null ? Collections.emptyMap() : description.settings;
+  }
+
+  /**
+   * Returns a new configuration whose default file system is this cluster. It also resolves the
+   * URLs of the other clusters that are running now.
+   */
   public Configuration configuration() {
     Configuration conf = new Configuration();
-    // All clusters have the same URL, so Hadoop's caches would return the client of another one.
+    // Clusters reuse their URLs, so Hadoop's caches would return the client of another one.
     conf.setBoolean("fs.hdfs.impl.disable.cache", true);
     conf.setBoolean("fs.viewfs.impl.disable.cache", true);
     conf.setBoolean("fs.webhdfs.impl.disable.cache", true);
     conf.setBoolean("fs.swebhdfs.impl.disable.cache", true);
     conf.set("dfs.client.context", directory.toString());
     description.settings.forEach(conf::set);
+    RunningClusters.addNameservices(conf);
     return conf;
   }
 
@@ -179,8 +213,8 @@ public final class HdfsCluster implements AutoCloseable {
 
   /** Heals all faults, and waits until the cluster is healthy. */
   public void heal() {
-    call("heal");
-    call("wait", "--healthy");
+    finish("heal");
+    finish("wait", "--healthy");
     disturbed = false;
   }
 
@@ -203,6 +237,10 @@ public final class HdfsCluster implements AutoCloseable {
     return new Command(directory, Arrays.asList(words)).result();
   }
 
+  private void finish(String... words) {
+    new Command(directory, Arrays.asList(words)).resultDespiteInterrupts();
+  }
+
   /** Closes the clients, stops the daemons and deletes their data. */
   @Override
   public void close() {
@@ -216,13 +254,16 @@ public final class HdfsCluster implements AutoCloseable {
 
   private synchronized List<Exception> cleanUp() {
     List<Exception> failures = new ArrayList<>();
+    boolean interrupted = false;
     while (!cleanups.isEmpty()) {
+      interrupted |= Thread.interrupted(); // Hadoop's client can't close files with the flag set.
       try {
         cleanups.pop().close();
       } catch (Exception error) {
         failures.add(error);
       }
     }
+    Command.restoreInterrupt(interrupted);
     return failures;
   }
 

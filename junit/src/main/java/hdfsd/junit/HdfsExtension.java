@@ -17,6 +17,9 @@ import org.junit.jupiter.api.extension.ParameterResolver;
 
 /** The extension behind {@link WithHdfs}. */
 final class HdfsExtension implements ParameterResolver, BeforeEachCallback, AfterEachCallback {
+  /** Holds the cluster that a class may have kept in a field, under the id of its context. */
+  private static final Namespace KEPT = Namespace.create(HdfsExtension.class, "kept");
+
   @Override
   public boolean supportsParameter(ParameterContext parameter, ExtensionContext context) {
     Class<?> type = parameter.getParameter().getType();
@@ -27,6 +30,10 @@ final class HdfsExtension implements ParameterResolver, BeforeEachCallback, Afte
   public Object resolveParameter(ParameterContext parameter, ExtensionContext context) {
     Class<?> type = parameter.getParameter().getType();
     HdfsCluster cluster = clusterOf(context);
+    if (!context.getTestMethod().isPresent()) {
+      // The wrapper keeps JUnit from closing the cluster with this context.
+      context.getStore(KEPT).put(context.getUniqueId(), Optional.of(cluster));
+    }
     if (type == Configuration.class) {
       return cluster.configuration();
     }
@@ -51,8 +58,20 @@ final class HdfsExtension implements ParameterResolver, BeforeEachCallback, Afte
     }
     return context
         .getStore(Namespace.create(HdfsExtension.class, context.getUniqueId()))
-        .getOrComputeIfAbsent(annotation.get(), Started::new, Started.class)
+        .getOrComputeIfAbsent(annotation.get(), key -> new Started(key, context), Started.class)
         .cluster;
+  }
+
+  /** Returns the clusters that the classes around a context have received outside of tests. */
+  private static List<HdfsCluster> keptAround(ExtensionContext context) {
+    List<HdfsCluster> clusters = new ArrayList<>();
+    for (ExtensionContext at = context; at != null; at = at.getParent().orElse(null)) {
+      Optional<?> kept = at.getStore(KEPT).get(at.getUniqueId(), Optional.class);
+      if (kept != null) {
+        clusters.add((HdfsCluster) kept.get());
+      }
+    }
+    return clusters;
   }
 
   /** A cluster that JUnit closes with its context. JUnit before 5.13 needs the older interface. */
@@ -61,7 +80,7 @@ final class HdfsExtension implements ParameterResolver, BeforeEachCallback, Afte
       implements AutoCloseable, ExtensionContext.Store.CloseableResource {
     final HdfsCluster cluster;
 
-    Started(WithHdfs wanted) {
+    Started(WithHdfs wanted, ExtensionContext context) {
       List<String> options = new ArrayList<>();
       options.add("--namenodes=" + wanted.namenodes());
       options.add("--journalnodes=" + wanted.journalnodes());
@@ -73,7 +92,7 @@ final class HdfsExtension implements ParameterResolver, BeforeEachCallback, Afte
         options.add("-D" + setting);
       }
       options.addAll(Arrays.asList(wanted.options()));
-      cluster = HdfsCluster.start(options.toArray(new String[0]));
+      cluster = HdfsCluster.startScoped(options.toArray(new String[0]), keptAround(context));
     }
 
     @Override

@@ -46,6 +46,7 @@ class WithHdfsTest {
   @WithHdfs(journalnodes = 1, datanodes = 1, secure = true, options = "--protection=integrity")
   void aMethodGetsItsOwnSecureCluster(HdfsCluster cluster, FileSystem fs) throws IOException {
     secureCluster = cluster;
+    assertEquals("hdfs://hdfsd", cluster.url());
     assertFalse(fs.exists(FILE));
     assertTrue(cluster.environment().containsKey("KRB5CCNAME"));
     FileSystem alice = clientOf(cluster, "alice");
