@@ -21,7 +21,7 @@ RUN useradd --uid 1000 --user-group --home-dir /data hdfs \
     && ln -s /data/hdfsd-cluster/conf/core-site.xml /data/hdfsd-cluster/conf/hdfs-site.xml /etc/hadoop \
     && for name in hdfsd hdfs hadoop; do ln -s /opt/hdfsd/bin/hdfsd /usr/local/bin/$name; done
 
-ENV HADOOP_CONF_DIR=/etc/hadoop HDFSD_ADVERTISE=localhost LANG=C.UTF-8
+ENV HADOOP_CONF_DIR=/etc/hadoop HDFSD_ADVERTISE=localhost HDFSD_CODE_DIR=off LANG=C.UTF-8
 USER 1000:1000
 WORKDIR /data
 VOLUME /data

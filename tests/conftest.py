@@ -14,6 +14,7 @@ import hypothesis
 import pytest
 
 from hdfsd.base import native
+from hdfsd.io.process import code_copy
 from hdfsd.minicluster.realm import PACKAGES as KERBEROS_PACKAGES
 from hdfsd.minicluster.realm import Realm
 from hdfsd.testing import Cluster
@@ -294,3 +295,9 @@ def fuse(need_program: Callable[[str, str], str]) -> None:
     need_program("fusermount3", "fuse3")
     if os.geteuid() or not os.path.exists("/dev/fuse"):
         missing("the tests of mounts need root and /dev/fuse")
+
+
+@pytest.fixture(autouse=True, scope="session")
+def code_of_the_checkout() -> None:
+    """Keeps daemons that run inside pytest from moving its imports to a copy of the code."""
+    code_copy._copy = str(ROOT / "src")

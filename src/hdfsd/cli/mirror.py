@@ -23,6 +23,7 @@ from hdfsd.copying.handles import HdfsHandle
 from hdfsd.copying.places import Clients, Place
 from hdfsd.copying.rules import WORKERS_MAX
 from hdfsd.copying.tally import reason_of
+from hdfsd.io.process.code_copy import run_from_copy
 from hdfsd.io.site import configuration_of
 from hdfsd.mirror import pairing
 from hdfsd.mirror.records import Records
@@ -124,6 +125,7 @@ def main(arguments: Sequence[str]) -> int:
                 _say(f"{target} is promoted, with the state of {state.last}.")
                 _warn_of_open_files(target, state)
             else:
+                run_from_copy()
                 _run(_directory(clients, options.source), target, options)
     except HdfsdError as error:
         print(f"hdfsd mirror: {one_line(reason_of(error))}", file=sys.stderr)

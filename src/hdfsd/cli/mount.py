@@ -14,6 +14,7 @@ from hdfsd.base.command_syntax import HELP, Argument, Option, Source, Syntax, he
 from hdfsd.base.errors import ConfigError
 from hdfsd.fs.filesystem_types import status_or_none
 from hdfsd.io.installation import how_to_install
+from hdfsd.io.process.code_copy import run_from_copy
 from hdfsd.io.site import configuration_of, generic_options
 from hdfsd.mount.options import MountOptions
 
@@ -93,6 +94,7 @@ def _mount(
     status = status_or_none(users.own.files, users.top)
     if status is None or not status.is_directory:
         raise ConfigError(f"{users.uri} is not a directory")
+    run_from_copy("mount")
     return 0 if binding.serve(users, os.path.abspath(directory), options, on_ready) else 1
 
 

@@ -20,6 +20,7 @@ from hdfsd import __version__
 from hdfsd.base import native
 from hdfsd.daemons.service_manager import MANAGER, ServiceManager
 from hdfsd.io.process.background_start import report_start
+from hdfsd.io.process.code_copy import run_from_copy
 from hdfsd.io.process.gc_tuning import collect_while_busy, sparing_collector
 from hdfsd.io.process.logs import logs_in_background, reopen_logs
 from hdfsd.rpc.connection_budget import CONNECTIONS
@@ -51,6 +52,7 @@ def run_daemon(
     allow_descriptors()
     report_start()
     log.info("STARTUP_MSG: Starting %s, hdfsd %s, pid %d", name, __version__, os.getpid())
+    run_from_copy()
     if not native.AVAILABLE:
         log.info("running without the native extension, which is slower: %s", native.WHY_MISSING)
     # Operators send SIGQUIT to a daemon that hangs, and expect its stacks, as from a JVM.

@@ -6,6 +6,7 @@ import gc
 from collections.abc import Iterable
 from importlib import import_module
 
+from hdfsd.io.process.code_copy import run_from_copy
 from hdfsd.io.security import gssapi
 
 CODECS = ("encodings.idna", "encodings.latin_1", "encodings.utf_16_be")
@@ -23,5 +24,6 @@ def preload(modules: Iterable[str], *, secure: bool = False) -> None:
         for module in SECURE_MODULES:
             import_module(module)
         gssapi.default_realm()  # This loads the library.
+    run_from_copy()
     gc.freeze()
     gc.enable()

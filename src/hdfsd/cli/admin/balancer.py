@@ -43,6 +43,7 @@ from hdfsd.base.errors import ConfigError, HdfsdError, UsageError
 from hdfsd.blocks.host_lists import words_of
 from hdfsd.cli.common.moving_tools import date_now, local_text, run_tool
 from hdfsd.config.configuration import Configuration
+from hdfsd.io.process.code_copy import run_from_copy
 from hdfsd.io.security.login import service_login
 from hdfsd.io.site import configuration_of
 
@@ -138,6 +139,7 @@ def main(arguments: Sequence[str]) -> int:
         if request.plans_only:
             return run_tool(command.show_plan).code
         work = command.serve if request.as_service else command.balance
+        run_from_copy()
         with command.web_server():
             return run_tool(work, lambda time_ms: f"Balancing took {took_text(time_ms)}").code
     except ConfigError as error:

@@ -33,6 +33,7 @@ from hdfsd.base.java.formats import bytes_text
 from hdfsd.cli.common.moving_tools import local_text, run_tool
 from hdfsd.config.configuration import Configuration
 from hdfsd.fs.filesystem_types import status_or_none
+from hdfsd.io.process.code_copy import run_from_copy
 from hdfsd.io.security.login import service_login
 from hdfsd.io.site import configuration_of
 
@@ -68,6 +69,7 @@ def main(arguments: Sequence[str]) -> int:
     if HELP.intersection(words):
         print(USAGE)
         return 0
+    run_from_copy()
     return run_tool(lambda: _run(conf, words), lambda ms: f"Mover took {mover_took_text(ms)}").code
 
 

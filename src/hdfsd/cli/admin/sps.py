@@ -18,6 +18,7 @@ from hdfsd.config.configuration import Configuration
 from hdfsd.config.fields import uses_kerberos
 from hdfsd.config.replicas.storage_policies import MODE_KEY, has_satisfier
 from hdfsd.config.settings.client import ClientSettings
+from hdfsd.io.process.code_copy import run_from_copy
 from hdfsd.io.security.login import service_login
 from hdfsd.io.site import configuration_of
 
@@ -55,6 +56,7 @@ def main(arguments: Sequence[str]) -> int:
         ):
             Satisfier(Engine(nameservice, moves), settings).run()
 
+    run_from_copy()
     return run_tool(work).code
 
 

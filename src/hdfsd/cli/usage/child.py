@@ -10,12 +10,12 @@ import json
 import os
 import signal
 import sys
-from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
 
 from hdfsd.cli.usage.images import SMALL_BYTES, Image
 from hdfsd.image.usage.report import report, tree_of
+from hdfsd.io.process.child_module import raise_oom_score
 
 TREE_DIRECTORIES = 2000
 
@@ -23,8 +23,7 @@ TREE_DIRECTORIES = 2000
 def main(path: str, limit: str, access_times: str) -> None:
     signal.signal(signal.SIGINT, signal.SIG_IGN)  # A terminal sends it to the NameNode's group.
     os.nice(19)
-    with suppress(OSError):  # If memory runs out, the kernel should kill this process first.
-        Path("/proc/self/oom_score_adj").write_text("1000")
+    raise_oom_score(os.getpid())  # NameNodes up to 0.5.0 leave this to their child.
     try:
         image = Image.in_file(path)
         image = replace(image, source=Path(path).name, has_access_times=access_times == "on")

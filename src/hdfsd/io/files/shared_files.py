@@ -13,11 +13,11 @@ import marshal
 import os
 import signal
 import socket
-import sys
 from collections import deque
 from typing import Any
 
 from hdfsd.io.files.shared_steps import HEAD, pack_request
+from hdfsd.io.process.child_module import start_child
 from hdfsd.ports.shared_files import Step
 
 LATE_ANSWER_S = 0.2
@@ -98,13 +98,7 @@ class _Helper:
     def __init__(self) -> None:
         ours, theirs = socket.socketpair()
         with theirs:
-            # With -P, a module in the working directory can't replace one of Python's modules.
-            self.pid = os.posix_spawn(
-                sys.executable,
-                [sys.executable, "-P", "-m", "hdfsd.io.files.shared_steps"],
-                os.environ,
-                file_actions=[(os.POSIX_SPAWN_DUP2, theirs.fileno(), 0)],
-            )
+            self.pid = start_child("hdfsd.io.files.shared_steps", theirs, 0, is_vital=True)
         self.failure: OSError | None = None
         self._ended = False
         self._waiting: deque[asyncio.Future[list[Any]]] = deque()

@@ -11,9 +11,9 @@ import logging
 import os
 import signal
 from collections.abc import Callable, Iterator, Sequence
-from pathlib import Path
 
 from hdfsd.io.daemon_threads import in_daemon_thread
+from hdfsd.io.process.child_module import raise_oom_score
 from hdfsd.ports.forked_writer import SnapshotFailed, SnapshotLost, WrittenFile
 
 log = logging.getLogger(__name__)
@@ -74,6 +74,7 @@ async def _in_child(work: Callable[[], str]) -> str:
     if child == 0:
         os.close(reader)
         _child(writer, work)
+    raise_oom_score(child)  # The child does this too, because either process may run first.
     os.close(writer)
     try:
         report = await _read_all(reader)
@@ -135,6 +136,7 @@ def _child(pipe: int, work: Callable[[], str]) -> None:
     parent's loop, handlers or exit hooks."""
     code, warnings = 1, io.StringIO()
     try:
+        raise_oom_score(os.getpid())
         # Sockets and locks held here would outlive a killed parent.
         os.closerange(3, pipe)
         os.closerange(pipe + 1, os.sysconf("SC_OPEN_MAX"))
@@ -146,8 +148,6 @@ def _child(pipe: int, work: Callable[[], str]) -> None:
         signal.signal(signal.SIGINT, signal.SIG_DFL)
         with contextlib.suppress(OSError):
             os.nice(5)
-            # When memory runs out, the kernel ends the child, not the NameNode.
-            Path("/proc/self/oom_score_adj").write_text("1000")
         report, code = f"{DONE} {work()}", 0
     except BaseException as error:  # noqa: BLE001 - reported to the parent, which raises it
         word = NO_MEMORY if isinstance(error, MemoryError) else FAILED

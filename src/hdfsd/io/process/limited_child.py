@@ -12,12 +12,11 @@ import os
 import signal
 import time
 from collections.abc import Callable
-from contextlib import suppress
 from multiprocessing.connection import Connection
-from pathlib import Path
 from typing import NamedTuple, TypeVar, cast
 
 from hdfsd.base.errors import HdfsdError
+from hdfsd.io.process.child_module import raise_oom_score
 from hdfsd.io.process.free_memory import free_bytes
 from hdfsd.io.process.process_figures import KIB, sizes_in
 
@@ -91,8 +90,7 @@ def run_limited(work: Callable[[Progress], T], limit_bytes: int, progress: Progr
 
 
 def _child(work: Callable[[Progress], object], reader: Connection, writer: Connection) -> None:
-    with suppress(OSError):  # If memory runs out nevertheless, the kernel ends this process first.
-        Path("/proc/self/oom_score_adj").write_text("1000")
+    raise_oom_score(os.getpid())
     os.nice(10)
     signal.signal(signal.SIGINT, signal.SIG_IGN)
     logging.disable()

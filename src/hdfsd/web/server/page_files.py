@@ -24,6 +24,8 @@ TYPES = {
     ".js": "text/javascript; charset=utf-8",
     ".svg": "image/svg+xml",
 }
+_FILES = {path.name: path.read_bytes() for path in FOLDER.iterdir() if path.suffix in TYPES}
+"""The files are read together with the code, so that both are of one release."""
 POLICY = (
     "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src {hosts};"
     " form-action 'none'; base-uri 'none'; frame-ancestors 'self'"
@@ -44,8 +46,8 @@ page."""
 
 def _content(name: str) -> bytes:
     if name not in OVERVIEWS:
-        return (FOLDER / name).read_bytes()
-    layout = Template((FOLDER / "daemon.html").read_text("utf-8"))
+        return _FILES[name]
+    layout = Template(_FILES["daemon.html"].decode())
     page = name.removesuffix(".html")
     return layout.substitute(page=page, title=OVERVIEWS[name]).encode()
 
@@ -54,7 +56,7 @@ class PageFile:
     """A static file that is read when the daemon starts and served from memory."""
 
     def __init__(self, name: str, *, hosts: str = OWN_HOST) -> None:
-        """Reads the file. `hosts` are the hosts to which its scripts may send requests."""
+        """`hosts` are the hosts to which its scripts may send requests."""
         self._content = _content(name)
         self._tag = f'"{hashlib.sha256(self._content).hexdigest()[:32]}"'
         self._headers = {
@@ -86,9 +88,9 @@ def page_routes(first: str, *others: str, with_datanodes: str = "") -> Mapping[s
     if with_datanodes:
         pages[with_datanodes] = PageFile(with_datanodes, hosts=ALL_HOSTS)
     shared = {
-        f"{PREFIX}{path.name}": Route(PageFile(path.name).handle)
-        for path in FOLDER.iterdir()
-        if path.suffix in TYPES and path.suffix != ".html"
+        f"{PREFIX}{name}": Route(PageFile(name).handle)
+        for name in _FILES
+        if not name.endswith(".html")
     }
 
     async def to_first(request: HttpRequest) -> HttpResponse:

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import re
-from pathlib import Path
 
 import pytest
 
@@ -55,11 +54,9 @@ def test_a_page_runs_only_scripts_of_its_daemon() -> None:
 
 
 def test_only_a_page_that_needs_datanodes_may_ask_other_hosts(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    (tmp_path / "one.html").write_text("one")
-    (tmp_path / "files.html").write_text("files")
-    monkeypatch.setattr(page_files, "FOLDER", tmp_path)
+    monkeypatch.setattr(page_files, "_FILES", {"one.html": b"one", "files.html": b"files"})
     routes = page_routes("one.html", with_datanodes="files.html")
     request = HttpRequest("GET", "/", {}, {}, nothing())
     hosts = {
