@@ -9,16 +9,21 @@ from collections.abc import Callable, Iterator, Sequence
 import numpy as np
 from numpy.typing import NDArray
 
+from hdfsd import __version__
 from hdfsd.editlog.ops import AclEntry
 from hdfsd.image.columns.decode import Numbers
 from hdfsd.image.columns.plain_inodes import POLICY_BITS, REPLICATION_BITS, PlainInodes, decode
-from hdfsd.image.inodes import DELETED_BLOCK_BYTES, InodeUnpacker
+from hdfsd.image.inodes import InodeUnpacker
 from hdfsd.image.sections import Records
 from hdfsd.namespace.state import inode_columns
 from hdfsd.namespace.state.inode import FILE, FREE, FileLayout
 from hdfsd.namespace.state.inode_columns import InodeColumns
 from hdfsd.namespace.state.tree import Namespace
 from hdfsd.wire.messages import DecodeError
+
+_DELETED_BYTES = (1 << 63) - 1
+"""This repeats `image.inodes.DELETED_BLOCK_BYTES`. A running NameNode of 0.4.0 or 0.5.0 imports
+this module after an upgrade in place, and its own modules lack that name."""
 
 
 def restore_ordinary(
@@ -48,10 +53,10 @@ def _restore_columns(
     last_id: int,
 ) -> Sequence[int]:
     """Restores the ordinary inodes, and returns the indexes of the inodes that are left."""
-    if not starts:
-        return ()
+    if not starts or __version__ == "0.4.0":  # The namespace of that NameNode has other columns.
+        return range(len(starts))
     found = decode(data, np.asarray(starts, np.int64), np.asarray(ends, np.int64))
-    found.kinds[(found.ids > last_id) | (found.lengths == DELETED_BLOCK_BYTES)] = FREE
+    found.kinds[(found.ids > last_id) | (found.lengths == _DELETED_BYTES)] = FREE
     try:
         columns = _columns(data, found, unpacker)
     except (KeyError, DecodeError):

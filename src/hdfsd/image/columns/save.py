@@ -13,6 +13,7 @@ from typing import NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
+from hdfsd import __version__
 from hdfsd.image import saved_snapshots
 from hdfsd.image.columns import inode_tags as tags
 from hdfsd.image.columns.decode import VARINT_BITS, Numbers
@@ -34,11 +35,14 @@ from hdfsd.namespace.state.inode_columns import indexed_rows
 from hdfsd.namespace.state.tree import Namespace
 
 Rows = NDArray[np.int64]
+_ROW_BY_ROW = __version__ == "0.4.0"
+"""Whether a running NameNode of 0.4.0 has imported this module after an upgrade in place. Its
+other modules do not fit the columns here, so it encodes each inode itself."""
 
 
 def saved_rows(ns: Namespace) -> Iterator[Rows]:
     """Yields the rows of `saved_snapshots.all_rows` in batches."""
-    if not ns.detached and not ns.snapshots.deleted_inodes:
+    if not ns.detached and not ns.snapshots.deleted_inodes and not _ROW_BY_ROW:
         yield from indexed_rows(ns)
         return
     rows = saved_snapshots.all_rows(ns)
@@ -99,7 +103,7 @@ class InodeEncoder:
     def records(self) -> Iterator[bytes]:
         """Yields the records of all inodes by ascending id, many in each piece."""
         for batch in saved_rows(self._ns):
-            yield from self._batch(batch)
+            yield from map(self._encode, batch.tolist()) if _ROW_BY_ROW else self._batch(batch)
 
     def _batch(self, rows: Rows) -> Iterator[bytes]:
         kinds = self._kinds(rows)
