@@ -16,6 +16,8 @@ behind."""
 SECONDARY = "Hadoop:service=SecondaryNameNode,name=SecondaryNameNodeInfo"
 CHECKPOINTS = "hdfsd:service=SecondaryNameNode,name=Checkpoints"
 STREAM = "hdfsd:service=NameNode,name=Stream"
+FAILED_SAVE = r"Call\((?:saveNamespace|rollingUpgrade)#.*?\): (.*fsimage.*)"
+"""The log's message about a requested save. Up to 0.5.0, no bean shows such a failure."""
 
 
 def checkpoint_old(cluster: Cluster) -> Iterator[Finding]:
@@ -54,12 +56,15 @@ def _who_saves(service: Nameservice) -> str:
 
 def checkpoint_fails(cluster: Cluster) -> Iterator[Finding]:
     for node in cluster.namenodes():
+        saved_ms = number(node.bean("FSNamesystem"), "LastCheckpointTime")
         failure = node.own_bean("Checkpoints").get("LastFailure")
+        failure = failure or node.logged(FAILED_SAVE, after_ms=saved_ms)
         if failure:
             yield warning(
                 node.at,
                 f"it could not save its last image: {failure}",
-                "free space on its disks, or repair what the message names",
+                "free space on its disks, or repair what the message names; restart it if hdfsd"
+                " was upgraded while it ran",
             )
 
 

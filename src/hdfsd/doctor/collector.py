@@ -29,6 +29,7 @@ from hdfsd.config.nameservices import (
 )
 from hdfsd.config.web_addresses import TlsAddress, web_addresses
 from hdfsd.doctor.description import (
+    OURS,
     Cluster,
     Contact,
     DataNode,
@@ -201,6 +202,8 @@ class Collector:
             _if(automatic, self._ask.controller, addresses.zkfc),
         )
         node = NameNode(addresses, status, health, datanodes, page, settings, controller)
+        if OURS in node.version:
+            node = replace(node, errors=await self._ask.errors(addresses.http))
         if self._as_user is None or not node.is_alive:
             return node
         return replace(node, own_login=await self._as_user.login(addresses.rpc))

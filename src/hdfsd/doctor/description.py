@@ -7,6 +7,7 @@ daemon may answer only some of them.
 from __future__ import annotations
 
 import json
+import re
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
@@ -119,6 +120,15 @@ class NameNode:
     """The controller's explanation of its state; Hadoop's controllers provide none."""
     own_login: Reply[None] = Reply()
     """A call with the user's own credentials, if the other calls have used a daemon's keytab."""
+    errors: Reply[Sequence[tuple[int, str]]] = Reply()
+    """The time and the text of its recent warnings and errors, newest first."""
+
+    def logged(self, pattern: str, *, after_ms: int) -> str:
+        """Returns the pattern's group in the newest error that matches it, or "" if none does."""
+        for time_ms, text in self.errors.value or ():
+            if time_ms > after_ms and (found := re.match(pattern, text)):
+                return found[1]
+        return ""
 
     @property
     def name(self) -> str:
@@ -309,6 +319,10 @@ class Machine:
     """The error of each daemon of this machine that could not log in with its keytab."""
     doubtful_rules: Sequence[str] = ()
     """The doubts about the rules of access in this machine's files."""
+    release: str = ""
+    """The installed release of hdfsd."""
+    outdated_processes: Sequence[str] = ()
+    """The daemons that the doctor can't ask, and that started before that release was installed."""
 
 
 @dataclass(frozen=True, slots=True)

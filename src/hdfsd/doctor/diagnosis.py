@@ -21,6 +21,7 @@ from hdfsd.doctor import (
     namenode_rules,
     security_rules,
     settings_rules,
+    upgrade_rules,
 )
 from hdfsd.doctor.description import Cluster, Contact, Reply
 from hdfsd.doctor.findings import Finding, critical
@@ -58,6 +59,7 @@ _MODULES = (
     machine_rules,
     settings_rules,
     checkpoint_rules,
+    upgrade_rules,
 )
 
 

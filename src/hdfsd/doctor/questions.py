@@ -269,6 +269,13 @@ class Questions:
 
         return await self._limited(address, ask)
 
+    async def errors(self, address: Address) -> Reply[Sequence[tuple[int, str]]]:
+        async def ask() -> Sequence[tuple[int, str]]:
+            data, _, _ = await self._get(f"{url_of(address)}/lastErrors", "*/*")
+            return [(int(row["last_ms"]), str(row["message"])) for row in data["errors"]]
+
+        return await self._limited(address, ask)
+
     async def stop_impact(
         self, address: Address, stopping: Collection[str], doubted: Collection[str]
     ) -> Reply[Mapping[str, Any]]:

@@ -12,6 +12,7 @@ from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
 from typing import Any
 
+from hdfsd import __version__
 from hdfsd.base.errors import HdfsdError
 from hdfsd.config.nameservices import NameNodeAddresses
 from hdfsd.config.settings.failover import FailoverSettings
@@ -329,6 +330,7 @@ class FailoverController:
             lock["refusal"] = refusal
         history = self._history
         return {
+            "release": __version__,
             "namenode": {
                 "nameservice": self._local.nameservice,
                 "id": self._local.node_id,

@@ -35,6 +35,7 @@ RUN_ELSEWHERE = {
     "operators/journalnodes": ("on node", "operations/test_deployment.py"),
     "operators/namenodes": ("on node", "operations/test_deployment.py"),
     "operators/datanodes": ("on node", "operations/test_package_life.py"),
+    "operators/upgrades": ("on node", "operations/test_package_life.py"),
     "operators/backup": ("once|regularly|first|on each|on the kms", "metadata/test_backup.py"),
     "operators/mirror": ("first|after|when", "copies/test_mirror.py"),
     "users/mount": ("serve", "mount/test_gateways.py"),

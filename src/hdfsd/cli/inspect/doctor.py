@@ -42,6 +42,7 @@ from hdfsd.doctor.findings import Finding, Severity
 from hdfsd.doctor.outage_estimate import advice_lines
 from hdfsd.doctor.questions import Questions
 from hdfsd.io.network import TcpNetwork
+from hdfsd.io.process.outdated_processes import outdated_processes
 from hdfsd.io.security.login import client_login
 from hdfsd.io.site import configuration_of
 
@@ -57,6 +58,8 @@ It also says how long a lost machine would stop clients, which is no finding.
 {DOCTOR.help_table()}
 It changes nothing. Exit codes: 0 nothing found, 1 warnings or advice only, 2 something critical,
 3 nothing found, but daemons refused to answer; the configuration can't be read; or wrong use."""
+UNASKED_DAEMONS = ("kms", "httpfs", "tickler", "balancer", "sps", "mirror", "mount")
+"""The commands whose release the doctor can't learn over the network."""
 
 
 @dataclass(slots=True)
@@ -112,7 +115,11 @@ def main(arguments: Sequence[str]) -> int:
         cluster = Cluster(conf, asked=False, nameservices=members(conf), machine=machine)
         findings = diagnose(cluster, options.ignored)
     else:
-        machine = replace(this_machine(conf, options.timeout_s), doubtful_rules=doubts)
+        machine = replace(
+            this_machine(conf, options.timeout_s),
+            doubtful_rules=doubts,
+            outdated_processes=list(outdated_processes(UNASKED_DAEMONS)),
+        )
         cluster, findings = uvloop.run(examine(conf, machine, options))
     print(
         json.dumps(as_json(cluster, findings), indent=2)

@@ -19,6 +19,7 @@ from dataclasses import replace
 from functools import partial
 from typing import TypeVar
 
+from hdfsd import __version__
 from hdfsd.base.errors import HdfsdError
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.fields import directories
@@ -73,6 +74,7 @@ def this_machine(conf: Configuration, limit_s: float) -> Machine:
     }
     lockable = resource.getrlimit(resource.RLIMIT_MEMLOCK)[0]
     return Machine(
+        release=__version__,
         addresses={host: addresses.get(host, ()) for host in sorted(named)},
         mounts=dict(_mounts(conf)),
         directories=[

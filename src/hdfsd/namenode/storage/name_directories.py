@@ -130,6 +130,8 @@ class NameStorage:
         """The newest image that is known to load. It stays while newer ones can't be checked."""
         self.last_dropped: DroppedImage | None = None
         """The last image that was accepted, and then deleted because it could not be loaded."""
+        self.last_unsaved: DroppedImage | None = None
+        """The last image that could not be saved."""
         self._has_warned_unchecked = False
         """Whether a warning was logged since checks became impossible."""
         self._kept: IncomingImage | None = None
@@ -365,6 +367,9 @@ class NameStorage:
             written = await writer.write(partial, chunks)
             await before_publishing()
             await self._publish_checked(txid, written, check_later=check_later)
+        except (HdfsdError, OSError) as error:
+            self.last_unsaved = DroppedImage(txid, str(error))
+            raise
         finally:
             del self.being_written[txid]
         return self._require_image(txid)

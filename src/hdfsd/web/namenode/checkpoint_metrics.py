@@ -62,7 +62,7 @@ class CheckpointPages(Collector):
             **self.of_hadoop(),
             "LastSave": _save_row(made.last_save) if made is not None else None,
             "SavesFailed": made.saves_failed if made is not None else 0,
-            "LastFailure": made.failure if made is not None else "",
+            "LastFailure": self._unsaved_cause() or (made.failure if made is not None else ""),
             "Receivers": [_receiver_row(row) for row in self._receivers()],
             "LastReceived": _received_row(transfer.last_received if transfer else None),
             "LastDropped": self._dropped_row(),
@@ -70,6 +70,11 @@ class CheckpointPages(Collector):
             "UploadsBroken": broken,
             **storage_attributes(self._storage),
         }
+
+    def _unsaved_cause(self) -> str:
+        """Returns why a save of any kind has failed, until there is an image that is as new."""
+        unsaved, newest = self._storage.last_unsaved, self._storage.newest_image_txid() or 0
+        return unsaved.cause if unsaved is not None and unsaved.txid > newest else ""
 
     def _dropped_row(self) -> dict[str, Any] | None:
         """Describes the last image that could not be loaded, until a newer one has been loaded."""

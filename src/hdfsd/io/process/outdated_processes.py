@@ -1,0 +1,39 @@
+"""Adapter. Finds the processes of this installation that are older than its files."""
+
+from __future__ import annotations
+
+import os
+import sys
+import time
+from collections.abc import Collection, Iterator
+from contextlib import suppress
+from pathlib import Path
+
+START_FIELD = 19
+"""The position of the start time in /proc/PID/stat, counted after the name of the process."""
+
+
+def outdated_processes(commands: Collection[str]) -> Iterator[str]:
+    """Yields a name for each such process that runs one of hdfsd's `commands`."""
+    # Installers keep a file's modification time, so only the inode's time shows the installation.
+    installed_s = os.stat(__file__).st_ctime
+    boot_s = time.time() - time.clock_gettime(time.CLOCK_BOOTTIME)
+    for process in Path("/proc").glob("[0-9]*"):
+        with suppress(OSError, IndexError):  # The process may end meanwhile.
+            ticks = int((process / "stat").read_bytes().rpartition(b")")[2].split()[START_FIELD])
+            if boot_s + (ticks + 1) / os.sysconf("SC_CLK_TCK") >= installed_s:
+                continue
+            python, *words = os.fsdecode((process / "cmdline").read_bytes()).split("\0")
+            is_ours = os.path.dirname(python) == os.path.dirname(sys.executable)
+            if is_ours and (command := _command(words)) in commands:
+                yield f"{command} (pid {process.name})"
+
+
+def _command(words: list[str]) -> str:
+    """Returns hdfsd's command among the arguments of Python, or "" for another program."""
+    program, *rest = [word for word in words if word not in ("-P", "-m")] or [""]
+    if os.path.basename(program) not in ("hdfsd", "hdfsd.cli.main"):
+        return ""
+    while rest[0].startswith("--"):
+        del rest[: 1 if "=" in rest[0] else 2]
+    return "mount" if ":/" in rest[0] else rest[0]  # mount(8) passes a URI and no command.
