@@ -16,7 +16,8 @@ mount -t overlay -o "lowerdir=/,upperdir=$directory/upper,workdir=$directory/wor
 cd "$root"
 
 if [ ! -e .installed ]; then
-  rm -rf etc/systemd/system/* usr/lib/systemd/system/*.wants usr/lib/systemd/system-generators
+  rm -rf etc/systemd/system/* usr/lib/systemd/system/*.wants
+  find usr/lib/systemd/system-generators ! -type d ! -name systemd-fstab-generator -delete
   mkdir etc/systemd/system/sysinit.target.wants
   ln -s /lib/systemd/system/systemd-journald.service etc/systemd/system/sysinit.target.wants
   rm -f etc/machine-id etc/fstab etc/hosts etc/resolv.conf
@@ -45,5 +46,6 @@ rm -f etc/hostname
 
 pivot_root . mnt
 umount -l /mnt
+mount --make-rshared /  # systemd does this itself on a real machine.
 exec env -i container=test setpriv --bounding-set -sys_module,-sys_time,-sys_rawio,-syslog,-mknod \
   /lib/systemd/systemd --unit=multi-user.target --log-target=journal

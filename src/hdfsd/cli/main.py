@@ -20,7 +20,7 @@ from hdfsd.base.errors import ConfigError, HdfsdError, InvariantBroken
 from hdfsd.cli.common.standard_output import ignore_output_errors, output_error
 from hdfsd.cli.overview import meanings, overview
 from hdfsd.cli.shell_options import DAEMON, LOG_LEVEL, ShellOptions, shell_options
-from hdfsd.io.process.logs import log_to_directory, logs_are_json, set_up_logging
+from hdfsd.io.process.logs import log_to_directory, logs_are_json, print_error, set_up_logging
 
 log = logging.getLogger(__name__)
 
@@ -43,6 +43,7 @@ COMMANDS: dict[str, tuple[str, str]] = {
     "tickler": ("hdfsd.daemons.tickler", "reset connections when the NameNodes' address moves"),
     "init": ("hdfsd.cli.init", "write the files of a new cluster; say what to run where"),
     "prepare": ("hdfsd.cli.prepare", "format or copy what the daemons of this host lack"),
+    "await-mounts": ("hdfsd.cli.await_mounts", "wait until the disks of a daemon are mounted"),
     "haadmin": ("hdfsd.cli.admin.haadmin", "show and change which NameNode is active"),
     "dfsadmin": ("hdfsd.cli.dfsadmin.command", "administer NameNodes and DataNodes"),
     "dfs": ("hdfsd.cli.dfs.shell", "list, copy and change files"),
@@ -272,7 +273,7 @@ def _print_error(command: str, text: str) -> None:
     if command in DAEMONS and logs_are_json() and not os.environ.get("HADOOP_LOG_DIR"):
         log.error("hdfsd %s: %s", command, text)
     else:
-        print(f"hdfsd {command}: {text}", file=sys.stderr)
+        print_error(f"hdfsd {command}: {text}")
 
 
 def _report_lost_output(command: str) -> None:

@@ -24,6 +24,7 @@ from hdfsd.copying.places import Clients, Place
 from hdfsd.copying.rules import WORKERS_MAX
 from hdfsd.copying.tally import reason_of
 from hdfsd.io.process.code_copy import run_from_copy
+from hdfsd.io.process.logs import print_error
 from hdfsd.io.site import configuration_of
 from hdfsd.mirror import pairing
 from hdfsd.mirror.records import Records
@@ -128,7 +129,7 @@ def main(arguments: Sequence[str]) -> int:
                 run_from_copy()
                 _run(_directory(clients, options.source), target, options)
     except HdfsdError as error:
-        print(f"hdfsd mirror: {one_line(reason_of(error))}", file=sys.stderr)
+        print_error(f"hdfsd mirror: {one_line(reason_of(error))}")
         return NEEDS_OPERATOR if isinstance(error, NeedsOperator) else 1
     return 0
 

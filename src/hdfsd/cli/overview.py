@@ -13,7 +13,7 @@ FIRST_STEPS = {
     "hdfsd cluster down": "stop the cluster; its data is kept",
 }
 GROUPS = {
-    "Set up a cluster": "cluster init prepare migrate",
+    "Set up a cluster": "cluster init prepare await-mounts migrate",
     "Work with files": "dfs fs distcp mount lsSnapshottableDir lsSnapshot snapshotDiff",
     "Administer a cluster": "dfsadmin haadmin ok-to-stop journal backup mirror",
     "Find faults": "doctor fsck daemonlog jmxget debug oiv oev",

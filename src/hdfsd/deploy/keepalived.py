@@ -108,6 +108,7 @@ def _unit(conf_dir: str, ip: IPv4Address) -> str:
 Description=keepalived for {ip}, the address of the active NameNode
 Wants=network-online.target
 After=network-online.target
+RequiresMountsFor={conf_dir}
 StartLimitIntervalSec=0
 
 [Service]
@@ -119,6 +120,21 @@ ExecStart=/usr/sbin/keepalived --dont-fork --vrrp --use-file {conf_dir}/{CONF} \
     --pid {RUN_DIR}/pid --vrrp_pid {RUN_DIR}/vrrp-pid
 Restart=on-failure
 RestartSec=2
+# The main process stops its child, which gives up the address.
+KillMode=mixed
+
+NoNewPrivileges=yes
+CapabilityBoundingSet=CAP_NET_ADMIN CAP_NET_RAW CAP_NET_BIND_SERVICE CAP_SETUID CAP_SETGID CAP_KILL
+CapabilityBoundingSet=CAP_CHOWN CAP_DAC_OVERRIDE CAP_IPC_LOCK CAP_SYS_NICE CAP_SYS_RESOURCE
+ProtectSystem=full
+ProtectHome=read-only
+ProtectControlGroups=yes
+LockPersonality=yes
+RestrictAddressFamilies=AF_UNIX AF_INET AF_INET6 AF_NETLINK AF_PACKET
+RestrictNamespaces=yes
+SystemCallArchitectures=native
+SystemCallFilter=~@clock @cpu-emulation @debug @module @mount @obsolete @raw-io @reboot @swap
+SystemCallErrorNumber=EPERM
 
 [Install]
 WantedBy=multi-user.target

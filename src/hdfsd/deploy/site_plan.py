@@ -22,6 +22,11 @@ from hdfsd.config.site_defaults import (
 from hdfsd.deploy.roles import DATANODE, JOURNALNODE, NAMENODE, WORKERS, ZKFC
 
 DAEMON_UNIT, ZOOKEEPER_UNIT = "hdfsd@.service", "hdfsd-zookeeper@.service"
+DROP_INS = (
+    "hdfsd@.service.d/00-hdfsd.conf",
+    "hdfsd@journalnode.service.d/00-storage.conf",
+    "hdfsd@zkfc.service.d/00-controller.conf",
+)
 CONF_DIR, PROGRAM, USER, STORAGE = "/etc/hdfsd", "/usr/bin/hdfsd", "hdfs", "/var/lib/hdfsd"
 """The defaults, which the shipped units contain."""
 NAME = "cluster1"
@@ -208,7 +213,7 @@ def _lines(*lines: str) -> str:
 
 
 def unit_names(plan: SitePlan) -> tuple[str, ...]:
-    return (DAEMON_UNIT, ZOOKEEPER_UNIT) if plan.zookeepers else (DAEMON_UNIT,)
+    return (DAEMON_UNIT, *DROP_INS, *([ZOOKEEPER_UNIT] if plan.zookeepers else []))
 
 
 def adapted_unit(plan: SitePlan, shipped: str) -> str:
@@ -236,7 +241,7 @@ def commands_of(plan: SitePlan, *, has_units: bool) -> Iterator[Commands]:
     if (plan.program, plan.conf_dir, has_units) == (PROGRAM, CONF_DIR, True):
         prepare = "hdfsd prepare"  # The package's command finds its configuration.
     if not has_units:
-        copy = f"cp {plan.conf_dir}/systemd/*.service /etc/systemd/system/"
+        copy = f"cp -r {plan.conf_dir}/systemd/hdfsd* /etc/systemd/system/"
         yield Commands(placement.hosts, (copy, "systemctl daemon-reload"))
     for number, host in enumerate(placement.journalnodes, 1):
         zookeeper = f"hdfsd-zookeeper@{number} " if plan.zookeepers else ""

@@ -11,11 +11,13 @@ import threading
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from datetime import UTC, datetime
+from functools import partial
 from stat import S_ISREG
 from types import TracebackType
 
 from hdfsd.base.control_characters import escape_controls
 from hdfsd.base.errors import ConfigError
+from hdfsd.base.log_priorities import with_priority
 from hdfsd.base.logger_names import AUDIT, parse_level
 from hdfsd.io.java_properties import system_user
 from hdfsd.io.process.log_queue import LogQueue
@@ -55,6 +57,17 @@ class _JsonFormatter(logging.Formatter):
         return _json_line(moment, record.levelname, record.name, record.getMessage(), **more)
 
 
+class _JournalFormatter(logging.Formatter):
+    """A formatter that marks each line of another one with its priority for systemd's journal."""
+
+    def __init__(self, plain: logging.Formatter) -> None:
+        super().__init__()
+        self._plain = plain
+
+    def format(self, record: logging.LogRecord) -> str:
+        return with_priority(self._plain.format(record), record.levelno)
+
+
 class _RollingHandler(logging.FileHandler):
     """A handler that rotates its file by size. Unlike that of the standard library, it keeps its
     descriptor, which `reopen_logs` needs."""
@@ -77,6 +90,7 @@ class _QueuedHandler(logging.Handler):
     def __init__(self, queue: LogQueue, replaced: logging.Handler) -> None:
         super().__init__()
         self.queue = queue
+        self.formatter = replaced.formatter
         self._replaced = replaced
 
     def handle(self, record: logging.LogRecord) -> bool:
@@ -102,14 +116,17 @@ def logs_in_background() -> Iterator[None]:
     written."""
     errors, queues = sys.stderr, []
     if errors is sys.__stderr__ and errors is not None:
-        queues.append(LogQueue(errors.fileno(), _describe_loss))
+        queues.append(LogQueue(errors.fileno(), partial(_describe_loss, _error_formatter())))
         sys.stderr = queues[0]
     for place, handler in enumerate(logging.root.handlers):
-        if not isinstance(handler.formatter, _Formatter | _JsonFormatter):
+        if isinstance(handler, _QueuedHandler):
+            continue
+        if not isinstance(handler.formatter, _Formatter | _JsonFormatter | _JournalFormatter):
             continue
         if isinstance(handler, logging.FileHandler) and handler.stream is not None:
             after = handler.rotate_if_full if isinstance(handler, _RollingHandler) else lambda: None
-            queues.append(LogQueue(handler.stream.fileno(), _describe_loss, after))
+            describe = partial(_describe_loss, handler.formatter)
+            queues.append(LogQueue(handler.stream.fileno(), describe, after))
         if queues:
             logging.root.handlers[place] = _QueuedHandler(queues[-1], handler)
     try:
@@ -120,14 +137,34 @@ def logs_in_background() -> Iterator[None]:
             queue.drain()
 
 
-def _describe_loss(count: int) -> str:
+def _describe_loss(formatter: logging.Formatter, count: int) -> str:
     text = f"this log has lost {count} line(s), because it was too slow or could not be written"
     record = logging.LogRecord(log.name, logging.ERROR, "", 0, text, None, None)
-    return f"{_formatter().format(record)}\n"
+    return f"{formatter.format(record)}\n"
 
 
 def _formatter() -> logging.Formatter:
     return _JsonFormatter() if logs_are_json() else _Formatter(FORMAT)
+
+
+def _error_formatter() -> logging.Formatter:
+    """Returns the formatter for standard error."""
+    return _JournalFormatter(_formatter()) if _errors_go_to_journal() else _formatter()
+
+
+def _errors_go_to_journal() -> bool:
+    """Compares standard error with $JOURNAL_STREAM, which redirected children inherit too."""
+    try:
+        status = os.fstat(2)
+    except OSError:
+        return False
+    return os.environ.get("JOURNAL_STREAM") == f"{status.st_dev}:{status.st_ino}"
+
+
+def print_error(text: str) -> None:
+    """Prints the error that ends a command, so that systemd's journal also records it as one."""
+    lines = with_priority(text, logging.ERROR) if _errors_go_to_journal() else text
+    print(lines, file=sys.stderr)  # noqa: T201
 
 
 def _json_line(moment: datetime, level: str, logger: str, message: str, **more: str) -> str:
@@ -162,10 +199,10 @@ def set_up_logging(default: int = logging.INFO) -> None:
     else $HADOOP_LOGLEVEL, else `default`. $HDFSD_LOG_FORMAT is `text` or `json`."""
     chosen = os.environ.get("HADOOP_ROOT_LOGGER") or os.environ.get("HADOOP_LOGLEVEL", "")
     level = parse_level(chosen.split(",")[0]) or default
-    _log_to(logging.StreamHandler(sys.stderr), level)
-    if logs_are_json():
+    _log_to(logging.StreamHandler(sys.stderr), _error_formatter(), level)
+    if logs_are_json() or _errors_go_to_journal():
         _log_what_python_prints()
-    elif _chosen_format() != "text":
+    if _chosen_format() not in ("text", "json"):
         log.warning("%s=%r is ignored: write text or json", FORMAT_VARIABLE, _chosen_format())
     _files.clear()
     _other_files.clear()
@@ -193,14 +230,14 @@ def log_to_directory(daemon: str) -> str | None:
         handler = kind(path, encoding="utf-8", errors="backslashreplace")
     except OSError as error:
         raise ConfigError(f"HADOOP_LOG_DIR: {path} can't be written: {error.strerror}") from error
-    _log_to(handler, logging.root.level)
+    _log_to(handler, _formatter(), logging.root.level)
     assert handler.stream is not None
     _files[handler.stream.fileno()] = path
     return path
 
 
-def _log_to(handler: logging.Handler, level: int) -> None:
-    handler.setFormatter(_formatter())
+def _log_to(handler: logging.Handler, formatter: logging.Formatter, level: int) -> None:
+    handler.setFormatter(formatter)
     logging.basicConfig(level=level, handlers=[handler], force=True)
 
 
@@ -213,12 +250,15 @@ def copy_to_log(lines: str) -> None:
             for day, time, level, _, message in parts
         )
     for handler in logging.root.handlers:
+        text = lines
+        if lines and isinstance(handler.formatter, _JournalFormatter):
+            text = with_priority(lines.removesuffix("\n"), logging.INFO) + "\n"
         if isinstance(handler, _QueuedHandler):
-            handler.queue.write_now(lines.encode())
+            handler.queue.write_now(text.encode())
         elif isinstance(handler, logging.StreamHandler):
             handler.acquire()
             try:
-                handler.stream.write(lines)
+                handler.stream.write(text)
                 handler.flush()
             finally:
                 handler.release()
