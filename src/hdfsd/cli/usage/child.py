@@ -15,7 +15,7 @@ from pathlib import Path
 
 from hdfsd.cli.usage.images import SMALL_BYTES, Image
 from hdfsd.image.usage.report import report, tree_of
-from hdfsd.io.process.child_module import raise_oom_score
+from hdfsd.io.child_module import raise_oom_score
 
 TREE_DIRECTORIES = 2000
 

@@ -19,7 +19,7 @@ from contextlib import asynccontextmanager
 from typing import Any
 
 from hdfsd.config.configuration import Configuration
-from hdfsd.io.process.child_module import end_child, start_child
+from hdfsd.io.child_module import end_child, start_child
 from hdfsd.namenode.state.state import NameNodeState
 from hdfsd.ports.clock import Clock
 from hdfsd.rpc.policy import Counted

@@ -10,7 +10,7 @@ import asyncio
 import socket
 
 from hdfsd.config.settings.namenode import NameNodeSettings
-from hdfsd.io.process.child_module import end_child, start_child
+from hdfsd.io.child_module import end_child, start_child
 
 MODULE = "hdfsd.cli.usage.child"
 OUTPUT_BYTES_MAX = 1 << 26

@@ -16,8 +16,8 @@ import socket
 from collections import deque
 from typing import Any
 
+from hdfsd.io.child_module import start_child
 from hdfsd.io.files.shared_steps import HEAD, pack_request
-from hdfsd.io.process.child_module import start_child
 from hdfsd.ports.shared_files import Step
 
 LATE_ANSWER_S = 0.2

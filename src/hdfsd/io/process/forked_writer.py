@@ -12,8 +12,8 @@ import os
 import signal
 from collections.abc import Callable, Iterator, Sequence
 
+from hdfsd.io.child_module import raise_oom_score
 from hdfsd.io.daemon_threads import in_daemon_thread
-from hdfsd.io.process.child_module import raise_oom_score
 from hdfsd.ports.forked_writer import SnapshotFailed, SnapshotLost, WrittenFile
 
 log = logging.getLogger(__name__)

@@ -16,7 +16,7 @@ from multiprocessing.connection import Connection
 from typing import NamedTuple, TypeVar, cast
 
 from hdfsd.base.errors import HdfsdError
-from hdfsd.io.process.child_module import raise_oom_score
+from hdfsd.io.child_module import raise_oom_score
 from hdfsd.io.process.free_memory import free_bytes
 from hdfsd.io.process.process_figures import KIB, sizes_in
 

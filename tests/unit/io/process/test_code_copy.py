@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from hdfsd.io.process.child_module import end_child, start_child
+from hdfsd.io.child_module import end_child, start_child
 from hdfsd.io.process.code_copy import _held_copy
 from hdfsd.io.process.installed_files import InstalledFile
 

@@ -21,7 +21,7 @@ def start_child(
     runs out, the kernel kills the child first, unless the daemon can't work without it."""
     # Unlike a fork, this takes no longer with a large namespace. With -P and -S, the child finds
     # modules only where the daemon does, beginning with its copy of the code.
-    package_root = str(Path(__file__).parents[3])
+    package_root = str(Path(__file__).parents[2])
     path = os.pathsep.join([*filter(None, sys.path), package_root])
     pid = os.posix_spawn(
         PYTHON,
