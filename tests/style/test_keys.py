@@ -11,7 +11,7 @@ import pytest
 from hdfsd.config.keys import KEYS, Effect
 
 SOURCE = Path(__file__).resolve().parents[2] / "src/hdfsd"
-TABLES = {"keys.py", "review.py", "client_timeouts.py", "outage_estimate.py"}
+TABLES = {"keys.py", "review.py", "client_timeouts.py", "outage_estimate.py", "site_defaults.py"}
 """The modules that name keys without obeying them, such as those of Java's client."""
 MODULES = {
     path: ast.parse(path.read_text()) for path in SOURCE.rglob("*.py") if "pb" not in path.parts
