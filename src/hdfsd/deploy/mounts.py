@@ -5,7 +5,6 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
-from pathlib import PurePosixPath
 
 UNIT_NAME_MAX = 255
 
@@ -29,9 +28,9 @@ def awaited(groups: Iterable[Directories], missing: Mapping[str, str]) -> dict[s
 
 
 def mount_units(paths: Iterable[str]) -> list[str]:
-    """Returns the names that systemd gives to mounts at or above these absolute paths."""
-    places = {place for path in map(PurePosixPath, paths) for place in (path, *path.parents)}
-    names = {f"{_escaped(str(place))}.mount" for place in places if place.name}
+    """Returns the names that systemd gives to mounts at or above these normalized absolute paths."""
+    places = {path[: name.end()] for path in paths for name in re.finditer("[^/]+", path)}
+    names = {f"{_escaped(place)}.mount" for place in places}
     return sorted(name for name in names if len(name) <= UNIT_NAME_MAX)
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 import sys
 from collections.abc import Callable, Iterator
 from functools import partial
@@ -107,6 +108,7 @@ def test_a_datanode_waits_for_a_late_disk_but_not_for_a_dead_one(sh: Shell) -> N
 
     sh("echo content | runuser -u hdfs -- hdfsd dfs -put - /file")
     assert sh("hdfsd --loglevel ERROR dfs -cat /file") == "content\n"
+    assert re.search(r'"BytesRead" ?: 0,', sh("curl -s http://node1:9864/jmx"))  # A short circuit.
     pid = sh("systemctl show -p MainPID hdfsd@datanode")
     sh("umount --lazy /home/disk-1")
     await_output(sh, "systemctl is-active /home/disk-1", "inactive")

@@ -164,7 +164,8 @@ def _errors_go_to_journal() -> bool:
 def print_error(text: str) -> None:
     """Prints the error that ends a command, so that systemd's journal also records it as one."""
     lines = with_priority(text, logging.ERROR) if _errors_go_to_journal() else text
-    print(lines, file=sys.stderr)  # noqa: T201
+    if sys.stderr is not None:
+        sys.stderr.write(f"{lines}\n")
 
 
 def _json_line(moment: datetime, level: str, logger: str, message: str, **more: str) -> str:
