@@ -34,7 +34,7 @@ _Settings = TypeVar("_Settings")
 
 POLL_S = 1.0
 ANSWER_S = 10.0
-"""The time after which a disk that hangs is left to the daemon."""
+"""How long the check of a disk may take. The daemon itself deals with a disk that hangs."""
 UNITS = Option(
     "--units",
     Argument("FILE", Source.LOCAL_FILES),
@@ -108,8 +108,9 @@ def _directories(conf: Configuration, daemon: str) -> Iterator[Directories]:
 
 
 async def _wait(groups: Sequence[Directories]) -> list[str]:
-    """Returns the absolute paths of all directories, with their links and without."""
-    # Completion imports this module for its syntax, and must not wait for the daemons' code.
+    """Waits until enough disks are mounted. Returns the absolute path of each directory, both as
+    configured and with its symbolic links resolved."""
+    # This import is slow, and shell completion loads this module only for its syntax.
     from hdfsd.daemons.service_manager import MANAGER, ServiceManager, report_status
 
     MANAGER.set(ServiceManager(os.environ))

@@ -17,7 +17,8 @@ SECONDARY = "Hadoop:service=SecondaryNameNode,name=SecondaryNameNodeInfo"
 CHECKPOINTS = "hdfsd:service=SecondaryNameNode,name=Checkpoints"
 STREAM = "hdfsd:service=NameNode,name=Stream"
 FAILED_SAVE = r"Call\((?:saveNamespace|rollingUpgrade)#.*?\): (.*fsimage.*)"
-"""The log's message about a requested save. Up to 0.5.0, no bean shows such a failure."""
+"""Matches the error that a NameNode logs when a command fails to save an image. Up to 0.5.0, no
+bean shows such a failure."""
 
 
 def checkpoint_old(cluster: Cluster) -> Iterator[Finding]:

@@ -322,7 +322,8 @@ class Machine:
     release: str = ""
     """The installed release of hdfsd."""
     outdated_processes: Sequence[str] = ()
-    """The daemons that the doctor can't ask, and that started before that release was installed."""
+    """The local processes that started before `release` was installed. Daemons that report their
+    release over the network are not listed."""
 
 
 @dataclass(frozen=True, slots=True)

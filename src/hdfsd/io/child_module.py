@@ -11,7 +11,7 @@ from contextlib import suppress
 from pathlib import Path
 
 PYTHON = os.path.realpath(sys.executable)
-"""The interpreter behind the link of a virtual environment, which an upgrade may remove."""
+"""The interpreter's real path. An upgrade may remove the virtual environment's link to it."""
 
 
 def start_child(

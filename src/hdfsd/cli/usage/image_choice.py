@@ -30,8 +30,8 @@ def newest_image(typed: str) -> str:
 
 
 def earlier_image(typed: str, later: str) -> str:
-    """Returns the image for `--since`. An age chooses among the images beside the `later` one,
-    counted back from its time. Raises UsageError."""
+    """Returns the image for `--since`. For an age such as 7d, that is the newest image in the
+    directory of `later` that is at least that much older than `later`. Raises UsageError."""
     if os.path.exists(typed) or not re.fullmatch(r"\d[\w :+-]*|yesterday", typed):
         return newest_image(typed)
     if later:

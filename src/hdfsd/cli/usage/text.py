@@ -124,7 +124,7 @@ def _lists(report: Row) -> Iterator[str]:
 
 
 def _small_share(row: Row) -> str:
-    """Only present files count as small, so the files of snapshots are left out of the whole."""
+    """Returns the percentage of small files, not counting files that exist only in snapshots."""
     return _percent(row["small_files"], row["files"] - row["snapshot_files"])
 
 

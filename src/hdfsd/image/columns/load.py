@@ -53,7 +53,9 @@ def _restore_columns(
     last_id: int,
 ) -> Sequence[int]:
     """Restores the ordinary inodes, and returns the indexes of the inodes that are left."""
-    if not starts or __version__ == "0.4.0":  # The namespace of that NameNode has other columns.
+    # A running NameNode of 0.4.0 may import this module after an upgrade in place. Its namespace
+    # has different columns, so it must restore each inode itself.
+    if not starts or __version__ == "0.4.0":
         return range(len(starts))
     found = decode(data, np.asarray(starts, np.int64), np.asarray(ends, np.int64))
     found.kinds[(found.ids > last_id) | (found.lengths == _DELETED_BYTES)] = FREE

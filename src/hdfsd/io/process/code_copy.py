@@ -31,7 +31,8 @@ log = logging.getLogger(__name__)
 
 VARIABLE = "HDFSD_CODE_DIR"
 RECENT_S = 600
-"""An unused copy stays for this long after a start, so that two installations can take turns."""
+"""A copy is kept for at least this long after a process has started from it. Otherwise, two
+installations that are used alternately would keep deleting each other's copies."""
 LOCK_WAIT_S = 60
 _LIBRARY = re.compile(r"\.so(\.\d+)*$")
 
@@ -153,7 +154,8 @@ def _add(file: InstalledFile, copy: str) -> None:
 
 
 def _link_or_copy(source: str, target: str) -> None:
-    """Saves space for libraries and bytecode, which are replaced but never overwritten."""
+    """Makes a hard link if possible, to save space. This is safe for libraries and bytecode,
+    because an upgrade creates new files for them instead of writing into the old ones."""
     try:
         os.link(source, target)
     except OSError:
@@ -177,7 +179,7 @@ def _redirect_imports(copy: str, files: Sequence[InstalledFile]) -> None:
 
 
 class _InstalledFinder:
-    """The finder that returns to the installed files if somebody has deleted the copy."""
+    """An import finder that falls back to the installed files if somebody has deleted the copy."""
 
     def __init__(self, copy: str, roots: dict[str, str]) -> None:
         self._copy = copy

@@ -153,7 +153,8 @@ def _error_formatter() -> logging.Formatter:
 
 
 def _errors_go_to_journal() -> bool:
-    """Compares standard error with $JOURNAL_STREAM, which redirected children inherit too."""
+    """Returns whether standard error is systemd's journal. It is not enough that $JOURNAL_STREAM is
+    set, because a child whose output is redirected inherits the variable too."""
     try:
         status = os.fstat(2)
     except OSError:

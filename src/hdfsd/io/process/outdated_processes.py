@@ -14,8 +14,9 @@ START_FIELD = 19
 
 
 def outdated_processes(commands: Collection[str]) -> Iterator[str]:
-    """Yields a name for each such process that runs one of hdfsd's `commands`."""
-    # Installers keep a file's modification time, so only the inode's time shows the installation.
+    """Yields the command and the pid of each process that runs one of hdfsd's `commands` and
+    started before the present files were installed."""
+    # Installers keep a file's modification time, so only its ctime shows the installation.
     installed_s = os.stat(__file__).st_ctime
     boot_s = time.time() - time.clock_gettime(time.CLOCK_BOOTTIME)
     for process in Path("/proc").glob("[0-9]*"):

@@ -72,7 +72,7 @@ class CheckpointPages(Collector):
         }
 
     def _unsaved_cause(self) -> str:
-        """Returns why a save of any kind has failed, until there is an image that is as new."""
+        """Returns the cause of the last failed save, or "" once an image covers its edits."""
         unsaved, newest = self._storage.last_unsaved, self._storage.newest_image_txid() or 0
         return unsaved.cause if unsaved is not None and unsaved.txid > newest else ""
 

@@ -25,7 +25,7 @@ TYPES = {
     ".svg": "image/svg+xml",
 }
 _FILES = {path.name: path.read_bytes() for path in FOLDER.iterdir() if path.suffix in TYPES}
-"""The files are read together with the code, so that both are of one release."""
+"""The content of each file. It is read at import, before an upgrade can replace the files."""
 POLICY = (
     "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src {hosts};"
     " form-action 'none'; base-uri 'none'; frame-ancestors 'self'"
