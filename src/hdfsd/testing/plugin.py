@@ -63,6 +63,16 @@ def pytest_runtest_setup(item: pytest.Item) -> None:
         item.stash[_LOG_SIZES] = {path: log_sizes(path) for path in list(RUNNING.values())}
 
 
+@pytest.hookimpl(tryfirst=True)
+def pytest_runtest_call(item: pytest.Item) -> None:
+    for name in NAMES.repeated():
+        message = (
+            f"several clusters of this test are named {name}, so a copy between their URLs would"
+            ' land in its source: give one of them options=["--name=other"]'
+        )
+        item.warn(pytest.PytestWarning(message))
+
+
 @pytest.hookimpl(hookwrapper=True)
 def pytest_runtest_makereport(
     item: pytest.Item, call: pytest.CallInfo[None]

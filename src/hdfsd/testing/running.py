@@ -39,6 +39,13 @@ class Names:
             names = chain([default], (f"{default}-{number}" for number in count(2)))
             return self._names.setdefault(cluster, next(name for name in names if name not in used))
 
+    def repeated(self) -> set[str]:
+        """Returns the names that several of the test's fixtures have."""
+        with self._lock:
+            fixtures = set(map(id, self._fixtures.values()))
+            names = [name for cluster, name in self._names.items() if id(cluster) in fixtures]
+        return {name for name in names if names.count(name) > 1}
+
     def hold(self, cluster: object, name: str) -> None:
         with self._lock:
             self._names[cluster] = name

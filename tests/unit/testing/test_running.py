@@ -16,3 +16,7 @@ def test_a_shared_cluster_takes_its_name_only_from_the_tests_that_use_it() -> No
     fixtures["hdfs_cluster"] = shared
     assert names.choose(own, "a") == "a-2"
     assert names.choose(Cluster(), "a") == "a-3"
+    fixtures["own"] = own
+    assert names.repeated() == set()
+    names.hold(own, "a")
+    assert names.repeated() == {"a"}
