@@ -28,7 +28,7 @@ def awaited(groups: Iterable[Directories], missing: Mapping[str, str]) -> dict[s
 
 
 def mount_units(paths: Iterable[str]) -> list[str]:
-    """Returns the names that systemd gives to mounts at or above these normalized absolute paths."""
+    """Returns the unit names of mounts at or above these normalized absolute paths."""
     places = {path[: name.end()] for path in paths for name in re.finditer("[^/]+", path)}
     names = {f"{_escaped(place)}.mount" for place in places}
     return sorted(name for name in names if len(name) <= UNIT_NAME_MAX)

@@ -24,7 +24,6 @@ from hdfsd.deploy.roles import DATANODE, JOURNALNODE, NAMENODE, WORKERS, ZKFC
 DAEMON_UNIT, ZOOKEEPER_UNIT = "hdfsd@.service", "hdfsd-zookeeper@.service"
 DROP_INS = (
     "hdfsd@.service.d/00-hdfsd.conf",
-    "hdfsd@journalnode.service.d/00-storage.conf",
     "hdfsd@zkfc.service.d/00-controller.conf",
 )
 CONF_DIR, PROGRAM, USER, STORAGE = "/etc/hdfsd", "/usr/bin/hdfsd", "hdfs", "/var/lib/hdfsd"
@@ -214,6 +213,20 @@ def _lines(*lines: str) -> str:
 
 def unit_names(plan: SitePlan) -> tuple[str, ...]:
     return (DAEMON_UNIT, *DROP_INS, *([ZOOKEEPER_UNIT] if plan.zookeepers else []))
+
+
+def storage_drop_in(plan: SitePlan) -> dict[str, str]:
+    """Returns the drop-in that ties a JournalNode to the disk of the plan's storage, if the journal
+    is there. The package can't ship this file, because the place differs between sites."""
+    if any(key.startswith("dfs.journalnode.edits.dir") for key in plan.settings):
+        return {}
+    return {
+        "systemd/hdfsd@journalnode.service.d/00-storage.conf": _lines(
+            "# This optional file stops the JournalNode when systemd unmounts its only disk.",
+            "[Unit]",
+            f"RequiresMountsFor={plan.storage}/journal",
+        )
+    }
 
 
 def adapted_unit(plan: SitePlan, shipped: str) -> str:
