@@ -32,15 +32,21 @@ def newest_image(typed: str) -> str:
 def earlier_image(typed: str, later: str) -> str:
     """Returns the image for `--since`. For an age such as 7d, that is the newest image in the
     directory of `later` that is at least that much older than `later`. Raises UsageError."""
-    if os.path.exists(typed) or not re.fullmatch(r"\d[\w :+-]*|yesterday", typed):
+    if os.path.exists(typed) or not re.fullmatch(r"(\d+\.)?\d[\w :+-]*|yesterday", typed):
         return newest_image(typed)
+    try:
+        age_s = parse_duration_ms(typed, "d") / 1000
+    except ValueError:
+        raise UsageError(
+            f"--since {typed}: write an age in whole days or hours, such as 7d or 36h, or name an"
+            " image from `hdfsd dfsadmin -fetchImage`"
+        ) from None
     if later:
         newest = Path(newest_image(later))
-        with suppress(ValueError):
-            limit_s = newest.stat().st_mtime - parse_duration_ms(typed, "d") / 1000
-            for image in _images_in(newest.parent):
-                if image.stat().st_mtime <= limit_s:
-                    return str(image)
+        limit_s = newest.stat().st_mtime - age_s
+        for image in _images_in(newest.parent):
+            if image.stat().st_mtime <= limit_s:
+                return str(image)
     raise UsageError(
         f"--since {typed}: found no image of that name or age. NameNodes keep only recent ones, so"
         " run `hdfsd dfsadmin -fetchImage DIR` regularly. Then use `--since DIR/FILE`, or"

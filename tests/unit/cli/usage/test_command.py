@@ -57,6 +57,8 @@ def test_options(image: Path) -> None:
         ("--top 0", "from 1 to"),
         ("--small 1.5x", "write a size"),
         ("--since 7d", "-fetchImage"),
+        ("--since 1w", "whole days"),
+        ("--since 1.5d", "whole days"),
         ("--since 2026-03-01", "-fetchImage"),
         ("--since missing", "missing: No such file"),
     ],
