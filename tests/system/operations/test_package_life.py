@@ -41,6 +41,8 @@ WRITER = """
 import os, time
 from hdfsd.fsspec import HdfsdFileSystem
 
+# The manual asks for this setting where there are no more DataNodes than replicas.
+os.environ["HDFS-SITE.XML_dfs.client.write.exclude.nodes.cache.expiry.interval.millis"] = "1000"
 with HdfsdFileSystem() as fs, fs.open("/written/log", "wb") as log:
     number = 0
     while not os.path.exists("/srv/stop"):
@@ -169,6 +171,7 @@ def boot_with_a_late_disk(hosts: BootedHosts) -> None:
     hosts.boot()
     for name in NAMES[:2]:
         hosts.must(name, "systemctl start multi-user.target")
+    until(hosts, "node3", f"systemctl show -p StatusText hdfsd@datanode | grep 'mount of {DATA}'")
     assert hosts.must("node3", f"ls -A {DATA}") == ""
     hosts.must("node3", "touch /run/spinning")
     until(hosts, "node3", "systemctl is-active hdfsd@datanode")
