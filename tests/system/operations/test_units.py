@@ -117,6 +117,20 @@ def test_a_datanode_waits_for_a_late_disk_but_not_for_a_dead_one(sh: Shell) -> N
     )
 
 
+def test_a_daemon_can_be_stopped_while_it_waits(sh: Shell) -> None:
+    sh(f"{LATE_DISK} systemctl start --no-block /home/disk-1")
+    for tolerated, sign in enumerate(("waiting for the mount", "hdfsd-mounts-datanode-")):
+        sh(
+            f"{INIT} -D dfs.datanode.failed.volumes.tolerated={tolerated}"
+            " -D dfs.datanode.data.dir=/home/disk-1/data,/tmp/data"
+        )
+        sh("systemctl start --no-block hdfsd@datanode")
+        await_output(sh, "systemctl list-jobs; systemctl show -p StatusText hdfsd@datanode", sign)
+        sh("systemctl stop hdfsd@datanode")
+        assert sh("systemctl show --value -p Result hdfsd@datanode") == "success\n"
+        assert "hdfsd" not in sh("systemctl list-jobs")
+
+
 @pytest.mark.soak
 def test_a_mount_that_never_ends_delays_a_daemon_for_a_limited_time(sh: Shell) -> None:
     sh("sed -i 's/timeout 120/timeout 2/' /lib/systemd/system/hdfsd@.service.d/*")
