@@ -153,6 +153,7 @@ class NameNodeServer:
             image_dirs=settings.name_dirs,
             edits_dirs=settings.edits_dirs,
             check=checker(ports.disk, snapshots),
+            check_received=checker(ports.disk, snapshots, is_own=False),
             mode=settings.directory_mode,
         )
         self._copies = PeerCopies(

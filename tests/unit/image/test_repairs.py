@@ -62,7 +62,13 @@ def test_an_upload_may_need_repairs_but_an_own_image_may_not(
 ) -> None:
     data, dirs, forks = image(), [str(tmp_path)], ForkingSnapshotWriter()
     check = checker(RealDisk(), forks)
-    storage = NameStorage(disk=RealDisk(), image_dirs=dirs, edits_dirs=dirs, check=check)
+    storage = NameStorage(
+        disk=RealDisk(),
+        image_dirs=dirs,
+        edits_dirs=dirs,
+        check=check,
+        check_received=checker(RealDisk(), forks, is_own=False),
+    )
 
     async def body() -> AsyncIterator[bytes]:
         yield data

@@ -68,6 +68,7 @@ def name_storage(settings: NameNodeSettings, ports: RealPorts) -> NameStorage:
         image_dirs=settings.name_dirs,
         edits_dirs=settings.edits_dirs,
         check=checker(ports.disk, ForkingSnapshotWriter()),
+        check_received=checker(ports.disk, ForkingSnapshotWriter(), is_own=False),
         mode=settings.directory_mode,
     )
 

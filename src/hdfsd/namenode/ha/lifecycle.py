@@ -180,7 +180,7 @@ class Lifecycle:
             storage=storage,
             disk=disk,
             images=self.images,
-            kept=RollbackImages(storage, disk, checker(disk, snapshots)),
+            kept=RollbackImages(storage, disk, checker(disk, snapshots, is_own=False)),
             tasks=self._tasks,
             new_sender=self._new_checkpointer,
             ha=settings.ha,

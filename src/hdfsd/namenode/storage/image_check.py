@@ -7,8 +7,7 @@ can continue meanwhile (P7).
 from __future__ import annotations
 
 import logging
-from collections.abc import Awaitable
-from typing import Protocol
+from collections.abc import Awaitable, Callable
 
 from hdfsd.base.errors import CorruptData
 from hdfsd.base.ids import TxId
@@ -22,20 +21,16 @@ from hdfsd.ports.forked_writer import SnapshotWriter
 
 log = logging.getLogger(__name__)
 
-
-class CheckImage(Protocol):
-    def __call__(
-        self, path: str, txid: TxId, namespace_id: int | None, /, *, is_own: bool = True
-    ) -> Awaitable[None]:
-        """Checks an image. A `namespace_id` of None accepts any id. An image that this process has
-        saved must need no repairs. Raises HdfsdError if the image can't be loaded, and SnapshotLost
-        if it could not be checked."""
+CheckImage = Callable[[str, TxId, int | None], Awaitable[None]]
+"""A function that checks an image, given its path, transaction and namespace id (None accepts any
+id). It raises HdfsdError if the image can't be loaded, and SnapshotLost if it could not be
+checked."""
 
 
-def checker(disk: Disk, snapshots: SnapshotWriter) -> CheckImage:
-    async def check(
-        path: str, txid: TxId, namespace_id: int | None, *, is_own: bool = True
-    ) -> None:
+def checker(disk: Disk, snapshots: SnapshotWriter, *, is_own: bool = True) -> CheckImage:
+    """Returns a check. With `is_own`, it is for hdfsd's new images, which must need no repairs."""
+
+    async def check(path: str, txid: TxId, namespace_id: int | None) -> None:
         await snapshots.look(lambda: _load(disk, path, txid, namespace_id, is_own=is_own))
 
     return check

@@ -97,12 +97,15 @@ class NameStorage:
         image_dirs: Sequence[str],
         edits_dirs: Sequence[str],
         check: CheckImage | None = None,
+        check_received: CheckImage | None = None,
         mode: int = DIRECTORY_MODE,
     ) -> None:
         """Keeps only the images that `check` accepts. If `check` is None, images are not
         checked. `mode` is that of the directories that are created."""
         self._disk = disk
         self.mode = mode
+        self._check_received = check_received
+        """The check of images from other NameNodes, if it differs from that of saved ones."""
         self._check = check
         self._namespace_id: int | None = None
         self.image_dirs = list(image_dirs)
@@ -514,10 +517,8 @@ class NameStorage:
         if self._check is None:
             return
         try:
-            if txid in self._received:
-                await self._check(path, txid, self._namespace_id, is_own=False)
-            else:
-                await self._check(path, txid, self._namespace_id)
+            lenient = self._check_received if txid in self._received else None
+            await (lenient or self._check)(path, txid, self._namespace_id)
         except SnapshotLost as error:
             if not self._has_warned_unchecked:
                 log.warning(

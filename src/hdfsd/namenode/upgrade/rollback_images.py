@@ -70,7 +70,7 @@ class RollbackImages:
     async def _check_loadable(self, path: str, txid: TxId, namespace_id: int) -> None:
         if self._check is not None:
             try:
-                await self._check(path, txid, namespace_id, is_own=False)
+                await self._check(path, txid, namespace_id)
             except SnapshotLost as error:
                 log.warning("the rollback image %d is kept unchecked: %s", txid, error)
 
