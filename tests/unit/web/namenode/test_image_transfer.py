@@ -209,7 +209,7 @@ def test_an_upload_is_answered_before_its_image_is_loaded() -> None:
             if txid == 11:
                 raise CorruptData(path, None, "torn")
 
-        node.made.storage._check_received = slow
+        node.made.storage._check = slow
         for txid, kept in ((9, [9]), (11, [9])):
             await asyncio.sleep(PERIOD_S)
             before = node.images()
@@ -233,7 +233,7 @@ def test_the_senders_check_counts_only_with_this_version_and_the_right_digest(
         raise CorruptData(path, None, "torn")
 
     async def story(node: Node) -> None:
-        node.made.storage._check_received = refuse
+        node.made.storage._check = refuse
         await asyncio.sleep(PERIOD_S)
         await node.put(md5=digest, headers={"x-hdfsd-checked-by": version})
         await asyncio.sleep(1)
