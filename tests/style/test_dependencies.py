@@ -24,6 +24,8 @@ def test_the_source_imports_exactly_the_declared_dependencies() -> None:
     packages = {package for name in imported for package in installed.get(name, ())}
     packages.add("pyasn1")  # It is declared only to bound the version that ldap3 gets.
     packages.add("s3fs")  # fsspec imports it.
+    packages.discard("pip")  # An error message only asks whether it is installed.
+    packages.add("s3fs")  # fsspec imports it.
     extras = PROJECT["project"]["optional-dependencies"].values()
     assert sorted(packages) == names_of(DECLARED + [one for extra in extras for one in extra])
 
