@@ -47,7 +47,6 @@ fn _native(module: &Bound<PyModule>) -> PyResult<()> {
     module.add_function(wrap_pyfunction!(namenode::summary::get_content_summary, module)?)?;
     module.add_function(wrap_pyfunction!(namenode::locations::get_block_locations, module)?)?;
     module.add_function(wrap_pyfunction!(namenode::writes::change, module)?)?;
-    module.add_function(wrap_pyfunction!(namenode::reports::take_replicas, module)?)?;
     module.add_function(wrap_pyfunction!(packets::chunk_crcs, module)?)?;
     module.add_function(wrap_pyfunction!(datanode::replica_lists::list_replicas, module)?)?;
     module.add_function(wrap_pyfunction!(datanode::replica_lists::encode_report, module)?)?;

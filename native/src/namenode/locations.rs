@@ -83,7 +83,7 @@ pub struct Locator<'py> {
     blocks: BlockMap<'py>,
     /// The tables of `BlockMap::unusual`.
     unusual: [Sparse<'py>; 3],
-    /// The rows of block groups and of blocks with random ids, by id.
+    /// The rows of blocks with random ids, by id.
     other_rows: Bound<'py, PyDict>,
     ranking: Ranking<'py>,
     /// The index into `Found::storages` of each storage that was prepared for this address.
@@ -184,7 +184,8 @@ impl<'py> Locator<'py> {
 
     /// Looks up a block, or a group with this number of units, and returns its row too.
     fn locate(&mut self, id: i64, units: Option<usize>) -> Outcome<(Row, Located)> {
-        let sequential = if units.is_none() { self.blocks.find(id)? } else { None };
+        let sequential =
+            if units.is_none() { self.blocks.find(id)? } else { self.blocks.find_group(id)? };
         let row = match sequential {
             Some(row) => row,
             None => present(self.other_rows.get_item(id)?)?.extract()?,

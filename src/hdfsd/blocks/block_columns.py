@@ -1,4 +1,4 @@
-"""Core. Adds the complete blocks of a large image to the block map at once. It imports numpy."""
+"""Core. Adds the complete blocks of a large image to the block map at once."""
 
 from __future__ import annotations
 
@@ -7,16 +7,18 @@ from dataclasses import dataclass
 import numpy as np
 from numpy.typing import NDArray
 
+from hdfsd.base.containers.id_index import IdIndex
 from hdfsd.base.containers.id_pages import set_rows
 from hdfsd.base.errors import ensure
 from hdfsd.base.ids import Block, BlockId, GenStamp
-from hdfsd.blocks.blockmap import PAGE_BITS
+from hdfsd.blocks.blockmap import GROUP_KEY_MASK, PAGE_BITS
 from hdfsd.blocks.manager import BlockManager
+from hdfsd.erasure.layout import UNITS_MAX, Layout
 
 
 @dataclass(slots=True)
 class BlockColumns:
-    """The columns of complete blocks with sequential ids, which begin at FIRST_BLOCK_ID."""
+    """The columns of complete block groups, or of complete blocks with sequential ids."""
 
     ids: NDArray[np.int64]
     stamps: NDArray[np.int64]
@@ -38,17 +40,49 @@ def add(manager: BlockManager, columns: BlockColumns) -> None:
         columns.inodes.tobytes(),
         columns.replications.tobytes(),
     )
-    # The pages contain row + 1.
-    numbers = np.arange(rows.start + 1, rows.stop + 1, dtype=np.int32)
+    _index(blocks.sequential, columns.ids, rows)
+    _note_newest(manager, columns)
+
+
+def add_groups(manager: BlockManager, columns: BlockColumns, layout: Layout) -> None:
+    """Works like `add` for block groups of one layout, and ignores their replications."""
+    ids, blocks = columns.ids, manager.blocks
+    if not len(ids):
+        return
+    target = blocks.columns()
+    ensure("B1", not (ids % UNITS_MAX).any(), "a block group has the id of a unit")
+    is_new = not target.random_ids or target.random_ids.keys().isdisjoint(ids.tolist())
+    ensure("B1", is_new, "a block group has the id of a block")
+    rows = blocks.add_empty_groups(layout, len(ids))
+    own = slice(rows.start, None, rows.step)
+    np.asarray(target.ids)[own] = ids
+    np.asarray(target.lengths)[own] = columns.lengths
+    np.asarray(target.inodes)[own] = columns.inodes
+    np.asarray(target.stamps)[rows.start :].reshape(len(ids), -1)[:] = columns.stamps[:, None]
+    stripes, rest = np.divmod(columns.lengths, layout.stripe_bytes)
+    for index in range(layout.units):
+        units = slice(rows.start + 1 + index, None, rows.step)
+        before = index * layout.cell_bytes if index < layout.data_units else 0
+        lengths = stripes * layout.cell_bytes + np.clip(rest - before, 0, layout.cell_bytes)
+        np.asarray(target.ids)[units] = ids + index
+        np.asarray(target.lengths)[units] = lengths
+        np.asarray(target.replications)[units] = 1
+        np.asarray(target.replications)[own] += lengths > 0
+    _index(blocks.groups, ids >> 4 & GROUP_KEY_MASK, rows)
+    for at in np.flatnonzero(columns.lengths <= 0).tolist():
+        blocks.set_block(rows[at], blocks.block(rows[at]))  # An empty group is safe at once.
+    manager.reconciler.group_id_seen = max(manager.reconciler.group_id_seen, int(ids.max()))
+    _note_newest(manager, columns)
+
+
+def _index(index: IdIndex, keys: NDArray[np.int64], rows: range) -> None:
+    values = np.arange(rows.start + 1, rows.stop + 1, rows.step, dtype=np.int32)
     added = set_rows(
-        columns.ids,
-        numbers,
-        PAGE_BITS,
-        blocks.sequential.pages.get,
-        blocks.extended_page,
-        0,
-        scattered=blocks.sequential.scattered,
+        keys, values, PAGE_BITS, index.pages.get, index.extended_page, 0, scattered=index.scattered
     )
     ensure("B1", added, "a block is in the map already, or belongs to two files")
+
+
+def _note_newest(manager: BlockManager, columns: BlockColumns) -> None:
     newest = BlockId(int(columns.ids.max())), 0, GenStamp(int(columns.stamps.max()))
     manager.edits.note_block(Block(*newest))

@@ -8,24 +8,24 @@ An erasure-coded block group has a row without replicas, followed by one row for
 and parity blocks, which are called units. A unit has a replication of 1, and its file, state,
 generation stamp and length follow from those of its group.
 
-A group of RS-6-3 takes about 580 bytes.
+A group of RS-6-3 takes about 500 bytes.
 """
 
 from __future__ import annotations
 
 from array import array
 from bisect import bisect_right
-from collections import Counter
-from collections.abc import Callable, Collection, Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field
 from enum import Enum, IntEnum
 from functools import cache
+from typing import NamedTuple
 
-from hdfsd.base import native
 from hdfsd.base.containers.id_index import IdIndex
 from hdfsd.base.errors import ensure
 from hdfsd.base.ids import FIRST_BLOCK_ID, Block, BlockId, GenStamp, InodeId
 from hdfsd.blocks.datanodes import DataNode, Storage
+from hdfsd.blocks.striped.group_layouts import GroupLayouts
 from hdfsd.erasure.layout import Layout, group_id, unit_index
 from hdfsd.wire.replica_state import ReplicaState
 from hdfsd.wire.storage_policies import HOT, BlockStoragePolicy
@@ -43,6 +43,12 @@ leaving safe mode. On a unit it means that the unit is not empty and has a good 
 UNIT = 0x40
 """A flag in the column of states: the row is a unit."""
 STATE = 0x0F
+GROUP_KEY_MASK = (1 << 60) - 1
+
+
+def group_key(block_id: int) -> int:
+    """Returns the key in `BlockMap.groups` for the id of a group or of one of its units."""
+    return block_id >> 4 & GROUP_KEY_MASK
 
 
 class BlockState(IntEnum):
@@ -184,17 +190,18 @@ class UnderConstruction:
         self.replicas = [r for r in self.replicas if r.storage is not storage]
 
 
-@dataclass(slots=True)
-class ReportRules:
-    """The limits within which the native extension may enter replicas of a full report into the map
-    on its own."""
+class Columns(NamedTuple):
+    """The parts of the map, for code that works on many rows at once."""
 
-    count_max: int
-    may_add: bool
-    """Whether replicas that the map does not have yet may be added."""
-    stamp_max: int
-    queued: Collection[BlockId]
-    """The blocks that are excluded, because they have queued messages."""
+    ids: array[int]
+    stamps: array[int]
+    lengths: array[int]
+    inodes: array[int]
+    replications: array[int]
+    states: bytearray
+    slots: array[int]
+    extra: dict[int, list[int]]
+    random_ids: dict[int, int]
 
 
 class BlockMap:
@@ -220,9 +227,12 @@ class BlockMap:
         """The row + 1 of each block with a sequential id."""
         self._pages = self.sequential.pages
         self._others: dict[int, int] = {}
-        self.layouts: dict[int, Layout] = {}
-        """The layout of each block group, by row."""
-        self.group_counts: Counter[Layout] = Counter()
+        """The rows of blocks with random ids."""
+        self.groups = IdIndex(PAGE_BITS, empty=0)
+        """The row + 1 of each block group, by `group_key`."""
+        self.layouts = GroupLayouts()
+        self._layout_of = self.layouts.numbers
+        self.group_counts = self.layouts.counts
         """The number of block groups with each layout."""
         self._free_groups: dict[int, list[int]] = {}
         """The rows of removed groups, by the number of unit rows that follow them."""
@@ -261,7 +271,8 @@ class BlockMap:
             page = self._pages.get(block_id >> PAGE_BITS)  # Most blocks are found without a call.
             found = 0 if page is None else page[block_id & PAGE_MASK]
             return (found or self.sequential.scattered.get(block_id, 0)) - 1
-        return self._others.get(block_id, NO_ROW)
+        found = 0 if unit_index(block_id) else self.groups.get(group_key(block_id))
+        return found - 1 if found else self._others.get(block_id, NO_ROW)
 
     def replica_row(self, block_id: int) -> int:
         """Works like `row`, but also finds the units of groups. An old block with a random id may
@@ -271,9 +282,9 @@ class BlockMap:
             found = 0 if page is None else page[block_id & PAGE_MASK]
             return (found or self.sequential.scattered.get(block_id, 0)) - 1
         row = self._others.get(block_id, NO_ROW)
-        if row != NO_ROW and row not in self.layouts:
+        if row != NO_ROW and not self._layout_of[row]:
             return row
-        units = self.unit_rows(self._others.get(group_id(block_id), NO_ROW))
+        units = self.unit_rows(self.row(group_id(block_id)))
         return units[unit_index(block_id)] if unit_index(block_id) < len(units) else NO_ROW
 
     def require_row(self, block_id: int) -> int:
@@ -326,6 +337,7 @@ class BlockMap:
             self._inodes.append(inode_id)
             self._replication.append(replication)
             self._states.append(state)
+            self._layout_of.append(0)
             self._slots.extend((0,) * WIDTH)
         self._index(block.block_id, row)
         if state == BlockState.COMPLETE:
@@ -348,6 +360,7 @@ class BlockMap:
         self._replication.frombytes(replications)
         rows = range(first, len(self._ids))
         self._states.extend(bytes(len(rows)))
+        self._layout_of.extend(bytes(len(rows)))
         self._slots.frombytes(bytes(self._slots.itemsize * WIDTH * len(rows)))
         self.complete_count += len(rows)
         if self._safe_replication <= 0:
@@ -390,7 +403,7 @@ class BlockMap:
         self._unindex(self._ids[row])
         self._inodes[row] = 0
         self._clear(row)
-        if row in self.layouts:
+        if self._layout_of[row]:
             self._remove_units(row)
         else:
             self._free.append(row)
@@ -406,10 +419,12 @@ class BlockMap:
         self.open.pop(row, None)
 
     def _index(self, block_id: int, row: int) -> None:
-        if not FIRST_BLOCK_ID <= block_id < SEQUENTIAL_END:
+        if FIRST_BLOCK_ID <= block_id < SEQUENTIAL_END:
+            self.sequential.put(block_id, row + 1)
+        elif self._layout_of[row] and not unit_index(block_id):
+            self.groups.put(group_key(block_id), row + 1)
+        else:
             self._others[block_id] = row
-            return
-        self.sequential.put(block_id, row + 1)
 
     def page(self, number: int) -> array[int] | None:
         """Returns a page, which holds row + 1 for each id from `number << PAGE_BITS` on, and 0 for
@@ -422,28 +437,23 @@ class BlockMap:
         return self.sequential.extended_page(number, added)
 
     def _unindex(self, block_id: int) -> None:
-        if not FIRST_BLOCK_ID <= block_id < SEQUENTIAL_END:
-            del self._others[block_id]
-            return
-        self.sequential.delete(block_id)
+        if FIRST_BLOCK_ID <= block_id < SEQUENTIAL_END:
+            self.sequential.delete(block_id)
+        elif self._others.pop(block_id, None) is None:
+            self.groups.delete(group_key(block_id))
 
     # --- groups --------------------------------------------------------------------------------
 
     def add_group(self, inode_id: InodeId, group: Block, layout: Layout, state: BlockState) -> int:
         """Adds the rows of a group and of its units. Raises InvariantBroken when the id is already
         there."""
-        ensure("B1", self.row(group.block_id) == NO_ROW, f"{group} is in the map already")
+        ensure("B1", self.row(group.block_id) == NO_ROW, "the group is in the map already", group)
         if free := self._free_groups.get(layout.units):
             row = free.pop()
         else:
-            row, count = len(self._ids), layout.units + 1
-            for column in (self._ids, self._stamps, self._lengths, self._inodes, self._replication):
-                column.frombytes(bytes(column.itemsize * count))
-            self._states.extend(bytes(count))
-            self._slots.extend((0,) * (WIDTH * count))
-            self._uncounted += count
+            row = self._append_empty(layout.units + 1)
         self._uncounted -= 1
-        self.layouts[row] = layout
+        self._layout_of[row] = self.layouts.number(layout)
         self.group_counts[layout] += 1
         self._ids[row], self._inodes[row] = group.block_id, inode_id
         self._states[row] = BlockState.UNDER_CONSTRUCTION
@@ -454,14 +464,36 @@ class BlockMap:
         self.set_state(row, state)
         return row
 
+    def add_empty_groups(self, layout: Layout, count: int) -> range:
+        """Adds complete groups, and returns their rows. The caller fills their `columns`, and adds
+        them to the index (`block_columns`)."""
+        size = layout.units + 1
+        first = self._append_empty(size * count)
+        self._layout_of[first::size] = bytes([self.layouts.number(layout)]) * count
+        self._states[first:] = bytes([0, *[UNIT] * layout.units]) * count
+        self._uncounted -= count
+        self.group_counts[layout] += count
+        self.complete_count += count
+        return range(first, len(self._ids), size)
+
+    def _append_empty(self, count: int) -> int:
+        """Appends rows that do not count as blocks, and returns the first."""
+        for column in (self._ids, self._stamps, self._lengths, self._inodes, self._replication):
+            column.frombytes(bytes(column.itemsize * count))
+        self._states.extend(bytes(count))
+        self._layout_of.extend(bytes(count))
+        self._slots.frombytes(bytes(self._slots.itemsize * WIDTH * count))
+        self._uncounted += count
+        return len(self._ids) - count
+
     def layout(self, row: int) -> Layout | None:
         """Returns the layout of a group, and None for any other row."""
-        return self.layouts.get(row)
+        return None if row == NO_ROW else self.layouts.by_number.get(self._layout_of[row])
 
     def unit_rows(self, row: int) -> range:
         """Returns the rows of a group's units in order. The range is empty if the row is not a
         group."""
-        layout = self.layouts.get(row)
+        layout = self.layout(row)
         return range(row + 1, row + 1 + (layout.units if layout else 0))
 
     def parts(self, row: int) -> Sequence[int]:
@@ -481,7 +513,8 @@ class BlockMap:
             self._clear(unit)
         self._corrupt_unit_count -= len(self._corrupt_units.pop(row, ()))
         self.group_counts[self.layouts[row]] -= 1
-        self._free_groups.setdefault(self.layouts.pop(row).units, []).append(row)
+        self._free_groups.setdefault(self.layouts[row].units, []).append(row)
+        self._layout_of[row] = 0
         self._uncounted += 1
 
     def _resize_units(self, row: int) -> None:
@@ -508,10 +541,14 @@ class BlockMap:
 
     # --- columns -------------------------------------------------------------------------------
 
+    def columns(self) -> Columns:
+        numbers = self._ids, self._stamps, self._lengths, self._inodes, self._replication
+        return Columns(*numbers, self._states, self._slots, self._extra, self._others)
+
     def tables(self) -> tuple[object, ...]:
         """Returns the tables that the extension works on (native/src/namenode/block_map.rs)."""
         columns = (self._stamps, self._lengths, self._states, self._slots)
-        return self.sequential, *columns, self._extra, self.corrupt, self.open
+        return self.sequential, self.groups, *columns, self._extra, self.corrupt, self.open
 
     def block(self, row: int) -> Block:
         return Block(self.block_id(row), self._lengths[row], self.gen_stamp(row))
@@ -545,14 +582,14 @@ class BlockMap:
     def set_block(self, row: int, block: Block) -> None:
         """Sets length and generation stamp."""
         self._lengths[row], self._stamps[row] = block.num_bytes, block.gen_stamp
-        if row in self.layouts:
+        if self._layout_of[row]:
             self._resize_units(row)
 
     def set_inode(self, row: int, inode_id: InodeId) -> None:
         self._inodes[row] = inode_id
 
     def set_replication(self, row: int, replication: int) -> None:
-        if row not in self.layouts:
+        if not self._layout_of[row]:
             self._replication[row] = replication
 
     def set_state(self, row: int, state: BlockState) -> None:
@@ -567,7 +604,7 @@ class BlockMap:
             if row not in self.open:
                 self.open[row] = UnderConstruction()
             self.complete_count -= was_complete
-        if row in self.layouts:
+        if self._layout_of[row]:
             for unit in self.unit_rows(row):
                 self._states[unit] = (self._states[unit] & ~STATE) | state
                 if state == BlockState.COMPLETE:
@@ -604,7 +641,7 @@ class BlockMap:
         non-empty data units."""
         if self._states[row] & UNIT:
             row = self.owner(row)
-        elif row not in self.layouts:
+        elif not self._layout_of[row]:
             return self.live_count(row) >= minimum
         live = sum(self._states[unit] >= SAFE for unit in self.unit_rows(row))
         return live >= self.layouts[row].used_data_units(self._lengths[row])
@@ -674,25 +711,6 @@ class BlockMap:
         if not flags:  # The block is complete, but not safe yet.
             self._recount(row)
         return row
-
-    def take_reported(
-        self, storage: Storage, data: bytes, start: int, rules: ReportRules
-    ) -> tuple[int, int]:
-        """Lets the native extension add the replicas of an encoded full report, from offset `start`
-        on. It stops at the first replica that needs more than `add_replica`
-        (native/src/namenode/reports.rs). Returns the offset at which it stopped, and the number of
-        replicas that it took."""
-        blocks = self.tables(), self._storages, self._safe_replication
-        end, packed, became_safe = native.extension.take_replicas(
-            data, start, rules, storage, blocks
-        )
-        rows = array("I", packed)
-        if rows:
-            storage.rows.add_all(rows)
-            if storage.scan is not None:
-                storage.scan.add_all(rows)
-            self.safe_count += became_safe
-        return end, len(rows)
 
     def remove_replica(self, row: int, storage: Storage) -> bool:
         """Removes a replica. Returns False if the storage did not have it."""
@@ -764,7 +782,7 @@ class BlockMap:
             if flags != self._states[row]:
                 self._recount(self.owner(row))
             return
-        if row in self.layouts:
+        if self._layout_of[row]:
             safe = flags & STATE == 0 and self.has_minimum(row, self._safe_replication)
         else:
             safe = flags & STATE == 0 and self.live_count(row) >= self._safe_replication

@@ -14,7 +14,6 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from itertools import chain
 
-from hdfsd.base import native
 from hdfsd.base.errors import UnregisteredNode
 from hdfsd.base.ids import Block, BlockId, GenStamp, is_legacy
 from hdfsd.base.stamp_gaps import StampGap
@@ -24,7 +23,6 @@ from hdfsd.blocks.blockmap import (
     BlockMap,
     BlockState,
     CorruptReason,
-    ReportRules,
     WrittenReplica,
 )
 from hdfsd.blocks.datanodes import DataNode, Storage
@@ -412,21 +410,7 @@ class Reconciler:
         missing = storage.deleted_replicas.copy()
         last_numbers = {one: one.last_number for one in (self.queued_messages, self.grown)}
         budget = STEP_REPLICAS
-
-        def take_ordinary(data: bytes, start: int) -> tuple[int, int]:
-            nonlocal budget
-            # The native extension only updates the map. It may add replicas only while a new
-            # replica can't affect any copy or deletion.
-            may_add = not (self._redundancy.populating or missing or storage.node.invalidate)
-            queued = self.queued_messages.block_ids
-            # The extension leaves the last replica of a step to the loop below, which then yields.
-            rules = ReportRules(budget - 1, may_add, self.gen_stamp_seen, queued)
-            end, count = self._blocks.take_reported(storage, data, start, rules)
-            budget -= count
-            return end, count
-
-        replicas = replicas_of(report, take_ordinary if native.AVAILABLE else None)
-        for block_id, length, stamp, state in replicas:
+        for block_id, length, stamp, state in replicas_of(report):
             if not self._is_known(storage, scan, block_id, length, stamp, state):
                 block = Block(BlockId(block_id), length, GenStamp(stamp))
                 self.process_replica(storage, block, state)

@@ -8,11 +8,12 @@ import numpy as np
 import pytest
 
 from hdfsd.base.errors import InvariantBroken
-from hdfsd.base.ids import InodeId
-from hdfsd.blocks.block_columns import BlockColumns, add
+from hdfsd.base.ids import Block, InodeId
+from hdfsd.blocks.block_columns import BlockColumns, add, add_groups
 from hdfsd.blocks.blockmap import BlockState
 from hdfsd.blocks.manager import BlockManager
 from hdfsd.config.replicas.blocks import BlockSettings, SafemodeSettings
+from hdfsd.erasure.layout import BUILT_IN
 from tests.unit.blocks.conftest import FIRST, INFO, SeededDice, block
 
 COLUMNS = BlockColumns(
@@ -57,3 +58,22 @@ def test_a_block_of_two_files() -> None:
     add(found, COLUMNS)
     with pytest.raises(InvariantBroken, match="B1"):
         add(found, COLUMNS)
+
+
+@pytest.mark.parametrize("layout", BUILT_IN.values())
+def test_groups_are_added_as_one_by_one(worlds, layout):
+    lengths = np.array([0, 1, 1 << 20, (1 << 20) + 1, 7 << 20, 123456789] * 40)
+    numbers = np.arange(len(lengths), 0, -1)
+    ids = -(1 << 63) + 16 * numbers**2
+    bulk, single = worlds().manager, worlds().manager
+    add_groups(bulk, BlockColumns(ids, numbers, lengths, numbers, numbers), layout)
+    for group in map(Block, ids.tolist(), lengths.tolist(), numbers.tolist()):
+        single.edits.add_block(group.gen_stamp, group, 1, False, layout=layout)
+
+    def state(manager):
+        blocks = manager.blocks
+        yield blocks.columns(), dict(blocks.layouts), list(map(blocks.row, ids.tolist()))
+        yield len(blocks), blocks.safe_count, blocks.complete_count, blocks.group_counts
+        yield manager.reconciler.group_id_seen, manager.reconciler.gen_stamp_seen
+
+    assert list(state(bulk)) == list(state(single))
