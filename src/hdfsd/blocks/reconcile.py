@@ -10,7 +10,7 @@ BlockManager.processReportedBlock and BlockManagerSafeMode.checkBlocksWithFuture
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Container, Iterable, Iterator, Sequence
 from dataclasses import replace
 from itertools import chain
 
@@ -67,6 +67,9 @@ class Reconciler:
         self.accepts_loss = False
         """Whether an administrator has accepted the loss of replicas from the future, which are
         then evaluated like others."""
+        self.without_writer: Container[int] = ()
+        """The unfinished blocks of deleted files. Only a recovery can raise their stamps, and
+        Hadoop forgets such a stamp when it replays our edits, so they are never from the future."""
         self._abandoned_replicas: list[tuple[BlockId, WrittenReplica]] = []
         """Outdated replicas of complete blocks, on DataNodes that dropped out of the pipeline."""
 
@@ -261,7 +264,10 @@ class Reconciler:
                 return True
         if self.standby:
             return self._is_ahead(block, row)
-        return block.gen_stamp > self.gen_stamp_seen and not self.accepts_loss
+        if block.gen_stamp <= self.gen_stamp_seen or self.accepts_loss:
+            return False
+        whole = group_id(block.block_id) if block.block_id < 0 else block.block_id
+        return whole not in self.without_writer
 
     def _is_ahead(self, block: Block, row: int) -> bool:
         """Returns whether the replica belongs to an edit that this standby has not applied."""

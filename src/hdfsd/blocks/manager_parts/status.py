@@ -131,6 +131,13 @@ class BlockStatus:
         replicas = construction.replicas if construction is not None else []
         return {replica.state for replica in replicas} == {ReplicaState.RWR}
 
+    def reported_stamp(self, block_id: BlockId) -> int:
+        """Returns the highest generation stamp among the replicas of an unfinished block, or 0."""
+        row = self._blocks.row(block_id)
+        parts = self._blocks.parts(row) if row in self._blocks.open else ()
+        records = filter(None, map(self._blocks.open.get, parts))
+        return max((one.gen_stamp for record in records for one in record.replicas), default=0)
+
     def can_recover(self, block_id: BlockId) -> bool:
         """Returns whether to start a recovery now: a DataNode can lead it, and no attempt is
         running with a primary that still sends heartbeats."""

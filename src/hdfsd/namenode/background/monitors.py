@@ -142,7 +142,8 @@ class Monitors:
         self._has_wanted_reports = False
         await self._release_all(mutate.files_in_recovery(namespace), mutate.repeat_recovery)
         for block_id in list(namespace.snapshots.unfinished_blocks):
-            self._carry_out(mutate.recover_unfinished(namespace, block_id, blocks.status))
+            stamp = blocks.status.reported_stamp(block_id)
+            self._carry_out(mutate.recover_unfinished(namespace, block_id, blocks.status, stamp))
             log_events(self._state, self._clock.now_ms())
             await asyncio.sleep(0)
         if blocks.reconciler.grown.count:

@@ -99,6 +99,7 @@ class NameNodeState:
         self.namespace = namespace
         self.blocks = blocks
         blocks.blocks.policy_of_file = partial(attributes.placement_policy, namespace)
+        blocks.reconciler.without_writer = namespace.snapshots.unfinished_blocks
         self.caching = Caching(namespace, blocks, info.block_pool_id, caching)
         self.applied_txid = applied_txid
         """The last transaction in memory: first that of the image, then of each edit."""

@@ -151,10 +151,13 @@ def repeat_recovery(ns: Namespace, now_ms: int, inode_id: InodeId, blocks: Block
     return plan._replace(ops=[op for op in plan.ops if not isinstance(op, ops.ReassignLeaseOp)])
 
 
-def recover_unfinished(ns: Namespace, block_id: BlockId, blocks: BlockStates) -> EditPlan:
+def recover_unfinished(
+    ns: Namespace, block_id: BlockId, blocks: BlockStates, reported_stamp: int = 0
+) -> EditPlan:
     """Plans the recovery of a block whose file was deleted while it was written, and which a
     snapshot keeps. A complete block needs only an edit with its length. The plan is empty while a
-    recovery is running, and while no DataNode can lead one."""
+    recovery is running, and while no DataNode can lead one. `reported_stamp` is the highest
+    generation stamp of its replicas."""
     unfinished = ns.snapshots.unfinished_blocks.get(block_id)
     if unfinished is None:
         return EditPlan()
@@ -162,7 +165,7 @@ def recover_unfinished(ns: Namespace, block_id: BlockId, blocks: BlockStates) ->
         return EditPlan(unfinished_blocks.ops_to_finish(block_id, blocks.stored(block_id)))
     if not blocks.can_recover(block_id):
         return EditPlan()
-    recovery_id = GenStamp(ns.gen_stamp + 1)
+    recovery_id = GenStamp(max(ns.gen_stamp, reported_stamp) + 1)
     recovery = Recovery(unfinished.inode_id, unfinished.block, recovery_id)
     return EditPlan([ops.SetGenstampV2Op(recovery_id)], recovery, result=False)
 
