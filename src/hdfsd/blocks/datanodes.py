@@ -10,6 +10,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
 from hdfsd.base.containers.paged_dict import PagedDict
+from hdfsd.base.delays import Delays
 from hdfsd.base.errors import UnregisteredNode
 from hdfsd.base.ids import BlockId, NamespaceInfo
 from hdfsd.blocks.deletions import Deletion, Deletions
@@ -28,6 +29,8 @@ EXCLUSION_MS = 600_000
 """How long clients avoid a DataNode that has failed them, by default."""
 SCHEDULED_ROLL_MS = 600_000
 """Scheduled writes that are never reported are dropped after one to two of these intervals."""
+WAITS_KEPT = 64
+"""The number of a DataNode's waits that are remembered. A report may have one for each volume."""
 MAINTENANCE = (
     hdfs.DatanodeInfoProto.ENTERING_MAINTENANCE,
     hdfs.DatanodeInfoProto.IN_MAINTENANCE,
@@ -171,6 +174,7 @@ class DataNode:
         "link",
         "location",
         "must_register",
+        "open_reports",
         "placed",
         "quiet",
         "quiet_ms",
@@ -190,6 +194,7 @@ class DataNode:
         "transfers",
         "upgrade_domain",
         "uuid",
+        "waits",
         "xceivers",
         "xfer_port",
         "xmits",
@@ -239,6 +244,10 @@ class DataNode:
         requested (once per failover)."""
         self.last_update_ms = self.last_update_wall_ms = 0
         self.last_report_ms = self.last_report_wall_ms = 0
+        self.open_reports = 0
+        """The number of its full reports that this NameNode has not answered yet."""
+        self.waits = Delays(WAITS_KEPT)
+        """The periods with such reports. Hadoop's DataNode sends nothing else in them."""
         self.xceivers = self.xmits = self.failed_volumes = 0
         self.capacity_lost = 0
         """The capacity of the failed volumes, as reported by the DataNode."""
@@ -336,6 +345,16 @@ class DataNode:
             self.scheduled_then, self.scheduled_now = self.scheduled_now, _per_type()
             self.scheduled_rolled_ms = now_ms
 
+    def report_began(self, now_ms: int) -> None:
+        if not self.open_reports:
+            self.waits.begin(now_ms)
+        self.open_reports += 1
+
+    def report_ended(self, now_ms: int) -> None:
+        self.open_reports -= 1
+        if not self.open_reports:
+            self.waits.end(now_ms)
+
     def cancel_work(self) -> list[PagedDict[Deletion]]:
         """Cancels all work. Returns the deletions, because the caller has to free them in steps."""
         self.transfers.clear()
@@ -379,6 +398,8 @@ class DataNodeRegistry:
         self.now_ms = self.wall_ms = 0
         """The time of the last heartbeat or tick; there is one every few seconds. Ticks leave
         `wall_ms` as it is."""
+        self.stalls = Delays()
+        """The periods in which this NameNode's event loop did not run."""
         self.expired_count = 0
         """The number of times that a DataNode was declared dead."""
         self.events = Events()
@@ -586,7 +607,7 @@ class DataNodeRegistry:
 
     def may_return(self, node: DataNode) -> bool:
         """Returns whether the node has been quiet so briefly that a writer may wait for it."""
-        is_brief = self.now_ms - node.last_update_ms < self._settings.return_ms
+        is_brief = self.silence_ms(node, self.now_ms) < self._settings.return_ms
         return node.quiet and is_brief and not self._settings.writers_continue
 
     def has_returned(self, node: DataNode) -> bool:
@@ -605,8 +626,23 @@ class DataNodeRegistry:
     def _has_stopped_within(self, node: DataNode, time_ms: int) -> bool:
         return node.stopped_ms is not None and self.now_ms - node.stopped_ms < time_ms
 
+    def delay_ms(self, node: DataNode | None, since_ms: int, now_ms: int) -> int:
+        """Returns for how much of an interval this NameNode has kept the node waiting (P26). A
+        stall during a report counts twice, which only makes a time-out later."""
+        waited_ms = node.waits.between(since_ms, now_ms) if node else 0
+        return waited_ms + self.stalls.between(since_ms, now_ms)
+
+    def silence_ms(self, node: DataNode, now_ms: int) -> int:
+        """Returns the time since the last heartbeat, without this NameNode's own delays."""
+        since_ms = node.last_update_ms
+        return max(0, now_ms - since_ms - self.delay_ms(node, since_ms, now_ms))
+
+    def _is_silent_for(self, node: DataNode, time_ms: int, now_ms: int) -> bool:
+        # The first comparison spares nearly all calls the search for delays.
+        return now_ms - node.last_update_ms >= time_ms and self.silence_ms(node, now_ms) >= time_ms
+
     def is_stale(self, node: DataNode, now_ms: int) -> bool:
-        return now_ms - node.last_update_ms >= self._settings.stale_interval_ms
+        return self._is_silent_for(node, self._settings.stale_interval_ms, now_ms)
 
     def is_avoided_by_writers(self, node: DataNode) -> bool:
         """Returns whether the node is suspected, and the settings let that count for writers."""
@@ -616,14 +652,14 @@ class DataNodeRegistry:
 
     def is_silent(self, node: DataNode) -> bool:
         """Returns whether there is no proof that the node still runs. Its replicas are then no
-        reason to delete those of other nodes."""
+        reason to delete those of other nodes. Our own delays prove nothing, so they count too."""
         if not node.registered or not node.connected or node.stopping:
             return True
         return self.now_ms - node.last_update_ms > self._settings.silent_after_ms
 
     def is_dead(self, node: DataNode, now_ms: int) -> bool:
         """Returns whether the node has been silent for too long, or was declared dead already."""
-        return not node.alive or now_ms - node.last_update_ms > self._settings.dead_after_ms
+        return not node.alive or self._is_silent_for(node, self._settings.dead_after_ms + 1, now_ms)
 
     def newly_dead(self, now_ms: int) -> list[DataNode]:
         """Returns the nodes that count as alive and have been silent for too long."""

@@ -345,6 +345,20 @@ class Decommission:
 
     # --- reports ---
 
+    def is_held_by(self, block_id: BlockId) -> bool:
+        """Returns whether this block or group keeps a DataNode from leaving."""
+        blocks = self._blocks
+        if not self._waiting or (owner := blocks.row(block_id)) == NO_ROW:
+            return False
+        for row in blocks.parts(owner):
+            nodes = {storage.node for storage in blocks.holders(row)}
+            if (written := blocks.open.get(row)) is not None:
+                nodes.update(one.storage.node for one in written.replicas or written.outdated)
+            for node in self._waiting.keys() & nodes:
+                if self._lacks_copies(node, row, self._redundancy.counts(row)):
+                    return True
+        return False
+
     @property
     def leaving(self) -> Mapping[DataNode, Leaving]:
         """The DataNodes that are leaving, or going into maintenance."""

@@ -5,6 +5,7 @@ Behaviour: Hadoop's BlockReportLeaseManager.
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import dataclass
 
 from hdfsd.config.replicas.blocks import BlockSettings
@@ -16,13 +17,21 @@ NO_LEASE = 0
 @dataclass(frozen=True, slots=True)
 class _Lease:
     lease_id: int
-    until_ms: int
+    since_ms: int
 
 
 class ReportLeases:
     """The leases for full block reports, by DataNode uuid."""
 
-    def __init__(self, settings: BlockSettings, dice: Dice) -> None:
+    def __init__(
+        self,
+        settings: BlockSettings,
+        dice: Dice,
+        delay_ms: Callable[[str, int, int], int] = lambda *_: 0,
+    ) -> None:
+        """`delay_ms` returns for how much of an interval the NameNode has kept a DataNode waiting.
+        A lease lasts that much longer."""
+        self._delay_ms = delay_ms
         self._settings = settings
         self._next_id = 1 + dice.below(1 << 62)
         self._leases: dict[str, _Lease] = {}
@@ -35,7 +44,7 @@ class ReportLeases:
         limit = self._settings.report_leases_max
         if limit and len(self._leases) >= limit:
             return NO_LEASE
-        lease = _Lease(self._next_id, now_ms + self._settings.report_lease_ms)
+        lease = _Lease(self._next_id, now_ms)
         self._next_id = self._next_id % ((1 << 63) - 1) + 1
         self._leases[uuid] = lease
         return lease.lease_id
@@ -53,6 +62,7 @@ class ReportLeases:
         self._leases.pop(uuid, None)
 
     def _prune(self, now_ms: int) -> None:
-        late = [uuid for uuid, lease in self._leases.items() if lease.until_ms <= now_ms]
-        for uuid in late:
-            del self._leases[uuid]
+        for uuid, lease in list(self._leases.items()):
+            late_ms = now_ms - lease.since_ms - self._settings.report_lease_ms
+            if late_ms >= 0 and late_ms >= self._delay_ms(uuid, lease.since_ms, now_ms):
+                del self._leases[uuid]

@@ -1,4 +1,4 @@
-"""Core. The blocks of one NameNode: creates and connects the parts, and runs their periodic work.
+"""Core. The blocks of one NameNode: creates and connects the parts, and lists their periodic work.
 
 Callers use the part that does their job (blocks.manager_parts):
 
@@ -17,6 +17,7 @@ from __future__ import annotations
 from collections.abc import Generator, Iterator, Mapping
 
 from hdfsd.base.ids import NamespaceInfo
+from hdfsd.base.priorities import Job, Priority, steps_while
 from hdfsd.blocks.blockmap import BlockMap
 from hdfsd.blocks.cached_blocks import CachedBlocks
 from hdfsd.blocks.datanodes import DataNode, DataNodeRegistry
@@ -71,7 +72,12 @@ class BlockManager:
             settings, blocks, datanodes, lambda: reconciler.bytes_in_future
         )
         self.movable = MovableBlocks(blocks, datanodes, redundancy, dice)
-        leases = ReportLeases(settings, dice)
+        delay_ms = datanodes.delay_ms
+        leases = ReportLeases(
+            settings, dice, lambda uuid, *span: delay_ms(datanodes.get(uuid), *span)
+        )
+        redundancy.pending.delay_ms = lambda node, since: delay_ms(node, since, datanodes.now_ms)
+        self._removal: Iterator[None] | None = None
         self.decommission = decommission = Decommission(settings, blocks, datanodes, redundancy)
         self.slow = slow = SlowDataNodes(settings, datanodes)
         self.suspicion = Suspicion(settings, datanodes)
@@ -171,38 +177,79 @@ class BlockManager:
             nodes = [n for n in nodes if datanodes.racks.of_datanode(n.ip, n.host, n.xfer_port)]
         return [node for node in nodes if datanodes.locate(node)]
 
+    def jobs(self) -> list[Job]:
+        """Returns the work of each redundancy interval, in the order in which it starts. Different
+        jobs may interleave at any pause, but a job must end before it starts again."""
+        return [
+            Job(Priority.URGENT, self._check_liveness),
+            Job(Priority.URGENT, lambda _: self._remove_lost_replicas()),
+            Job(Priority.REPAIR, self._check_decommission),
+            Job(Priority.HOUSEKEEPING, self._tidy_deletions),
+            Job(Priority.URGENT, lambda _: self.lifecycle.run_scan()),
+            Job(Priority.HOUSEKEEPING, self._find_misplaced),
+            Job(Priority.URGENT, self._check_progress),
+            Job(Priority.HOUSEKEEPING, self._find_deletions),
+            Job(Priority.REPAIR, self._order_copies),
+        ]
+
     def tick(self, now_ms: int) -> Generator[None, None, None]:
-        """Handles dead nodes, safe mode, timeouts and new replication work. Call this every
-        redundancy interval, and finish the steps before the next tick."""
+        """Runs all jobs one after the other, for callers without a scheduler."""
+        for job in self.jobs():
+            yield from job.steps(now_ms)
+
+    def _check_liveness(self, now_ms: int) -> Generator[None, None, None]:
         self.datanodes.now_ms = now_ms
         while not self.safe_mode.is_startup and not self.losses.remove_dead_nodes(now_ms):
             yield
         self.lifecycle.check_safe_mode(now_ms)
         self.recoveries.reassign_recoveries(now_ms)
-        yield from self.losses.remove_lost_replicas()
-        if not self.safe_mode.is_startup:
-            yield from self.decommission.check(now_ms)
-            abandoned = self.decommission.abandoned
-            while abandoned:
-                self.losses.storages.append(abandoned.pop())
+
+    def _remove_lost_replicas(self) -> Generator[None, None, None]:
+        """Ends when the map has no lost replicas. Several callers share the steps."""
+        while True:
+            self._removal = self._removal or self.losses.remove_lost_replicas()
+            try:
+                next(self._removal)
+            except StopIteration:
+                self._removal = None
+                return
+            yield
+
+    def _check_decommission(self, now_ms: int) -> Generator[None, None, None]:
+        """No step runs while lost replicas still count, because they could let a node leave."""
+        if self.safe_mode.is_startup:
+            return
+        yield from self._remove_lost_replicas()
+        for _ in self.decommission.check(now_ms):
+            self._lose_abandoned()
+            yield
+            yield from self._remove_lost_replicas()
+        self._lose_abandoned()
+
+    def _lose_abandoned(self) -> None:
+        while self.decommission.abandoned:
+            self.losses.storages.append(self.decommission.abandoned.pop())
+
+    def _tidy_deletions(self, now_ms: int) -> Generator[None, None, None]:
         yield from self.redundancy.removals.free_cancelled_deletions()
         yield from self._late_deletions.order_again(now_ms)
-        yield from self.lifecycle.run_scan()
+
+    def _find_misplaced(self, now_ms: int) -> Generator[None, None, None]:
         yield from self.redundancy.rescan_after_topology_change()
+
+    def _check_progress(self, now_ms: int) -> Generator[None, None, None]:
         self._survey.check(now_ms)
         self.slow.collect(now_ms)
         self.reconciler.mark_unfinished_units(is_active=self.lifecycle.sends_commands)
-        if self.lifecycle.sends_commands:
-            yield from self.reconciler.delete_abandoned_replicas()
-            self.lifecycle.find_dropped_deletions(now_ms)
-            while not self.redundancy.expire_pending(now_ms):
-                yield
-            yield from self.redundancy.rescan_postponed()
-        if self.lifecycle.sends_commands:
-            yield from self._schedule_copies(now_ms)
-
-    def _schedule_copies(self, now_ms: int) -> Iterator[None]:
-        for _ in self.redundancy.copies.schedule(now_ms):
+        while self.lifecycle.sends_commands and not self.redundancy.expire_pending(now_ms):
             yield
-            if not self.lifecycle.sends_commands:
-                return
+
+    def _find_deletions(self, now_ms: int) -> Generator[None, None, None]:
+        if self.lifecycle.sends_commands:
+            self.lifecycle.find_dropped_deletions(now_ms)
+            yield from self.reconciler.delete_abandoned_replicas()
+            yield from self.redundancy.rescan_postponed()
+
+    def _order_copies(self, now_ms: int) -> Generator[None, None, None]:
+        steps = self.redundancy.copies.schedule(now_ms)
+        return steps_while(lambda: self.lifecycle.sends_commands, steps)

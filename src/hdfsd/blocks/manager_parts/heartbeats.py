@@ -56,14 +56,19 @@ class Heartbeats:
         self._datanodes.now_ms = now_ms
         self._decommission.check_registration(registration, ip)
         known = self._datanodes.get(registration.datanodeID.datanodeUuid)
-        if known is not None and self._datanodes.is_silent(known):
+        has_restarted = known is not None and self._datanodes.is_silent(known)
+        if known is not None and has_restarted:
             self._redundancy.node_restarted(known)
         node, replaced = self._datanodes.register(registration, ip, now_ms)
         for old in replaced:
             self._losses.remove_node(old, f"the DataNode {node.uuid} has taken its address")
         for storage in node.storages.values():
             storage.scan = None
+        copies = node.transfers.copy(), node.reconstructions.copy()
         self._redundancy.removals.cancel_work(node)
+        if not has_restarted:
+            # These copies are still awaited, so nothing would order them again for minutes.
+            node.transfers, node.reconstructions = copies
         self._decommission.registered(node)
         self._lifecycle.check_safe_mode(now_ms)
         accepted = datanode.DatanodeRegistrationProto()
@@ -95,7 +100,11 @@ class Heartbeats:
         if node.report_wanted and not node.recoveries:
             # Registering again is the only command that makes a DataNode send a full report.
             # The command is repeated until the DataNode obeys, because a reply may be lost.
-            return [located.register_command()], lease
+            # Copies go first, because the next heartbeat may have to wait for that report.
+            return [
+                *self._copy_commands(node, offered_room(request)),
+                located.register_command(),
+            ], lease
         return self._commands(node, offered_room(request)), lease
 
     def invite(self, uuid: str) -> int | None:
@@ -114,6 +123,18 @@ class Heartbeats:
         recoveries = self._recoveries.take_recoveries(node)
         if recoveries:
             return [located.recovery_command(recoveries, self._pool)]
+        commands = self._copy_commands(node, room)
+        may_delete = self._datanodes.now_ms >= self._lifecycle.deletes_from_ms
+        if may_delete and (deletions := self._redundancy.removals.take_invalidations(node)):
+            commands.append(located.invalidate_command(deletions, self._pool))
+        if node.balancer_bandwidth:
+            commands.append(located.bandwidth_command(node.balancer_bandwidth))
+            node.balancer_bandwidth = 0
+        return commands
+
+    def _copy_commands(
+        self, node: DataNode, room: RepairRoom | None
+    ) -> list[datanode.DatanodeCommandProto]:
         commands = []
         granted, groups = self._redundancy.copies.grant(node, room), self._redundancy.groups
         tasks = groups.take_reconstructions(node, granted) if node.reconstructions else []
@@ -122,12 +143,6 @@ class Heartbeats:
             commands.append(located.transfer_command(transfers, self._pool))
         if tasks:
             commands.append(reconstruction_command(tasks, self._blocks, self._pool))
-        may_delete = self._datanodes.now_ms >= self._lifecycle.deletes_from_ms
-        if may_delete and (deletions := self._redundancy.removals.take_invalidations(node)):
-            commands.append(located.invalidate_command(deletions, self._pool))
-        if node.balancer_bandwidth:
-            commands.append(located.bandwidth_command(node.balancer_bandwidth))
-            node.balancer_bandwidth = 0
         return commands
 
     def lifeline(self, request: datanode.HeartbeatRequestProto, now_ms: int, wall_ms: int) -> None:

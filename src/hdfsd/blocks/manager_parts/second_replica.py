@@ -107,7 +107,7 @@ class SecondReplica:
         raise kind(_refusal(path, reason))
 
     def _may_return(self, node: DataNode) -> bool:
-        silent_ms = self._datanodes.now_ms - node.last_update_ms
+        silent_ms = self._datanodes.silence_ms(node, self._datanodes.now_ms)
         return node.in_service and silent_ms < self._settings.return_ms
 
 

@@ -138,6 +138,9 @@ class Suspicion:
             if heard_ms != watch.heard_ms:
                 watch.heard_ms, watch.silent_ms, watch.is_unreachable = heard_ms, 0, False
             watch.silent_ms = min(now_ms - heard_ms, watch.silent_ms + step_ms)
+            if node.open_reports and not watch.link.pulse_ms:
+                # The DataNode is waiting for our answer, so only a probe can show its loss.
+                watch.silent_ms = min(watch.silent_ms, pause_ms)
             is_lossy = watch.link.is_lossy and self._settings.suspects_early
             if watch.silent_ms < pause_ms and not is_lossy:
                 node.quiet = False
@@ -166,6 +169,8 @@ class Suspicion:
         if watch is None or watch.probed_since_ms is None:
             return
         began_ms, watch.probed_since_ms = watch.probed_since_ms, None
+        if not accepted and self._datanodes.stalls.between(began_ms, now_ms):
+            return  # The answer may have come in time, and is asked for again.
         watch.has_accepted |= accepted
         pause_ms = self._probe_pause_ms if watch.has_accepted else UNREACHABLE_RETRY_MS
         watch.probe_due_ms = now_ms + pause_ms

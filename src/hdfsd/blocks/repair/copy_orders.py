@@ -25,6 +25,7 @@ from hdfsd.blocks.repair.needed_copies import (
     NeededCopies,
 )
 from hdfsd.blocks.repair.removals import Removals
+from hdfsd.blocks.rowset import RowSet
 from hdfsd.blocks.striped.census import Orders, Urgency
 from hdfsd.blocks.striped.repairs import GroupRepairs
 from hdfsd.config.replicas.blocks import BlockSettings
@@ -77,6 +78,10 @@ class CopyOrders:
         self._dice = dice
         self._ledger = ledger
         self._needed = ledger.needed.queues
+        self.endangered = RowSet()
+        """The rows of the blocks and groups that one more loss would end. The queue HIGHEST does
+        not tell them from those with further replicas on leaving DataNodes. Rows are checked again
+        before use, so they need not be removed."""
         self.scheduled_count = 0
         """The number of blocks for which the last round ordered copies."""
 

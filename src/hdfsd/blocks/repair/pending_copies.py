@@ -3,7 +3,8 @@ replicas from a client's pipeline (Hadoop's PendingReconstructionBlocks)."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
+from functools import cache
 from typing import NamedTuple
 
 from hdfsd.base.ids import BlockId
@@ -27,6 +28,8 @@ class PendingCopies:
     def __init__(self, grants: RepairGrants) -> None:
         self._grants = grants
         self._pending: dict[BlockId, _Awaited] = {}
+        self.delay_ms: Callable[[DataNode | None, int], int] = lambda *_: 0
+        """The function that tells how long this NameNode has kept a node waiting since a time."""
         self.arrived_count = 0
         """The number of blocks so far whose ordered copies have all arrived."""
         self.timed_out_count = 0
@@ -105,8 +108,16 @@ class PendingCopies:
             yield block_id
 
     def expire(self, limit_ms: int) -> Iterator[BlockId]:
-        """Stops waiting for the blocks that have been pending since `limit_ms`, and yields each."""
+        """Stops waiting for the blocks that have been pending since `limit_ms`, and yields each.
+        The time in which this NameNode has kept their DataNodes waiting does not count."""
+        delay_ms = cache(self.delay_ms)
         for block_id in [b for b, pending in self._pending.items() if pending.since_ms <= limit_ms]:
+            targets, since_ms, _, source, _ = self._pending[block_id]
+            late_ms = limit_ms - since_ms
+            if delay_ms(source, since_ms) > late_ms or any(
+                delay_ms(one.node, since_ms) > late_ms for one in targets
+            ):
+                continue
             self._set(block_id, None)
             self.timed_out_count += 1
             yield block_id

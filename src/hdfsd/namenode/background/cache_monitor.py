@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import asyncio
 
+from hdfsd.base.priorities import Priority
 from hdfsd.namenode.state.background_work import run_in_steps
 from hdfsd.namenode.state.state import NameNodeState
 from hdfsd.ports.clock import Clock
@@ -31,7 +32,7 @@ class CacheMonitor:
                     interval_s = SAFE_MODE_POLL_S  # DataNodes get no commands now.
                 else:
                     work = caching.scan(self._clock.wall_ms(), assigns=True)
-                    await run_in_steps(work, self._state)
+                    await run_in_steps(work, self._state, Priority.HOUSEKEEPING)
                 try:
                     async with asyncio.timeout(interval_s):
                         await has_changed.wait()

@@ -13,11 +13,14 @@ from hdfsd.ports.clock import Clock
 from hdfsd.ports.network import Network
 from hdfsd.transfer.probes import answers
 
+LATE_MS = 250
+"""The NameNode counts as stalled while a check is overdue by more than this (P26)."""
+
 
 async def watch_datanodes(state: NameNodeState, clock: Clock, network: Network) -> None:
     """Runs until cancelled, in every HA state: a standby must know a lost DataNode by the time that
     it takes over."""
-    suspicion = state.blocks.suspicion
+    suspicion, stalls = state.blocks.suspicion, state.blocks.datanodes.stalls
 
     async def probe(node: DataNode) -> None:
         address = Address(node.ip, node.ipc_port)
@@ -27,6 +30,8 @@ async def watch_datanodes(state: NameNodeState, clock: Clock, network: Network) 
     with one_error():
         async with asyncio.TaskGroup() as probes:
             while True:
+                stalls.end(clock.now_ms())
+                stalls.begin(clock.now_ms() + suspicion.check_ms + LATE_MS)
                 await asyncio.sleep(suspicion.check_ms / 1000)
                 for node in suspicion.check(clock.now_ms()):
                     probes.create_task(probe(node))

@@ -14,6 +14,7 @@ from collections.abc import Generator
 
 from hdfsd.base.errors import RemoteFault
 from hdfsd.base.ids import BlockId
+from hdfsd.base.priorities import Priority
 from hdfsd.namenode.state.background_work import run_in_steps
 from hdfsd.namenode.state.state import NameNodeState
 from hdfsd.namespace import mutate
@@ -34,7 +35,7 @@ async def scrub_regularly(state: NameNodeState, clock: Clock, interval_ms: int) 
     """Runs on an active NameNode until it is cancelled; returns at once if the interval is 0."""
     while interval_ms > 0:
         await asyncio.sleep(interval_ms / 1000)
-        await run_in_steps(scrub(state, clock), state)
+        await run_in_steps(scrub(state, clock), state, Priority.HOUSEKEEPING)
 
 
 def scrub(state: NameNodeState, clock: Clock) -> Generator[None, None, None]:

@@ -8,10 +8,11 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Generator, Mapping
 
 from hdfsd.base.errors import RemoteFault
 from hdfsd.base.ids import InodeId
+from hdfsd.base.priorities import Job, Priority, steps_while
 from hdfsd.blocks.events import LEASE_EXPIRED, LEASE_KEPT
 from hdfsd.config.settings.namenode import NameNodeSettings
 from hdfsd.namenode.background.cache_monitor import CacheMonitor
@@ -21,7 +22,7 @@ from hdfsd.namenode.background.lazy_persist_scrubber import scrub_regularly
 from hdfsd.namenode.background.reencrypter import Reencrypter
 from hdfsd.namenode.background.trash_emptier import TrashEmptier
 from hdfsd.namenode.calls.event_log import log_events, note_lease_recovery
-from hdfsd.namenode.state.background_work import run_in_steps
+from hdfsd.namenode.state.background_work import run_in_steps, run_rounds
 from hdfsd.namenode.state.discarded_history import cut_grown_replicas
 from hdfsd.namenode.state.state import NameNodeState
 from hdfsd.namenode.storage.name_directories import NameStorage
@@ -76,12 +77,14 @@ class Monitors:
         """Handles dead DataNodes, safe mode and replication in every state; commands are
         sent only while active. Also removes expired replies from the retry cache: after a
         busy time there are many."""
-        while True:
-            await asyncio.sleep(self._settings.blocks.redundancy_interval_ms / 1000)
-            await run_in_steps(self._state.blocks.tick(self._clock.now_ms()), self._state)
-            log_events(self._state, self._clock.now_ms())
-            await run_in_steps(self._state.forget_expired_calls(self._clock.now_ms()), self._state)
-            self._log_future_replicas()
+        state, interval_s = self._state, self._settings.blocks.redundancy_interval_ms / 1000
+        jobs = [*state.blocks.jobs(), Job(Priority.HOUSEKEEPING, self._end_round)]
+        await run_rounds(jobs, interval_s, state, self._clock)
+
+    def _end_round(self, now_ms: int) -> Generator[None, None, None]:
+        log_events(self._state, now_ms)
+        self._log_future_replicas()
+        yield from self._state.forget_expired_calls(now_ms)
 
     async def watch_datanodes(self) -> None:
         if self._network is not None:
@@ -96,7 +99,9 @@ class Monitors:
         while blocks.safe_mode.is_startup:
             await asyncio.sleep(interval_ms / 1000)
             await run_in_steps(
-                blocks.safe_mode.shorten_extension(self._clock.now_ms()), self._state
+                blocks.safe_mode.shorten_extension(self._clock.now_ms()),
+                self._state,
+                Priority.REPAIR,
             )
             blocks.lifecycle.check_safe_mode(self._clock.now_ms())
 
@@ -116,7 +121,7 @@ class Monitors:
         while True:
             await more.wait()
             more.clear()
-            await run_in_steps(self._state.free_waiting(), self._state)
+            await run_in_steps(self._state.free_waiting(), self._state, Priority.HOUSEKEEPING)
 
     async def watch_lazy_persist_files(self) -> None:
         await scrub_regularly(
@@ -138,30 +143,39 @@ class Monitors:
 
     async def check_leases(self) -> None:
         """Runs one round of `watch_leases`."""
+        steps = steps_while(lambda: not self._state.blocks.safe_mode.active, self._recover_leases())
+        await run_in_steps(steps, self._state, Priority.REPAIR)
+
+    def _recover_leases(self) -> Generator[None, None, None]:
         namespace, blocks = self._state.namespace, self._state.blocks
         self._has_wanted_reports = False
-        await self._release_all(mutate.files_in_recovery(namespace), mutate.repeat_recovery)
+        for inode_id in mutate.files_in_recovery(namespace):
+            self._try_release(inode_id, mutate.repeat_recovery)
+            yield
         for block_id in list(namespace.snapshots.unfinished_blocks):
             stamp = blocks.status.reported_stamp(block_id)
             self._carry_out(mutate.recover_unfinished(namespace, block_id, blocks.status, stamp))
             log_events(self._state, self._clock.now_ms())
-            await asyncio.sleep(0)
+            yield
         if blocks.reconciler.grown.count:
-            cuts = cut_grown_replicas(self._state, self._clock.now_ms(), _log_cut)
-            await run_in_steps(cuts, self._state)
-        for holder in namespace.leases.hard_expired(self._clock.now_ms()):
-            blocks.events.add(LEASE_EXPIRED, holder)
-            await self._release_all(namespace.leases.files_of(holder), mutate.release_lease)
+            yield from cut_grown_replicas(self._state, self._clock.now_ms(), _log_cut)
+        leases = namespace.leases
+        for holder in leases.hard_expired(self._clock.now_ms()):
+            # The holder may have renewed its lease while this round was busy with others.
+            if leases.is_hard_expired(holder, self._clock.now_ms()):
+                blocks.events.add(LEASE_EXPIRED, holder)
+                for inode_id in leases.files_of(holder):
+                    if leases.holder_of(inode_id) == holder:
+                        self._try_release(inode_id, mutate.release_lease)
+                    yield
 
-    async def _release_all(self, inode_ids: Iterable[InodeId], make_plan: MakePlan) -> None:
-        for inode_id in inode_ids:
-            try:
-                self._release(inode_id, make_plan)
-            except RemoteFault as error:
-                # For example, its blocks still lack replicas. It is tried again later.
-                self._state.blocks.events.add(LEASE_KEPT, inode_id, error, inode_id=inode_id)
-            log_events(self._state, self._clock.now_ms())
-            await asyncio.sleep(0)
+    def _try_release(self, inode_id: InodeId, make_plan: MakePlan) -> None:
+        try:
+            self._release(inode_id, make_plan)
+        except RemoteFault as error:
+            # For example, its blocks still lack replicas. It is tried again later.
+            self._state.blocks.events.add(LEASE_KEPT, inode_id, error, inode_id=inode_id)
+        log_events(self._state, self._clock.now_ms())
 
     def _release(self, inode_id: InodeId, make_plan: MakePlan) -> None:
         state = self._state

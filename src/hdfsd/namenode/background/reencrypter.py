@@ -10,6 +10,7 @@ from contextlib import suppress
 from typing import TypeVar
 
 from hdfsd.base.errors import RemoteFault
+from hdfsd.base.priorities import Priority
 from hdfsd.namenode.background.file_keys import FileKeys
 from hdfsd.namenode.state.background_work import run_in_steps
 from hdfsd.namenode.state.state import NameNodeState
@@ -137,6 +138,6 @@ class Reencrypter:
     async def _throttled(self, work: Generator[None, None, T], share: float) -> T:
         """Runs work in steps, and then pauses so that it has taken only its share of the time."""
         began_ms = self._clock.now_ms()
-        value = await run_in_steps(work, self._state)
+        value = await run_in_steps(work, self._state, Priority.HOUSEKEEPING)
         await asyncio.sleep((self._clock.now_ms() - began_ms) * (1 / share - 1) / 1000)
         return value

@@ -7,9 +7,10 @@ import logging
 from collections.abc import AsyncIterator, Callable, Sequence
 
 from hdfsd.base.errors import RemoteFault
+from hdfsd.base.priorities import Priority
 from hdfsd.config.settings.namenode import TrashSettings
 from hdfsd.editlog.ops import EditOp
-from hdfsd.namenode.state.background_work import repeat
+from hdfsd.namenode.state.background_work import next_turn, repeat
 from hdfsd.namenode.state.state import NameNodeState
 from hdfsd.namespace import mutate, trash
 from hdfsd.namespace.checks.permission import Principal
@@ -65,7 +66,7 @@ class TrashEmptier:
                     self._state.commit(ops, self._clock.now_ms())
             except RemoteFault as error:
                 log.warning("can't create the trash %s: %s", path, error)
-            await asyncio.sleep(0)
+            await next_turn(self._state, Priority.HOUSEKEEPING)
 
     def _snapshot_roots(self) -> list[str]:
         """Returns the snapshottable directories if they have trash directories."""
@@ -84,7 +85,7 @@ class TrashEmptier:
                 await self._empty(directory)
             except RemoteFault as error:
                 log.warning("can't empty the rest of %s: %s", directory, error)
-            await asyncio.sleep(0)
+            await next_turn(self._state, Priority.HOUSEKEEPING)
 
     async def _directories(self) -> AsyncIterator[str]:
         """Returns the trash directories of all users, in their homes, in encryption zones and in
@@ -115,7 +116,7 @@ class TrashEmptier:
             if len(names) < NAMES_PER_STEP:
                 return
             after = names[-1].encode()
-            await asyncio.sleep(0)
+            await next_turn(self._state, Priority.HOUSEKEEPING)
 
     async def _empty(self, directory: str) -> None:
         now_ms = self._clock.wall_ms()
@@ -152,7 +153,7 @@ class TrashEmptier:
             lambda cleared: change(RequestInfo(EMPTIER, self._clock.wall_ms(), cleared=cleared)),
         )
         self._state.commit(ops or (), self._clock.now_ms())
-        await asyncio.sleep(0)
+        await next_turn(self._state, Priority.HOUSEKEEPING)
 
 
 def _trash_of(root: str) -> str:

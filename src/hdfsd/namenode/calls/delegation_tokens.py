@@ -9,6 +9,7 @@ from collections import deque
 from collections.abc import Generator
 
 from hdfsd.base.errors import InvalidToken, IOFault, RetriableError
+from hdfsd.base.priorities import Priority
 from hdfsd.base.tokens import DelegationTokenIdentifier, Token
 from hdfsd.config.protection.delegation_tokens import DelegationTokenSettings
 from hdfsd.config.protection.token_signing import TokenSigning
@@ -116,7 +117,7 @@ class DelegationTokens:
                 self._roll_key()
                 if context.clock.now_ms() >= next_scan_ms:
                     next_scan_ms = context.clock.now_ms() + scan_interval_ms
-                    await run_in_steps(self.remove_expired(), context.state)
+                    await run_in_steps(self.remove_expired(), context.state, Priority.HOUSEKEEPING)
 
     def remove_expired(self) -> Generator[None, None, None]:
         """Cancels the expired tokens in steps."""

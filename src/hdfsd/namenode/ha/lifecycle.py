@@ -20,6 +20,7 @@ from hdfsd.base.errors import (
     ensure,
 )
 from hdfsd.base.ids import TxId
+from hdfsd.base.priorities import Priority
 from hdfsd.config.settings.namenode import NameNodeSettings
 from hdfsd.editlog.ops import EditOp
 from hdfsd.namenode.background.image_saver import Images
@@ -604,7 +605,7 @@ class Lifecycle:
 
     async def _claim_blocks(self) -> None:
         work = self._state.blocks.lifecycle.become_active(self._clock.now_ms())
-        self._tasks.start("claim blocks", run_in_steps(work, self._state))
+        self._tasks.start("claim blocks", run_in_steps(work, self._state, Priority.URGENT))
 
     async def _start_monitors(self) -> None:
         if is_choice_unknown(self._state.namespace):

@@ -223,12 +223,12 @@ class ClientReads:
         namespace = self._context.state.namespace
         response = client_namenode.ListOpenFilesResponseProto(hasMore=False)
         response.types.extend(request.types)
-        only = None
+        test = None
         if request.types and client_namenode.ALL_OPEN_FILES not in request.types:
-            only = self._context.state.blocks.decommission.blocking_files()
+            test = self._context.state.blocks.decommission.is_held_by
         limit = namespace.limits.open_files_max
         found = yield from query.open_files(
-            namespace, request.path or "/", request.id, limit + 1, only=only
+            namespace, request.path or "/", request.id, limit + 1, with_block=test
         )
         response.hasMore = len(found) > limit
         response.entries.extend(found[:limit])

@@ -11,6 +11,7 @@ from collections.abc import Awaitable
 
 from hdfsd.base.errors import IOFault, StandbyError
 from hdfsd.base.ids import Block, GenStamp
+from hdfsd.base.priorities import Priority
 from hdfsd.blocks.events import RECOVERY_DONE
 from hdfsd.editlog.limits import check_block_length
 from hdfsd.namenode.calls.admission import Admission
@@ -151,7 +152,14 @@ class DatanodeService:
         steps = self._state.blocks.reports.process_report(
             request, self._clock.now_ms(), self._clock.wall_ms()
         )
-        command = await run_in_steps(steps, self._state)
+        node = self._state.blocks.datanodes.get(request.registration.datanodeID.datanodeUuid)
+        if node is not None:
+            node.report_began(self._clock.now_ms())
+        try:
+            command = await run_in_steps(steps, self._state, Priority.REPAIR)
+        finally:
+            if node is not None:
+                node.report_ended(self._clock.now_ms())
         rolling = self._state.namespace.retained.rolling_upgrade_start_ms is not None
         if rolling or not self._state.upgrade_finalized:
             command = _without_finalization(command)

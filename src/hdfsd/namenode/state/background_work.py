@@ -1,25 +1,30 @@
 """Driver. Runs long work in steps, so that it does not delay calls (P7).
 
-A write takes a dozen iterations of the event loop, and a transition twenty round trips; each of
-these would have to wait for a step of every report and scan in progress. No client waits for
-reports and scans. Therefore, while there are calls to answer, long works get half of the time
-altogether, and during a transition they pause.
+base.priorities chooses the work for each turn, and there is one turn in an iteration of the event
+loop. Only the first step of a work needs no turn, because most works have no second one.
+
+A write takes a dozen iterations, and a transition twenty round trips. Therefore, while there are
+calls to answer, long works get half of the time altogether, and during a transition they pause.
 """
 
 from __future__ import annotations
 
 import asyncio
-from collections.abc import AsyncGenerator, Awaitable, Callable, Generator
+from collections.abc import AsyncGenerator, Awaitable, Callable, Generator, Sequence
 from functools import wraps
 from typing import Protocol, TypeAlias, TypeVar
 
-from hdfsd.base.errors import RemoteFault
+from hdfsd.base.errors import RemoteFault, one_error
+from hdfsd.base.priorities import Job, Priority, Scheduler
 from hdfsd.namenode.state.state import NameNodeState
+from hdfsd.ports.clock import Clock
 from hdfsd.rpc.policy import Work
 from hdfsd.rpc.server import Call
 from hdfsd.wire.messages import Message
 
 POLL_S = 0.01
+PATIENCE = 1 / 3
+"""The part of its interval in which a round lets each job finish before it starts the next."""
 T = TypeVar("T")
 
 
@@ -28,6 +33,7 @@ class Busy(Protocol):
 
     long_works: int
     """The number of long works in progress."""
+    scheduler: Scheduler[asyncio.Future[None]]
 
     @property
     def in_transition(self) -> bool: ...
@@ -79,7 +85,9 @@ def in_steps(
     return handle
 
 
-async def run_in_steps(work: Generator[None, None, T], state: Busy) -> T:
+async def run_in_steps(
+    work: Generator[None, None, T], state: Busy, priority: Priority = Priority.REQUEST
+) -> T:
     """Runs the work to its end; returns its value."""
     loop = asyncio.get_running_loop()
     state.long_works += 1
@@ -87,12 +95,42 @@ async def run_in_steps(work: Generator[None, None, T], state: Busy) -> T:
         while True:
             began_s = loop.time()
             next(work)
-            await _pause(loop.time() - began_s, state)
+            await next_turn(state, priority, loop.time() - began_s)
     except StopIteration as done:
         value: T = done.value
         return value
     finally:
         state.long_works -= 1
+
+
+async def run_rounds(jobs: Sequence[Job], interval_s: float, state: Busy, clock: Clock) -> None:
+    """Starts each job once in every interval, unless it is still running. Short jobs run in their
+    order, so that each sees the results of the earlier ones. Long jobs continue side by side."""
+    loop = asyncio.get_running_loop()
+    running: dict[Job, asyncio.Task[None]] = {}
+
+    async def finish(work: Generator[None, None, None], job: Job, worked_s: float) -> None:
+        await next_turn(state, job.priority, worked_s)
+        await run_in_steps(work, state, job.priority)
+        del running[job]
+
+    with one_error():
+        async with asyncio.TaskGroup() as tasks:
+            round_s = loop.time()
+            while True:
+                await asyncio.sleep(interval_s - (loop.time() - round_s))
+                round_s = loop.time()
+                for job in (one for one in jobs if one not in running):
+                    work, began_s = job.steps(clock.now_ms()), loop.time()
+                    try:
+                        next(work)
+                    except StopIteration:
+                        if loop.time() - began_s > POLL_S:
+                            await asyncio.sleep(POLL_S)
+                        continue
+                    running[job] = tasks.create_task(finish(work, job, loop.time() - began_s))
+                    patience_s = round_s + PATIENCE * interval_s - loop.time()
+                    await asyncio.wait([running[job]], timeout=max(POLL_S, patience_s))
 
 
 async def values_in_steps(work: Generator[T, None, None], state: Busy) -> AsyncGenerator[T]:
@@ -103,7 +141,7 @@ async def values_in_steps(work: Generator[T, None, None], state: Busy) -> AsyncG
         try:
             began_s = loop.time()
             value = next(work)
-            await _pause(loop.time() - began_s, state)
+            await next_turn(state, Priority.REQUEST, loop.time() - began_s)
         except StopIteration:
             return
         finally:
@@ -133,9 +171,31 @@ async def repeat(state: NameNodeState, attempt: Callable[[object], T | Work]) ->
         found = await run_in_steps(work, state)
 
 
-async def _pause(worked_s: float, state: Busy) -> None:
-    """Sleeps so long that all long works together take half of the time while clients are served,
-    and until a transition has ended."""
-    await asyncio.sleep(worked_s * (2 * state.long_works - 1) if state.is_serving else 0)
-    while state.in_transition:  # noqa: ASYNC110 (the state is a core's: it has no event)
-        await asyncio.sleep(POLL_S)
+async def next_turn(state: Busy, priority: Priority, worked_s: float = 0.0) -> None:
+    """Waits until the caller may take another step. Its last one has taken `worked_s`."""
+    loop, scheduler = asyncio.get_running_loop(), state.scheduler
+    turn = loop.create_future()
+    scheduler.add(turn, priority, worked_s)
+    if scheduler.driver is not loop:
+        scheduler.driver = loop
+        loop.call_soon(_rest, loop, state)
+    await turn
+
+
+def _rest(loop: asyncio.AbstractEventLoop, state: Busy) -> None:
+    if not state.scheduler.has_waiting:
+        state.scheduler.driver = None
+    elif rest_s := state.scheduler.take_rest_s(is_serving=state.is_serving):
+        loop.call_later(rest_s, _give_turn, loop, state)
+    else:
+        _give_turn(loop, state)
+
+
+def _give_turn(loop: asyncio.AbstractEventLoop, state: Busy) -> None:
+    if state.in_transition:
+        loop.call_later(POLL_S, _give_turn, loop, state)
+        return
+    if not (turn := state.scheduler.take()).cancelled():
+        turn.set_result(None)
+    # Callbacks run in order, so this one follows the step that the result has just released.
+    loop.call_soon(_rest, loop, state)

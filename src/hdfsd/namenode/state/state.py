@@ -8,11 +8,12 @@ from __future__ import annotations
 
 from collections.abc import Callable, Generator, Iterable
 from functools import partial
-from typing import Protocol
+from typing import Any, Protocol
 
 from hdfsd.base import native
 from hdfsd.base.errors import IllegalArgument, InvariantBroken, StandbyError
 from hdfsd.base.ids import InodeId, NamespaceInfo, TxId
+from hdfsd.base.priorities import Scheduler
 from hdfsd.blocks import events
 from hdfsd.blocks.blockmap import NO_ROW
 from hdfsd.blocks.manager import BlockManager
@@ -115,6 +116,8 @@ class NameNodeState:
         their old state too (namenode.upgrade.pending)."""
         self.startup = StartupProgress()
         self.long_works = 0
+        self.scheduler: Scheduler[Any] = Scheduler()
+        namespace.leases.stalls = blocks.datanodes.stalls
         self.edit_counts = EditCounts()
         self.replayed_ms = 0
         """The time at which the last transaction of another NameNode was applied."""

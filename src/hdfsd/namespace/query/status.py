@@ -7,7 +7,7 @@ is None. (FSDirStatAndListingOp; for ACLs and xattrs the reads of FSDirAclOp and
 from __future__ import annotations
 
 from bisect import bisect_right
-from collections.abc import Collection, Generator, Sequence
+from collections.abc import Callable, Collection, Generator, Sequence
 from functools import lru_cache
 from typing import NamedTuple
 
@@ -80,6 +80,7 @@ _ENTRY_TAG = b"\x0a"
 _SNAPSHOT_SUFFIX = f"/{paths.SNAPSHOT_DIRECTORY}"
 _DOT_INODES_ID, _RAW_ID = 16387, 16388
 _REPLICATED_POLICY_NAME = "Replicated"
+_BLOCK_TEST_COST = 5
 _OPEN_FILES_STEP = 1000
 
 
@@ -623,15 +624,28 @@ def open_files(
     count_max: int,
     *,
     only: Collection[int] | None = None,
+    with_block: Callable[[BlockId], bool] | None = None,
 ) -> Generator[None, None, list[client_namenode.OpenFilesBatchResponseProto]]:
     """Answers listOpenFiles in steps: the open files at or below a path, in ascending order of
     inode id, starting above `after`. If `only` is given, it holds the ids of the inodes to choose
-    from."""
+    from. If `with_block` is given, a file must have a block that passes this test."""
     below = search_below(namespace, path)
     found: list[client_namenode.OpenFilesBatchResponseProto] = []
     cost = 0
     for inode_id, holder in namespace.leased_files(after):
-        if (only is None or inode_id in only) and below.covers(namespace.row_of(inode_id)):
+        is_listed = (only is None or inode_id in only) and below.covers(namespace.row_of(inode_id))
+        if is_listed and with_block is not None:
+            is_listed = False
+            for block in reversed(namespace.blocks_of(inode_id)):
+                cost += _BLOCK_TEST_COST
+                if cost >= _OPEN_FILES_STEP:
+                    cost = 0
+                    yield
+                if with_block(block.block_id):
+                    # The file may have been closed or deleted during a pause.
+                    is_listed = namespace.has(inode_id) and bool(namespace.writer_of(inode_id))
+                    break
+        if is_listed:
             full = namespace.path_of(inode_id)
             cost += cost_of(full) - 1
             writer = namespace.writer_of(inode_id)

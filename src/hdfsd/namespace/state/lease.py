@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+from bisect import bisect_left
 from collections.abc import Iterator
 
 from hdfsd.base.containers.shrinking import shrink
+from hdfsd.base.delays import Delays
 from hdfsd.base.ids import InodeId
 
 
@@ -27,6 +29,8 @@ class Leases:
     def __init__(self, soft_limit_ms: int = 60_000, hard_limit_ms: int = 1_200_000) -> None:
         self.soft_limit_ms = soft_limit_ms
         self.hard_limit_ms = hard_limit_ms
+        self.stalls = Delays()
+        """The periods in which the NameNode could not read renewals. No lease ages in them."""
         self._leases: dict[str, _Lease] = {}
         self._holders: dict[InodeId, str] = {}
 
@@ -74,17 +78,25 @@ class Leases:
 
     def soft_expired(self, holder: str, now_ms: int) -> bool:
         """Returns whether the holder has a lease that is past the soft limit."""
+        return self._is_older(holder, self.soft_limit_ms, now_ms)
+
+    def is_hard_expired(self, holder: str, now_ms: int) -> bool:
+        return self._is_older(holder, self.hard_limit_ms, now_ms)
+
+    def _is_older(self, holder: str, limit_ms: int, now_ms: int) -> bool:
         lease = self._leases.get(holder)
-        return lease is not None and now_ms - lease.renewed_ms > self.soft_limit_ms
+        if lease is None:
+            return False
+        return now_ms - lease.renewed_ms - self.stalls.between(lease.renewed_ms, now_ms) > limit_ms
 
     def hard_expired(self, now_ms: int) -> list[str]:
         """Returns the holders past the hard limit, oldest renewal first."""
-        expired: list[str] = []
-        for holder, lease in self._leases.items():
-            if now_ms - lease.renewed_ms <= self.hard_limit_ms:
-                break
-            expired.append(holder)
-        return expired
+        holders = list(self._leases) if self._has_expired(now_ms) else []
+        count = bisect_left(holders, True, key=lambda one: not self.is_hard_expired(one, now_ms))
+        return holders[:count]
+
+    def _has_expired(self, now_ms: int) -> bool:
+        return self.is_hard_expired(next(iter(self._leases), ""), now_ms)
 
     def open_files(self, after: int = 0) -> Iterator[tuple[InodeId, str]]:
         """Yields (inode id, holder) in ascending order, from the first id above `after`

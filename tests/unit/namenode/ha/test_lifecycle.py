@@ -539,7 +539,7 @@ def test_a_monitor_that_fails_ends_the_process() -> None:
         def broken(now_ms: int) -> Any:
             raise LeaseExpired("not a thing that monitors raise")
 
-        made.state.blocks.tick = broken  # type: ignore[method-assign]
+        made.state.blocks.recoveries.reassign_recoveries = broken  # type: ignore[method-assign]
         await made.lifecycle.start()
         with pytest.raises(RemoteFault, match="not a thing"):
             await made.lifecycle.run()

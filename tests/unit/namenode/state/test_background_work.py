@@ -10,6 +10,7 @@ from typing import Any
 import pytest
 
 from hdfsd.base.errors import IOFault
+from hdfsd.base.priorities import Scheduler
 from hdfsd.namenode.state.background_work import in_steps, repeat, run_in_steps, values_in_steps
 from hdfsd.sim.ports.world import SimWorld
 
@@ -21,7 +22,9 @@ def play(story: Callable[[], Coroutine[Any, Any, None]]) -> None:
 
 
 def busy(*, serving: bool = False) -> SimpleNamespace:
-    return SimpleNamespace(in_transition=False, is_serving=serving, long_works=0)
+    return SimpleNamespace(
+        in_transition=False, is_serving=serving, long_works=0, scheduler=Scheduler()
+    )
 
 
 def counted(done: list[int]) -> Generator[None, None, str]:
@@ -55,7 +58,8 @@ def test_others_have_a_turn_between_two_steps() -> None:
                 order.append(name)
                 yield
 
-        await asyncio.gather(*(run_in_steps(work(name), busy()) for name in ("one", "other")))
+        state = busy()
+        await asyncio.gather(*(run_in_steps(work(name), state) for name in ("one", "other")))
         assert order == ["one", "other"] * 3
 
     play(story)
