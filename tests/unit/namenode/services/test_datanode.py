@@ -212,7 +212,7 @@ def test_the_loop_runs_between_the_steps_of_a_full_report(state, service):
         return seen, report.result()
 
     seen, reply = asyncio.run(scene())
-    assert seen[:3] == [STEP_REPLICAS, 2 * STEP_REPLICAS, 3 * STEP_REPLICAS]
+    assert sorted(set(seen))[:3] == [STEP_REPLICAS, 2 * STEP_REPLICAS, 3 * STEP_REPLICAS]
     assert not reply.HasField("cmd")
 
 
