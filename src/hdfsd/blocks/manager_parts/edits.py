@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from array import array
-from collections.abc import Collection, Sequence
+from collections.abc import Callable, Collection, Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
@@ -23,6 +23,9 @@ from hdfsd.blocks.reconcile import Reconciler
 from hdfsd.blocks.repair.redundancy import Redundancy
 from hdfsd.erasure.layout import Layout
 from hdfsd.wire.replica_state import ReplicaState
+
+REMOVAL_STEP = 2000
+"""The number of blocks that are removed in one step. A group counts once for each unit."""
 
 
 class BlockRules(NamedTuple):
@@ -55,6 +58,10 @@ class BlockEdits:
         self._writes = writes
         self._copies: dict[BlockId, UnderConstruction] = {}
         """The blocks that truncations are making, by the block that each is copied from."""
+        self.unowned = array("q")
+        """The ids of complete blocks that no file has, and that wait for `remove_unowned`."""
+        self.on_unowned: Callable[[], None] = lambda: None
+        """This function is called when an edit has left blocks in `unowned`."""
 
     def add_block(
         self,
@@ -197,19 +204,34 @@ class BlockEdits:
 
     def remove_blocks(self, block_ids: Sequence[BlockId]) -> None:
         """Removes blocks that no file has. An active NameNode orders the deletion of their
-        replicas."""
+        replicas. Complete blocks that exceed one step wait in `unowned` (P7)."""
+        blocks, kept = self._blocks, len(self.unowned)
         for block_id in block_ids:
             if block_id in self._copies:
                 # The last snapshot of the block is deleted, but a truncation still has to copy it.
                 self._copies[block_id].keeps_source = False
-                continue
-            row = self._blocks.require_row(block_id)
-            for part in self._blocks.parts(row):
-                self._delete_replicas(part)
-            construction = self._blocks.open.get(row)
-            self._blocks.remove(row)
-            if construction is not None:
+            elif blocks.open and (construction := blocks.open.get(blocks.row(block_id))):
+                self._remove(blocks.row(block_id))
                 self.drop_source(construction)
+            else:
+                self.unowned.append(block_id)
+        self.remove_unowned(kept)
+        if self.unowned:
+            self.on_unowned()
+
+    def remove_unowned(self, kept: int = 0) -> None:
+        """Removes as many of the waiting blocks as one step allows, except the first `kept`."""
+        rows, left = [], REMOVAL_STEP
+        while len(self.unowned) > kept and left > 0:
+            rows.append(self._blocks.require_row(self.unowned.pop()))
+            left -= len(self._blocks.parts(rows[-1]))
+        for row in reversed(rows):
+            self._remove(row)
+
+    def _remove(self, row: int) -> None:
+        for part in self._blocks.parts(row):
+            self._delete_replicas(part)
+        self._blocks.remove(row)
 
     def _delete_replicas(self, row: int) -> None:
         """Orders the deletion of all known replicas of a block, also unfinished and outdated ones

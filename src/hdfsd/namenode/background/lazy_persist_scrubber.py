@@ -65,6 +65,8 @@ def _lost_file(state: NameNodeState, block_id: BlockId) -> str | None:
         return None
     if attributes.striping(ns, row) is not None:
         return None  # The policy does not apply to striped files.
+    if block_id not in ns.blocks.tail(row, 0)[0]:
+        return None  # A truncation has dropped the block.
     block_row = blocks.row(block_id)
     is_lost = all(blocks.is_corrupt(block_row, storage) for storage in blocks.holders(block_row))
     return ns.path_of_row(row) if is_lost else None

@@ -100,6 +100,7 @@ class NameNodeState:
         self.namespace = namespace
         self.blocks = blocks
         blocks.blocks.policy_of_file = partial(attributes.placement_policy, namespace)
+        blocks.edits.on_unowned = self._announce_waiting
         blocks.reconciler.without_writer = namespace.snapshots.unfinished_blocks
         self.caching = Caching(namespace, blocks, info.block_pool_id, caching)
         self.applied_txid = applied_txid
@@ -248,7 +249,7 @@ class NameNodeState:
 
     def free_waiting(self) -> Generator[None, None, None]:
         """Frees deleted trees in steps: inodes, leases and blocks."""
-        while removal.is_waiting(self.namespace):
+        while removal.is_waiting(self.namespace) or self.blocks.edits.unowned:
             self._free_next()
             yield
 
@@ -260,6 +261,9 @@ class NameNodeState:
             yield
 
     def _free_next(self) -> None:
+        if self.blocks.edits.unowned:
+            self.blocks.edits.remove_unowned()
+            return
         for effect in free_next(self.namespace):
             self._update_blocks(effect)
 
@@ -274,7 +278,11 @@ class NameNodeState:
         self.blocks.edits.update_gen_stamp(self.namespace.gen_stamp)
         if type(op) is SetXAttrOp and op.src == "/":
             self.blocks.reconciler.set_gaps(ways_back.gaps_of(self.namespace))
-        if self.on_waiting is not None and removal.is_waiting(self.namespace):
+        if removal.is_waiting(self.namespace):
+            self._announce_waiting()
+
+    def _announce_waiting(self) -> None:
+        if self.on_waiting is not None:
             self.on_waiting()
 
     def _update_blocks(self, effect: Effect) -> None:

@@ -15,7 +15,7 @@ from __future__ import annotations
 from hdfsd.namespace.state import snapshot_history as history
 from hdfsd.namespace.state import usage
 from hdfsd.namespace.state.containing_snapshots import newest_snapshot
-from hdfsd.namespace.state.inode import DIRECTORY, NO_ROW
+from hdfsd.namespace.state.inode import DIRECTORY, FILE, NO_ROW
 from hdfsd.namespace.state.snapshot_history import Freed
 from hdfsd.namespace.state.tree import Namespace
 
@@ -99,9 +99,9 @@ def _free_below(ns: Namespace, freed: Freed, rows_max: int) -> int:
             # A deep descent counts as work, so that it is split into steps.
             return count + (len(path) > _LEVELS_PER_ROW)
         ns.children.remove_last(directory)
+        count += _cost(ns, row)
         _delete(ns, row, freed)
-        count += 1
-    if count == rows_max:
+    if count >= rows_max:
         return count
     if path:
         path.pop()  # The directory is empty now, and the next step removes it from its parent.
@@ -111,6 +111,11 @@ def _free_below(ns: Namespace, freed: Freed, rows_max: int) -> int:
     return count + 1
 
 
+def _cost(ns: Namespace, row: int) -> int:
+    """Returns the work of freeing a row. A file counts once for each block."""
+    return max(1, ns.blocks.count(row)) if ns.kinds[row] == FILE else 1
+
+
 def _release_one(ns: Namespace, freed: Freed) -> int:
     snapshots = ns.snapshots
     snapshot_id = next(iter(snapshots.deleted_snapshots))
@@ -118,7 +123,8 @@ def _release_one(ns: Namespace, freed: Freed) -> int:
     if rows:
         row = rows.last()
         del rows[row]
-        cost = 1 + len(snapshots.versions[row]) // _VERSIONS_PER_ROW
+        cost = max(_cost(ns, row), _cost(ns, snapshots.version_at(row, snapshot_id)))
+        cost += len(snapshots.versions[row]) // _VERSIONS_PER_ROW
         history.release_version(ns, row, snapshot_id, freed)
         return cost
     del snapshots.rows_by_snapshot[snapshot_id], snapshots.deleted_snapshots[snapshot_id]

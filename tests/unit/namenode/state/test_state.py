@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+from itertools import pairwise
+
 import pytest
 
 from hdfsd.base.errors import IllegalArgument, InvariantBroken, StandbyError
 from hdfsd.base.ids import Block, BlockId, GenStamp, TxId
 from hdfsd.blocks.blockmap import BlockState
+from hdfsd.blocks.manager_parts.edits import REMOVAL_STEP
 from hdfsd.editlog import ops
 from hdfsd.editlog.ops import EditOp
 from hdfsd.namenode.state.allowed_calls import HAState
@@ -254,3 +257,33 @@ def test_an_empty_namespace_belongs_to_the_superuser() -> None:
     (root,) = inode_records.all_records(made)
     assert made.permissions[root.permission] == ("hadoop", "ops", 0o755)
     assert made.inode_count == 1
+
+
+@pytest.mark.parametrize(
+    ("files", "last"),
+    [
+        (1, ops.DeleteOp("/d/0", 5)),
+        (1, ops.TruncateOp("/d/0", "client", "machine", 0, 5, None)),
+        (1, add_op("/d/0", 20000, overwrite=True)),
+        (50, ops.DeleteOp("/d", 5)),
+        (50, ops.DeleteSnapshotOp("/", "s", 5)),
+    ],
+)
+def test_a_step_of_a_deletion_is_bounded_by_its_blocks(files: int, last: EditOp) -> None:
+    state, each = fresh(), 3 * REMOVAL_STEP // files
+    replay(state, [ops.MkdirOp(16386, "/d", 5, 5, OWNER)])
+    for n in range(files):
+        ids = range(FIRST.block_id + n * each, FIRST.block_id + (n + 1) * each)
+        blocks = [Block(BlockId(one), LENGTH, FIRST.gen_stamp) for one in ids]
+        replay(state, [add_op(f"/d/{n}", 16387 + n), close_op(f"/d/{n}", *blocks)])
+    if isinstance(last, ops.DeleteSnapshotOp):
+        taken = [ops.AllowSnapshotOp("/"), ops.CreateSnapshotOp("/", "s", 5)]
+        replay(state, [*taken, ops.DeleteOp("/d", 5)])
+        list(state.free_waiting())
+    counts = [len(state.blocks.blocks)]
+    state.on_waiting = lambda: counts.append(len(state.blocks.blocks))
+    replay(state, [last])
+    assert len(counts) > 1, "the background work is told"
+    counts += [len(state.blocks.blocks) for _ in state.free_waiting()]
+    assert (counts[0], counts[-1]) == (3 * REMOVAL_STEP, 0)
+    assert all(before - after <= REMOVAL_STEP for before, after in pairwise(counts))
