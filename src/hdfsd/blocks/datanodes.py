@@ -129,6 +129,8 @@ class Transfer:
 
     block_id: BlockId
     targets: tuple[Storage, ...]
+    is_urgent: bool = False
+    """Whether the node has the last replica. Such copies are at the front of its queue."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -344,6 +346,11 @@ class DataNode:
         if now_ms - self.scheduled_rolled_ms >= SCHEDULED_ROLL_MS:
             self.scheduled_then, self.scheduled_now = self.scheduled_now, _per_type()
             self.scheduled_rolled_ms = now_ms
+
+    @property
+    def urgent_count(self) -> int:
+        """The number of last replicas whose copies wait for its next heartbeat."""
+        return sum(transfer.is_urgent for transfer in self.transfers)
 
     def report_began(self, now_ms: int) -> None:
         if not self.open_reports:
@@ -656,6 +663,13 @@ class DataNodeRegistry:
         if not node.registered or not node.connected or node.stopping:
             return True
         return self.now_ms - node.last_update_ms > self._settings.silent_after_ms
+
+    def seems_away(self, node: DataNode) -> bool:
+        """Works like `is_silent`, but excuses this NameNode's delays. Repairs may read from any
+        other node."""
+        if not node.registered or not node.connected or node.stopping:
+            return True
+        return self._is_silent_for(node, self._settings.silent_after_ms + 1, self.now_ms)
 
     def is_dead(self, node: DataNode, now_ms: int) -> bool:
         """Returns whether the node has been silent for too long, or was declared dead already."""

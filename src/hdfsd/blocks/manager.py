@@ -180,6 +180,7 @@ class BlockManager:
     def jobs(self) -> list[Job]:
         """Returns the work of each redundancy interval, in the order in which it starts. Different
         jobs may interleave at any pause, but a job must end before it starts again."""
+        copies = self.redundancy.copies
         return [
             Job(Priority.URGENT, self._check_liveness),
             Job(Priority.URGENT, lambda _: self._remove_lost_replicas()),
@@ -189,7 +190,8 @@ class BlockManager:
             Job(Priority.HOUSEKEEPING, self._find_misplaced),
             Job(Priority.URGENT, self._check_progress),
             Job(Priority.HOUSEKEEPING, self._find_deletions),
-            Job(Priority.REPAIR, self._order_copies),
+            Job(Priority.URGENT, lambda now_ms: self._order(copies.schedule_endangered(now_ms))),
+            Job(Priority.REPAIR, lambda now_ms: self._order(copies.schedule(now_ms))),
         ]
 
     def tick(self, now_ms: int) -> Generator[None, None, None]:
@@ -250,6 +252,5 @@ class BlockManager:
             yield from self.reconciler.delete_abandoned_replicas()
             yield from self.redundancy.rescan_postponed()
 
-    def _order_copies(self, now_ms: int) -> Generator[None, None, None]:
-        steps = self.redundancy.copies.schedule(now_ms)
+    def _order(self, steps: Iterator[None]) -> Generator[None, None, None]:
         return steps_while(lambda: self.lifecycle.sends_commands, steps)

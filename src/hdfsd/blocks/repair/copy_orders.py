@@ -7,6 +7,7 @@ Behaviour: Hadoop's BlockManager.computeReconstructionWorkForBlocks.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
+from dataclasses import replace
 from functools import partial
 from itertools import chain, islice
 from typing import Protocol
@@ -15,6 +16,7 @@ from hdfsd.base.ids import Block, BlockId
 from hdfsd.blocks.blockmap import NO_ROW, BlockMap, BlockState
 from hdfsd.blocks.datanodes import DataNode, DataNodeRegistry, Storage, Transfer
 from hdfsd.blocks.pacing.grants import MISSES_MAX, Grant, RepairGrants
+from hdfsd.blocks.pacing.waiting_rows import WaitingRows
 from hdfsd.blocks.placement.choice import Placement
 from hdfsd.blocks.placement.verdict import is_repair
 from hdfsd.blocks.repair.needed_copies import (
@@ -25,7 +27,6 @@ from hdfsd.blocks.repair.needed_copies import (
     NeededCopies,
 )
 from hdfsd.blocks.repair.removals import Removals
-from hdfsd.blocks.rowset import RowSet
 from hdfsd.blocks.striped.census import Orders, Urgency
 from hdfsd.blocks.striped.repairs import GroupRepairs
 from hdfsd.config.replicas.blocks import BlockSettings
@@ -78,12 +79,57 @@ class CopyOrders:
         self._dice = dice
         self._ledger = ledger
         self._needed = ledger.needed.queues
-        self.endangered = RowSet()
+        self._endangered = WaitingRows()
+        self.endangered = self._endangered.rows
         """The rows of the blocks and groups that one more loss would end. The queue HIGHEST does
         not tell them from those with further replicas on leaving DataNodes. Rows are checked again
         before use, so they need not be removed."""
+        self._passed = 0
+        """The number of endangered rows before the one that is tried next."""
+        self._urgent_count = 0
+        """The orders for endangered rows that no round has charged to its budget yet."""
         self.scheduled_count = 0
         """The number of blocks for which the last round ordered copies."""
+
+    def schedule_endangered(self, now_ms: int) -> Iterator[None]:
+        """Tries as many endangered blocks and groups as a round may order, ahead of all queues. The
+        next call continues behind them, so those that can't be repaired do not hide the others."""
+        rows = self.endangered
+        budget = self._settings.work_multiplier * self._datanodes.live_count()
+        self._passed %= rows.count or 1
+        for number, row in enumerate(rows.around(self._passed), 1):
+            if budget <= 0:
+                return
+            if self._is_endangered(row):
+                budget -= 1
+                self._urgent_count += self._order_endangered(row, now_ms)
+            if self._is_endangered(row):
+                self._passed += 1
+            else:
+                rows.discard(row)
+            if number % STEP_COPIES == 0:
+                yield
+
+    def _is_endangered(self, row: int) -> bool:
+        groups = self._ledger.groups
+        if row not in self._blocks.layouts:
+            return row in self._ledger.needed.rows[HIGHEST].rows and len(self._sources(row)) == 1
+        if self._blocks.block_id(row) not in groups.queues[Urgency.HIGHEST]:
+            return False
+        census = groups.census(row)
+        return census.readable == census.needed
+
+    def _order_endangered(self, row: int, now_ms: int) -> bool:
+        if row in self._blocks.layouts:
+            return self._ledger.groups.order(row, Urgency.HIGHEST, now_ms)
+        (source,) = self._sources(row)
+        ahead, missing = source.urgent_count, self._ledger.lacking(row)
+        is_due = missing > 0 and self._blocks.is_complete(row)
+        if not is_due or ahead >= self._settings.streams_hard_max:
+            return False
+        if is_ordered := self._order_copies(row, source, missing, now_ms):
+            source.transfers.insert(ahead, replace(source.transfers.pop(), is_urgent=True))
+        return is_ordered
 
     def schedule(self, now_ms: int) -> Iterator[None]:
         """Schedules one round of new copies: at most `work_multiplier` blocks per live node, those
@@ -92,11 +138,13 @@ class CopyOrders:
 
         Groups have a budget of their own, which only orders use up: in a cluster with too few
         DataNodes for their policy, they would otherwise keep all less urgent work waiting."""
-        budget = budget_max = self._settings.work_multiplier * self._datanodes.live_count()
-        scheduled = groups = 0
+        budget_max = self._settings.work_multiplier * self._datanodes.live_count()
+        scheduled, self._urgent_count = min(self._urgent_count, budget_max), 0
+        budget = groups_max = budget_max - scheduled
+        groups = 0
         for queue in (HIGHEST, VERY_LOW, LOW):
             groups += yield from self._ledger.groups.schedule(
-                Urgency(queue), budget_max - groups, now_ms
+                Urgency(queue), groups_max - groups, now_ms
             )
             waiting = self._needed[queue]
             for block_id in list(islice(waiting, budget)):
@@ -111,7 +159,7 @@ class CopyOrders:
         # A DataNode whose rack is unresolved is in the default rack only for the time being.
         if self._ledger.needed.misplaced_count and not self._datanodes.racks.unresolved:
             yield from self._schedule_repairs(budget_max - scheduled, now_ms)
-            budget = min(budget_max - groups, FRUITLESS_REPAIRS_MAX)
+            budget = min(groups_max - groups, FRUITLESS_REPAIRS_MAX)
             moved = yield from self._ledger.groups.schedule(Urgency.MISPLACED, budget, now_ms)
             self.scheduled_count += moved
         budget = budget_max - self.scheduled_count
@@ -133,6 +181,10 @@ class CopyOrders:
         grant = grants.begin(node, room, (0 if r == NO_ROW else blocks.length(r) for r in rows))
         if grants.may_order and grant.room.is_open:
             backlog, queued = self._backlog(), grant.count
+            highest = self._ledger.needed.rows[HIGHEST].rows
+            if self.endangered.count != highest.count:
+                last = self._endangered.on(node, grant.room.orders + MISSES_MAX)
+                grant.fill(filter(highest.__contains__, last), partial(self._grant_block, grant))
             for queue in backlog:
                 grant.is_most_urgent = queue == backlog[0]
                 self._ledger.groups.fill(grant, Urgency(queue))

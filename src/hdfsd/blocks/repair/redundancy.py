@@ -33,7 +33,7 @@ from hdfsd.blocks.repair.excess_replicas import ExcessReplicas
 from hdfsd.blocks.repair.needed_copies import BADLY_DISTRIBUTED, LOST, NeededCopies, priority
 from hdfsd.blocks.repair.pending_copies import PendingCopies
 from hdfsd.blocks.repair.removals import STEP_BLOCKS, Removals, ReplicaCounts
-from hdfsd.blocks.striped.census import Census
+from hdfsd.blocks.striped.census import Census, Urgency
 from hdfsd.blocks.striped.repairs import GroupRepairs
 from hdfsd.config.replicas.blocks import BlockSettings
 from hdfsd.ports.randomness import Dice
@@ -242,13 +242,16 @@ class Redundancy:
         counts = self.counts(row)
         block_id = self._blocks.block_id(row)
         if block_id < 0 and (group := self._blocks.owner(row)) in self._blocks.layouts:
-            self.groups.requeue(group)
+            if self.groups.requeue(group) is Urgency.HIGHEST:
+                self.copies.endangered.add(group)
             return counts
         awaited = self.awaited(block_id)
         replication = self.wanted(row, counts)
         queue = None
         if counts.live + len(awaited) < replication and self._blocks.is_complete(row):
             queue = priority(counts.live, replication, counts.leaving)
+            if counts.live + counts.leaving == 1 < replication:
+                self.copies.endangered.add(row)
         elif not awaited and self.is_misplaced(row):
             queue = BADLY_DISTRIBUTED
         if (before := self.needed.queue_of.get(block_id)) != queue:

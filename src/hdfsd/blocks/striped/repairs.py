@@ -104,12 +104,16 @@ class GroupRepairs:
             row = self._blocks.row(group_id)
             if group_id in waiting and self.requeue(row) is urgency:
                 waiting[group_id] = waiting.pop(group_id)
-                if self._repair(row, urgency, now_ms):
-                    scheduled += 1
-                    self.requeue(row)
+                scheduled += self.order(row, urgency, now_ms)
             if number % STEP_GROUPS == 0:
                 yield
         return scheduled
+
+    def order(self, row: int, urgency: Urgency, now_ms: int) -> bool:
+        """Orders the repair of a queued group. Returns False if that is not possible now."""
+        if is_ordered := self._repair(row, urgency, now_ms):
+            self.requeue(row)
+        return is_ordered
 
     def _repair(self, row: int, urgency: Urgency, now_ms: int) -> bool:
         census, settings = self.census(row), self._settings
@@ -163,7 +167,7 @@ class GroupRepairs:
     def _sources(self, unit: Unit) -> list[DataNode]:
         """Returns the running DataNodes with a good copy, those with the least work first and
         suspected ones last."""
-        nodes = [s.node for s in unit.good if not self._datanodes.is_silent(s.node)]
+        nodes = [s.node for s in unit.good if not self._datanodes.seems_away(s.node)]
         return sorted(nodes, key=lambda node: (node.suspect, _queued_work(node)))
 
     def _readers(self, census: Census) -> int:
@@ -301,7 +305,10 @@ class GroupRepairs:
             return False
         census = self.census(self._blocks.owner(row))
         heard = sum(
-            any(node.last_update_ms > since_ms for node in self._sources(unit))
+            any(
+                s.node.last_update_ms > since_ms and not self._datanodes.is_silent(s.node)
+                for s in unit.good
+            )
             for unit in census.units
         )
         return heard >= census.needed

@@ -12,6 +12,7 @@ from collections.abc import Awaitable
 from hdfsd.base.errors import IOFault, StandbyError
 from hdfsd.base.ids import Block, GenStamp
 from hdfsd.base.priorities import Priority
+from hdfsd.blocks.datanodes import DataNode
 from hdfsd.blocks.events import RECOVERY_DONE
 from hdfsd.editlog.limits import check_block_length
 from hdfsd.namenode.calls.admission import Admission
@@ -156,7 +157,7 @@ class DatanodeService:
         if node is not None:
             node.report_began(self._clock.now_ms())
         try:
-            command = await run_in_steps(steps, self._state, Priority.REPAIR)
+            command = await run_in_steps(steps, self._state, lambda: _report_priority(node))
         finally:
             if node is not None:
                 node.report_ended(self._clock.now_ms())
@@ -271,6 +272,11 @@ class DatanodeService:
         blocks.events.add(RECOVERY_DONE, recovery_id, agreed.block_id, outcome, inode_id=inode_id)
         log_events(self._state, context.clock.now_ms())
         return answer
+
+
+def _report_priority(node: DataNode | None) -> Priority:
+    """A DataNode may not fetch the order to copy a last replica until its report is answered."""
+    return Priority.URGENT if node and node.urgent_count else Priority.REPAIR
 
 
 def _without_finalization(

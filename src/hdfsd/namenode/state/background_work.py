@@ -86,16 +86,19 @@ def in_steps(
 
 
 async def run_in_steps(
-    work: Generator[None, None, T], state: Busy, priority: Priority = Priority.REQUEST
+    work: Generator[None, None, T],
+    state: Busy,
+    priority: Priority | Callable[[], Priority] = Priority.REQUEST,
 ) -> T:
-    """Runs the work to its end; returns its value."""
+    """Runs the work to its end; returns its value. A function gives the priority of each step."""
     loop = asyncio.get_running_loop()
     state.long_works += 1
     try:
         while True:
             began_s = loop.time()
             next(work)
-            await next_turn(state, priority, loop.time() - began_s)
+            current = priority if isinstance(priority, Priority) else priority()
+            await next_turn(state, current, loop.time() - began_s)
     except StopIteration as done:
         value: T = done.value
         return value

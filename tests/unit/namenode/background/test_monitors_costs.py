@@ -10,6 +10,7 @@ from bench.age.jobs_namenode import DrivenNameNode
 from hdfsd.blocks.host_lists import HostEntry, HostLists
 from hdfsd.editlog.ops import DeleteOp, ReassignLeaseOp
 from hdfsd.namespace.mutate import files_in_recovery
+from hdfsd.wire.messages import client_namenode as pb
 from tests.support.deep_trees import lines_by_step, lines_of
 
 NAMES = [f"node{number}" for number in range(20)]
@@ -82,3 +83,16 @@ def test_a_round_of_leases_asks_for_reports_once(
     for rounds in (1, 2):
         asyncio.run(node.monitors.check_leases())
         assert len(asked) == rounds
+
+
+def test_blocking_files_are_found_without_visiting_closed_ones(node: DrivenNameNode) -> None:
+    storages = node.blocks.datanodes.storages
+    for path, storage in (("/blocking", storages[0]), ("/elsewhere", storages[1])):
+        node.blocks.writes.set_expected(node.create(path, closes=False).block_id, [storage])
+    request = pb.ListOpenFilesRequestProto(id=0, types=[pb.BLOCKING_DECOMMISSION])
+    for number in range(5 * FILES):
+        node.received(node.create(f"/f{number}"), NAMES[0])
+    node.blocks.decommission.set_lists(HostLists(excluded=[HostEntry(storages[0].node.ip)]))
+    list(node.blocks.tick(node.clock.ms))
+    assert [one.path for one in node.ask("list_open_files", request).entries] == ["/blocking"]
+    assert lines_of(node.ask, "list_open_files", request) < 5 * FILES
