@@ -94,7 +94,7 @@ impl Writer<'_> {
         let row = self.editor.add_file(&place, &file)?;
         frames.iter().for_each(|frame| self.log(frame));
         if let Some(key) = &key {
-            self.editor.tree.xattrs.0.set_item(row, &key.xattrs)?;
+            self.editor.tree.xattrs.set(row, &key.xattrs)?;
         }
         let answer = self.write_created(response, row, policy, key)?;
         self.given.retry.remember(call.id, answer, self.given.now_ms);

@@ -269,7 +269,7 @@ impl<'py> Editor<'py> {
         tree.atimes.set(row, 0);
         tree.layout_of.set(row, 0);
         if let Some(acl) = acl {
-            tree.acls.0.set_item(row, acl)?;
+            tree.acls.set(row, acl)?;
         }
         self.set_blocks(row, &[])?; // A directory has its totals in these columns.
         self.link(place, row)?;
@@ -305,14 +305,17 @@ impl<'py> Editor<'py> {
     fn set_blocks(&mut self, row: Row, blocks: &[Block]) -> PyResult<()> {
         let (id, length, stamp) = match blocks {
             [] => (NO_BLOCK, 0, 0),
-            [only] => (only.id, only.length, only.stamp),
+            [only] if only.id != MANY_BLOCKS => (only.id, only.length, only.stamp),
             many => {
                 let numbers: Vec<_> =
                     many.iter().flat_map(|of| [of.id, of.stamp, of.length]).collect();
                 let ns = &self.tree.namespace;
                 let array = attr!(ns.ids).get_type().call1(("q", packed(ns.py(), &numbers)))?;
-                self.tree.many_blocks.0.set_item(row, array)?;
-                (MANY_BLOCKS, 0, 0)
+                let (tree, pool) = (&self.tree, attr!(ns.blocks));
+                if tree.block_ids.get(row) == MANY_BLOCKS {
+                    call!(pool, release(tree.block_stamps.get(row), tree.block_lengths.get(row)));
+                }
+                (MANY_BLOCKS, many.len() as i64, call!(pool, allocate(array)).extract()?)
             }
         };
         self.tree.block_ids.set(row, id);

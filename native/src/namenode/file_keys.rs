@@ -36,6 +36,9 @@ impl Zone {
     /// Writes the key of a file as a field, if the file has one. Declines a malformed key.
     pub fn write_key(&self, out: &mut Vec<u8>, field: u8, tree: &Tree, file: Row) -> Outcome {
         let Some(xattrs) = tree.xattrs.get(file)? else { return Ok(()) };
+        if let Ok(key) = xattrs.cast_exact::<PyBytes>() {
+            return self.write_info(out, field, key.as_bytes());
+        }
         let slots = xattr_slots(xattrs.py())?;
         for xattr in xattrs.cast_exact::<PyTuple>()?.iter_borrowed() {
             let [namespace, name, value] = present(slots.read(&xattr))?;
@@ -104,7 +107,7 @@ impl<'py> NewKey<'py> {
                 out.bytes(3, value.as_bytes());
             })
         });
-        Ok(Self { xattrs: PyTuple::new(zone.py(), [xattr])?.into_any(), logged, info })
+        Ok(Self { xattrs: value.into_any(), logged, info })
     }
 }
 

@@ -7,7 +7,7 @@
 
 use hashbrown::HashMap;
 use pyo3::prelude::*;
-use pyo3::types::{PyDict, PyList};
+use pyo3::types::{PyBytes, PyDict, PyList};
 
 use crate::messages::GetBlockLocations;
 use crate::namenode::access::READ;
@@ -72,6 +72,9 @@ pub fn get_block_locations<'py>(
 /// Declines a file with an attribute that may keep even the superuser from reading.
 fn require_no_security_xattr(tree: &Tree, file: Row) -> Outcome {
     let Some(xattrs) = tree.xattrs.get(file)? else { return Ok(()) };
+    if xattrs.is_exact_instance_of::<PyBytes>() {
+        return Ok(());
+    }
     for xattr in xattrs.try_iter()? {
         let xattr = xattr?;
         require(attr!(xattr.namespace).extract::<u8>()? != XATTR_SECURITY)?;

@@ -54,6 +54,33 @@ impl<'py> SideTable<'py> {
     }
 }
 
+/// A view of Python's `base.containers.row_values.RowValues`.
+pub struct RowValues<'py>(Bound<'py, PyList>);
+
+impl<'py> RowValues<'py> {
+    fn of(values: Object<'py>) -> PyResult<Self> {
+        Ok(Self(attr!(values.slots).cast_into()?))
+    }
+
+    pub fn get(&self, row: Row) -> PyResult<Option<Object<'py>>> {
+        if row >= self.0.len() {
+            return Ok(None);
+        }
+        Ok(Some(self.0.get_item(row)?).filter(|value| !value.is_none()))
+    }
+
+    pub fn has(&self, row: Row) -> PyResult<bool> {
+        Ok(self.get(row)?.is_some())
+    }
+
+    pub fn set(&self, row: Row, value: impl IntoPyObject<'py>) -> PyResult<()> {
+        for _ in self.0.len()..=row {
+            self.0.append(None::<()>)?;
+        }
+        self.0.set_item(row, value)
+    }
+}
+
 /// A name in a directory that exists.
 #[derive(Clone, Copy)]
 pub struct Place<'a> {
@@ -78,11 +105,12 @@ pub struct Tree<'py> {
     pub block_ids: Column<'py, i64>,
     pub block_stamps: Column<'py, i64>,
     pub block_lengths: Column<'py, i64>,
-    pub many_blocks: SideTable<'py>,
+    block_pool: Object<'py>,
     pub children: SideTable<'py>,
     pub open_files: SideTable<'py>,
-    pub acls: SideTable<'py>,
-    pub xattrs: SideTable<'py>,
+    pub acls: RowValues<'py>,
+    /// A tuple of xattrs, or the bytes of a file's key if it has no other xattr.
+    pub xattrs: RowValues<'py>,
     pub policies: SideTable<'py>,
     pub snapshottable: SideTable<'py>,
     pub zones: SideTable<'py>,
@@ -111,11 +139,11 @@ impl<'py> Tree<'py> {
             block_ids: Column::of(attr!(blocks.ids))?,
             block_stamps: Column::of(attr!(blocks.stamps))?,
             block_lengths: Column::of(attr!(blocks.lengths))?,
-            many_blocks: SideTable::of(attr!(blocks.many))?,
+            block_pool: attr!(blocks.pool),
             children: SideTable::of(attr!(ns.children.rows))?,
             open_files: SideTable::of(attr!(ns.open_files))?,
-            acls: SideTable::of(attr!(ns.acls))?,
-            xattrs: SideTable::of(attr!(ns.xattrs))?,
+            acls: RowValues::of(attr!(ns.acls))?,
+            xattrs: RowValues::of(attr!(ns.xattrs))?,
             policies: SideTable::of(attr!(ns.directory_policies))?,
             snapshottable: SideTable::of(attr!(ns.snapshots.directories))?,
             zones: SideTable::of(attr!(ns.zones))?,
@@ -269,9 +297,10 @@ impl<'py> Tree<'py> {
     pub fn blocks(&self, file: Row) -> Outcome<Vec<Block>> {
         Ok(match self.block_ids.get(file) {
             NO_BLOCK => vec![],
-            MANY_BLOCKS => Column::<i64>::of(present(self.many_blocks.get(file)?)?)?
-                .cells()
+            MANY_BLOCKS => Column::<i64>::of(self.block_pool.clone())?.cells()
+                [3 * self.block_stamps.get(file) as usize..]
                 .chunks_exact(3)
+                .take(self.block_lengths.get(file) as usize)
                 .map(|of| Block { id: of[0].get(), stamp: of[1].get(), length: of[2].get() })
                 .collect(),
             id => {

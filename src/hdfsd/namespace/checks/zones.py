@@ -14,13 +14,13 @@ from google.protobuf.message import DecodeError
 from hdfsd.base.errors import IOFault
 from hdfsd.editlog.ops import XATTR_RAW, XAttr
 from hdfsd.namespace.checks.resolve import Resolved
+from hdfsd.namespace.state.inode import KEY_XATTR as KEY_XATTR
 from hdfsd.namespace.state.inode import NO_ROW
 from hdfsd.namespace.state.snapshot import CURRENT
 from hdfsd.namespace.state.tree import Namespace
 from hdfsd.ports.key_provider import EncryptedKey
 from hdfsd.wire.messages import hdfs
 
-KEY_XATTR = "hdfs.crypto.file.encryption.info"
 Zone = hdfs.ZoneEncryptionInfoProto
 
 

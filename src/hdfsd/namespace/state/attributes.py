@@ -199,7 +199,7 @@ def set_xattrs(ns: Namespace, row: int, xattrs: tuple[XAttr, ...]) -> None:
         ns.xattrs[row] = xattrs
         ns.stored_names.add([(XATTR, one.name) for one in xattrs])
     else:
-        ns.xattrs.pop(row, None)
+        ns.xattrs.discard(row)
     if ns.kinds[row] == DIRECTORY:
         policy = policy_of_xattrs(xattrs)
         if policy != ns.directory_policies.get(row, 0):

@@ -1,6 +1,8 @@
 """Core. The blocks of files (id, generation stamp, length), by row of the file.
 
-A file with a single block has it in three columns; files with several have a packed array instead.
+A file with a single block has it in three columns; the blocks of other files lie together in a
+pool. Their rows have the start of that range in the column of stamps, and the number of blocks in
+the column of lengths. A freed range is reused by the next file that needs the same capacity.
 """
 
 from __future__ import annotations
@@ -14,8 +16,11 @@ from hdfsd.base.ids import Block, BlockId, GenStamp
 
 NO_BLOCK = 0
 MANY_BLOCKS = -1
-"""The marker in the column of ids for a file whose blocks are in `many`. No block has this id,
+"""The marker in the column of ids for a file whose blocks are in `pool`. No block has this id,
 because the ids of striped groups end in four zero bits."""
+EXACT_CAPACITY_MAX = 8
+"""Larger ranges hold a power of two, so that a growing file seldom moves."""
+_BLOCK_BYTES = 24
 
 
 Picker = Callable[[Sequence[int]], Sequence[int]]
@@ -26,13 +31,19 @@ def picker_of(rows: Sequence[int]) -> Picker:
     return itemgetter(*rows) if len(rows) > 1 else lambda column: [column[row] for row in rows]
 
 
+def _capacity(count: int) -> int:
+    return count if count <= EXACT_CAPACITY_MAX else 1 << (count - 1).bit_length()
+
+
 class FileBlocks:
     def __init__(self) -> None:
         self.ids = array("q")
         self.stamps = array("q")
         self.lengths = array("q")
-        self.many: dict[int, array[int]] = {}
-        """The id, generation stamp and length of each block, by the row of the file."""
+        self.pool = array("q")
+        """The id, generation stamp and length of each block. Positions count whole blocks."""
+        self._free: dict[int, array[int]] = {}
+        """The starts of the unused ranges of the pool, by capacity."""
         self.total = 0
         """Number of all blocks, including those that only snapshots have."""
 
@@ -43,7 +54,7 @@ class FileBlocks:
         self.lengths.append(0)
 
     def add_rows(self, ids: bytes, stamps: bytes, lengths: bytes, count: int) -> None:
-        """Extends the columns by rows with at most one block; `count` of them have one."""
+        """Extends the columns by rows that have `count` blocks in total."""
         self.ids.frombytes(ids)
         self.stamps.frombytes(stamps)
         self.lengths.frombytes(lengths)
@@ -51,13 +62,22 @@ class FileBlocks:
 
     # ---- reading
 
+    def _pooled(self, row: int, offset: int = 0, step: int = 1) -> array[int]:
+        """Returns a slice of the numbers in a file's range of the pool."""
+        start = 3 * self.stamps[row]
+        return self.pool[start + offset : start + 3 * self.lengths[row] : step]
+
+    def _position(self, row: int, index: int) -> int:
+        """Returns the index in the pool of a block's id. Raises IndexError beyond the file."""
+        return 3 * (self.stamps[row] + range(self.lengths[row])[index])
+
     def of(self, row: int) -> tuple[Block, ...]:
         block_id = self.ids[row]
         if block_id == NO_BLOCK:
             return ()
         if block_id != MANY_BLOCKS:
             return (Block(BlockId(block_id), self.lengths[row], GenStamp(self.stamps[row])),)
-        packed = self.many[row]
+        packed = self._pooled(row)
         return tuple(
             Block(BlockId(packed[at]), packed[at + 2], GenStamp(packed[at + 1]))
             for at in range(0, len(packed), 3)
@@ -71,14 +91,14 @@ class FileBlocks:
         block_id = self.ids[row]
         if block_id != MANY_BLOCKS:
             return Block(BlockId(block_id), self.lengths[row], GenStamp(self.stamps[row]))
-        packed, at = self.many[row], 3 * index
+        packed, at = self.pool, self._position(row, index)
         return Block(BlockId(packed[at]), packed[at + 2], GenStamp(packed[at + 1]))
 
     def count(self, row: int) -> int:
         block_id = self.ids[row]
         if block_id == NO_BLOCK:
             return 0
-        return 1 if block_id != MANY_BLOCKS else len(self.many[row]) // 3
+        return 1 if block_id != MANY_BLOCKS else self.lengths[row]
 
     def length(self, row: int) -> int:
         """Returns the total size of a file's blocks, including the recorded length of a block that
@@ -86,21 +106,23 @@ class FileBlocks:
         block_id = self.ids[row]
         if block_id == NO_BLOCK:
             return 0
-        return self.lengths[row] if block_id != MANY_BLOCKS else sum(self.many[row][2::3])
+        return self.lengths[row] if block_id != MANY_BLOCKS else sum(self._pooled(row, 2, 3))
 
     def lengths_of(self, row: int, index: int = 0) -> list[int]:
         """Returns the lengths of the blocks from `index` on."""
         block_id = self.ids[row]
         if block_id == MANY_BLOCKS:
-            return self.many[row][3 * index + 2 :: 3].tolist()
+            return self._pooled(row, 3 * index + 2, 3).tolist()
         return [] if block_id == NO_BLOCK or index else [self.lengths[row]]
 
     def total_length(self, rows: Sequence[int], pick: Picker) -> int:
         """Returns the sum of the lengths of different files. `pick` is the picker of `rows`."""
         # The column of lengths is valid only for files with exactly one block.
-        total = sum(compress(pick(self.lengths), pick(self.ids)))
-        for row in self.many.keys() & rows if self.many else ():
-            total += self.length(row) - self.lengths[row]
+        ids = pick(self.ids)
+        total = sum(compress(pick(self.lengths), ids))
+        if self.pool and MANY_BLOCKS in ids:
+            for row in compress(rows, map(MANY_BLOCKS.__eq__, ids)):
+                total += sum(self._pooled(row, 2, 3)) - self.lengths[row]
         return total
 
     def tail(self, row: int, index: int) -> tuple[list[int], int]:
@@ -110,7 +132,7 @@ class FileBlocks:
             return [], 0
         if block_id != MANY_BLOCKS:
             return [block_id], self.lengths[row]
-        packed = self.many[row][3 * index :]
+        packed = self._pooled(row, 3 * index)
         return packed[0::3].tolist(), sum(packed[2::3])
 
     def common(self, one: int, other: int) -> int:
@@ -129,42 +151,47 @@ class FileBlocks:
 
     def _id(self, row: int, index: int) -> int:
         block_id = self.ids[row]
-        return block_id if block_id != MANY_BLOCKS else self.many[row][3 * index]
+        return block_id if block_id != MANY_BLOCKS else self.pool[3 * (self.stamps[row] + index)]
 
     # ---- changes
 
     def set(self, row: int, blocks: Sequence[Block]) -> None:
         self.total += len(blocks) - self.count(row)
-        self.many.pop(row, None)
-        if len(blocks) > 1:
-            self.ids[row] = MANY_BLOCKS
-            self.many[row] = array(
-                "q", [n for b in blocks for n in (b.block_id, b.gen_stamp, b.num_bytes)]
-            )
-        elif blocks:
+        self.clear(row)
+        if len(blocks) == 1:
             self._set_only(row, blocks[0])
-        else:
-            self.ids[row] = NO_BLOCK
+        elif blocks:
+            self._set_pooled(row, _packed(blocks))
 
     def _set_only(self, row: int, block: Block) -> None:
+        if block.block_id == MANY_BLOCKS:  # A damaged id must not lead into another file's range.
+            self._set_pooled(row, _packed((block,)))
+            return
         self.ids[row] = block.block_id
         self.stamps[row] = block.gen_stamp
         self.lengths[row] = block.num_bytes
 
+    def _set_pooled(self, row: int, numbers: array[int]) -> None:
+        self.stamps[row] = self.allocate(numbers)
+        self.ids[row], self.lengths[row] = MANY_BLOCKS, len(numbers) // 3
+
     def append(self, row: int, block: Block) -> None:
-        block_id = self.ids[row]
+        count, is_pooled = self.count(row), self.ids[row] == MANY_BLOCKS
         self.total += 1
-        if block_id == NO_BLOCK:
+        if not count:
             self._set_only(row, block)
-            return
-        if block_id != MANY_BLOCKS:
-            self.many[row] = array("q", [block_id, self.stamps[row], self.lengths[row]])
-            self.ids[row] = MANY_BLOCKS
-        self.many[row].extend((block.block_id, block.gen_stamp, block.num_bytes))
+        elif count < _capacity(count):
+            self.lengths[row] += 1
+            self.replace_last(row, block)
+        else:
+            numbers = self._pooled(row) if is_pooled else _packed(self.of(row))
+            self.clear(row)
+            self._set_pooled(row, numbers + _packed((block,)))
 
     def replace_last(self, row: int, block: Block) -> None:
         if self.ids[row] == MANY_BLOCKS:
-            self.many[row][-3:] = array("q", (block.block_id, block.gen_stamp, block.num_bytes))
+            at = self._position(row, -1)
+            self.pool[at : at + 3] = _packed((block,))
         else:
             self._set_only(row, block)
 
@@ -173,10 +200,38 @@ class FileBlocks:
         self.ids[to] = self.ids[row]
         self.stamps[to] = self.stamps[row]
         self.lengths[to] = self.lengths[row]
-        if row in self.many:
-            self.many[to] = self.many[row][:]
+        if self.ids[row] == MANY_BLOCKS:
+            self.stamps[to] = self.allocate(self._pooled(row))
 
     def clear(self, row: int) -> None:
         """Empties the row of a file; `total` does not change."""
-        self.many.pop(row, None)
+        if self.ids[row] == MANY_BLOCKS:
+            self.release(self.stamps[row], self.lengths[row])
         self.ids[row] = NO_BLOCK
+
+    # ---- ranges of the pool, which the extension also takes and returns
+
+    def allocate(self, numbers: array[int]) -> int:
+        """Stores the numbers of some blocks in an unused range, and returns its start."""
+        capacity = _capacity(len(numbers) // 3)
+        if free := self._free.get(capacity):
+            start = free.pop()
+        else:
+            start = len(self.pool) // 3
+            self.pool.frombytes(bytes(_BLOCK_BYTES * capacity))
+        self.pool[3 * start : 3 * start + len(numbers)] = numbers
+        return start
+
+    def release(self, start: int, count: int) -> None:
+        if (capacity := _capacity(count)) not in self._free:
+            self._free[capacity] = array("q")
+        self._free[capacity].append(start)
+
+    @property
+    def used_capacity(self) -> int:
+        """The number of blocks for which files have room in the pool."""
+        return len(self.pool) // 3 - sum(size * len(free) for size, free in self._free.items())
+
+
+def _packed(blocks: Sequence[Block]) -> array[int]:
+    return array("q", [n for b in blocks for n in (b.block_id, b.gen_stamp, b.num_bytes)])

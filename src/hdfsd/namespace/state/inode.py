@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Final, NamedTuple
 
 from hdfsd.base.ids import Block, InodeId
-from hdfsd.editlog.ops import AclEntry, XAttr
+from hdfsd.editlog.ops import XATTR_RAW, AclEntry, XAttr
 from hdfsd.namespace.state.storage_policy import STORAGE_TYPE_COUNT
 
 ROOT: Final = 0
@@ -18,6 +18,7 @@ DIRECTORY: Final = 2
 SYMLINK: Final = 3
 """Kinds of rows: INodeSection.INode.Type of the image, and 0 for a free row."""
 
+KEY_XATTR: Final = "hdfs.crypto.file.encryption.info"
 BATCH_ROWS: Final = 1 << 13
 """The number of rows that numpy handles at once. Larger batches miss the processor's cache and need
 new pages."""
@@ -113,3 +114,15 @@ class SymlinkRow(NamedTuple):
     mtime_ms: int
     atime_ms: int
     target: bytes
+
+
+def packed_xattrs(xattrs: tuple[XAttr, ...]) -> tuple[XAttr, ...] | bytes:
+    """Returns the form in which a row keeps its xattrs. Every file in an encryption zone has a
+    key, so a key without other xattrs is kept as its value alone, in half the memory."""
+    if len(xattrs) == 1 and xattrs[0].name == KEY_XATTR and xattrs[0].namespace == XATTR_RAW:
+        return xattrs[0].value or xattrs
+    return xattrs
+
+
+def unpacked_xattrs(packed: tuple[XAttr, ...] | bytes) -> tuple[XAttr, ...]:
+    return (XAttr(XATTR_RAW, KEY_XATTR, packed),) if isinstance(packed, bytes) else packed

@@ -11,10 +11,13 @@ from numpy.typing import NDArray
 
 from hdfsd.base.containers.id_pages import set_rows
 from hdfsd.editlog.ops import AclEntry
+from hdfsd.namespace.state.file_blocks import MANY_BLOCKS, NO_BLOCK
 from hdfsd.namespace.state.inode import BATCH_ROWS, FREE, NO_ROW
 from hdfsd.namespace.state.inode_index import PAGE_BITS
 from hdfsd.namespace.state.stored_names import names_in_acl
 from hdfsd.namespace.state.tree import Namespace
+
+Integers = NDArray[np.int64]
 
 
 @dataclass(slots=True)
@@ -51,6 +54,36 @@ def indexed_rows(ns: Namespace) -> Iterator[NDArray[np.int64]]:
             waiting = waiting[:0]
     if len(waiting):
         yield waiting
+
+
+def ranges(starts: Integers, counts: Integers) -> Integers:
+    """Returns `counts[i]` consecutive numbers from each `starts[i]`."""
+    shifts = np.repeat(starts - (np.cumsum(counts) - counts), counts)
+    return shifts + np.arange(len(shifts))
+
+
+def sums(values: Integers, counts: Integers) -> Integers:
+    """Divides the values into groups of these sizes, and returns the sum of each."""
+    return np.diff(np.append(0, np.cumsum(values))[np.cumsum(counts)], prepend=0)
+
+
+def block_counts(ns: Namespace, rows: Integers) -> Integers:
+    ids = np.asarray(ns.blocks.ids)[rows]
+    return np.where(ids == MANY_BLOCKS, np.asarray(ns.blocks.lengths)[rows], ids != NO_BLOCK)
+
+
+def blocks_of(ns: Namespace, rows: Integers) -> tuple[Integers, Integers]:
+    """Returns the number of blocks of each file, and a table with the id, generation stamp and
+    length of all these blocks in order."""
+    blocks, counts = ns.blocks, block_counts(ns, rows)
+    owners = np.repeat(rows, counts)
+    table = np.column_stack(
+        [np.asarray(column)[owners] for column in (blocks.ids, blocks.stamps, blocks.lengths)]
+    )
+    if len(pooled := np.flatnonzero(table[:, 0] == MANY_BLOCKS)):
+        positions = ranges(np.asarray(blocks.stamps)[rows], counts)[pooled]
+        table[pooled] = np.asarray(blocks.pool).reshape(-1, 3).take(positions, axis=0)
+    return counts, table
 
 
 def restore(ns: Namespace, columns: InodeColumns) -> bool:

@@ -34,10 +34,8 @@ def copy_inode(ns: Namespace, row: int) -> int:
             ns.snapshots.copied_quotas[copy] = quotas
     else:
         ns.symlinks[copy] = ns.symlinks[row]
-    if row in ns.acls:
-        ns.acls[copy] = ns.acls[row]
-    if row in ns.xattrs:
-        ns.xattrs[copy] = ns.xattrs[row]
+    ns.acls.copy_row(row, copy)
+    ns.xattrs.copy_row(row, copy)
     return copy
 
 

@@ -26,11 +26,12 @@ from collections.abc import Container, Iterator, Sequence
 from dataclasses import dataclass
 from typing import Any
 
+from hdfsd.base.containers.row_values import PackedRowValues, RowValues
 from hdfsd.base.containers.shrinking import shrink
 from hdfsd.base.errors import ensure
 from hdfsd.base.ids import FIRST_BLOCK_ID, ROOT_INODE_ID, Block, BlockId, GenStamp, InodeId
 from hdfsd.config.settings.namespace import Limits
-from hdfsd.editlog.ops import AclEntry, XAttr
+from hdfsd.editlog.ops import AclEntry
 from hdfsd.namespace.state.ancestors import AncestorSearch, Shape
 from hdfsd.namespace.state.children import Children
 from hdfsd.namespace.state.directory_totals import DirectoryTotals
@@ -46,6 +47,8 @@ from hdfsd.namespace.state.inode import (
     FileLayout,
     Permission,
     Quotas,
+    packed_xattrs,
+    unpacked_xattrs,
 )
 from hdfsd.namespace.state.inode_index import InodeIndex
 from hdfsd.namespace.state.lease import Leases
@@ -132,8 +135,8 @@ class Namespace:
         self.recovering: set[int] = set()
         """The open files that have a pending recovery."""
         self.symlinks: dict[int, bytes] = {}
-        self.acls: dict[int, tuple[AclEntry, ...]] = {}
-        self.xattrs: dict[int, tuple[XAttr, ...]] = {}
+        self.acls: RowValues[tuple[AclEntry, ...]] = RowValues()
+        self.xattrs = PackedRowValues(packed_xattrs, unpacked_xattrs)
         self.directory_policies: dict[int, int] = {}
         self.directory_ec_policies: dict[int, str] = {}
         """The name of the erasure coding policy of each directory and snapshot copy with one."""
@@ -224,6 +227,7 @@ class Namespace:
         (`clear_row`)."""
         if self.kinds[row] == DIRECTORY:
             self.totals.forget(row)
+            self.totals.reset(row)
             self.snapshots.containing.discard(row)
             self.shape.changes += 1
         self.kinds[row] = FREE
@@ -250,10 +254,10 @@ class Namespace:
             self.quotas.pop(row, None)
         else:
             self.symlinks.pop(row, None)
-        if self.acls:
-            self.acls.pop(row, None)
-        if self.xattrs:
-            self.xattrs.pop(row, None)
+        if self.acls.slots:
+            self.acls.discard(row)
+        if self.xattrs.slots:
+            self.xattrs.discard(row)
             self.satisfier_queue.pop(row, None)
             self.satisfier_taken.pop(row, None)
 

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from random import Random
+
 import pytest
 
 from hdfsd.base.ids import Block, BlockId, GenStamp
@@ -45,7 +47,7 @@ def test_changes(count: int) -> None:
         blocks.set(0, BLOCKS[:fewer])
         assert blocks.of(0) == tuple(BLOCKS[:fewer])
         assert blocks.total == fewer
-    assert blocks.many == {}
+    assert blocks.used_capacity == 0
 
 
 @pytest.mark.parametrize("count", COUNTS)
@@ -67,3 +69,27 @@ def test_common_blocks(one: int, other: int) -> None:
     blocks.append(0, Block(BlockId(77), 1, GenStamp(1)))
     blocks.append(1, Block(BlockId(78), 1, GenStamp(1)))
     assert blocks.common(0, 1) == (one if one == other else min(one, other))
+
+
+def test_files_never_share_or_leak_ranges_of_the_pool() -> None:
+    blocks, chance = FileBlocks(), Random(1)
+    expected: list[tuple[Block, ...]] = [()] * 6
+    for _ in expected:
+        blocks.add_row()
+    for step in range(1, 2000):
+        row, other = chance.sample(range(6), 2)
+        block = Block(BlockId(chance.choice((step, -1))), step + 1, GenStamp(step + 2))
+        if (lot := chance.randrange(20)) == 0:
+            expected[row] = expected[row][: chance.randrange(12)]
+            blocks.set(row, expected[row])
+        elif lot == 1:
+            blocks.clear(row)
+            blocks.copy(other, row)
+            expected[row] = expected[other]
+        else:
+            blocks.append(row, block)
+            expected[row] += (block,)
+        assert list(map(blocks.of, range(6))) == expected
+    for row in range(6):
+        blocks.clear(row)
+    assert blocks.used_capacity == 0

@@ -111,7 +111,7 @@ class Twins(Walk):
         assert used(slow) == used(ns)
         assert len(slow.leases) == len(ns.leases)
         assert len(slow.children.rows) == len(ns.children.rows)
-        assert len(slow.blocks.many) == len(ns.blocks.many)
+        assert slow.blocks.used_capacity == ns.blocks.used_capacity
         for side in ("open_files", "directory_policies", "xattrs"):
             assert len(getattr(slow, side)) == len(getattr(ns, side)), side
 
