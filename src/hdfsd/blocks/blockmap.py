@@ -18,7 +18,6 @@ from bisect import bisect_right
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field
 from enum import Enum, IntEnum
-from functools import cache
 from typing import NamedTuple
 
 from hdfsd.base.containers.id_index import IdIndex
@@ -210,8 +209,8 @@ class BlockMap:
 
     def __init__(self, storages: Sequence[Storage], safe_replication: int = 1) -> None:
         """Takes the registry's list of storages by index, which may grow later."""
-        self._storages = storages
-        self._safe_replication = safe_replication
+        self.storages = storages
+        self.safe_replication = safe_replication
         self._ids = array("q")
         self._stamps = array("q")
         self._lengths = array("q")
@@ -301,26 +300,6 @@ class BlockMap:
             if self._inodes[row]:
                 yield row
 
-    def doubtful_rows(
-        self, kind_of: Callable[[Storage | None], int], is_sound: Callable[..., bool], step: int
-    ) -> Iterator[int]:
-        """Works like `rows`, but omits the blocks for which `is_sound(replication, *kinds)` holds.
-        `kinds` holds the result of `kind_of` for each of the row's WIDTH slots. Blocks with corrupt
-        replicas, or with more than WIDTH, are never omitted.
-
-        After every `step` rows, NO_ROW lets the caller pause."""
-        kind_of_slot = cache(lambda slot: kind_of(self._storages[slot - 1] if slot else None))
-        for start in range(0, len(self._ids), step):
-            if start:
-                yield NO_ROW
-            slots = self._slots[start * WIDTH : (start + step) * WIDTH]
-            kinds = [map(kind_of_slot, slots[at::WIDTH]) for at in range(WIDTH)]
-            verdicts = map(is_sound, self._replication[start : start + step], *kinds)
-            for row, is_omitted in enumerate(verdicts, start):
-                if not is_omitted or row in self._extra or row in self.corrupt:
-                    if self._inodes[row]:
-                        yield row
-
     def add(self, inode_id: InodeId, block: Block, replication: int, state: BlockState) -> int:
         """Adds a row without replicas. Raises InvariantBroken when the id is already there."""
         ensure("B1", self.row(block.block_id) == NO_ROW, "the block is in the map already", block)
@@ -363,7 +342,7 @@ class BlockMap:
         self._layout_of.extend(bytes(len(rows)))
         self._slots.frombytes(bytes(self._slots.itemsize * WIDTH * len(rows)))
         self.complete_count += len(rows)
-        if self._safe_replication <= 0:
+        if self.safe_replication <= 0:
             for row in rows:
                 self._recount(row)
         return rows
@@ -618,7 +597,7 @@ class BlockMap:
     def holders(self, row: int) -> list[Storage]:
         """Returns the storages with a finalized replica, corrupt ones included."""
         at = row * WIDTH
-        storages = self._storages
+        storages = self.storages
         found = [storages[slot - 1] for slot in self._slots[at : at + WIDTH] if slot]
         if row in self._extra:
             found.extend(storages[index] for index in self._extra[row])
@@ -702,7 +681,7 @@ class BlockMap:
         at = row * WIDTH
         while slot := slots[at]:
             at += 1
-            if at % WIDTH == 0 or self._storages[slot - 1].node is storage.node:
+            if at % WIDTH == 0 or self.storages[slot - 1].node is storage.node:
                 return NO_ROW
         slots[at] = storage.index + 1
         storage.rows.add(row)
@@ -783,9 +762,9 @@ class BlockMap:
                 self._recount(self.owner(row))
             return
         if self._layout_of[row]:
-            safe = flags & STATE == 0 and self.has_minimum(row, self._safe_replication)
+            safe = flags & STATE == 0 and self.has_minimum(row, self.safe_replication)
         else:
-            safe = flags & STATE == 0 and self.live_count(row) >= self._safe_replication
+            safe = flags & STATE == 0 and self.live_count(row) >= self.safe_replication
         if safe != bool(flags & SAFE):
             self._states[row] = flags ^ SAFE
             self.safe_count += 1 if safe else -1

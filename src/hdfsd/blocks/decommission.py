@@ -13,13 +13,18 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
+import numpy as np
+
 from hdfsd.base.errors import DisallowedDatanode
 from hdfsd.base.ids import BlockId, InodeId
 from hdfsd.blocks.blockmap import NO_ROW, BlockMap
+from hdfsd.blocks.columns.table import STEP_ROWS, take
+from hdfsd.blocks.columns.verdicts import NO_QUEUE, Verdicts
 from hdfsd.blocks.datanodes import DataNode, DataNodeRegistry, Storage, describe
 from hdfsd.blocks.events import NODE_WAITS, SERVICE_CHANGED
 from hdfsd.blocks.host_lists import HostLists
-from hdfsd.blocks.repair.redundancy import MAINTENANCE, Redundancy
+from hdfsd.blocks.repair.needed_copies import BADLY_DISTRIBUTED
+from hdfsd.blocks.repair.redundancy import MAINTENANCE, Redundancy, cost_of
 from hdfsd.blocks.repair.removals import ReplicaCounts
 from hdfsd.blocks.topology.racks import DEFAULT_RACK
 from hdfsd.config.replicas.blocks import BlockSettings
@@ -234,13 +239,36 @@ class Decommission:
         """Checks the number of replicas of all blocks of the node. Adds the blocks that lack copies
         to `leaving`."""
         for storage in list(node.storages.values()):
-            for row in storage.rows:
-                if self._blocks.holds(row, storage):  # Otherwise the replica was removed meanwhile.
-                    self._redundancy.evaluate(row)
-                    if leaving is not None:
-                        self._check_block(node, self._blocks.block_id(row), leaving)
-                if self._ends_step(1):
+            for rows in storage.rows.batches(STEP_ROWS):
+                verdicts = self._redundancy.judge.verdicts(np.array(rows, np.int64))
+                others = [] if leaving is None else self._check_decided(node, verdicts, leaving)
+                yield from self._redundancy.settle(verdicts)
+                if leaving is not None:
+                    yield from self._check_singly(node, others, leaving)
+                if self._ends_step(len(rows)):
                     yield
+
+    def _check_decided(self, node: DataNode, verdicts: Verdicts, leaving: Leaving) -> list[BlockId]:
+        """Works like `_check_block` for many rows, and returns the blocks that it can't decide."""
+        columns, settings = self._redundancy.table.columns, self._settings
+        rows, live, is_unit = verdicts.rows, verdicts.live, verdicts.is_striped
+        is_decided = verdicts.is_decided & (is_unit | (verdicts.queue != BADLY_DISTRIBUTED))
+        unit_lacks = (live == 0) & (take(columns.lengths, rows) > 0)
+        if node.admin_state == _States.ENTERING_MAINTENANCE:
+            unit_lacks &= ~verdicts.is_readable
+            lacks = (live < take(columns.replications, rows)) & (live < settings.maintenance_min)
+        else:
+            lacks = (verdicts.queue != NO_QUEUE) & (live < settings.default_replication)
+        lacks, ids = np.where(is_unit, unit_lacks, lacks) & is_decided, take(columns.ids, rows)
+        leaving.blocks += ids[lacks].tolist()
+        leaving.without_others += int(np.count_nonzero(lacks & ~verdicts.is_readable))
+        return list(ids[~is_decided].tolist())
+
+    def _check_singly(self, node: DataNode, ids: list[BlockId], leaving: Leaving) -> Iterator[None]:
+        for block_id in ids:
+            self._check_block(node, block_id, leaving)
+            if self._ends_step(cost_of(block_id)):
+                yield
 
     def _ends_step(self, blocks: int) -> bool:
         """Counts visited blocks, and returns whether it is time to pause."""
@@ -254,9 +282,13 @@ class Decommission:
         if before is None:
             return
         leaving = before.anew()
-        for block_id in before.blocks:
-            self._check_block(node, block_id, leaving)
-            if self._ends_step(1):
+        for start in range(0, len(before.blocks), STEP_ROWS):
+            ids = np.array(before.blocks[start : start + STEP_ROWS], np.int64)
+            rows = self._redundancy.table.replica_rows(ids)
+            verdicts = self._redundancy.judge.verdicts(rows[rows != NO_ROW])
+            others = self._check_decided(node, verdicts, leaving)
+            yield from self._check_singly(node, others, leaving)
+            if self._ends_step(len(ids)):
                 yield
         if node in self._waiting:
             self._waiting[node] = leaving

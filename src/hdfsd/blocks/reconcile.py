@@ -10,9 +10,11 @@ BlockManager.processReportedBlock and BlockManagerSafeMode.checkBlocksWithFuture
 
 from __future__ import annotations
 
-from collections.abc import Container, Iterable, Iterator, Sequence
+from collections.abc import Collection, Container, Iterable, Iterator, Sequence
 from dataclasses import replace
 from itertools import chain
+
+import numpy as np
 
 from hdfsd.base.errors import UnregisteredNode
 from hdfsd.base.ids import Block, BlockId, GenStamp, is_legacy
@@ -25,19 +27,20 @@ from hdfsd.blocks.blockmap import (
     CorruptReason,
     WrittenReplica,
 )
+from hdfsd.blocks.columns.reported import Replicas, batches_of, compare
+from hdfsd.blocks.columns.table import STEP_ROWS, Mask, Numbers, among, packed
 from hdfsd.blocks.datanodes import DataNode, Storage
 from hdfsd.blocks.grown_replicas import GrownReplicas
 from hdfsd.blocks.queued_messages import QueuedMessage, QueuedMessages
-from hdfsd.blocks.repair.redundancy import Redundancy
-from hdfsd.blocks.reports import replicas_of
+from hdfsd.blocks.repair.redundancy import Redundancy, cost_of
 from hdfsd.blocks.rowset import RowSet
 from hdfsd.erasure.layout import group_id
 from hdfsd.wire.messages import datanode
 from hdfsd.wire.replica_state import ReplicaState
 
 STEP_REPLICAS = 1_000
-"""The number of replicas of a full report that are processed before other calls get a turn. Such a
-step takes some milliseconds (invariant P7)."""
+"""The number of replicas that are processed singly before other calls get a turn. Such a step takes
+some milliseconds (invariant P7)."""
 _WRITING = (ReplicaState.RBW, ReplicaState.RWR)
 
 
@@ -404,7 +407,7 @@ class Reconciler:
     def full_report(
         self, storage: Storage, report: datanode.StorageBlockReportProto
     ) -> Iterator[None]:
-        """Processes the full report of a storage, and yields every STEP_REPLICAS. Replicas that the
+        """Processes the full report of a storage, in steps of limited work. Replicas that the
         map has but the report lacks are removed, and so are the storage's earlier queued messages.
 
         Raises UnregisteredNode if the node dies, registers again or begins another report of the
@@ -412,63 +415,79 @@ class Reconciler:
         """
         registration = storage.node.registrations
         scan = storage.scan = RowSet()
-        before = storage.rows.copy()
-        missing = storage.deleted_replicas.copy()
-        last_numbers = {one: one.last_number for one in (self.queued_messages, self.grown)}
-        budget = STEP_REPLICAS
-        for block_id, length, stamp, state in replicas_of(report):
-            if not self._is_known(storage, scan, block_id, length, stamp, state):
-                block = Block(BlockId(block_id), length, GenStamp(stamp))
-                self.process_replica(storage, block, state)
-                missing.discard(block_id)
-            budget -= 1
-            if not budget:
+        work = 0
+        for cost in self._reconcile(storage, scan, report):
+            work += cost or STEP_REPLICAS
+            if work >= STEP_REPLICAS:
                 yield
                 _check_current(storage, scan, registration)
-                budget = STEP_REPLICAS
-        for row in before.minus(scan):
-            if row in storage.rows and row not in scan:
-                self.remove_replica(row, storage)
-            budget -= 1
-            if not budget:
-                yield
-                _check_current(storage, scan, registration)
-                budget = STEP_REPLICAS
-        for block_id in missing:
-            storage.deleted_replicas.discard(block_id)
-            budget -= 1
-            if not budget:
-                yield
-                _check_current(storage, scan, registration)
-                budget = STEP_REPLICAS
-        for _ in chain(*(one.drop_up_to(last, storage) for one, last in last_numbers.items())):
-            budget -= 1
-            if not budget:
-                yield
-                _check_current(storage, scan, registration)
-                budget = STEP_REPLICAS
-        for _ in self._redundancy.removals.requeue_deletions(storage):
-            yield
-            _check_current(storage, scan, registration)
+                work = 0
         storage.scan = None
         storage.reported()
 
-    def _is_known(
-        self, storage: Storage, scan: RowSet, block_id: int, length: int, stamp: int, state: int
-    ) -> bool:
-        """Returns whether the map has exactly this replica, and records it in `scan` if so. This is
-        the fast path for nearly every replica of a full report."""
+    def _reconcile(
+        self, storage: Storage, scan: RowSet, report: datanode.StorageBlockReportProto
+    ) -> Iterator[int | None]:
+        """Does the work of `full_report`. Yields the cost of each part, or None for a step."""
+        redundancy = self._redundancy
+        before, missing = storage.rows.copy(), storage.deleted_replicas.copy()
+        last_numbers = {one: one.last_number for one in (self.queued_messages, self.grown)}
+        for replicas in batches_of(report, STEP_ROWS):
+            added, is_left = self._take_matching(storage, scan, replicas, missing)
+            yield from redundancy.evaluate_all(added)
+            for block_id, length, stamp, state in replicas.chosen(is_left):
+                block = Block(BlockId(block_id), length, GenStamp(stamp))
+                if not self._is_known(storage, scan, block, state):
+                    self.process_replica(storage, block, state)
+                    missing.discard(block_id)
+                yield cost_of(block_id)
+            yield len(is_left)
+        for batch in before.minus(scan).batches(STEP_ROWS):
+            rows = np.array([row for row in storage.rows.among(batch) if row not in scan], np.int64)
+            yield from redundancy.keep_replicas(rows, redundancy.table.slots_except([storage]))
+            yield len(batch)
+        for block_id in missing:
+            storage.deleted_replicas.discard(block_id)
+            yield 1
+        for _ in chain(*(one.drop_up_to(last, storage) for one, last in last_numbers.items())):
+            yield 1
+        yield from redundancy.removals.requeue_deletions(storage)
+
+    def _take_matching(
+        self, storage: Storage, scan: RowSet, replicas: Replicas, missing: Collection[int]
+    ) -> tuple[Numbers, Mask]:
+        """Records the replicas that equal their blocks, and that no queued work concerns. Returns
+        the rows of those that are new, and which replicas are left for `process_replica`."""
+        table, ids, deletions = self._redundancy.table, replicas.ids, storage.node.invalidate
+        rows, is_known, is_new = compare(table, storage, replicas)
+        is_free = ~among(ids, self.queued_messages.block_ids)
+        is_known &= is_free
+        if is_new.any():
+            is_new &= is_free & (replicas.stamps <= self.gen_stamp_seen)
+            awaited = self._redundancy.pending.block_ids
+            is_new &= ~among(ids, self.grown.block_ids, awaited, missing, storage.deleted_replicas)
+            for gap in self._gaps:
+                is_new &= (replicas.stamps <= gap.after) | (replicas.stamps >= gap.end)
+            if not deletions.is_settled:
+                is_new &= [deletions.get(block_id) is None for block_id in ids.tolist()]
+                for block_id in ids[is_new].tolist():
+                    deletions.stop_awaiting(block_id)
+            table.add_replicas(rows[is_new], storage)
+        is_taken = is_known | is_new
+        scan.add_all(packed(rows[is_taken]))
+        return rows[is_new], ~is_taken
+
+    def _is_known(self, storage: Storage, scan: RowSet, block: Block, state: int) -> bool:
+        """Returns whether the map has exactly this replica, and records it in `scan` if so."""
         blocks = self._blocks
-        row = blocks.replica_row(block_id)
+        row = blocks.replica_row(block.block_id)
         if (
-            row == NO_ROW
-            or state != ReplicaState.FINALIZED
+            state != ReplicaState.FINALIZED
             or row not in storage.rows
             or not blocks.is_complete(row)
-            or blocks.gen_stamp(row) != stamp
-            or blocks.length(row) != length
+            or blocks.block(row) != block
             or blocks.is_corrupt(row, storage)
-            or block_id in self.queued_messages.block_ids
+            or block.block_id in self.queued_messages.block_ids
         ):
             return False
         scan.add(row)

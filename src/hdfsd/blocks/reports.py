@@ -6,7 +6,7 @@ the old form in longs).
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 
 from hdfsd.base.errors import IOFault
 from hdfsd.wire.integers import int64
@@ -19,40 +19,28 @@ VARINT_BITS_MAX = 64
 
 Reported = tuple[int, int, int, int]
 """A replica's block id, length in bytes, generation stamp and ReplicaState."""
-Shortcut = Callable[[bytes, int], tuple[int, int]]
-"""A function that processes some encoded replicas from a position on, and returns their end and
-their number."""
-SHORTCUT_PAUSE = 8
-"""The number of replicas to decode before a shortcut that has taken nothing is tried again."""
 
 
 def replicas_of(
-    report: datanode.StorageBlockReportProto, shortcut: Shortcut | None = None
+    report: datanode.StorageBlockReportProto, *, start: int = 0, seen: int = 0
 ) -> Iterator[Reported]:
-    """Yields the replicas of a storage as they are decoded, except the replicas that the shortcut
-    takes. Raises IOFault, with the storage and the position, for an invalid report."""
+    """Yields the replicas of a storage as they are decoded, except the `seen` ones before the
+    offset `start`. Raises IOFault, with the storage and the position, for an invalid report."""
     where = f"block report of storage {report.storage.storageUuid}"
     if report.HasField("numberOfBlocks"):
         data = b"".join(report.blocksBuffers)
-        return decode_buffers(data, report.numberOfBlocks, where, shortcut)
+        return decode_buffers(data, report.numberOfBlocks, where, start=start, seen=seen)
     return decode_longs(report.blocks, where)
 
 
 def decode_buffers(
-    data: bytes, count: int, where: str, shortcut: Shortcut | None = None
+    data: bytes, count: int, where: str, *, start: int = 0, seen: int = 0
 ) -> Iterator[Reported]:
     """Decodes four varints per replica: zigzag id, length, stamp, state. A buffer may end anywhere,
     so `data` is all of them joined."""
-    position, end, seen = 0, len(data), 0
+    position, end = start, len(data)
     fields = [0, 0, 0, 0]
-    shortcut_from = 0
     while position < end:
-        if shortcut is not None and seen >= shortcut_from:
-            position, taken = shortcut(data, position)
-            seen += taken
-            shortcut_from = seen if taken else seen + SHORTCUT_PAUSE
-            if position == end:
-                break
         start = position
         for field in range(4):
             value = shift = 0

@@ -36,7 +36,7 @@ class RowSet:
         return True
 
     def add_all(self, rows: array[int]) -> None:
-        self._rows.update(rows)
+        self._rows |= BitMap(rows, optimize=False)
         self.count = len(self._rows)
 
     def discard(self, row: int) -> bool:
@@ -46,6 +46,20 @@ class RowSet:
         self._rows.discard(row)
         self.count -= 1
         return True
+
+    def discard_all(self, rows: array[int]) -> None:
+        self._rows -= BitMap(rows, optimize=False)
+        self.count = len(self._rows)
+
+    def among(self, rows: array[int]) -> array[int]:
+        """Returns those of the rows that are in the set, in ascending order."""
+        return (self._rows & BitMap(rows, optimize=False)).to_array()
+
+    def batches(self, size: int) -> Iterator[array[int]]:
+        """Yields the rows in order, except those that are added or removed meanwhile."""
+        rows = self._rows.copy()
+        for start in range(0, len(rows), size):
+            yield (rows[start : start + size] & self._rows).to_array()
 
     def copy(self) -> RowSet:
         return RowSet(self._rows.copy())

@@ -12,9 +12,9 @@ from __future__ import annotations
 
 from collections.abc import Callable, Generator
 from enum import Enum
-from functools import cache
 
-from hdfsd.blocks.blockmap import NO_ROW, BlockMap
+from hdfsd.blocks.blockmap import BlockMap
+from hdfsd.blocks.columns.table import BlockTable
 from hdfsd.blocks.datanodes import DataNodeRegistry
 from hdfsd.config.replicas.blocks import BlockSettings
 
@@ -127,24 +127,14 @@ class SafeMode:
             and now_ms - self._reached_ms >= self._settings.heartbeat_interval_ms
         ):
             return
-        blocks, nodes = self._blocks, self._datanodes.live()
+        table, nodes = BlockTable(self._blocks), self._datanodes.live()
         if not all(node.has_reported for node in nodes):
             return
-        possible = max(len(nodes), 2)
-
-        @cache
-        def is_full(replication: int, *replicas: int) -> bool:
-            return sum(replicas) >= min(replication, possible)
-
-        for row in blocks.doubtful_rows(bool, is_full, SCAN_ROWS):
-            if row == NO_ROW:
+        for number, rows in enumerate(table.windows(SCAN_ROWS)):
+            if not table.have_replicas(rows, max(len(nodes), 2)):
+                return
+            if (number + 1) * SCAN_ROWS < len(table.columns.ids):
                 yield
-            elif blocks.is_complete(row):
-                if units := blocks.unit_rows(row):
-                    if sum(blocks.live_count(unit) > 0 for unit in units) < blocks.replication(row):
-                        return
-                elif not is_full(blocks.replication(row), blocks.live_count(row)):
-                    return
         if self._datanodes.live() == nodes:
             self._extension_ms = 0
 

@@ -148,6 +148,9 @@ def main(arguments: Sequence[str] | None = None) -> int:
     if command in DAEMONS and (own := os.environ.get(f"HDFS_{command.upper()}_OPTS")):
         # Hadoop's scripts do the same, so sites name krb5.conf in either variable.
         os.environ["HADOOP_OPTS"] = f"{os.environ.get('HADOOP_OPTS', '')} {own}"
+    if command in DAEMONS:
+        # numpy would start a thread on each core for linear algebra, which no daemon uses.
+        os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")
     set_up_logging(logging.INFO if command in DAEMONS else logging.WARNING)
     if command not in LONG_OUTPUT | DAEMONS:
         ignore_output_errors()

@@ -187,7 +187,9 @@ class Cluster:
 
     def _namenode_settings(self, name: str) -> NameNodeSettings:
         conf = Configuration.parse([], self.options)
-        return NameNodeSettings.from_configuration(conf, lambda host: host == name)
+        settings = NameNodeSettings.from_configuration(conf, lambda host: host == name)
+        settings.blocks.column_rows_min = 2  # A seed's few blocks then reach the columnar rules.
+        return settings
 
     # --- the main functions of processes, like the wiring in daemons, on simulated ports ---
 

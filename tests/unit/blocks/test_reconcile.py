@@ -8,7 +8,7 @@ import pytest
 from hdfsd.base.errors import IOFault, UnregisteredNode
 from hdfsd.base.ids import Block, BlockId, GenStamp
 from hdfsd.blocks.blockmap import BlockState, CorruptReason
-from hdfsd.blocks.reconcile import STEP_REPLICAS
+from hdfsd.blocks.columns.table import STEP_ROWS
 from hdfsd.wire.replica_state import ReplicaState
 
 FINALIZED, RBW, RWR, RUR, TEMPORARY = ReplicaState
@@ -154,7 +154,7 @@ def start_long_report(world, name, blocks):
 
 
 def test_a_long_report_is_processed_in_steps(world):
-    count = 3 * STEP_REPLICAS + 3
+    count = 3 * STEP_ROWS + 3
     blocks = [world.add_block(number, replication=1) for number in range(count)]
     world.add_node("a")
     for what in blocks[:3]:
@@ -165,7 +165,7 @@ def test_a_long_report_is_processed_in_steps(world):
     world.heartbeat("a")
     newcomer = world.add_block(count, replication=1)
     world.received("a", newcomer)
-    assert len(list(steps)) == 2, "steps of STEP_REPLICAS after the first"
+    assert len(list(steps)) == 2, "steps of STEP_ROWS after the first"
     assert world.holders(newcomer) == ["a"]
     assert world.holders(blocks[1]) == []
     assert all(world.holders(what) == ["a"] for what in blocks[2:])
@@ -174,7 +174,7 @@ def test_a_long_report_is_processed_in_steps(world):
 
 @pytest.mark.parametrize("event", ["register", "report", "death"])
 def test_a_long_report_that_is_outdated_is_dropped(world, event):
-    blocks = [world.add_block(number, replication=1) for number in range(STEP_REPLICAS + 1)]
+    blocks = [world.add_block(number, replication=1) for number in range(STEP_ROWS + 1)]
     world.add_node("a")
     world.received("a", blocks[-1])
     steps = start_long_report(world, "a", blocks[:-1])
@@ -341,15 +341,15 @@ def test_a_full_report_drops_queued_messages_that_it_does_not_renew(standby):
 
 
 def test_messages_that_arrive_during_a_long_report_stay_queued(standby):
-    blocks = [standby.add_block(number) for number in range(1, STEP_REPLICAS + 2)]
-    before = standby.block(STEP_REPLICAS + 2, stamp=1002)
-    during = standby.block(STEP_REPLICAS + 3, stamp=1002)
+    blocks = [standby.add_block(number) for number in range(1, STEP_ROWS + 2)]
+    before = standby.block(STEP_ROWS + 2, stamp=1002)
+    during = standby.block(STEP_ROWS + 3, stamp=1002)
     standby.received("a", before)
     steps = start_long_report(standby, "a", blocks)
     standby.received("a", during)
     list(steps)
     assert queued(standby) == 1
-    standby.add_block(STEP_REPLICAS + 3, stamp=1002)
+    standby.add_block(STEP_ROWS + 3, stamp=1002)
     assert standby.holders(during) == ["a"]
 
 

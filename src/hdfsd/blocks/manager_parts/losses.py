@@ -2,8 +2,12 @@
 
 from __future__ import annotations
 
+from array import array
 from collections.abc import Iterator
 
+import numpy as np
+
+from hdfsd.blocks.columns.table import STEP_ROWS
 from hdfsd.blocks.datanodes import DataNode, DataNodeRegistry, Storage
 from hdfsd.blocks.events import NODE_DEAD
 from hdfsd.blocks.leases import ReportLeases
@@ -11,7 +15,7 @@ from hdfsd.blocks.reconcile import Reconciler
 from hdfsd.blocks.repair.redundancy import Redundancy
 
 STEP_LOST = 1_000
-"""The number of replicas of a dead node or failed storage that are removed per step."""
+"""The number of awaited copies that one step searches for those of dead nodes."""
 
 
 class Losses:
@@ -31,6 +35,9 @@ class Losses:
         self._leases = leases
         self.storages: list[Storage] = []
         """Failed storages and those of dead nodes, whose replicas must be removed from the map."""
+        self._first_pass: dict[Storage, Iterator[array[int]]] = {}
+        self._second_pass: dict[Storage, Iterator[array[int]]] = {}
+        """The remaining batches of rows of each storage whose removal has begun."""
 
     def remove_dead_nodes(self, now_ms: int) -> bool:
         """Removes some of the nodes that have died. Returns True if no such node is left."""
@@ -60,15 +67,30 @@ class Losses:
                 self.storages.append(storage)
 
     def remove_lost_replicas(self) -> Iterator[None]:
-        removed = 0
-        while self.storages:
-            storage = self.storages.pop()
-            if storage.failed or not storage.node.alive:
+        """Removes the replicas of lost storages. A quick first pass over all of them, also over
+        those that are lost meanwhile, takes the blocks that one more loss would destroy."""
+        table = self._redundancy.table
+        while self.storages or self._second_pass:
+            for storage in filter(_is_lost, self.storages):
                 storage.deleted_replicas.clear()
-            for row in storage.rows:
-                if storage.node.alive and not storage.failed:
-                    break  # The storage is back, and will send a full report.
-                self._reconciler.remove_replica(row, storage)
-                removed += 1
-                if removed % STEP_LOST == 0:
-                    yield
+                self._first_pass[storage] = storage.rows.batches(STEP_ROWS)
+                self._second_pass[storage] = storage.rows.batches(STEP_ROWS)
+            self.storages.clear()
+            if not (current := self._first_pass or self._second_pass):
+                return
+            storage = next(reversed(current))
+            # A storage that is back will send a full report.
+            if not _is_lost(storage) or (batch := next(current[storage], None)) is None:
+                del current[storage]
+                continue
+            rows = np.array(batch, np.int64)
+            kept = table.slots_except(list(filter(_is_lost, self._second_pass)))
+            if current is self._first_pass:
+                rows = table.endangered(rows, kept)
+            if len(rows):
+                yield from self._redundancy.keep_replicas(rows, kept)
+            yield
+
+
+def _is_lost(storage: Storage) -> bool:
+    return storage.failed or not storage.node.alive

@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Generator, Sequence
 
-from hdfsd.base.errors import InvalidReportLease, IOFault
+from hdfsd.base.errors import InvalidReportLease, IOFault, UnregisteredNode
 from hdfsd.base.ids import Block, BlockId, GenStamp
 from hdfsd.blocks import located
 from hdfsd.blocks.blockmap import NO_ROW, BlockMap, CorruptReason
 from hdfsd.blocks.datanodes import DataNodeRegistry, Storage
 from hdfsd.blocks.leases import ReportLeases
 from hdfsd.blocks.manager_parts.lifecycle import BlockLifecycle
-from hdfsd.blocks.reconcile import Reconciler
+from hdfsd.blocks.reconcile import STEP_REPLICAS, Reconciler
 from hdfsd.blocks.repair.redundancy import Redundancy
 from hdfsd.blocks.striped.locating import reported_unit
 from hdfsd.wire.integers import int64
@@ -62,7 +62,14 @@ class ReplicaReports:
                 f"Block report 0x{context.id & (1 << 64) - 1:x} was rejected"
                 f" as lease 0x{context.leaseId:x} is invalid"
             )
+        registration, unpaused = node.registrations, 0
         for report in request.reports:
+            if unpaused >= STEP_REPLICAS:
+                yield
+                unpaused = 0
+                if node.registrations != registration or not node.registered:
+                    raise UnregisteredNode(f"{node} has registered again or died during its report")
+            unpaused += report.numberOfBlocks or len(report.blocks)
             storage = self._datanodes.storage(node, report.storage)
             if not storage.failed:
                 yield from self._reconciler.full_report(storage, report)

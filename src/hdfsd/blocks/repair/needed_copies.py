@@ -10,6 +10,7 @@ from itertools import chain, islice
 
 from hdfsd.base.containers.paged_dict import PagedDict
 from hdfsd.base.ids import BlockId
+from hdfsd.blocks.columns.table import BlockTable, Numbers, packed, take
 from hdfsd.blocks.pacing.waiting_rows import WaitingRows
 from hdfsd.blocks.striped.census import Urgency
 from hdfsd.blocks.striped.repairs import GroupRepairs
@@ -52,6 +53,19 @@ class NeededCopies:
         if queue is not None:
             del self.queue_of[block_id]
             self.rows[queue].rows.discard(self.queues[queue].pop(block_id))
+
+    def move_all(self, rows: Numbers, before: int, after: int, table: BlockTable) -> None:
+        """Moves distinct blocks from one queue to another. A negative number means no queue."""
+        ids = take(table.columns.ids, rows).tolist()
+        if before >= 0:
+            self.rows[before].rows.discard_all(packed(rows))
+            for block_id in ids:
+                del self.queues[before][block_id], self.queue_of[block_id]
+        if after >= 0:
+            self.rows[after].rows.add_all(packed(rows))
+            self.queues[after].update(zip(ids, rows.tolist()))
+            for block_id in ids:
+                self.queue_of[block_id] = after
 
     def clear(self) -> None:
         """Empties all queues, including those of groups."""

@@ -3,7 +3,7 @@ replicas from a client's pipeline (Hadoop's PendingReconstructionBlocks)."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterator, Sequence
 from functools import cache
 from typing import NamedTuple
 
@@ -34,6 +34,11 @@ class PendingCopies:
         """The number of blocks so far whose ordered copies have all arrived."""
         self.timed_out_count = 0
         """The number of blocks so far whose ordered copies did not arrive in time."""
+
+    @property
+    def block_ids(self) -> Collection[BlockId]:
+        """The blocks with awaited replicas. The collection follows later changes."""
+        return self._pending
 
     @property
     def count(self) -> int:

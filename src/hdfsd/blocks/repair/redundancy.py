@@ -15,18 +15,20 @@ unit is ever surplus (B4).
 
 from __future__ import annotations
 
+from collections import deque
 from collections.abc import Collection, Iterator, Sequence
 from itertools import islice
 
 from hdfsd.base.containers.paged_dict import PagedDict
 from hdfsd.base.ids import Block, BlockId
 from hdfsd.blocks.blockmap import NO_ROW, BlockMap, CorruptMark, CorruptReason
+from hdfsd.blocks.columns.table import BlockTable, Mask, Numbers, among, packed, take
+from hdfsd.blocks.columns.verdicts import NO_QUEUE, Judge, Verdicts
 from hdfsd.blocks.datanodes import MAINTENANCE as MAINTENANCE
 from hdfsd.blocks.datanodes import DataNode, DataNodeRegistry, Storage
-from hdfsd.blocks.events import BLOCK_MISSING, REPLICA_CORRUPT, REPLICA_OUTDATED
+from hdfsd.blocks.events import BLOCK_MISSING, GROUP_MISSING, REPLICA_CORRUPT, REPLICA_OUTDATED
 from hdfsd.blocks.pacing.grants import RepairGrants
 from hdfsd.blocks.placement.choice import Placement
-from hdfsd.blocks.placement.sound_blocks import SoundBlocks
 from hdfsd.blocks.placement.verdict import shortfall
 from hdfsd.blocks.repair.copy_orders import CopyOrders
 from hdfsd.blocks.repair.excess_replicas import ExcessReplicas
@@ -38,8 +40,10 @@ from hdfsd.blocks.striped.repairs import GroupRepairs
 from hdfsd.config.replicas.blocks import BlockSettings
 from hdfsd.ports.randomness import Dice
 
-SKIMMED_BLOCKS = 10_000
-"""The number of rows after which the first scan may pause, even if all were sound."""
+SKIMMED_BLOCKS = 8_000
+"""The number of rows in one step of a scan."""
+GROUP_COST = 8
+"""The number of replicated blocks that take as long as one group, if each is checked singly."""
 RESCAN_STEPS = 100
 """The steps per round of the search for misplaced blocks, which must not delay urgent copies."""
 
@@ -66,6 +70,11 @@ class Redundancy:
         self.excess = ExcessReplicas()
         self.removals = Removals(settings, blocks, datanodes, self.excess, self)
         self.copies = CopyOrders(settings, blocks, datanodes, placement, dice, ledger=self)
+        self.table = BlockTable(blocks)
+        orders = self.pending.block_ids, self.excess.by_block
+        self.judge = Judge(settings, self.table, datanodes, orders)
+        self._undecided: deque[int] = deque()
+        """The rows that `settle` still has to evaluate. They outlast a job that is cancelled."""
         self._rescan: Iterator[None] = iter(())
         # blocks.striped reaches the parts through these three methods (its protocol `Ledger`).
         self.awaited = self.pending.awaited
@@ -132,6 +141,7 @@ class Redundancy:
         self.needed.clear()
         self.pending.clear()
         self.removals.clear()
+        self._undecided.clear()
         self.grants.has_backlog = False
         self._rescan = iter(())
 
@@ -331,8 +341,7 @@ class Redundancy:
         """Continues the check of all blocks, which starts again when they may have become misplaced
         without a change of their replicas."""
         if self.populating and self._take_topology_change():
-            # Sound blocks are checked too, because they may have to leave a queue now.
-            self._rescan = self._scan(self._blocks.rows())
+            self._rescan = self._scan()
         return islice(self._rescan, RESCAN_STEPS)
 
     def _take_topology_change(self) -> bool:
@@ -350,22 +359,82 @@ class Redundancy:
 
     def rescan_postponed(self) -> Iterator[None]:
         """Checks postponed blocks again."""
+        yield from self._evaluate_undecided()
         waiting, self.removals.postponed = self.removals.postponed, PagedDict()
-        for number, block_id in enumerate(waiting, 1):
+        cost = 0
+        for block_id in waiting:
             row = self._blocks.replica_row(block_id)
             if row != NO_ROW:
                 self.evaluate(row)
-            if number % STEP_BLOCKS == 0:
+            if (cost := cost + cost_of(block_id)) >= STEP_BLOCKS:
+                cost = 0
                 yield
 
     def scan_all(self) -> Iterator[None]:
-        """Fills the empty queues from all blocks (processMisReplicatedBlocks)."""
-        sound = SoundBlocks(self._settings.placement, self._datanodes.index.rack_count)
-        return self._scan(self._blocks.doubtful_rows(sound.kind_of, sound.is_sound, SKIMMED_BLOCKS))
-
-    def _scan(self, rows: Iterator[int]) -> Iterator[None]:
-        for number, row in enumerate(rows, 1):
-            if row != NO_ROW:
-                self.evaluate(row)
-            if row == NO_ROW or number % STEP_BLOCKS == 0:
+        """Fills the empty queues from all blocks (processMisReplicatedBlocks). A quicker pass first
+        finds the blocks that one more loss would destroy."""
+        table = self.table
+        if len(table.columns.ids) > SKIMMED_BLOCKS:
+            for rows in table.windows(SKIMMED_BLOCKS):
+                yield from self.evaluate_all(table.endangered(rows, table.slots_except(())))
                 yield
+        yield from self._scan()
+
+    def _scan(self) -> Iterator[None]:
+        for rows in self.table.windows(SKIMMED_BLOCKS):
+            yield from self.evaluate_all(rows)
+            if len(self.table.columns.ids) > SKIMMED_BLOCKS:
+                yield
+
+    def keep_replicas(self, rows: Numbers, kept: Mask) -> Iterator[None]:
+        """Removes the rows' replicas, except those in the `kept` slots, and evaluates the rows."""
+        ids = take(self.table.columns.ids, rows)
+        for row in rows[among(ids, self.excess.by_block, self.removals.moved_blocks)].tolist():
+            for storage in self._blocks.holders(row):
+                if not kept[storage.index + 1]:
+                    self.removals.removed(self._blocks.block_id(row), storage)
+        self.table.keep_replicas(rows, kept)
+        yield from self.evaluate_all(rows)
+
+    def evaluate_all(self, rows: Numbers) -> Iterator[None]:
+        """Works like `evaluate` for each row. The caller must pause between large batches."""
+        if self.populating and len(rows):
+            yield from self.settle(self.judge.verdicts(rows))
+
+    def settle(self, verdicts: Verdicts) -> Iterator[None]:
+        """Queues the rows that have just been judged, and evaluates the undecided ones in steps."""
+        if not self.populating:
+            return
+        for rows, before, after in verdicts.moves(self.needed.rows, is_striped=False):
+            self.needed.move_all(rows, before, after, self.table)
+            if after in LOST and before not in LOST:
+                self._log_missing(rows)
+        for rows, before, after in verdicts.moves(self.groups.waiting, is_striped=True):
+            self.groups.move_all(rows, before, after, self.table)
+            if after == Urgency.LOST:
+                self._log_missing(rows)
+        is_urgent = verdicts.is_decided & verdicts.is_endangered & (verdicts.queue != NO_QUEUE)
+        self.copies.endangered.add_all(packed(verdicts.owners[is_urgent]))
+        self._undecided.extend(verdicts.rows[~verdicts.is_decided].tolist())
+        yield from self._evaluate_undecided()
+
+    def _log_missing(self, rows: Numbers) -> None:
+        blocks = self._blocks
+        kind = GROUP_MISSING if int(rows[0]) in blocks.layouts else BLOCK_MISSING
+        for row in rows.tolist():
+            self._datanodes.events.add(kind, blocks.block_id(row), inode_id=blocks.inode_id(row))
+
+    def _evaluate_undecided(self) -> Iterator[None]:
+        cost = 0
+        while self._undecided:
+            row = self._undecided.popleft()
+            if self._blocks.inode_id(row):  # Otherwise the block was removed meanwhile.
+                self.evaluate(row)
+            if (cost := cost + cost_of(self._blocks.block_id(row))) >= STEP_BLOCKS:
+                cost = 0
+                yield
+
+
+def cost_of(block_id: int) -> int:
+    """Returns the cost of checking a block, group or unit singly."""
+    return GROUP_COST if block_id < 0 else 1

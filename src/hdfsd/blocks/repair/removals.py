@@ -188,6 +188,10 @@ class Removals:
 
     # --- surplus replicas ----------------------------------------------------------------------
 
+    @property
+    def moved_blocks(self) -> Collection[BlockId]:
+        return self._moves
+
     def remember_move(self, block_id: BlockId, source: DataNode, target: DataNode) -> None:
         """Records that a balancer has moved a replica, so that the source's is the surplus one."""
         self._moves[block_id] = source, target

@@ -15,6 +15,7 @@ from typing import Protocol
 from hdfsd.base.errors import ensure
 from hdfsd.base.ids import BlockId
 from hdfsd.blocks.blockmap import BlockMap
+from hdfsd.blocks.columns.table import BlockTable, Numbers, packed, take
 from hdfsd.blocks.datanodes import DataNode, DataNodeRegistry, Reconstruction, Storage, Transfer
 from hdfsd.blocks.events import GROUP_MISSING
 from hdfsd.blocks.pacing.grants import MISSES_MAX, Grant
@@ -88,6 +89,21 @@ class GroupRepairs:
                 inode_id = self._blocks.inode_id(row)
                 self._datanodes.events.add(GROUP_MISSING, group_id, inode_id=inode_id)
         return urgency
+
+    def move_all(self, groups: Numbers, before: int, after: int, table: BlockTable) -> None:
+        """Moves distinct groups from one queue to another. A negative number means no queue."""
+        for layout, at in table.by_layout(groups):
+            assert layout is not None
+            rows, units = groups[at], packed(table.units(groups[at], layout).T)
+            ids = take(table.columns.ids, rows).tolist()
+            if before >= 0:
+                self.waiting[before].rows.discard_all(units)
+                for group_id in ids:
+                    del self.queues[before][group_id]
+            if after >= 0:
+                self.waiting[after].rows.add_all(units)
+                ranges = map(range, (rows + 1).tolist(), (rows + 1 + layout.units).tolist())
+                self.queues[after].update(zip(ids, ranges))
 
     def forget(self, group_id: BlockId) -> None:
         for queue, waiting in zip(self.queues, self.waiting):

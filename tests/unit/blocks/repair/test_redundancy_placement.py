@@ -48,7 +48,7 @@ def use_policy(world, policy):
 
 
 def test_blocks_are_repaired_in_steps_when_a_second_rack_appears(worlds, monkeypatch):
-    monkeypatch.setattr(redundancy, "STEP_BLOCKS", 2)
+    monkeypatch.setattr(redundancy, "SKIMMED_BLOCKS", 2)
     monkeypatch.setattr(redundancy, "RESCAN_STEPS", 1)
     world = build(worlds, NINE[:3])
     world.settings.work_multiplier = 0

@@ -1,9 +1,4 @@
-"""Core. Recognises the blocks that have exactly the replicas that they should have.
-
-A NameNode that becomes active checks every block, and repairs nothing until it has finished. Nearly
-all blocks are sound, and their replicas lie in few combinations of racks. Each combination is
-therefore judged only once.
-"""
+"""Adapter. The cached verdicts with which earlier releases scanned their blocks."""
 
 from __future__ import annotations
 

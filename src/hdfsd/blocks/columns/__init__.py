@@ -1,0 +1,1 @@
+"""Work on many rows of the block map at once, with numpy. Read `table` first."""

@@ -1,0 +1,88 @@
+"""Core. Decodes a full report into columns, and compares those with the block map."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from itertools import islice
+from typing import NamedTuple
+
+import numpy as np
+from numpy.typing import NDArray
+
+from hdfsd.blocks.blockmap import NO_ROW
+from hdfsd.blocks.columns.table import BlockTable, Mask, Numbers, among, take
+from hdfsd.blocks.datanodes import Storage
+from hdfsd.blocks.reports import LENGTH_MASK, STATE_MASK, Reported, replicas_of
+from hdfsd.wire.messages import datanode
+from hdfsd.wire.replica_state import ReplicaState
+
+VARINT_BYTES_MAX = 10
+REPLICA_BYTES = 20
+"""The usual length of an encoded unit. Other replicas are shorter."""
+
+
+class Replicas(NamedTuple):
+    ids: Numbers
+    lengths: NDArray[np.uint64]
+    stamps: NDArray[np.uint64]
+    states: NDArray[np.uint64]
+
+    def chosen(self, mask: Mask) -> Iterator[Reported]:
+        return zip(*(column[mask].tolist() for column in self))
+
+
+def batches_of(report: datanode.StorageBlockReportProto, size: int) -> Iterator[Replicas]:
+    """Works like `replicas_of`, but yields up to `size` replicas at once."""
+    data = b"".join(report.blocksBuffers) if report.HasField("numberOfBlocks") else b""
+    start = seen = 0
+    while start < len(data):
+        found = _decode(np.frombuffer(data, np.uint8)[start : start + size * REPLICA_BYTES], size)
+        if found is None:
+            break
+        yield found[0]
+        start, seen = start + found[1], seen + len(found[0].ids)
+    # The decoder of single replicas reads the old encoding, and describes all errors.
+    rest = replicas_of(report, start=start, seen=seen)
+    while batch := list(islice(rest, size)):
+        ids, *others = zip(*batch)
+        yield Replicas(np.array(ids, np.int64), *np.array(others, np.uint64))
+
+
+def _decode(data: NDArray[np.uint8], size: int) -> tuple[Replicas, int] | None:
+    """Returns the first replicas and their end, or None if there is none or one may be invalid."""
+    lasts = (data < 0x80).nonzero()[0]
+    lasts = lasts[: 4 * min(size, len(lasts) // 4)]
+    if not len(lasts):
+        return None
+    starts = np.append(0, lasts[:-1] + 1)
+    sizes, end = lasts + 1 - starts, int(lasts[-1]) + 1
+    if sizes.max() > VARINT_BYTES_MAX or (data[lasts[sizes == VARINT_BYTES_MAX]] > 1).any():
+        return None
+    shifts = np.arange(0, 7 * end, 7) - (7 * starts).repeat(sizes)
+    # A difference of running sums is right even if the sums overflow.
+    values = ((data[:end] & 0x7F) << shifts.view(np.uint64)).cumsum()[lasts]
+    values[1:] -= values[:-1].copy()
+    zigzag, lengths, stamps, states = values.reshape(-1, 4).T
+    states = states & STATE_MASK
+    if int(states.max()) > ReplicaState.TEMPORARY:
+        return None
+    ids = ((zigzag >> 1) ^ -(zigzag & 1)).view(np.int64)
+    return Replicas(ids, lengths & LENGTH_MASK, stamps, states), end
+
+
+def compare(table: BlockTable, storage: Storage, replicas: Replicas) -> tuple[Numbers, Mask, Mask]:
+    """Returns the rows, which replicas the map has already, and which are new to their DataNode.
+    Both kinds are finalized, occur once, and equal a complete block without corrupt replicas."""
+    rows, columns = table.replica_rows(replicas.ids), table.columns
+    matches = (rows != NO_ROW) & (replicas.states == int(ReplicaState.FINALIZED))
+    if not matches.any():
+        return rows, matches, matches.copy()
+    # NO_ROW reads the last row, whose values are then ignored.
+    holders, ordered = table.holders(rows), np.sort(rows)
+    matches &= table.are_complete(rows) & ~table.are_unclear(rows, holders)
+    matches &= take(columns.stamps, rows) == replicas.stamps
+    matches &= take(columns.lengths, rows) == replicas.lengths
+    matches &= ~among(rows, set(ordered[1:][ordered[1:] == ordered[:-1]].tolist()))
+    slot = np.array(storage.index + 1)
+    is_on_node = (table.node_numbers(holders) == table.node_numbers(slot)).any(0)
+    return rows, matches & (holders == slot).any(0), matches & ~is_on_node

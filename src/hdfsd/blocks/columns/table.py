@@ -1,0 +1,258 @@
+"""Core. Reads and changes the replicas of many rows of the block map at once.
+
+A matrix has one column for each given row. A view pins the `array` under it, which then can't grow,
+so no view is kept in a variable. A slot is the index of a storage + 1, or 0 for no storage.
+"""
+
+from __future__ import annotations
+
+from array import array
+from collections.abc import Collection, Iterator, Sequence
+from typing import Any
+
+import numpy as np
+from numpy.typing import NDArray
+
+from hdfsd.base import native
+from hdfsd.base.containers.id_index import IdIndex
+from hdfsd.base.containers.paged_dict import PagedDict
+from hdfsd.base.ids import FIRST_BLOCK_ID
+from hdfsd.blocks.blockmap import (
+    GROUP_KEY_MASK,
+    NO_ROW,
+    SAFE,
+    SEQUENTIAL_END,
+    STATE,
+    UNIT,
+    WIDTH,
+    BlockMap,
+)
+from hdfsd.blocks.datanodes import DataNode, Storage
+from hdfsd.erasure.layout import UNITS_MAX, Layout
+
+Numbers = NDArray[np.int64]
+Mask = NDArray[np.bool_]
+
+HOLDERS_MAX = 12
+"""The greatest height of a matrix of holders, so that one block can't make it large."""
+STEP_ROWS = 3_000
+"""The number of replicas in a step. If all are units of groups, it takes about 10 ms."""
+
+
+def take(column: array[int] | bytearray, rows: Numbers) -> NDArray[Any]:
+    return np.asarray(column).take(rows)
+
+
+def packed(rows: Numbers) -> array[int]:
+    """Converts rows for a `RowSet`."""
+    return array("I", rows.astype(np.uint32).tobytes())
+
+
+def among(keys: Numbers, *tables: Collection[int]) -> Mask:
+    """Returns which keys are in any of the tables, which are usually empty."""
+    found = np.zeros(len(keys), np.bool_)
+    for table in filter(None, tables):
+        listed = keys.tolist()
+        known = table.among(listed) if isinstance(table, PagedDict) else table
+        found |= np.fromiter(map(known.__contains__, listed), np.bool_, len(listed))
+    return found
+
+
+def _find(index: IdIndex, keys: Numbers) -> Numbers:
+    if native.AVAILABLE:
+        values = np.frombuffer(native.extension.find_ids(index, keys.tolist()), np.int32)
+        return values.astype(np.int64) - 1
+    return np.fromiter(map(index.get, keys.tolist()), np.int64, len(keys)) - 1
+
+
+class BlockTable:
+    """The operations of `BlockMap`, for arrays of rows."""
+
+    def __init__(self, blocks: BlockMap) -> None:
+        self.blocks = blocks
+        self.columns = blocks.columns()
+        self.nodes: list[DataNode] = []
+        """The DataNodes by their numbers - 1."""
+        self._number_of: dict[DataNode, int] = {}
+        self._node_of_slot = array("q", [0])
+
+    # --- reading ---
+
+    def windows(self, size: int) -> Iterator[Numbers]:
+        """Yields the complete blocks and groups among each `size` rows, as they are by then."""
+        inodes, states = self.columns.inodes, self.columns.states
+        for start in range(0, len(inodes), size):
+            part = slice(start, start + size)
+            is_complete = np.asarray(states[part]) & STATE == 0
+            yield np.flatnonzero(is_complete & (np.asarray(inodes[part]) != 0)) + start
+
+    def replica_rows(self, ids: Numbers) -> Numbers:
+        blocks = self.blocks
+        is_sequential = (ids >= FIRST_BLOCK_ID) & (ids < SEQUENTIAL_END)
+        if is_sequential.all():
+            return _find(blocks.sequential, ids)
+        rows = np.full(len(ids), NO_ROW)
+        rows[is_sequential] = _find(blocks.sequential, ids[is_sequential])
+        others = np.flatnonzero(~is_sequential)
+        groups = _find(blocks.groups, ids[others] >> 4 & GROUP_KEY_MASK)
+        known, groups = others[groups != NO_ROW], groups[groups != NO_ROW]
+        sizes = np.array([0, *(layout.units for layout in blocks.layouts.by_number.values())])
+        indices = ids[known] & (UNITS_MAX - 1)
+        exists = indices < sizes[take(blocks.layouts.numbers, groups)]
+        rows[known] = np.where(exists, groups + 1 + indices, NO_ROW)
+        random = others[among(ids[others], self.columns.random_ids)]
+        rows[random] = list(map(blocks.replica_row, ids[random].tolist()))
+        return rows
+
+    def are_complete(self, rows: Numbers) -> Mask:
+        return np.logical_not(take(self.columns.states, rows) & STATE)
+
+    def owners(self, rows: Numbers) -> Numbers:
+        if not self.blocks.layouts:
+            return rows
+        indices = take(self.columns.ids, rows) & (UNITS_MAX - 1)
+        return np.where(take(self.columns.states, rows) & UNIT, rows - 1 - indices, rows)
+
+    def by_layout(self, owners: Numbers) -> Iterator[tuple[Layout | None, Numbers]]:
+        """Yields each layout with its positions in `owners`. Replicated blocks have None."""
+        numbers = take(self.blocks.layouts.numbers, owners)
+        for number in np.bincount(numbers).nonzero()[0].tolist():
+            yield self.blocks.layouts.by_number.get(number), (numbers == number).nonzero()[0]
+
+    def units(self, groups: Numbers, layout: Layout) -> Numbers:
+        """Returns the matrix of the rows of the groups' units."""
+        return groups + np.arange(1, layout.units + 1)[:, None]
+
+    def used_data_units(self, groups: Numbers, layout: Layout) -> Numbers:
+        cells: Numbers = -(-take(self.columns.lengths, groups) // layout.cell_bytes)
+        return np.minimum(cells, layout.data_units)
+
+    def _slots(self, rows: Numbers) -> Numbers:
+        found = np.asarray(self.columns.slots).reshape(-1, WIDTH).take(rows, axis=0)
+        return found.T.astype(np.int64, order="C")
+
+    def holders(self, rows: Numbers) -> Numbers:
+        """Returns the matrix of the slots of the rows' first HOLDERS_MAX replicas."""
+        slots, extra = self._slots(rows), self.columns.extra
+        if not slots[1].any():
+            return slots[:1]
+        if not extra or not len(wide := np.flatnonzero(among(rows, extra))):
+            return slots
+        lists = [extra[row][: HOLDERS_MAX - WIDTH] for row in rows[wide].tolist()]
+        further = np.zeros((max(map(len, lists)), len(rows)), np.int64)
+        for level, line in enumerate(further):
+            line[wide] = [each[level] + 1 if level < len(each) else 0 for each in lists]
+        return np.concatenate([slots, further])
+
+    def are_unclear(self, rows: Numbers, holders: Numbers) -> Mask:
+        """Returns which rows may have other good replicas than their `holders`."""
+        found = among(rows, self.blocks.corrupt)
+        if len(holders) == HOLDERS_MAX:
+            found |= holders[-1] != 0
+        return found
+
+    def node_numbers(self, slots: Numbers) -> Numbers:
+        """Returns the number of each slot's DataNode, and 0 for an empty slot."""
+        for storage in self.blocks.storages[len(self._node_of_slot) - 1 :]:
+            if storage.node not in self._number_of:
+                self.nodes.append(storage.node)
+                self._number_of[storage.node] = len(self.nodes)
+            self._node_of_slot.append(self._number_of[storage.node])
+        return take(self._node_of_slot, slots)
+
+    def slots_except(self, storages: Sequence[Storage]) -> Mask:
+        """Returns a mask, by slot, of all other storages."""
+        mask = np.ones(len(self.blocks.storages) + 1, np.bool_)
+        mask[[0, *(storage.index + 1 for storage in storages)]] = False
+        return mask
+
+    def endangered(self, rows: Numbers, kept: Mask) -> Numbers:
+        """Returns the rows that lack replicas in the `kept` slots, and would not survive another
+        loss. This is a quick estimate, which decides only the order of work."""
+        owners, found = self.owners(rows), np.zeros(len(rows), np.bool_)
+        for layout, at in self.by_layout(owners):
+            some = owners[at]
+            if layout is None:
+                left = kept[self._slots(some)].sum(0)
+                found[at] = left < np.minimum(take(self.columns.replications, some), 2)
+            else:
+                left = kept.take(take(self.columns.slots, self.units(some, layout) * WIDTH)).sum(0)
+                found[at] = left <= self.used_data_units(some, layout)
+        return rows[found]
+
+    def have_replicas(self, owners: Numbers, enough: int) -> bool:
+        """Returns whether all groups have all their units, and all blocks have all their replicas
+        or at least `enough`."""
+        for layout, at in self.by_layout(owners):
+            rows = owners[at]
+            wanted = take(self.columns.replications, rows).astype(np.int64)
+            if layout is None:
+                holders, wanted = self.holders(rows), np.minimum(wanted, enough)
+                live, unclear = (holders != 0).sum(0), self.are_unclear(rows, holders)
+                live[unclear] = list(map(self.blocks.live_count, rows[unclear].tolist()))
+            else:
+                live = self._live_units(rows, layout)
+            if (live < wanted).any():
+                return False
+        return True
+
+    def _live_units(self, groups: Numbers, layout: Layout) -> Numbers:
+        live: Numbers = (take(self.columns.states, self.units(groups, layout)) >= SAFE).sum(0)
+        return live
+
+    # --- changing ---
+
+    def add_replicas(self, rows: Numbers, storage: Storage) -> None:
+        """Adds replicas to distinct rows, which have no corrupt one and none on this DataNode."""
+        counts = (self._slots(rows) != 0).sum(0)
+        fits = counts < WIDTH
+        for row in rows[~fits].tolist():
+            self.blocks.add_replica(row, storage)
+        rows, counts = rows[fits], counts[fits]
+        np.asarray(self.columns.slots)[rows * WIDTH + counts] = storage.index + 1
+        storage.rows.add_all(packed(rows))
+        self._recount(rows, counts + 1)
+
+    def keep_replicas(self, rows: Numbers, kept: Mask) -> None:
+        """Removes the replicas of distinct rows, except those in the `kept` slots."""
+        blocks = self.blocks
+        has_more = among(rows, self.columns.extra, blocks.corrupt)
+        for row in rows[has_more].tolist():
+            for storage in blocks.holders(row):
+                if not kept[storage.index + 1]:
+                    blocks.remove_replica(row, storage)
+        rows = rows[~has_more]
+        slots = self._slots(rows)
+        stays = kept[slots]
+        levels, positions = (~stays & (slots != 0)).nonzero()
+        gone = slots[levels, positions]
+        ordered, start = packed(rows[positions[gone.argsort()]]), 0
+        for slot, count in zip(*(each.tolist() for each in np.unique(gone, return_counts=True))):
+            blocks.storages[slot - 1].rows.discard_all(ordered[start : start + count])
+            start += count
+        np.asarray(self.columns.slots).reshape(-1, WIDTH)[rows] = 0
+        counts = np.zeros(len(rows), np.int64)
+        for line, is_kept in zip(slots, stays):
+            np.asarray(self.columns.slots)[rows * WIDTH + counts] = line * is_kept
+            counts += is_kept
+        self._recount(rows, counts)
+
+    def _recount(self, rows: Numbers, live: Numbers) -> None:
+        """Updates the flag SAFE of rows with so many good replicas, and that of their groups."""
+        owners = self.owners(rows)
+        for layout, at in self.by_layout(owners):
+            some = rows[at]
+            if layout is None:
+                is_enough = live[at] >= self.blocks.safe_replication
+            else:
+                self._flag(some, (live[at] > 0) & (take(self.columns.lengths, some) > 0))
+                some = np.sort(owners[at])
+                some = some[np.append(True, some[1:] != some[:-1])]
+                is_enough = self._live_units(some, layout) >= self.used_data_units(some, layout)
+            self.blocks.safe_count += self._flag(some, is_enough & self.are_complete(some))
+
+    def _flag(self, rows: Numbers, is_safe: Mask) -> int:
+        """Sets or clears the flag SAFE, and returns by how much the number of flags has grown."""
+        was_safe = take(self.columns.states, rows) >= SAFE
+        np.asarray(self.columns.states)[rows[was_safe != is_safe]] ^= SAFE
+        return int(np.count_nonzero(is_safe)) - int(np.count_nonzero(was_safe))

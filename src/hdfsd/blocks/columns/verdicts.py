@@ -1,0 +1,192 @@
+"""Core. Counts the replicas of many blocks, units and groups at once, and finds their queues.
+
+The results equal those of `Redundancy.requeue`. A row is left undecided if it is incomplete, or has
+corrupt, surplus or awaited replicas: the rule for a single row then has more to do.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Sequence
+from typing import NamedTuple
+
+import numpy as np
+
+from hdfsd.blocks.columns.table import BlockTable, Mask, Numbers, among, packed, take
+from hdfsd.blocks.datanodes import MAINTENANCE, DataNodeRegistry
+from hdfsd.blocks.pacing.waiting_rows import WaitingRows
+from hdfsd.blocks.repair import needed_copies as queues
+from hdfsd.blocks.striped.census import Urgency
+from hdfsd.config.replicas.blocks import BlockSettings
+from hdfsd.config.replicas.placement import PlacementPolicy
+from hdfsd.erasure.layout import Layout
+
+NO_QUEUE = -1
+_LIVE, _MAINTAINED, _LEAVING = 1, 2, 3
+
+
+class Verdicts:
+    """The findings about some rows. Those of undecided rows have no meaning."""
+
+    def __init__(self, rows: Numbers, owners: Numbers) -> None:
+        self.rows = rows
+        self.owners = owners
+        self.is_decided = np.zeros(len(rows), np.bool_)
+        self.is_striped = np.zeros(len(rows), np.bool_)
+        self.queue = np.full(len(rows), NO_QUEUE)
+        """The queue of the block, or the urgency of the group."""
+        self.live = np.zeros(len(rows), np.int64)
+        """The number of live replicas of the block or unit."""
+        self.is_readable = np.zeros(len(rows), np.bool_)
+        """Whether the DataNodes in service are enough to read the block or the whole group."""
+        self.is_endangered = np.zeros(len(rows), np.bool_)
+        """Whether the block or group lacks replicas, and one more loss would destroy it."""
+
+    def moves(
+        self, waiting: Sequence[WaitingRows], *, is_striped: bool
+    ) -> Iterator[tuple[Numbers, int, int]]:
+        """Yields the decided blocks or groups that must change their queue, with the old and the
+        new one. `waiting` has the rows in each queue, which for groups are those of their units."""
+        chosen = self.is_decided & (self.is_striped == is_striped)
+        if not chosen.any():
+            return
+        owners, firsts = np.unique(self.owners[chosen], return_index=True)
+        before, after = np.full(len(owners), NO_QUEUE), self.queue[chosen][firsts]
+        keys = owners + is_striped
+        for number, queue in enumerate(waiting):
+            if queue.rows.count:
+                before[keys.searchsorted(np.asarray(queue.rows.among(packed(keys))))] = number
+        differs = before != after
+        while differs.any():
+            old, new = int(before[differs.argmax()]), int(after[differs.argmax()])
+            alike = (before == old) & (after == new)
+            yield owners[alike], old, new
+            differs &= ~alike
+
+
+class _Counts(NamedTuple):
+    live: Numbers
+    maintained: Numbers
+    leaving: Numbers
+    """The replicas on DataNodes that are decommissioned, or will be."""
+    staying: Numbers
+    """The matrix of the numbers of the DataNodes with live or maintained replicas."""
+    is_unclear: Mask
+
+
+class Judge:
+    def __init__(
+        self,
+        settings: BlockSettings,
+        table: BlockTable,
+        datanodes: DataNodeRegistry,
+        orders: Sequence[Collection[int]],
+    ) -> None:
+        """`orders` are the tables of the ids whose replicas are being copied or deleted."""
+        self._settings = settings
+        self._table = table
+        self._datanodes = datanodes
+        self._orders = orders
+
+    def verdicts(self, rows: Numbers) -> Verdicts:
+        """Judges rows that are in use. A few rows are all left undecided, which is faster."""
+        found = Verdicts(rows, self._table.owners(rows))
+        if len(rows) >= self._settings.column_rows_min:
+            for layout, at in self._table.by_layout(found.owners):
+                if layout is None:
+                    self._judge_blocks(found, at)
+                else:
+                    self._judge_groups(found, at, layout)
+            found.is_decided &= self._table.are_complete(rows)
+        return found
+
+    def _judge_blocks(self, found: Verdicts, at: Numbers) -> None:
+        rows, settings = found.rows[at], self._settings
+        live, maintained, leaving, staying, is_unclear = self._count(rows)
+        replication = take(self._table.columns.replications, rows).astype(np.int64)
+        at_least = np.minimum(replication, settings.maintenance_min)
+        wanted = np.maximum(replication - maintained, at_least)
+        is_misplaced = self._fall_short(settings.placement, staying, replication)
+        queue = np.where(is_misplaced, queues.BADLY_DISTRIBUTED, NO_QUEUE)
+        if (lacks := live < wanted).any():
+            priority = np.where(live * 3 < wanted, queues.VERY_LOW, queues.LOW)
+            priority[live <= 1] = queues.HIGHEST
+            is_lost = live + maintained + leaving == 0
+            priority[is_lost] = queues.MISSING
+            priority[is_lost & (wanted == 1)] = queues.MISSING_SINGLE
+            found.is_endangered[at] = (live + maintained + leaving == 1) & (replication > 1) & lacks
+            queue = np.where(lacks, priority, queue)
+        found.queue[at], found.live[at], found.is_readable[at] = queue, live, live > 0
+        found.is_decided[at] = ~is_unclear & (live <= replication)
+
+    def _judge_groups(self, found: Verdicts, at: Numbers, layout: Layout) -> None:
+        table, groups = self._table, found.owners[at]
+        units = table.units(groups, layout)
+        counts = self._count(units.ravel())
+        copies, maintained, leaving = (each.reshape(units.shape) for each in counts[:3])
+        is_stored = take(table.columns.lengths, units) > 0
+        is_absent = is_stored & (copies == 0)
+        stored, needed = is_stored.sum(0), table.used_data_units(groups, layout)
+        spare = stored - is_absent.sum(0) - needed
+
+        places = counts.staying.max(0).reshape(units.shape) * is_stored
+        is_misplaced = self._fall_short(self._settings.ec_placement, places, stored)
+        is_misplaced |= _different(places) < stored
+        is_misplaced &= (~is_absent | (maintained == 1)).all(0)
+        queue = np.where(is_misplaced, Urgency.MISPLACED, NO_QUEUE)
+        if is_absent.any():
+            is_spared = (maintained > 0) & (leaving == 0) & (spare >= 0)
+            urgency = np.where(spare * 3 <= layout.parity_units, Urgency.VERY_LOW, Urgency.LOW)
+            urgency[spare <= 0] = Urgency.HIGHEST
+            reserve = spare + (is_absent & (maintained + leaving > 0)).sum(0)
+            urgency[reserve < 0] = Urgency.LOST
+            found.is_endangered[at] = reserve == 0
+            queue = np.where((is_absent & ~is_spared).any(0), urgency, queue)
+
+        found.queue[at], found.is_readable[at], found.is_striped[at] = queue, spare >= 0, True
+        found.live[at] = copies[found.rows[at] - groups - 1, np.arange(len(at))]
+        is_unclear = counts.is_unclear.reshape(units.shape) | (copies + maintained > 1)
+        found.is_decided[at] = ~is_unclear.any(0)
+
+    def _count(self, rows: Numbers) -> _Counts:
+        table = self._table
+        holders = table.holders(rows)
+        nodes = table.node_numbers(holders)
+        kind_of = [
+            _LIVE if n.in_service else _MAINTAINED if n.admin_state in MAINTENANCE else _LEAVING
+            for n in table.nodes
+        ]
+        kinds = take(bytearray([0, *kind_of]), nodes)
+        is_unclear = table.are_unclear(rows, holders)
+        if any(self._orders):
+            is_unclear |= among(take(table.columns.ids, rows), *self._orders)
+        live, maintained, leaving = (
+            (kinds == kind).sum(0, np.int8) for kind in (_LIVE, _MAINTAINED, _LEAVING)
+        )
+        return _Counts(live, maintained, leaving, nodes * (kinds != _LEAVING), is_unclear)
+
+    def _fall_short(self, policy: PlacementPolicy, nodes: Numbers, replication: Numbers) -> Mask:
+        """Returns for which columns of DataNodes `placement.verdict.shortfall` finds a lack."""
+        racks, found = self._datanodes.index.rack_count, np.zeros(len(replication), np.bool_)
+        if racks > 1:
+            rack_of = _numbered([node.location for node in self._table.nodes])
+            wanted = np.minimum(replication, racks if policy.spreads_racks else 2)
+            found |= _different(rack_of[nodes]) < wanted
+        if policy.upgrade_domains:
+            domain_of = _numbered([node.domain for node in self._table.nodes])
+            found |= _different(domain_of[nodes]) < np.minimum(replication, policy.upgrade_domains)
+        return found
+
+
+def _numbered(names: list[str]) -> Numbers:
+    """Returns 0, followed by a positive number for each name. Equal names get equal numbers."""
+    numbers = dict(zip(names, range(1, len(names) + 1)))
+    return np.array([0, *map(numbers.__getitem__, names)])
+
+
+def _different(matrix: Numbers) -> Numbers:
+    """Counts the different values in each column, except 0."""
+    is_first = matrix != 0
+    for distance in range(1, len(matrix)):
+        is_first[distance:] &= matrix[distance:] != matrix[:-distance]
+    counts: Numbers = is_first.sum(0)
+    return counts
