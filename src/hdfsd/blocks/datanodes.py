@@ -185,6 +185,7 @@ class DataNode:
         "registrations",
         "report_asked",
         "report_wanted",
+        "reports_begun",
         "scheduled_now",
         "scheduled_rolled_ms",
         "scheduled_then",
@@ -246,8 +247,10 @@ class DataNode:
         requested (once per failover)."""
         self.last_update_ms = self.last_update_wall_ms = 0
         self.last_report_ms = self.last_report_wall_ms = 0
+        self.reports_begun = 0
+        """The number of its full and incremental reports so far."""
         self.open_reports = 0
-        """The number of its full reports that this NameNode has not answered yet."""
+        """The number of its long reports that this NameNode has not answered yet."""
         self.waits = Delays(WAITS_KEPT)
         """The periods with such reports. Hadoop's DataNode sends nothing else in them."""
         self.xceivers = self.xmits = self.failed_volumes = 0

@@ -1,26 +1,28 @@
 """Driver. DatanodeProtocol and DatanodeLifelineProtocol of a NameNode.
 
-A full block report is processed in steps, between which the event loop is free (P7). All other
+Long block reports are processed in steps, between which the event loop is free (P7). All other
 calls are answered at once.
 """
 
 from __future__ import annotations
 
 import logging
-from collections.abc import Awaitable
+from collections.abc import Awaitable, Generator
+from typing import TypeVar
 
 from hdfsd.base.errors import IOFault, StandbyError
 from hdfsd.base.ids import Block, GenStamp
 from hdfsd.base.priorities import Priority
 from hdfsd.blocks.datanodes import DataNode
 from hdfsd.blocks.events import RECOVERY_DONE
+from hdfsd.blocks.manager_parts import long_changes
 from hdfsd.editlog.limits import check_block_length
 from hdfsd.namenode.calls.admission import Admission
 from hdfsd.namenode.calls.checks import serves
 from hdfsd.namenode.calls.event_log import log_events
 from hdfsd.namenode.calls.handler_context import HandlerContext, block_of
 from hdfsd.namenode.services.namenode import HEARTBEAT_STATES, namespace_info
-from hdfsd.namenode.state.background_work import run_in_steps
+from hdfsd.namenode.state.background_work import Answer, run_in_steps
 from hdfsd.namespace import mutate
 from hdfsd.namespace.unfinished_blocks import ops_to_finish
 from hdfsd.rpc.peer import Peer
@@ -33,6 +35,7 @@ from hdfsd.wire.services import DATANODE_PROTOCOL
 from hdfsd.wire.stop_notice import STOP_NOTICE
 
 log = logging.getLogger(__name__)
+T = TypeVar("T")
 
 
 @serves(DATANODE_PROTOCOL)
@@ -153,18 +156,28 @@ class DatanodeService:
         steps = self._state.blocks.reports.process_report(
             request, self._clock.now_ms(), self._clock.wall_ms()
         )
-        node = self._state.blocks.datanodes.get(request.registration.datanodeID.datanodeUuid)
-        if node is not None:
-            node.report_began(self._clock.now_ms())
-        try:
-            command = await run_in_steps(steps, self._state, lambda: _report_priority(node))
-        finally:
-            if node is not None:
-                node.report_ended(self._clock.now_ms())
+        command = await self._run_report(steps, self._count_report(request.registration))
         rolling = self._state.namespace.retained.rolling_upgrade_start_ms is not None
         if rolling or not self._state.upgrade_finalized:
             command = _without_finalization(command)
         return datanode.BlockReportResponseProto(cmd=command)
+
+    def _count_report(self, registration: datanode.DatanodeRegistrationProto) -> DataNode | None:
+        """Counts a report that has arrived, and returns its sender."""
+        node = self._state.blocks.datanodes.get(registration.datanodeID.datanodeUuid)
+        if node is not None:
+            node.reports_begun += 1
+        return node
+
+    async def _run_report(self, steps: Generator[None, None, T], node: DataNode | None) -> T:
+        """Runs the steps of a report, and records how long its sender waits (P26)."""
+        if node is None:
+            return await run_in_steps(steps, self._state)
+        node.report_began(self._clock.now_ms())
+        try:
+            return await run_in_steps(steps, self._state, lambda: _report_priority(node))
+        finally:
+            node.report_ended(self._clock.now_ms())
 
     def cache_report(
         self, request: datanode.CacheReportRequestProto, call: Call
@@ -174,8 +187,22 @@ class DatanodeService:
 
     def block_received_and_deleted(
         self, request: datanode.BlockReceivedAndDeletedRequestProto, call: Call
-    ) -> datanode.BlockReceivedAndDeletedResponseProto:
+    ) -> Answer[datanode.BlockReceivedAndDeletedResponseProto]:
+        node = self._count_report(request.registration)
+        if node is not None and long_changes.is_long(request):
+            steps = long_changes.process_in_steps(request, node, self._process_changes)
+            next(steps)  # The report must begin before a later one can.
+            return self._finish_changes(steps, node)
+        self._process_changes(request)
+        return datanode.BlockReceivedAndDeletedResponseProto()
+
+    def _process_changes(self, request: long_changes.Changes) -> None:
         self._state.blocks.reports.received_and_deleted(request, self._clock.now_ms())
+
+    async def _finish_changes(
+        self, steps: Generator[None, None, None], node: DataNode
+    ) -> datanode.BlockReceivedAndDeletedResponseProto:
+        await self._run_report(steps, node)
         return datanode.BlockReceivedAndDeletedResponseProto()
 
     def error_report(
@@ -274,9 +301,9 @@ class DatanodeService:
         return answer
 
 
-def _report_priority(node: DataNode | None) -> Priority:
+def _report_priority(node: DataNode) -> Priority:
     """A DataNode may not fetch the order to copy a last replica until its report is answered."""
-    return Priority.URGENT if node and node.urgent_count else Priority.REPAIR
+    return Priority.URGENT if node.urgent_count else Priority.REPAIR
 
 
 def _without_finalization(
