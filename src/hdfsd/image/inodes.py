@@ -6,15 +6,15 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from hdfsd.base.ids import Block, BlockId, GenStamp, InodeId
-from hdfsd.editlog.ops import AclEntry
+from hdfsd.editlog.ops import XATTR_RAW, AclEntry, XAttr
 from hdfsd.image.packing import StringNumbers, StringTable
 from hdfsd.image.repairs import Repairs
-from hdfsd.namespace.state.inode import DirectoryRow, FileLayout, FileRow, SymlinkRow
+from hdfsd.namespace.state.inode import KEY_XATTR, DirectoryRow, FileLayout, FileRow, SymlinkRow
 from hdfsd.namespace.state.storage_policy import ORDINAL_OF_TYPE, TYPE_OF_ORDINAL
 from hdfsd.namespace.state.tree import Namespace
 from hdfsd.wire.integers import UINT64_MAX, int64
+from hdfsd.wire.messages import DecodeError, hdfs
 from hdfsd.wire.messages import fsimage as pb
-from hdfsd.wire.messages import hdfs
 
 DELETED_BLOCK_BYTES = (1 << 63) - 1
 """The length with which Hadoop marks a block that it deletes (BlockCommand.NO_ACK). An image has it
@@ -99,6 +99,15 @@ class InodePacker:
         """Returns the encoded message of an ACL."""
         return self._strings.acl(entries).SerializeToString()
 
+    def xattrs(self, xattrs: tuple[XAttr, ...]) -> bytes:
+        """Returns the encoded message of an inode's xattrs."""
+        return self._strings.xattrs(xattrs).SerializeToString()
+
+    def xattr_name(self, xattr: XAttr) -> bytes:
+        """Returns the encoded field with the name of an xattr."""
+        (message,) = self._strings.xattrs((XAttr(xattr.namespace, xattr.name),)).xAttrs
+        return message.SerializeToString()
+
 
 class InodeUnpacker:
     """Converts messages to records of the namespace. Permissions and layouts are unpacked only
@@ -174,6 +183,19 @@ class InodeUnpacker:
         """Returns the entries of an encoded ACL. Raises DecodeError if the message is damaged, and
         KeyError for an unknown user or group."""
         return self._strings.acl(pb.INodeSection.AclFeatureProto.FromString(message))
+
+    def xattrs(self, message: bytes) -> tuple[XAttr, ...]:
+        """Works like `acl` for xattrs."""
+        feature = pb.INodeSection.XAttrFeatureProto.FromString(message)
+        if not feature.IsInitialized():
+            raise DecodeError("an xattr has no name")
+        return self._strings.xattrs(feature)
+
+    def is_key_name(self, packed: int) -> bool:
+        """Returns whether this is the name of the xattr with a file's encrypted key."""
+        feature = pb.INodeSection.XAttrFeatureProto()
+        feature.xAttrs.add(name=packed)
+        return self._strings.xattrs(feature) == (XAttr(XATTR_RAW, KEY_XATTR),)
 
     def layout(self, layout: FileLayout) -> int:
         """Returns the index of a layout in the namespace. Raises KeyError for an unknown erasure

@@ -6,7 +6,6 @@ section, so an image that loads is complete. The caller verifies the MD5 digest.
 
 from __future__ import annotations
 
-import itertools
 from collections.abc import Callable, Generator
 from typing import Any, Literal, TypeVar, cast
 
@@ -81,7 +80,7 @@ def load_in_steps(
     inodes = _InodeLoader(reader, namespace, strings, repairs)
     yield from inodes.run()
     snapshots = SnapshotLoader(reader, namespace, inodes.unpacker, repairs)
-    snapshots.references()
+    snapshots.references(as_columns=inodes.count >= COLUMNS_FROM)
     snapshots.snapshots()
     yield from _load_directories(reader, snapshots, inodes.count)
     snapshots.diffs()
@@ -268,7 +267,7 @@ class _InodeLoader:
             for _ in range(count):
                 self._next()
             return
-        from hdfsd.image.columns.load import restore_ordinary
+        from hdfsd.image.columns.load_inodes import restore_ordinary
 
         for _ in restore_ordinary(
             self._records, count, self._namespace, self.unpacker, self._last_id
@@ -330,12 +329,7 @@ def _load_directories(
     reader: ImageReader, snapshots: SnapshotLoader, inodes: int
 ) -> Generator[tuple[int, int], None, None]:
     records = reader.records(sections.INODE_DIR)
-    for number in itertools.count(1):
-        if not records:
-            return
-        if number % STEP_DIRECTORIES == 0:
+    while records:
+        snapshots.directories(records, STEP_DIRECTORIES)
+        if records:
             yield inodes, inodes
-        entry = records.take(pb.INodeDirectorySection.DirEntry)
-        snapshots.children(records, entry)
-        if entry.refChildren:
-            snapshots.moved_children(records, entry)

@@ -6,8 +6,11 @@ Source: docs/reference/protocol.md#image-snapshots. Errors name file, section an
 
 from __future__ import annotations
 
+from array import array
+from bisect import bisect_left
 from collections.abc import Iterator
 from contextlib import contextmanager
+from typing import TYPE_CHECKING
 
 from hdfsd.base.errors import CorruptData
 from hdfsd.image import sections
@@ -20,16 +23,46 @@ from hdfsd.image.restore_snapshots import (
     SnapshotRestorer,
 )
 from hdfsd.image.sections import ImageReader, Records
+from hdfsd.namespace.state.inode import BATCH_ROWS
 from hdfsd.namespace.state.tree import Namespace
 from hdfsd.wire.integers import int32
 from hdfsd.wire.messages import fsimage as pb
 
+if TYPE_CHECKING:
+    from hdfsd.image.columns.load_tree import TreeLoader
+
 _Entry = pb.SnapshotDiffSection.DiffEntry
+_BATCH_BYTES = 1 << 17
+"""The size from which no more lists of children are added to a batch."""
+
+
+class _WaitingFiles:
+    """The entries of files in SNAPSHOT_DIFF that will be loaded together."""
+
+    def __init__(self) -> None:
+        self.inode_ids: list[int] = []
+        self.counts: list[int] = []
+        self.positions: list[int] = []
+        self.spans = array("q"), array("q")
+
+    def add(self, records: Records, inode_id: int, count: int) -> bool:
+        """Passes over the diffs of a file. Returns False instead if any is missing."""
+        position = records.next
+        starts, ends = records.skip(count)
+        if not 0 < count == len(starts):
+            records.seek(position)
+            return False
+        self.inode_ids.append(inode_id)
+        self.counts.append(count)
+        self.positions.append(position)
+        self.spans[0].extend(starts)
+        self.spans[1].extend(ends)
+        return True
 
 
 class SnapshotLoader:
-    """Loads the sections about snapshots, in this order: references, snapshots, children (the
-    caller does that, with `children` and `moved_children`), diffs."""
+    """Loads the sections about snapshots, in this order: references, snapshots, directories,
+    diffs."""
 
     def __init__(
         self,
@@ -39,13 +72,15 @@ class SnapshotLoader:
         repairs: Repairs | None = None,
     ) -> None:
         self._reader = reader
+        self._namespace = namespace
+        self._columns: TreeLoader | None = None
         self._snapshots = namespace.snapshots
         self._unpacker = unpacker
         self._repairs = repairs or Repairs()
         self._restorer = SnapshotRestorer(namespace, repairs)
 
-    def references(self) -> None:
-        """Loads the section INODE_REFERENCE."""
+    def references(self, *, as_columns: bool = False) -> None:
+        """Loads the section INODE_REFERENCE. `as_columns` applies to the later sections."""
         records = self._reader.records(sections.INODE_REFERENCE)
         found = []
         while records:
@@ -58,6 +93,11 @@ class SnapshotLoader:
             )
         with _described(records):
             self._restorer.add_references(found)
+        if as_columns:
+            from hdfsd.image.columns.load_tree import TreeLoader
+
+            referred = [reference.inode_id for reference in found]
+            self._columns = TreeLoader(self._namespace, self._unpacker, referred)
 
     def snapshots(self) -> None:
         """Loads the section SNAPSHOT."""
@@ -77,6 +117,26 @@ class SnapshotLoader:
                 self._restorer.add_snapshot(root.id, snapshot_id, root.name.decode(), record)
         records.finish()
 
+    def directories(self, records: Records, count_max: int) -> None:
+        """Loads at least one of the next entries of INODE_DIR."""
+        first, kind = records.next, pb.INodeDirectorySection.DirEntry
+        starts, ends = records.skip(count_max)
+        count = max(1, bisect_left(starts, first + _BATCH_BYTES))
+        if self._columns is not None and starts:
+            moved = self._columns.children(records.data, starts[:count], ends[:count])
+            if moved is not None:
+                for index in moved:
+                    records.seek(ends[index - 1] if index else first)
+                    self.moved_children(records, records.take(kind))
+                records.seek(ends[count - 1])
+                return
+        records.seek(first)
+        for _ in range(count):
+            entry = records.take(kind)
+            self.children(records, entry)
+            if entry.refChildren:
+                self.moved_children(records, entry)
+
     def children(self, records: Records, entry: pb.INodeDirectorySection.DirEntry) -> None:
         """Loads the children in an entry of INODE_DIR that are no references."""
         try:
@@ -94,20 +154,45 @@ class SnapshotLoader:
     def diffs(self) -> None:
         """Loads the section SNAPSHOT_DIFF, which completes the snapshots."""
         records = self._reader.records(sections.SNAPSHOT_DIFF)
+        waiting = _WaitingFiles()
         while records:
             entry = records.take(_Entry)
-            if entry.type == _Entry.FILEDIFF:
-                files = [self._file(records, entry.inodeId) for _ in range(entry.numOfDiff)]
-                with _described(records):
-                    self._restorer.add_file(entry.inodeId, files)
-            else:
+            if entry.type != _Entry.FILEDIFF:
                 found = [self._directory(records, entry.inodeId) for _ in range(entry.numOfDiff)]
                 with _described(records):
                     self._restorer.add_directory(entry.inodeId, found)
+            elif not (self._columns and waiting.add(records, entry.inodeId, entry.numOfDiff)):
+                self._add_file(records, entry.inodeId, entry.numOfDiff)
+            elif len(waiting.spans[0]) >= BATCH_ROWS:
+                self._add_files(records, waiting)
+                waiting = _WaitingFiles()
+        self._add_files(records, waiting)
+        self._columns = None
         if sections.SNAPSHOT_DIFF not in self._reader.sections:
             records.where = f"{self._reader.where} ({sections.INODE_DIR})"
         with _described(records):
             self._restorer.finish()
+
+    def _add_files(self, records: Records, files: _WaitingFiles) -> None:
+        if self._columns is None or not files.counts:
+            return
+        end = records.next
+        with _described(records):
+            self._restorer.settle()
+            done = self._columns.file_states(
+                records.data, files.spans, files.inode_ids, files.counts
+            )
+            self._restorer.add_file_states(done.values())
+        for index, position in enumerate(files.positions):
+            if index not in done:
+                records.seek(position)
+                self._add_file(records, files.inode_ids[index], files.counts[index])
+        records.seek(end)
+
+    def _add_file(self, records: Records, inode_id: int, count: int) -> None:
+        diffs = [self._file(records, inode_id) for _ in range(count)]
+        with _described(records):
+            self._restorer.add_file(inode_id, diffs)
 
     def _file(self, records: Records, inode_id: int) -> FileDiff:
         message = records.take(pb.SnapshotDiffSection.FileDiff)

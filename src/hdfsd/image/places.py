@@ -229,6 +229,12 @@ class Places:
             return None
         return Place(row, ns.parents[row], ns.names[row], self._linked_after[row], CURRENT, row)
 
+    def only_link(self, row: int) -> tuple[int, int] | None:
+        """Returns the directory and `Place.after` of an inode that has only a present place."""
+        if row in self.absent or row in self.former:
+            return None
+        return self._namespace.parents[row], self._linked_after[row]
+
     def of(self, row: int) -> list[Place]:
         """Returns all places of an inode."""
         present, former = self.present(row), self.former.get(row, [])

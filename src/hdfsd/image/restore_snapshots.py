@@ -11,7 +11,7 @@ contradictions.
 from __future__ import annotations
 
 from bisect import bisect_left
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from typing import NamedTuple, TypeVar, cast
 
 from hdfsd.base.errors import CorruptData
@@ -29,6 +29,7 @@ from hdfsd.namespace.state.snapshot import (
     SNAPSHOT_ID_MAX,
     Snapshot,
     SnapshottableDirectory,
+    Version,
 )
 from hdfsd.namespace.state.tree import Namespace
 
@@ -166,6 +167,16 @@ class SnapshotRestorer:
             self._places.add_child(place, is_reference=True)
 
     # ---- diffs, newest first
+
+    def settle(self) -> None:
+        """Completes the present tree. This must precede the first snapshot copy."""
+        self._places.settle()
+
+    def add_file_states(self, files: Iterable[tuple[int, tuple[Version, ...]]]) -> None:
+        """Takes the row and the finished snapshot copies of files whose diffs have no blocks."""
+        for row, states in files:
+            if self._rows.states.setdefault(row, states) is not states:
+                raise corrupt(f"the diffs of inode {self._namespace.ids[row]} are listed twice")
 
     def add_file(self, inode_id: int, diffs: Sequence[FileDiff]) -> None:
         ns = self._namespace

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from typing import TYPE_CHECKING
 
 from hdfsd.editlog.ops import CacheDirective, CachePool
 from hdfsd.image import saved_snapshots, sections
@@ -13,12 +14,15 @@ from hdfsd.image.sections import NO_CODEC, ImageHeader, delimited
 from hdfsd.image.string_table import string_records
 from hdfsd.namespace.checks.cache_pools import sorted_names
 from hdfsd.namespace.state import inode_records
-from hdfsd.namespace.state.inode import COLUMNS_FROM, DIRECTORY, FileRow
+from hdfsd.namespace.state.inode import COLUMNS_FROM, FileRow
 from hdfsd.namespace.state.pending_recovery import machine_in_image
 from hdfsd.namespace.state.tree import Namespace
 from hdfsd.wire.integers import uint32, uint64
 from hdfsd.wire.messages import client_namenode
 from hdfsd.wire.messages import fsimage as pb
+
+if TYPE_CHECKING:
+    from hdfsd.image.columns.save_inodes import ColumnSaver
 
 _DEFAULT_CACHE_REPLICATION = 1
 _DELETED_FILES_WRITER = "HDFS_NameNode"
@@ -36,11 +40,16 @@ def save(namespace: Namespace, header: ImageHeader, codec: str = NO_CODEC) -> It
 def _sections(namespace: Namespace, header: ImageHeader) -> Iterator[tuple[str, Iterator[bytes]]]:
     strings = StringNumbers()
     packer = InodePacker(namespace, strings)
-    snapshots = SnapshotSaver(namespace, packer)
+    columns = None
+    if namespace.inode_count >= COLUMNS_FROM:
+        from hdfsd.image.columns.save_inodes import ColumnSaver
+
+        columns = ColumnSaver(namespace, packer)
+    snapshots = SnapshotSaver(namespace, packer, columns)
     yield sections.NS_INFO, _ns_info(namespace, header)
     yield sections.ERASURE_CODING, _erasure_coding(namespace)
-    yield sections.INODE, _inodes(namespace, packer)
-    yield sections.INODE_DIR, snapshots.directories(_directory_rows(namespace))
+    yield sections.INODE, _inodes(namespace, packer, columns)
+    yield sections.INODE_DIR, snapshots.children()
     yield sections.FILES_UNDERCONSTRUCTION, _files_under_construction(namespace)
     yield sections.SNAPSHOT, snapshots.snapshots()
     if namespace.snapshots.count:
@@ -76,7 +85,9 @@ def _erasure_coding(namespace: Namespace) -> Iterator[bytes]:
 # -- the tree --------------------------------------------------------------------------------
 
 
-def _inodes(namespace: Namespace, packer: InodePacker) -> Iterator[bytes]:
+def _inodes(
+    namespace: Namespace, packer: InodePacker, columns: ColumnSaver | None
+) -> Iterator[bytes]:
     count = namespace.inode_count
     if namespace.detached:
         count = sum(1 for _ in saved_snapshots.all_rows(namespace))
@@ -96,21 +107,10 @@ def _inodes(namespace: Namespace, packer: InodePacker) -> Iterator[bytes]:
                 record = record._replace(writer=(_DELETED_FILES_WRITER, machine))
         return delimited(packer.inode(record))
 
-    if count < COLUMNS_FROM:
+    if columns is None:
         yield from map(encoded, saved_snapshots.all_rows(namespace))
-        return
-    from hdfsd.image.columns.save import InodeEncoder
-
-    yield from InodeEncoder(namespace, packer, encoded).records()
-
-
-def _directory_rows(namespace: Namespace) -> Iterator[int]:
-    if namespace.inode_count < COLUMNS_FROM:
-        rows = saved_snapshots.all_rows(namespace)
-        return (row for row in rows if namespace.kinds[row] == DIRECTORY)
-    from hdfsd.image.columns.save import saved_directories
-
-    return saved_directories(namespace)
+    else:
+        yield from columns.inodes(encoded)
 
 
 def _files_under_construction(namespace: Namespace) -> Iterator[bytes]:

@@ -8,7 +8,8 @@ to its present place.
 from __future__ import annotations
 
 from collections import ChainMap
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
+from typing import TYPE_CHECKING
 
 from hdfsd.base.ids import Block
 from hdfsd.image import saved_snapshots
@@ -19,6 +20,9 @@ from hdfsd.namespace.state.inode import DIRECTORY, FILE
 from hdfsd.namespace.state.tree import Namespace
 from hdfsd.wire.messages import fsimage as pb
 
+if TYPE_CHECKING:
+    from hdfsd.image.columns.save_inodes import ColumnSaver
+
 _Entry = pb.SnapshotDiffSection.DiffEntry
 
 
@@ -26,15 +30,28 @@ class SnapshotSaver:
     """Writes the sections about snapshots. They must be generated in the order of the image,
     because references are numbered when the other sections use them."""
 
-    def __init__(self, namespace: Namespace, packer: InodePacker) -> None:
+    def __init__(
+        self, namespace: Namespace, packer: InodePacker, columns: ColumnSaver | None = None
+    ) -> None:
+        self._columns = columns
         self._namespace = namespace
         self._packer = packer
         self._references: list[bytes] = []
         self._last_snapshots: dict[int, int] = {}
         self._latest_snapshots: dict[int, int] = {}
 
-    def directories(self, rows: Iterator[int]) -> Iterator[bytes]:
-        """Yields the records of INODE_DIR. `rows` are all directories, by ascending id."""
+    def _rows(self, kind: int) -> Iterator[int]:
+        ns = self._namespace
+        return (row for row in saved_snapshots.all_rows(ns) if ns.kinds[row] == kind)
+
+    def children(self) -> Iterator[bytes]:
+        """Yields the records of INODE_DIR."""
+        if self._columns is None:
+            return self.directories(self._rows(DIRECTORY))
+        return self._columns.children(lambda row: b"".join(self.directories((row,))))
+
+    def directories(self, rows: Iterable[int]) -> Iterator[bytes]:
+        """Yields the records of these directories in INODE_DIR."""
         ns = self._namespace
         for row in rows:
             children = saved_snapshots.last_children(ns, row)
@@ -112,11 +129,14 @@ class SnapshotSaver:
         """Yields the records of SNAPSHOT_DIFF. Directories come first, because Hadoop's loader gets
         the blocks of deleted files from their lists; blocks that only older states of a file have
         come later."""
-        ns = self._namespace
-        for kind, diffs in (DIRECTORY, self._directory_diffs), (FILE, self._file_diffs):
-            for row in saved_snapshots.all_rows(ns):
-                if ns.kinds[row] == kind:
-                    yield from diffs(row)
+        columns = self._columns
+        for row in columns.with_history(DIRECTORY).tolist() if columns else self._rows(DIRECTORY):
+            yield from self._directory_diffs(row)
+        if columns is None:
+            for row in self._rows(FILE):
+                yield from self._file_diffs(row)
+        else:
+            yield from columns.file_diffs(lambda row: b"".join(self._file_diffs(row)))
 
     def _directory_diffs(self, row: int) -> Iterator[bytes]:
         ns = self._namespace

@@ -38,6 +38,7 @@ class SnapshotRows:
         self._renamed: dict[int, list[_Member]] = {}
         """The rows of each directory that has several, oldest first."""
         self._holders: dict[tuple[int, int], int] = {}
+        self._is_shown: dict[tuple[tuple[int, int], int], bool] = {}
 
     def build(self) -> None:
         ns, places = self._namespace, self._places
@@ -46,6 +47,8 @@ class SnapshotRows:
             dict.fromkeys((*self.states, *places.former, *places.changes, *places.absent))
         )
         for row in inodes:
+            if ns.kinds[row] == FILE and self._adopt_states(row):
+                continue
             members = self._members(row)
             is_kept_whole = members and row not in self.states and row not in ns.open_files
             self._add_versions(row, members)
@@ -62,6 +65,25 @@ class SnapshotRows:
             for place in former:
                 if place.row != NO_ROW:
                     self._attach(place)
+
+    def _adopt_states(self, row: int) -> bool:
+        """Makes the states of a file its versions, if the file has stayed at one place where the
+        snapshot of each state shows it. Files in one directory share that answer."""
+        link, snapshots = self._places.only_link(row), self._namespace.snapshots
+        if link is None or row in self.older_blocks or not (states := self.states[row]):
+            return False
+        older = NO_SNAPSHOT
+        for snapshot_id, _ in states:
+            if (is_shown := self._is_shown.get((link, snapshot_id))) is None:
+                newest = self._shown.newest(self._shown.of_present(row), snapshot_id)
+                is_shown = self._is_shown[link, snapshot_id] = newest == snapshot_id
+            if not is_shown or snapshot_id <= older:
+                return False
+            older = snapshot_id
+        snapshots.versions[row] = self.states.pop(row)
+        for snapshot_id, _ in states:
+            snapshots.index_version(row, snapshot_id)
+        return True
 
     def _members(self, row: int) -> list[_Member]:
         """Gives a row to each place of an inode that is shown, and returns them, oldest first. The

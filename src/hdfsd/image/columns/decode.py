@@ -11,6 +11,8 @@ from typing import Final, Self
 import numpy as np
 from numpy.typing import NDArray
 
+from hdfsd.namespace.state.inode_columns import ranges, sums
+
 Numbers = NDArray[np.uint64]
 Positions = NDArray[np.int64]
 
@@ -21,6 +23,8 @@ _PADDING: Final = bytes(2 * WORD)
 _BYTE: Final = np.uint64(0xFF)
 _LAST_BITS: Final = np.uint64(0x0080_8080_8080_8080)
 """The continuation bits of 7 bytes. The last byte of a varint has a 0 there."""
+_SEVEN_BYTES: Final = np.uint64((1 << 56) - 1)
+_HIGH_BYTES_MAX: Final = 3
 _ONE: Final = np.uint64(1)
 JOINED: Final = (
     (np.uint64(0x007F_007F_007F_007F), np.uint64(0x7F00_7F00_7F00_7F00), np.uint64(1)),
@@ -80,16 +84,94 @@ class Cursors:
         does not fit."""
         word = self._word()
         self.fits &= (word & _BYTE) == tag
-        word >>= np.uint64(8)
+        self.at += 1
+        values, has_ended = self._number(word >> np.uint64(8))
+        self.fits &= has_ended
+        return values
+
+    def _number(self, word: Numbers) -> tuple[Numbers, NDArray[np.bool_]]:
+        """Reads up to 7 bytes of a varint, and returns their value and whether they are all."""
         last = ~word & _LAST_BITS
-        self.fits &= last != 0
-        below = (last & (~last + _ONE)) - _ONE
-        """What remains is the bits of the value, with a continuation bit between its bytes."""
+        # This mask covers the bytes of the value, without the last continuation bit.
+        below = ((last & (~last + _ONE)) - _ONE) & _SEVEN_BYTES
         word &= below
-        self.at += 1 + (np.bitwise_count(below).astype(np.int64) + 1) // 8
+        self.at += (np.bitwise_count(below) + 1) >> 3
         for stay, move, by in JOINED:
             word = (word & stay) | ((word & move) >> by)
-        return word
+        return word, last != 0
+
+    def long(self, tag: int) -> Numbers:
+        """Reads a varint field with up to 64 bits."""
+        self.fits &= self.sees(tag)
+        self.at += 1
+        values, has_ended = self._number(self._word())
+        if len(longer := np.flatnonzero(~has_ended)):
+            part = self.some(longer)
+            high, _ = part._number(part._word())
+            part.fits &= part.at - self.at[longer] <= _HIGH_BYTES_MAX
+            part.fits &= high >> np.uint64(64 - VARINT_BITS) == 0
+            values[longer] |= high << np.uint64(VARINT_BITS)
+            self.join(longer, part)
+        return values
+
+    def optional(self, tag: int) -> Numbers:
+        """Works like `varint`, but returns 0 where the field is missing."""
+        having = np.flatnonzero(self.sees(tag) & (self.at < self.ends))
+        if len(having) == len(self.at):
+            return self.varint(tag)
+        values, part = np.zeros(len(self.at), np.uint64), self.some(having)
+        values[having] = part.varint(tag)
+        self.join(having, part)
+        return values
+
+    def optional_text(self, tag: int) -> tuple[Positions, Positions]:
+        """Works like `text`, but takes a missing text as empty."""
+        sizes = self.optional(tag).view(np.int64)
+        self.at += sizes
+        return self.at + self._first - sizes, self.at + self._first
+
+    def repeated(self, tag: int) -> tuple[Positions, Self]:
+        """Passes over a list of nested messages, each shorter than 128 bytes. Returns the index
+        of the outer message and a cursor for all of them, in order."""
+        active = np.flatnonzero(self.fits)
+        at, owners, starts = self.at[active], [], []
+        while True:
+            goes_on = (self._bytes.take(at, mode="clip") == tag) & (at < self.ends[active])
+            active, at = active[goes_on], at[goes_on]
+            owners.append(active)
+            starts.append(at)
+            if not len(active):
+                break
+            self.at[active] = at = at + 2 + self._bytes[at + 1]
+        outer, at = (np.sort(np.concatenate(found), kind="stable") for found in (owners, starts))
+        nested, sizes = self.some(outer), self._bytes[at + 1]
+        nested.at, nested.ends, nested.fits = at + 2, at + 2 + sizes, sizes < 0x80
+        return outer, nested
+
+    def packed(self, tag: int) -> tuple[Positions, Numbers]:
+        """Reads an optional list of varints. Returns the length of each list, and all values."""
+        starts, ends = self.optional_text(tag)
+        self.fits &= self.at <= self.ends
+        self.fits &= (starts == ends) | (self._bytes.take(self.at - 1, mode="clip") < 0x80)
+        sizes = (ends - starts) * self.fits
+        positions = ranges(starts - self._first, sizes)
+        is_last = self._bytes[positions] < 0x80
+        counts = sums(is_last, sizes)
+        items = self.some(owners := np.repeat(np.arange(len(counts)), counts))
+        items.at = positions[np.roll(is_last, 1)]
+        values, has_ended = items._number(items._word())
+        self.fits[owners[~has_ended]] = False
+        return counts, values
+
+    def finished(self) -> NDArray[np.bool_]:
+        """Returns which messages had the expected fields and nothing else."""
+        is_at_end: NDArray[np.bool_] = self.at == self.ends
+        return self.fits & is_at_end
+
+    def fixed32(self, tag: int) -> Numbers:
+        values = self.fixed64(tag)
+        self.at -= WORD // 2
+        return values & np.uint64(0xFFFF_FFFF)
 
     def fixed64(self, tag: int) -> Numbers:
         """Reads a field of 8 bytes."""

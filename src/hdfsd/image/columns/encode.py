@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from functools import reduce
-from typing import Final, NamedTuple
+from typing import Any, Final, NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
 
-from hdfsd.image.columns.decode import JOINED, WORD, Numbers, Positions
+from hdfsd.image.columns.decode import JOINED, VARINT_BITS, WORD, Numbers, Positions
 
 _CONTINUED: Final = np.uint64(0x0080_8080_8080_8080)
 
@@ -19,6 +19,41 @@ class Field(NamedTuple):
 
     words: Numbers
     sizes: Positions
+
+
+class Text(NamedTuple):
+    """A part of all messages that may have any length. `data` has the parts one after another."""
+
+    data: bytes
+    sizes: Positions
+
+    def spread(self, chosen: NDArray[np.bool_]) -> Text:
+        return Text(self.data, _spread(chosen, self.sizes))
+
+
+Part = Field | Text
+
+
+def text(values: Sequence[bytes]) -> Text:
+    return Text(b"".join(values), np.fromiter(map(len, values), np.int64, len(values)))
+
+
+def spread(chosen: NDArray[np.bool_], parts: Sequence[Part]) -> list[Part]:
+    """Takes parts of the chosen messages, and returns them as parts of all messages."""
+    return [
+        part.spread(chosen)
+        if isinstance(part, Text)
+        else Field(_spread(chosen, part.words), _spread(chosen, part.sizes))
+        for part in parts
+    ]
+
+
+def _spread(chosen: NDArray[np.bool_], values: NDArray[Any]) -> NDArray[Any]:
+    if len(values) == len(chosen):
+        return values
+    result = np.zeros(len(chosen), values.dtype)
+    result[chosen] = values
+    return result
 
 
 def constant(count: int, value: bytes) -> list[Field]:
@@ -32,15 +67,26 @@ def constant(count: int, value: bytes) -> list[Field]:
     ]
 
 
-def one_of(choices: Sequence[bytes], chosen: Positions) -> list[Field]:
-    """Returns fields that give each message the bytes of its choice. `chosen` has the index of each
-    message's choice."""
-    fields = []
-    for at in range(0, max(map(len, choices), default=0), WORD):
-        parts = [choice[at : at + WORD] for choice in choices]
-        words = np.array([int.from_bytes(part, "little") for part in parts], np.uint64)
-        fields.append(Field(words[chosen], np.array(list(map(len, parts)), np.int64)[chosen]))
-    return fields
+def one_of(choices: Sequence[bytes], chosen: Positions) -> list[Text]:
+    """Gives each message the bytes of its choice. `chosen` has the index of each choice."""
+    sizes = np.fromiter(map(len, choices), np.int64)[chosen]
+    return [Text(b"".join(np.array(choices, object)[chosen[sizes > 0]].tolist()), sizes)]
+
+
+def number(values: NDArray[Any]) -> list[Field]:
+    """Encodes any integers of 64 bits as varints without a tag."""
+    values = values.astype(np.uint64)
+    if not (high := values >> VARINT_BITS).any():
+        return [Field(*_varint(values))]
+    words, sizes = _varint(values & (1 << VARINT_BITS) - 1)
+    low = Field(np.where(high, words | _CONTINUED, words), np.where(high, WORD - 1, sizes))
+    return [low, *only(high != 0, [Field(*_varint(high))])]
+
+
+def long(tag: int, values: NDArray[Any]) -> list[Field]:
+    """Encodes a varint field with any integers of 64 bits."""
+    (words, sizes), *rest = number(values)
+    return [Field(words << np.uint64(8) | np.uint64(tag), sizes + 1), *rest]
 
 
 def varint(tag: int, values: Numbers) -> Field:
@@ -53,9 +99,21 @@ def fixed64(tag: int, values: Numbers) -> list[Field]:
     return [*constant(len(values), bytes([tag])), Field(values, np.full(len(values), 8, np.int64))]
 
 
-def message(tag: int, fields: Sequence[Field]) -> list[Field]:
+def message(tag: int, fields: Sequence[Part]) -> list[Part]:
     """Encodes the fields as a nested message."""
     return [varint(tag, size_of(fields).astype(np.uint64)), *fields]
+
+
+def optional_message(tag: int, parts: Sequence[Part]) -> list[Part]:
+    """Works like `message`, but leaves empty messages out."""
+    sizes = size_of(parts)
+    return [*only(sizes > 0, long(tag, sizes)), *parts] if sizes.any() else []
+
+
+def delimited(parts: Sequence[Part]) -> list[Part]:
+    """Puts its length before each message that is not empty."""
+    sizes = size_of(parts)
+    return [*only(sizes > 0, number(sizes)), *parts]
 
 
 def only(chosen: NDArray[np.bool_], fields: Sequence[Field]) -> list[Field]:
@@ -63,7 +121,7 @@ def only(chosen: NDArray[np.bool_], fields: Sequence[Field]) -> list[Field]:
     return [Field(words, sizes * chosen) for words, sizes in fields]
 
 
-def size_of(fields: Sequence[Field]) -> Positions:
+def size_of(fields: Sequence[Part]) -> Positions:
     total: Positions = reduce(np.add, (sizes for _, sizes in fields))
     return total
 
@@ -83,29 +141,36 @@ def _varint(values: Numbers) -> tuple[Numbers, Positions]:
 
 
 def compose(
-    before: Sequence[Field], texts: Sequence[bytes], after: Sequence[Field]
+    before: Sequence[Part], texts: Sequence[bytes], after: Sequence[Part]
 ) -> tuple[bytes, Positions]:
     """Builds length-delimited messages, each from fields, a text and more fields. Returns the
     joined messages and their sizes."""
-    lengths = np.fromiter(map(len, texts), np.int64, len(texts))
-    content = size_of([*before, *after]) + lengths
-    head = Field(*_varint(content.astype(np.uint64)))
-    sizes = head.sizes + content
-    width = int(sizes.max()) + WORD
-    table = np.empty((len(texts), width), np.uint8)
-    # Each field is written as a whole word, and the next field overwrites the surplus bytes.
-    words: Numbers = np.ndarray(table.size - WORD + 1, "<u8", table, strides=(1,))
-    at = np.arange(len(texts)) * width
-    for field in (head, *before):
-        words[at] = field.words
-        at += field.sizes
-    joined = np.frombuffer(b"".join(texts), np.uint8)
-    shift = at - (np.cumsum(lengths) - lengths)
-    table.reshape(-1)[np.repeat(shift, lengths) + np.arange(len(joined))] = joined
-    at += lengths
-    for field in after:
-        words[at] = field.words
-        at += field.sizes
-    narrow = np.min_scalar_type(width)
-    used = np.arange(width, dtype=narrow) < sizes.astype(narrow)[:, None]
-    return table[used].tobytes(), sizes
+    parts = [*before, text(texts), *after]
+    return joined([*number(size_of(parts)), *parts])
+
+
+def joined(parts: Sequence[Part]) -> Text:
+    """Puts the parts of each message together."""
+    sizes = size_of(parts)
+    # Each field is written as a whole word. The next parts overwrite the surplus bytes, or these
+    # fall into the gap after the message.
+    starts = np.cumsum(sizes + WORD) - sizes
+    buffer = np.empty(int(sizes.sum()) + WORD * (len(sizes) + 1), np.uint8)
+    words: Numbers = np.ndarray(len(buffer) - WORD + 1, "<u8", buffer, strides=(1,))
+    at = starts.copy()
+    for part in parts:
+        if isinstance(part, Field):
+            words[at] = part.words
+        elif part.data:
+            inside = _inside(at, part.sizes)
+            buffer[: len(inside)][inside] = np.frombuffer(part.data, np.uint8)
+        at += part.sizes
+    inside = _inside(starts, sizes)
+    return Text(buffer[: len(inside)][inside].tobytes(), sizes)
+
+
+def _inside(starts: Positions, sizes: Positions) -> NDArray[np.bool_]:
+    """Marks the positions in these ranges, up to the end of the last one."""
+    starts, sizes = starts[sizes > 0], sizes[sizes > 0]
+    runs = np.diff(np.column_stack((starts, starts + sizes)).reshape(-1), prepend=0)
+    return np.repeat(np.tile((False, True), len(starts)), runs)

@@ -146,13 +146,15 @@ class NameNodeState:
         blocks.edits.set_legacy_limit(namespace.gen_stamp_v1_limit)
         yield 0
         rows: Iterable[int] = namespace.rows_by_id()
+        columns = None
         if namespace.inode_count >= COLUMNS_FROM:
-            from hdfsd.namenode.state.file_columns import add_only_blocks
+            from hdfsd.namenode.state.loaded_blocks import LoadedBlocks
 
-            rows = add_only_blocks(namespace, blocks)
+            columns = LoadedBlocks(namespace, blocks)
+            rows = yield from columns.add_current()
         for number, row in enumerate(rows, start=1):
             if number % LOADED_INODES == 0:
-                yield number
+                yield namespace.inode_count if columns else number
             if namespace.kinds[row] != FILE:
                 continue
             replication = namespace.layouts[namespace.layout_of[row]].replication
@@ -163,16 +165,16 @@ class NameNodeState:
                 blocks.edits.add_block(
                     InodeId(namespace.ids[row]), block, replication, being_written, layout=striping
                 )
-        self._load_held_blocks()
+        self._load_held_blocks(columns.add_deleted() if columns else namespace.snapshots.versions)
         self._load_truncations()
         blocks.edits.update_gen_stamp(namespace.gen_stamp)
         blocks.reconciler.set_gaps(ways_back.gaps_of(namespace))
 
-    def _load_held_blocks(self) -> None:
+    def _load_held_blocks(self, rows: Iterable[int]) -> None:
         """Adds the blocks that only snapshots have, and gives all blocks of a file the highest
         replication that its snapshots require."""
         namespace, blocks = self.namespace, self.blocks
-        for row in namespace.snapshots.versions:
+        for row in rows:
             if namespace.kinds[row] != FILE:
                 continue
             replication = history.replication(namespace, row)

@@ -3,27 +3,30 @@ imports numpy."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field
+from typing import NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
 
 from hdfsd.base.containers.id_pages import set_rows
-from hdfsd.editlog.ops import AclEntry
-from hdfsd.namespace.state.file_blocks import MANY_BLOCKS, NO_BLOCK
-from hdfsd.namespace.state.inode import BATCH_ROWS, FREE, NO_ROW
+from hdfsd.editlog.ops import AclEntry, XAttr
+from hdfsd.namespace.state.attributes import set_xattrs
+from hdfsd.namespace.state.directory_totals import long
+from hdfsd.namespace.state.file_blocks import EXACT_CAPACITY_MAX, MANY_BLOCKS, NO_BLOCK
+from hdfsd.namespace.state.inode import BATCH_ROWS, FREE, KEY_XATTR, NO_ROW
 from hdfsd.namespace.state.inode_index import PAGE_BITS
-from hdfsd.namespace.state.stored_names import names_in_acl
+from hdfsd.namespace.state.stored_names import XATTR, names_in_acl
 from hdfsd.namespace.state.tree import Namespace
 
 Integers = NDArray[np.int64]
+Flags = NDArray[np.bool_]
 
 
 @dataclass(slots=True)
 class InodeColumns:
-    """The columns for closed files with at most one block, and for directories. Each column has one
-    entry per inode."""
+    """The columns for closed files, and for directories without quotas."""
 
     kinds: NDArray[np.uint8]
     """The kind of each inode; FREE for an inode that is restored on its own, with
@@ -35,12 +38,34 @@ class InodeColumns:
     """Indexes into `Namespace.permissions` and `Namespace.layouts`."""
     mtimes: NDArray[np.int64]
     atimes: NDArray[np.int64]
-    block_ids: NDArray[np.int64]
-    """The id of each file's block; 0 if it has none."""
-    stamps: NDArray[np.int64]
-    lengths: NDArray[np.int64]
+    block_counts: Integers
+    blocks: Integers
+    """The blocks, in the form of `blocks_of`."""
     acls: Sequence[tuple[tuple[AclEntry, ...], list[int]]] = ()
     """This is not a column. It lists each ACL with the positions of the inodes that have it."""
+    keys: Mapping[int, bytes] = field(default_factory=dict)
+    xattrs: Mapping[int, tuple[XAttr, ...]] = field(default_factory=dict)
+    """The two forms of `packed_xattrs`, by position."""
+
+
+class LayoutColumns(NamedTuple):
+    replications: Integers
+    block_sizes: Integers
+    storage_policies: Integers
+    ec_policies: Integers
+
+
+def layout_columns(ns: Namespace) -> LayoutColumns:
+    """Returns the fields of `ns.layouts`. Index 0 always exists, because directories have it."""
+    table = [list(map(long, layout)) for layout in ns.layouts] or [[0, 0, 0, 0]]
+    return LayoutColumns(*np.array(table, np.int64).T)
+
+
+def marked(ns: Namespace, rows: Iterable[int]) -> Flags:
+    """Returns a column that is true for these rows."""
+    flags = np.zeros(len(ns.ids), np.bool_)
+    flags[np.fromiter(rows, np.int64)] = True
+    return flags
 
 
 def indexed_rows(ns: Namespace) -> Iterator[NDArray[np.int64]]:
@@ -62,7 +87,7 @@ def ranges(starts: Integers, counts: Integers) -> Integers:
     return shifts + np.arange(len(shifts))
 
 
-def sums(values: Integers, counts: Integers) -> Integers:
+def sums(values: Integers | Flags, counts: Integers) -> Integers:
     """Divides the values into groups of these sizes, and returns the sum of each."""
     return np.diff(np.append(0, np.cumsum(values))[np.cumsum(counts)], prepend=0)
 
@@ -102,23 +127,57 @@ def restore(ns: Namespace, columns: InodeColumns) -> bool:
         scattered=pages.scattered,
     ):
         return False
+    _append(ns, columns, np.full(len(used), NO_ROW, np.int32))
+    ns.blocks.total += len(columns.blocks)
+    ns.take_next(rows[~used].tolist())
+    return True
+
+
+def add_copies(ns: Namespace, columns: InodeColumns, originals: Integers) -> range:
+    """Adds snapshot copies of files to a namespace that is being loaded, and returns their rows."""
+    _append(ns, columns, np.asarray(ns.parents)[originals])
+    ns.extra_rows += len(originals)
+    return range(len(ns.ids) - len(originals), len(ns.ids))
+
+
+def _append(ns: Namespace, columns: InodeColumns, parents: NDArray[np.int32]) -> None:
+    first = len(ns.ids)
     ns.names.extend(columns.names)
-    ns.parents.frombytes(np.full(len(used), NO_ROW, np.int32).tobytes())
+    ns.parents.frombytes(parents.tobytes())
     ns.ids.frombytes(columns.ids.tobytes())
     ns.kinds.frombytes(columns.kinds.tobytes())
     ns.perms.frombytes(columns.permissions.tobytes())
     ns.layout_of.frombytes(columns.layouts.tobytes())
     ns.mtimes.frombytes(columns.mtimes.tobytes())
     ns.atimes.frombytes(columns.atimes.tobytes())
-    ns.blocks.add_rows(
-        columns.block_ids.tobytes(),
-        columns.stamps.tobytes(),
-        columns.lengths.tobytes(),
-        int(np.count_nonzero(columns.block_ids)),
-    )
+    _append_blocks(ns, columns.block_counts, columns.blocks)
+    acls = ns.acls.slots
     for entries, positions in columns.acls:
         if entries:
-            ns.acls.update(dict.fromkeys(rows[positions].tolist(), entries))
             ns.stored_names.add(names_in_acl(entries))
-    ns.take_next(rows[~used].tolist())
-    return True
+            ns.acls.extend_to(len(ns.ids))
+            for position in positions:
+                acls[first + position] = entries
+    if columns.keys:
+        ns.stored_names.add([(XATTR, KEY_XATTR)])
+        ns.xattrs.extend_to(len(ns.ids))
+        for position, key in columns.keys.items():
+            ns.xattrs.slots[first + position] = key
+    for position, xattrs in columns.xattrs.items():
+        set_xattrs(ns, first + position, xattrs)
+
+
+def _append_blocks(ns: Namespace, counts: Integers, blocks: Integers) -> None:
+    own = np.zeros((len(counts), 3), np.int64)
+    own[counts > 0] = blocks.take(np.cumsum(counts)[counts > 0] - 1, axis=0)
+    is_pooled = (counts > 1) | (own[:, 0] == MANY_BLOCKS)
+    sizes = counts[is_pooled]
+    capacities = np.where(sizes <= EXACT_CAPACITY_MAX, sizes, 1 << np.frexp(sizes - 1)[1])
+    starts = np.cumsum(capacities) - capacities
+    pool = np.zeros((capacities.sum(), 3), np.int64)
+    pool[ranges(starts, sizes)] = blocks.compress(np.repeat(is_pooled, counts), axis=0)
+    ids, stamps, lengths = own.T
+    ids[is_pooled], lengths[is_pooled] = MANY_BLOCKS, sizes
+    stamps[is_pooled] = starts + len(ns.blocks.pool) // 3
+    ns.blocks.pool.frombytes(pool.tobytes())
+    ns.blocks.add_rows(ids.tobytes(), stamps.tobytes(), lengths.tobytes(), 0)

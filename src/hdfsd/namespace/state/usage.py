@@ -221,21 +221,30 @@ def count_all(ns: Namespace) -> None:
     totals.update()
     totals.decided.clear()
     totals.repeated_space = sum(of_inode(ns, row).space for row in ns.snapshots.renamed_to)
-    copies = {row for versions in ns.snapshots.versions.values() for _, row in versions}
-    directories = [
-        row for row, kind in enumerate(ns.kinds) if kind == DIRECTORY and row not in copies
-    ]
-    for row in directories:
-        totals.reset(row)
-    rows: Iterable[int] = range(len(ns.kinds))
-    if len(ns.kinds) >= COLUMNS_FROM:
-        from hdfsd.namespace.state.usage_columns import count_ordinary
+    totals.sum_up(_count_rows(ns) if len(ns.kinds) < COLUMNS_FROM else _count_columns(ns))
 
-        sums, rows = count_ordinary(ns)
-        for directory, count, size, space in sums:
-            totals.add_alone(directory, count, size, space, ())
+
+def _count_rows(ns: Namespace) -> list[int]:
+    """Lets each directory count its own children, and returns the directories."""
+    copies = {row for versions in ns.snapshots.versions.values() for _, row in versions}
+    rows = [row for row, kind in enumerate(ns.kinds) if kind != FREE and row not in copies]
+    directories = [row for row in rows if ns.kinds[row] == DIRECTORY]
+    for row in directories:
+        ns.totals.reset(row)
     for row in rows:
-        if ns.kinds[row] != FREE and row not in copies and ns.parents[row] != NO_ROW:
-            use = of_inode(ns, row)
-            totals.add_alone(ns.parents[row], use.inodes, use.size, use.space, use.decided)
-    totals.sum_up(directories)
+        if ns.parents[row] != NO_ROW:
+            ns.totals.add_alone(ns.parents[row], *of_inode(ns, row))
+    return directories
+
+
+def _count_columns(ns: Namespace) -> list[int]:
+    """Works like `_count_rows`."""
+    from hdfsd.namespace.state.settled_files import SettledFiles
+
+    files = SettledFiles(ns)
+    directories, others = files.reset_totals()
+    for row, size, space in files.add_bytes():
+        ns.totals.add_alone(ns.parents[row], *of_bytes(ns, row, size, space))
+    for row in others:
+        ns.totals.add_alone(ns.parents[row], *of_bytes(ns, row, *held(ns, row)))
+    return directories

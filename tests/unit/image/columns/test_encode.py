@@ -6,7 +6,17 @@ import numpy as np
 from hypothesis import given
 from hypothesis import strategies as st
 
-from hdfsd.image.columns.encode import compose, constant, fixed64, message, only, varint
+from hdfsd.image.columns.encode import (
+    compose,
+    constant,
+    fixed64,
+    joined,
+    long,
+    message,
+    only,
+    varint,
+)
+from tests.unit.image.columns.test_decode import cursors
 from tests.unit.image.columns.test_decode import varint as one_varint
 
 VALUES = st.integers(0, 2**49 - 1)
@@ -26,6 +36,15 @@ def test_messages_of_any_length(rows: list[tuple[int, bytes, int]]) -> None:
         expected.append(one_varint(len(content)) + content)
     assert data == b"".join(expected)
     assert sizes.tolist() == list(map(len, expected))
+
+
+@given(st.lists(st.integers(0, 2**64 - 1), min_size=1, max_size=9))
+def test_numbers_of_64_bits_are_written_and_read(values: list[int]) -> None:
+    expected = [b"\x10" + one_varint(value) for value in values]
+    assert joined(long(0x10, numbers(*values))).data == b"".join(expected)
+    read = cursors(*expected)
+    assert read.long(0x10).tolist() == values
+    assert read.finished().all()
 
 
 def test_nested_messages_that_some_do_not_have() -> None:

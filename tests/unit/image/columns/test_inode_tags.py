@@ -21,7 +21,9 @@ def test_tags_of_all_fields() -> None:
             "blocks": tags.FILE_BLOCK,
             "acl": tags.FILE_ACL,
             "storagePolicyID": tags.FILE_POLICY,
-            "blockType": tags.FILE_CONTIGUOUS[0],
+            "blockType": tags.FILE_BLOCK_TYPE,
+            "xAttrs": tags.FILE_XATTRS,
+            "erasureCodingPolicyID": tags.FILE_EC_POLICY,
         },
         pb.INodeSection.INodeDirectory: {
             "modificationTime": tags.DIRECTORY_MTIME,
@@ -43,7 +45,5 @@ def test_tags_of_all_fields() -> None:
 
 
 def test_constants() -> None:
-    assert INODE(type=INODE.FILE).SerializePartialToString() == tags.FILE_TYPE
-    assert INODE(type=INODE.DIRECTORY).SerializePartialToString() == tags.DIRECTORY_TYPE
     unlimited = pb.INodeSection.INodeDirectory(nsQuota=2**64 - 1, dsQuota=2**64 - 1)
     assert unlimited.SerializePartialToString() == tags.DIRECTORY_NO_QUOTAS

@@ -61,7 +61,7 @@ FILES = st.builds(
     st.binary(min_size=1, max_size=200),
     st.tuples(SMALL, SMALL),
     st.integers(0, 2**64 - 1),
-    st.integers(0, 1),
+    st.integers(0, 4),
 )
 DIRECTORIES = st.builds(
     a_directory, SMALL, st.binary(min_size=1, max_size=9), SMALL, st.integers(0, 2**64 - 1)
@@ -84,10 +84,8 @@ def test_every_field_has_its_value(inodes: list[INODE]) -> None:
         assert found.replications[at] == 3
         assert found.block_sizes[at] == 1 << 27
         assert found.policies[at] == 7
-        block = inode.file.blocks[0] if inode.file.blocks else hdfs.BlockProto()
-        assert found.block_ids[at] == block.blockId
-        assert found.stamps[at] == block.genStamp
-        assert found.lengths[at] == block.numBytes
+        blocks = [[one.blockId, one.genStamp, one.numBytes] for one in inode.file.blocks]
+        assert found.blocks[found.block_owners == at].tolist() == blocks
 
 
 def change(kind: int, **fields: object) -> INODE:
@@ -102,21 +100,14 @@ def change(kind: int, **fields: object) -> INODE:
 
 
 UNUSUAL = {
-    "two blocks": a_file(7, b"f", (1, 2), 3, 2),
     "no name": a_file(7, b"", (1, 2), 3, 1),
     "large id": a_file(2**49, b"f", (1, 2), 3, 1),
-    "ACL and attributes": change(
-        FILE,
-        acl=pb.INodeSection.AclFeatureProto(entries=[1]),
-        xAttrs=pb.INodeSection.XAttrFeatureProto(),
-    ),
     "open": change(FILE, fileUC=pb.INodeSection.FileUnderConstructionFeature(clientName="c")),
-    "striped": change(FILE, blockType=hdfs.STRIPED),
+    "striped without a policy": change(FILE, blockType=hdfs.STRIPED),
     "replication": change(FILE, replication=1 << 16),
     "policy": change(FILE, storagePolicyID=1 << 8),
     "name quota": change(DIRECTORY, nsQuota=5),
     "space quota": change(DIRECTORY, dsQuota=2**63 - 1),
-    "attributes": change(DIRECTORY, xAttrs=pb.INodeSection.XAttrFeatureProto()),
     "a link": INODE(type=3, id=9, name=b"l", symlink=pb.INodeSection.INodeSymlink(target=b"/")),
     "no data": INODE(type=FILE, id=9, name=b"f"),
 }

@@ -35,9 +35,8 @@ def columns(ns: Namespace, ids: list[int]) -> InodeColumns:
         layouts=np.array([layout, 0, 0], np.uint32),
         mtimes=np.array([5, 0, 7], np.int64),
         atimes=np.array([6, 0, 0], np.int64),
-        block_ids=np.array([BLOCK.block_id, 0, 0], np.int64),
-        stamps=np.array([BLOCK.gen_stamp, 0, 0], np.int64),
-        lengths=np.array([BLOCK.num_bytes, 0, 0], np.int64),
+        block_counts=np.array([1, 0, 0]),
+        blocks=np.array([[BLOCK.block_id, BLOCK.gen_stamp, BLOCK.num_bytes]]),
     )
 
 

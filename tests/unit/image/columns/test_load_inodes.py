@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from hdfsd.config.settings.namespace import Limits
 from hdfsd.editlog.ops import ACL_USER, AclEntry
-from hdfsd.image.columns.load import restore_ordinary
+from hdfsd.image.columns.load_inodes import restore_ordinary
 from hdfsd.image.inodes import InodeUnpacker
 from hdfsd.image.packing import StringTable
 from hdfsd.image.sections import Records, delimited
@@ -40,9 +40,10 @@ def run(*inodes: INODE, count: int | None = None) -> tuple[Namespace, list[int]]
 
 
 def test_only_others_are_left() -> None:
-    many_blocks = a_file(16388, b"m", (1, 2), ANN, 2)
+    written = a_file(16388, b"m", (1, 2), ANN, 2)
+    written.file.fileUC.clientName = "client"
     namespace, left = run(
-        a_file(16386, b"f", (1, 2), ANN, 1), many_blocks, a_directory(16387, b"d", 1, ANN)
+        a_file(16386, b"f", (1, 2), ANN, 1), written, a_directory(16387, b"d", 1, ANN)
     )
     assert left == [16388]
     row = namespace.row_of(16386)
@@ -57,7 +58,7 @@ def test_inodes_with_acls_are_ordinary() -> None:
     namespace, left = run(
         with_acl(a_file(16386, b"f", (1, 2), ANN, 1), ANN_MAY_READ),
         a_file(16387, b"none", (1, 2), ANN, 0),
-        with_acl(a_file(16388, b"unusual", (1, 2), ANN, 2), ANN_MAY_READ),
+        with_acl(a_file(16388, b"unusual", (1 << 60, 2), ANN, 2), ANN_MAY_READ),
         with_acl(a_directory(16389, b"d", 1, ANN), ANN_MAY_READ, ANN_MAY_READ | 1 << 5),
         with_acl(a_directory(16390, b"no entries", 1, ANN)),
         with_acl(a_file(16391, b"empty", (1, 2), ANN, 0), ANN_MAY_READ),

@@ -8,7 +8,7 @@ import pytest
 
 from hdfsd.namespace import mutate
 from hdfsd.namespace.state import usage
-from hdfsd.namespace.state.usage_columns import count_ordinary
+from hdfsd.namespace.state.settled_files import SettledFiles
 from tests.support.random_snapshots import Walk
 from tests.support.usage_from_scratch import check_usage
 
@@ -16,10 +16,11 @@ from tests.support.usage_from_scratch import check_usage
 def test_sums_by_directory(world: Any) -> None:
     for name, length in (("/a/1", 5), ("/a/2", 7), ("/b/1", 1), ("/b/empty", 0)):
         world.write(name, length)
-    sums, others = count_ordinary(world.ns)
-    rows = {name: world.ns.lookup(name) for name in ("/a", "/b")}
-    assert sorted(sums) == sorted([(rows["/a"], 2, 12, 36), (rows["/b"], 2, 1, 3)])
-    assert sorted(others) == sorted([0, *rows.values()])
+    files, rows = SettledFiles(world.ns), [world.ns.lookup(name) for name in ("/a", "/b")]
+    world.ns.totals.update()
+    assert files.reset_totals() == ([0, *rows], [])
+    assert not list(files.add_bytes())
+    assert [usage.below(world.ns, row)[:3] for row in rows] == [(2, 12, 36), (2, 1, 3)]
 
 
 def test_policies_have_their_share(world: Any, monkeypatch: pytest.MonkeyPatch) -> None:

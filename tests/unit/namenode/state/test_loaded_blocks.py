@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from hdfsd.base.ids import Block, BlockId, GenStamp, InodeId
-from hdfsd.namenode.state.file_columns import add_only_blocks
+from hdfsd.image.load import result_of
+from hdfsd.namenode.state.loaded_blocks import LoadedBlocks
 from hdfsd.namespace.state import inode_records
 from hdfsd.namespace.state.inode import FileLayout, FileRow
 from tests.support.fakes.small_namenode import new_state, settings
@@ -19,7 +20,7 @@ FILES: dict[str, tuple[Block, ...]] = {
 }
 
 
-def test_closed_files_with_one_block() -> None:
+def test_closed_files_with_sequential_ids() -> None:
     state = new_state(settings())
     ns = state.namespace
     ns.gen_stamp_v1_limit = GenStamp(1000)
@@ -28,9 +29,9 @@ def test_closed_files_with_one_block() -> None:
         writer = ("client", "machine") if name == "open" else None
         row = FileRow(InodeId(inode_id), name.encode(), 0, layout, 1, 1, blocks, (), (), writer)
         inode_records.restore_file(ns, row)
-    left = add_only_blocks(ns, state.blocks)
-    assert [ns.names[row].decode() for row in left] == ["two", "none", "open", "random"]
-    (row,) = state.blocks.blocks.rows()
-    assert state.blocks.blocks.block(row) == BLOCKS[0]
-    assert state.blocks.blocks.replication(row) == 2
+    left = result_of(LoadedBlocks(ns, state.blocks).add_current())
+    assert [ns.names[row].decode() for row in left] == ["open", "random"]
+    blocks = state.blocks.blocks
+    assert tuple(map(blocks.block, blocks.rows())) == BLOCKS[:3]
+    assert set(map(blocks.replication, blocks.rows())) == {2}
     assert state.blocks.status.inode_of(BLOCKS[0].block_id) == 16386

@@ -1,0 +1,128 @@
+"""Core. Loads the lists of children and the diffs of files in a large image as whole columns.
+
+A record that is unusual or contradicts another is left to the caller, which reports or repairs it.
+"""
+
+from __future__ import annotations
+
+from array import array
+from collections.abc import Iterable, Sequence
+from itertools import islice
+from operator import lt
+
+import numpy as np
+
+from hdfsd.image.columns import inode_tags as tags
+from hdfsd.image.columns.decode import VARINT_BITS, Cursors
+from hdfsd.image.columns.load_inodes import columns_of
+from hdfsd.image.columns.plain_inodes import decode_file_diffs
+from hdfsd.image.inodes import InodeUnpacker
+from hdfsd.namespace.state import inode_columns
+from hdfsd.namespace.state.children import name_order
+from hdfsd.namespace.state.inode import DIRECTORY, FILE, NO_ROW, ROOT
+from hdfsd.namespace.state.inode_columns import Integers, blocks_of, sums
+from hdfsd.namespace.state.snapshot import CURRENT, Version
+from hdfsd.namespace.state.tree import Namespace
+from hdfsd.wire.messages import DecodeError
+
+
+class TreeLoader:
+    """Works on a namespace that has all inodes of the image, and no snapshot copies at first."""
+
+    def __init__(self, ns: Namespace, unpacker: InodeUnpacker, referred: Iterable[int]) -> None:
+        """`referred` has the ids of the inodes that were renamed."""
+        self._ns, self._unpacker = ns, unpacker
+        self._rows = np.concatenate(list(inode_columns.indexed_rows(ns)), dtype=np.int32)
+        self._ids = np.asarray(ns.ids)[self._rows]
+        self._is_referred = inode_columns.marked(ns, ns.index.find_all(referred))
+
+    def _rows_of(self, ids: Integers) -> Integers:
+        at = np.searchsorted(self._ids, ids, "right") - 1
+        return np.where(self._ids[at] == ids, self._rows[at], NO_ROW).astype(np.int64)
+
+    def children(self, data: bytes, starts: array[int], ends: array[int]) -> list[int] | None:
+        """Links the children in entries of INODE_DIR, and returns the indexes of the entries that
+        also have references. Returns None, without any change, unless all entries are sound."""
+        ns, entries = self._ns, Cursors(data, np.asarray(starts), np.asarray(ends))
+        directories = self._rows_of(entries.varint(tags.ENTRY_PARENT).view(np.int64))
+        counts, ids = entries.packed(tags.ENTRY_CHILDREN)
+        has_references = np.less(*entries.optional_text(tags.ENTRY_REFERENCES))
+        rows = self._rows_of(ids.view(np.int64))
+        if not (entries.finished().all() and self._can_link(directories, rows)):
+            return None
+        parents = np.repeat(directories, counts)
+        names = list(map(ns.names.__getitem__, rows.tolist()))
+        is_ascii = all(map(bytes.isascii, names))
+        keys = names if is_ascii else list(map(name_order, names))
+        ascends = np.frombuffer(bytes(map(lt, keys, islice(keys, 1, None))), np.bool_)
+        if not (ascends | (np.diff(parents) != 0)).all():
+            return None
+        np.asarray(ns.parents)[rows] = parents
+        listed, start = array("i", rows.astype(np.int32).tobytes()), 0
+        set_all = ns.children.rows.__setitem__ if is_ascii else ns.children.set_all
+        for directory, end in zip(directories.tolist(), np.cumsum(counts).tolist(), strict=True):
+            if start < end:
+                set_all(directory, listed[start:end])
+            start = end
+        ns.children.forget_search()
+        return np.flatnonzero(has_references).tolist()
+
+    def _can_link(self, directories: Integers, rows: Integers) -> bool:
+        ns = self._ns
+        return bool(
+            ((directories != NO_ROW) & (np.asarray(ns.kinds)[directories] == DIRECTORY)).all()
+            and ((rows > ROOT) & (np.asarray(ns.parents)[rows] == NO_ROW)).all()
+            and not self._is_referred[rows].any()
+            and np.diff(np.sort(directories)).all()
+            and np.diff(np.sort(rows)).all()
+            and ns.children.rows.keys().isdisjoint(directories.tolist())
+        )
+
+    def file_states(
+        self,
+        data: bytes,
+        spans: tuple[array[int], array[int]],
+        inode_ids: Sequence[int],
+        diff_counts: Sequence[int],
+    ) -> dict[int, tuple[int, tuple[Version, ...]]]:
+        """Creates a snapshot copy for each diff of the files whose diffs are all ordinary. Returns
+        the row and the states of these files, oldest first, by their index in `inode_ids`."""
+        ns, counts = self._ns, np.array(diff_counts, np.int64)
+        files = self._rows_of(np.array(inode_ids, np.uint64).view(np.int64))
+        starts, ends = np.asarray(spans[0]), np.asarray(spans[1])
+        snapshot_ids, sizes, found = decode_file_diffs(data, starts, ends)
+        newer = np.roll(snapshot_ids, 1)
+        newer[np.cumsum(counts) - counts] = min(ns.snapshots.counter, CURRENT)
+        block_counts, blocks = blocks_of(ns, files)
+        fits = (found.kinds == FILE) & (snapshot_ids < newer)
+        fits &= sizes <= np.repeat(sums(blocks[:, 2], block_counts), counts)
+        chosen = (files != NO_ROW) & (np.asarray(ns.kinds)[files] == FILE)
+        chosen &= sums(fits, counts) == counts
+        chosen &= sums(blocks[:, 2] >> VARINT_BITS, block_counts) == 0  # Sums must not overflow.
+        if not chosen.any():
+            return {}
+        if not chosen.all():
+            kept, files, counts = np.repeat(chosen, counts), files[chosen], counts[chosen]
+            snapshot_ids, sizes, found = decode_file_diffs(data, starts[kept], ends[kept])
+        rows = np.repeat(files, counts)
+        names = list(map(ns.names.__getitem__, rows.tolist()))
+        try:
+            columns = columns_of(data, found, names, self._unpacker)
+        except (KeyError, DecodeError):
+            return {}
+        columns.ids = np.asarray(ns.ids)[rows]
+        columns.block_counts, columns.blocks = _cut(*blocks_of(ns, rows), sizes)
+        copies = inode_columns.add_copies(ns, columns, rows)
+        versions = zip(reversed(snapshot_ids.tolist()), reversed(copies), strict=True)
+        states = [tuple(islice(versions, count)) for count in reversed(counts.tolist())]
+        by_file = zip(files.tolist(), reversed(states), strict=True)
+        return dict(zip(np.flatnonzero(chosen).tolist(), by_file, strict=True))
+
+
+def _cut(counts: Integers, blocks: Integers, sizes: Integers) -> tuple[Integers, Integers]:
+    """Works like `saved_snapshots.cut` for many files."""
+    lengths = blocks[:, 2]
+    totals = sums(lengths, counts)
+    left = np.repeat(np.cumsum(totals) - totals + sizes, counts) - (np.cumsum(lengths) - lengths)
+    np.minimum(lengths, left, out=lengths)
+    return sums(left > 0, counts), blocks[left > 0]
