@@ -6,15 +6,17 @@ The reply and the work for it are bounded. A balancer asks again, and gets other
 from __future__ import annotations
 
 from collections.abc import Callable, Generator, Iterator, Sequence
-from itertools import islice, zip_longest
+from itertools import chain, islice, zip_longest
+
+import numpy as np
 
 from hdfsd.base.errors import HadoopIllegalArgument, IllegalArgument
 from hdfsd.base.ids import Block, InodeId
-from hdfsd.blocks.blockmap import BlockMap
+from hdfsd.blocks.blockmap import NO_ROW, BlockMap
+from hdfsd.blocks.columns.table import take
 from hdfsd.blocks.datanodes import DataNodeRegistry, Storage
 from hdfsd.blocks.located import block_proto
 from hdfsd.blocks.repair.redundancy import Redundancy
-from hdfsd.blocks.striped.locating import movable_units
 from hdfsd.ports.randomness import Dice
 from hdfsd.wire.integers import int64
 from hdfsd.wire.messages import hdfs_server, namenode
@@ -22,6 +24,8 @@ from hdfsd.wire.messages import hdfs_server, namenode
 LISTED_MAX = 5_000
 EXAMINED_MAX = 500_000
 STEP_ROWS = 200
+FIRST_BATCH_ROWS, BATCH_ROWS_MAX = 8, 1_000
+"""The rows of each storage that are examined at once. Batches grow, since most lists are short."""
 
 
 class MovableBlocks:
@@ -47,12 +51,14 @@ class MovableBlocks:
         answer.blocks.SetInParent()
         listed, blocks = answer.blocks.blocks, self._blocks
         hot: list[tuple[hdfs_server.BlockWithLocationsProto, int]] = []
-        rows = islice(self._rows(self._storages(request)), EXAMINED_MAX)
-        for number, (storage, row) in enumerate(rows, 1):
+        for number, found in enumerate(self._rows(self._storages(request), least_bytes), 1):
             if wanted_bytes <= 0 or len(listed) >= LISTED_MAX:
                 break
-            if number % STEP_ROWS == 0:
+            if found is None or number % STEP_ROWS == 0:
                 yield
+            if found is None:
+                continue
+            storage, row = found
             if not blocks.holds(row, storage) or blocks.length(blocks.owner(row)) < least_bytes:
                 continue
             is_late = is_hot(blocks.inode_id(row))
@@ -90,11 +96,22 @@ class MovableBlocks:
             storage.want_report_if_stale()
         return [storage for storage in storages if not (storage.contents_stale or storage.failed)]
 
-    def _rows(self, storages: Sequence[Storage]) -> Iterator[tuple[Storage, int]]:
-        """Takes rows from the storages in turn, so that moves keep all disks busy."""
+    def _rows(
+        self, storages: Sequence[Storage], least_bytes: int
+    ) -> Iterator[tuple[Storage, int] | None]:
+        """Takes the rows of large blocks from the storages in turn, so that moves keep all disks
+        busy. None asks for a pause."""
         walks = [s.rows.around(self._dice.below(s.rows.count or 1)) for s in storages]
-        for rows in zip_longest(*walks):
-            yield from ((storage, row) for storage, row in zip(storages, rows) if row is not None)
+        turns = islice(chain.from_iterable(zip_longest(*walks, fillvalue=NO_ROW)), EXAMINED_MAX)
+        table, size = self._redundancy.table, FIRST_BATCH_ROWS
+        while len(rows := np.fromiter(islice(turns, size * len(walks)), np.int64)):
+            used = (rows != NO_ROW).nonzero()[0]
+            large = used[take(table.columns.lengths, table.owners(rows[used])) >= least_bytes]
+            for at, row in zip(large.tolist(), rows[large].tolist()):
+                yield storages[at % len(storages)], row
+            if len(rows) >= STEP_ROWS:
+                yield None
+            size = min(4 * size, BATCH_ROWS_MAX)
 
     def _entry(self, row: int, storage: Storage) -> hdfs_server.BlockWithLocationsProto | None:
         """Describes a block with the replicas that stay, if that of the storage is among them."""
@@ -103,17 +120,35 @@ class MovableBlocks:
             return None
         if blocks.is_unit(row):
             return self._group_entry(row, storage)
-        excess = self._redundancy.excess_storages(blocks.block_id(row))
-        holders = [holder for holder in blocks.good_holders(row) if holder.index not in excess]
+        holders = self._holders(row)
         return _described(blocks.block(row), holders) if storage in holders else None
+
+    def _holders(self, row: int) -> list[Storage]:
+        """Returns the storages whose replicas are neither corrupt nor surplus."""
+        blocks = self._blocks
+        holders = blocks.good_holders(row) if row in blocks.corrupt else blocks.holders(row)
+        if not self._redundancy.excess.count:
+            return holders
+        excess = self._redundancy.excess_storages(blocks.block_id(row))
+        return [holder for holder in holders if holder.index not in excess]
 
     def _group_entry(
         self, row: int, storage: Storage
     ) -> hdfs_server.BlockWithLocationsProto | None:
-        group = self._blocks.owner(row)
-        units = movable_units(self._redundancy.census(group), row, storage)
-        if not units:
+        """Describes a group with its live units. Hadoop's balancer drops leaving and repeated
+        DataNodes from the list, and then takes the wrong indices, so there are none."""
+        blocks, group = self._blocks, self._blocks.owner(row)
+        if not (blocks.length(row) and storage.node.in_service and storage in self._holders(row)):
             return None
+        by_node = {
+            holder.node: (index, holder)
+            for index, unit in enumerate(blocks.unit_rows(group))
+            if blocks.length(unit)
+            for holder in self._holders(unit)
+            if holder.node.in_service
+        }
+        by_node[storage.node] = row - group - 1, storage
+        units = by_node.values()
         entry = _described(self._blocks.block(group), [holder for _, holder in units])
         layout = self._blocks.layouts[group]
         entry.indices = bytes(index for index, _ in units)

@@ -3,8 +3,6 @@
 from __future__ import annotations
 
 from hdfsd.blocks.blockmap import BlockMap, CorruptReason
-from hdfsd.blocks.datanodes import Storage
-from hdfsd.blocks.striped.census import Census
 from hdfsd.blocks.striped.messages import Placed
 from hdfsd.wire.integers import int64
 from hdfsd.wire.messages import hdfs
@@ -34,17 +32,6 @@ def readable_units(blocks: BlockMap, row: int) -> tuple[list[Placed], list[Place
             elif mark.reason is CorruptReason.REPORTED:
                 damaged.append((index, storage))
     return good, [] if blocks.has_minimum(row, 1) else damaged
-
-
-def movable_units(census: Census, row: int, storage: Storage) -> list[Placed]:
-    """Returns the live units for a balancer that may move the one in this row from the storage, or
-    nothing if that copy is not live. Hadoop's balancer drops leaving and repeated DataNodes from
-    the list, and then takes the wrong indices, so there are none."""
-    own = [(u.index, storage) for u in census.units if u.row == row and storage in u.live]
-    if not own:
-        return []
-    by_node = {s.node: (unit.index, s) for unit in census.units for s in unit.live}
-    return list((by_node | {storage.node: own[0]}).values())
 
 
 def reported_unit(blocks: BlockMap, row: int, bad: hdfs.LocatedBlockProto, position: int) -> int:

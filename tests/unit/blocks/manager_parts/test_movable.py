@@ -71,7 +71,9 @@ def test_the_reply_and_the_work_are_bounded(world, monkeypatch) -> None:
     for name, value in {"LISTED_MAX": 10, "EXAMINED_MAX": 30, "STEP_ROWS": 5}.items():
         monkeypatch.setattr(movable, name, value)
     assert len(lengths(world)) == 10
-    assert listing(world, least=1000) == ([], 6)
+    assert listing(world, least=1000) == ([], 2)
+    monkeypatch.setattr(movable, "LISTED_MAX", 50)
+    assert len(lengths(world)) == 30
 
 
 def test_a_stale_storage_is_not_listed_but_asked_for_a_report(world) -> None:
