@@ -24,7 +24,7 @@ from hdfsd.base.containers.id_index import IdIndex
 from hdfsd.base.errors import ensure
 from hdfsd.base.ids import FIRST_BLOCK_ID, Block, BlockId, GenStamp, InodeId
 from hdfsd.blocks.datanodes import DataNode, Storage
-from hdfsd.blocks.striped.group_layouts import GroupLayouts
+from hdfsd.blocks.group_layouts import GroupLayouts
 from hdfsd.erasure.layout import Layout, group_id, unit_index
 from hdfsd.wire.replica_state import ReplicaState
 from hdfsd.wire.storage_policies import HOT, BlockStoragePolicy

@@ -19,13 +19,13 @@ from hdfsd.base.errors import DisallowedDatanode
 from hdfsd.base.ids import BlockId, InodeId
 from hdfsd.blocks.blockmap import NO_ROW, BlockMap
 from hdfsd.blocks.columns.table import STEP_ROWS, take
-from hdfsd.blocks.columns.verdicts import NO_QUEUE, Verdicts
 from hdfsd.blocks.datanodes import DataNode, DataNodeRegistry, Storage, describe
 from hdfsd.blocks.events import NODE_WAITS, SERVICE_CHANGED
 from hdfsd.blocks.host_lists import HostLists
 from hdfsd.blocks.repair.needed_copies import BADLY_DISTRIBUTED
 from hdfsd.blocks.repair.redundancy import MAINTENANCE, Redundancy, cost_of
 from hdfsd.blocks.repair.removals import ReplicaCounts
+from hdfsd.blocks.repair.verdicts import NO_QUEUE, Verdicts
 from hdfsd.blocks.topology.racks import DEFAULT_RACK
 from hdfsd.config.replicas.blocks import BlockSettings
 from hdfsd.wire.leaving_progress import LeavingProgress

@@ -10,7 +10,7 @@ BlockManager.processReportedBlock and BlockManagerSafeMode.checkBlocksWithFuture
 
 from __future__ import annotations
 
-from collections.abc import Collection, Container, Iterable, Iterator, Sequence
+from collections.abc import Container, Iterable, Iterator, Sequence
 from dataclasses import replace
 from itertools import chain
 
@@ -28,7 +28,7 @@ from hdfsd.blocks.blockmap import (
     WrittenReplica,
 )
 from hdfsd.blocks.columns.reported import Replicas, batches_of, compare
-from hdfsd.blocks.columns.table import STEP_ROWS, Mask, Numbers, among, packed
+from hdfsd.blocks.columns.table import STEP_ROWS, Keys, Mask, Numbers, among, packed
 from hdfsd.blocks.datanodes import DataNode, Storage
 from hdfsd.blocks.grown_replicas import GrownReplicas
 from hdfsd.blocks.queued_messages import QueuedMessage, QueuedMessages
@@ -454,7 +454,7 @@ class Reconciler:
         yield from redundancy.removals.requeue_deletions(storage)
 
     def _take_matching(
-        self, storage: Storage, scan: RowSet, replicas: Replicas, missing: Collection[int]
+        self, storage: Storage, scan: RowSet, replicas: Replicas, missing: Keys
     ) -> tuple[Numbers, Mask]:
         """Records the replicas that equal their blocks, and that no queued work concerns. Returns
         the rows of those that are new, and which replicas are left for `process_replica`."""

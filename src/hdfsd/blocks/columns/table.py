@@ -32,6 +32,7 @@ from hdfsd.erasure.layout import UNITS_MAX, Layout
 
 Numbers = NDArray[np.int64]
 Mask = NDArray[np.bool_]
+Keys = Collection[int] | PagedDict[Any]
 
 HOLDERS_MAX = 12
 """The greatest height of a matrix of holders, so that one block can't make it large."""
@@ -48,7 +49,7 @@ def packed(rows: Numbers) -> array[int]:
     return array("I", rows.astype(np.uint32).tobytes())
 
 
-def among(keys: Numbers, *tables: Collection[int]) -> Mask:
+def among(keys: Numbers, *tables: Keys) -> Mask:
     """Returns which keys are in any of the tables, which are usually empty."""
     found = np.zeros(len(keys), np.bool_)
     for table in filter(None, tables):
@@ -105,7 +106,7 @@ class BlockTable:
         return rows
 
     def are_complete(self, rows: Numbers) -> Mask:
-        return np.logical_not(take(self.columns.states, rows) & STATE)
+        return ~(take(self.columns.states, rows) & STATE).astype(np.bool_)
 
     def owners(self, rows: Numbers) -> Numbers:
         if not self.blocks.layouts:

@@ -23,7 +23,6 @@ from hdfsd.base.containers.paged_dict import PagedDict
 from hdfsd.base.ids import Block, BlockId
 from hdfsd.blocks.blockmap import NO_ROW, BlockMap, CorruptMark, CorruptReason
 from hdfsd.blocks.columns.table import BlockTable, Mask, Numbers, among, packed, take
-from hdfsd.blocks.columns.verdicts import NO_QUEUE, Judge, Verdicts
 from hdfsd.blocks.datanodes import MAINTENANCE as MAINTENANCE
 from hdfsd.blocks.datanodes import DataNode, DataNodeRegistry, Storage
 from hdfsd.blocks.events import BLOCK_MISSING, GROUP_MISSING, REPLICA_CORRUPT, REPLICA_OUTDATED
@@ -35,6 +34,7 @@ from hdfsd.blocks.repair.excess_replicas import ExcessReplicas
 from hdfsd.blocks.repair.needed_copies import BADLY_DISTRIBUTED, LOST, NeededCopies, priority
 from hdfsd.blocks.repair.pending_copies import PendingCopies
 from hdfsd.blocks.repair.removals import STEP_BLOCKS, Removals, ReplicaCounts
+from hdfsd.blocks.repair.verdicts import NO_QUEUE, Judge, Verdicts
 from hdfsd.blocks.striped.census import Census, Urgency
 from hdfsd.blocks.striped.repairs import GroupRepairs
 from hdfsd.config.replicas.blocks import BlockSettings

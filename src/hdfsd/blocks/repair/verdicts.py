@@ -6,12 +6,12 @@ corrupt, surplus or awaited replicas: the rule for a single row then has more to
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
 import numpy as np
 
-from hdfsd.blocks.columns.table import BlockTable, Mask, Numbers, among, packed, take
+from hdfsd.blocks.columns.table import BlockTable, Keys, Mask, Numbers, among, packed, take
 from hdfsd.blocks.datanodes import MAINTENANCE, DataNodeRegistry
 from hdfsd.blocks.pacing.waiting_rows import WaitingRows
 from hdfsd.blocks.repair import needed_copies as queues
@@ -79,7 +79,7 @@ class Judge:
         settings: BlockSettings,
         table: BlockTable,
         datanodes: DataNodeRegistry,
-        orders: Sequence[Collection[int]],
+        orders: Sequence[Keys],
     ) -> None:
         """`orders` are the tables of the ids whose replicas are being copied or deleted."""
         self._settings = settings
