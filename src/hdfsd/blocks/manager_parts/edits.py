@@ -39,6 +39,10 @@ class BlockRules(NamedTuple):
     edit."""
 
 
+EVALUATED_AT_ONCE = 500
+"""The blocks whose replicas are counted when a file's replication changes. Rounds do the rest."""
+
+
 class BlockEdits:
     """The changes of blocks that the edit log records; a standby makes the same ones."""
 
@@ -262,10 +266,13 @@ class BlockEdits:
     def set_replication(self, block_ids: Sequence[BlockId], replication: int) -> None:
         """Sets the replication of the blocks, and of the old block of an unfinished
         copy-on-truncate. Callers pass that old block only while a snapshot holds it (S5)."""
-        for block_id in block_ids:
+        for number, block_id in enumerate(block_ids):
             row = self._blocks.require_row(block_id)
             self._blocks.set_replication(row, replication)
-            self._redundancy.evaluate(row)
+            if number < EVALUATED_AT_ONCE:
+                self._redundancy.evaluate(row)
+            else:
+                self._redundancy.evaluate_later(row)
             construction = self._blocks.open.get(row)
             if construction is not None and construction.copy_of is not None:
                 self.set_replication([construction.copy_of], replication)

@@ -73,6 +73,8 @@ class Redundancy:
         self.table = BlockTable(blocks)
         orders = self.pending.block_ids, self.excess.by_block
         self.judge = Judge(settings, self.table, datanodes, orders)
+        self._deferred: deque[int] = deque()
+        """The rows of `evaluate_later`, for which no urgent job must wait."""
         self._undecided: deque[int] = deque()
         """The rows that `settle` still has to evaluate. They outlast a job that is cancelled."""
         self._rescan: Iterator[None] = iter(())
@@ -142,6 +144,7 @@ class Redundancy:
         self.pending.clear()
         self.removals.clear()
         self._undecided.clear()
+        self._deferred.clear()
         self.grants.has_backlog = False
         self._rescan = iter(())
 
@@ -282,9 +285,11 @@ class Redundancy:
         """Puts some blocks whose copies never arrived back into the queues. Returns True if no such
         block is left."""
         overdue = self.pending.expire(now_ms - self._settings.pending_timeout_ms)
-        for number, block_id in enumerate(overdue, 1):
+        cost = 0
+        for block_id in overdue:
             self.requeue_id(block_id)
-            if number == STEP_BLOCKS:
+            cost += cost_of(block_id)
+            if cost >= STEP_BLOCKS:
                 return False
         return True
 
@@ -359,7 +364,8 @@ class Redundancy:
 
     def rescan_postponed(self) -> Iterator[None]:
         """Checks postponed blocks again."""
-        yield from self._evaluate_undecided()
+        yield from self._evaluate_each(self._undecided)
+        yield from self._evaluate_each(self._deferred)
         waiting, self.removals.postponed = self.removals.postponed, PagedDict()
         cost = 0
         for block_id in waiting:
@@ -416,7 +422,7 @@ class Redundancy:
         is_urgent = verdicts.is_decided & verdicts.is_endangered & (verdicts.queue != NO_QUEUE)
         self.copies.endangered.add_all(packed(verdicts.owners[is_urgent]))
         self._undecided.extend(verdicts.rows[~verdicts.is_decided].tolist())
-        yield from self._evaluate_undecided()
+        yield from self._evaluate_each(self._undecided)
 
     def _log_missing(self, rows: Numbers) -> None:
         blocks = self._blocks
@@ -424,10 +430,15 @@ class Redundancy:
         for row in rows.tolist():
             self._datanodes.events.add(kind, blocks.block_id(row), inode_id=blocks.inode_id(row))
 
-    def _evaluate_undecided(self) -> Iterator[None]:
+    def evaluate_later(self, row: int) -> None:
+        """Leaves `evaluate` to the next round, for a caller that can't pause."""
+        if self.populating:
+            self._deferred.append(row)
+
+    def _evaluate_each(self, rows: deque[int]) -> Iterator[None]:
         cost = 0
-        while self._undecided:
-            row = self._undecided.popleft()
+        while rows:
+            row = rows.popleft()
             if self._blocks.inode_id(row):  # Otherwise the block was removed meanwhile.
                 self.evaluate(row)
             if (cost := cost + cost_of(self._blocks.block_id(row))) >= STEP_BLOCKS:

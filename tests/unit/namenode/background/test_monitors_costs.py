@@ -96,3 +96,16 @@ def test_blocking_files_are_found_without_visiting_closed_ones(node: DrivenNameN
     list(node.blocks.tick(node.clock.ms))
     assert [one.path for one in node.ask("list_open_files", request).entries] == ["/blocking"]
     assert lines_of(node.ask, "list_open_files", request) < 5 * FILES
+
+
+def test_a_round_finishes_the_new_replication_of_a_long_file(
+    node: DrivenNameNode, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("hdfsd.blocks.manager_parts.edits.EVALUATED_AT_ONCE", STEP)
+    blocks = [node.create(f"/f{number}") for number in range(FILES)]
+    for block in blocks:
+        node.received(block, *NAMES[:3])
+    node.blocks.edits.set_replication([block.block_id for block in blocks], 2)
+    assert node.blocks.redundancy.removals.deletion_count == STEP
+    list(node.blocks.tick(node.clock.ms))
+    assert node.blocks.redundancy.removals.deletion_count == FILES
