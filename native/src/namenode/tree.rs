@@ -55,18 +55,29 @@ impl<'py> SideTable<'py> {
 }
 
 /// A view of Python's `base.containers.row_values.RowValues`.
-pub struct RowValues<'py>(Bound<'py, PyList>);
+pub struct RowValues<'py> {
+    column: Object<'py>,
+    pages: Bound<'py, PyList>,
+}
 
 impl<'py> RowValues<'py> {
-    fn of(values: Object<'py>) -> PyResult<Self> {
-        Ok(Self(attr!(values.slots).cast_into()?))
+    const PAGE_ROWS: usize = 1 << 10;
+
+    fn of(column: Object<'py>) -> PyResult<Self> {
+        Ok(Self { pages: attr!(column.pages).cast_into()?, column })
+    }
+
+    /// Returns the page of a row. A page that never had a value is not a list.
+    fn page(&self, row: Row) -> PyResult<Option<Bound<'py, PyList>>> {
+        if row / Self::PAGE_ROWS >= self.pages.len() {
+            return Ok(None);
+        }
+        Ok(self.pages.get_item(row / Self::PAGE_ROWS)?.cast_into().ok())
     }
 
     pub fn get(&self, row: Row) -> PyResult<Option<Object<'py>>> {
-        if row >= self.0.len() {
-            return Ok(None);
-        }
-        Ok(Some(self.0.get_item(row)?).filter(|value| !value.is_none()))
+        let Some(page) = self.page(row)? else { return Ok(None) };
+        Ok(Some(page.get_item(row % Self::PAGE_ROWS)?).filter(|value| !value.is_none()))
     }
 
     pub fn has(&self, row: Row) -> PyResult<bool> {
@@ -74,10 +85,11 @@ impl<'py> RowValues<'py> {
     }
 
     pub fn set(&self, row: Row, value: impl IntoPyObject<'py>) -> PyResult<()> {
-        for _ in self.0.len()..=row {
-            self.0.append(None::<()>)?;
+        if let Some(page) = self.page(row)? {
+            return page.set_item(row % Self::PAGE_ROWS, value);
         }
-        self.0.set_item(row, value)
+        call!(self.column, set_slot(row, value));
+        Ok(())
     }
 }
 

@@ -1,47 +1,53 @@
 """Core. A column of optional objects that has the interface of a dict by row.
 
-A row takes 8 bytes, where an entry of a dict takes about 70. The column ends at the highest row
-that ever had a value, so a feature that nobody uses costs nothing.
+A row takes 8 bytes, where an entry of a dict takes about 70. The column consists of pages, which
+are created for their first value. So a rare feature costs little, and growth causes no pause.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, MutableMapping
-from itertools import compress, count, repeat
+from collections.abc import Callable, Iterable, Iterator, MutableMapping, Sequence
+from itertools import chain, compress, count, repeat
 from typing import Any, TypeVar, overload
 
 V = TypeVar("V")
 D = TypeVar("D")
 
+_PAGE_BITS = 10
+_MASK = (1 << _PAGE_BITS) - 1
+_EMPTY_PAGE: Any = (None,) * (1 << _PAGE_BITS)
+
 
 class RowValues(MutableMapping[int, V]):
     """A mapping whose values are never empty. `len` and iteration visit all rows."""
 
-    __slots__ = ("slots",)
+    __slots__ = ("pages",)
 
     def __init__(self) -> None:
-        self.slots: list[Any] = []
-        """The value of each row, or None. The extension reads and changes this list too."""
+        self.pages: list[list[Any]] = []
+        """Each row's slot has its value or None. The extension reads the pages too."""
 
     def __bool__(self) -> bool:
         """Returns False if no row ever had a value."""
-        return bool(self.slots)
+        return bool(self.pages)
 
     def __len__(self) -> int:
-        return len(self.slots) - self.slots.count(None)
+        return sum(1 for _ in self)
 
     def __iter__(self) -> Iterator[int]:
-        return compress(count(), self.slots)
+        return compress(count(), chain.from_iterable(self.pages))
 
     def __contains__(self, row: Any) -> bool:
-        return 0 <= row < len(self.slots) and self.slots[row] is not None
+        pages, number = self.pages, row >> _PAGE_BITS
+        return 0 <= number < len(pages) and pages[number][row & _MASK] is not None
 
     @overload
     def get(self, row: int, /) -> V | None: ...
     @overload
     def get(self, row: int, /, default: V | D) -> V | D: ...
     def get(self, row: int, /, default: Any = None) -> Any:
-        return (self.slots[row] or default) if 0 <= row < len(self.slots) else default
+        pages, number = self.pages, row >> _PAGE_BITS
+        return (pages[number][row & _MASK] or default) if 0 <= number < len(pages) else default
 
     def __getitem__(self, row: int) -> V:
         if (value := self.get(row)) is None:
@@ -49,35 +55,37 @@ class RowValues(MutableMapping[int, V]):
         return value
 
     def __setitem__(self, row: int, value: V) -> None:
-        if row >= len(self.slots):
-            self.extend_to(row + 1)
-        self.slots[row] = value or None
+        self.set_slot(row, value or None)
 
     def __delitem__(self, row: int) -> None:
         if row not in self:
             raise KeyError(row)
-        self.slots[row] = None
+        self.set_slot(row, None)
 
     def discard(self, row: int) -> None:
-        if row < len(self.slots):
-            self.slots[row] = None
+        pages, number = self.pages, row >> _PAGE_BITS
+        if number < len(pages) and pages[number] is not _EMPTY_PAGE:
+            pages[number][row & _MASK] = None
 
     def copy_row(self, row: int, to: int) -> None:
         """Lets an empty row share the value of another row, if that has one."""
         if row in self:
-            RowValues.__setitem__(self, to, self.slots[row])
+            self.set_slot(to, self.pages[row >> _PAGE_BITS][row & _MASK])
 
-    def extend_to(self, length: int) -> None:
-        self.slots.extend(repeat(None, length - len(self.slots)))
-
-    def among(self, rows: Iterable[int]) -> list[int]:
+    def among(self, rows: Sequence[int]) -> list[int]:
         """Returns those of the rows that have a value."""
-        slots, end = self.slots, len(self.slots)
-        return [row for row in rows if row < end and slots[row]] if end else []
+        return list(compress(rows, self.slots_of(rows))) if self.pages else []
 
     def slots_of(self, rows: Iterable[int]) -> list[Any]:
-        slots, end = self.slots, len(self.slots)
-        return [slots[row] if row < end else None for row in rows]
+        pages, end = self.pages, len(self.pages) << _PAGE_BITS
+        return [pages[row >> _PAGE_BITS][row & _MASK] if row < end else None for row in rows]
+
+    def set_slot(self, row: int, slot: Any) -> None:
+        pages, number = self.pages, row >> _PAGE_BITS
+        if number >= len(pages) or pages[number] is _EMPTY_PAGE:
+            pages.extend(repeat(_EMPTY_PAGE, number + 1 - len(pages)))
+            pages[number] = list(_EMPTY_PAGE)
+        pages[number][row & _MASK] = slot
 
 
 class PackedRowValues(RowValues[V]):
@@ -94,8 +102,8 @@ class PackedRowValues(RowValues[V]):
     @overload
     def get(self, row: int, /, default: V | D) -> V | D: ...
     def get(self, row: int, /, default: Any = None) -> Any:
-        slots = self.slots
-        return self._unpack(slots[row]) if 0 <= row < len(slots) and slots[row] else default
+        slot = RowValues.get(self, row)
+        return default if slot is None else self._unpack(slot)
 
     def __setitem__(self, row: int, value: V) -> None:
         super().__setitem__(row, self._pack(value))

@@ -214,7 +214,7 @@ def _named_statuses(
 def _encoded_templates(ns: Namespace, rows: Sequence[int], policy_id: int) -> bytes:
     """Encodes a listing with the template of each row. Parsing it creates all statuses at once,
     which is several times as fast as copying each template."""
-    kinds, perms, layout_of, acls = ns.kinds, ns.perms, ns.layout_of, ns.acls
+    kinds, perms, layout_of, acls = ns.kinds, ns.perms, ns.layout_of, ns.acls or ()
     policies, snapshottable = ns.directory_policies, ns.snapshots.directories
     known: dict[tuple[int, ...], bytes] = {}
     parts = []

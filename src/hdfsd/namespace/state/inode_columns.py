@@ -151,18 +151,15 @@ def _append(ns: Namespace, columns: InodeColumns, parents: NDArray[np.int32]) ->
     ns.mtimes.frombytes(columns.mtimes.tobytes())
     ns.atimes.frombytes(columns.atimes.tobytes())
     _append_blocks(ns, columns.block_counts, columns.blocks)
-    acls = ns.acls.slots
     for entries, positions in columns.acls:
         if entries:
             ns.stored_names.add(names_in_acl(entries))
-            ns.acls.extend_to(len(ns.ids))
             for position in positions:
-                acls[first + position] = entries
+                ns.acls.set_slot(first + position, entries)
     if columns.keys:
         ns.stored_names.add([(XATTR, KEY_XATTR)])
-        ns.xattrs.extend_to(len(ns.ids))
         for position, key in columns.keys.items():
-            ns.xattrs.slots[first + position] = key
+            ns.xattrs.set_slot(first + position, key)
     for position, xattrs in columns.xattrs.items():
         set_xattrs(ns, first + position, xattrs)
 

@@ -254,9 +254,9 @@ class Namespace:
             self.quotas.pop(row, None)
         else:
             self.symlinks.pop(row, None)
-        if self.acls.slots:
+        if self.acls.pages:
             self.acls.discard(row)
-        if self.xattrs.slots:
+        if self.xattrs.pages:
             self.xattrs.discard(row)
             self.satisfier_queue.pop(row, None)
             self.satisfier_taken.pop(row, None)

@@ -51,7 +51,8 @@ class ListingRows:
         ns, forms = self.namespace, self._forms
         names, kinds, perms, children = ns.names, ns.kinds, ns.perms, ns.children.rows
         ids, atimes, mtimes = ns.ids, ns.atimes, ns.mtimes
-        policies, acls, snapshottable = ns.directory_policies, ns.acls, ns.snapshots.directories
+        policies, snapshottable = ns.directory_policies, ns.snapshots.directories
+        acls = ns.acls or ()
         marked = bool(acls) or bool(snapshottable)
         texts = []
         for row in rows:

@@ -13,10 +13,10 @@ from hdfsd.base.containers.row_values import PackedRowValues, RowValues
 def test_random_changes(is_packed: bool) -> None:
     column: RowValues[str] = PackedRowValues(str.encode, bytes.decode) if is_packed else RowValues()
     expected: dict[int, str] = {}
-    chance = Random(1)
+    chance, rows = Random(1), range(-700, 35_000, 700)
     assert not column
     for step in range(300):
-        row, other, removed = chance.sample(range(3 + step // 10), 3)
+        row, other, removed = chance.sample(rows[1 : 4 + step // 10], 3)
         column[row] = expected[row] = str(step)
         assert column.pop(other, None) == expected.pop(other, None)
         column.copy_row(removed, other)
@@ -24,5 +24,5 @@ def test_random_changes(is_packed: bool) -> None:
         if removed in expected:
             expected[other] = expected.pop(removed)
         assert (dict(column), len(column)) == (expected, len(expected))
-        assert column.among(range(50)) == sorted(expected)
-        assert list(map(column.get, range(-1, 50))) == list(map(expected.get, range(-1, 50)))
+        assert column.among(rows[1:]) == sorted(expected)
+        assert list(map(column.get, rows)) == list(map(expected.get, rows))
