@@ -54,7 +54,7 @@ def among(keys: Numbers, *tables: Keys) -> Mask:
     found = np.zeros(len(keys), np.bool_)
     for table in filter(None, tables):
         listed = keys.tolist()
-        known = table.among(listed) if isinstance(table, PagedDict) else table
+        known: Collection[int] = table.among(listed) if isinstance(table, PagedDict) else table
         found |= np.fromiter(map(known.__contains__, listed), np.bool_, len(listed))
     return found
 
