@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from itertools import chain, islice
 
+from hdfsd.base.containers.long_queue import LongQueue
 from hdfsd.base.containers.paged_dict import PagedDict
 from hdfsd.base.ids import BlockId
 from hdfsd.blocks.columns.table import BlockTable, Numbers, packed, take
@@ -36,7 +37,7 @@ def priority(live: int, replication: int, leaving: int = 0) -> int:
 class NeededCopies:
     def __init__(self, groups: GroupRepairs) -> None:
         self._groups = groups
-        self.queues: list[dict[BlockId, int]] = [{} for _ in range(QUEUES)]
+        self.queues: list[LongQueue[BlockId, int]] = [LongQueue() for _ in range(QUEUES)]
         """The row of each waiting block, by queue."""
         self.rows = [WaitingRows() for _ in range(QUEUES)]
         """The same rows, in a form that finds the waiting blocks of one DataNode."""
@@ -59,8 +60,9 @@ class NeededCopies:
         ids = take(table.columns.ids, rows).tolist()
         if before >= 0:
             self.rows[before].rows.discard_all(packed(rows))
+            self.queues[before].remove_all(ids)
             for block_id in ids:
-                del self.queues[before][block_id], self.queue_of[block_id]
+                del self.queue_of[block_id]
         if after >= 0:
             self.rows[after].rows.add_all(packed(rows))
             self.queues[after].update(zip(ids, rows.tolist()))

@@ -12,6 +12,7 @@ from functools import partial
 from itertools import islice
 from typing import Protocol
 
+from hdfsd.base.containers.long_queue import LongQueue
 from hdfsd.base.errors import ensure
 from hdfsd.base.ids import BlockId
 from hdfsd.blocks.blockmap import BlockMap
@@ -54,7 +55,7 @@ class GroupRepairs:
         self._datanodes = datanodes
         self._placement = placement
         self._ledger = ledger
-        self.queues: list[dict[BlockId, Sequence[int]]] = [{} for _ in Urgency]
+        self.queues: list[LongQueue[BlockId, Sequence[int]]] = [LongQueue() for _ in Urgency]
         """The groups that need work, with the rows of their units, by urgency."""
         self.waiting = [WaitingRows() for _ in Urgency]
         self.unfinished = UnfinishedUnits(blocks, datanodes, settings.pending_timeout_ms)
@@ -98,8 +99,7 @@ class GroupRepairs:
             ids = take(table.columns.ids, rows).tolist()
             if before >= 0:
                 self.waiting[before].rows.discard_all(units)
-                for group_id in ids:
-                    del self.queues[before][group_id]
+                self.queues[before].remove_all(ids)
             if after >= 0:
                 self.waiting[after].rows.add_all(units)
                 ranges = map(range, (rows + 1).tolist(), (rows + 1 + layout.units).tolist())
@@ -107,7 +107,7 @@ class GroupRepairs:
 
     def forget(self, group_id: BlockId) -> None:
         for queue, waiting in zip(self.queues, self.waiting):
-            for unit_row in queue.pop(group_id, ()):
+            for unit_row in queue.pop(group_id) if waiting.rows.count and group_id in queue else ():
                 waiting.rows.discard(unit_row)
 
     # --- orders --------------------------------------------------------------------------------
