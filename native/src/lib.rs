@@ -40,6 +40,8 @@ fn _native(module: &Bound<PyModule>) -> PyResult<()> {
     module.add_function(wrap_pyfunction!(rpc::client::split_replies, module)?)?;
     module.add_function(wrap_pyfunction!(frames::walk_frames, module)?)?;
     module.add_function(wrap_pyfunction!(namenode::id_index::find_ids, module)?)?;
+    module.add_function(wrap_pyfunction!(namenode::reports::decode_replicas, module)?)?;
+    module.add_function(wrap_pyfunction!(namenode::reports::compare_replicas, module)?)?;
     module.add_function(wrap_pyfunction!(namenode::replay::replay, module)?)?;
     module.add_function(wrap_pyfunction!(rpc::requests::split_calls, module)?)?;
     module.add_function(wrap_pyfunction!(namenode::reads::get_file_info, module)?)?;

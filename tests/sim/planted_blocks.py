@@ -116,7 +116,7 @@ def never_repeat_a_recovery(patch: MonkeyPatch) -> None:
 
 
 def recover_no_block_of_a_deleted_file(patch: MonkeyPatch) -> None:
-    patch.setattr(mutate, "recover_unfinished", lambda ns, block_id, blocks: mutate.EditPlan())
+    patch.setattr(mutate, "recover_unfinished", lambda *_: mutate.EditPlan())
 
 
 def save_deleted_files_as_closed(patch: MonkeyPatch) -> None:

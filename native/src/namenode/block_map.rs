@@ -9,6 +9,8 @@ use crate::objects::Object;
 
 /// The same value as `blockmap.WIDTH`.
 pub const WIDTH: usize = 3;
+/// The same value as `blockmap.UNIT`.
+const UNIT: u8 = 0x40;
 
 pub struct BlockMap<'py> {
     /// The row + 1 of each block.
@@ -44,6 +46,20 @@ impl<'py> BlockMap<'py> {
     /// Returns the row of a block with a sequential id, even an unusual one.
     pub fn find(&self, block_id: i64) -> PyResult<Option<Row>> {
         Ok((self.index.get(block_id as usize)? - 1).try_into().ok())
+    }
+
+    /// Returns the rows of a few blocks with sequential ids and units. `id_of` is the column of ids.
+    pub fn replica_rows(&self, ids: &[i64], id_of: &Column<i64>) -> PyResult<Vec<Option<Row>>> {
+        let found = self.index.get_all(ids.iter().map(|id| *id as usize))?;
+        let mut rows = Vec::from_iter(found.iter().map(|row| Row::try_from(row - 1).ok()));
+        let others = Vec::from_iter((0..ids.len()).filter(|at| rows[*at].is_none()));
+        let firsts = self.groups.get_all(others.iter().map(|at| ids[*at] as usize >> 4))?;
+        for (at, first) in others.into_iter().zip(firsts) {
+            let row = first as usize + ids[at] as usize % 16;
+            let is_unit = first > 0 && row < id_of.len() && self.states.get(row) & UNIT != 0;
+            rows[at] = (is_unit && id_of.get(row) == ids[at]).then_some(row);
+        }
+        Ok(rows)
     }
 
     /// Returns the row of a block group. Twin: `blockmap.group_key`.

@@ -11,7 +11,7 @@ use crate::namenode::tree::SideTable;
 use crate::objects::{Object, attr};
 
 /// The most ids that are worth looking up together.
-const BATCH_IDS: usize = 64;
+pub const BATCH_IDS: usize = 64;
 
 pub struct IdIndex<'py> {
     pages: SideTable<'py>,

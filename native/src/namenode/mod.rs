@@ -18,6 +18,7 @@ pub mod past;
 pub mod ranking;
 pub mod reads;
 pub mod replay;
+pub mod reports;
 pub mod retry_cache;
 pub mod sparse;
 pub mod status;

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from itertools import islice
-from typing import NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
 
+from hdfsd.base import native
 from hdfsd.blocks.blockmap import NO_ROW
 from hdfsd.blocks.columns.table import BlockTable, Mask, Numbers, among, take
 from hdfsd.blocks.datanodes import Storage
@@ -16,19 +16,23 @@ from hdfsd.blocks.reports import LENGTH_MASK, STATE_MASK, Reported, replicas_of
 from hdfsd.wire.messages import datanode
 from hdfsd.wire.replica_state import ReplicaState
 
+_KNOWN, _NEW = 1, 2
+"""The verdicts of the extension (native/src/namenode/reports.rs)."""
 VARINT_BYTES_MAX = 10
 REPLICA_BYTES = 20
 """The usual length of an encoded unit. Other replicas are shorter."""
 
 
-class Replicas(NamedTuple):
-    ids: Numbers
-    lengths: NDArray[np.uint64]
-    stamps: NDArray[np.uint64]
-    states: NDArray[np.uint64]
+class Replicas:
+    def __init__(self, fields: NDArray[np.uint64]) -> None:
+        """Takes the four fields of `Reported` for one replica after the other."""
+        self.fields = fields
+        self.ids = fields[::4].view(np.int64)
+        self.lengths, self.stamps, self.states = fields[1::4], fields[2::4], fields[3::4]
 
     def chosen(self, mask: Mask) -> Iterator[Reported]:
-        return zip(*(column[mask].tolist() for column in self))
+        columns = self.ids, self.lengths, self.stamps, self.states
+        return zip(*(column[mask].tolist() for column in columns))
 
 
 def batches_of(report: datanode.StorageBlockReportProto, size: int) -> Iterator[Replicas]:
@@ -36,7 +40,7 @@ def batches_of(report: datanode.StorageBlockReportProto, size: int) -> Iterator[
     data = b"".join(report.blocksBuffers) if report.HasField("numberOfBlocks") else b""
     start = seen = 0
     while start < len(data):
-        found = _decode(np.frombuffer(data, np.uint8)[start : start + size * REPLICA_BYTES], size)
+        found = _decode(data[start : start + size * REPLICA_BYTES], size)
         if found is None:
             break
         yield found[0]
@@ -44,12 +48,15 @@ def batches_of(report: datanode.StorageBlockReportProto, size: int) -> Iterator[
     # The decoder of single replicas reads the old encoding, and describes all errors.
     rest = replicas_of(report, start=start, seen=seen)
     while batch := list(islice(rest, size)):
-        ids, *others = zip(*batch)
-        yield Replicas(np.array(ids, np.int64), *np.array(others, np.uint64))
+        yield Replicas(np.array([field % 2**64 for one in batch for field in one], np.uint64))
 
 
-def _decode(data: NDArray[np.uint8], size: int) -> tuple[Replicas, int] | None:
+def _decode(encoded: bytes, size: int) -> tuple[Replicas, int] | None:
     """Returns the first replicas and their end, or None if there is none or one may be invalid."""
+    if native.AVAILABLE:
+        fields, end = native.extension.decode_replicas(encoded, size)
+        return (Replicas(np.frombuffer(fields, np.uint64)), end) if end else None
+    data = np.frombuffer(encoded, np.uint8)
     lasts = (data < 0x80).nonzero()[0]
     lasts = lasts[: 4 * min(size, len(lasts) // 4)]
     if not len(lasts):
@@ -62,18 +69,23 @@ def _decode(data: NDArray[np.uint8], size: int) -> tuple[Replicas, int] | None:
     # A difference of running sums is right even if the sums overflow.
     values = ((data[:end] & 0x7F) << shifts.view(np.uint64)).cumsum()[lasts]
     values[1:] -= values[:-1].copy()
-    zigzag, lengths, stamps, states = values.reshape(-1, 4).T
-    states = states & STATE_MASK
-    if int(states.max()) > ReplicaState.TEMPORARY:
-        return None
-    ids = ((zigzag >> 1) ^ -(zigzag & 1)).view(np.int64)
-    return Replicas(ids, lengths & LENGTH_MASK, stamps, states), end
+    values[::4] = (values[::4] >> 1) ^ -(values[::4] & 1)
+    values[1::4] &= LENGTH_MASK
+    values[3::4] &= STATE_MASK
+    return (Replicas(values), end) if int(values[3::4].max()) <= ReplicaState.TEMPORARY else None
 
 
 def compare(table: BlockTable, storage: Storage, replicas: Replicas) -> tuple[Numbers, Mask, Mask]:
     """Returns the rows, which replicas the map has already, and which are new to their DataNode.
     Both kinds are finalized, occur once, and equal a complete block without corrupt replicas."""
-    rows, columns = table.replica_rows(replicas.ids), table.columns
+    columns = table.columns
+    if native.AVAILABLE and not columns.random_ids:
+        parts = table.blocks.tables(), columns.ids, table.node_of_slot()
+        fields = replicas.fields.tobytes()
+        found, marks = native.extension.compare_replicas(fields, storage.index + 1, *parts)
+        verdicts = np.frombuffer(marks, np.uint8)
+        return np.frombuffer(found, np.int64), verdicts == _KNOWN, verdicts == _NEW
+    rows = table.replica_rows(replicas.ids)
     matches = (rows != NO_ROW) & (replicas.states == int(ReplicaState.FINALIZED))
     if not matches.any():
         return rows, matches, matches.copy()

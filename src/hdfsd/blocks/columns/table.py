@@ -54,7 +54,7 @@ def among(keys: Numbers, *tables: Keys) -> Mask:
     found = np.zeros(len(keys), np.bool_)
     for table in filter(None, tables):
         listed = keys.tolist()
-        known: Collection[int] = table.among(listed) if isinstance(table, PagedDict) else table
+        known: Keys = table.among(listed) if isinstance(table, PagedDict) else table
         found |= np.fromiter(map(known.__contains__, listed), np.bool_, len(listed))
     return found
 
@@ -154,12 +154,15 @@ class BlockTable:
 
     def node_numbers(self, slots: Numbers) -> Numbers:
         """Returns the number of each slot's DataNode, and 0 for an empty slot."""
+        return take(self.node_of_slot(), slots)
+
+    def node_of_slot(self) -> array[int]:
         for storage in self.blocks.storages[len(self._node_of_slot) - 1 :]:
             if storage.node not in self._number_of:
                 self.nodes.append(storage.node)
                 self._number_of[storage.node] = len(self.nodes)
             self._node_of_slot.append(self._number_of[storage.node])
-        return take(self._node_of_slot, slots)
+        return self._node_of_slot
 
     def slots_except(self, storages: Sequence[Storage]) -> Mask:
         """Returns a mask, by slot, of all other storages."""

@@ -4,6 +4,7 @@ import random
 
 import pytest
 
+from hdfsd.base import native
 from hdfsd.base.errors import IOFault
 from hdfsd.blocks.columns.reported import batches_of
 from hdfsd.blocks.reports import replicas_of
@@ -17,8 +18,12 @@ def outcome(replicas):
         return fault.message
 
 
+@pytest.mark.parametrize("is_native", [False, True])
 @pytest.mark.parametrize("size", [1, 3, 100])
-def test_batches_have_the_replicas_or_the_error_of_the_plain_decoder(worlds, size):
+def test_batches_have_the_replicas_or_the_error_of_the_plain_decoder(
+    worlds, monkeypatch, size, is_native
+):
+    monkeypatch.setattr(native, "AVAILABLE", is_native and native.AVAILABLE)
     dice = random.Random(size)
     for _ in range(300):
         count = dice.randrange(8)

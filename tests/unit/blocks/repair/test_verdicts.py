@@ -7,6 +7,7 @@ import random
 import numpy as np
 import pytest
 
+from hdfsd.base import native
 from hdfsd.base.ids import Block
 from hdfsd.blocks import reconcile
 from hdfsd.blocks.columns.table import BlockTable
@@ -22,11 +23,13 @@ POLICIES = [{}, {"spreads_racks": True}, {"upgrade_domains": 3}]
 def fill(world, dice):
     """Adds blocks and groups of all kinds, and returns the replicas of each DataNode."""
     held = {name: [] for name in NODES}
+    random_share = dice.choice([0, 0, 0.1])
     for number in range(1, 120):
         is_open = number % 20 == 0
         if number % 3:
             count = dice.choice([1, 2, 3, 3, 3, 4, 7, 13])
-            block = Block(dice.choice([world.FIRST + number**3] * 9 + [-number]), 100, 1001)
+            block_id = -number if dice.random() < random_share else world.FIRST + number**3
+            block = Block(block_id, 100, 1001)
             world.manager.edits.add_block(number, block, count, is_open)
             replicas = [block] * (count + dice.choice([-2, -1, 0, 0, 0, 1]))
         else:
@@ -130,6 +133,8 @@ def test_a_random_history_has_the_same_effects_row_by_row(worlds, monkeypatch, s
     monkeypatch.setattr(reconcile, "STEP_ROWS", 16)
     monkeypatch.setattr(redundancy, "SKIMMED_BLOCKS", 100)
     in_columns = list(history(worlds, seed, 1))
+    monkeypatch.setattr(native, "AVAILABLE", False)
+    assert in_columns == list(history(worlds, seed, 1))
     monkeypatch.setattr(reconcile, "compare", match_nothing)
     monkeypatch.setattr(BlockTable, "keep_replicas", remove_singly)
     for found, expected in zip(in_columns, history(worlds, seed, 10**9), strict=True):
