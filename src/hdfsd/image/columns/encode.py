@@ -76,9 +76,9 @@ def one_of(choices: Sequence[bytes], chosen: Positions) -> list[Text]:
 def number(values: NDArray[Any]) -> list[Field]:
     """Encodes any integers of 64 bits as varints without a tag."""
     values = values.astype(np.uint64)
-    if not (high := values >> VARINT_BITS).any():
+    if not (high := values >> np.uint64(VARINT_BITS)).any():
         return [Field(*_varint(values))]
-    words, sizes = _varint(values & (1 << VARINT_BITS) - 1)
+    words, sizes = _varint(values & np.uint64((1 << VARINT_BITS) - 1))
     low = Field(np.where(high, words | _CONTINUED, words), np.where(high, WORD - 1, sizes))
     return [low, *only(high != 0, [Field(*_varint(high))])]
 

@@ -72,7 +72,8 @@ class SettledFiles:
         self.is_settled[np.repeat(rows[alike], counts)[differs]] = False
 
     def ec_policies(self, states: Integers) -> Integers:
-        return self._layouts.ec_policies[np.asarray(self._ns.layout_of)[states]]
+        ids: Integers = self._layouts.ec_policies[np.asarray(self._ns.layout_of)[states]]
+        return ids
 
     # ---- usage
 
