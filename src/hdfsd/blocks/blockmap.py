@@ -388,11 +388,12 @@ class BlockMap:
             self._free.append(row)
 
     def _clear(self, row: int) -> None:
-        for storage in self.holders(row):
-            storage.rows.discard(row)
+        if self._slots[row * WIDTH]:
+            for storage in self.holders(row):
+                storage.rows.discard(row)
+            for slot in range(row * WIDTH, row * WIDTH + WIDTH):
+                self._slots[slot] = 0
         self._states[row] = 0
-        for slot in range(row * WIDTH, row * WIDTH + WIDTH):
-            self._slots[slot] = 0
         self._extra.pop(row, None)
         self.corrupt.pop(row, None)
         self.open.pop(row, None)

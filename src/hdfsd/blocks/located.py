@@ -237,18 +237,22 @@ def transfer_command(
 
 
 def invalidate_command(blocks: Sequence[Block], pool: str) -> datanode.DatanodeCommandProto:
-    nothing = [hdfs.DatanodeInfosProto() for _ in blocks]
-    return _Command(
-        cmdType=_Command.BlockCommand,
-        blkCmd=datanode.BlockCommandProto(
-            action=datanode.BlockCommandProto.INVALIDATE,
-            blockPoolId=pool,
-            blocks=[block_proto(block) for block in blocks],
-            targets=nothing,
-            targetStorageUuids=[hdfs.StorageUuidsProto() for _ in blocks],
-            targetStorageTypes=[hdfs.StorageTypesProto() for _ in blocks],
-        ),
+    command = _Command(cmdType=_Command.BlockCommand)
+    order = command.blkCmd
+    order.action, order.blockPoolId = datanode.BlockCommandProto.INVALIDATE, pool
+    add = order.blocks.add
+    for block in blocks:
+        added = add()
+        added.blockId = block.block_id & (1 << 64) - 1
+        added.genStamp, added.numBytes = block.gen_stamp, block.num_bytes
+    no_targets = datanode.BlockCommandProto(
+        targets=[hdfs.DatanodeInfosProto()],
+        targetStorageUuids=[hdfs.StorageUuidsProto()],
+        targetStorageTypes=[hdfs.StorageTypesProto()],
     )
+    # Parsing the empty messages is much faster than creating each of them.
+    order.MergeFromString(no_targets.SerializePartialToString() * len(blocks))
+    return command
 
 
 def recovery_command(work: Sequence[BlockRecovery], pool: str) -> datanode.DatanodeCommandProto:

@@ -109,6 +109,7 @@ class BlockManager:
             decommission=decommission,
         )
         self.edits = BlockEdits(
+            column_rows_min=settings.column_rows_min,
             blocks=blocks,
             redundancy=redundancy,
             reconciler=reconciler,

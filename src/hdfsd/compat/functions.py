@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from importlib import import_module
 
 from hdfsd.base.command_syntax import Syntax
@@ -23,6 +23,7 @@ from hdfsd.namenode.state.startup_progress import StartupProgress
 from hdfsd.namenode.state.state import NameNodeState
 from hdfsd.namenode.storage.name_directories import NameStorage
 from hdfsd.namespace.state.containing_snapshots import newest_snapshot
+from hdfsd.namespace.state.file_blocks import FileBlocks
 from hdfsd.namespace.state.removal import is_waiting, step
 from hdfsd.namespace.state.retained import EcPolicyRecord
 from hdfsd.namespace.state.snapshot import CURRENT
@@ -123,3 +124,11 @@ def unfinished_truncations(self: BlockStatus) -> list[InodeId]:
         if construction.truncate_to is not None
         and self._blocks.state(row) == BlockState.UNDER_CONSTRUCTION
     ]
+
+
+def picker_of(rows: Sequence[int]) -> Callable[[Sequence[int]], Sequence[int]]:
+    return lambda column: [column[row] for row in rows]
+
+
+def total_length(self: FileBlocks, rows: Sequence[int], pick: object = None) -> int:
+    return sum(map(self.length, rows))

@@ -83,24 +83,29 @@ class FileCheck:
     def passes(self, found: Found) -> bool:
         """Counts a file and returns True if there is nothing to report about it. That is the case
         for almost all files, and this check is several times as fast as `run`."""
-        ns, row, totals = self._ns, found.row, self.totals
+        ns, row = self._ns, found.row
         if self._options.files or self.storage is not None or row in ns.open_files:
             return False
         block_ids, size = ns.blocks.tail(row, 0)
         replication, _, _, ec_policy_id = ns.layouts[ns.layout_of[row]]
-        if ec_policy_id or replication < self._minimum or len(block_ids) > BLOCKS_IN_FILE_MAX:
+        count, replicas = len(block_ids), 0
+        if count > BLOCKS_IN_FILE_MAX or (replication < self._minimum and not ec_policy_id):
             return False
         for block_id in block_ids:
-            if not self._replicas.are_sound(self._blocks.row(block_id), replication):
+            block_row = self._blocks.row(block_id)
+            if ec_policy_id and block_row != NO_ROW:
+                replication = self._blocks.replication(block_row)
+            if not self._replicas.are_sound(block_row, replication):
                 return False
-        count = len(block_ids)
-        self.work += QUICK_BLOCK_WORK * count
+            replicas += replication
+        totals = self.striped_totals if ec_policy_id else self.totals
+        self.work += QUICK_BLOCK_WORK * (replicas if ec_policy_id else count)
         totals.files += 1
         totals.size += size
         totals.blocks += count
         totals.minimum += count
-        totals.replicas += count * replication
-        totals.expected_replicas += count * replication
+        totals.replicas += replicas
+        totals.expected_replicas += replicas
         if totals.files % FILES_PER_DOT == 0:
             self.text.append(".")
         return True

@@ -124,19 +124,25 @@ class Replicas:
 
     def are_sound(self, row: int, replication: int) -> bool:
         """Returns whether a block is complete and has exactly this many replicas, all live and well
-        placed. Returns False for NO_ROW."""
+        placed. For a group they must be its different units. Returns False for NO_ROW."""
         blocks = self._blocks
-        if row < 0 or row in blocks.corrupt or not blocks.is_complete(row):
+        if row < 0 or not blocks.is_complete(row):
             return False
-        holders = blocks.holders(row)
-        if len(holders) != replication:
-            return False
+        is_group, excess = blocks.layouts.numbers[row] != 0, self._redundancy.excess
+        holders: list[Storage] = []
+        for part in blocks.unit_rows(row) if is_group else (row,):
+            found = blocks.holders(part)
+            if len(found) != (min(1, blocks.length(part)) if is_group else replication):
+                return False
+            if part in blocks.corrupt or (excess.count and excess.storages(blocks.block_id(part))):
+                return False
+            holders += found
         for storage in holders:
             if not storage.node.in_service or storage.failed or storage.read_only:
                 return False
-        if self._redundancy.excess_storages(blocks.block_id(row)):
-            return False
-        return not self._has_rules or self.rack_error(holders, replication) is None
+        if not is_group and not self._has_rules:
+            return True
+        return self.rack_error(holders, replication, striped=is_group) is None
 
     # ---- places
 

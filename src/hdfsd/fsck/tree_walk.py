@@ -133,7 +133,10 @@ class TreeWalk:
         ns, kind, policy = self._ns, self._ns.kinds[row], above.policy_id
         if kind == FILE:
             check_readable(ns, self._who, row)
-            policy = attributes.latest_own_policy(ns, ns.ids[row]) or policy
+            if above.snapshot_id == CURRENT:
+                policy = attributes.own_policy(ns, row) or policy
+            else:
+                policy = attributes.latest_own_policy(ns, ns.ids[row]) or policy
         return Found(self._path, path, name, row, kind, policy, above.snapshot_id != CURRENT)
 
     def _enter_child(self, directory: _Directory, name: bytes) -> Iterator[Found]:

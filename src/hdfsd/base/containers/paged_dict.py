@@ -52,6 +52,9 @@ class PagedDict(Generic[V]):
     def __iter__(self) -> Iterator[int]:
         return chain.from_iterable(self._pages.values())
 
+    def __reversed__(self) -> Iterator[int]:
+        return (key for page in reversed(self._pages.values()) for key in reversed(page))
+
     def __contains__(self, key: int) -> bool:
         page = self._pages.get(key >> _PAGE_BITS)
         return page is not None and key in page
@@ -86,6 +89,12 @@ class PagedDict(Generic[V]):
         page = self._pages.get(key >> _PAGE_BITS)
         return default if page is None else page.get(key, default)
 
+    def get_all(self, keys: Sequence[int], default: V) -> list[V]:
+        nothing: dict[int, V] = {}
+        if not (pages := self._pages):
+            return [default] * len(keys)
+        return [pages.get(key >> _PAGE_BITS, nothing).get(key, default) for key in keys]
+
     def among(self, keys: Sequence[int]) -> set[int]:
         """Returns the keys that the dict has. It is fast for keys that are close to one another."""
         if not self._pages:
@@ -107,7 +116,7 @@ class PagedDict(Generic[V]):
         return value
 
     def discard(self, key: int) -> None:
-        if key in self:
+        if self._pages and key in self:
             del self[key]
 
     def items(self) -> Iterator[tuple[int, V]]:

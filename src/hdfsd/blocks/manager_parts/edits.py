@@ -7,6 +7,8 @@ from collections.abc import Callable, Collection, Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
+import numpy as np
+
 from hdfsd.base.ids import FIRST_BLOCK_ID, Block, BlockId, GenStamp, InodeId, is_legacy
 from hdfsd.blocks.blockmap import (
     NO_ROW,
@@ -16,6 +18,7 @@ from hdfsd.blocks.blockmap import (
     UnderConstruction,
     WrittenReplica,
 )
+from hdfsd.blocks.columns.table import take
 from hdfsd.blocks.datanodes import Storage
 from hdfsd.blocks.manager_parts.lifecycle import BlockLifecycle
 from hdfsd.blocks.manager_parts.writes import BlockWrites
@@ -54,7 +57,9 @@ class BlockEdits:
         reconciler: Reconciler,
         lifecycle: BlockLifecycle,
         writes: BlockWrites,
+        column_rows_min: int = REMOVAL_STEP,
     ) -> None:
+        self._column_rows_min = column_rows_min
         self._blocks = blocks
         self._redundancy = redundancy
         self._reconciler = reconciler
@@ -227,10 +232,31 @@ class BlockEdits:
         """Removes as many of the waiting blocks as one step allows, except the first `kept`."""
         rows, left = [], REMOVAL_STEP
         while len(self.unowned) > kept and left > 0:
-            rows.append(self._blocks.require_row(self.unowned.pop()))
-            left -= len(self._blocks.parts(rows[-1]))
-        for row in reversed(rows):
+            rows.append(self._blocks.require_row(block_id := self.unowned.pop()))
+            left -= len(self._blocks.parts(rows[-1])) if block_id < 0 else 1
+        rows.reverse()
+        for row in self._remove_together(rows) if len(rows) >= self._column_rows_min else rows:
             self._remove(row)
+
+    def _remove_together(self, listed: list[int]) -> list[int]:
+        """Removes complete blocks and groups. Returns those with corrupt or very many replicas,
+        which it leaves alone."""
+        table, rows, others = self._redundancy.table, np.array(listed, np.int64), []
+        for layout, at in table.by_layout(rows):
+            owners = rows[at]
+            parts = owners[None, :] if layout is None else table.units(owners, layout)
+            is_odd = table.are_unclear(parts.ravel(), table.holders(parts.ravel()))
+            is_odd = np.logical_or.reduce(is_odd.reshape(parts.shape))
+            others += owners[is_odd].tolist()
+            parts = parts[:, ~is_odd].ravel()
+            if len(parts):
+                self._redundancy.removals.delete_all(parts)
+                for block_id in take(table.columns.ids, parts).tolist():
+                    self._forget(block_id)
+                table.keep_replicas(parts, np.zeros(len(self._blocks.storages) + 1, np.bool_))
+            for row in owners[~is_odd].tolist():
+                self._blocks.remove(row)
+        return others
 
     def _remove(self, row: int) -> None:
         for part in self._blocks.parts(row):
@@ -253,13 +279,18 @@ class BlockEdits:
             mark = self._blocks.corrupt_mark(row, storage)
             replica = block if mark is None else replace(block, gen_stamp=GenStamp(mark.gen_stamp))
             removals.delete(storage, replica)
+        self._forget(block.block_id)
+
+    def _forget(self, block_id: BlockId) -> None:
+        """Drops the orders and the waiting reports of a block or unit that is being removed."""
+        removals, queued = self._redundancy.removals, self._reconciler.queued_messages
         if self._reconciler.grown.count:
-            for message in self._reconciler.grown.take(block.block_id):
+            for message in self._reconciler.grown.take(block_id):
                 removals.delete(message.storage, message.block)
-        self._redundancy.forget(block.block_id)
-        for message in self._reconciler.queued_messages.take(block.block_id):
+        self._redundancy.forget(block_id)
+        for message in queued.take(block_id) if queued.count else ():
             if message.state is None:
-                message.storage.deleted_replicas.discard(block.block_id)
+                message.storage.deleted_replicas.discard(block_id)
             elif self._reconciler.standby:
                 removals.delete(message.storage, message.block)
 

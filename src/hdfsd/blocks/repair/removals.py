@@ -17,10 +17,13 @@ from dataclasses import dataclass, replace
 from enum import Enum
 from typing import Protocol
 
+import numpy as np
+
 from hdfsd.base.containers.paged_dict import PagedDict
 from hdfsd.base.errors import ensure
 from hdfsd.base.ids import Block, BlockId, GenStamp
 from hdfsd.blocks.blockmap import NO_ROW, BlockMap
+from hdfsd.blocks.columns.table import BlockTable, Numbers, take
 from hdfsd.blocks.datanodes import DataNode, DataNodeRegistry, Storage
 from hdfsd.blocks.deletions import Deletion
 from hdfsd.blocks.placement.excess import choose_excess_replica
@@ -74,6 +77,7 @@ class RemovalLedger(Protocol):
 
     populating: bool
     groups: GroupRepairs
+    table: BlockTable
 
     def counts(self, row: int) -> ReplicaCounts: ...
 
@@ -149,6 +153,20 @@ class Removals:
         else:
             now_ms = self._datanodes.now_ms
             storage.deleted_replicas[block.block_id] = (block.num_bytes, block.gen_stamp, now_ms)
+
+    def delete_all(self, rows: Numbers) -> None:
+        """Works like `delete` for all replicas of deleted blocks or units."""
+        table = self._ledger.table
+        columns, storages, now_ms = table.columns, self._blocks.storages, self._datanodes.now_ms
+        values = (take(c, rows).tolist() for c in (columns.ids, columns.lengths, columns.stamps))
+        for block_id, length, stamp, slots in zip(*values, table.holders(rows).T.tolist()):
+            deletion = length, stamp, now_ms
+            for slot in filter(None, slots):
+                storage = storages[slot - 1]
+                if not self._ledger.populating:
+                    storage.deleted_replicas[block_id] = deletion
+                elif storage.node.alive:
+                    storage.node.invalidate.add(block_id, deletion)
 
     def delete_unfinished(self, storage: Storage, block: Block) -> None:
         """Works like `delete`, but first gives the replica's writer time to finish. The writer then
@@ -330,10 +348,13 @@ class Removals:
     def take_invalidations(self, node: DataNode) -> list[Block]:
         """Takes at most `invalidate_limit` replicas that the node must delete now."""
         taken, limit = self._repeat_unconfirmed(node), self._settings.invalidate_limit
-        for block_id, deletion in node.invalidate.take(limit - len(taken)):
+        entries = list(node.invalidate.take(limit - len(taken)))
+        for (block_id, deletion), row in zip(entries, self._rows_of([one for one, _ in entries])):
             length, gen_stamp, since_ms = deletion
             block = Block(block_id, length, gen_stamp)
-            decision = self._decide_deletion(node, block, since_ms)
+            decision = DeletionDecision.DELETE
+            if row != NO_ROW:
+                decision = self._decide_deletion(node, block, since_ms)
             if decision is DeletionDecision.WAIT:
                 node.invalidate.postpone(block_id, deletion)
             elif decision is DeletionDecision.DELETE:
@@ -342,6 +363,12 @@ class Removals:
             else:
                 self._keep(node, block)
         return taken
+
+    def _rows_of(self, block_ids: list[BlockId]) -> list[int]:
+        if len(block_ids) < self._settings.column_rows_min:
+            return list(map(self._blocks.replica_row, block_ids))
+        rows: list[int] = self._ledger.table.replica_rows(np.array(block_ids, np.int64)).tolist()
+        return rows
 
     def _repeat_unconfirmed(self, node: DataNode) -> list[Block]:
         """Returns the deletions whose commands may have been lost, if they are still safe, and

@@ -5,9 +5,9 @@ Each inode is counted as it is when the walk reaches it. (ContentSummaryComputat
 
 from __future__ import annotations
 
-from collections import defaultdict
-from collections.abc import Generator, Iterable, Iterator, Sequence
+from collections.abc import Callable, Generator, Iterator
 from functools import partial
+from itertools import islice
 
 from pyroaring import BitMap64
 
@@ -16,17 +16,19 @@ from hdfsd.namespace.checks.permission import EXECUTE, READ, Principal
 from hdfsd.namespace.checks.resolve import Resolved
 from hdfsd.namespace.state import attributes, usage
 from hdfsd.namespace.state import snapshot_history as history
-from hdfsd.namespace.state.children import name_order
 from hdfsd.namespace.state.containing_snapshots import newest_snapshot
-from hdfsd.namespace.state.file_blocks import MANY_BLOCKS, Picker, picker_of
+from hdfsd.namespace.state.file_blocks import MANY_BLOCKS
 from hdfsd.namespace.state.inode import DIRECTORY, FILE, NO_ROW, SYMLINK
 from hdfsd.namespace.state.snapshot import CURRENT, NO_SNAPSHOT
-from hdfsd.namespace.state.storage_policy import STORAGE_TYPE_COUNT
+from hdfsd.namespace.state.storage_policy import STORAGE_TYPE_COUNT, STRIPING_POLICY_IDS
 from hdfsd.namespace.state.tree import Namespace
 from hdfsd.namespace.state.usage_by_type import charged_types
 
-_PART_MAX = 1000
-"""The number of children of a directory that are counted at once."""
+_BATCH_MAX = 5000
+"""The greatest cost of the inodes that are counted at once."""
+_BATCHES_PER_STEP = 200
+"""Files that fill less than this part of a batch are not worth the fixed cost of numpy."""
+_BLOCKS_PER_COST = 4
 _SINGLE_COST = 5
 """The cost of an inode that is counted by itself, where an ordinary file costs 1."""
 
@@ -56,8 +58,7 @@ def count(
     AccessControl unless the caller may list all its directories."""
     counts, deleted = Counts(), Counts()
     if at.snapshot_id != CURRENT:
-        rows = (copy for _, copy in history.tree_at(ns, at.row, at.snapshot_id))
-        yield from _in_steps(ns, _count_each(ns, who, rows, counts))
+        yield from _in_steps(ns, _count_snapshot(ns, who, at, counts))
         return counts, deleted
     with_deleted: list[int] = []
     yield from _in_steps(ns, _count_current(ns, who, at.row, counts, with_deleted))
@@ -87,121 +88,96 @@ def _count_current(
     if ns.kinds[top] != DIRECTORY:
         _count_one(ns, who, top, counts)
         return
-    size = min(_PART_MAX, ns.limits.summary_step or _PART_MAX)
-    # Rows are reused and children move during a pause, so the walk remembers ids, each with
+    size, kinds, ids = _batch_size(ns), ns.kinds, ns.ids
+    # Rows are reused and children move during a pause, so the walk remembers ids too, each with
     # the name of the next child, or None when all that is below the directory has been counted.
-    stack: list[tuple[int, bytes | None]] = [(ns.ids[top], b"")]
+    stack: list[tuple[int, int, bytes | None]] = [(top, ids[top], b"")]
     while stack:
-        inode_id, first = stack.pop()
-        directory = ns.row_of(inode_id)
-        if first is None:
-            with_deleted.append(inode_id)
-        if first is None or directory == NO_ROW:
-            yield 1
-            continue
-        if not first:
-            _count_one(ns, who, directory, counts)
-            if directory in ns.snapshots.deleted_children:
-                stack.append((inode_id, None))
-        cost = _SINGLE_COST
-        children = ns.children.rows.get(directory)
-        if children is not None:
-            at = ns.children.index_from(directory, first) if first else 0
+        files: list[int] = []
+        policies: list[int] = []
+        cost, outdated = 0, len(stack)
+        while stack and cost < size:
+            row, inode_id, first = stack.pop()
+            cost += 1
+            if len(stack) < outdated:
+                row, outdated = ns.row_of(inode_id), len(stack)
+            if first is None:
+                with_deleted.append(inode_id)
+            if first is None or row == NO_ROW:
+                continue
+            if not first:
+                cost += _count_one(ns, who, row, counts)
+                if row in ns.snapshots.deleted_children:
+                    stack.append((row, inode_id, None))
+            if (children := ns.children.rows.get(row)) is None:
+                continue
+            at = ns.children.index_from(row, first) if first else 0
             if at + size < len(children):
-                stack.append((inode_id, ns.names[children[at + size]]))
-            part = children[at : at + size].tolist()
+                stack.append((row, inode_id, ns.names[children[at + size]]))
+            part = children[at : at + size]
+            found = [child for child in part if kinds[child] == FILE]
+            if len(found) < len(part):
+                stack += [(one, ids[one], b"") for one in reversed(part) if kinds[one] != FILE]
+            if found:
+                files += found
+                policies += [attributes.effective_policy(ns, row)] * len(found)
             cost += len(part)
-            for row in reversed(_count_ordinary(ns, directory, part, counts)):
-                if ns.kinds[row] == DIRECTORY:
-                    stack.append((ns.ids[row], b""))
-                else:
-                    _count_one(ns, who, row, counts)
-                    cost += _SINGLE_COST
+        single = _count_files(ns, files, policies, counts, is_inherited=True)
+        stack += [(row, ids[row], b"") for row in single]
         yield cost
 
 
-def _count_ordinary(
-    ns: Namespace, directory: int, rows: Sequence[int], counts: Counts
+def _batch_size(ns: Namespace) -> int:
+    return min(_BATCH_MAX, ns.limits.summary_step or _BATCH_MAX)
+
+
+def _count_files(
+    ns: Namespace, files: list[int], policies: list[int], counts: Counts, *, is_inherited: bool
 ) -> list[int]:
-    """Counts the closed, replicated files whose snapshots take no further space; returns the other
-    rows. Their usage follows from their layouts and lengths alone, so it is computed once per
-    layout.
-    """
-    others: set[int] = set()
-    if versions := ns.snapshots.versions:
-        others.update([row for row in versions.among(rows) if not _holds_no_more(ns, row)])
-    if ns.snapshots.renamed_from:
-        renamed = ns.snapshots.renamed_from.keys() & rows
-        others.update([row for row in renamed if not _holds_no_more(ns, row)])
-    if ns.open_files:
-        others |= ns.open_files.keys() & rows
-    pick = picker_of(rows)
-    if pick(ns.kinds).count(FILE) < len(rows):
-        others.update([row for row in rows if ns.kinds[row] != FILE])
-    if len(others) == len(rows):
-        return list(rows)
-    if others:
-        rows = [row for row in rows if row not in others]
-        pick = picker_of(rows)
-    elif _count_from_totals(ns, directory, len(rows), counts):
-        return []
-    for index, files, pick_files in _by_layout(ns, rows, pick):
-        layout = ns.layouts[index]
-        if layout.ec_policy_id:
-            others.update(files)
-            continue
-        length = ns.blocks.total_length(files, pick_files)
-        space = length * (layout.replication or 1)
-        counts.files += len(files)
+    """Counts many files at once, and returns those that must be counted one by one. `policies` has
+    the storage policy of each file, or with `is_inherited` that of its directory."""
+    if len(files) <= _batch_size(ns) // _BATCHES_PER_STEP:
+        return files
+    from hdfsd.namespace.state.batches.files import are_uniform, integers, totals
+
+    rows = integers(files)
+    fits = are_uniform(ns, rows, rows)
+    for key, layout, number, length, space in totals(ns, rows[fits], integers(policies)[fits]):
+        counts.files += number
         counts.length += length
         counts.space += space
-        policy_id = layout.storage_policy_id or attributes.effective_policy(ns, directory)
-        _count_types(counts, policy_id, length, space)
-    return sorted(others, key=lambda row: name_order(ns.names[row])) if others else []
-
-
-def _holds_no_more(ns: Namespace, row: int) -> bool:
-    """Returns whether the snapshots of a changed file have its layout and its only block, as they
-    do after a change of its name, times or permissions."""
-    block_ids, layout_of, snapshots = ns.blocks.ids, ns.layout_of, ns.snapshots
-    place = row
-    while place != NO_ROW:
-        for _, copy in snapshots.versions.get(place, ()):
-            if block_ids[copy] != block_ids[row] or layout_of[copy] != layout_of[row]:
-                return False
-        place = snapshots.renamed_from.get(place, NO_ROW)
-    return block_ids[row] != MANY_BLOCKS
-
-
-def _count_from_totals(ns: Namespace, directory: int, files: int, counts: Counts) -> bool:
-    """Counts ordinary files from the totals of their directory (T1). Returns False
-    if the directory holds anything else, or a file that is striped or has its own policy."""
-    if directory in ns.snapshots.deleted_children:
-        return False
-    use = usage.below(ns, directory)
-    if use.inodes != files or use.decided:
-        return False
-    counts.files += files
-    counts.length += use.size
-    counts.space += use.space
-    _count_types(counts, attributes.effective_policy(ns, directory), use.size, use.space)
-    return True
-
-
-def _by_layout(
-    ns: Namespace, files: Sequence[int], pick: Picker
-) -> list[tuple[int, Sequence[int], Picker]]:
-    """Returns the index of each layout, with the files that have it and their picker."""
-    indexes = pick(ns.layout_of)
-    if indexes.count(indexes[0]) == len(files):
-        return [(indexes[0], files, pick)]
-    groups = defaultdict(list)
-    for index, row in zip(indexes, files, strict=True):
-        groups[index].append(row)
-    return [(index, rows, picker_of(rows)) for index, rows in groups.items()]
+        policy_id = (is_inherited and layout.storage_policy_id) or key
+        if not layout.ec_policy_id or policy_id in STRIPING_POLICY_IDS:
+            _count_types(counts, policy_id, length, length * (layout.replication or 1))
+    others: list[int] = rows[~fits].tolist()
+    return others
 
 
 # ---- snapshots
+
+
+def _policy_finder(ns: Namespace) -> Callable[[int], int]:
+    """Returns a function that finds the storage policy for an inode id. Most sites set none."""
+    if ns.directory_policies or any(layout.storage_policy_id for layout in ns.layouts):
+        return partial(attributes.latest_policy, ns)
+    return lambda inode_id: 0
+
+
+def _count_snapshot(
+    ns: Namespace, who: Principal | None, at: Resolved, counts: Counts
+) -> Iterator[int]:
+    """Counts a tree in a snapshot and yields the cost of each piece of work."""
+    tree, size = history.tree_at(ns, at.row, at.snapshot_id), _batch_size(ns) // _SINGLE_COST + 1
+    policy_of = _policy_finder(ns)
+    while states := [copy for _, copy in islice(tree, size)]:
+        files = [row for row in states if ns.kinds[row] == FILE]
+        others = [row for row in states if ns.kinds[row] != FILE]
+        policies = [policy_of(ns.ids[row]) for row in files]
+        single = _count_files(ns, files, policies, counts, is_inherited=False)
+        yield sum(_count_one(ns, who, row, counts) for row in others) + _SINGLE_COST * len(files)
+        for row in single:
+            # The file may have changed during a pause, and got a copy for the snapshot.
+            yield _count_one(ns, who, ns.snapshots.version_at(row, at.snapshot_id), counts)
 
 
 def count_deleted(
@@ -210,7 +186,7 @@ def count_deleted(
     """Counts each inode that was in one of the directories and is no longer below `top`, once, as
     the newest snapshot contains it. A deleted file has the space of all its blocks. Yields the
     cost of each piece of work."""
-    known, walked = BitMap64(), BitMap64()
+    known, walked, policy_of = BitMap64(), BitMap64(), _policy_finder(ns)
     below_top, deleted = ns.search_for((top,)), ns.snapshots.deleted_inodes
     changing: dict[int, tuple[int, Counts]] = {}
     """The snapshot id and the counts of each file that a newer snapshot may show differently."""
@@ -228,7 +204,10 @@ def count_deleted(
             _count_file(ns, copy, policy_id, counts, None if is_whole else deleted.get(inode_id))
         elif snapshot_id > (earlier := changing.get(inode_id, (NO_SNAPSHOT, Counts())))[0]:
             changing[inode_id] = snapshot_id, (newer := Counts())
-            _count_file(ns, copy, policy_id, newer, deleted.get(inode_id))
+            is_charged = inode_id in deleted and earlier[0] != NO_SNAPSHOT
+            _count_file(ns, copy, policy_id, newer, None if is_charged else deleted.get(inode_id))
+            if is_charged:
+                newer.space = earlier[1].space  # The space covers all states of the file.
             counts.add(earlier[1], -1)
             counts.add(newer)
 
@@ -243,25 +222,40 @@ def count_deleted(
     for directory_id in directory_ids:
         for row in _deleted_below(ns, ns.row_of(directory_id)):
             yield _SINGLE_COST
+            if ns.kinds[row] == FILE and ns.ids[row] in known:
+                continue
             if (copy := _copy_of_deleted_file(ns, row, directory_id)) != NO_ROW:
                 newest_id = ns.snapshots.versions[row][-1][0]
                 count_once(row, copy, newest_id, attributes.effective_policy(ns, copy))
                 continue
-            newest_id = newest_snapshot(ns, row)
+            newest_id = _newest_of_deleted(ns, row)
             if newest_id == NO_SNAPSHOT or ns.is_current(row):
                 continue
             for member, copy in history.tree_at(ns, row, newest_id, partial(is_new, newest_id)):
                 inode_id = ns.ids[member]
-                if inode_id not in known and not below_top.covers(ns.row_of(inode_id)):
-                    count_once(member, copy, newest_id, attributes.latest_policy(ns, inode_id))
+                if inode_id not in known and (
+                    inode_id in deleted or not below_top.covers(ns.row_of(inode_id))
+                ):
+                    count_once(member, copy, newest_id, policy_of(inode_id))
                 yield _SINGLE_COST
+
+
+def _newest_of_deleted(ns: Namespace, row: int) -> int:
+    """Returns the newest snapshot of a former child. Unless a deletion is in progress, that is the
+    one of its last version (S1), and the other places of its directory need not be examined."""
+    if ns.detached or not ns.snapshots.is_clean or row not in ns.snapshots.versions:
+        return newest_snapshot(ns, row)
+    return ns.snapshots.versions[row][-1][0]
 
 
 def _has_several_states(ns: Namespace, row: int) -> bool:
     """Returns whether two snapshots may show a file with different lengths or layouts."""
     snapshots = ns.snapshots
     is_renamed = row in snapshots.renamed_from or row in snapshots.renamed_to
-    return is_renamed or len(snapshots.versions.get(row) or ()) + ns.is_current(row) > 1
+    versions = len(snapshots.versions.get(row, ()))
+    if is_renamed or versions != 1:
+        return is_renamed or versions > 1
+    return ns.ids[row] not in snapshots.deleted_inodes and ns.is_current(row)
 
 
 def _may_have_grown(ns: Namespace, copy: int) -> bool:
@@ -310,16 +304,8 @@ def _deleted_children(ns: Namespace, directory: int) -> Iterator[int]:
 # ---- single inodes
 
 
-def _count_each(
-    ns: Namespace, who: Principal | None, rows: Iterable[int], counts: Counts
-) -> Iterator[int]:
-    """Counts the rows one by one and yields the cost of each."""
-    for row in rows:
-        _count_one(ns, who, row, counts)
-        yield _SINGLE_COST
-
-
-def _count_one(ns: Namespace, who: Principal | None, row: int, counts: Counts) -> None:
+def _count_one(ns: Namespace, who: Principal | None, row: int, counts: Counts) -> int:
+    """Counts an inode and returns the cost."""
     kind = ns.kinds[row]
     if kind == DIRECTORY:
         if who is not None:
@@ -329,6 +315,8 @@ def _count_one(ns: Namespace, who: Principal | None, row: int, counts: Counts) -
         counts.files += 1
     elif kind == FILE:
         _count_file(ns, row, attributes.latest_policy(ns, ns.ids[row]), counts)
+        return _SINGLE_COST + ns.blocks.count(row) // _BLOCKS_PER_COST
+    return _SINGLE_COST
 
 
 def _count_file(

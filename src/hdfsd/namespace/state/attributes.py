@@ -83,11 +83,11 @@ def latest_policy(ns: Namespace, inode_id: int) -> int:
     if row == NO_ROW:
         return 0
     policy_id = latest_own_policy(ns, inode_id) or _policy_above_deleted(ns, row)
-    return _for_striped(policy_id) if striping(ns, row) else policy_id
+    return _for_striped(policy_id) if policy_id and striping(ns, row) else policy_id
 
 
 def _policy_above_deleted(ns: Namespace, row: int) -> int:
-    holder = ns.kept_policy_search.nearest(ns.parents[row])
+    holder = ns.kept_policy_search.nearest(ns.parents[row]) if ns.directory_policies else NO_ROW
     if holder == NO_ROW:
         return 0
     present = ns.index.find(ns.ids[holder])

@@ -128,8 +128,11 @@ class Children:
             raise InvariantBroken(f"tree: {self._names[row]!r} is not in directory {directory}")
         self.remove_at(directory, self._seen_at)
 
-    def remove_last(self, directory: int) -> None:
-        self.remove_at(directory, len(self.rows[directory]) - 1)
+    def remove_last(self, directory: int, count: int = 1) -> None:
+        """Removes the last `count` children."""
+        rows = self.rows[directory]
+        del rows[len(rows) - count + 1 :]
+        self.remove_at(directory, len(rows) - 1)
 
     def remove_at(self, directory: int, at: int) -> None:
         rows = self.rows[directory]

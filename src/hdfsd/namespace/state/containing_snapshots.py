@@ -39,6 +39,20 @@ def newest_snapshot(ns: Namespace, row: int, below: int = CURRENT) -> int:
     return newest
 
 
+def newest_above(ns: Namespace, row: int, below: int = CURRENT) -> tuple[int, int]:
+    """Returns the newest snapshot older than `below` that contains the row's parent at any of its
+    places, and the parent's row there. No sibling file is in a newer one."""
+    known, newest = ns.snapshots.containing, (NO_SNAPSHOT, NO_ROW)
+    for holder in _holders(ns, row) if ns.snapshots.count else ():
+        if holder not in known:
+            _learn(ns, holder)
+        for root, start, end in known[holder]:
+            record = ns.snapshots.directories[root]
+            if (last := min(end, record.count_below(below)) - 1) >= start:
+                newest = max(newest, (record.snapshots[last].snapshot_id, holder))
+    return newest
+
+
 def is_in_snapshot(ns: Namespace, row: int, snapshot_id: int) -> bool:
     return newest_snapshot(ns, row, snapshot_id + 1) == snapshot_id
 

@@ -8,9 +8,7 @@ the column of lengths. A freed range is reused by the next file that needs the s
 from __future__ import annotations
 
 from array import array
-from collections.abc import Callable, Sequence
-from itertools import compress
-from operator import itemgetter
+from collections.abc import Sequence
 
 from hdfsd.base.ids import Block, BlockId, GenStamp
 
@@ -21,14 +19,6 @@ because the ids of striped groups end in four zero bits."""
 EXACT_CAPACITY_MAX = 8
 """Larger ranges hold a power of two, so that a growing file seldom moves."""
 _BLOCK_BYTES = 24
-
-
-Picker = Callable[[Sequence[int]], Sequence[int]]
-
-
-def picker_of(rows: Sequence[int]) -> Picker:
-    """Returns a function that takes the values of these rows from a column, faster than a loop."""
-    return itemgetter(*rows) if len(rows) > 1 else lambda column: [column[row] for row in rows]
 
 
 def _capacity(count: int) -> int:
@@ -114,16 +104,6 @@ class FileBlocks:
         if block_id == MANY_BLOCKS:
             return self._pooled(row, 3 * index + 2, 3).tolist()
         return [] if block_id == NO_BLOCK or index else [self.lengths[row]]
-
-    def total_length(self, rows: Sequence[int], pick: Picker) -> int:
-        """Returns the sum of the lengths of different files. `pick` is the picker of `rows`."""
-        # The column of lengths is valid only for files with exactly one block.
-        ids = pick(self.ids)
-        total = sum(compress(pick(self.lengths), ids))
-        if self.pool and MANY_BLOCKS in ids:
-            for row in compress(rows, map(MANY_BLOCKS.__eq__, ids)):
-                total += sum(self._pooled(row, 2, 3)) - self.lengths[row]
-        return total
 
     def tail(self, row: int, index: int) -> tuple[list[int], int]:
         """Returns the ids of the blocks from `index` on, and their total size."""

@@ -199,8 +199,12 @@ class SnapshotManager:
 
     def last_copy(self, row: int) -> int:
         """Returns the newest copy of a deleted inode, or the row itself if there is no copy."""
-        versions = next(filter(None, map(self.versions.get, self.all_rows(row))), None)
-        return row if versions is None else versions[-1][1]
+        place = row
+        while place in self.renamed_to:
+            place = self.renamed_to[place]
+        while not (versions := self.versions.get(place)) and place in self.renamed_from:
+            place = self.renamed_from[place]
+        return versions[-1][1] if versions else row
 
     def earlier_rows(self, row: int) -> list[int]:
         """Returns the row and all deleted rows that the same inode left behind, newest first."""

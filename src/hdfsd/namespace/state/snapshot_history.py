@@ -48,7 +48,7 @@ class Freed:
     def effects(self, ns: Namespace) -> Sequence[Effect]:
         found: list[Effect] = []
         if self.blocks:
-            found.append(BlocksRemoved(tuple(BlockId(block_id) for block_id in self.blocks)))
+            found.append(BlocksRemoved(tuple(map(BlockId, self.blocks))))
         for inode_id, wanted in self._wanted.items():
             row = ns.newest_row(inode_id)
             if row != NO_ROW and replication(ns, row) != wanted:

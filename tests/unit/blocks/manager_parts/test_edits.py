@@ -1,8 +1,12 @@
 from __future__ import annotations
 
+import random
+
 import pytest
 
-from hdfsd.blocks.blockmap import BlockState
+from hdfsd.base.ids import Block
+from hdfsd.blocks.blockmap import BlockState, CorruptMark, CorruptReason
+from hdfsd.erasure.layout import BUILT_IN
 from tests.unit.blocks.manager_parts.arrange import nodes, open_block
 
 
@@ -73,3 +77,34 @@ def test_moved_blocks_belong_to_the_target_with_its_replication(world):
     world.manager.edits.move_blocks(20000, [what.block_id], 1)
     assert world.manager.status.inode_of(what.block_id) == 20000
     assert world.counts(what).excess == 1
+
+
+@pytest.mark.parametrize("active", [False, True])
+@pytest.mark.parametrize("seed", range(4))
+def test_blocks_are_removed_together_as_one_by_one(worlds, active, seed):
+    def outcome(rows_min):
+        world, dice = worlds(active=active, column_rows_min=rows_min), random.Random(seed)
+        manager, blocks, names = world.manager, world.manager.blocks, "abcdefghijklmn"
+        nodes(world, names)
+        storages = list(map(world.storage, names))
+        ids = [world.add_block(number).block_id for number in range(40)]
+        for number in range(1, 20):
+            ids.append(-(2**63) + 16 * number)
+            layout = BUILT_IN[dice.choice((1, 4))]
+            manager.edits.add_block(1, Block(ids[-1], number << 19, 1001), 1, False, layout=layout)
+        for row in map(blocks.row, ids):
+            for part in blocks.parts(row):
+                for storage in dice.sample(storages, dice.choice((0, 4, 14, *[1, 3] * 9))):
+                    blocks.add_replica(part, storage)
+                    if dice.random() < 0.02:
+                        blocks.mark_corrupt(part, storage, CorruptMark(CorruptReason.GEN_STAMP, 7))
+            manager.redundancy.evaluate(row)
+        manager.edits.remove_blocks(dice.sample(ids, 50))
+        return (
+            (len(blocks), blocks.safe_count, blocks.complete_count, blocks.corrupt_count),
+            (blocks.columns(), manager.redundancy.needed.count, manager.redundancy.excess.count),
+            [(list(one.rows), dict(one.deleted_replicas.items())) for one in storages],
+            [dict(one.node.invalidate.take(1000)) for one in storages],
+        )
+
+    assert outcome(1) == outcome(1000)

@@ -1,0 +1,1 @@
+"""Work on many files at once, with numpy. Start with `files`."""

@@ -1,0 +1,49 @@
+"""Freeing files in batches leaves the same namespace and blocks as freeing them one by one."""
+
+from __future__ import annotations
+
+import pytest
+
+from hdfsd.base.ids import TxId
+from hdfsd.config.settings.namespace import Limits
+from hdfsd.editlog import ops
+from hdfsd.image.save import ImageHeader, save
+from hdfsd.namespace.apply import apply, free_next
+from hdfsd.namespace.state import removal, usage
+from hdfsd.namespace.state.inode import ROOT, Permission
+from hdfsd.namespace.state.tree import Namespace
+from tests.support.random_snapshots import apply_effects
+from tests.support.usage_from_scratch import check_usage
+from tests.support.varied_files import VariedWalk
+
+
+def states(edits: list[ops.EditOp], step: int) -> list[object]:
+    """Applies the edits, and describes the namespace from time to time. Deletions may overlap."""
+    ns = Namespace(Limits(deletion_step=step), Permission("alice", "staff", 0o755), 0)
+    held: dict[int, int] = {}
+    found: list[object] = []
+    for number, op in enumerate(edits, 1):
+        apply_effects(apply(ns, op), held)
+        if number % 50 == 0 or number > len(edits) - 5:
+            while removal.is_waiting(ns):
+                apply_effects(free_next(ns), held)
+            check_usage(ns)
+            found += [b"".join(save(ns, ImageHeader(1, TxId(0)))), dict(held), ns.blocks.total]
+            found += [usage.below(ns, ROOT), ns.inode_count, ns.extra_rows]
+            found += [len(ns.acls), len(ns.xattrs), ns.blocks.used_capacity]
+    return found
+
+
+@pytest.mark.parametrize("seed", range(12))
+def test_batches_free_like_single_files(seed: int, monkeypatch: pytest.MonkeyPatch) -> None:
+    walk = VariedWalk(seed)
+    for _ in range(150):
+        walk.step()
+    for _ in range(20):
+        walk.step_delete()
+    while walk.snapshots:
+        walk.step_delete_snapshot()
+    monkeypatch.setattr(removal, "_BATCHES_PER_STEP", 1)
+    singly = states(walk.ops, 1000)
+    monkeypatch.setattr(removal, "_BATCHES_PER_STEP", 10**9)
+    assert states(walk.ops, (15, 1000)[seed % 2]) == singly
