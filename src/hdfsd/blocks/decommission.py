@@ -18,7 +18,7 @@ import numpy as np
 from hdfsd.base.errors import DisallowedDatanode
 from hdfsd.base.ids import BlockId, InodeId
 from hdfsd.blocks.blockmap import NO_ROW, BlockMap
-from hdfsd.blocks.columns.table import STEP_ROWS, take
+from hdfsd.blocks.columns.table import STEP_ROWS, Numbers, take
 from hdfsd.blocks.datanodes import DataNode, DataNodeRegistry, Storage, describe
 from hdfsd.blocks.events import NODE_WAITS, SERVICE_CHANGED
 from hdfsd.blocks.host_lists import HostLists
@@ -26,12 +26,15 @@ from hdfsd.blocks.repair.needed_copies import BADLY_DISTRIBUTED
 from hdfsd.blocks.repair.redundancy import MAINTENANCE, Redundancy, cost_of
 from hdfsd.blocks.repair.removals import ReplicaCounts
 from hdfsd.blocks.repair.verdicts import NO_QUEUE, Verdicts
+from hdfsd.blocks.rowset import RowSet
 from hdfsd.blocks.topology.racks import DEFAULT_RACK
 from hdfsd.config.replicas.blocks import BlockSettings
 from hdfsd.wire.leaving_progress import LeavingProgress
 from hdfsd.wire.messages import datanode, hdfs
 
 STEP_BLOCKS = 1_000
+STEP_NODES = 40
+"""The number of returned DataNodes whose blocks are checked in common batches."""
 CHECKED_PER_MS = 10
 """The blocks that checks may visit for each millisecond between them, unless the site has set their
 interval. This takes a few percent of the NameNode's time."""
@@ -212,7 +215,11 @@ class Decommission:
         startup safe mode."""
         self._end_maintenance()
         while self._returned:
-            yield from self._evaluate(self._returned.pop())
+            nodes, self._returned = self._returned[:STEP_NODES], self._returned[STEP_NODES:]
+            for rows in _batches(nodes):
+                yield from self._redundancy.evaluate_all(rows)
+                if self._ends_step(len(rows)):
+                    yield
         if not self._waiting or now_ms < self._next_check_ms:
             return
         self._next_check_ms = now_ms + self._settings.decommission_interval_ms
@@ -235,18 +242,16 @@ class Decommission:
             leaving.next_log_ms = now_ms + self._settings.decommission_interval_ms
             self._datanodes.events.add(NODE_WAITS, node, left, leaving.in_open_files)
 
-    def _evaluate(self, node: DataNode, leaving: Leaving | None = None) -> Iterator[None]:
+    def _evaluate(self, node: DataNode, leaving: Leaving) -> Iterator[None]:
         """Checks the number of replicas of all blocks of the node. Adds the blocks that lack copies
         to `leaving`."""
-        for storage in list(node.storages.values()):
-            for rows in storage.rows.batches(STEP_ROWS):
-                verdicts = self._redundancy.judge.verdicts(np.array(rows, np.int64))
-                others = [] if leaving is None else self._check_decided(node, verdicts, leaving)
-                yield from self._redundancy.settle(verdicts)
-                if leaving is not None:
-                    yield from self._check_singly(node, others, leaving)
-                if self._ends_step(len(rows)):
-                    yield
+        for rows in _batches([node]):
+            verdicts = self._redundancy.judge.verdicts(rows)
+            others = self._check_decided(node, verdicts, leaving)
+            yield from self._redundancy.settle(verdicts)
+            yield from self._check_singly(node, others, leaving)
+            if self._ends_step(len(rows)):
+                yield
 
     def _check_decided(self, node: DataNode, verdicts: Verdicts, leaving: Leaving) -> list[BlockId]:
         """Works like `_check_block` for many rows, and returns the blocks that it can't decide."""
@@ -420,6 +425,12 @@ class Decommission:
                 )
             )
         return found
+
+
+def _batches(nodes: Sequence[DataNode]) -> Iterator[Numbers]:
+    """Yields the rows of which these DataNodes have replicas."""
+    merged = RowSet.merged(lambda: [s.rows for n in nodes for s in n.storages.values()], STEP_ROWS)
+    return (np.array(rows, np.int64) for rows in merged)
 
 
 DEFAULT_PORTS = (9866, 9864, 9867)

@@ -7,7 +7,7 @@ cluster holds few of them, and needs a few bytes for each of its own.
 from __future__ import annotations
 
 from array import array
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from itertools import chain, islice
 
 from pyroaring import BitMap
@@ -60,6 +60,21 @@ class RowSet:
         rows = self._rows.copy()
         for start in range(0, len(rows), size):
             yield (rows[start : start + size] & self._rows).to_array()
+
+    @staticmethod
+    def merged(current: Callable[[], list[RowSet]], size: int) -> Iterator[array[int]]:
+        """Yields the rows of several sets in ascending batches, each from the sets that are
+        `current` by then. Neighbouring rows share the processor's cache."""
+        start, width = 0, FIRST_WINDOW_ROWS
+        while sets := [one._rows for one in current() if one.count and one._rows.max() >= start]:
+            end = min(start + width, 1 << 31)
+            window = BitMap(range(start, end))
+            rows = BitMap.union(BitMap(), *[window & one for one in sets]).to_array()[:size]
+            if len(rows) == size:
+                end = rows[-1] + 1
+            start, width = end, 2 * (end - start)
+            if rows:
+                yield rows
 
     def copy(self) -> RowSet:
         return RowSet(self._rows.copy())

@@ -385,7 +385,8 @@ def knowledge(world):
                 yield [(r.storage.index, r.gen_stamp, r.state, r.length) for r in replicas]
     for block_id in (world.FIRST, world.FIRST + 1):
         yield [storage.index for storage in redundancy.awaited(block_id)]
-        yield redundancy.needed.queue_of.get(block_id), redundancy.excess_storages(block_id)
+        yield [block_id in queue for queue in redundancy.needed.queues]
+        yield redundancy.excess_storages(block_id)
         for storage in world.manager.datanodes.storages:
             yield storage.node.invalidate.get(block_id), storage.deleted_replicas.get(block_id)
 

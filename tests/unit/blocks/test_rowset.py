@@ -43,3 +43,17 @@ def test_iteration_is_over_the_rows_at_its_start():
         rows.discard(17)
         rows.add(30)
     assert seen == [1, 9, 17]
+
+
+def test_merged_batches_have_each_remaining_row_once():
+    parts = [range(50), range(40, 10**6, 999), [2**31 - 1], []]
+    sets = [RowSet() for _ in parts]
+    for one, rows in zip(sets, parts):
+        for row in rows:
+            one.add(row)
+    batches = RowSet.merged(lambda: sets, 7)
+    found = [next(batches)]
+    sets[0].discard(9)
+    found += batches
+    assert max(map(len, found)) == 7
+    assert [row for rows in found for row in rows] == sorted(set().union(*parts) - {9})

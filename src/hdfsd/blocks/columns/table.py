@@ -38,6 +38,8 @@ HOLDERS_MAX = 12
 """The greatest height of a matrix of holders, so that one block can't make it large."""
 STEP_ROWS = 3_000
 """The number of replicas in a step. If all are units of groups, it takes about 10 ms."""
+STEP_STORAGES = 500
+"""The most storages whose rows are merged into common batches."""
 
 
 def take(column: array[int] | bytearray, rows: Numbers) -> NDArray[Any]:
@@ -53,6 +55,10 @@ def among(keys: Numbers, *tables: Keys) -> Mask:
     """Returns which keys are in any of the tables, which are usually empty."""
     found = np.zeros(len(keys), np.bool_)
     for table in filter(None, tables):
+        if len(table) < len(keys):
+            ordered = np.sort(np.fromiter(table, np.int64))
+            found |= ordered.take(ordered.searchsorted(keys), mode="clip") == keys
+            continue
         listed = keys.tolist()
         known: Keys = table.among(listed) if isinstance(table, PagedDict) else table
         found |= np.fromiter(map(known.__contains__, listed), np.bool_, len(listed))

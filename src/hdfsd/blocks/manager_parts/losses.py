@@ -4,15 +4,17 @@ from __future__ import annotations
 
 from array import array
 from collections.abc import Iterator
+from functools import partial
 
 import numpy as np
 
-from hdfsd.blocks.columns.table import STEP_ROWS
+from hdfsd.blocks.columns.table import STEP_ROWS, STEP_STORAGES
 from hdfsd.blocks.datanodes import DataNode, DataNodeRegistry, Storage
 from hdfsd.blocks.events import NODE_DEAD
 from hdfsd.blocks.leases import ReportLeases
 from hdfsd.blocks.reconcile import Reconciler
 from hdfsd.blocks.repair.redundancy import Redundancy
+from hdfsd.blocks.rowset import RowSet
 
 STEP_LOST = 1_000
 """The number of awaited copies that one step searches for those of dead nodes."""
@@ -35,9 +37,9 @@ class Losses:
         self._leases = leases
         self.storages: list[Storage] = []
         """Failed storages and those of dead nodes, whose replicas must be removed from the map."""
-        self._first_pass: dict[Storage, Iterator[array[int]]] = {}
-        self._second_pass: dict[Storage, Iterator[array[int]]] = {}
-        """The remaining batches of rows of each storage whose removal has begun."""
+        self._first_pass: list[tuple[list[Storage], Iterator[array[int]]]] = []
+        self._second_pass: list[tuple[list[Storage], Iterator[array[int]]]] = []
+        """The storages whose removal has begun, with their remaining batches of rows."""
 
     def remove_dead_nodes(self, now_ms: int) -> bool:
         """Removes some of the nodes that have died. Returns True if no such node is left."""
@@ -71,20 +73,20 @@ class Losses:
         those that are lost meanwhile, takes the blocks that one more loss would destroy."""
         table = self._redundancy.table
         while self.storages or self._second_pass:
-            for storage in filter(_is_lost, self.storages):
-                storage.deleted_replicas.clear()
-                self._first_pass[storage] = storage.rows.batches(STEP_ROWS)
-                self._second_pass[storage] = storage.rows.batches(STEP_ROWS)
-            self.storages.clear()
-            if not (current := self._first_pass or self._second_pass):
-                return
-            storage = next(reversed(current))
-            # A storage that is back will send a full report.
-            if not _is_lost(storage) or (batch := next(current[storage], None)) is None:
-                del current[storage]
+            while self.storages:
+                lost = _still_lost(self.storages[-STEP_STORAGES:])
+                del self.storages[-STEP_STORAGES:]
+                for storage in lost:
+                    storage.deleted_replicas.clear()
+                for each in (self._first_pass, self._second_pass):
+                    each.append((lost, RowSet.merged(partial(_lost_rows, lost), STEP_ROWS)))
+            current = self._first_pass or self._second_pass
+            if (batch := next(current[-1][1], None)) is None:
+                current.pop()
                 continue
             rows = np.array(batch, np.int64)
-            kept = table.slots_except(list(filter(_is_lost, self._second_pass)))
+            lost = [storage for some, _ in self._second_pass for storage in _still_lost(some)]
+            kept = table.slots_except(lost)
             if current is self._first_pass:
                 rows = table.endangered(rows, kept)
             if len(rows):
@@ -92,5 +94,10 @@ class Losses:
             yield
 
 
-def _is_lost(storage: Storage) -> bool:
-    return storage.failed or not storage.node.alive
+def _still_lost(storages: list[Storage]) -> list[Storage]:
+    """Leaves out the storages that are back, which will send a full report."""
+    return [storage for storage in storages if storage.failed or not storage.node.alive]
+
+
+def _lost_rows(storages: list[Storage]) -> list[RowSet]:
+    return [storage.rows for storage in _still_lost(storages)]

@@ -9,7 +9,6 @@ from __future__ import annotations
 from itertools import chain, islice
 
 from hdfsd.base.containers.long_queue import LongQueue
-from hdfsd.base.containers.paged_dict import PagedDict
 from hdfsd.base.ids import BlockId
 from hdfsd.blocks.columns.table import BlockTable, Numbers, packed, take
 from hdfsd.blocks.pacing.waiting_rows import WaitingRows
@@ -41,19 +40,27 @@ class NeededCopies:
         """The row of each waiting block, by queue."""
         self.rows = [WaitingRows() for _ in range(QUEUES)]
         """The same rows, in a form that finds the waiting blocks of one DataNode."""
-        self.queue_of: PagedDict[int] = PagedDict()
+        self._count = 0
+
+    def queue_at(self, row: int) -> int | None:
+        """Returns the queue of the replicated block in this row."""
+        for queue, waiting in enumerate(self.rows) if self._count else ():
+            if waiting.rows.count and row in waiting.rows:
+                return queue
+        return None
 
     def add(self, block_id: BlockId, row: int, queue: int) -> None:
         """Appends a block that is in no queue."""
-        self.queue_of[block_id] = queue
+        self._count += 1
         self.queues[queue][block_id] = row
         self.rows[queue].rows.add(row)
 
     def discard(self, block_id: BlockId) -> None:
-        queue = self.queue_of.get(block_id)
-        if queue is not None:
-            del self.queue_of[block_id]
-            self.rows[queue].rows.discard(self.queues[queue].pop(block_id))
+        for queue, waiting in zip(self.queues, self.rows) if self._count else ():
+            if waiting.rows.count and block_id in queue:
+                waiting.rows.discard(queue.pop(block_id))
+                self._count -= 1
+                return
 
     def move_all(self, rows: Numbers, before: int, after: int, table: BlockTable) -> None:
         """Moves distinct blocks from one queue to another. A negative number means no queue."""
@@ -61,13 +68,11 @@ class NeededCopies:
         if before >= 0:
             self.rows[before].rows.discard_all(packed(rows))
             self.queues[before].remove_all(ids)
-            for block_id in ids:
-                del self.queue_of[block_id]
+            self._count -= len(ids)
         if after >= 0:
             self.rows[after].rows.add_all(packed(rows))
             self.queues[after].update(zip(ids, rows.tolist()))
-            for block_id in ids:
-                self.queue_of[block_id] = after
+            self._count += len(ids)
 
     def clear(self) -> None:
         """Empties all queues, including those of groups."""
@@ -77,13 +82,13 @@ class NeededCopies:
             groups.clear()
         for rows in (*self.rows, *self._groups.waiting):
             rows.clear()
-        self.queue_of.clear()
+        self._count = 0
 
     @property
     def count(self) -> int:
         """The number of blocks and groups that lack replicas, missing and misplaced ones
         included."""
-        return len(self.queue_of) + self._groups.queued_count
+        return self._count + self._groups.queued_count
 
     @property
     def misplaced_count(self) -> int:

@@ -40,7 +40,7 @@ from hdfsd.blocks.striped.repairs import GroupRepairs
 from hdfsd.config.replicas.blocks import BlockSettings
 from hdfsd.ports.randomness import Dice
 
-SKIMMED_BLOCKS = 8_000
+SKIMMED_BLOCKS = 16_000
 """The number of rows in one step of a scan."""
 GROUP_COST = 8
 """The number of replicated blocks that take as long as one group, if each is checked singly."""
@@ -185,7 +185,7 @@ class Redundancy:
             block_id < 0
             or row in blocks.corrupt
             or block_id in self.excess.by_block
-            or block_id in self.needed.queue_of
+            or self.needed.queue_at(row) is not None
         ):
             return False
         holders, awaited = blocks.holders(row), self.awaited(block_id)
@@ -267,7 +267,7 @@ class Redundancy:
                 self.copies.endangered.add(row)
         elif not awaited and self.is_misplaced(row):
             queue = BADLY_DISTRIBUTED
-        if (before := self.needed.queue_of.get(block_id)) != queue:
+        if (before := self.needed.queue_at(row)) != queue:
             if queue in LOST and before not in LOST:
                 inode_id = self._blocks.inode_id(row)
                 self._datanodes.events.add(BLOCK_MISSING, block_id, inode_id=inode_id)

@@ -71,7 +71,7 @@ def state_of(manager):
     yield [(list(s.rows), sorted(s.deleted_replicas)) for s in manager.datanodes.storages]
     yield [(sorted(n.invalidate.ids()), n.admin_state) for n in manager.datanodes.nodes()]
     yield sorted(manager.reconciler.queued_messages.block_ids), sorted(ledger.removals.postponed)
-    yield dict(ledger.needed.queue_of.items()), ledger.pending.count
+    yield ledger.needed.count, ledger.pending.count
     yield [dict(queue) for queue in (*ledger.needed.queues, *ledger.groups.queues)]
     yield [list(each.rows) for each in (*ledger.needed.rows, *ledger.groups.waiting)]
     leaving = manager.decommission.leaving.values()
