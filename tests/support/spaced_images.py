@@ -30,9 +30,8 @@ def spaced_image(inodes: int, step: int) -> bytes:
         layouts=np.full(inodes, ns.intern_plain_layout(3, 1 << 27), np.uint32),
         mtimes=ones,
         atimes=ones,
-        block_ids=ids * is_file,
-        stamps=ones,
-        lengths=ones,
+        block_counts=ones * is_file,
+        blocks=np.column_stack((ids, ones, ones))[is_file],
     )
     assert inode_columns.restore(ns, columns)
     inode_records.restore_children(ns, ROOT_INODE_ID, ids[::GROUP].tolist())

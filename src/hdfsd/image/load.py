@@ -288,7 +288,7 @@ class _InodeLoader:
             self._last_id = inode.id
         try:
             restore_inode(self, inode)
-        except (KeyError, ValueError, OverflowError) as error:
+        except (KeyError, ValueError, OverflowError, TypeError) as error:
             raise records.corrupt(
                 f"inode {inode.id} has an invalid value ({type(error).__name__}: {error})"
             ) from error
