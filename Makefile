@@ -385,7 +385,7 @@ bench bench-outages bench-repairs bench-slopes bench-journal $(EXPERIMENTS): $(B
 
 bench-copies: $(RCLONE) $(HADOOP)/distcp/.complete
 
-FURTHER_TABLES := $(addprefix bench-,journal serial-reads large-blocks datanode-start large-pair slopes \
+FURTHER_TABLES := $(addprefix bench-,warehouse journal serial-reads large-blocks datanode-start large-pair slopes \
   features python-reads usage first-file copies mirror-lag durable-close outages age)
 
 bench:

@@ -110,12 +110,20 @@ class Connection(asyncio.Protocol):
 
     @classmethod
     async def open(
-        cls, address: Address, protocol: str = CLIENT_PROTOCOL, *, user: str | None = None
+        cls,
+        address: Address,
+        protocol: str = CLIENT_PROTOCOL,
+        *,
+        user: str | None = None,
+        source: str | None = None,
     ) -> Connection:
-        """Connects to the NameNode. Raises OSError or TimeoutError."""
+        """Connects to the NameNode, from the address `source`. Raises OSError or TimeoutError."""
         loop = asyncio.get_running_loop()
         connecting = loop.create_connection(
-            lambda: cls(protocol, user or USER), address.host, address.port
+            lambda: cls(protocol, user or USER),
+            address.host,
+            address.port,
+            local_addr=(source, 0) if source else None,
         )
         _, connection = await asyncio.wait_for(connecting, CONNECT_S)
         return connection

@@ -22,7 +22,6 @@ from hdfsd.wire.messages import client_namenode
 from tests.interop import hadoop
 
 PATIENCE_S = 900.0
-POLL_S = 0.01
 SHRINK_S = 0.5
 """The pause between two readings of the memory, which a JVM returns in the background."""
 
@@ -32,6 +31,8 @@ class Side(ABC):
 
     name: str
     pid: int
+    poll_s = 0.01
+    """The pause between two attempts to reach the NameNode while it starts."""
 
     def __init__(self, directory: Path) -> None:
         rpc, http = hadoop.free_ports(2)
@@ -79,7 +80,7 @@ class Side(ABC):
             while not asyncio.run(self._finds(path)):
                 if process.poll() is not None or monotonic() - began > PATIENCE_S:
                     raise RuntimeError(f"{self.name} did not start: {log.read_text()[-1000:]}")
-                sleep(POLL_S)
+                sleep(self.poll_s)
             yield monotonic() - began
         finally:
             # A child that checks an image would run on into the next measurement.

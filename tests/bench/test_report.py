@@ -27,6 +27,7 @@ from bench.experiments import (
     python_reads,
     serial_reads,
     usage,
+    warehouse,
 )
 from bench.report import baseline, pages, raw_results
 from bench.report.figures import Figures, Row, best_of, comparison
@@ -205,7 +206,7 @@ def test_each_generated_part_of_the_pages_has_exactly_one_writer(tmp_path: Path)
         pages.JOBS: [age.JOBS_PART],
         pages.SCALE: [
             *(one.PART for one in (age, datanode_start, large_blocks, large_pair, serial_reads)),
-            usage.PART,
+            *(usage.PART, warehouse.PART),
             *(name for names in slopes.PAGE_TABLES.values() for name in names),
         ],
     }

@@ -19,11 +19,9 @@ IMPORT = re.compile(r'(?:^\s*(?:from|import) |find_spec\(")(\w+)', re.MULTILINE)
 def test_the_source_imports_exactly_the_declared_dependencies() -> None:
     sources = [path.read_text() for path in (ROOT / "src").rglob("*.py")]
     imported = {name for text in sources for name in IMPORT.findall(text)} - {"hdfsd"}
-    imported.remove("pip")  # It is only looked for, to give the right advice.
     installed = packages_distributions()
     packages = {package for name in imported for package in installed.get(name, ())}
     packages.add("pyasn1")  # It is declared only to bound the version that ldap3 gets.
-    packages.add("s3fs")  # fsspec imports it.
     packages.discard("pip")  # An error message only asks whether it is installed.
     packages.add("s3fs")  # fsspec imports it.
     extras = PROJECT["project"]["optional-dependencies"].values()

@@ -1,0 +1,1 @@
+"""Adapter. The parts of `make bench-warehouse`. Read `history` first, then `bad_day`."""
