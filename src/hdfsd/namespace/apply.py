@@ -318,9 +318,6 @@ def _update_blocks(
         complete = closing or at < last
         if old[at] != new[at] or (closing and at == last):
             effects.append(BlockUpdated(inode_id, old[at], new[at], complete))
-        if old[at].gen_stamp != new[at].gen_stamp:
-            # Hadoop's standby counts a stamp only once a block has it, so its image may lack it.
-            ns.gen_stamp = max(ns.gen_stamp, new[at].gen_stamp)
     if closing and len(old) == len(new) > 0 and new[-1].num_bytes < old[-1].num_bytes:
         effects += _shorten_snapshots(ns, op, row, new[-1].num_bytes)
     if len(new) > common:

@@ -380,12 +380,3 @@ def test_tree_agrees_with_the_model_and_with_its_replay(
         apply(standby.ns, codec.decode_frame(codec.encode(op, txid), 0, -67)[0])
     standby.check_counts()
     assert standby.dump() == world.dump()
-
-
-def test_a_new_stamp_of_a_block_raises_the_counter(world: Any) -> None:
-    world.write("/f", 10)
-    (old,) = world.ns.blocks.of(world.ns.lookup("/f"))
-    new = type(old)(old.block_id, old.num_bytes, world.ns.gen_stamp + 5)
-    apply(world.ns, ops.AppendOp("/f", "c1", "host1", False))
-    apply(world.ns, ops.UpdateBlocksOp("/f", (new,)))
-    assert world.ns.gen_stamp == new.gen_stamp
