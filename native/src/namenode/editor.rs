@@ -25,6 +25,8 @@ type Access<'py> = (Option<Object<'py>>, u16);
 
 /// The most inodes of a tree that is moved or deleted.
 const SUBTREE_INODES_MAX: usize = 64;
+/// The most blocks that one run deletes. Python deletes further ones, in steps (P7).
+const REMOVED_BLOCKS_MAX: usize = 20_000;
 
 /// An inode with everything below it.
 pub struct Subtree<'a> {
@@ -105,6 +107,7 @@ impl<'py> Editor<'py> {
         let place = self.tree.place(path)?;
         self.check_change(place.directory)?;
         let (mut rows, mut waiting, mut usage) = (vec![], vec![present(place.row)?], [0; 4]);
+        let mut block_count = self.removed_blocks.len();
         while let Some(row) = waiting.pop() {
             rows.push(row);
             if let Some(history) = &self.history {
@@ -112,6 +115,8 @@ impl<'py> Editor<'py> {
             }
             let tree = &self.tree;
             if tree.kinds.get(row) == FILE {
+                block_count += tree.blocks(row)?.len();
+                require(block_count <= REMOVED_BLOCKS_MAX)?;
                 add_usage(&mut usage, self.current_usage(row)?, 1);
                 continue;
             }
