@@ -54,7 +54,7 @@ def packed(rows: Numbers) -> array[int]:
 def among(keys: Numbers, *tables: Keys) -> Mask:
     """Returns which keys are in any of the tables, which are usually empty."""
     found = np.zeros(len(keys), np.bool_)
-    for table in filter(None, tables):
+    for table in (one for one in tables if one):
         if len(table) < len(keys):
             ordered = np.sort(np.fromiter(table, np.int64))
             found |= ordered.take(ordered.searchsorted(keys), mode="clip") == keys
