@@ -410,6 +410,8 @@ class DataNodeRegistry:
         `wall_ms` as it is."""
         self.stalls = Delays()
         """The periods in which this NameNode's event loop did not run."""
+        self.lost_storage_count = 0
+        """The number of times that the removal of a lost storage's replicas has begun."""
         self.expired_count = 0
         """The number of times that a DataNode was declared dead."""
         self.events = Events()

@@ -302,6 +302,7 @@ class Decommission:
         """Orders copies of all blocks that need some. If no block does, the DataNode has left
         service."""
         leaving = self._waiting[node].anew()
+        was_known, losses = self._is_known(node), self._datanodes.lost_storage_count
         yield from self._evaluate(node, leaving)
         if node not in self._waiting:
             return
@@ -311,7 +312,9 @@ class Decommission:
                 if replica.storage.node is node and not self._blocks.holds(row, replica.storage):
                     self._check_block(node, self._blocks.block_id(row), leaving)
         self._waiting[node] = leaving
-        if not leaving.blocks and self._is_known(node):
+        # A first report or a loss during a pause may concern blocks that the walk had passed.
+        is_current = was_known and losses == self._datanodes.lost_storage_count
+        if not leaving.blocks and is_current and self._is_known(node):
             del self._waiting[node]
             entering = node.admin_state == _States.ENTERING_MAINTENANCE
             self._set_state(node, _States.IN_MAINTENANCE if entering else _States.DECOMMISSIONED)

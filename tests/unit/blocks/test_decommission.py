@@ -212,3 +212,41 @@ def test_a_few_blocks_are_checked_in_every_round_unless_the_site_has_set_the_int
         assert leaving.admin_state == States.DECOMMISSION_INPROGRESS
         world.tick()
     assert leaving.admin_state == States.DECOMMISSIONED
+
+
+def paused_check(world, monkeypatch):
+    """Returns a round that has found enough other replicas for the first block of "a"."""
+    monkeypatch.setattr("hdfsd.blocks.decommission.STEP_BLOCKS", 1)
+    world.manager.decommission.set_lists(lists(excluded=[1]))
+    steps = world.manager.tick(world.now_ms)
+    next(steps)
+    return steps
+
+
+def test_a_datanode_stays_if_the_other_replica_is_lost_during_its_check(world, monkeypatch) -> None:
+    leaving, other, _ = map(world.add_node, "abc")
+    block = world.add_block(replication=1)
+    world.received("a", block)
+    world.manager.decommission.set_lists(lists(excluded=[1]))
+    world.received("b", block)
+    steps = paused_check(world, monkeypatch)
+    world.manager.losses.remove_node(other, "it has died")
+    list(steps)
+    assert world.holders(block) == ["a"]
+    assert leaving.admin_state == States.DECOMMISSION_INPROGRESS
+    world.received("c", block)
+    world.tick()
+    assert leaving.admin_state == States.DECOMMISSIONED
+
+
+def test_a_datanode_stays_if_it_reports_a_volume_during_its_check(world, monkeypatch) -> None:
+    leaving = world.add_node("a", storages=2, report=False)
+    world.add_node("b")
+    late, copied = (world.add_block(number, replication=1) for number in range(2))
+    world.full_report("a", [copied])
+    world.manager.decommission.set_lists(lists(excluded=[1]))
+    world.received("b", copied)
+    steps = paused_check(world, monkeypatch)
+    world.full_report("a", [late], storage=1)
+    list(steps)
+    assert leaving.admin_state == States.DECOMMISSION_INPROGRESS

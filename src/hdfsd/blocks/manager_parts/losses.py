@@ -78,6 +78,7 @@ class Losses:
                 del self.storages[-STEP_STORAGES:]
                 for storage in lost:
                     storage.deleted_replicas.clear()
+                    self._datanodes.lost_storage_count += bool(storage.rows.count)
                 for each in (self._first_pass, self._second_pass):
                     each.append((lost, RowSet.merged(partial(_lost_rows, lost), STEP_ROWS)))
             current = self._first_pass or self._second_pass

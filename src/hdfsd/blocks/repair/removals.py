@@ -448,6 +448,7 @@ class Removals:
             storage.node
             for storage in self._blocks.holders(row)
             if storage.node is not node
+            and not storage.failed  # Its replicas stay in the map until a round removes them.
             and (leaving or storage.node.in_service)
             and storage.index not in excess
             and not self._blocks.is_corrupt(row, storage)

@@ -324,6 +324,7 @@ class GroupRepairs:
             any(
                 s.node.last_update_ms > since_ms and not self._datanodes.is_silent(s.node)
                 for s in unit.good
+                if not s.failed
             )
             for unit in census.units
         )

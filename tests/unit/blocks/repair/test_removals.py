@@ -285,3 +285,17 @@ def test_postponed_deletions_do_not_delay_others(worlds):
         ("b", deleted.block_id),
         *(("c", what.block_id) for what in waiting),
     ]
+
+
+def test_a_replica_on_a_failed_volume_is_no_reason_to_delete_the_other(world):
+    nodes = {name: world.add_node(name, storages=2) for name in "ab"}
+    block = world.add_block(replication=1)
+    for name in nodes:
+        world.received(name, block)
+    surplus, kept = sorted(nodes, key=lambda one: nodes[one].invalidate.get(block.block_id) is None)
+    world.now_ms += 1
+    world.heartbeat(kept, failed=[0])
+    assert world.heartbeat(surplus) == []
+    world.tick()
+    assert world.heartbeat(surplus) == []
+    assert world.holders(block) == [surplus]
