@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from array import array
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from importlib import import_module
 
@@ -23,7 +24,7 @@ from hdfsd.namenode.state.startup_progress import StartupProgress
 from hdfsd.namenode.state.state import NameNodeState
 from hdfsd.namenode.storage.name_directories import NameStorage
 from hdfsd.namespace.state.containing_snapshots import newest_snapshot
-from hdfsd.namespace.state.file_blocks import FileBlocks
+from hdfsd.namespace.state.file_blocks import MANY_BLOCKS, FileBlocks
 from hdfsd.namespace.state.removal import is_waiting, step
 from hdfsd.namespace.state.retained import EcPolicyRecord
 from hdfsd.namespace.state.snapshot import CURRENT
@@ -132,3 +133,10 @@ def picker_of(rows: Sequence[int]) -> Callable[[Sequence[int]], Sequence[int]]:
 
 def total_length(self: FileBlocks, rows: Sequence[int], pick: object = None) -> int:
     return sum(map(self.length, rows))
+
+
+def _long_files(self: FileBlocks) -> dict[int, array[int]]:
+    return {row: self._pooled(row) for row, one in enumerate(self.ids) if one == MANY_BLOCKS}
+
+
+many = property(_long_files)

@@ -138,7 +138,7 @@ def _count_files(
     the storage policy of each file, or with `is_inherited` that of its directory."""
     if len(files) <= _batch_size(ns) // _BATCHES_PER_STEP:
         return files
-    from hdfsd.namespace.state.batches.files import are_uniform, integers, totals
+    from hdfsd.namespace.state.file_batches import are_uniform, integers, totals
 
     rows = integers(files)
     fits = are_uniform(ns, rows, rows)

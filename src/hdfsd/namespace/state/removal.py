@@ -147,7 +147,7 @@ def _delete_unlinked(ns: Namespace, files: dict[int, int], others: list[int], fr
     """Deletes files, and then other inodes, which are listed from the bottom up."""
     snapshots, single = ns.snapshots, list(files)
     if _is_batch(ns, len(files)):
-        from hdfsd.namespace.state.batches.freeing import delete_files
+        from hdfsd.namespace.state.batch_freeing import delete_files
 
         single = delete_files(ns, files, freed)
     for row in single:
@@ -184,7 +184,7 @@ def _release_some(ns: Namespace, freed: Freed, cost_max: int) -> int:
     for row in files + others:
         del waiting[row]
     if _is_batch(ns, len(files)):
-        from hdfsd.namespace.state.batches.freeing import release_versions
+        from hdfsd.namespace.state.batch_freeing import release_versions
 
         files = release_versions(ns, files, snapshot_id, freed)
     for row in files + others:

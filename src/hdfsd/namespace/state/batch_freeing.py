@@ -9,8 +9,8 @@ import numpy as np
 
 from hdfsd.namespace.state import snapshot_history as history
 from hdfsd.namespace.state import usage
-from hdfsd.namespace.state.batches.files import Mask, among, are_uniform, integers, totals
 from hdfsd.namespace.state.containing_snapshots import newest_above, newest_snapshot
+from hdfsd.namespace.state.file_batches import Mask, among, are_uniform, integers, totals
 from hdfsd.namespace.state.file_blocks import MANY_BLOCKS, NO_BLOCK
 from hdfsd.namespace.state.inode import DIRECTORY, FILE, FREE, NO_ROW
 from hdfsd.namespace.state.inode_columns import Integers, blocks_of

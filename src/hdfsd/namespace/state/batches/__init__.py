@@ -1,1 +1,0 @@
-"""Work on many files at once, with numpy. Start with `files`."""
