@@ -22,6 +22,8 @@ def cluster(start_cluster: Callable[..., Any]) -> Any:
     return start_cluster(
         "-Ddfs.client.retry.interval-ms.get-last-block-length=100",
         "-Ddfs.block.access.token.enable=true",
+        # This is Hadoop's default, with which a writer needs all three DataNodes to continue.
+        "-Ddfs.client.block.write.replace-datanode-on-failure.best-effort=false",
     )
 
 
