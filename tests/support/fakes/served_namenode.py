@@ -111,8 +111,15 @@ class ServedNameNode(HandlerRig):
             "inodes": list(inode_records.all_records(ns)),
             "shared": (ns.permissions, ns.layouts),
             "children": child_ids(ns),
-            "usage": used_below(ns),
-            "versions": dict(ns.snapshots.versions.items()),
+            "usage": sorted((ns.ids[row], use) for row, use in used_below(ns).items()),
+            "versions": {
+                (ns.ids[row], ns.ids[ns.parents[row]], ns.names[row], snapshot_id): (
+                    inode_records.record_of(ns, copy),
+                    [ns.ids[child] for child in ns.children.rows.get(copy, ())],
+                )
+                for row, versions in ns.snapshots.versions.items()
+                for snapshot_id, copy in versions
+            },
             "counters": (ns.last_inode_id, ns.gen_stamp, ns.last_block_id, state.applied_txid),
             "striping": (ns.last_striped_block_id, ns.retained.ec_policies),
             "totals": (ns.inode_count, ns.blocks.total, blocks.complete_count, blocks.safe_count),
