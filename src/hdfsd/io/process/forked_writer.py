@@ -28,7 +28,7 @@ FAILED = "failed"
 NO_MEMORY = "memory"
 """The first word in the report of a child that ran out of memory."""
 SEPARATOR = "\0"
-"""In a report, this character precedes each warning that the child has logged."""
+"""The character that precedes each of the child's warnings in its report."""
 
 
 class ForkingSnapshotWriter:
