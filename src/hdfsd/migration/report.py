@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from dataclasses import asdict, dataclass, field
 
+from hdfsd.base.control_characters import one_line
 from hdfsd.migration.image_survey import Survey
 from hdfsd.migration.steps import Nameservice, Step, steps_in, steps_out
 
@@ -126,7 +127,7 @@ class Report:
             ("Not checked", self.not_checked),
         ):
             if texts:
-                yield from ("", f"{title}:", *(f"  - {_printable(text)}" for text in texts))
+                yield from ("", f"{title}:", *(f"  - {one_line(text)}" for text in texts))
         if image := self.image:
             at_rest, peak = map(_size, self._memory(image))
             yield from (
@@ -173,15 +174,10 @@ def _rehearsal_as_text(found: Rehearsal) -> Iterator[str]:
         f" {found.last_txid}, in {found.seconds:.1f} s ({found.cpu_seconds:.1f} s of CPU time).",
         f"  It took {_size(found.memory_bytes)}, and {_size(found.peak_bytes)} at its peak.",
         f"  Repairs: {found.repair_count:,}",
-        *(f"  - {_printable(text)}" for text in found.repairs),
+        *(f"  - {one_line(text)}" for text in found.repairs),
     )
     if more := found.repair_count - len(found.repairs):
         yield f"  - and {more:,} more"
-
-
-def _printable(text: str) -> str:
-    """Escapes control characters, which the names of users' files may contain."""
-    return "".join(one if one.isprintable() else ascii(one)[1:-1] for one in text)
 
 
 def _step_as_json(step: Step) -> dict[str, object]:
