@@ -35,6 +35,7 @@ from hdfsd.datanode.volumes import replica_files as files
 from hdfsd.datanode.volumes import replica_loader, replica_map, volume
 from hdfsd.datanode.volumes.local_recovery import LocalRecovery
 from hdfsd.datanode.volumes.open_replicas import OpenReplicas
+from hdfsd.datanode.volumes.shared_syncs import DirectorySyncs
 from hdfsd.image.inodes import InodePacker
 from hdfsd.namenode.calls.block_access import BlockAccess
 from hdfsd.namenode.services.client_reads import ClientReads
@@ -43,7 +44,6 @@ from hdfsd.namespace.mutate import leases as mutate_leases
 from hdfsd.namespace.state import inode_records, usage
 from hdfsd.namespace.state.inode import FileRow
 from hdfsd.security.tokens import block_keys
-from hdfsd.storage.directory_sync import sync_directory
 from hdfsd.wire.packets import NOTICE_SEQNO, Ack
 from hdfsd.wire.replica_state import ReplicaState
 
@@ -186,10 +186,7 @@ def sync_no_names_at_hsync(patch: MonkeyPatch) -> None:
 
 
 def sync_no_parent_directories(patch: MonkeyPatch) -> None:
-    def sync_names(self: volume.Volume, replica: Any) -> None:
-        sync_directory(self.directory_of(replica.block_id, replica.base_state))
-
-    patch.setattr(volume.Volume, "sync_names", sync_names)
+    patch.setattr(DirectorySyncs, "_sync_parents", lambda self, directory: None)
 
 
 def keep_the_first_of_two_replicas(patch: MonkeyPatch) -> None:

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import os
 import threading
+from contextlib import suppress
 
 from hdfsd.datanode.replicas.volume_health import is_read_failure
 from hdfsd.storage.directory_sync import sync_directory
@@ -39,6 +40,28 @@ class DirectorySyncs:
         """Makes the names in a directory durable, and the names of the directories above it."""
         directory = os.path.normpath(directory)
         self._sync_one(directory)
+        self._sync_parents(directory)
+
+    def is_durable(self, directory: str) -> bool:
+        """Returns whether the directory itself is known to survive a power failure."""
+        return os.path.normpath(directory) in self._durable
+
+    def make(self, directory: str, top: str) -> None:
+        """Makes sure that a directory exists durably. It creates only directories below `top`.
+
+        Call this before a file is renamed into the directory. Otherwise a power failure could keep
+        the rename but lose the directory, and the file with it (P11).
+        """
+        directory = os.path.normpath(directory)
+        if not os.path.isdir(directory):
+            if (parent := os.path.dirname(directory)) != os.path.normpath(top):
+                self.make(parent, top)
+            self._durable.discard(directory)
+            with suppress(FileExistsError):
+                os.mkdir(directory)
+        self._sync_parents(directory)
+
+    def _sync_parents(self, directory: str) -> None:
         new = []
         while directory not in self._durable:
             new.append(directory)

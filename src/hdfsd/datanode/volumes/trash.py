@@ -17,6 +17,7 @@ from collections.abc import Iterator, Sequence
 
 from hdfsd.base.ids import BlockId
 from hdfsd.datanode.replicas import layout
+from hdfsd.datanode.volumes.shared_syncs import DirectorySyncs
 
 log = logging.getLogger(__name__)
 
@@ -24,9 +25,10 @@ log = logging.getLogger(__name__)
 class Trash:
     """The trash of one block pool on one volume. All methods may be called from any thread."""
 
-    def __init__(self, pool: str) -> None:
+    def __init__(self, pool: str, syncs: DirectorySyncs | None = None) -> None:
         """Measures the trash of the block pool in the directory `pool`. Raises OSError."""
         self._pool = pool
+        self._syncs = syncs or DirectorySyncs(pool)
         self._root = os.path.join(pool, layout.TRASH)
         self._marker = os.path.join(pool, layout.ROLLING_UPGRADE_MARKER)
         self._previous = os.path.join(pool, layout.PREVIOUS)
@@ -65,7 +67,7 @@ class Trash:
                 return False
             for path in paths:
                 target = os.path.join(self._root, path.removeprefix(current))
-                os.makedirs(os.path.dirname(target), exist_ok=True)
+                self._syncs.make(os.path.dirname(target), self._pool)
                 with contextlib.suppress(FileNotFoundError):  # A corrupt replica may lack a file.
                     size = os.path.getsize(path)
                     os.rename(path, target)
@@ -92,9 +94,11 @@ class Trash:
             if os.path.exists(target) and os.path.getsize(target) >= os.path.getsize(path):
                 log.info("Not overwriting %s with smaller file from trash directory", target)
                 continue
-            os.makedirs(os.path.dirname(target), exist_ok=True)
+            self._syncs.make(os.path.dirname(target), self._pool)
             os.rename(path, target)
             restored += 1
+        for directory, _, _ in os.walk(self._root):
+            self._syncs.sync(directory)  # No file may return to a directory that is deleted.
         if os.path.exists(self._root):
             shutil.rmtree(self._root)
         self._used_bytes = 0

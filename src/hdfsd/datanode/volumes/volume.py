@@ -206,7 +206,7 @@ class Volume:
         mark_pool(self._pool, namespace)
         self._empty_tmp()
         self._delete_hadoop_caches(current)
-        self.trash = Trash(self._pool)
+        self.trash = Trash(self._pool, self._syncs)
         self._attached = True
 
     def _delete_hadoop_caches(self, current: str) -> None:
@@ -386,21 +386,27 @@ class Volume:
         old_paths, new_paths = self.paths_of(old), self.paths_of(new)
         with self.reporting_errors(old.block_id):
             if new.state is ReplicaState.FINALIZED:
-                is_ordinary = native.AVAILABLE and not data_first
+                target = new_paths[0].rpartition("/")[0]
+                is_ordinary = native.AVAILABLE and not data_first and self._syncs.is_durable(target)
                 if is_ordinary and native.extension.rename_replica(old_paths, new_paths):
                     return
-                _make_subdirs(os.path.dirname(new_paths[0]))
+                self._make_subdirs(target)
             # The meta file goes first: a finalized block file without one
             # would not count as a replica.
             renames = list(zip(old_paths, new_paths, strict=True))
             _rename_together(renames if data_first else reversed(renames))
+
+    def _make_subdirs(self, directory: str) -> None:
+        """Creates `subdirD1/subdirD2`, but not `finalized` above them: if that is missing, the disk
+        or its content is gone, and a new tree would hide it."""
+        self._syncs.make(directory, f"{self._pool}/{layout.CURRENT}/{layout.FINALIZED}")
 
     def adopt(self, copy: tuple[str, str], replica: Replica) -> None:
         """Makes a block file and a meta file of this volume the files of a finalized replica, in
         place of any that an earlier copy has left. Raises OSError."""
         paths = self.paths_of(replica)
         with self.reporting_errors(replica.block_id):
-            _make_subdirs(os.path.dirname(paths[0]))
+            self._make_subdirs(os.path.dirname(paths[0]))
             if os.path.exists(paths[0]):
                 for path in self.finalized_paths(
                     replica.block_id, self.finalized_files(replica.block_id)
@@ -414,7 +420,7 @@ class Volume:
         """Durably renames the copy of a replica in memory to its `lazy_paths`. Raises OSError."""
         paths = self.lazy_paths(replica)
         with self.reporting_errors(replica.block_id):
-            _make_durably(os.path.dirname(paths[0]))
+            self._syncs.make(os.path.dirname(paths[0]), self._pool)
             _rename_together(zip(reversed(copy), reversed(paths), strict=True))
             sync_directory(os.path.dirname(paths[0]))
 
@@ -564,7 +570,7 @@ class Volume:
         for directory, _, names in os.walk(self._lazy_root, onerror=_raise):
             for block_id, files in blocks_in(directory).items() if names else ():
                 target = self.directory_of(block_id, ReplicaState.FINALIZED)
-                _make_durably(target)
+                self._make_subdirs(target)
                 has_replica = os.path.exists(f"{target}/{layout.block_name(block_id)}")
                 for path in reversed(self.finalized_paths(block_id, files)):
                     saved = os.path.join(directory, os.path.basename(path))
@@ -718,16 +724,6 @@ def _make_durably(directory: str) -> None:
     _make_durably(parent := os.path.dirname(directory))
     os.makedirs(directory, exist_ok=True)
     sync_directory(parent)
-
-
-def _make_subdirs(directory: str) -> None:
-    """Creates `subdirD1/subdirD2`, but not `finalized` above them: if that is missing, the disk or
-    its content is gone, and a new tree would hide it."""
-    if os.path.isdir(directory):
-        return
-    for path in (os.path.dirname(directory), directory):
-        with contextlib.suppress(FileExistsError):
-            os.mkdir(path)
 
 
 def _rename_together(renames: Iterable[tuple[str, str]]) -> None:

@@ -49,7 +49,7 @@ def test_files_are_synced_again_at_the_end_only_if_they_changed(
     synced.clear()
     writing.send(len(DATA), later)
     writing.finish(len(DATA + later))
-    assert synced == [*BOTH_FILES * (syncs - 1), "subdir0", "subdir0", "finalized", "current"]
+    assert synced == [*BOTH_FILES * (syncs - 1), "finalized", "current", "subdir0", "subdir0"]
 
 
 def test_directories_are_synced_only_for_a_new_name(lab: Any, synced: list[str]) -> None:
@@ -84,7 +84,7 @@ def test_a_copy_is_durable_before_it_is_reported(lab: Any, synced: list[str]) ->
     synced.clear()
     source.server.copy(lab.block(7, size=len(DATA)), [target.target], [], [])
     target.listener.wait_for(BlockStatus.RECEIVED, 7)
-    assert synced[:3] == [*BOTH_FILES, "subdir0"]
+    assert [*synced[:2], synced[-1]] == [*BOTH_FILES, "subdir0"]
 
 
 def test_writeback_starts_early_only_if_the_previous_block_was_synced(

@@ -8,6 +8,7 @@ import select
 import threading
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
+from pathlib import Path
 from typing import Any
 
 import pytest
@@ -80,6 +81,41 @@ def test_a_full_report_lacks_a_copy_until_its_names_are_durable(
         disk.await_calls()
         assert target.store.replicas(target.volumes[0].storage_id) == []
     target.listener.wait_for(BlockStatus.RECEIVED, lab.block().block_id)
+
+
+@pytest.mark.parametrize("is_left_over", [False, True], ids=["new", "made before a kill"])
+@pytest.mark.usefixtures("both_twins")
+def test_a_directory_is_durable_before_a_replica_moves_into_it(
+    lab: Any, monkeypatch: pytest.MonkeyPatch, is_left_over: bool
+) -> None:
+    node, block = lab.start(), lab.block()
+    target = Path(node.volumes[0].directory_of(block.block_id, ReplicaState.FINALIZED))
+    if is_left_over:
+        target.mkdir(parents=True)
+    durable: set[Path] = set()
+
+    def sync(directory: str) -> None:
+        if not any(target.glob("blk_*")):
+            durable.update(Path(directory).iterdir())
+
+    monkeypatch.setattr(shared_syncs, "sync_directory", sync)
+    lab.write([node], block, DATA)
+    assert len(list(target.glob("blk_*"))) == 2
+    assert {target, target.parent} <= durable
+
+
+def test_a_directory_that_was_deleted_is_made_durable_again(
+    monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+) -> None:
+    synced: list[str] = []
+    monkeypatch.setattr(shared_syncs, "sync_directory", synced.append)
+    syncs = shared_syncs.DirectorySyncs(top := str(tmp_path))
+    for _ in range(2):
+        syncs.make(f"{top}/trash", top)
+    assert synced == [top]
+    os.rmdir(f"{top}/trash")
+    syncs.make(f"{top}/trash", top)
+    assert synced == [top, top]
 
 
 def test_writers_that_arrive_during_a_sync_share_the_next_one(
