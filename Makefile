@@ -65,7 +65,8 @@ export HDFSD_BOOKKEEPER_LIB ?= $(abspath $(HADOOP)/bookkeeper)
   test-sim test-python test-python-cluster test-conda \
   test-soak soak sim sim-part sim-blocks sim-pipelines sim-journal sim-quiet sim-members sim-machines sim-pairs sim-remember fuzz chaos histories interop interop-setup apps \
   compiled test-compiled wheels deb bench bench-check bench-slopes bench-journal $(EXPERIMENTS) demo docs site \
-  bench-outages bench-repairs bench-failover bench-lock-outages lock clean
+  bench-outages bench-repairs bench-failover bench-lock-outages bench-checkpoint bench-journal-kinds \
+  bench-observers bench-shell bench-soak lock clean
 
 help:
 	@echo "Every day:"
@@ -111,7 +112,8 @@ help:
 	@echo "make bench    compare hdfsd with Apache Hadoop on this machine (BENCH=--quick: one round)"
 	@echo "make bench-check    the same, and fail if a ratio is worse than in the last full run"
 	@echo "make bench-outages  how long applications stand still when a machine or disk fails (needs root)"
-	@echo "make bench-slopes   costs from 10,000 to 10 M files, and up to 2,000 connections"
+	@echo "make bench-warehouse  a large namespace through lost racks, checkpoints and deletions"
+	@echo "make bench-slopes   costs of 1,000 DataNodes, and of up to 2,000 connections"
 	@echo "make bench-age      a cluster of ten years against a new one, and all periodic jobs"
 	@echo "make bench-journal  compare only the JournalNodes, with the same writers"
 	@echo "make bench-NAME     one program of bench/experiments, such as bench-heavy-calls"
@@ -401,6 +403,17 @@ bench-outages:
 
 # The tables of these two targets are now part of that one.
 bench-failover bench-lock-outages: bench-outages
+
+# These targets run a part of another benchmark.
+bench-checkpoint: bench-warehouse
+bench-journal-kinds:
+	$(MAKE) bench-journal BENCH_LIB=$(BENCH_LIB) BENCH="--kinds $(BENCH)"
+bench-observers:
+	$(MAKE) bench-slopes BENCH_LIB=$(BENCH_LIB) BENCH="--parts observers $(BENCH)"
+bench-shell:
+	$(MAKE) bench BENCH_LIB=$(BENCH_LIB) BENCH="--rows put,command $(BENCH)"
+bench-soak:
+	$(MAKE) bench-age BENCH_LIB=$(BENCH_LIB) BENCH="--only growth $(BENCH)"
 
 bench-repairs:
 	$(BENCH_PYTHON) -m bench.run --repairs $(BENCH)

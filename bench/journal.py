@@ -38,6 +38,7 @@ from bench.report.journal_rows import (
     rate_key,
 )
 from bench.report.machine_facts import facts
+from bench.rounds import journal_kinds
 from bench.servers.clusters import Installed
 from bench.servers.cpu_time import compiler_times, cpu_s, cpu_times, spent_s
 from hdfsd.io.files.direct_io import BLOCK_BYTES
@@ -257,7 +258,13 @@ def main() -> int:
     parser.add_argument("--quick", action="store_true", help="one short round")
     parser.add_argument("--rounds", type=int)
     parser.add_argument("--output", type=Path, help="also write the table into this file")
+    parser.add_argument("--kinds", action="store_true", help="compare hdfsd's kinds of journals")
     options = parser.parse_args()
+    if options.kinds:
+        if options.output:
+            parser.error("--kinds only prints")
+        journal_kinds.compare(options.rounds or (1 if options.quick else 5))
+        return 0
     lib = hadoop.jars()
     if lib is None:
         raise SystemExit("Hadoop's jars or java are missing: make bench-journal gets the jars")

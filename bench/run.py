@@ -165,6 +165,7 @@ def parse_options() -> argparse.Namespace:
     add("--lock-modes", nargs="+", choices=LOCK_MODES, help="Hadoop's, for the main table")
     raw = raw_results.LATEST.relative_to(ROOT)
     add("--from-raw", type=Path, help=f"measure nothing, and take the main table from a {raw}")
+    add("--files", type=int, help="the number of files that the row put copies")
     add("--warmup", type=float, help="the longest warm-up of each Java row, in seconds")
     add("--check", action="store_true", help="fail if a ratio is a quarter below the baseline")
     add("--output", type=Path, help="write the tables into this file, not into the page")
@@ -183,6 +184,7 @@ def mode_of(options: argparse.Namespace) -> Mode:
         rounds=options.rounds or mode.rounds,
         java_warmup_s=mode.java_warmup_s if options.warmup is None else options.warmup,
         minutes=options.minutes,
+        copied=options.files or mode.copied,
         turn_s=options.turn or mode.turn_s,
         lock_modes=tuple(options.lock_modes or mode.lock_modes),
         workloads=tuple(options.columns or mode.workloads),

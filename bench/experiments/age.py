@@ -6,7 +6,15 @@ import argparse
 from collections.abc import Iterable, Iterator
 from itertools import chain
 
-from bench.age import clusters, images, jobs_datanode, jobs_edits, jobs_namenode, jobs_others
+from bench.age import (
+    clusters,
+    growth,
+    images,
+    jobs_datanode,
+    jobs_edits,
+    jobs_namenode,
+    jobs_others,
+)
 from bench.age.comparison import COLUMNS
 from bench.report import pages
 from bench.report.figures import markdown
@@ -35,7 +43,8 @@ def _printed(rows: Iterable[list[str]]) -> list[list[str]]:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--only", choices=("age", "jobs"), help="measure only this table")
+    parser.add_argument("--only", choices=("age", "jobs", "growth"), help="measure only this")
+    parser.add_argument("--minutes", type=int, default=20, help="the time for --only growth")
     parser.add_argument(
         "--scale",
         type=float,
@@ -43,6 +52,10 @@ def main() -> None:
         help="a factor for sizes and times; other values than 1 only print",
     )
     options = parser.parse_args()
+    if options.only == "growth":
+        if options.minutes <= growth.SETTLED_MINUTES:
+            parser.error(f"--minutes must be more than {growth.SETTLED_MINUTES}")
+        raise SystemExit(int(growth.has_grown(options.minutes)))
     scale = options.scale
     if options.only != "jobs":
         compared = chain(

@@ -173,15 +173,6 @@ def test_a_regression_is_a_lower_ratio_not_a_slower_machine() -> None:
     ]
 
 
-def test_the_federation_has_a_billion_files() -> None:
-    files = figures(memory=2048, load=18)
-    nodes = figures(heartbeat_us=240, replica_bytes=10, replica_us=0.6, replica_memory=20.48)
-    assert re.findall(r"\| (\d[^|]*) \|$", slopes.federation(files, 10**7, nodes), re.M) == [
-        *("22.0 GiB", "440 GiB", "3.00 minutes", "3.00 minutes of CPU"),
-        *("1.60 cores", "3,000,000", "60.0 MB"),
-    ]
-
-
 def test_an_update_replaces_only_the_named_part(tmp_path: Path) -> None:
     page = tmp_path / "page"
     rest = "<!-- end a -->\nText.\n<!-- begin ab -->\nkept\n<!-- end ab -->\n"
@@ -206,8 +197,7 @@ def test_each_generated_part_of_the_pages_has_exactly_one_writer(tmp_path: Path)
         pages.JOBS: [age.JOBS_PART],
         pages.SCALE: [
             *(one.PART for one in (age, datanode_start, large_blocks, large_pair, serial_reads)),
-            *(usage.PART, warehouse.PART),
-            *(name for names in slopes.PAGE_TABLES.values() for name in names),
+            *(usage.PART, warehouse.PART, slopes.PART),
         ],
     }
     for page, names in writers.items():

@@ -1,14 +1,11 @@
 """Adapter. Checks that no daemon grows under mixed work on a constant number of files.
 
-In `make bench-soak`, clients write, read, rename, list and delete for twenty minutes. The program
-prints the memory of each daemon every minute. Its exit code is 1 if a daemon is larger at the end
-than after the first two minutes. The retry cache and the cache of recent edits are configured to be
-full by then.
+Clients write, read, rename, list and delete, and the memory of each daemon is printed every minute.
+The retry cache and the cache of recent edits are configured to be full after two minutes.
 """
 
 from __future__ import annotations
 
-import argparse
 import json
 import random
 import subprocess
@@ -91,12 +88,8 @@ def soak(cluster: HdfsdCluster, minutes: int) -> list[dict[str, int]]:
     return samples
 
 
-def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__.partition("\n")[0])
-    parser.add_argument("--minutes", type=int, default=20)
-    minutes = parser.parse_args().minutes
-    if minutes <= SETTLED_MINUTES:
-        parser.error(f"--minutes must be more than {SETTLED_MINUTES}")
+def has_grown(minutes: int) -> bool:
+    """Returns whether a daemon is larger at the end than after SETTLED_MINUTES."""
     cluster = HdfsdCluster(*(f"-D{key}" for key in KEYS))
     try:
         cluster.start()
@@ -109,8 +102,4 @@ def main() -> int:
     grown = {name: kib for name, kib in last.items() if kib > TOLERANCE * settled[name]}
     for name, kib in grown.items():
         sys.stdout.write(f"{name} grew from {settled[name]} to {kib} KiB\n")
-    return 1 if grown else 0
-
-
-if __name__ == "__main__":
-    sys.exit(main())
+    return bool(grown)

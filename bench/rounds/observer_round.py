@@ -1,7 +1,7 @@
-"""Adapter. Compares reads through one observer and through two: `make bench-observers`.
+"""Adapter. Compares reads through one observer and through two, for `bench.slopes`.
 
 Each observer gets 64 getFileInfo calls in flight, all with the state id of the last write. Each is
-limited to the same small share of a core, as if the machine had enough cores. The program prints
+limited to the same small share of a core, as if the machine had enough cores. The round prints
 the reads per second, and the CPU time per read of the observers and of the active NameNode.
 """
 
@@ -11,7 +11,6 @@ import argparse
 import asyncio
 import json
 import subprocess
-import sys
 from collections.abc import Sequence
 from statistics import median
 from typing import Any, cast
@@ -72,7 +71,7 @@ class Readers:
         return per_second, sum(observing) / answered * 1e6, active / answered * 1e6
 
 
-def measure(readers: Readers, observers: Sequence[Address], options: argparse.Namespace) -> None:
+def _compare(readers: Readers, observers: Sequence[Address], options: argparse.Namespace) -> None:
     """Alternates between one and two observers, so that other load on the machine affects both."""
     found: dict[int, list[tuple[float, float, float]]] = {1: [], 2: []}
     for number in range(options.rounds):
@@ -89,22 +88,12 @@ def measure(readers: Readers, observers: Sequence[Address], options: argparse.Na
     print(f"two are {median(ratios):.2f} times one ({min(ratios):.2f}–{max(ratios):.2f})")
 
 
-def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--rounds", type=int, default=6)
-    parser.add_argument("--seconds", type=float, default=4.0)
-    parser.add_argument("--core", type=float, default=0.1, help="each observer's share of a core")
-    options = parser.parse_args()
+def measure(options: argparse.Namespace) -> None:
     readers = Readers()
     try:
         observers = readers.make_observers()
         run_client("load", readers.active(), "prepare")
         with cores([readers.cluster.namenode_pid(node) for node in observers], options.core):
-            measure(readers, observers, options)
+            _compare(readers, observers, options)
     finally:
         readers.cluster.close()
-    return 0
-
-
-if __name__ == "__main__":
-    sys.exit(main())

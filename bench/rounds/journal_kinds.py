@@ -1,6 +1,6 @@
-"""Adapter. Compares the kinds of shared journals: `make bench-journal-kinds`.
+"""Adapter. Compares the kinds of shared journals, for `bench.journal --kinds`.
 
-The kinds are three JournalNodes, a shared directory and three bookies. For each, the program prints
+The kinds are three JournalNodes, a shared directory and three bookies. For each, the round prints
 the rate of mkdirs with 64 calls in flight and with one, the CPU time and memory of the NameNodes
 and the journal, and the write outages of `kill -9` and `haadmin -failover`. It also prints the
 rates of a NameNode without HA, alone and with a BackupNode. Everything runs on this machine and its
@@ -9,11 +9,9 @@ disk.
 
 from __future__ import annotations
 
-import argparse
 import asyncio
 import json
 import shutil
-import sys
 import tempfile
 from collections.abc import Sequence
 from contextlib import closing
@@ -123,10 +121,7 @@ def measure_single(root: Path, rounds: int) -> None:
             measure_rates(kind, cluster.at("nn"), pids, rounds)
 
 
-def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__.partition("\n")[0])
-    parser.add_argument("--rounds", type=int, default=5)
-    rounds = parser.parse_args().rounds
+def compare(rounds: int) -> None:
     root = Path(tempfile.mkdtemp(prefix="hdfsd-kinds-"))
     try:
         measure("JournalNodes", {}, rounds)
@@ -139,8 +134,3 @@ def main() -> int:
         measure_single(root, rounds)
     finally:
         shutil.rmtree(root, ignore_errors=True)
-    return 0
-
-
-if __name__ == "__main__":
-    sys.exit(main())
