@@ -1,4 +1,7 @@
-"""Data. The rows and columns of the tables of `make bench`."""
+"""Data. The rows and columns of the tables of `make bench`.
+
+A new row for the Java client also needs a case in bench/java/ClientLoad.java.
+"""
 
 from __future__ import annotations
 

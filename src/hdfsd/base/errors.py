@@ -16,8 +16,8 @@
     ├── StorageError           a directory can't be used as it is: missing, locked, foreign, full
     └── InvariantBroken        never caught: the process stops
 
-There are two kinds, never mixed: what a caller can handle, and what must stop the process.
-docs/reference/protocol.md#rpc-errors shows how errors are sent.
+There are two kinds, never mixed: what a caller can handle, and what must stop the process. Clients
+decide by the Java class in `exceptionClassName`, and need no stack trace.
 """
 
 from __future__ import annotations

@@ -1,7 +1,6 @@
 """Data. The members of a cluster: nameservices, their NameNodes and their journal.
 
-docs/reference/protocol.md#names-of-nodes lists the keys. A cluster without `dfs.nameservices` is
-one nameservice and one NameNode whose ids are both "".
+A cluster without `dfs.nameservices` is one nameservice and one NameNode whose ids are both "".
 """
 
 from __future__ import annotations

@@ -1,5 +1,10 @@
 """Adapter. `hdfsd zkfc`: runs a failover controller with its lock and RPC server, or
-`-formatZK`."""
+`-formatZK`.
+
+`gracefulFailover` makes the called controller's NameNode active. It asks the other controllers to
+leave the election for a while with `cedeActive`, whose time of -1 (rejoin now) travels
+as 4294967295.
+"""
 
 from __future__ import annotations
 
@@ -56,7 +61,7 @@ from hdfsd.web.server.response_cache import RecentAnswer
 log = logging.getLogger(__name__)
 
 FORMAT_DENIED, NO_PARENT, NO_FENCER, NOT_AUTOMATIC, NO_LOCK_SERVICE = 2, 3, 4, 5, 6
-"""Exit codes of Hadoop's ZKFailoverController (docs/reference/protocol.md#failover-controller)."""
+"""Exit codes of Hadoop's ZKFailoverController."""
 JMX_TIMEOUT_MS = 3000
 """The time limit for asking the NameNode for its own record of a past failover."""
 USAGE = f"""\

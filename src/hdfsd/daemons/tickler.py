@@ -1,9 +1,15 @@
 """Adapter. `hdfsd tickler`: resets waiting connections when the NameNodes' address moves here.
 
-The ticklers of a nameservice send each other their machines' connections to the address
-(docs/reference/protocol.md#ticklers). `failover.address.tickles` decides which ones to reset.
+The ticklers of a nameservice send each other their machines' connections to the address.
+`failover.address.tickles` decides which ones to reset.
 
 A tickler can miss a connection that is younger than 0.2 s.
+
+A tickler connects to the other NameNodes' hosts and only reads. Five times a second it receives a
+length of 4 bytes, then the server's port, the client's IPv4 address and the client's port of each
+connection, all big-endian. Each list replaces the last. On the same port of 127.0.0.1, a tickler
+answers `GET /isActive` over plain HTTP with the status that its NameNode gives (200 or 405), or
+with 503 if it can't ask the NameNode.
 """
 
 from __future__ import annotations

@@ -1,4 +1,9 @@
-"""Core. Decides which mounts a daemon waits for before it starts."""
+"""Core. Decides which mounts a daemon waits for before it starts.
+
+A daemon waits for a disk that it needs unless the bare directory is formatted or has the file
+`hdfsd-no-mount`. At shutdown, a temporary unit `hdfsd-mounts-*` keeps the disks mounted until the
+daemon has stopped.
+"""
 
 from __future__ import annotations
 

@@ -1,10 +1,13 @@
 """Data. Converts each type of field of an edit log op to and from bytes.
 
-Source: docs/reference/protocol.md#edit-fields; Hadoop's FSImageSerialization and FSEditLogOp.
+Source: Hadoop's FSImageSerialization and FSEditLogOp.
 
 A reader takes (data, pos) and returns (value, next pos); a writer takes a value and returns bytes.
 Readers raise one of MALFORMED for invalid bytes. If a value is cut short, a reader may instead
 return a position beyond the data. `codec` detects that when it has read the op's last field.
+
+`utf8` is a u16 length and modified UTF-8, and `text` a vint length and UTF-8. The ids of a call are
+the client id after a u16 length and an i32 call id; without a client they are empty and -2.
 """
 
 from __future__ import annotations

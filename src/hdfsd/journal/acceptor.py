@@ -1,8 +1,7 @@
 """Core. Handles the writers' requests to one journal: promised epochs, segments and recoveries.
 
 Each request of QJournalProtocol adds effects in the order in which they must become durable
-(journal.requests.step). The rules are those of Hadoop's Journal.java
-(docs/reference/protocol.md#journal-requests).
+(journal.requests.step). The rules are those of Hadoop's Journal.java.
 
 - J1 (P2): nothing is accepted from an epoch below the promised one; a promise is persisted before
   anything else of its request, and survives a restart.
@@ -13,6 +12,11 @@ Each request of QJournalProtocol adds effects in the order in which they must be
 - J5 (P8): a batch is appended only if it contains the announced transactions with valid checksums.
 - J7 (P1): a segment with a transaction is not started again in the epoch that wrote it.
 - R4 (P1): a damaged segment is not presented to a recovery, and not finalized.
+
+Serial numbers must rise within an epoch. prepareRecovery answers with the accepted recovery if
+there is one, and acceptRecovery fetches the segment if its own copy is missing or ends elsewhere. A
+repeated finalizeLogSegment with the same end succeeds. Hadoop's JournalNode skips the fsync of a
+batch that is already committed elsewhere.
 """
 
 from __future__ import annotations

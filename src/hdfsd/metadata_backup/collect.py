@@ -1,4 +1,9 @@
-"""Adapter. Fetches the image and the edits of one nameservice from a running cluster."""
+"""Adapter. Fetches the image and the edits of one nameservice from a running cluster.
+
+Where the shared journal can't be read, as with Kerberos and no daemon's keytab, the edits come from
+the active NameNode, with a warning. That fails if its copy has a gap, which can happen between a
+failover and the next checkpoint.
+"""
 
 from __future__ import annotations
 

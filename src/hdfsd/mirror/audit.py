@@ -2,6 +2,10 @@
 
 A busy mirror is always within a round, so a check between rounds is not enough. An audit compares
 what has happened to the target with the round's plan, and reads only the paths in these two.
+
+HDFS has no conditional changes, so an audit misses a write between a round's start and its deletion
+of that path, or in the milliseconds before a replacement. A truncation or a new attribute of a file
+that the running round copies is undone without a message.
 """
 
 from __future__ import annotations

@@ -2,6 +2,8 @@
 
 Writes at the end stream to the DataNodes. Any other write starts a `rewrite`. After a failure that
 may have lost accepted bytes, every further write, `fsync` and `close` fails too.
+
+In a router's nameservices other than the default one, a rename by another client gives ESTALE.
 """
 
 from __future__ import annotations

@@ -2,6 +2,10 @@
 
 The mount holds the file's lease from the last comparison to the replacement, so an append in that
 moment is refused instead.
+
+Striped and encrypted files are truncated by a replacement too. Holes are filled with zeros, up to 1
+GiB. A shared `mmap` fails with ENODEV if the file can't be replaced, or exceeds both
+`rewrite_limit` and 1 GiB.
 """
 
 from __future__ import annotations

@@ -1,6 +1,9 @@
 """Core. Remembers statuses for a short time, separately for each user.
 
 The kernel caches only the attributes of open files. It would show one user's answers to all others.
+
+Until `cache` has passed, `tar` may store a file as empty if it was empty before, and `chmod` of a
+path may reach an open file that another client has renamed. `cache=0` prevents both.
 """
 
 from __future__ import annotations

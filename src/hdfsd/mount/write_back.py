@@ -1,6 +1,8 @@
 """Adapter. The finished blocks that wait for an `fsync`, like the dirty pages of a local disk.
 
 Blocks that have less than 1 MiB or took more than 20 s are synced at their end.
+
+The same holds for striped files and Hadoop's DataNodes. The option `lazy_sync` skips these waits.
 """
 
 from __future__ import annotations

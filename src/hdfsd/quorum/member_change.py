@@ -2,6 +2,10 @@
 
 A new JournalNode has 10 seconds for its first answer, or a twelfth of
 `dfs.qjournal.get-journal-state.timeout.ms` if that is longer.
+
+After it has stored `copying`, the NameNode formats the joining JournalNodes. The target set fetches
+the finalized segments, and the log is rolled until the open segment is short. If the last fetch
+takes too long, the next segment starts on the old set, and the copying continues.
 """
 
 from __future__ import annotations

@@ -1,9 +1,19 @@
 """Core. Both ends of an RPC connection, version 9: handshake, call ids, pings, replies.
 
-Takes received bytes and returns events; also makes the bytes to send. Wire format:
-docs/reference/protocol.md#rpc-frames and #rpc-set-up; order of the checks: Hadoop's
+Takes received bytes and returns events; also makes the bytes to send. Order of the checks: Hadoop's
 Server.Connection.processOneRpc. Bad input is answered as Hadoop answers it, and ends only this
 connection (P9).
+
+The client sends `hrpc`, version 9, a service class (0) and the authentication: 0x00 for none, 0xDF
+for SASL. A valid header gets no answer. The connection context follows with call id -3, and calls
+may follow at once. An invalid header is answered with a fatal reply, and `GET ` with HTTP
+status 404.
+
+A request has three delimited messages: RpcRequestHeaderProto, RequestHeaderProto and the
+parameters. A reply has RpcResponseHeaderProto and, after SUCCESS, the result. Replies may come in
+any order. FATAL closes the connection, ERROR does not. The call id is a zigzag `sint32` in requests
+and a plain `uint32` in replies: -3 comes back as 4294967293. A length below 0 or above
+`ipc.maximum.data.length` (128 MiB) closes the connection without a reply.
 """
 
 from __future__ import annotations

@@ -1,8 +1,11 @@
 """Core. ProtocolMetaInfoPB, which every server answers itself.
 
-docs/reference/protocol.md#protocol-metadata describes the replies. Java clients use it to find out
-whether a server has a method (RpcClientUtil.isMethodSupported): they send the name of their Java
-interface and look for the fingerprint of their Java method.
+Java clients use it to find out whether a server has a method (RpcClientUtil.isMethodSupported):
+they send the name of their Java interface and look for the fingerprint of their Java method.
+
+`getProtocolSignature` returns the version and a fingerprint of each method of a protocol, and an
+empty list for a protocol that is not served. `getProtocolVersions` fails in Hadoop 3.4.1 for each
+known protocol.
 """
 
 from __future__ import annotations

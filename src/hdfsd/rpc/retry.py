@@ -1,7 +1,11 @@
 """Core. The retry policy for failed calls to the NameNodes of a nameservice, as a table.
 
-Source: docs/reference/protocol.md#client-retries; Hadoop's
-RetryPolicies.FailoverOnNetworkExceptionRetry and RetryUtils.
+Source: Hadoop's RetryPolicies.FailoverOnNetworkExceptionRetry and RetryUtils.
+
+A client of an HA nameservice tries another NameNode after a StandbyException, or if no connection
+was made. If the call may have been executed, it does so only for an idempotent or at-most-once
+method, or after an EOFException. Without HA, a client retries only the connection, and gives up at
+once if the host is unknown.
 """
 
 from __future__ import annotations

@@ -1,7 +1,10 @@
 """Core. The SASL frames of an RPC connection: the handshake, and afterwards the wrapped stream.
 
 With integrity or privacy, the ordinary frames form a byte stream whose pieces travel in WRAP
-messages (docs/reference/protocol.md#sasl).
+messages.
+
+A server never cuts a reply, because the Go client wants it in one WRAP. Until SUCCESS, a frame has
+at most 64 KiB.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Driver. Calls to the NameNode whose namespace is checkpointed, and downloads from it.
 
-Requests and statuses: docs/reference/protocol.md#images-over-http.
+`web.namenode.image_transfer` has the requests and statuses.
 """
 
 from __future__ import annotations

@@ -1,7 +1,13 @@
 """Core. The server's side of the SASL negotiation of an RPC connection.
 
-The steps are in docs/reference/protocol.md#sasl. NEGOTIATE is answered with the list of methods.
-The client chooses one with INITIATE; challenges and responses follow until SUCCESS.
+NEGOTIATE is answered with the list of methods. The client chooses one with INITIATE; challenges and
+responses follow until SUCCESS.
+
+Each step is an RpcSaslProto with call id -33, and every refusal is FATAL. TOKEN is always offered
+first: it is DIGEST-MD5 with a token's identifier and password in base64. KERBEROS is GSSAPI (RFC
+4752). Both ends take their strongest common level. For SIMPLE, the context follows INITIATE at
+once. With Kerberos, a context that names another user is the request of a proxy user. With a token,
+it is refused.
 """
 
 from __future__ import annotations

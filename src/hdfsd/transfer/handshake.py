@@ -1,8 +1,12 @@
 """Core. The SASL handshake at the start of a connection to a data port, for both ends.
 
 The client sends MAGIC and an empty message, and the DataNode a challenge. The client answers and
-asks for AES; the DataNode's last message has its own proof and the AES keys. Source:
-docs/reference/protocol.md#sasl-on-the-data-port.
+asks for AES; the DataNode's last message has its own proof and the AES keys.
+
+With `dfs.encrypt.data.transfer`, the user is the key id, the pool and the nonce, and the password
+is the data encryption key. Otherwise they are a block token's identifier and password. AES gives
+one CTR stream in each direction, without frames or a MAC; `in` is the direction from the client.
+Integrity, 3DES and RC4 use frames of an i32 length and a wrapped token.
 """
 
 from __future__ import annotations

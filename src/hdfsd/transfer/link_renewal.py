@@ -1,5 +1,9 @@
 """Driver. Ends TCP's back-off when a peer returns, for open connections and for attempts to
-connect. The real and the simulated network both use this module."""
+connect. The real and the simulated network both use this module.
+
+TCP doubles its pause after each lost packet, so daemons replace a stuck connection within 2 seconds
+of its peer's return. Running transfers of images and blocks are left to their own time-outs.
+"""
 
 from __future__ import annotations
 

@@ -1,7 +1,6 @@
 """Adapter. Reads replicas from their files, with descriptors from a DataNode on this machine.
 
 Descriptors are requested for each read and never kept, so this client needs no shared memory.
-Source: docs/reference/protocol.md#short-circuit-reads.
 """
 
 from __future__ import annotations

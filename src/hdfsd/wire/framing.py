@@ -1,5 +1,4 @@
-"""Core. Length-prefixed frames, delimited messages and varints
-(docs/reference/protocol.md#rpc-frames).
+"""Core. Length-prefixed frames, delimited messages and varints.
 
 A frame is `i32 length | length bytes`, big-endian. It contains delimited messages, each
 `varint length | length bytes`. The reader takes bytes as they arrive and never allocates memory for

@@ -4,6 +4,8 @@ Clients read from a row how to retry and where to send the call. A NameNode read
 (namenode.state.allowed_calls), the checks before the handler (namenode.calls.checks), the audit
 line (namenode.calls.audit_rules) and the metrics (web.namenode). Sources: the annotations of
 Hadoop's interfaces, FSNamesystem and NameNodeRpcServer.
+
+The version on the wire is 1 for all protocols, whatever the Java interface's `versionID` is.
 """
 
 # Annotations are not postponed here: NamedTuple would compile each one at the start of a command.

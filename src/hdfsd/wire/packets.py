@@ -1,8 +1,13 @@
 """Core. Bytes of the data transfer protocol, version 28: operations, packets, acknowledgements.
 
-Source: docs/reference/protocol.md#data-requests, #data-packets and #writing-blocks. Nothing here
-waits: every reader returns None if it needs more bytes, and raises PeerError for bytes that cannot
-become valid.
+Nothing here waits: every reader returns None if it needs more bytes, and raises PeerError for bytes
+that cannot become valid.
+
+A request is a u16 version, a u8 operation and a delimited message. A packet has an i32 (4 plus the
+bytes of checksums and data), the header's length as a u16, a PacketHeaderProto, 4 bytes of checksum
+for each chunk, and the data. Sequence numbers start at 0. A heartbeat has the number -1 and no
+data. The last packet has no data, `lastPacketInBlock`, and the length of the block as its offset.
+No other packet may be empty.
 """
 
 from __future__ import annotations

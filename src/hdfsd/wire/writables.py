@@ -1,6 +1,6 @@
 """Data. Hadoop's variable-length integers, and the values that begin with their length.
 
-Source: docs/reference/protocol.md#edit-fields; Hadoop's WritableUtils and Text.
+Source: Hadoop's WritableUtils and Text.
 
 A reader takes (data, pos) and returns (value, next pos). It raises ValueError for bytes that are
 invalid or cut short.

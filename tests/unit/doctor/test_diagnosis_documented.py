@@ -82,15 +82,10 @@ MESSAGES: Mapping[str, str] = {
     "`… is in use by PID@HOST: stop that daemon first`": "directory-in-use",
     "`NameNode is not formatted: …/current/VERSION does not exist`": "namenode-not-formatted",
     "`Access denied for user root. Superuser privilege is required`": OF_A_COMMAND,
-    "`refusing to write to … as root`": OF_A_COMMAND,
-    "`… holds namespace X, but … holds Y: take the foreign one out of dfs.namenode.name.dir`": (
-        "directories-of-two-clusters"
-    ),
     "`Inconsistent checkpoint fields. … holds checkpoints of the namespace X, but the NameNode has"
     " Y`": "directories-of-two-clusters",
     "`… has transactions up to N, but the NameNode only up to M: it was restored from an older"
     " copy`": "secondary-unreachable",
-    "`Name node detected blocks with generation stamps in future`": "blocks-newer-than-metadata",
     "`Journal Storage Directory … not formatted`": "journalnode-unformatted",
     "`Incompatible clusterIDs in …`": "directories-of-two-clusters other-cluster",
     "`another writer, of epoch N, has replaced epoch M`": NO_FAULT,
@@ -110,10 +105,6 @@ MESSAGES: Mapping[str, str] = {
     "`txid N was acknowledged, but the segments end at M`": "no-active failover-failed",
     "`Cannot start datanode because the configured max locked memory size … is more than the"
     " datanode's available RLIMIT_MEMLOCK ulimit`": "memory-not-lockable",
-    "`a cluster is running here or another command is working on it`": OF_A_COMMAND,
-    "`processes of this cluster still run: …`": OF_A_COMMAND,
-    "`ports in use: …`": OF_A_COMMAND,
-    "`…/data is there, but no cluster.json beside it`": OF_A_COMMAND,
     "`…/cluster.json: can't be read`": OF_A_COMMAND,
 }
 FULL_DISKS: Mapping[str, str] = {
@@ -132,12 +123,9 @@ ELECTIONS: Mapping[str, str] = {
     "two controllers have the same `dfs.ha.namenode.id`": "controller-of-another-namenode",
     "the breadcrumb is unreadable": "failover-failed",
     "the lock is unreadable": "lock-unreadable",
-    "an answer of the lock service is lost": NO_FAULT,
     "the breadcrumb names a NameNode that the configuration lacks, or has on another port": (
         "failover-failed"
     ),
-    "a NameNode is so slow that requests to change its state queue up": "event-loop-blocked",
-    "the wall clock jumps": "clocks-apart",
     "wrong ACL or credentials": "controller-unreachable",
 }
 OUTAGES: Mapping[str, str] = {

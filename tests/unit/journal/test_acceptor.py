@@ -1,4 +1,4 @@
-"""A journal's answers: a test for each rule of docs/reference/protocol.md#journal-requests."""
+"""A journal's answers: a test for each rule of `journal.acceptor`."""
 
 from __future__ import annotations
 

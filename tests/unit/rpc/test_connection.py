@@ -469,7 +469,7 @@ SAMPLE = bytes.fromhex(
     "00000049 1a 0801 1000 1809 3a10 30313233343536373839616263646566 4000 2d 0a2b 0801 1200 1800"
     "2203 08ed03 2a04 726f6f74 3204 726f6f74 3800 4000 5000 5800 688180 01 7000 8001 00 9001 08"
 )
-"""The reply of Hadoop 3.4.1 to getFileInfo("/") (docs/reference/protocol.md#rpc-frames)."""
+"""The reply of Hadoop 3.4.1 to getFileInfo("/")."""
 
 
 def test_success_frame_is_byte_for_byte_hadoop_s() -> None:

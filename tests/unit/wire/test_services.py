@@ -1,5 +1,4 @@
-"""The method tables, compared with known counts and rows
-(docs/reference/protocol.md#method-tables)."""
+"""The method tables, compared with known counts and rows."""
 
 from __future__ import annotations
 

@@ -1,4 +1,13 @@
-"""Adapter. `hdfsd dfs`: the file system shell (Hadoop's fs.FsShell)."""
+"""Adapter. `hdfsd dfs`: the file system shell (Hadoop's fs.FsShell).
+
+The shell refuses input beyond these limits:
+
+- A glob with slashes in braces expands to at most 65,536 paths with 16 Mi characters in all.
+- `-find` takes 200 nested parentheses.
+- `-text` holds at most 128 MiB of one compressed chunk, block of keys or Avro map.
+- Avro may have a header of 16 MiB, 10,000 levels, 1,048,576 entries in a map, and as many empty
+  values in a row.
+"""
 
 from __future__ import annotations
 

@@ -2,6 +2,16 @@
 
 Source: Hadoop's BlockRecoveryWorker.RecoveryTaskContiguous (recover, syncBlock) and
 RecoveryTaskStriped.
+
+A synced sector that reads as zeros looks torn. One restarted DataNode therefore does not decide
+alone until the block's other DataNodes count as dead. A restarted NameNode does not know those, so
+with the files of `hdfsd init` it waits for any second DataNode. Such a sector can still shorten the
+file in two cases:
+
+- The cluster has more than three DataNodes, and the block's other ones have not reported to a
+  restarted NameNode yet.
+- The others all run Hadoop, which verifies only the last chunk, so after a restart their replicas
+  are cut to the longest verified one, even if that has lost flushed bytes.
 """
 
 from __future__ import annotations

@@ -1,6 +1,12 @@
 """Adapter. The operations that pass descriptors to a client and manage its shared memory.
 
-Source: docs/reference/protocol.md#short-circuit-reads; Hadoop's DataXceiver.
+Source: Hadoop's DataXceiver.
+
+The domain socket takes block tokens, but no SASL. Operation 87 passes the block file and the meta
+file with one byte; if that is 1, the client must confirm, or its slot is freed. Unlike in Hadoop, a
+replica that is not finalized is refused, because its last checksum changes. Operation 89 passes a
+segment of 8 KiB, which lasts until the connection ends. At the limit of segments the connection is
+closed, because a Java client would ask again at once.
 """
 
 from __future__ import annotations

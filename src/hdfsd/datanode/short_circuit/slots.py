@@ -1,7 +1,7 @@
 """Core. The slots of shared memory through which clients learn the state of their replicas.
 
 A client chooses a slot and marks it as valid; the DataNode clears that flag when the replica
-changes. Source: docs/reference/protocol.md#short-circuit-reads; Hadoop's ShortCircuitShm.
+changes. Source: Hadoop's ShortCircuitShm.
 
 A slot is anchorable while its replica is cached, so that the client may read without checksums. An
 uncached replica stays in memory until such readers have left, for at most

@@ -1,7 +1,12 @@
 """Adapter. The checksum of a replica (operation 85), and that of a block group (operation 90).
 
 A group's checksum is made of those of its data units. A unit that does not supply one is decoded.
-Source: docs/reference/protocol.md#block-checksums; Hadoop's BlockChecksumHelper.
+Source: Hadoop's BlockChecksumHelper.
+
+MD5CRC (the default) is the MD5 over the chunk CRCs of the block; the checksum of a file is the MD5
+over those of its blocks. COMPOSITE_CRC is the CRC of the data itself. For a group, MD5CRC is
+the MD5 over the units' MD5s, padded with zeros to a power of two of at least 32 bytes. For
+COMPOSITE_CRC, each unit returns one CRC per cell (`stripeLength`).
 """
 
 from __future__ import annotations

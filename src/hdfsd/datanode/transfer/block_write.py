@@ -1,7 +1,7 @@
 """Adapter. Operation 80, WRITE_BLOCK: sets up the pipeline, receives the block, ends the replica.
 
-The "mirror" is the next DataNode of the pipeline. Source:
-docs/reference/protocol.md#writing-blocks; Hadoop's DataXceiver.writeBlock and BlockReceiver.
+The "mirror" is the next DataNode of the pipeline. Source: Hadoop's DataXceiver.writeBlock and
+BlockReceiver.
 
 hdfsd finalizes a replica that it must sync as soon as only the empty last packet is unacknowledged,
 so all DataNodes sync at the same time. With `hdfsd.short-timeouts.ignored`, a slow answer to a

@@ -1,6 +1,6 @@
 """Core. The right that each operation of the data port needs, and the refusal of a block token.
 
-Source: docs/reference/protocol.md#block-tokens; Hadoop's DataXceiver.checkAccess.
+Source: Hadoop's DataXceiver.checkAccess.
 """
 
 from __future__ import annotations

@@ -1,8 +1,16 @@
 """Core. One hop of a write pipeline: how a packet is written, and when it is acknowledged.
 
 A packet is acknowledged upstream when this node has it *and* every node downstream has acknowledged
-it (P8, and the length readers may see). Source: docs/reference/protocol.md#writing-blocks; Hadoop's
-BlockReceiver.receivePacket and its PacketResponder.
+it (P8, and the length readers may see). Source: Hadoop's BlockReceiver.receivePacket and its
+PacketResponder.
+
+A DataNode that restarts sends an acknowledgement with the sequence number -2 and the status
+OOB_RESTART. Each node upstream puts SUCCESS in front and passes it on. A set-up that arrives later
+is answered with that status.
+
+After a flush inside a chunk, the next packet starts at the beginning of that chunk and has a
+checksum of the longer chunk. An append that starts inside a chunk first sends a packet that only
+fills it.
 """
 
 from __future__ import annotations

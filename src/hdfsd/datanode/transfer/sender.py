@@ -1,7 +1,12 @@
 """Adapter. Sends a range of a replica as packets: checksums from the meta file, data by sendfile.
 
 Packets are large, so that a megabyte costs only a few system calls; every client accepts packets of
-up to 16 MiB. Source: docs/reference/protocol.md#reading-blocks; Hadoop's BlockSender.
+up to 16 MiB. Source: Hadoop's BlockSender.
+
+The answer to operation 81 names the checksum and `chunkOffset`, the requested offset rounded down
+to a chunk. Data starts there and ends with the chunk that holds the last byte. After the last
+packet the client sends CHECKSUM_OK (6), SUCCESS (0, it did not verify) or ERROR_CHECKSUM (2). A
+range beyond the end of the replica and an unknown replica are answered with ERROR and a text.
 """
 
 from __future__ import annotations

@@ -1,13 +1,15 @@
 """Adapter. The data port: one thread per connection, which handles one operation after another.
 
 An operation that fails is answered with the reason if its reply has a field for one; a connection
-that sends invalid data is closed. Source: docs/reference/protocol.md#data-requests; Hadoop's
-DataXceiver.
+that sends invalid data is closed. Source: Hadoop's DataXceiver.
 
 Until its handshake or its first token is accepted, a connection may send 64 KiB within
 `hdfsd.security.handshake.timeout`, and does not count towards `dfs.datanode.max.transfer.threads`.
 If such connections exceed a quarter of that limit (at least 64), the oldest one is closed. Without
 security, a connection counts among them until its first request has arrived.
+
+After a read whose status has arrived, the connection can take another request for
+`dfs.datanode.socket.reuse.keepalive` (4 s). After a write the DataNode closes it.
 """
 
 from __future__ import annotations

@@ -1,6 +1,10 @@
 """Driver. Gives block tokens to clients, and the keys that check them to DataNodes.
 
 A NameNode does this in every HA state. Its keys roll when they are used, so no task is needed.
+
+The rules are stricter than Hadoop's. `getLocatedFileInfo` with a token needs the permission to
+read. WRITE and COPY need the file's owner or the permission to write, besides the lease, and COPY
+is given only for the file's last block.
 """
 
 from __future__ import annotations

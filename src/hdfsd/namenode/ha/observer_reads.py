@@ -2,8 +2,11 @@
 seen.
 
 The state id of a caller is the last transaction in any reply that it got from a NameNode; that of
-the observer is the last one that it has applied. Source: docs/reference/protocol.md#state-ids;
-Hadoop's GlobalStateIdContext, and the requeueing of calls in its Server.
+the observer is the last one that it has applied. Source: Hadoop's GlobalStateIdContext, and the
+requeueing of calls in its Server.
+
+An observer answers a request without a state id with StandbyException, and with RetriableException
+if it is too far behind.
 """
 
 from __future__ import annotations

@@ -1,10 +1,10 @@
 """Core. Replies to at-most-once calls, so that a client's retry is not executed twice. Enforces P4.
 
-The key is (client id, call id), as in Hadoop's RetryCache (docs/reference/protocol.md#retry-cache).
-An entry is created when the call's transaction is logged, or when a standby replays it from the
-journal; in the latter case the reply may be unknown, and is created if a retry asks for it. There
-may be hundreds of thousands of entries, so each is only a key and a tuple. The extension has an
-equivalent cache that needs a quarter of the memory.
+The key is (client id, call id), as in Hadoop's RetryCache. An entry is created when the call's
+transaction is logged, or when a standby replays it from the journal; in the latter case the reply
+may be unknown, and is created if a retry asks for it. There may be hundreds of thousands of
+entries, so each is only a key and a tuple. The extension has an equivalent cache that needs a
+quarter of the memory.
 
 The extension's cache holds 1,000,000 entries instead of 300,000.
 """

@@ -2,8 +2,12 @@
 
 Every image directory has the same content. A directory that fails is no longer used, and its reason
 is kept; the NameNode stops when the last one has failed. Source:
-docs/reference/protocol.md#storage-directories and #checkpoints; Hadoop's NNStorage, FSImage and
+docs/reference/protocol.md#storage-directories; Hadoop's NNStorage, FSImage and
 NNStorageRetentionManager.
+
+An image is written as `fsimage.ckpt_N`, its `.md5` is stored, and then it gets its name. Only then
+are older images and their edits deleted. A start loads the newest image whose checksum is right,
+then the edits behind it.
 """
 
 from __future__ import annotations

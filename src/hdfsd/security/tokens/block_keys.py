@@ -1,8 +1,11 @@
 """Core. The keys that sign block tokens: a NameNode makes them, and DataNodes check with them.
 
 Each NameNode has its own keys, in memory only, and a DataNode has those of all NameNodes. Times are
-milliseconds since 1970. Source: docs/reference/protocol.md#block-tokens; Hadoop's
-BlockTokenSecretManager.
+milliseconds since 1970. Source: Hadoop's BlockTokenSecretManager.
+
+With the update interval I and the token lifetime L, a key is announced for I, signs for I, and is
+kept for I + L. NameNodes in any state send their keys four times per interval, in case a reply is
+lost. A data encryption key is the HMAC of an 8-byte nonce with the current key, and is valid for L.
 """
 
 from __future__ import annotations

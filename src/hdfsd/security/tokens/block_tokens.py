@@ -1,6 +1,9 @@
 """Data. The identifier of a block token, which says what its bearer may do with one block.
 
-Source: docs/reference/protocol.md#block-tokens; Hadoop's BlockTokenIdentifier.
+Source: Hadoop's BlockTokenIdentifier.
+
+The first byte tells the two encodings apart: it is between 1 and 127 only in a
+BlockTokenSecretProto.
 """
 
 from __future__ import annotations

@@ -1,10 +1,16 @@
 """Core. The state and the rules of a service that issues delegation tokens.
 
-Source: docs/reference/protocol.md#delegation-tokens. The messages are those of Hadoop's
-AbstractDelegationTokenSecretManager. Times are in milliseconds since 1970.
+The messages are those of Hadoop's AbstractDelegationTokenSecretManager. Times are in milliseconds
+since 1970.
 
 TokenRules only decides. A NameNode turns each decision into an edit, which changes its
 DelegationState; MemoryIssuer changes its own at once.
+
+A password is the HMAC of the identifier under the master key, and is stored nowhere. A client
+chooses the token of kind `HDFS_DELEGATION_TOKEN` whose service is `ha-hdfs:NAMESERVICE`, or else
+`IP:PORT`. A standby answers a login with a token with `StandbyException`, and so does an observer
+that can't accept the token, since it may be behind. While a NameNode becomes active, an unknown
+token gets `RetriableException`. hdfsd's master keys have 32 bytes, and Hadoop's 8.
 """
 
 from __future__ import annotations

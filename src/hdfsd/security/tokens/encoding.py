@@ -1,9 +1,11 @@
 """Data. A token as bytes, as text for URLs and as a message; the identifier of a delegation token.
 
-Source: docs/reference/protocol.md#delegation-tokens.
-
 The functions named `read_...` work like those of wire.writables and raise ValueError. The other
 parsers take a whole value from an untrusted source and raise InvalidToken, without quoting it.
+
+A token is its identifier, password, kind and service, each after a vint length. An identifier is a
+zero byte, the texts owner, renewer and real user, the vlongs issue date and last date, and the
+vints sequence number and key id.
 """
 
 from __future__ import annotations

@@ -1,6 +1,9 @@
 """Data. The content of a token file, in both formats of Hadoop's Credentials.
 
-Source: docs/reference/protocol.md#delegation-tokens. Secret keys in a file are skipped.
+Secret keys in a file are skipped.
+
+A file begins with `HDTS` and a format byte. Format 0 has a list of (alias, token) and a list of
+(alias, secret), each after a vint count. Format 1 has a delimited CredentialsProto.
 """
 
 from __future__ import annotations

@@ -1,7 +1,13 @@
 """Driver. /getJournal of a JournalNode: sends its segment files to peers and readers.
 
-Statuses and headers: docs/reference/protocol.md#segments-over-http (Hadoop's
-GetJournalEditServlet).
+Source: Hadoop's GetJournalEditServlet.
+
+A JournalNode serves `GET /getJournal?jid=…&segmentTxId=…&storageInfo=…&inProgressOk=…`. The answer
+is the whole file with its padding. Its status is 403 for another namespace id or cluster id, or an
+unexpected user. It is 404 if no segment starts there, or if the segment is open and
+`inProgressOk=false`. It is 500 if `segmentTxId` is missing or the file can't be read. Only `false`
+turns `inProgressOk` off; it is on if absent. A reader needs `Content-Length`. The file name is in
+`Content-Disposition` and `X-Image-Edits-Name`.
 """
 
 from __future__ import annotations

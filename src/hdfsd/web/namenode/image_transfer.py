@@ -1,9 +1,16 @@
 """Driver. /imagetransfer of a NameNode: sends images and edits (web.namenode.stored_files), and
 receives checkpoints.
 
-Statuses and headers: docs/reference/protocol.md#images-over-http; order of the checks: Hadoop's
+hdfsd's additions: docs/reference/protocol.md#images-over-http; order of the checks: Hadoop's
 ImageServlet. Whether an image is wanted is decided before its body is read, so a peer that waits
 for that answer need not send an unwanted one.
+
+An upload gets 403 if `storageInfo` differs, 409 if it comes too soon or is not needed, 417 from a
+standby, and 410 for other failures. "Too soon" is less than three quarters of
+`dfs.namenode.checkpoint.period` and fewer transactions than `dfs.namenode.checkpoint.txns`. An
+hdfsd NameNode without HA accepts such images, because only a SecondaryNameNode sends them. It
+refuses one with transactions that it does not have (403), and one that its disk has no space for
+(410).
 """
 
 from __future__ import annotations

@@ -1,6 +1,8 @@
 """Driver. GET /imagetransfer: images and finalized segments, as Hadoop's ImageServlet sends them.
 
-Statuses and headers: docs/reference/protocol.md#images-over-http.
+`GET /imagetransfer` on a NameNode takes `getimage=1&txid=N` (or `latest`) or
+`getedit=1&startTxId=A&endTxId=B`, with `storageInfo`. Images come with `X-MD5-Digest`. The status
+is 403 if `storageInfo` differs, and 410 for any other failure.
 """
 
 from __future__ import annotations

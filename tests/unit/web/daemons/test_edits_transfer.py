@@ -1,4 +1,4 @@
-"""GET /getJournal: statuses and headers (docs/reference/protocol.md#segments-over-http)."""
+"""GET /getJournal: statuses and headers."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""/imagetransfer: statuses, headers and texts (docs/reference/protocol.md#images-over-http)."""
+"""/imagetransfer: statuses, headers and texts."""
 
 from __future__ import annotations
 
