@@ -379,13 +379,26 @@ class BlockMap:
             self.complete_count -= 1
         if flags & SAFE:
             self.safe_count -= 1
-        self._unindex(self._ids[row])
         self._inodes[row] = 0
         self._clear(row)
         if self._layout_of[row]:
-            self._remove_units(row)
+            for unit in self.unit_rows(row):
+                self._clear(unit)
+            self._corrupt_unit_count -= len(self._corrupt_units.pop(row, ()))
+        self.release([row])
+
+    def release(self, rows: list[int]) -> None:
+        """Frees the ids and rows of emptied blocks, or of emptied groups of one layout."""
+        layout = self.layout(rows[0])
+        for row in rows:
+            self._unindex(self._ids[row])
+            self._layout_of[row] = 0
+        if layout is None:
+            self._free.extend(rows)
         else:
-            self._free.append(row)
+            self.group_counts[layout] -= len(rows)
+            self._free_groups.setdefault(layout.units, []).extend(rows)
+            self._uncounted += len(rows)
 
     def _clear(self, row: int) -> None:
         if self._slots[row * WIDTH]:
@@ -487,15 +500,6 @@ class BlockMap:
     def owner(self, row: int) -> int:
         """Returns the row of the group if `row` is a unit, and otherwise `row` itself."""
         return row - 1 - unit_index(self._ids[row]) if self._states[row] & UNIT else row
-
-    def _remove_units(self, row: int) -> None:
-        for unit in self.unit_rows(row):
-            self._clear(unit)
-        self._corrupt_unit_count -= len(self._corrupt_units.pop(row, ()))
-        self.group_counts[self.layouts[row]] -= 1
-        self._free_groups.setdefault(self.layouts[row].units, []).append(row)
-        self._layout_of[row] = 0
-        self._uncounted += 1
 
     def _resize_units(self, row: int) -> None:
         layout, length, stored = self.layouts[row], self._lengths[row], 0

@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
+from typing import Any
 
 from hdfsd.base.containers.paged_dict import PagedDict
 from hdfsd.base.delays import Delays
@@ -142,6 +143,12 @@ class Reconstruction:
     """The node to read each unit from, by index, in the order of preference."""
     targets: Mapping[int, Storage]
     """The storage for each new unit, by index."""
+    is_urgent: bool = False
+    """Whether one more loss would destroy the group. Such tasks are at the front of the queue."""
+
+
+def urgent_in(orders: deque[Transfer] | deque[Reconstruction]) -> int:
+    return sum(order.is_urgent for order in orders)
 
 
 class DataNode:
@@ -352,8 +359,13 @@ class DataNode:
 
     @property
     def urgent_count(self) -> int:
-        """The number of last replicas whose copies wait for its next heartbeat."""
-        return sum(transfer.is_urgent for transfer in self.transfers)
+        """The number of its queued orders for blocks and groups that one more loss would end."""
+        return urgent_in(self.transfers) + urgent_in(self.reconstructions)
+
+    def queue_order(self, order: Transfer | Reconstruction) -> None:
+        """Queues an order. An urgent order overtakes all that are not urgent."""
+        queue: deque[Any] = self.transfers if isinstance(order, Transfer) else self.reconstructions
+        queue.insert(urgent_in(queue) if order.is_urgent else len(queue), order)
 
     def report_began(self, now_ms: int) -> None:
         if not self.open_reports:

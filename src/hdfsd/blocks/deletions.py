@@ -2,9 +2,8 @@
 
 from __future__ import annotations
 
-from collections import OrderedDict
-from collections.abc import Iterator
-from itertools import islice
+from collections.abc import Iterable, Iterator, Mapping, Sequence, Sized
+from itertools import islice, repeat
 
 from hdfsd.base.containers.paged_dict import PagedDict
 from hdfsd.base.ids import BlockId, GenStamp
@@ -31,7 +30,7 @@ class Deletions:
         self._again: PagedDict[Deletion] = PagedDict()
         """The deletions that were postponed since `_later` was filled. Their turn comes when
         `_later` is empty. In a single dict, the first pages could keep the others waiting."""
-        self._unconfirmed: OrderedDict[BlockId, tuple[Deletion, int, int]] = OrderedDict()
+        self._unconfirmed: dict[int, tuple[Deletion, int, int]] = {}
         """The deletions that the DataNode has not reported yet, with the time from which they are
         awaited and the number of commands so far. They do not count as queued."""
 
@@ -63,6 +62,11 @@ class Deletions:
         self._again.discard(block_id)
         self._next[block_id] = deletion
 
+    def add_all(self, block_ids: Sequence[int], deletions: Iterable[Deletion]) -> None:
+        self._later.discard_all(block_ids)
+        self._again.discard_all(block_ids)
+        self._next.update(zip(block_ids, deletions))
+
     def get(self, block_id: BlockId) -> Deletion | None:
         return self._next.get(block_id) or self._later.get(block_id) or self._again.get(block_id)
 
@@ -79,6 +83,23 @@ class Deletions:
     def stop_awaiting(self, block_id: BlockId) -> None:
         self._unconfirmed.pop(block_id, None)
 
+    def await_reports(self, sent: Mapping[int, Deletion], now_ms: int) -> None:
+        """Works like `await_report` for deletions that have had their first command."""
+        self.stop_awaiting_all(sent)
+        self._unconfirmed.update(zip(sent, zip(sent.values(), repeat(now_ms), repeat(1))))
+
+    def stop_awaiting_all(self, block_ids: Iterable[int]) -> None:
+        unconfirmed = self._unconfirmed
+        for block_id in block_ids if unconfirmed else ():
+            unconfirmed.pop(block_id, None)
+        if not unconfirmed:
+            unconfirmed.clear()  # An emptied dict keeps its memory otherwise.
+
+    def take_unconfirmed(self) -> Sized:
+        """Stops awaiting all deletions, and returns them for the caller to free."""
+        taken, self._unconfirmed = self._unconfirmed, {}
+        return taken
+
     def take_overdue(self, before_ms: int, limit: int) -> list[tuple[BlockId, Deletion, int]]:
         """Removes and returns deletions that have been awaited since before this time, each with
         the number of its commands."""
@@ -86,7 +107,7 @@ class Deletions:
         for block_id, (deletion, since_ms, sent) in islice(self._unconfirmed.items(), limit):
             if since_ms >= before_ms:
                 break
-            taken.append((block_id, deletion, sent))
+            taken.append((BlockId(block_id), deletion, sent))
         for block_id, _, _ in taken:
             del self._unconfirmed[block_id]
         return taken
@@ -95,19 +116,15 @@ class Deletions:
         """Moves all entries of `others` here and leaves `others` empty."""
         self._next.absorb(others)
 
-    def take(self, limit: int) -> Iterator[tuple[BlockId, Deletion]]:
-        """Removes the next entries and yields them. Half of them are postponed deletions, or more
+    def take(self, limit: int) -> Iterator[tuple[int, Deletion]]:
+        """Removes and returns the next entries. Half of them are postponed deletions, or more
         if there are few others: a steady flow of new deletions must not keep the postponed ones
         waiting."""
         if not self._later:
             self._later, self._again = self._again, self._later
-        # Read all ids at once: finding the first entry takes longer after each removal.
-        later = list(islice(self._later, limit))
-        new = list(islice(self._next, limit - min(len(later), limit // 2)))
-        for block_id in new:
-            yield BlockId(block_id), self._next.pop(block_id)
-        for block_id in later[: limit - len(new)]:
-            yield BlockId(block_id), self._later.pop(block_id)
+        taken = self._next.take(limit - min(len(self._later), limit // 2))
+        taken |= self._later.take(limit - len(taken))
+        return iter(taken.items())
 
     def postpone(self, block_id: BlockId, deletion: Deletion) -> None:
         """Puts an entry back that was taken but has to wait."""

@@ -236,25 +236,6 @@ def transfer_command(
     )
 
 
-def invalidate_command(blocks: Sequence[Block], pool: str) -> datanode.DatanodeCommandProto:
-    command = _Command(cmdType=_Command.BlockCommand)
-    order = command.blkCmd
-    order.action, order.blockPoolId = datanode.BlockCommandProto.INVALIDATE, pool
-    add = order.blocks.add
-    for block in blocks:
-        added = add()
-        added.blockId = block.block_id & (1 << 64) - 1
-        added.genStamp, added.numBytes = block.gen_stamp, block.num_bytes
-    no_targets = datanode.BlockCommandProto(
-        targets=[hdfs.DatanodeInfosProto()],
-        targetStorageUuids=[hdfs.StorageUuidsProto()],
-        targetStorageTypes=[hdfs.StorageTypesProto()],
-    )
-    # Parsing the empty messages is much faster than creating each of them.
-    order.MergeFromString(no_targets.SerializePartialToString() * len(blocks))
-    return command
-
-
 def recovery_command(work: Sequence[BlockRecovery], pool: str) -> datanode.DatanodeCommandProto:
     blocks = []
     for task in work:

@@ -160,6 +160,7 @@ class BlockManager:
             losses=self.losses,
         )
         self.reports = ReplicaReports(
+            column_rows_min=settings.column_rows_min,
             pool=pool,
             blocks=blocks,
             datanodes=datanodes,

@@ -207,6 +207,29 @@ class Reconciler:
                     if other.index == index:
                         self.remove_replica(row, other)
 
+    def remove_deleted(
+        self, storages: Sequence[Storage], slots: Numbers, ids: Numbers
+    ) -> tuple[Numbers, Mask]:
+        """Works like `replica_deleted` for distinct ids on some storages of one DataNode, whose
+        generation stamps are not ahead. Returns the rows that the caller must evaluate, and which
+        deletions it must pass to `replica_deleted`."""
+        table = self._redundancy.table
+        rows = table.replica_rows(ids)
+        is_known = rows != NO_ROW
+        is_left = among(ids, self.queued_messages.block_ids, self.grown.block_ids)
+        if self.standby:
+            is_new = np.where(ids < 0, ids > self.group_id_seen, ids > self.block_id_seen)
+            is_left |= is_new & ~is_known
+        is_left[is_known] |= (table.holders(rows[is_known]) != slots[is_known]).all(0)
+        for storage in storages:
+            if storage.deleted_replicas:
+                own = ids[~is_left & (slots == storage.index + 1)]
+                storage.deleted_replicas.discard_all(own.tolist())
+        storages[0].node.invalidate.stop_awaiting_all(ids[~is_left].tolist())
+        if len(rows := rows[is_known & ~is_left]):
+            self._redundancy.remove_replicas(rows, table.slots_except(storages))
+        return rows, is_left
+
     def remove_replica(self, row: int, storage: Storage) -> None:
         """Removes a replica that the storage no longer has."""
         if self._blocks.remove_replica(row, storage):
@@ -470,8 +493,7 @@ class Reconciler:
                 is_new &= (replicas.stamps <= gap.after) | (replicas.stamps >= gap.end)
             if not deletions.is_settled:
                 is_new &= [deletions.get(block_id) is None for block_id in ids.tolist()]
-                for block_id in ids[is_new].tolist():
-                    deletions.stop_awaiting(block_id)
+                deletions.stop_awaiting_all(ids[is_new].tolist())
             table.add_replicas(rows[is_new], storage)
         is_taken = is_known | is_new
         scan.add_all(packed(rows[is_taken]))

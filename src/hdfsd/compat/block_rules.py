@@ -2,12 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 
-from hdfsd.base.ids import BlockId
-from hdfsd.blocks.datanodes import Storage
+from hdfsd.base.ids import Block, BlockId
+from hdfsd.blocks.columns.commands import deletion_command
+from hdfsd.blocks.datanodes import DataNode, Storage
+from hdfsd.blocks.repair.removals import Removals
 from hdfsd.blocks.striped.census import Census
+from hdfsd.wire.integers import int64
+from hdfsd.wire.messages import datanode
 
 
 @dataclass(slots=True)
@@ -16,6 +20,15 @@ class ReportRules:
     may_add: bool
     stamp_max: int
     queued: Collection[BlockId]
+
+
+def take_invalidations(self: Removals, node: DataNode) -> list[Block]:
+    return [Block(BlockId(block_id), *one[:2]) for block_id, one in self.take_deletions(node)]
+
+
+def invalidate_command(blocks: Sequence[Block], pool: str) -> datanode.DatanodeCommandProto:
+    deletions = [(int64(one.block_id), (one.num_bytes, one.gen_stamp, 0)) for one in blocks]
+    return deletion_command(deletions, pool)
 
 
 def movable_units(census: Census, row: int, storage: Storage) -> list[tuple[int, Storage]]:

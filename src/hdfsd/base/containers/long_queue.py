@@ -56,8 +56,10 @@ class LongQueue(Mapping[K, V]):
                 del part[key]
         self._parts = list(filter(None, self._parts))
 
-    def clear(self) -> None:
-        self._parts.clear()
+    def clear(self) -> list[dict[K, V]]:
+        """Removes all entries, and returns them in parts that the caller may free in steps."""
+        parts, self._parts = self._parts, []
+        return parts
 
     def _part_with(self, key: K) -> dict[K, V]:
         for part in self._parts:

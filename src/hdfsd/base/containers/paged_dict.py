@@ -8,8 +8,8 @@ few thousand entries at once.
 from __future__ import annotations
 
 from bisect import bisect_left
-from collections.abc import Iterator, Sequence
-from itertools import chain
+from collections.abc import Iterable, Iterator, Sequence
+from itertools import chain, islice
 from typing import Generic, TypeVar, overload
 
 V = TypeVar("V")
@@ -118,6 +118,51 @@ class PagedDict(Generic[V]):
     def discard(self, key: int) -> None:
         if self._pages and key in self:
             del self[key]
+
+    def update(self, entries: Iterable[tuple[int, V]]) -> None:
+        pages, limit, added, below = self._pages, self._limit, 0, 0
+        for key, value in entries:
+            page = pages.get(key >> _PAGE_BITS)
+            if page is None:
+                page = pages[key >> _PAGE_BITS] = {}
+            if key not in page:
+                added += 1
+                if key < limit:
+                    below += 1
+            page[key] = value
+        self._count += added
+        self._count_below += below
+
+    def discard_all(self, keys: Iterable[int]) -> None:
+        pages = self._pages
+        for key in keys if pages else ():
+            if key in pages.get(key >> _PAGE_BITS, ()):
+                del self[key]
+
+    def take(self, limit: int) -> dict[int, V]:
+        """Removes and returns the first entries."""
+        taken: dict[int, V] = {}
+        emptied, end = [], self._limit >> _PAGE_BITS
+        for number, page in self._pages.items():
+            if len(taken) + len(page) > limit:
+                break
+            taken |= page
+            emptied.append(number)
+            if number < end:
+                self._count_below -= len(page)
+        self._count -= len(taken)
+        for number in emptied:
+            del self._pages[number]
+        for key in list(islice(self, limit - len(taken))):
+            taken[key] = self.pop(key)
+        return taken
+
+    def detach(self) -> PagedDict[V]:
+        """Moves all entries to a new dict in constant time, and returns that dict."""
+        moved: PagedDict[V] = PagedDict()
+        moved._pages, moved._count = self._pages, self._count
+        self._pages, self._count, self._count_below = {}, 0, 0
+        return moved
 
     def items(self) -> Iterator[tuple[int, V]]:
         for page in self._pages.values():

@@ -7,7 +7,7 @@ so no view is kept in a variable. A slot is the index of a storage + 1, or 0 for
 from __future__ import annotations
 
 from array import array
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterator, Sequence
 from typing import Any
 
 import numpy as np
@@ -63,6 +63,12 @@ def among(keys: Numbers, *tables: Keys) -> Mask:
         known: Keys = table.among(listed) if isinstance(table, PagedDict) else table
         found |= np.fromiter(map(known.__contains__, listed), np.bool_, len(listed))
     return found
+
+
+def runs(keys: Numbers) -> Iterator[tuple[int, slice]]:
+    """Yields each of the sorted keys with the range of its occurrences."""
+    starts = np.flatnonzero(np.diff(keys, prepend=keys[:1] - 1)).tolist()
+    return zip(keys[starts].tolist(), map(slice, starts, [*starts[1:], len(keys)]))
 
 
 def _find(index: IdIndex, keys: Numbers) -> Numbers:
@@ -170,6 +176,17 @@ class BlockTable:
             self._node_of_slot.append(self._number_of[storage.node])
         return self._node_of_slot
 
+    def number_of(self, node: DataNode) -> int:
+        """Returns the node's number in earlier results of `node_numbers`, or -1."""
+        return self._number_of.get(node, -1)
+
+    def of_storages(self, slots: Numbers, fact: Callable[[Storage], int], empty: int) -> Numbers:
+        """Returns a fact about the storage in each slot, and asks only once for each storage."""
+        storages, facts = self.blocks.storages, np.bincount(slots.ravel(), minlength=1)
+        used = facts[1:].nonzero()[0]
+        facts[used + 1], facts[0] = [fact(storages[index]) for index in used.tolist()], empty
+        return facts[slots]
+
     def slots_except(self, storages: Sequence[Storage]) -> Mask:
         """Returns a mask, by slot, of all other storages."""
         mask = np.ones(len(self.blocks.storages) + 1, np.bool_)
@@ -236,16 +253,26 @@ class BlockTable:
         stays = kept[slots]
         levels, positions = (~stays & (slots != 0)).nonzero()
         gone = slots[levels, positions]
-        ordered, start = packed(rows[positions[gone.argsort()]]), 0
-        for slot, count in zip(*(each.tolist() for each in np.unique(gone, return_counts=True))):
-            blocks.storages[slot - 1].rows.discard_all(ordered[start : start + count])
-            start += count
+        order = gone.argsort()
+        ordered = packed(rows[positions[order]])
+        for slot, run in runs(gone[order]):
+            blocks.storages[slot - 1].rows.discard_all(ordered[run])
         np.asarray(self.columns.slots).reshape(-1, WIDTH)[rows] = 0
         counts = np.zeros(len(rows), np.int64)
         for line, is_kept in zip(slots, stays):
             np.asarray(self.columns.slots)[rows * WIDTH + counts] = line * is_kept
             counts += is_kept
         self._recount(rows, counts)
+
+    def remove(self, owners: Numbers, parts: Numbers) -> None:
+        """Removes complete blocks or groups of one layout, none of which has a corrupt replica.
+        `parts` are the rows of their replicas."""
+        self.keep_replicas(parts, np.zeros(len(self.blocks.storages) + 1, np.bool_))
+        self.blocks.safe_count += self._flag(owners, np.zeros(len(owners), np.bool_))
+        np.asarray(self.columns.states)[parts] = 0
+        np.asarray(self.columns.inodes)[owners] = 0
+        self.blocks.complete_count -= len(owners)
+        self.blocks.release(owners.tolist())
 
     def _recount(self, rows: Numbers, live: Numbers) -> None:
         """Updates the flag SAFE of rows with so many good replicas, and that of their groups."""

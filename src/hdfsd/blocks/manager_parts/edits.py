@@ -18,7 +18,7 @@ from hdfsd.blocks.blockmap import (
     UnderConstruction,
     WrittenReplica,
 )
-from hdfsd.blocks.columns.table import take
+from hdfsd.blocks.columns.table import Numbers, among, take
 from hdfsd.blocks.datanodes import Storage
 from hdfsd.blocks.manager_parts.lifecycle import BlockLifecycle
 from hdfsd.blocks.manager_parts.writes import BlockWrites
@@ -27,7 +27,7 @@ from hdfsd.blocks.repair.redundancy import Redundancy
 from hdfsd.erasure.layout import Layout
 from hdfsd.wire.replica_state import ReplicaState
 
-REMOVAL_STEP = 2000
+REMOVAL_STEP = 6000
 """The number of blocks that are removed in one step. A group counts once for each unit."""
 
 
@@ -40,10 +40,6 @@ class BlockRules(NamedTuple):
     reported_early: Collection[BlockId]
     """The blocks that are excluded, because their queued messages have to be processed after each
     edit."""
-
-
-EVALUATED_AT_ONCE = 500
-"""The blocks whose replicas are counted when a file's replication changes. Rounds do the rest."""
 
 
 class BlockEdits:
@@ -230,32 +226,46 @@ class BlockEdits:
 
     def remove_unowned(self, kept: int = 0) -> None:
         """Removes as many of the waiting blocks as one step allows, except the first `kept`."""
-        rows, left = [], REMOVAL_STEP
-        while len(self.unowned) > kept and left > 0:
-            rows.append(self._blocks.require_row(block_id := self.unowned.pop()))
-            left -= len(self._blocks.parts(rows[-1])) if block_id < 0 else 1
-        rows.reverse()
-        for row in self._remove_together(rows) if len(rows) >= self._column_rows_min else rows:
+        ids = self.unowned[max(kept, len(self.unowned) - REMOVAL_STEP) :]
+        if len(ids) < self._column_rows_min:
+            single = list(map(self._blocks.require_row, ids))
+            del self.unowned[len(self.unowned) - len(ids) :]
+        else:
+            rows = self._last_step(np.asarray(ids))
+            del self.unowned[-len(rows) :]
+            single = self._remove_together(rows)
+        for row in single:
             self._remove(row)
 
-    def _remove_together(self, listed: list[int]) -> list[int]:
+    def _last_step(self, ids: Numbers) -> Numbers:
+        """Returns the rows of as many of the last blocks as one step can remove."""
+        table = self._redundancy.table
+        rows = table.replica_rows(ids)
+        if (rows == NO_ROW).any():
+            raise KeyError(int(ids[rows.argmin()]))
+        rows, costs = table.owners(rows), np.ones(len(rows), np.int64)
+        for layout, at in table.by_layout(rows):
+            costs[at] = layout.units if layout else 1
+        return rows[-1 - costs[::-1].cumsum().searchsorted(REMOVAL_STEP) :]
+
+    def _remove_together(self, rows: Numbers) -> list[int]:
         """Removes complete blocks and groups. Returns those with corrupt or very many replicas,
         which it leaves alone."""
-        table, rows, others = self._redundancy.table, np.array(listed, np.int64), []
+        redundancy, table, others = self._redundancy, self._redundancy.table, []
+        reported = self._reconciler.queued_messages.block_ids, self._reconciler.grown.block_ids
         for layout, at in table.by_layout(rows):
             owners = rows[at]
             parts = owners[None, :] if layout is None else table.units(owners, layout)
             is_odd = table.are_unclear(parts.ravel(), table.holders(parts.ravel()))
             is_odd = np.logical_or.reduce(is_odd.reshape(parts.shape))
             others += owners[is_odd].tolist()
-            parts = parts[:, ~is_odd].ravel()
+            parts = parts[:, ~is_odd].T.ravel()
             if len(parts):
-                self._redundancy.removals.delete_all(parts)
-                for block_id in take(table.columns.ids, parts).tolist():
+                redundancy.removals.delete_all(parts, table.holders(parts))
+                ids = take(table.columns.ids, parts)
+                for block_id in ids[redundancy.have_work(parts) | among(ids, *reported)].tolist():
                     self._forget(block_id)
-                table.keep_replicas(parts, np.zeros(len(self._blocks.storages) + 1, np.bool_))
-            for row in owners[~is_odd].tolist():
-                self._blocks.remove(row)
+                table.remove(owners[~is_odd], parts)
         return others
 
     def _remove(self, row: int) -> None:
@@ -297,13 +307,10 @@ class BlockEdits:
     def set_replication(self, block_ids: Sequence[BlockId], replication: int) -> None:
         """Sets the replication of the blocks, and of the old block of an unfinished
         copy-on-truncate. Callers pass that old block only while a snapshot holds it (S5)."""
-        for number, block_id in enumerate(block_ids):
+        for block_id in block_ids:
             row = self._blocks.require_row(block_id)
             self._blocks.set_replication(row, replication)
-            if number < EVALUATED_AT_ONCE:
-                self._redundancy.evaluate(row)
-            else:
-                self._redundancy.evaluate_later(row)
+            self._redundancy.evaluate_soon(row)
             construction = self._blocks.open.get(row)
             if construction is not None and construction.copy_of is not None:
                 self.set_replication([construction.copy_of], replication)

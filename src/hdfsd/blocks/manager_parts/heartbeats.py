@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from hdfsd.blocks import located
 from hdfsd.blocks.blockmap import BlockMap
+from hdfsd.blocks.columns.commands import deletion_command
 from hdfsd.blocks.datanodes import DataNode, DataNodeRegistry
 from hdfsd.blocks.decommission import Decommission, refusal
 from hdfsd.blocks.leases import NO_LEASE, ReportLeases
@@ -125,8 +126,8 @@ class Heartbeats:
             return [located.recovery_command(recoveries, self._pool)]
         commands = self._copy_commands(node, room)
         may_delete = self._datanodes.now_ms >= self._lifecycle.deletes_from_ms
-        if may_delete and (deletions := self._redundancy.removals.take_invalidations(node)):
-            commands.append(located.invalidate_command(deletions, self._pool))
+        if may_delete and (deletions := self._redundancy.removals.take_deletions(node)):
+            commands.append(deletion_command(deletions, self._pool))
         if node.balancer_bandwidth:
             commands.append(located.bandwidth_command(node.balancer_bandwidth))
             node.balancer_bandwidth = 0

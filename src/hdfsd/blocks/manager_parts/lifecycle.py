@@ -7,8 +7,8 @@ from collections.abc import Generator, Iterator
 from hdfsd.blocks.datanodes import DataNodeRegistry
 from hdfsd.blocks.decommission import Decommission
 from hdfsd.blocks.queued_messages import QueuedMessage
-from hdfsd.blocks.reconcile import Reconciler
-from hdfsd.blocks.repair.redundancy import Redundancy
+from hdfsd.blocks.reconcile import STEP_REPLICAS, Reconciler
+from hdfsd.blocks.repair.redundancy import Redundancy, cost_of
 from hdfsd.blocks.safemode import SafeMode
 
 FIRST_DATANODE_MS = 10_000
@@ -45,6 +45,20 @@ class BlockLifecycle:
         """The time before which no DataNode gets a command to delete replicas."""
         self._active_since_ms = 0
         self._scan: Iterator[None] = iter(())
+
+    def replay_backlog(self) -> Iterator[None]:
+        """Processes queued messages in steps, until `become_active` can do the rest in one. Call
+        this after the last edit is applied. During the pauses, this NameNode is still a standby."""
+        reconciler, queued = self._reconciler, self._reconciler.queued_messages
+        waiting = list(queued.block_ids)
+        while waiting and queued.count > STEP_REPLICAS:
+            was_standby, reconciler.standby, cost = reconciler.standby, False, 0
+            while waiting and cost < STEP_REPLICAS:
+                messages = queued.take(block_id := waiting.pop())
+                reconciler.replay_messages(messages)
+                cost += cost_of(block_id) * len(messages) or 1
+            reconciler.standby = was_standby
+            yield
 
     def become_active(self, now_ms: int) -> Generator[None, None, None]:
         """Call this after the last edit is applied. It processes queued messages and marks every

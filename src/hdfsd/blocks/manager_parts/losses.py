@@ -16,8 +16,8 @@ from hdfsd.blocks.reconcile import Reconciler
 from hdfsd.blocks.repair.redundancy import Redundancy
 from hdfsd.blocks.rowset import RowSet
 
-STEP_LOST = 1_000
-"""The number of awaited copies that one step searches for those of dead nodes."""
+STEP_LOST = 250
+"""The number of awaited copies of dead nodes after which a step ends."""
 
 
 class Losses:
@@ -47,7 +47,7 @@ class Losses:
         for node in self._datanodes.newly_dead(now_ms):
             if cost >= STEP_LOST:
                 return False
-            cost += 1 + self._redundancy.pending.count  # Each node's copies are searched for.
+            cost += 1 + self._redundancy.pending.count_of(node)
             self._datanodes.expired_count += 1
             reason = f"no heartbeat for {(now_ms - node.last_update_ms) // 1000} s"
             self.remove_node(node, reason, keeps_replicas=node.in_maintenance)

@@ -2,13 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Generator, Sequence
+from collections.abc import Generator, Iterator, Sequence
+from itertools import compress, islice
+
+import numpy as np
 
 from hdfsd.base.errors import InvalidReportLease, IOFault, UnregisteredNode
 from hdfsd.base.ids import Block, BlockId, GenStamp
 from hdfsd.blocks import located
 from hdfsd.blocks.blockmap import NO_ROW, BlockMap, CorruptReason
-from hdfsd.blocks.datanodes import DataNodeRegistry, Storage
+from hdfsd.blocks.columns.table import Numbers, among
+from hdfsd.blocks.datanodes import DataNode, DataNodeRegistry, Storage
 from hdfsd.blocks.leases import ReportLeases
 from hdfsd.blocks.manager_parts.lifecycle import BlockLifecycle
 from hdfsd.blocks.reconcile import STEP_REPLICAS, Reconciler
@@ -20,6 +24,14 @@ from hdfsd.wire.replica_state import ReplicaState
 
 _RECEIVED = datanode.ReceivedDeletedBlockInfoProto.RECEIVED
 _RECEIVING = datanode.ReceivedDeletedBlockInfoProto.RECEIVING
+_DELETED = datanode.ReceivedDeletedBlockInfoProto.DELETED
+Changes = datanode.BlockReceivedAndDeletedRequestProto
+_Change = tuple[Storage, datanode.ReceivedDeletedBlockInfoProto]
+
+STEP_CHANGES = 250
+"""The changes that one step processes singly. The most expensive change takes about 0.1 ms."""
+STEP_DELETIONS = 2_000
+"""The deletions that one step processes together."""
 
 
 class ReplicaReports:
@@ -35,7 +47,9 @@ class ReplicaReports:
         reconciler: Reconciler,
         leases: ReportLeases,
         lifecycle: BlockLifecycle,
+        column_rows_min: int = STEP_CHANGES,
     ) -> None:
+        self._column_rows_min = column_rows_min
         self._pool = pool
         self._blocks = blocks
         self._datanodes = datanodes
@@ -84,14 +98,37 @@ class ReplicaReports:
             return located.finalize_command(self._pool)
         return None
 
-    def received_and_deleted(
-        self, request: datanode.BlockReceivedAndDeletedRequestProto, now_ms: int
-    ) -> None:
-        """Processes an incremental report. Raises IOFault for a node that is not registered."""
+    def received_and_deleted(self, request: Changes, now_ms: int) -> None:
+        """Works like `process_changes` without pauses."""
+        for _ in self.process_changes(request, now_ms):
+            pass
+
+    def process_changes(self, request: Changes, now_ms: int) -> Generator[None, None, None]:
+        """Processes an incremental report, and yields if it is long (P7).
+
+        Raises IOFault for a node that is not registered. It does so too if the node registers or
+        begins another report meanwhile, because the rest could undo newer changes. The DataNode
+        then calls again.
+        """
         self._datanodes.verify(request.registration)
         node = self._datanodes.find(request.registration)
         if node is None:
             raise IOFault("Got incremental block report from unregistered or dead node")
+        began = node.registrations, node.reports_begun
+        changes, cost = self._changes_of(node, request), 0
+        while batch := list(islice(changes, STEP_DELETIONS)):
+            for work in self._process_batch(batch):
+                if (cost := cost + work) >= STEP_CHANGES:
+                    cost = 0
+                    yield
+                    now_ms = max(now_ms, self._datanodes.now_ms)
+                    if not node.registered or began != (node.registrations, node.reports_begun):
+                        raise IOFault(
+                            f"A newer message of {node} has overtaken its incremental report"
+                        )
+        self._lifecycle.check_safe_mode(now_ms)
+
+    def _changes_of(self, node: DataNode, request: Changes) -> Iterator[_Change]:
         for entry in request.blocks:
             proto = (
                 entry.storage
@@ -99,10 +136,38 @@ class ReplicaReports:
                 else hdfs.DatanodeStorageProto(storageUuid=entry.storageUuid)
             )
             storage = self._datanodes.storage(node, proto)
+            for change in entry.blocks:
+                yield storage, change
+
+    def _process_batch(self, batch: list[_Change]) -> Iterator[int]:
+        """Processes changes, and yields the cost of each part of the work."""
+        if (count := len(batch)) >= self._column_rows_min:
+            rows, batch = self._remove_deleted(batch)
+            for _ in self._redundancy.evaluate_all(rows):
+                yield STEP_CHANGES
+            yield (count - len(batch)) * STEP_CHANGES // STEP_DELETIONS
+        for storage, change in batch:
             if not storage.failed:
-                for change in entry.blocks:
-                    self._process_change(storage, change)
-        self._lifecycle.check_safe_mode(now_ms)
+                self._process_change(storage, change)
+            yield 1
+
+    def _remove_deleted(self, batch: list[_Change]) -> tuple[Numbers, list[_Change]]:
+        """Processes the deletions that do not depend on other changes. Returns the rows that have
+        lost a replica, and the remaining changes."""
+        reconciler = self._reconciler
+        slots = np.array(
+            [s.index + 1 if c.status == _DELETED and not s.failed else 0 for s, c in batch]
+        )
+        if not slots.any():
+            return slots[:0], batch
+        ids = np.array([change.block.blockId for _, change in batch], np.uint64).view(np.int64)
+        ordered = np.sort(ids)
+        is_left = (slots == 0) | among(ids, set(ordered[1:][ordered[1:] == ordered[:-1]].tolist()))
+        if reconciler.standby:
+            is_left |= [change.block.genStamp >= reconciler.gen_stamp_seen for _, change in batch]
+        at, storages = np.flatnonzero(~is_left), list(batch[0][0].node.storages.values())
+        rows, is_left[at] = reconciler.remove_deleted(storages, slots[at], ids[at])
+        return rows, list(compress(batch, is_left.tolist()))
 
     def _process_change(
         self, storage: Storage, change: datanode.ReceivedDeletedBlockInfoProto

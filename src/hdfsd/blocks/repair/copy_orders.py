@@ -121,14 +121,14 @@ class CopyOrders:
 
     def _order_endangered(self, row: int, now_ms: int) -> bool:
         if row in self._blocks.layouts:
-            return self._ledger.groups.order(row, Urgency.HIGHEST, now_ms)
+            return self._ledger.groups.order(row, Urgency.HIGHEST, now_ms, is_urgent=True)
         (source,) = self._sources(row)
         ahead, missing = source.urgent_count, self._ledger.lacking(row)
         is_due = missing > 0 and self._blocks.is_complete(row)
         if not is_due or ahead >= self._settings.streams_hard_max:
             return False
         if is_ordered := self._order_copies(row, source, missing, now_ms):
-            source.transfers.insert(ahead, replace(source.transfers.pop(), is_urgent=True))
+            source.queue_order(replace(source.transfers.pop(), is_urgent=True))
         return is_ordered
 
     def schedule(self, now_ms: int) -> Iterator[None]:

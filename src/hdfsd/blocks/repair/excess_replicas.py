@@ -4,7 +4,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable, Collection
+from collections.abc import Callable, Collection, Sized
 
 from hdfsd.base.containers.paged_dict import PagedDict
 from hdfsd.base.ids import BlockId
@@ -13,7 +13,7 @@ from hdfsd.blocks.datanodes import Storage
 
 class ExcessReplicas:
     def __init__(self) -> None:
-        self.by_block: PagedDict[set[int]] = PagedDict()
+        self.by_block: PagedDict[tuple[int, ...]] = PagedDict()
         """The indexes of the storages with a surplus replica. Only this class changes them."""
         self._by_storage: defaultdict[int, set[BlockId]] = defaultdict(set)
         self.count = 0
@@ -29,9 +29,7 @@ class ExcessReplicas:
         return list(self._by_storage.get(storage.index, ()))
 
     def add(self, block_id: BlockId, storage: Storage, now_ms: int) -> None:
-        indexes = self.by_block.get(block_id) or set()
-        indexes.add(storage.index)
-        self.by_block[block_id] = indexes
+        self.by_block[block_id] = (*self.by_block.get(block_id, ()), storage.index)
         self._by_storage[storage.index].add(block_id)
         self.count += 1
         if self.on_added is not None:
@@ -40,18 +38,18 @@ class ExcessReplicas:
     def discard(self, block_id: BlockId, storage: Storage) -> None:
         indexes = self.by_block.get(block_id)
         if indexes is not None and storage.index in indexes:
-            indexes.remove(storage.index)
             self._unlist(block_id, storage.index)
             self.count -= 1
-            if not indexes:
+            if len(indexes) == 1:
                 del self.by_block[block_id]
+            else:
+                self.by_block[block_id] = tuple(one for one in indexes if one != storage.index)
 
     def moved(self, block_id: BlockId, before: Storage, after: Storage) -> None:
         """Call this when a replica has moved between two volumes of one DataNode."""
         indexes = self.by_block.get(block_id)
         if indexes is not None and before.index in indexes:
-            indexes.remove(before.index)
-            indexes.add(after.index)
+            self.by_block[block_id] = tuple(set(indexes) - {before.index} | {after.index})
             self._unlist(block_id, before.index)
             self._by_storage[after.index].add(block_id)
 
@@ -67,7 +65,9 @@ class ExcessReplicas:
         if not self._by_storage[index]:
             del self._by_storage[index]
 
-    def clear(self) -> None:
+    def clear(self) -> list[Sized]:
+        """Forgets all replicas, and returns the tables for the caller to free."""
+        tables: list[Sized] = [self.by_block.detach(), *self._by_storage.values()]
         self._by_storage.clear()
-        self.by_block.clear()
         self.count = 0
+        return tables

@@ -6,6 +6,7 @@ queues of blocks.striped.repairs, which the counts here include.
 
 from __future__ import annotations
 
+from collections.abc import Sized
 from itertools import chain, islice
 
 from hdfsd.base.containers.long_queue import LongQueue
@@ -74,15 +75,14 @@ class NeededCopies:
             self.queues[after].update(zip(ids, rows.tolist()))
             self._count += len(ids)
 
-    def clear(self) -> None:
-        """Empties all queues, including those of groups."""
-        for queue in self.queues:
-            queue.clear()
-        for groups in self._groups.queues:
-            groups.clear()
+    def clear(self) -> list[Sized]:
+        """Empties all queues, including those of groups. Returns parts for the caller to free."""
+        parts: list[Sized] = [part for queue in self.queues for part in queue.clear()]
+        parts += [part for queue in self._groups.queues for part in queue.clear()]
         for rows in (*self.rows, *self._groups.waiting):
             rows.clear()
         self._count = 0
+        return parts
 
     @property
     def count(self) -> int:

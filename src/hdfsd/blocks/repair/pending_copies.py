@@ -3,7 +3,8 @@ replicas from a client's pipeline (Hadoop's PendingReconstructionBlocks)."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterator, Sequence
+from collections import defaultdict
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence, Sized
 from functools import cache
 from typing import NamedTuple
 
@@ -28,6 +29,8 @@ class PendingCopies:
     def __init__(self, grants: RepairGrants) -> None:
         self._grants = grants
         self._pending: dict[BlockId, _Awaited] = {}
+        self._by_node: defaultdict[DataNode, set[BlockId]] = defaultdict(set)
+        """The blocks of which each DataNode is the source or a target."""
         self.delay_ms: Callable[[DataNode | None, int], int] = lambda *_: 0
         """The function that tells how long this NameNode has kept a node waiting since a time."""
         self.arrived_count = 0
@@ -48,6 +51,10 @@ class PendingCopies:
     def has_orders(self) -> bool:
         """Whether copies that this NameNode has ordered are still on their way."""
         return any(not pending.written for pending in self._pending.values())
+
+    def count_of(self, node: DataNode) -> int:
+        """Counts the blocks that the node is sending or receiving."""
+        return len(self._by_node.get(node, ()))
 
     def awaited(self, block_id: BlockId) -> Sequence[Storage]:
         """Returns the storages that are about to report a replica of this block."""
@@ -98,13 +105,8 @@ class PendingCopies:
     def cancel_node(self, node: DataNode, *, written: bool) -> Iterator[BlockId]:
         """Stops waiting for the copies from and to the node, and yields each affected block. With
         `written`, this includes the replicas from clients' pipelines."""
-        affected = {
-            block_id: pending
-            for block_id, pending in self._pending.items()
-            for target in pending.targets
-            if target.node is node or pending.source is node
-        }
-        for block_id, pending in affected.items():
+        for block_id in sorted(self._by_node.get(node, ())):
+            pending = self._pending[block_id]
             if pending.written and not written:
                 continue
             lost = pending.source is node
@@ -112,12 +114,15 @@ class PendingCopies:
             self._set(block_id, pending._replace(targets=kept))
             yield block_id
 
-    def expire(self, limit_ms: int) -> Iterator[BlockId]:
+    def expire(self, limit_ms: int, among: Iterable[BlockId] | None = None) -> Iterator[BlockId]:
         """Stops waiting for the blocks that have been pending since `limit_ms`, and yields each.
         The time in which this NameNode has kept their DataNodes waiting does not count."""
         delay_ms = cache(self.delay_ms)
-        for block_id in [b for b, pending in self._pending.items() if pending.since_ms <= limit_ms]:
-            targets, since_ms, _, source, _ = self._pending[block_id]
+        for block_id in list(self._pending) if among is None else among:
+            pending = self._pending.get(block_id)
+            if pending is None or pending.since_ms > limit_ms:
+                continue
+            targets, since_ms, _, source, _ = pending
             late_ms = limit_ms - since_ms
             if delay_ms(source, since_ms) > late_ms or any(
                 delay_ms(one.node, since_ms) > late_ms for one in targets
@@ -127,17 +132,30 @@ class PendingCopies:
             self.timed_out_count += 1
             yield block_id
 
-    def clear(self) -> None:
+    def clear(self) -> list[Sized]:
+        """Stops waiting for all replicas, and returns the tables for the caller to free."""
+        tables: list[Sized] = [list(self._pending.values()), *self._by_node.values()]
         self._pending.clear()
+        self._by_node.clear()
         self._grants.incoming.clear()
+        return tables
 
     def _set(self, block_id: BlockId, pending: _Awaited | None) -> None:
-        """Replaces the awaited replicas of a block, and counts the copies for their targets."""
-        for one, change in ((self._pending.get(block_id), -1), (pending, 1)):
-            if one is not None and one.is_paced:
-                for target in one.targets:
-                    self._grants.incoming[target.node] += change
+        """Replaces the awaited replicas of a block."""
+        if (before := self._pending.get(block_id)) is not None:
+            self._count(block_id, before, -1)
         if pending is not None and pending.targets:
             self._pending[block_id] = pending
+            self._count(block_id, pending, 1)
         else:
             self._pending.pop(block_id, None)
+
+    def _count(self, block_id: BlockId, pending: _Awaited, change: int) -> None:
+        """Adds the block to the records of its DataNodes, or with -1 removes it."""
+        record = set.add if change > 0 else set.discard
+        if pending.source is not None:
+            record(self._by_node[pending.source], block_id)
+        for target in pending.targets:
+            record(self._by_node[target.node], block_id)
+            if pending.is_paced:
+                self._grants.incoming[target.node] += change

@@ -15,14 +15,16 @@ unit is ever surplus (B4).
 
 from __future__ import annotations
 
+from array import array
 from collections import deque
 from collections.abc import Collection, Iterator, Sequence
 from itertools import islice
 
-from hdfsd.base.containers.paged_dict import PagedDict
+import numpy as np
+
 from hdfsd.base.ids import Block, BlockId
 from hdfsd.blocks.blockmap import NO_ROW, BlockMap, CorruptMark, CorruptReason
-from hdfsd.blocks.columns.table import BlockTable, Mask, Numbers, among, packed, take
+from hdfsd.blocks.columns.table import STEP_ROWS, BlockTable, Mask, Numbers, among, packed, take
 from hdfsd.blocks.datanodes import MAINTENANCE as MAINTENANCE
 from hdfsd.blocks.datanodes import DataNode, DataNodeRegistry, Storage
 from hdfsd.blocks.events import BLOCK_MISSING, GROUP_MISSING, REPLICA_CORRUPT, REPLICA_OUTDATED
@@ -34,6 +36,7 @@ from hdfsd.blocks.repair.excess_replicas import ExcessReplicas
 from hdfsd.blocks.repair.needed_copies import BADLY_DISTRIBUTED, LOST, NeededCopies, priority
 from hdfsd.blocks.repair.pending_copies import PendingCopies
 from hdfsd.blocks.repair.removals import STEP_BLOCKS, Removals, ReplicaCounts
+from hdfsd.blocks.repair.surplus import Surplus
 from hdfsd.blocks.repair.verdicts import NO_QUEUE, Judge, Verdicts
 from hdfsd.blocks.striped.census import Census, Urgency
 from hdfsd.blocks.striped.repairs import GroupRepairs
@@ -71,10 +74,14 @@ class Redundancy:
         self.removals = Removals(settings, blocks, datanodes, self.excess, self)
         self.copies = CopyOrders(settings, blocks, datanodes, placement, dice, ledger=self)
         self.table = BlockTable(blocks)
-        orders = self.pending.block_ids, self.excess.by_block
-        self.judge = Judge(settings, self.table, datanodes, orders)
-        self._deferred: deque[int] = deque()
-        """The rows of `evaluate_later`, for which no urgent job must wait."""
+        self.judge = Judge(settings, self.table, datanodes, self.pending.block_ids, self.excess)
+        self.surplus = Surplus(settings, self.table, datanodes, self.judge)
+        self._deferred = array("q")
+        """The ids that `evaluate_soon` has left to a round. No urgent job must wait for them."""
+        self._prompt_count = 0
+        """The number of rows that `evaluate_soon` has evaluated since the last round."""
+        self._unsearched: deque[BlockId] = deque()
+        """The pending blocks that `expire_pending` has not reached yet."""
         self._undecided: deque[int] = deque()
         """The rows that `settle` still has to evaluate. They outlast a job that is cancelled."""
         self._rescan: Iterator[None] = iter(())
@@ -140,11 +147,11 @@ class Redundancy:
     def clear(self) -> None:
         """Drops all work, when this NameNode becomes active or standby."""
         self.populating = False
-        self.needed.clear()
-        self.pending.clear()
+        self.removals.garbage.add([*self.needed.clear(), *self.pending.clear()])
+        self._unsearched.clear()
         self.removals.clear()
         self._undecided.clear()
-        self._deferred.clear()
+        del self._deferred[:]
         self.grants.has_backlog = False
         self._rescan = iter(())
 
@@ -155,6 +162,16 @@ class Redundancy:
             self.groups.forget(block_id)
         self.pending.forget(block_id)
         self.removals.forget(block_id)
+
+    def have_work(self, rows: Numbers) -> Mask:
+        """Returns for which blocks or units `forget` may have something to drop."""
+        removals, ids = self.removals, take(self.table.columns.ids, rows)
+        found = among(ids, self.pending.block_ids, self.excess.by_block)
+        found |= among(ids, removals.postponed, removals.moved_blocks)
+        for waiting in (*self.needed.rows, *self.groups.waiting):
+            if waiting.rows.count:
+                found |= np.isin(rows, waiting.rows.among(packed(rows)))
+        return found
 
     def evaluate(
         self, row: int, delete_hint: DataNode | None = None, added: DataNode | None = None
@@ -284,14 +301,15 @@ class Redundancy:
     def expire_pending(self, now_ms: int) -> bool:
         """Puts some blocks whose copies never arrived back into the queues. Returns True if no such
         block is left."""
-        overdue = self.pending.expire(now_ms - self._settings.pending_timeout_ms)
-        cost = 0
-        for block_id in overdue:
+        left, cost = self._unsearched, 0
+        if not left:
+            left.extend(self.pending.block_ids)
+        some = (left.popleft() for _ in range(min(len(left), SKIMMED_BLOCKS)))
+        for block_id in self.pending.expire(now_ms - self._settings.pending_timeout_ms, some):
             self.requeue_id(block_id)
-            cost += cost_of(block_id)
-            if cost >= STEP_BLOCKS:
-                return False
-        return True
+            if (cost := cost + cost_of(block_id)) >= STEP_BLOCKS:
+                break
+        return not left
 
     def await_copies(
         self, row: int, source: DataNode, targets: Sequence[Storage], now_ms: int
@@ -363,18 +381,22 @@ class Redundancy:
     # --- in steps ------------------------------------------------------------------------------
 
     def rescan_postponed(self) -> Iterator[None]:
-        """Checks postponed blocks again."""
+        """Checks deferred and postponed blocks."""
         yield from self._evaluate_each(self._undecided)
-        yield from self._evaluate_each(self._deferred)
-        waiting, self.removals.postponed = self.removals.postponed, PagedDict()
-        cost = 0
-        for block_id in waiting:
-            row = self._blocks.replica_row(block_id)
-            if row != NO_ROW:
-                self.evaluate(row)
-            if (cost := cost + cost_of(block_id)) >= STEP_BLOCKS:
-                cost = 0
-                yield
+        self._prompt_count = 0
+        while ids := self._deferred[-STEP_ROWS:]:
+            del self._deferred[-STEP_ROWS:]
+            yield from self._evaluate_ids(ids)
+            if len(ids) < STEP_ROWS:
+                break  # Later arrivals wait for the next round, which makes larger batches.
+        waiting = self.removals.postponed.detach()
+        while waiting:
+            yield from self._evaluate_ids(waiting.take(STEP_BLOCKS))
+
+    def _evaluate_ids(self, block_ids: Collection[int]) -> Iterator[None]:
+        rows = self.table.replica_rows(np.fromiter(block_ids, np.int64))
+        yield from self.evaluate_all(rows[rows != NO_ROW])
+        yield
 
     def scan_all(self) -> Iterator[None]:
         """Fills the empty queues from all blocks (processMisReplicatedBlocks). A quicker pass first
@@ -394,13 +416,16 @@ class Redundancy:
 
     def keep_replicas(self, rows: Numbers, kept: Mask) -> Iterator[None]:
         """Removes the rows' replicas, except those in the `kept` slots, and evaluates the rows."""
+        self.remove_replicas(rows, kept)
+        yield from self.evaluate_all(rows)
+
+    def remove_replicas(self, rows: Numbers, kept: Mask) -> None:
         ids = take(self.table.columns.ids, rows)
         for row in rows[among(ids, self.excess.by_block, self.removals.moved_blocks)].tolist():
             for storage in self._blocks.holders(row):
                 if not kept[storage.index + 1]:
                     self.removals.removed(self._blocks.block_id(row), storage)
         self.table.keep_replicas(rows, kept)
-        yield from self.evaluate_all(rows)
 
     def evaluate_all(self, rows: Numbers) -> Iterator[None]:
         """Works like `evaluate` for each row. The caller must pause between large batches."""
@@ -411,6 +436,9 @@ class Redundancy:
         """Queues the rows that have just been judged, and evaluates the undecided ones in steps."""
         if not self.populating:
             return
+        if verdicts.has_surplus.any():
+            self.removals.choose_all_excess(verdicts.rows[verdicts.has_surplus])
+            verdicts = self.judge.verdicts(verdicts.rows)
         for rows, before, after in verdicts.moves(self.needed.rows, is_striped=False):
             self.needed.move_all(rows, before, after, self.table)
             if after in LOST and before not in LOST:
@@ -430,10 +458,13 @@ class Redundancy:
         for row in rows.tolist():
             self._datanodes.events.add(kind, blocks.block_id(row), inode_id=blocks.inode_id(row))
 
-    def evaluate_later(self, row: int) -> None:
-        """Leaves `evaluate` to the next round, for a caller that can't pause."""
-        if self.populating:
-            self._deferred.append(row)
+    def evaluate_soon(self, row: int) -> None:
+        """Evaluates the first few rows at once, and all others together in the next round."""
+        if self.populating and self._prompt_count < self._settings.column_rows_min:
+            self._prompt_count += 1
+            self.evaluate(row)
+        elif self.populating:
+            self._deferred.append(self._blocks.block_id(row))
 
     def _evaluate_each(self, rows: deque[int]) -> Iterator[None]:
         cost = 0

@@ -15,19 +15,22 @@ from collections import OrderedDict
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass, replace
 from enum import Enum
+from itertools import repeat
 from typing import Protocol
 
 import numpy as np
 
+from hdfsd.base.containers.garbage import Garbage
 from hdfsd.base.containers.paged_dict import PagedDict
 from hdfsd.base.errors import ensure
 from hdfsd.base.ids import Block, BlockId, GenStamp
 from hdfsd.blocks.blockmap import NO_ROW, BlockMap
-from hdfsd.blocks.columns.table import BlockTable, Numbers, take
+from hdfsd.blocks.columns.table import BlockTable, Numbers, among, runs, take
 from hdfsd.blocks.datanodes import DataNode, DataNodeRegistry, Storage
 from hdfsd.blocks.deletions import Deletion
 from hdfsd.blocks.placement.excess import choose_excess_replica
 from hdfsd.blocks.repair.excess_replicas import ExcessReplicas
+from hdfsd.blocks.repair.surplus import Surplus
 from hdfsd.blocks.striped.repairs import GroupRepairs
 from hdfsd.config.replicas.blocks import BlockSettings
 
@@ -78,6 +81,7 @@ class RemovalLedger(Protocol):
     populating: bool
     groups: GroupRepairs
     table: BlockTable
+    surplus: Surplus
 
     def counts(self, row: int) -> ReplicaCounts: ...
 
@@ -105,8 +109,8 @@ class Removals:
         self._moves: OrderedDict[BlockId, tuple[DataNode, DataNode]] = OrderedDict()
         """The source and the target of each move whose source still has its replica. A standby
         keeps them too, so that a failover does not make it delete the new replica instead."""
-        self._cancelled_deletions: list[PagedDict[Deletion]] = []
-        """Cancelled deletions, which are freed in steps."""
+        self.garbage = Garbage()
+        """Cancelled deletions and dropped queues, which are freed in steps."""
 
     def forget(self, block_id: BlockId) -> None:
         self._excess.forget(block_id)
@@ -114,8 +118,7 @@ class Removals:
         self._moves.pop(block_id, None)
 
     def clear(self) -> None:
-        self._excess.clear()
-        self.postponed.clear()
+        self.garbage.add([*self._excess.clear(), self.postponed.detach()])
         for node in self._datanodes.nodes():
             node.dropped_deletions |= not node.invalidate.is_settled
             self.cancel_work(node)
@@ -154,19 +157,23 @@ class Removals:
             now_ms = self._datanodes.now_ms
             storage.deleted_replicas[block.block_id] = (block.num_bytes, block.gen_stamp, now_ms)
 
-    def delete_all(self, rows: Numbers) -> None:
-        """Works like `delete` for all replicas of deleted blocks or units."""
-        table = self._ledger.table
-        columns, storages, now_ms = table.columns, self._blocks.storages, self._datanodes.now_ms
-        values = (take(c, rows).tolist() for c in (columns.ids, columns.lengths, columns.stamps))
-        for block_id, length, stamp, slots in zip(*values, table.holders(rows).T.tolist()):
-            deletion = length, stamp, now_ms
-            for slot in filter(None, slots):
-                storage = storages[slot - 1]
-                if not self._ledger.populating:
-                    storage.deleted_replicas[block_id] = deletion
-                elif storage.node.alive:
-                    storage.node.invalidate.add(block_id, deletion)
+    def delete_all(self, rows: Numbers, holders: Numbers) -> None:
+        """Works like `delete` for the rows' replicas in a matrix of slots."""
+        table, populating = self._ledger.table, self._ledger.populating
+        columns, now_ms = table.columns, self._datanodes.now_ms
+        values = (take(column, rows).tolist() for column in (columns.lengths, columns.stamps))
+        places = table.node_numbers(holders) if populating else holders
+        levels, at = places.nonzero()
+        places, at = np.divmod(np.sort(places[levels, at] * len(rows) + at), len(rows))
+        # The replicas of a block share the objects of its id and its deletion.
+        ids = take(columns.ids, rows).astype(object)[at].tolist()
+        deletions = np.fromiter(zip(*values, repeat(now_ms)), object)[at].tolist()
+        for place, run in runs(places):
+            if not populating:
+                storage = self._blocks.storages[place - 1]
+                storage.deleted_replicas.update(zip(ids[run], deletions[run]))
+            elif (node := table.nodes[place - 1]).alive:
+                node.invalidate.add_all(ids[run], deletions[run])
 
     def delete_unfinished(self, storage: Storage, block: Block) -> None:
         """Works like `delete`, but first gives the replica's writer time to finish. The writer then
@@ -195,14 +202,10 @@ class Removals:
 
     def cancel_work(self, node: DataNode) -> None:
         """Cancels the node's deletions and all its other queued commands."""
-        self._cancelled_deletions.extend(node.cancel_work())
+        self.garbage.add([node.invalidate.take_unconfirmed(), *node.cancel_work()])
 
     def free_cancelled_deletions(self) -> Iterator[None]:
-        while self._cancelled_deletions:
-            while self._cancelled_deletions[-1]:
-                self._cancelled_deletions[-1].drop_page()
-                yield
-            self._cancelled_deletions.pop()
+        return self.garbage.free()
 
     # --- surplus replicas ----------------------------------------------------------------------
 
@@ -265,6 +268,16 @@ class Removals:
             self._excess.add(block_id, excess_replica, self._datanodes.now_ms)
             self.invalidate(excess_replica.node, block)
         self._ledger.requeue(row)
+
+    def choose_all_excess(self, rows: Numbers) -> None:
+        """Works like `choose_excess` for the rows that repair.surplus can decide, but leaves it to
+        the caller to queue them again."""
+        ids, storages = self._ledger.table.columns.ids, self._blocks.storages
+        rows = np.unique(rows[~among(take(ids, rows), self._moves, self._excess.by_block)])
+        for some, slots in self._ledger.surplus.choose(rows):
+            for block_id, slot in zip(take(ids, some).tolist(), slots.tolist()):
+                self._excess.add(block_id, storages[slot - 1], self._datanodes.now_ms)
+            self.delete_all(some, slots[None, :])
 
     # --- corrupt replicas ----------------------------------------------------------------------
 
@@ -345,35 +358,48 @@ class Removals:
 
     # --- deletions for a heartbeat -------------------------------------------------------------
 
-    def take_invalidations(self, node: DataNode) -> list[Block]:
+    def take_deletions(self, node: DataNode) -> list[tuple[int, Deletion]]:
         """Takes at most `invalidate_limit` replicas that the node must delete now."""
-        taken, limit = self._repeat_unconfirmed(node), self._settings.invalidate_limit
-        entries = list(node.invalidate.take(limit - len(taken)))
-        for (block_id, deletion), row in zip(entries, self._rows_of([one for one, _ in entries])):
-            length, gen_stamp, since_ms = deletion
+        queue, repeated = node.invalidate, self._repeat_unconfirmed(node)
+        if not queue:
+            return repeated
+        taken = dict(queue.take(self._settings.invalidate_limit - len(repeated)))
+        waiting, unclear = self._check_all(node, taken)
+        for block_id in unclear:
+            length, gen_stamp, since_ms = taken[block_id]
             block = Block(block_id, length, gen_stamp)
-            decision = DeletionDecision.DELETE
-            if row != NO_ROW:
-                decision = self._decide_deletion(node, block, since_ms)
+            decision = self._decide_deletion(node, block, since_ms)
             if decision is DeletionDecision.WAIT:
-                node.invalidate.postpone(block_id, deletion)
-            elif decision is DeletionDecision.DELETE:
-                taken.append(block)
-                node.invalidate.await_report(block_id, deletion, self._datanodes.now_ms, 1)
-            else:
+                waiting.append(block_id)
+            elif decision is DeletionDecision.KEEP:
+                del taken[block_id]
                 self._keep(node, block)
-        return taken
+        for block_id in waiting:
+            queue.postpone(block_id, taken.pop(block_id))
+        queue.await_reports(taken, self._datanodes.now_ms)
+        return [*repeated, *taken.items()]
 
-    def _rows_of(self, block_ids: list[BlockId]) -> list[int]:
-        if len(block_ids) < self._settings.column_rows_min:
-            return list(map(self._blocks.replica_row, block_ids))
-        rows: list[int] = self._ledger.table.replica_rows(np.array(block_ids, np.int64)).tolist()
-        return rows
+    def _check_all(
+        self, node: DataNode, deletions: dict[int, Deletion]
+    ) -> tuple[list[BlockId], list[BlockId]]:
+        """Returns the deletions that must wait, and those for `_decide_deletion`. All others are
+        safe."""
+        if len(deletions) < self._settings.column_rows_min:
+            return [], list(map(BlockId, deletions))
+        ids = np.fromiter(deletions, np.int64)
+        rows = self._ledger.table.replica_rows(ids)
+        ids, rows = ids[rows != NO_ROW], rows[rows != NO_ROW]
+        if len(ids) < self._settings.column_rows_min:
+            return [], ids.tolist()
+        _, stamps, since_ms = map(list, zip(*map(deletions.__getitem__, ids.tolist())))
+        is_safe, may_wait = self._ledger.surplus.check(node, rows, stamps, since_ms)
+        return ids[~is_safe & may_wait].tolist(), ids[~is_safe & ~may_wait].tolist()
 
-    def _repeat_unconfirmed(self, node: DataNode) -> list[Block]:
+    def _repeat_unconfirmed(self, node: DataNode) -> list[tuple[int, Deletion]]:
         """Returns the deletions whose commands may have been lost, if they are still safe, and
         those of `delete_unfinished` whose writers have had their time."""
-        settings, now_ms, repeated = self._settings, self._datanodes.now_ms, []
+        settings, now_ms = self._settings, self._datanodes.now_ms
+        repeated: list[tuple[int, Deletion]] = []
         before_ms = now_ms - CONFIRMATION_HEARTBEATS * settings.heartbeat_interval_ms
         overdue = node.invalidate.take_overdue(before_ms, settings.invalidate_limit)
         for block_id, deletion, sent in overdue:
@@ -388,7 +414,7 @@ class Removals:
                 continue
             is_due = sent or now_ms - deletion[2] >= WRITER_GRACE_MS
             if is_due and self._decide_deletion(node, block, before_ms) is DeletionDecision.DELETE:
-                repeated.append(block)
+                repeated.append((block_id, deletion))
                 sent += 1
             if sent < COMMANDS_MAX:
                 node.invalidate.await_report(block_id, deletion, now_ms, sent)

@@ -1,12 +1,13 @@
 """Core. Counts the replicas of many blocks, units and groups at once, and finds their queues.
 
 The results equal those of `Redundancy.requeue`. A row is left undecided if it is incomplete, or has
-corrupt, surplus or awaited replicas: the rule for a single row then has more to do.
+corrupt, awaited or too many replicas: the rule for a single row then has more to do.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from itertools import zip_longest
 from typing import NamedTuple
 
 import numpy as np
@@ -15,6 +16,7 @@ from hdfsd.blocks.columns.table import BlockTable, Keys, Mask, Numbers, among, p
 from hdfsd.blocks.datanodes import MAINTENANCE, DataNodeRegistry
 from hdfsd.blocks.pacing.waiting_rows import WaitingRows
 from hdfsd.blocks.repair import needed_copies as queues
+from hdfsd.blocks.repair.excess_replicas import ExcessReplicas
 from hdfsd.blocks.striped.census import Urgency
 from hdfsd.config.replicas.blocks import BlockSettings
 from hdfsd.config.replicas.placement import PlacementPolicy
@@ -40,6 +42,9 @@ class Verdicts:
         """Whether the DataNodes in service are enough to read the block or the whole group."""
         self.is_endangered = np.zeros(len(rows), np.bool_)
         """Whether the block or group lacks replicas, and one more loss would destroy it."""
+        self.has_surplus = np.zeros(len(rows), np.bool_)
+        """Whether the row is undecided only because it has too many live replicas. A unit is
+        marked only if its second copy is the only one in its group."""
 
     def moves(
         self, waiting: Sequence[WaitingRows], *, is_striped: bool
@@ -79,13 +84,15 @@ class Judge:
         settings: BlockSettings,
         table: BlockTable,
         datanodes: DataNodeRegistry,
-        orders: Sequence[Keys],
+        awaited: Keys,
+        excess: ExcessReplicas,
     ) -> None:
-        """`orders` are the tables of the ids whose replicas are being copied or deleted."""
+        """`awaited` has the ids whose replicas are on their way."""
         self._settings = settings
         self._table = table
         self._datanodes = datanodes
-        self._orders = orders
+        self._awaited = awaited
+        self._excess = excess
 
     def verdicts(self, rows: Numbers) -> Verdicts:
         """Judges rows that are in use. A few rows are all left undecided, which is faster."""
@@ -96,7 +103,9 @@ class Judge:
                     self._judge_blocks(found, at)
                 else:
                     self._judge_groups(found, at, layout)
-            found.is_decided &= self._table.are_complete(rows)
+            is_complete = self._table.are_complete(rows)
+            found.is_decided &= is_complete
+            found.has_surplus &= is_complete
         return found
 
     def _judge_blocks(self, found: Verdicts, at: Numbers) -> None:
@@ -117,6 +126,7 @@ class Judge:
             queue = np.where(lacks, priority, queue)
         found.queue[at], found.live[at], found.is_readable[at] = queue, live, live > 0
         found.is_decided[at] = ~is_unclear & (live <= replication)
+        found.has_surplus[at] = ~is_unclear & (live > replication)
 
     def _judge_groups(self, found: Verdicts, at: Numbers, layout: Layout) -> None:
         table, groups = self._table, found.owners[at]
@@ -130,7 +140,7 @@ class Judge:
 
         places = counts.staying.max(0).reshape(units.shape) * is_stored
         is_misplaced = self._fall_short(self._settings.ec_placement, places, stored)
-        is_misplaced |= _different(places) < stored
+        is_misplaced |= different(places) < stored
         is_misplaced &= (~is_absent | (maintained == 1)).all(0)
         queue = np.where(is_misplaced, Urgency.MISPLACED, NO_QUEUE)
         if is_absent.any():
@@ -144,37 +154,66 @@ class Judge:
 
         found.queue[at], found.is_readable[at], found.is_striped[at] = queue, spare >= 0, True
         found.live[at] = copies[found.rows[at] - groups - 1, np.arange(len(at))]
-        is_unclear = counts.is_unclear.reshape(units.shape) | (copies + maintained > 1)
-        found.is_decided[at] = ~is_unclear.any(0)
+        is_clear = ~counts.is_unclear.reshape(units.shape).any(0)
+        doubled = (copies + maintained > 1).sum(0)
+        found.is_decided[at] = is_clear & (doubled == 0)
+        is_doubled = (found.live[at] == 2) & (found.rows[at] != groups)
+        found.has_surplus[at] = is_clear & (doubled == 1) & is_doubled
+
+    def staying(self, rows: Numbers) -> Numbers:
+        """Returns the matrix of the DataNodes with live or maintained replicas."""
+        return self._count(rows).staying
+
+    def without_excess(self, rows: Numbers, holders: Numbers) -> Numbers:
+        """Returns the holders, with 0 for those whose replicas were chosen as surplus."""
+        if chosen := self._excess.by_block:
+            ids = take(self._table.columns.ids, rows)
+            is_few = len(chosen) < len(rows)
+            at = np.flatnonzero(among(ids, chosen)) if is_few else np.arange(len(rows))
+            holders = holders.copy()
+            for indexes in zip_longest(*chosen.get_all(ids[at].tolist(), ()), fillvalue=-1):
+                holders[:, at] *= holders[:, at] != np.array(indexes) + 1
+        return holders
 
     def _count(self, rows: Numbers) -> _Counts:
         table = self._table
         holders = table.holders(rows)
-        nodes = table.node_numbers(holders)
+        nodes = table.node_numbers(self.without_excess(rows, holders))
         kind_of = [
             _LIVE if n.in_service else _MAINTAINED if n.admin_state in MAINTENANCE else _LEAVING
             for n in table.nodes
         ]
         kinds = take(bytearray([0, *kind_of]), nodes)
         is_unclear = table.are_unclear(rows, holders)
-        if any(self._orders):
-            is_unclear |= among(take(table.columns.ids, rows), *self._orders)
+        if self._awaited:
+            is_unclear |= among(take(table.columns.ids, rows), self._awaited)
         live, maintained, leaving = (
             (kinds == kind).sum(0, np.int8) for kind in (_LIVE, _MAINTAINED, _LEAVING)
         )
         return _Counts(live, maintained, leaving, nodes * (kinds != _LEAVING), is_unclear)
 
     def _fall_short(self, policy: PlacementPolicy, nodes: Numbers, replication: Numbers) -> Mask:
-        """Returns for which columns of DataNodes `placement.verdict.shortfall` finds a lack."""
-        racks, found = self._datanodes.index.rack_count, np.zeros(len(replication), np.bool_)
-        if racks > 1:
-            rack_of = _numbered([node.location for node in self._table.nodes])
-            wanted = np.minimum(replication, racks if policy.spreads_racks else 2)
-            found |= _different(rack_of[nodes]) < wanted
+        racks, domains = self.shortfall(policy, nodes, replication)
+        return racks + domains > 0
+
+    def shortfall(
+        self, policy: PlacementPolicy, nodes: Numbers, replication: Numbers
+    ) -> tuple[Numbers, Numbers]:
+        """Works like `placement.verdict.shortfall` for each column of DataNodes."""
+        racks = domains = np.zeros(len(replication), np.int64)
+        if (rack_count := self._datanodes.index.rack_count) > 1:
+            wanted = np.minimum(replication, rack_count if policy.spreads_racks else 2)
+            racks = np.maximum(wanted - different(self.racks(nodes)), 0)
         if policy.upgrade_domains:
-            domain_of = _numbered([node.domain for node in self._table.nodes])
-            found |= _different(domain_of[nodes]) < np.minimum(replication, policy.upgrade_domains)
-        return found
+            wanted = np.minimum(replication, policy.upgrade_domains)
+            domains = np.maximum(wanted - different(self.domains(nodes)), 0)
+        return racks, domains
+
+    def racks(self, nodes: Numbers) -> Numbers:
+        return _numbered([node.location for node in self._table.nodes]).take(nodes)
+
+    def domains(self, nodes: Numbers) -> Numbers:
+        return _numbered([node.domain for node in self._table.nodes]).take(nodes)
 
 
 def _numbered(names: list[str]) -> Numbers:
@@ -183,7 +222,7 @@ def _numbered(names: list[str]) -> Numbers:
     return np.array([0, *map(numbers.__getitem__, names)])
 
 
-def _different(matrix: Numbers) -> Numbers:
+def different(matrix: Numbers) -> Numbers:
     """Counts the different values in each column, except 0."""
     is_first = matrix != 0
     for distance in range(1, len(matrix)):

@@ -10,14 +10,21 @@ from __future__ import annotations
 from collections.abc import Callable, Generator, Sequence
 from functools import partial
 from itertools import islice
-from typing import Protocol
+from typing import NamedTuple, Protocol
 
 from hdfsd.base.containers.long_queue import LongQueue
 from hdfsd.base.errors import ensure
 from hdfsd.base.ids import BlockId
 from hdfsd.blocks.blockmap import BlockMap
 from hdfsd.blocks.columns.table import BlockTable, Numbers, packed, take
-from hdfsd.blocks.datanodes import DataNode, DataNodeRegistry, Reconstruction, Storage, Transfer
+from hdfsd.blocks.datanodes import (
+    DataNode,
+    DataNodeRegistry,
+    Reconstruction,
+    Storage,
+    Transfer,
+    urgent_in,
+)
 from hdfsd.blocks.events import GROUP_MISSING
 from hdfsd.blocks.pacing.grants import MISSES_MAX, Grant
 from hdfsd.blocks.pacing.waiting_rows import WaitingRows
@@ -37,6 +44,19 @@ class Ledger(Orders, Protocol):
     def await_copy(self, row: int, source: DataNode, target: Storage, now_ms: int) -> None: ...
 
     def discard_corrupt(self, row: int, storage: Storage) -> None: ...
+
+
+class _Limit(NamedTuple):
+    """The most orders that may wait for a DataNode. Only urgent orders hold up an urgent one."""
+
+    orders: int
+    is_urgent: bool
+
+    def load(self, node: DataNode) -> int:
+        return node.urgent_count if self.is_urgent else _queued_work(node)
+
+    def is_reached(self, node: DataNode) -> bool:
+        return self.load(node) >= self.orders
 
 
 class GroupRepairs:
@@ -125,15 +145,16 @@ class GroupRepairs:
                 yield
         return scheduled
 
-    def order(self, row: int, urgency: Urgency, now_ms: int) -> bool:
+    def order(self, row: int, urgency: Urgency, now_ms: int, *, is_urgent: bool = False) -> bool:
         """Orders the repair of a queued group. Returns False if that is not possible now."""
-        if is_ordered := self._repair(row, urgency, now_ms):
+        settings = self._settings
+        orders = settings.streams_hard_max if urgency is Urgency.HIGHEST else settings.streams_max
+        if is_ordered := self._repair(row, urgency, _Limit(orders, is_urgent), now_ms):
             self.requeue(row)
         return is_ordered
 
-    def _repair(self, row: int, urgency: Urgency, now_ms: int) -> bool:
-        census, settings = self.census(row), self._settings
-        limit = settings.streams_hard_max if urgency is Urgency.HIGHEST else settings.streams_max
+    def _repair(self, row: int, urgency: Urgency, limit: _Limit, now_ms: int) -> bool:
+        census = self.census(row)
         if urgency is Urgency.MISPLACED:
             spread = self.spread(census)
             unit = spread.most_crowded()
@@ -190,24 +211,26 @@ class GroupRepairs:
         return sum(1 for unit in census.units if self._sources(unit))
 
     def _rebuild(
-        self, row: int, census: Census, units: Sequence[Unit], limit: int, now_ms: int
+        self, row: int, census: Census, units: Sequence[Unit], limit: _Limit, now_ms: int
     ) -> bool:
         """Orders one task for as many of the units as there are targets. Busy and suspected
         sources are listed too, but last, so the DataNode reads them only if others fail."""
         sources = self._unit_sources(census)
-        sources.sort(key=lambda source: (source[1].suspect, _queued_work(source[1]) >= limit))
-        if any(_queued_work(node) >= limit for _, node in sources[: census.needed]):
+        sources.sort(key=lambda source: (source[1].suspect, limit.is_reached(source[1])))
+        if any(limit.is_reached(node) for _, node in sources[: census.needed]):
             return False
         targets = self._targets(row, census, units, now_ms)
         if not targets:
             self._make_room(census)
             return False
         # The first target does the work.
-        targets.sort(key=lambda target: _queued_work(target.node))
+        targets.sort(key=lambda target: limit.load(target.node))
         worker = targets[0].node
-        if _queued_work(worker) >= limit:
+        if limit.is_reached(worker):
             return False
-        self._order_task(row, worker, sources, list(zip(units, targets)), now_ms)
+        self._order_task(
+            row, worker, sources, list(zip(units, targets)), now_ms, is_urgent=limit.is_urgent
+        )
         return True
 
     def _order_task(
@@ -217,24 +240,26 @@ class GroupRepairs:
         sources: Sequence[tuple[int, DataNode]],
         targets: Sequence[tuple[Unit, Storage]],
         now_ms: int,
+        *,
+        is_urgent: bool = False,
     ) -> None:
         for unit, target in targets:
             self._ledger.await_copy(unit.row, worker, target, now_ms)
         rebuilt = {unit.index: target for unit, target in targets}
-        worker.reconstructions.append(
-            Reconstruction(self._blocks.block_id(row), dict(sources), rebuilt)
+        worker.queue_order(
+            Reconstruction(self._blocks.block_id(row), dict(sources), rebuilt, is_urgent)
         )
 
     def _copy(
         self,
         row: int,
         unit: Unit,
-        limit: int,
+        limit: _Limit,
         now_ms: int,
         condition: Callable[[DataNode], bool] | None = None,
     ) -> bool:
         sources = self._sources(unit)
-        if not sources or _queued_work(sources[0]) >= limit:
+        if not sources or limit.is_reached(sources[0]):
             return False
         # The census is new, because it has to include the copies that were just ordered.
         census = self.census(row)
@@ -242,11 +267,13 @@ class GroupRepairs:
         if not targets:
             self._make_room(census)
             return False
-        self._order_copy(unit, sources[0], targets[0], now_ms)
+        self._order_copy(unit, sources[0], targets[0], now_ms, is_urgent=limit.is_urgent)
         return True
 
-    def _order_copy(self, unit: Unit, source: DataNode, target: Storage, now_ms: int) -> None:
-        source.transfers.append(Transfer(self._blocks.block_id(unit.row), (target,)))
+    def _order_copy(
+        self, unit: Unit, source: DataNode, target: Storage, now_ms: int, *, is_urgent: bool = False
+    ) -> None:
+        source.queue_order(Transfer(self._blocks.block_id(unit.row), (target,), is_urgent))
         self._ledger.await_copy(unit.row, source, target, now_ms)
 
     def _targets(
@@ -293,6 +320,9 @@ class GroupRepairs:
         free = max(self._settings.streams_max - node.xmits, granted)
         waiting = len(node.reconstructions)
         share = -(-free * waiting // (waiting + len(node.transfers)))
+        # The urgent orders of both kinds get their streams first.
+        urgent = min(free, urgent_in(node.reconstructions))
+        share = max(urgent, min(share, free - urgent_in(node.transfers)))
         taken: list[Reconstruction] = []
         while node.reconstructions and len(taken) < share:
             task = node.reconstructions.popleft()

@@ -30,9 +30,11 @@ async def watch_datanodes(state: NameNodeState, clock: Clock, network: Network) 
     with one_error():
         async with asyncio.TaskGroup() as probes:
             while True:
-                stalls.end(clock.now_ms())
                 stalls.begin(clock.now_ms() + suspicion.check_ms + LATE_MS)
-                await asyncio.sleep(suspicion.check_ms / 1000)
-                for node in suspicion.check(clock.now_ms()):
-                    probes.create_task(probe(node))
-                log_events(state, clock.now_ms())
+                try:
+                    await asyncio.sleep(suspicion.check_ms / 1000)
+                    for node in suspicion.check(clock.now_ms()):
+                        probes.create_task(probe(node))
+                    log_events(state, clock.now_ms())
+                finally:
+                    stalls.end(clock.now_ms())

@@ -604,6 +604,8 @@ class Lifecycle:
         self._state.namespace.leases.renew_all(self._clock.now_ms())
 
     async def _claim_blocks(self) -> None:
+        for _ in self._state.blocks.lifecycle.replay_backlog():
+            await asyncio.sleep(0)  # Clients wait for the transition, so its pauses are minimal.
         work = self._state.blocks.lifecycle.become_active(self._clock.now_ms())
         self._tasks.start("claim blocks", run_in_steps(work, self._state, Priority.URGENT))
 

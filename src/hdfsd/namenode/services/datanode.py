@@ -15,7 +15,6 @@ from hdfsd.base.ids import Block, GenStamp
 from hdfsd.base.priorities import Priority
 from hdfsd.blocks.datanodes import DataNode
 from hdfsd.blocks.events import RECOVERY_DONE
-from hdfsd.blocks.manager_parts import long_changes
 from hdfsd.editlog.limits import check_block_length
 from hdfsd.namenode.calls.admission import Admission
 from hdfsd.namenode.calls.checks import serves
@@ -189,18 +188,13 @@ class DatanodeService:
         self, request: datanode.BlockReceivedAndDeletedRequestProto, call: Call
     ) -> Answer[datanode.BlockReceivedAndDeletedResponseProto]:
         node = self._count_report(request.registration)
-        if node is not None and long_changes.is_long(request):
-            steps = long_changes.process_in_steps(request, node, self._process_changes)
-            next(steps)  # The report must begin before a later one can.
+        steps = self._state.blocks.reports.process_changes(request, self._clock.now_ms())
+        for _ in steps:  # The report must begin before a later one can, and most never pause.
             return self._finish_changes(steps, node)
-        self._process_changes(request)
         return datanode.BlockReceivedAndDeletedResponseProto()
 
-    def _process_changes(self, request: long_changes.Changes) -> None:
-        self._state.blocks.reports.received_and_deleted(request, self._clock.now_ms())
-
     async def _finish_changes(
-        self, steps: Generator[None, None, None], node: DataNode
+        self, steps: Generator[None, None, None], node: DataNode | None
     ) -> datanode.BlockReceivedAndDeletedResponseProto:
         await self._run_report(steps, node)
         return datanode.BlockReceivedAndDeletedResponseProto()

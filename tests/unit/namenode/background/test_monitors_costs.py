@@ -101,7 +101,7 @@ def test_blocking_files_are_found_without_visiting_closed_ones(node: DrivenNameN
 def test_a_round_finishes_the_new_replication_of_a_long_file(
     node: DrivenNameNode, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("hdfsd.blocks.manager_parts.edits.EVALUATED_AT_ONCE", STEP)
+    monkeypatch.setattr(node.blocks.settings, "column_rows_min", STEP)
     blocks = [node.create(f"/f{number}") for number in range(FILES)]
     for block in blocks:
         node.received(block, *NAMES[:3])

@@ -8,7 +8,7 @@ import pytest
 
 from bench.age.jobs_namenode import DrivenNameNode
 from hdfsd.base.errors import IOFault
-from hdfsd.blocks.manager_parts.long_changes import STEP_CHANGES, Changes
+from hdfsd.blocks.manager_parts.reports import STEP_CHANGES, Changes
 from tests.support.fakes.small_namenode import call
 from tests.unit.blocks.conftest import DELETED, RECEIVED
 

@@ -1,0 +1,39 @@
+"""Core. Frees large tables in steps, because freeing millions of objects at once takes long."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sized
+
+from hdfsd.base.containers.paged_dict import PagedDict
+
+STEP_ENTRIES = 10_000
+
+
+class Garbage:
+    """Tables that nothing else refers to. Only lists and paged dicts are divided."""
+
+    def __init__(self) -> None:
+        self._tables: list[Sized] = []
+
+    def add(self, tables: Iterable[Sized]) -> None:
+        self._tables.extend(filter(None, tables))
+
+    def free(self) -> Iterator[None]:
+        freed = 0
+        while self._tables:
+            freed += self._free_part()
+            if freed >= STEP_ENTRIES:
+                freed = 0
+                yield
+
+    def _free_part(self) -> int:
+        table = self._tables.pop()
+        count = len(table)
+        if isinstance(table, PagedDict):
+            table.drop_page()
+        elif isinstance(table, list):
+            del table[-STEP_ENTRIES:]
+        else:
+            return count
+        self.add([table])
+        return count - len(table)

@@ -1,0 +1,38 @@
+"""Core. Encodes a command to delete replicas from columns."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+import numpy as np
+
+from hdfsd.blocks.deletions import Deletion
+from hdfsd.wire.messages import datanode, hdfs
+
+_WIDEST = (1 << 64) - 1
+_ENTRY = datanode.BlockCommandProto(
+    blocks=[hdfs.BlockProto(blockId=_WIDEST, genStamp=_WIDEST, numBytes=_WIDEST)],
+    targets=[hdfs.DatanodeInfosProto()],
+    targetStorageUuids=[hdfs.StorageUuidsProto()],
+    targetStorageTypes=[hdfs.StorageTypesProto()],
+).SerializePartialToString()
+"""One block without targets. Each number takes ten bytes, which protobuf shortens for the wire."""
+_STARTS = 3, 14, 25
+"""The offsets of the id, the generation stamp and the length in an entry."""
+_SHIFTS = np.arange(0, 64, 7, np.uint64)
+_CONTINUES = np.array([0x80] * 9 + [0], np.uint8)
+
+
+def deletion_command(
+    deletions: Sequence[tuple[int, Deletion]], pool: str
+) -> datanode.DatanodeCommandProto:
+    ids = np.array([block_id for block_id, _ in deletions], np.int64).view(np.uint64)
+    lengths, stamps = (np.array([one[at] for _, one in deletions], np.uint64) for at in (0, 1))
+    entries = np.tile(np.frombuffer(_ENTRY, np.uint8), (len(ids), 1))
+    for start, column in zip(_STARTS, (ids, stamps, lengths)):
+        digits = (column[:, None] >> _SHIFTS).astype(np.uint8)
+        entries[:, start : start + len(_SHIFTS)] = digits | _CONTINUES
+    command = datanode.DatanodeCommandProto(cmdType=datanode.DatanodeCommandProto.BlockCommand)
+    command.blkCmd.action, command.blkCmd.blockPoolId = datanode.BlockCommandProto.INVALIDATE, pool
+    command.blkCmd.MergeFromString(entries.tobytes())
+    return command
