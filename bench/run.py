@@ -34,8 +34,10 @@ from bench.report.rows import (
     REPAIR_ROWS,
     SECURE_ROWS,
     SHORT_CIRCUIT_ROWS,
+    SWEEP_ROUND_ROWS,
     progress,
 )
+from bench.report.sweep_table import SweepTable
 from bench.rounds import (
     balancer_round,
     java_round,
@@ -111,6 +113,7 @@ class Table:
 
 TABLES = {
     "java": Table(JAVA_ROUND_ROWS, java_round.measure, JAVA_DETAILS, None),
+    "sweep": Table(SWEEP_ROUND_ROWS, java_round.measure_sweep, JAVA_DETAILS, None),
     "secure": Table(SECURE_ROWS, secure_round.measure, JAVA_DETAILS, BRIEF_DETAILS),
     "short-circuit": Table(
         SHORT_CIRCUIT_ROWS,
@@ -197,6 +200,8 @@ def page_parts(name: str, theirs: Figures, ours: Figures, main_facts: str = "") 
     """Returns the parts of the page that come from one of TABLES."""
     if name == "java":
         return MainTable(theirs, ours).parts(main_facts)
+    if name == "sweep":
+        return {name: pages.paragraphs([*SweepTable(theirs, ours).tables(), brief_facts()])}
     table = TABLES[name]
     if table.shown is None:
         return {}
@@ -238,6 +243,8 @@ def main() -> int:
             pages.update(output, parts)
             if name == "java" and (headline := MainTable(theirs, ours).headline()):
                 pages.update(pages.README, {"headline": headline})
+            if name == "sweep" and (headline := SweepTable(theirs, ours).headline()):
+                pages.update(pages.README, {"sweep": headline})
             baseline.write(theirs, ours)
         elif output is not None:
             output.write_text(f"{pages.paragraphs(report)}\n")

@@ -22,6 +22,7 @@ THREADS = 16
 LARGE_CASES = ("java_write", "java_read", "local_read", "striped_write", "striped_read")
 """The cases in which few threads move large files. Their rates and CPU times count MB."""
 LARGE_THREADS = 2
+SYNC_THREADS = 4
 LARGE_MB = (64 << 20) / 1e6
 GAP_STEP_S = 2.0
 WARMUP_STEP_S = 2.0
@@ -66,7 +67,10 @@ class JavaClient:
         logging = directory / "java-client-log4j.properties"
         logging.write_text(hadoop.LOG4J)
         options = (*options, "-Xmx1g", f"-Dlog4j.configuration=file:{logging}")
-        command = java(conf, *options, str(JAVA / "ClientLoad.java"))
+        lib = hadoop.jars()
+        assert lib is not None
+        classes = hadoop.compiled_programs(lib, (JAVA / "ClientLoad.java", JAVA / "Sweep.java"))
+        command = java(f"{conf}:{classes}", *options, "ClientLoad")
         self._program = Program(command, directory / "java-client.log")
         self.pid = self._program.pid
         self._threads = threads
@@ -107,7 +111,7 @@ class JavaClient:
     ) -> Iterator[Callable[[float], Rate]]:
         """Warms the row up, and yields a function that measures it for some seconds."""
         threads, unit = (LARGE_THREADS, LARGE_MB) if row in LARGE_CASES else (self._threads, 1.0)
-        self._ask("open", row, threads)
+        self._ask("open", row, min(threads, SYNC_THREADS) if row == "java_hsync" else threads)
         end = monotonic() + warmup_s
         while monotonic() < end:
             if self._run(daemons, min(warmup_s, WARMUP_STEP_S), unit).jit_percent < WARM_PERCENT:

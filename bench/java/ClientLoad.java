@@ -63,7 +63,7 @@ public class ClientLoad {
   private static final AtomicLong OTHER_BYTES = new AtomicLong();
 
   /** The work of one thread. */
-  private interface Operation extends Closeable {
+  interface Operation extends Closeable {
     /** Performs the operation once; `number` differs for each call of this thread. */
     void run(long number) throws IOException;
 
@@ -76,10 +76,12 @@ public class ClientLoad {
 
   private final List<FileSystem> clients = new ArrayList<>();
   private final List<Operation> operations = new ArrayList<>();
+  private final Map<FileSystem, Sweep> sweeps = new HashMap<>();
   private final Map<String, Integer> rounds = new HashMap<>();
   private final ExecutorService pool;
   private final long[] done;
   private final Configuration conf = new HdfsConfiguration();
+  private final String superuser;
   private Path base;
   private Path tree;
   private Path large;
@@ -92,6 +94,7 @@ public class ClientLoad {
     conf.addResource(new Path(confDirectory, "hdfs-site.xml"));
     conf.set("dfs.client.context", name); // Each load caches its own connections to DataNodes.
     pool = Executors.newFixedThreadPool(threads);
+    superuser = user;
     done = new long[threads];
     workIn(new Path("/bench/java"));
     logIn(List.of(user));
@@ -147,6 +150,9 @@ public class ClientLoad {
 
   /** Prepares a row for one thread, which may write below `own`. */
   private Operation operation(String row, FileSystem fs, Path own) throws Exception {
+    if (row.startsWith("sweep_")) {
+      return sweepOf(fs, own).operation(row.substring("sweep_".length()));
+    }
     switch (row) {
       case "java_stat":
         writeTree(fs);
@@ -172,7 +178,9 @@ public class ClientLoad {
         writeTree(fs);
         return n -> expect(TREE_FILES, currentFiles(fs.getContentSummary(tree)));
       case "java_hflush":
-        return flushes(fs, new Path(own, "log"));
+        return flushes(fs, new Path(own, "log"), false);
+      case "java_hsync":
+        return flushes(fs, new Path(own, "log"), true);
       case "java_pread":
         writeLarge(fs);
         return positionedReads(fs.open(large));
@@ -206,6 +214,18 @@ public class ClientLoad {
       default:
         throw new IllegalArgumentException("there is no row " + row);
     }
+  }
+
+  /** Returns the sweep of one thread at the site. All of its rows share their files. */
+  private Sweep sweepOf(FileSystem fs, Path own) throws Exception {
+    if (!sweeps.containsKey(fs)) {
+      Path home = new Path("/bench/homes", own.getName());
+      try (FileSystem admin = FileSystem.newInstance(fs.getUri(), conf, superuser)) {
+        Sweep.prepare((DistributedFileSystem) admin, home, fs.getHomeDirectory().getName());
+      }
+      sweeps.put(fs, new Sweep((DistributedFileSystem) fs, this::anyTreeFile, own, home));
+    }
+    return sweeps.get(fs);
   }
 
   /** Makes an operation fail at its end if any stream has read without a short circuit. */
@@ -249,13 +269,17 @@ public class ClientLoad {
     return count;
   }
 
-  private static Operation flushes(FileSystem fs, Path path) throws IOException {
+  private static Operation flushes(FileSystem fs, Path path, boolean syncs) throws IOException {
     FSDataOutputStream out = fs.create(path);
     return new Operation() {
       @Override
       public void run(long number) throws IOException {
         out.write(RECORD);
-        out.hflush();
+        if (syncs) {
+          out.hsync();
+        } else {
+          out.hflush();
+        }
       }
 
       @Override
@@ -432,7 +456,7 @@ public class ClientLoad {
     return treeFile(ThreadLocalRandom.current().nextInt(TREE_FILES));
   }
 
-  private static Path writeSmall(FileSystem fs, Path path) throws IOException {
+  static Path writeSmall(FileSystem fs, Path path) throws IOException {
     try (FSDataOutputStream out = fs.create(path)) {
       out.write(SMALL);
     }
@@ -496,7 +520,7 @@ public class ClientLoad {
     }
   }
 
-  private static void require(boolean result, String call) throws IOException {
+  static void require(boolean result, String call) throws IOException {
     if (!result) {
       throw new IOException(call + " returned false");
     }
@@ -512,7 +536,7 @@ public class ClientLoad {
     operations.clear();
     // A later round of the row must not find the names of an earlier one.
     int round = rounds.merge(row, 1, Integer::sum);
-    Path directory = new Path(base, round == 1 ? row : row + round);
+    Path directory = new Path(base, row.replace(':', '_') + (round == 1 ? "" : round));
     for (int i = 0; i < threads; i++) {
       operations.add(operation(row, clients.get(i), new Path(directory, "" + i)));
     }

@@ -10,12 +10,12 @@ from collections.abc import Mapping
 from pathlib import Path
 
 from bench.report.figures import Figures
-from bench.report.rows import ALL_ROWS
+from bench.report.rows import ALL_ROWS, SWEEP_ROWS
 
 STORED = Path(__file__).resolve().parents[1] / "baseline.json"
 TOLERANCE = 0.25
-UNSTEADY = ("stall", "java_gap")
-"""The rows that are not checked: the ratio of two single longest waits says little."""
+UNSTEADY = ("stall", "java_gap", *(row.key for row in SWEEP_ROWS))
+"""The rows that are not checked, because they are single waits or have very short turns."""
 
 
 def ratios(theirs: Figures, ours: Figures) -> dict[str, float]:

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+from bench.report import sweep_cases
 from bench.report.figures import Figures, Row, number
 
 SITE, BARE, PYTHON = "site", "bare", "python"
@@ -50,6 +51,9 @@ CONNECTION_ROWS = tuple(
 GAP_ROW = Row("java_gap", "longest gap between files across `kill -9` of the active NameNode", "s")
 JAVA_ROUND_ROWS = (*JAVA_ROWS, *CONNECTION_ROWS, GAP_ROW)
 """All rows that are measured on the cluster of the main table."""
+SWEEP_ROWS = tuple(_rate(f"sweep_{case}", sweep_cases.title(case)) for case in sweep_cases.CASES)
+HSYNC_ROW = _rate("java_hsync", "`hsync` of 1 KiB, four threads")
+SWEEP_ROUND_ROWS = (*SWEEP_ROWS, HSYNC_ROW)
 SECURE_ROWS = (
     _rate("secure_stat", "`getFileStatus`"),
     _rate("secure_list", "`listLocatedStatus` of 100 files"),
@@ -142,7 +146,7 @@ MILLION_ROWS = (
     Row("replay", "replay of 2 M edits (1 M files with a block)", "s"),
 )
 """The rows of one NameNode with a million files, which a quick run omits. They serve the regression
-check; docs/reference/scale.md has these figures from `make bench-slopes`."""
+check."""
 COSTS = {
     "cpu_s": "daemons' CPU, s",
     "pss_mib": "daemons' PSS afterwards, MiB",
@@ -151,6 +155,7 @@ COSTS = {
 }
 ALL_ROWS = (
     *JAVA_ROUND_ROWS,
+    *SWEEP_ROUND_ROWS,
     *SECURE_ROWS,
     *SHORT_CIRCUIT_ROWS,
     *ERASURE_ROWS,

@@ -1,4 +1,5 @@
-"""Adapter. The round of `make bench` for its main table, many connections and a failover.
+"""Adapter. The rounds of `make bench` for its main table, many connections, a failover and the
+sweep.
 
 All columns share one JVM as their client, and the site and the bare tree share their clusters, so
 that one warm-up serves them all. With several lock modes of Hadoop, each row shows the better one.
@@ -11,6 +12,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from contextlib import ExitStack, closing, contextmanager
 from dataclasses import dataclass, replace
 from functools import partial
+from math import inf
 from time import monotonic
 
 from bench.clients import load
@@ -27,6 +29,7 @@ from bench.report.rows import (
     JAVA_ROUND_ROWS,
     PYTHON,
     SITE,
+    SWEEP_ROUND_ROWS,
 )
 from bench.rounds import site_round
 from bench.rounds.cluster_round import Mode
@@ -37,6 +40,9 @@ from bench.servers.twin_cluster import GROUP, USERS, TwinCluster, require_libhad
 LAST_ROW_S = 14.0
 """The usual time that one cluster needs for a row of many connections, or for the failovers."""
 STOP_S = 20.0
+SWEEP_SETTINGS = {"dfs.namenode.delegation.token.always-use": "true"}
+SWEEP_WARMUP_S = 4.0
+"""The longest warm-up of the sweep, divided by its rows. They share most of their code."""
 
 
 @dataclass(frozen=True)
@@ -127,6 +133,19 @@ def measure(figures: Mapping[str, Figures], mode: Mode) -> None:
             else:
                 take_turns(sides, key, TwinSide.gaps, mode.failovers)
             save()
+
+
+def measure_sweep(figures: Mapping[str, Figures], mode: Mode) -> None:
+    """Measures the sweep at the site, in turns of a quarter of the main table's."""
+    warmup_s = min(mode.java_warmup_s, SWEEP_WARMUP_S)
+    mode = replace(mode, turn_s=mode.turn_s / 4, java_warmup_s=warmup_s)
+    with ExitStack() as stack:
+        sides: list[TwinSide] = []
+        for name, found in figures.items():
+            cluster = TwinCluster(name, settings=SWEEP_SETTINGS)
+            sides.append(_start(stack, sides, mode, name, cluster, found))
+        columns = [_column(side, SITE) for side in sides]
+        site_round.measure(columns, mode, inf, lambda: None, SWEEP_ROUND_ROWS)
 
 
 def _start(

@@ -1,4 +1,4 @@
-"""Adapter. Warms up and measures the rows of the main table within a given time."""
+"""Adapter. Warms up and measures the rows of the main table or the sweep within a given time."""
 
 from __future__ import annotations
 
@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from time import monotonic
 
 from bench.clients.java_client import Rate
+from bench.report.figures import Row
 from bench.report.rows import JAVA_ROWS, SITE, key_in, progress
 from bench.rounds.cluster_round import Mode
 from bench.rounds.turns import Side
@@ -16,7 +17,6 @@ LEAD_IN_S = 0.1
 """The unmeasured start of a turn, in which the client opens its connections again."""
 TURN_OVERHEAD_S = 0.65
 """The usual time that a turn needs for its lead-in, its last operations and a sync."""
-WARMUP_STEP_S = 3.0
 WARM_PERCENT = 2.0
 
 
@@ -37,10 +37,16 @@ class Column:
         return None
 
 
-def measure(columns: Sequence[Column], mode: Mode, end_s: float, save: Callable[[], None]) -> None:
+def measure(
+    columns: Sequence[Column],
+    mode: Mode,
+    end_s: float,
+    save: Callable[[], None],
+    rows: Sequence[Row] = JAVA_ROWS,
+) -> None:
     """Gives the warm-up all the time before `end_s` that the rounds do not need. Calls `save` after
     each row, and leaves out a later round of which less than half would fit."""
-    cases = [row.key for row in JAVA_ROWS if mode.has(row.key)]
+    cases = [row.key for row in rows if mode.has(row.key)]
     # The site's second turns have the reverse order, which cancels a drift of the machine's speed.
     turns = [*columns, *(column for column in reversed(columns) if column.workload == SITE)]
     round_s = len(cases) * len(turns) * (mode.turn_s + TURN_OVERHEAD_S)
@@ -72,7 +78,7 @@ def _warm_up(columns: Sequence[Column], cases: Sequence[str], seconds: float) ->
         column, case, percents = max(shares, key=lambda entry: sum(entry[2][-2:]))
         if sum(percents[-2:]) / 2 < WARM_PERCENT:
             return
-        rate = column.run(case, min(WARMUP_STEP_S, left_s))
+        rate = column.run(case, min(2 * column.side.mode.turn_s, left_s))
         percents.append(0 if rate is None else rate.jit_percent)
         key = key_in(column.workload, case)
         print(f"  {column.side.label:<7}{key:<15} JIT {percents[-1]:.0f} %", flush=True)

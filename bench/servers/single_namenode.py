@@ -121,7 +121,7 @@ class HdfsdSide(Side):
         return [sys.executable, "-m", "hdfsd.cli.main", *words]
 
 
-def java(conf: Path, *words: str) -> list[str]:
+def java(conf: Path | str, *words: str) -> list[str]:
     """Returns the command line of a JVM with Hadoop's jars and Java's default settings."""
     opens = [f"--add-opens=java.base/{name}=ALL-UNNAMED" for name in hadoop.OPENED_PACKAGES]
     return ["java", *opens, "-cp", f"{conf}:{hadoop.jars()}/*", *words]

@@ -193,7 +193,7 @@ def test_each_generated_part_of_the_pages_has_exactly_one_writer(tmp_path: Path)
             *(one.PART for one in (journal, outages, copies, mirror_lag, first_file)),
             *(features.PART, python_reads.PART, durable_close.PART),
         ],
-        pages.README: ["headline"],
+        pages.README: ["headline", "sweep"],
         pages.JOBS: [age.JOBS_PART],
         pages.SCALE: [
             *(one.PART for one in (age, datanode_start, large_blocks, large_pair, serial_reads)),

@@ -11,7 +11,7 @@ import pytest
 
 from bench.report.feature_table import FEATURES
 from bench.report.machine_facts import ROOT
-from bench.report.rows import ALL_ROWS
+from bench.report.rows import ALL_ROWS, SWEEP_ROUND_ROWS
 
 pytestmark = [pytest.mark.interop, pytest.mark.soak]
 
@@ -40,3 +40,11 @@ def test_every_feature_has_a_factor_for_each_of_its_calls() -> None:
     lines = subprocess.check_output(command, cwd=ROOT, text=True).splitlines()
     for title, calls in FEATURES.values():
         assert [line.count("×") for line in lines if f"| {title} |" in line] == [len(calls)]
+
+
+@pytest.mark.usefixtures("hadoop_lib")
+def test_each_case_of_the_sweep_gets_its_expected_answer() -> None:
+    options = ["--tables", "sweep", "--quick", "--only", "hdfsd", "--warmup", "0", "--turn", "0.01"]
+    command = [sys.executable, "-m", "bench.run", *options]
+    printed = subprocess.check_output(command, cwd=ROOT, text=True)
+    assert [row.key for row in SWEEP_ROUND_ROWS if f"| {row.title} |" not in printed] == []

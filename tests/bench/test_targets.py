@@ -5,7 +5,8 @@ from __future__ import annotations
 from bench.report.feature_table import Cost, feature_table, python_table
 from bench.report.figures import Figures
 from bench.report.main_table import MainTable
-from bench.report.rows import JAVA_ROWS
+from bench.report.rows import JAVA_ROWS, SWEEP_ROUND_ROWS
+from bench.report.sweep_table import SweepTable
 
 
 def add_rounds(figures: Figures, key: str, *rates: float, cpu_us: float = 10) -> None:
@@ -50,3 +51,17 @@ def test_a_larger_factor_of_hadoop_raises_the_target_of_a_feature() -> None:
 def test_reads_in_python_must_take_half_the_time_of_the_reference() -> None:
     table = python_table({"site": {"getListing": Cost(1000, 600, 0.6)}}, "abc")
     assert table.endswith("| `getListing`, site | 1,000 | 600 | 0.60 | **no** |")
+
+
+def test_the_sweep_names_its_worst_row_and_has_no_mean_after_a_failure() -> None:
+    theirs, ours = Figures(), Figures()
+    for row in SWEEP_ROUND_ROWS:
+        add_rounds(theirs, row.key, 100)
+        add_rounds(ours, row.key, 80 if row.key == "sweep_getListing:file" else 200)
+    headline = " ".join(SweepTable(theirs, ours).headline().split())
+    assert headline.endswith("is 1.98. The worst is `getListing` (file), with 0.80.")
+    ours.fail("sweep_msync", "no reply")
+    targets, worst = SweepTable(theirs, ours).tables()
+    assert targets.count("| – | **no** |") == 2
+    assert worst.splitlines()[2].startswith("| `msync` | 100 /s | failed: no reply |")
+    assert SweepTable(theirs, ours).headline() == ""

@@ -89,9 +89,10 @@ def jars() -> Path | None:
 
 
 @functools.cache
-def compiled_programs(lib: Path) -> Path:
-    """Returns the directory with the classes of java/. They are compiled once for each content."""
-    sources = sorted(PROGRAMS.rglob("*.java"))
+def compiled_programs(lib: Path, sources: tuple[Path, ...] = ()) -> Path:
+    """Returns the directory with the classes of the sources, by default those in java/. They are
+    compiled once for each content."""
+    sources = sources or tuple(sorted(PROGRAMS.rglob("*.java")))
     java = os.path.realpath(shutil.which("java") or "")
     key = hashlib.sha256(b"\0".join([java.encode(), *map(Path.read_bytes, sources)]))
     target = lib / "programs" / key.hexdigest()[:16]
