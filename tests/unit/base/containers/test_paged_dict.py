@@ -1,5 +1,7 @@
 """A paged dict behaves like a dict: the same operations on both give the same result."""
 
+import random
+
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
@@ -99,3 +101,19 @@ def test_it_finds_its_keys_among_others(own: set[int], asked: list[int]) -> None
     for key in own:
         paged[key] = None
     assert paged.among(asked) == own.intersection(asked)
+
+
+def test_changes_of_many_entries_equal_those_of_a_dict() -> None:
+    dice, model = random.Random(1), {}
+    paged: PagedDict[int] = PagedDict()
+    for turn in range(200):
+        added, removed = (dice.choices(range(-30_000, 30_000, 500), k=k) for k in (30, 9))
+        paged.update((key, turn) for key in added)
+        model.update((key, turn) for key in added)
+        paged.discard_all(removed)
+        first = dict(list(paged.items())[: turn % 30])
+        assert paged.take(turn % 30) == first
+        model = {key: value for key, value in model.items() if key not in (*first, *removed)}
+        assert (dict(paged.items()), len(paged)) == (model, len(model))
+        assert paged.count_below(0) == sum(key < 0 for key in model)
+    assert (dict(paged.detach().items()), len(paged), paged.count_below(0)) == (model, 0, 0)

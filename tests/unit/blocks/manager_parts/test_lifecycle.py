@@ -20,3 +20,19 @@ def test_what_the_former_active_did_not_have_deleted_the_next_one_does(worlds):
     world.manager.lifecycle.become_standby()
     world.activate()
     assert world.deletions(world.heartbeat("a")) == []
+
+
+def test_a_backlog_of_messages_is_replayed_in_steps_and_undoes_no_newer_one(worlds, monkeypatch):
+    monkeypatch.setattr("hdfsd.blocks.manager_parts.lifecycle.STEP_REPLICAS", 10)
+    world = worlds(active=False)
+    manager, blocks = world.manager, [world.add_block(number) for number in range(35)]
+    world.add_node("a")
+    world.full_report("a", [world.block(number, stamp=1000) for number in range(35)])
+    left = []
+    for _ in manager.lifecycle.replay_backlog():
+        world.received("a", blocks[20])
+        left.append(manager.reconciler.queued_messages.count)
+        assert (world.heartbeat("a"), manager.safe_mode.active) == ([], False)
+    assert left == [24, 15, 5]
+    world.activate()
+    assert (manager.blocks.corrupt_count, world.counts(blocks[20]).live) == (34, 1)

@@ -47,3 +47,13 @@ def test_committed_blocks_wait_for_their_pipeline_before_they_are_copied(world):
     world.received("b", done)
     world.received("c", done)
     assert world.manager.redundancy.pending.count == 0
+
+
+def test_overdue_copies_are_searched_in_steps(worlds, monkeypatch):
+    monkeypatch.setattr("hdfsd.blocks.repair.redundancy.SKIMMED_BLOCKS", 10)
+    world = worlds(pending_timeout_ms=MINUTE)
+    ledger, node = world.manager.redundancy, world.add_node("a")
+    for number in range(30):
+        ledger.pending.expect_written(world.FIRST + number, [world.storage("a")], number % 2)
+    steps = [(ledger.expire_pending(MINUTE), ledger.pending.count_of(node)) for _ in range(3)]
+    assert steps == [(False, 25), (False, 20), (True, 15)]

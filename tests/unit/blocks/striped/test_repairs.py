@@ -8,7 +8,7 @@ from itertools import combinations
 import pytest
 
 from hdfsd.base.ids import BlockId
-from hdfsd.blocks.datanodes import Transfer
+from hdfsd.blocks.datanodes import Reconstruction, Transfer
 from hdfsd.erasure.layout import Layout
 from hdfsd.wire.integers import int64
 from tests.unit.blocks.striped.arrange import CELL, GROUP_ID, INODE, RS_6_3, Groups, States, kinds
@@ -297,3 +297,15 @@ def test_two_units_that_two_namenodes_sent_to_one_datanode_are_parted():
     assert world.census.live == 5
     assert [kind for kind, _, _ in world.run()] == ["copy", "delete"]
     world.check()
+
+
+def test_a_group_that_one_more_loss_would_destroy_overtakes_other_orders():
+    world = Groups()
+    world.lose("d", "e")
+    for name in world.registrations:
+        occupy(world, name)
+        world.node(name).reconstructions.append(Reconstruction(BlockId(-16), {}, {}))
+    world.tick()
+    (worker,) = [node for node in world.manager.datanodes.nodes() if node.urgent_count]
+    assert [task.group_id for task in worker.reconstructions] == [GROUP_ID, -16]
+    assert len(tasks(world, [worker.host], xmits=world.settings.streams_max - 1)) == 1
