@@ -126,7 +126,7 @@ impl Page {
                 break;
             }
             let Reader { tree, past, .. } = reader;
-            let row = target.snapshot.map_or(Ok(member), |id| past.version_at(member, id))?;
+            let row = target.snapshot.map_or(member, |id| past.version_at(member, id));
             if last_permission.replace(tree.perms.get(row)) != last_permission {
                 page.permissions.push(tree.permission(row)?);
             }

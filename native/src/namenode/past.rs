@@ -1,14 +1,15 @@
 //! Reads the states that snapshots keep. Twins: `namespace.state.snapshot`, and the storage
 //! policies of `namespace.state.attributes`.
 
+use std::cell::Cell;
 use std::cmp::Ordering;
 
 use pyo3::prelude::*;
-use pyo3::types::{PyList, PyTuple};
+use pyo3::types::PyList;
 
+use crate::column::Column;
 use crate::namenode::id_index::IdIndex;
 use crate::namenode::reads::rules;
-use crate::namenode::sparse::Paged;
 use crate::namenode::status::own_policy;
 use crate::namenode::tree::{Row, Tree, name_order};
 use crate::objects::{Object, attr, call};
@@ -17,11 +18,13 @@ use crate::outcome::{Outcome, Stop, present};
 /// Python searches among more ancestors than these, because it remembers the results (P7).
 pub const LEVELS_MAX: usize = 64;
 
-/// A snapshot's id and the row of a snapshot copy.
-pub type Version = (i64, Row);
+/// The same value as `row_pairs.PAGE_BITS`.
+const PAGE_BITS: u32 = 8;
 
 pub struct Past<'py> {
-    pub versions: Paged<'py>,
+    /// The two arrays of `SnapshotManager.versions`.
+    pages: Column<'py, i32>,
+    pool: Column<'py, i32>,
     index: Option<IdIndex<'py>>,
     /// The last directory whose storage policy was looked up, and that policy.
     last_policy: Option<(Row, i64)>,
@@ -46,30 +49,45 @@ pub fn snapshot_named(tree: &Tree, directory: Row, name: &[u8]) -> Outcome<i64> 
 
 impl<'py> Past<'py> {
     pub fn of(ns: &Object<'py>) -> PyResult<Self> {
+        let versions = attr!(ns.snapshots.versions);
         Ok(Self {
-            versions: Paged::of(attr!(ns.snapshots.versions))?,
+            pages: Column::of(attr!(versions.pages))?,
+            pool: Column::of(attr!(versions.pool))?,
             index: None,
             last_policy: None,
         })
     }
 
-    /// Returns the versions of a row, oldest first.
+    /// Returns the snapshot id and the copy of each version of a row, oldest first.
     #[inline]
-    pub fn versions_of(&mut self, row: Row) -> PyResult<Option<Bound<'py, PyTuple>>> {
-        Ok(self.versions.get(row)?.map(Bound::cast_into).transpose()?)
+    fn versions_of(&self, row: Row) -> &[Cell<i32>] {
+        let (pool, page) = (self.pool.cells(), self.pages.cells().get(row >> PAGE_BITS));
+        let start =
+            pool[page.map_or(0, Cell::get) as usize + row % (1 << PAGE_BITS)].get() as usize;
+        &pool[start + 1..][..2 * pool[start].get() as usize]
+    }
+
+    /// Returns the snapshot copies of a row, newest first.
+    #[inline]
+    pub fn copies(&self, row: Row) -> impl Iterator<Item = Row> {
+        self.versions_of(row).rchunks_exact(2).map(|version| version[1].get() as Row)
     }
 
     /// Returns the row that represents an inode in a snapshot that contains it.
     #[inline]
-    pub fn version_at(&mut self, row: Row, snapshot: i64) -> PyResult<Row> {
-        let Some(versions) = self.versions_of(row)? else { return Ok(row) };
-        let (mut start, mut end, mut found) = (0, versions.len(), row);
+    pub fn version_at(&self, row: Row, snapshot: i64) -> Row {
+        let versions = self.versions_of(row);
+        let (mut start, mut end, mut found) = (0, versions.len() / 2, row);
         while start < end {
             let middle = usize::midpoint(start, end);
-            let (id, copy): Version = versions.get_borrowed_item(middle)?.extract()?;
-            if id < snapshot { start = middle + 1 } else { (end, found) = (middle, copy) }
+            let (id, copy) = (versions[2 * middle].get(), versions[2 * middle + 1].get() as Row);
+            if i64::from(id) < snapshot {
+                start = middle + 1
+            } else {
+                (end, found) = (middle, copy)
+            }
         }
-        Ok(found)
+        found
     }
 
     /// Returns the row that an inode has in the present tree, given any of its rows.
@@ -112,12 +130,12 @@ impl<'py> Past<'py> {
     /// Returns the current row of an inode, or its last copy if it was deleted at this place.
     #[inline]
     fn latest_state(&mut self, tree: &Tree<'py>, row: Row) -> PyResult<Option<Row>> {
-        let Some(versions) = self.versions_of(row)? else { return Ok(Some(row)) };
+        let Some(last) = self.copies(row).next() else { return Ok(Some(row)) };
         let (ns, current) = (&tree.namespace, self.current(tree, row)?);
         if current.is_some() || attr!(ns.snapshots.renamed_to).contains(row)? {
             return Ok(current);
         }
-        Ok(Some(last_copy(&versions)?))
+        Ok(Some(last))
     }
 
     /// Returns the policy that a directory passes on, unless the directory is deleted or very deep.
@@ -132,8 +150,4 @@ impl<'py> Past<'py> {
         }
         Ok(self.last_policy.map(|(_, policy)| policy))
     }
-}
-
-pub fn last_copy(versions: &Bound<PyTuple>) -> PyResult<Row> {
-    Ok(versions.get_borrowed_item(versions.len() - 1)?.extract::<Version>()?.1)
 }

@@ -100,7 +100,7 @@ impl<'py> Reader<'py> {
     fn find_in_snapshot(&mut self, root: Row, path: &str) -> Outcome<Option<Target<'py>>> {
         let mut names = path.split('/');
         let snapshot = snapshot_named(&self.tree, root, plain(present(names.next())?)?)?;
-        let copy = self.past.version_at(root, snapshot)?;
+        let copy = self.past.version_at(root, snapshot);
         // The copy of a directory that has been moved still has its former parent.
         require(self.tree.parent(copy) == self.tree.parent(root))?;
         let mut target = self.at(copy)?;
@@ -113,7 +113,7 @@ impl<'py> Reader<'py> {
             let Some(member) = tree.find(target.row, plain(name)?)?.row else {
                 return missing(names);
             };
-            let row = past.version_at(member, snapshot)?;
+            let row = past.version_at(member, snapshot);
             let zone = tree.zones.get(row)?.as_ref().map(Zone::of).transpose()?.or(target.zone);
             let ec_policy = tree.coded.get(row)?.or(target.ec_policy);
             target = Target { row, member, is_snapshot_root: false, zone, ec_policy, ..target };

@@ -1,14 +1,11 @@
 //! Views of Python's dictionaries by row, for reads that look up many rows and find few.
 
-use hashbrown::HashMap;
 use pyo3::prelude::*;
 
 use crate::namenode::tree::{Row, SideTable};
-use crate::objects::{Object, attr};
+use crate::objects::Object;
 
-/// The same value as `paged_dict._PAGE_BITS`.
-const PAGE_BITS: u32 = 12;
-const FILTER_WORDS: usize = (1 << PAGE_BITS) / 64;
+const FILTER_WORDS: usize = 64;
 
 /// A table that does not change while the view exists. Once the failed lookups have cost as much as
 /// reading all keys, the view does that, and then knows most missing rows without asking Python.
@@ -53,59 +50,5 @@ impl<'py> Sparse<'py> {
             }
         }
         Ok(found)
-    }
-}
-
-/// A view of Python's `base.containers.paged_dict.PagedDict`.
-pub struct Paged<'py> {
-    pages: SideTable<'py>,
-    views: Vec<Sparse<'py>>,
-    /// The index into `views` of each page that was used.
-    places: HashMap<usize, usize>,
-    /// The number of the last page that was looked for, and its index if it exists.
-    last: (usize, Option<usize>),
-}
-
-impl<'py> Paged<'py> {
-    pub fn of(dictionary: Object<'py>) -> PyResult<Self> {
-        let pages = SideTable::of(attr!(dictionary._pages))?;
-        Ok(Self { pages, views: vec![], places: HashMap::new(), last: (usize::MAX, None) })
-    }
-
-    #[inline]
-    pub fn get(&mut self, row: Row) -> PyResult<Option<Object<'py>>> {
-        let number = row >> PAGE_BITS;
-        if number != self.last.0 {
-            self.last = (number, self.place(number)?);
-        }
-        self.last.1.map_or(Ok(None), |place| self.views[place].get(row))
-    }
-
-    /// Returns false if the row is known to be missing.
-    #[inline]
-    pub fn may_have(&self, row: Row) -> bool {
-        let (number, place) = self.last;
-        number != row >> PAGE_BITS || place.is_some_and(|place| self.views[place].may_have(row))
-    }
-
-    /// Returns the keys, but at most `count_max`.
-    pub fn rows(&self, count_max: usize) -> PyResult<Vec<Row>> {
-        let mut rows = vec![];
-        for (_, page) in self.pages.0.iter() {
-            for (row, _) in SideTable::of(page)?.0.iter().take(count_max - rows.len()) {
-                rows.push(row.extract()?);
-            }
-        }
-        Ok(rows)
-    }
-
-    fn place(&mut self, number: usize) -> PyResult<Option<usize>> {
-        if let Some(&place) = self.places.get(&number) {
-            return Ok(Some(place));
-        }
-        let Some(page) = self.pages.get(number)? else { return Ok(None) };
-        self.places.insert(number, self.views.len());
-        self.views.push(Sparse::of(&SideTable::of(page)?));
-        Ok(Some(self.views.len() - 1))
     }
 }

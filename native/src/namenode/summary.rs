@@ -7,9 +7,9 @@ use pyo3::types::PyDict;
 
 use crate::messages::GetFileInfo;
 use crate::namenode::access::{EXECUTE, READ};
-use crate::namenode::past::{LEVELS_MAX, Version, last_copy};
+use crate::namenode::past::LEVELS_MAX;
 use crate::namenode::reads::{Reader, Reading, Target, rules};
-use crate::namenode::sparse::{Paged, Sparse};
+use crate::namenode::sparse::Sparse;
 use crate::namenode::status::{or_else, own_policy};
 use crate::namenode::striping::for_striped;
 use crate::namenode::tree::{DIRECTORY, FILE, Layout, MANY_BLOCKS, NO_BLOCK, Row, SideTable};
@@ -169,7 +169,7 @@ impl<'py> Summary<'py> {
             }
             for member in others.drain(..) {
                 let Reader { tree, past, .. } = &mut self.reader;
-                let row = top.snapshot.map_or(Ok(member), |id| past.version_at(member, id))?;
+                let row = top.snapshot.map_or(member, |id| past.version_at(member, id));
                 match tree.kinds.get(row) {
                     DIRECTORY => directories.push((row, policy)),
                     FILE => {
@@ -212,7 +212,7 @@ impl<'py> Summary<'py> {
             if kinds[row].get() != FILE
                 || block_id == MANY_BLOCKS
                 || (self.open_files.may_have(row) && self.open_files.get(row)?.is_some())
-                || (past.versions.may_have(row) && past.versions.get(row)?.is_some())
+                || past.copies(row).next().is_some()
                 || (has_renames && self.renamed_from.get(row)?.is_some())
             {
                 others.push(row);
@@ -264,9 +264,7 @@ impl<'py> Summary<'py> {
         }
         let mut next = Some(charged);
         while let Some(place) = next {
-            let versions = past.versions_of(place)?;
-            for version in versions.iter().flat_map(|versions| versions.iter_borrowed().rev()) {
-                let (_, copy): Version = version.extract()?;
+            for copy in past.copies(place) {
                 if copy == row {
                     continue;
                 }
@@ -344,12 +342,12 @@ impl<'py> Summary<'py> {
         let mut counts = Counts::default();
         while let Some((directory, inherited)) = directories.pop() {
             let Some(rows) = self.deleted_children.get(directory)? else { continue };
-            let rows = Paged::of(rows)?.rows(self.cost_left)?;
-            self.spend(rows.len())?;
-            for row in rows {
+            self.spend(rows.len()?)?;
+            for row in rows.try_iter()? {
+                let row: Row = row?.extract()?;
                 let Reader { tree, past, .. } = &mut self.reader;
                 require(self.renamed_from.get(row)?.is_none())?;
-                let copy = last_copy(&present(past.versions_of(row)?)?)?;
+                let copy = present(past.copies(row).next())?;
                 let mut policy = or_else(own_policy(tree, copy)?, inherited);
                 let mut charged = row;
                 if let Some(renamed) = renamed_to.get(row)? {

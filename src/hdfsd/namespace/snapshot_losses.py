@@ -34,7 +34,7 @@ def remove_from_snapshots(ns: Namespace, row: int, freed: Freed) -> bool:
                     ns.children.copy(copy, copy)
                     ns.children.remove(copy, member)
         for snapshot_id, _ in snapshots.versions.get(member, ()):
-            del snapshots.rows_by_snapshot[snapshot_id][member]
+            snapshots.rows_by_snapshot[snapshot_id].remove(member)
             history.release_version(ns, member, snapshot_id, freed)
     return True
 

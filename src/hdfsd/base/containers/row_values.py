@@ -67,6 +67,12 @@ class RowValues(MutableMapping[int, V]):
         if number < len(pages) and pages[number] is not _EMPTY_PAGE:
             pages[number][row & _MASK] = None
 
+    def discard_all(self, rows: Iterable[int]) -> None:
+        pages, end = self.pages, len(self.pages) << _PAGE_BITS
+        for row in rows if end else ():
+            if row < end and (page := pages[row >> _PAGE_BITS]) is not _EMPTY_PAGE:
+                page[row & _MASK] = None
+
     def copy_row(self, row: int, to: int) -> None:
         """Lets an empty row share the value of another row, if that has one."""
         if row in self:

@@ -64,8 +64,7 @@ def needs_record(ns: Namespace, row: int) -> bool:
     """Returns whether `snapshot_history.record_modification` may have work to do for the row."""
     if ns.kinds[row] != DIRECTORY:
         return has_history(ns, row)
-    versions = ns.snapshots.versions.get(row)
-    return (versions[-1][0] if versions else NO_SNAPSHOT) < newest_snapshot(ns, row)
+    return ns.snapshots.last_recorded(row) < newest_snapshot(ns, row)
 
 
 def charge_striped(ns: Namespace, directory: int, space: int) -> None:

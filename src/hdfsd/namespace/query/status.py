@@ -730,8 +730,8 @@ def content_summary(
     elif who is not None:
         _check_snapshot_root(namespace, who, at)
     ec_policy_name = _summarized_ec_policy(namespace, at)
+    limits = attributes.quotas_of(namespace, at.row)  # The row may be freed during the count.
     counts, deleted = yield from tree_counts.count(namespace, who, at)
-    limits = attributes.quotas_of(namespace, at.row)
     summary = hdfs.ContentSummaryProto() if into is None else into
     summary.snapshotLength = deleted.length
     summary.snapshotFileCount = deleted.files

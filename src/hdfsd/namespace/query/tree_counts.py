@@ -5,18 +5,20 @@ Each inode is counted as it is when the walk reaches it. (ContentSummaryComputat
 
 from __future__ import annotations
 
-from collections.abc import Callable, Generator, Iterator
-from functools import partial
+from array import array
+from collections import defaultdict
+from collections.abc import Generator, Iterator, Sequence
+from functools import cache
 from itertools import islice
 
-from pyroaring import BitMap64
+from pyroaring import BitMap, BitMap64
 
+from hdfsd.base.errors import FileNotFound
 from hdfsd.namespace.checks import permission
 from hdfsd.namespace.checks.permission import EXECUTE, READ, Principal
 from hdfsd.namespace.checks.resolve import Resolved
 from hdfsd.namespace.state import attributes, usage
-from hdfsd.namespace.state import snapshot_history as history
-from hdfsd.namespace.state.containing_snapshots import newest_snapshot
+from hdfsd.namespace.state.containing_snapshots import is_in_snapshot, newest_of_all
 from hdfsd.namespace.state.file_blocks import MANY_BLOCKS
 from hdfsd.namespace.state.inode import DIRECTORY, FILE, NO_ROW, SYMLINK
 from hdfsd.namespace.state.snapshot import CURRENT, NO_SNAPSHOT
@@ -55,14 +57,16 @@ def count(
     ns: Namespace, who: Principal | None, at: Resolved
 ) -> Generator[None, None, tuple[Counts, Counts]]:
     """Returns the counts of the tree, and those of the part that only snapshots contain. Raises
-    AccessControl unless the caller may list all its directories."""
+    AccessControl unless the caller may list all its directories, and FileNotFound if the tree is in
+    a snapshot that is deleted during a pause."""
     counts, deleted = Counts(), Counts()
     if at.snapshot_id != CURRENT:
         yield from _in_steps(ns, _count_snapshot(ns, who, at, counts))
         return counts, deleted
     with_deleted: list[int] = []
+    top_id = ns.ids[at.row]
     yield from _in_steps(ns, _count_current(ns, who, at.row, counts, with_deleted))
-    if with_deleted:
+    if with_deleted and ns.row_of(top_id) == at.row:
         yield from _in_steps(ns, count_deleted(ns, at.row, with_deleted, deleted))
     return counts, deleted
 
@@ -88,7 +92,7 @@ def _count_current(
     if ns.kinds[top] != DIRECTORY:
         _count_one(ns, who, top, counts)
         return
-    size, kinds, ids = _batch_size(ns), ns.kinds, ns.ids
+    size, ids = _batch_size(ns), ns.ids
     # Rows are reused and children move during a pause, so the walk remembers ids too, each with
     # the name of the next child, or None when all that is below the directory has been counted.
     stack: list[tuple[int, int, bytes | None]] = [(top, ids[top], b"")]
@@ -112,19 +116,75 @@ def _count_current(
             if (children := ns.children.rows.get(row)) is None:
                 continue
             at = ns.children.index_from(row, first) if first else 0
-            if at + size < len(children):
-                stack.append((row, inode_id, ns.names[children[at + size]]))
-            part = children[at : at + size]
-            found = [child for child in part if kinds[child] == FILE]
-            if len(found) < len(part):
-                stack += [(one, ids[one], b"") for one in reversed(part) if kinds[one] != FILE]
-            if found:
-                files += found
-                policies += [attributes.effective_policy(ns, row)] * len(found)
-            cost += len(part)
+            ns.totals.update_below(row)
+            part = _small_trees(ns, children[at : at + size], size)
+            if (end := at + (len(part) or 1)) < len(children):
+                stack.append((row, inode_id, ns.names[children[end]]))
+            if not part:
+                stack += [(one, ids[one], b"") for one in children[at:end]]
+                continue
+            directories, found = _contents(ns, part)
+            _check_trees(ns, who, part, directories)
+            counts.directories += len(directories)
+            former = filter(ns.snapshots.deleted_children.__contains__, reversed(directories))
+            with_deleted += map(ids.__getitem__, former)
+            files += found
+            policies += _inherited_policies(ns, row, directories, found)
+            cost += len(found) + len(directories)
         single = _count_files(ns, files, policies, counts, is_inherited=True)
         stack += [(row, ids[row], b"") for row in single]
         yield cost
+
+
+def _small_trees(ns: Namespace, rows: Sequence[int], size: int) -> Sequence[int]:
+    """Returns the first rows whose trees together have at most `size` inodes."""
+    kinds, below = ns.kinds, ns.totals.inodes
+    for at, row in enumerate(rows):
+        size -= 1 + below[row] if kinds[row] == DIRECTORY else 1
+        if size < 0:
+            return rows[:at]
+    return rows
+
+
+def _contents(ns: Namespace, level: Sequence[int]) -> tuple[list[int], list[int]]:
+    """Returns the directories of some trees, level by level, and all their other inodes."""
+    kinds = ns.kinds
+    directories: list[int] = []
+    others: list[int] = []
+    while found := [row for row in level if kinds[row] == DIRECTORY]:
+        directories += found
+        if len(found) < len(level):
+            others += [row for row in level if kinds[row] != DIRECTORY]
+        level = array("i", b"".join(filter(None, map(ns.children.rows.get, found)))).tolist()
+    others += level
+    return directories, others
+
+
+def _check_trees(
+    ns: Namespace, who: Principal | None, tops: Sequence[int], directories: list[int]
+) -> None:
+    """Raises AccessControl for the first closed directory in the order of a recursive listing."""
+    if who is None or who.is_unrestricted:
+        return
+    if all(permission.allows(ns, who, row, READ | EXECUTE) for row in directories):
+        return
+    stack = [*reversed(tops)]
+    while stack:
+        if ns.kinds[row := stack.pop()] == DIRECTORY:
+            permission.check(ns, who, row, READ | EXECUTE)
+            stack += reversed(ns.children.rows.get(row, ()))
+
+
+def _inherited_policies(
+    ns: Namespace, top: int, directories: list[int], files: list[int]
+) -> list[int]:
+    """Returns the storage policy of each file's directory. The directories come parents first."""
+    own, known = ns.directory_policies, {top: attributes.effective_policy(ns, top)}
+    if not own or own.keys().isdisjoint(directories):
+        return [known[top]] * len(files)
+    for row in directories:
+        known[row] = own.get(row) or known[ns.parents[row]]
+    return [known[ns.parents[row]] for row in files]
 
 
 def _batch_size(ns: Namespace) -> int:
@@ -132,17 +192,29 @@ def _batch_size(ns: Namespace) -> int:
 
 
 def _count_files(
-    ns: Namespace, files: list[int], policies: list[int], counts: Counts, *, is_inherited: bool
+    ns: Namespace,
+    files: list[int],
+    policies: list[int],
+    counts: Counts,
+    *,
+    is_inherited: bool = False,
+    is_former: bool = False,
 ) -> list[int]:
     """Counts many files at once, and returns those that must be counted one by one. `policies` has
-    the storage policy of each file, or with `is_inherited` that of its directory."""
+    the storage policy of each file, or with `is_inherited` that of its directory. With `is_former`,
+    files may be deleted, and only those are counted that all snapshots show alike."""
     if len(files) <= _batch_size(ns) // _BATCHES_PER_STEP:
         return files
-    from hdfsd.namespace.state.file_batches import are_uniform, integers, totals
+    import numpy as np
 
-    rows = integers(files)
-    fits = are_uniform(ns, rows, rows)
-    for key, layout, number, length, space in totals(ns, rows[fits], integers(policies)[fits]):
+    from hdfsd.namespace.state import settled_files as settled
+
+    rows, keys = settled.integers(files), settled.integers(policies)
+    states = settled.last_states(ns, rows, settled.are_deleted(ns, rows)) if is_former else rows
+    is_settled, is_uniform, replications = settled.compare(ns, rows, states)
+    fits = (is_uniform if is_former else is_settled) & (np.asarray(ns.kinds)[rows] == FILE)
+    groups = settled.totals(ns, states[fits], keys[fits], replications[fits])
+    for key, layout, number, length, space in groups:
         counts.files += number
         counts.length += length
         counts.space += space
@@ -156,28 +228,79 @@ def _count_files(
 # ---- snapshots
 
 
-def _policy_finder(ns: Namespace) -> Callable[[int], int]:
-    """Returns a function that finds the storage policy for an inode id. Most sites set none."""
+def _latest_policies(ns: Namespace, rows: list[int]) -> list[int]:
+    """Returns the storage policy of each row's inode. Most sites set none."""
     if ns.directory_policies or any(layout.storage_policy_id for layout in ns.layouts):
-        return partial(attributes.latest_policy, ns)
-    return lambda inode_id: 0
+        return [attributes.latest_policy(ns, ns.ids[row]) for row in rows]
+    return [0] * len(rows)
+
+
+def _row_in(ns: Namespace, inode_id: int, snapshot_id: int) -> int:
+    """Returns an inode's row in a snapshot that contained it, or NO_ROW. Walks keep ids during a
+    pause, because a rename moves the versions to another row, and freed rows are reused."""
+    row = ns.newest_row(inode_id)
+    if row not in ns.snapshots.renamed_from:
+        return row
+    places = ns.snapshots.earlier_rows(row)
+    return next((one for one in places if is_in_snapshot(ns, one, snapshot_id)), NO_ROW)
+
+
+def _parts_at(
+    ns: Namespace, top_id: int, snapshot_id: int, walked: BitMap64 | None = None
+) -> Iterator[tuple[int, list[int]]]:
+    """Yields each directory of a tree in a snapshot, with its children that are no directories. The
+    further parts of a large directory come with NO_ROW. The tree may change between two items.
+    `walked` records the directories, so that later calls leave them out."""
+    stack, size, kinds = [(top_id, 0)], _batch_size(ns), ns.kinds
+    while stack:
+        inode_id, at = stack.pop()
+        if (row := _row_in(ns, inode_id, snapshot_id)) == NO_ROW:
+            continue
+        if walked is not None and not at:
+            if inode_id in walked:
+                continue
+            walked.add(inode_id)
+        children = ns.children.rows.get(ns.snapshots.version_at(row, snapshot_id), ())
+        if at + size < len(children):
+            stack.append((inode_id, at + size))
+        part = children[at : at + size]
+        files = [child for child in part if kinds[child] != DIRECTORY]
+        if len(files) < len(part):
+            stack += [(ns.ids[child], 0) for child in part if kinds[child] == DIRECTORY]
+        yield NO_ROW if at else row, files
 
 
 def _count_snapshot(
     ns: Namespace, who: Principal | None, at: Resolved, counts: Counts
 ) -> Iterator[int]:
     """Counts a tree in a snapshot and yields the cost of each piece of work."""
-    tree, size = history.tree_at(ns, at.row, at.snapshot_id), _batch_size(ns) // _SINGLE_COST + 1
-    policy_of = _policy_finder(ns)
-    while states := [copy for _, copy in islice(tree, size)]:
-        files = [row for row in states if ns.kinds[row] == FILE]
-        others = [row for row in states if ns.kinds[row] != FILE]
-        policies = [policy_of(ns.ids[row]) for row in files]
-        single = _count_files(ns, files, policies, counts, is_inherited=False)
-        yield sum(_count_one(ns, who, row, counts) for row in others) + _SINGLE_COST * len(files)
-        for row in single:
-            # The file may have changed during a pause, and got a copy for the snapshot.
-            yield _count_one(ns, who, ns.snapshots.version_at(row, at.snapshot_id), counts)
+    if ns.kinds[at.row] != DIRECTORY:
+        _count_one(ns, who, at.row, counts)
+        return
+    top_id, snapshot_id, snapshots = ns.ids[at.row], at.snapshot_id, ns.snapshots
+    parts, size, changes = _parts_at(ns, top_id, snapshot_id), _batch_size(ns), ns.shape.changes
+    single_ids: list[int] = []
+    while True:
+        if changes != ns.shape.changes:
+            changes, top = ns.shape.changes, _row_in(ns, top_id, snapshot_id)
+            if top == NO_ROW or not is_in_snapshot(ns, top, snapshot_id):
+                raise FileNotFound(f"File does not exist: {at.path}")
+        if single_ids:
+            if (row := _row_in(ns, single_ids.pop(), snapshot_id)) != NO_ROW:
+                yield _count_one(ns, who, snapshots.version_at(row, snapshot_id), counts)
+            continue
+        states, cost, changed = [], 0, snapshots.versions.rows
+        for directory, files in parts:
+            if directory != NO_ROW:
+                cost += _count_one(ns, who, snapshots.version_at(directory, snapshot_id), counts)
+            states += [snapshots.version_at(f, snapshot_id) if f in changed else f for f in files]
+            if (cost := cost + 1 + len(files)) >= size:
+                break
+        if not cost:
+            return
+        single = _count_files(ns, states, _latest_policies(ns, states), counts)
+        single_ids = [ns.ids[row] for row in single]
+        yield cost
 
 
 def count_deleted(
@@ -186,66 +309,106 @@ def count_deleted(
     """Counts each inode that was in one of the directories and is no longer below `top`, once, as
     the newest snapshot contains it. A deleted file has the space of all its blocks. Yields the
     cost of each piece of work."""
-    known, walked, policy_of = BitMap64(), BitMap64(), _policy_finder(ns)
-    below_top, deleted = ns.search_for((top,)), ns.snapshots.deleted_inodes
-    changing: dict[int, tuple[int, Counts]] = {}
-    """The snapshot id and the counts of each file that a newer snapshot may show differently."""
+    former, cost, size = _FormerInodes(ns, top, counts), 0, _batch_size(ns)
+    for snapshot_id, directory, files in _former_parts(ns, directory_ids):
+        former.add(snapshot_id, directory, files)
+        if (cost := cost + _SINGLE_COST + len(files)) >= size:
+            yield from former.count_files(cost)
+            cost = 0
+    yield from former.count_files(cost)
 
-    def count_once(row: int, copy: int, snapshot_id: int, policy_id: int) -> None:
-        inode_id = ns.ids[row]
-        if inode_id in known:
-            return
+
+def _former_parts(ns: Namespace, directory_ids: list[int]) -> Iterator[tuple[int, int, list[int]]]:
+    """Yields a snapshot id with each item of `_parts_at`, for the trees of all former children."""
+    walked: dict[int, BitMap64] = defaultdict(BitMap64)
+    for directory_id in directory_ids:
+        for rows in _deleted_below(ns, ns.row_of(directory_id)):
+            # Unless a deletion is in progress, the last version has the newest snapshot (S1).
+            if ns.detached or not ns.snapshots.is_clean:
+                newest_ids = newest_of_all(ns, rows)
+            else:
+                newest_ids = [*map(ns.snapshots.last_recorded, rows)]
+            found: dict[int, list[tuple[int, int]]] = defaultdict(list)
+            for row, newest_id in zip(rows, newest_ids):
+                found[newest_id].append((row, ns.ids[row]))
+            for _ in found.pop(NO_SNAPSHOT, ()):
+                yield NO_SNAPSHOT, NO_ROW, []
+            for newest_id, inodes in found.items():
+                # A row may have been freed or reused during a pause.
+                left = [row for row, inode_id in inodes if ns.ids[row] == inode_id]
+                tops = [ns.ids[row] for row in left if ns.kinds[row] == DIRECTORY]
+                yield newest_id, NO_ROW, [row for row in left if ns.kinds[row] in (FILE, SYMLINK)]
+                for top_id in tops:
+                    for part in _parts_at(ns, top_id, newest_id, walked[newest_id]):
+                        yield newest_id, *part
+
+
+class _FormerInodes:
+    """Counts inodes once, although several snapshots and places may show them."""
+
+    def __init__(self, ns: Namespace, top: int, counts: Counts) -> None:
+        self._ns, self._counts, self._below_top = ns, counts, ns.search_for((top,))
+        self._known = BitMap64()
+        self._waiting: dict[int, int] = {}
+        """The newest snapshot so far of each row that waits for `count_files`."""
+        self._changing: dict[int, tuple[int, Counts]] = {}
+        """The snapshot id and counts of each file that a newer snapshot may show differently."""
+
+    def _has_left(self, inode_id: int) -> bool:
+        return not self._below_top.covers(self._ns.row_of(inode_id))
+
+    def add(self, snapshot_id: int, directory: int, files: list[int]) -> None:
+        ns, known, waiting = self._ns, self._known, self._waiting
+        if directory != NO_ROW and ns.ids[directory] not in known:
+            known.add(ns.ids[directory])
+            self._counts.directories += self._has_left(ns.ids[directory])
+        for row in files:
+            if waiting.get(row, NO_SNAPSHOT) < snapshot_id and ns.ids[row] not in known:
+                waiting[row] = snapshot_id
+
+    def count_files(self, cost: int) -> Iterator[int]:
+        """Counts the files that were added since the last pause, and yields the costs."""
+        ns, snapshots, waiting = self._ns, self._ns.snapshots, self._waiting
+        batch: list[int] = []
+        single: list[int] = []
+        has_left = cache(self._has_left)
+        for row, now in zip(waiting, ns.index.find_all(map(ns.ids.__getitem__, waiting))):
+            if now == NO_ROW or has_left(ns.ids[ns.parents[now]]):
+                is_renamed = row in snapshots.renamed_from or row in snapshots.renamed_to
+                (single if is_renamed or ns.ids[row] in self._changing else batch).append(row)
+        single += _count_files(ns, batch, _latest_policies(ns, batch), self._counts, is_former=True)
+        self._known.update([ns.ids[row] for row in set(batch).difference(single)])
+        left = [(row, ns.ids[row], waiting[row]) for row in single]
+        waiting.clear()
+        yield cost
+        for row, inode_id, snapshot_id in left:
+            is_valid = ns.ids[row] == inode_id and snapshots.last_recorded(row) >= snapshot_id
+            found = row if is_valid else _row_in(ns, inode_id, snapshot_id)
+            if found != NO_ROW and inode_id not in self._known:
+                yield self._count_once(found, snapshot_id)
+
+    def _count_once(self, row: int, snapshot_id: int) -> int:
+        ns, counts, changing = self._ns, self._counts, self._changing
+        inode_id, copy = ns.ids[row], ns.snapshots.version_at(row, snapshot_id)
         if ns.kinds[row] != FILE:
-            known.add(inode_id)
-            _count_one(ns, None, copy, counts)
-        elif inode_id not in changing and not _has_several_states(ns, row):
-            known.add(inode_id)
-            is_whole = not _may_have_grown(ns, copy)
-            _count_file(ns, copy, policy_id, counts, None if is_whole else deleted.get(inode_id))
+            self._known.add(inode_id)
+            return _count_one(ns, None, copy, counts)
+        deleted = ns.snapshots.deleted_inodes.get(inode_id)
+        if copy == row and ns.is_deleted(row):  # The version has passed to an older snapshot.
+            copy = ns.snapshots.last_copy(row)
+        policy_id = attributes.latest_policy(ns, inode_id)
+        if inode_id not in changing and not _has_several_states(ns, row):
+            self._known.add(inode_id)
+            _count_file(ns, copy, policy_id, counts, deleted if _may_have_grown(ns, copy) else None)
         elif snapshot_id > (earlier := changing.get(inode_id, (NO_SNAPSHOT, Counts())))[0]:
             changing[inode_id] = snapshot_id, (newer := Counts())
-            is_charged = inode_id in deleted and earlier[0] != NO_SNAPSHOT
-            _count_file(ns, copy, policy_id, newer, None if is_charged else deleted.get(inode_id))
+            is_charged = deleted is not None and earlier[0] != NO_SNAPSHOT
+            _count_file(ns, copy, policy_id, newer, None if is_charged else deleted)
             if is_charged:
                 newer.space = earlier[1].space  # The space covers all states of the file.
             counts.add(earlier[1], -1)
             counts.add(newer)
-
-    def is_new(snapshot_id: int, directory: int) -> bool:
-        """Returns whether a directory is seen for the first time. Deleted directories contain one
-        another, and each tree must be walked only once."""
-        key = snapshot_id << 32 | directory
-        found = key in walked
-        walked.add(key)
-        return not found
-
-    for directory_id in directory_ids:
-        for row in _deleted_below(ns, ns.row_of(directory_id)):
-            yield _SINGLE_COST
-            if ns.kinds[row] == FILE and ns.ids[row] in known:
-                continue
-            if (copy := _copy_of_deleted_file(ns, row, directory_id)) != NO_ROW:
-                newest_id = ns.snapshots.versions[row][-1][0]
-                count_once(row, copy, newest_id, attributes.effective_policy(ns, copy))
-                continue
-            newest_id = _newest_of_deleted(ns, row)
-            if newest_id == NO_SNAPSHOT or ns.is_current(row):
-                continue
-            for member, copy in history.tree_at(ns, row, newest_id, partial(is_new, newest_id)):
-                inode_id = ns.ids[member]
-                if inode_id not in known and (
-                    inode_id in deleted or not below_top.covers(ns.row_of(inode_id))
-                ):
-                    count_once(member, copy, newest_id, policy_of(inode_id))
-                yield _SINGLE_COST
-
-
-def _newest_of_deleted(ns: Namespace, row: int) -> int:
-    """Returns the newest snapshot of a former child. Unless a deletion is in progress, that is the
-    one of its last version (S1), and the other places of its directory need not be examined."""
-    if ns.detached or not ns.snapshots.is_clean or row not in ns.snapshots.versions:
-        return newest_snapshot(ns, row)
-    return ns.snapshots.versions[row][-1][0]
+        return _SINGLE_COST + ns.blocks.count(copy) // _BLOCKS_PER_COST
 
 
 def _has_several_states(ns: Namespace, row: int) -> bool:
@@ -267,38 +430,25 @@ def _may_have_grown(ns: Namespace, copy: int) -> bool:
     return block_id in grown or block_id in unfinished
 
 
-def _copy_of_deleted_file(ns: Namespace, row: int, directory_id: int) -> int:
-    """Returns the last copy of a file that was deleted from a directory that still exists, or
-    NO_ROW. Unless a deletion is in progress, the newest snapshot of the file has that copy (S1)."""
-    snapshots = ns.snapshots
-    if ns.kinds[row] != FILE or ns.detached or not snapshots.is_clean:
-        return NO_ROW
-    versions = snapshots.versions.get(row)
-    if not versions or snapshots.deleted_inodes.get(ns.ids[row]) != row:
-        return NO_ROW
-    copy = versions[-1][1]
-    return copy if ns.parents[copy] == ns.index.find(directory_id) else NO_ROW
-
-
-def _deleted_below(ns: Namespace, directory: int) -> Iterator[int]:
-    """Yields the former children of a directory and everything below them, parents first. The tree
-    may change between two items."""
-    stack = [_deleted_children(ns, directory)]
+def _deleted_below(ns: Namespace, top: int) -> Iterator[list[int]]:
+    """Yields the former children of a directory and everything below them in parts, parents first.
+    The tree may change between two parts."""
+    stack, size = [(top, ns.ids[top], 0)], _batch_size(ns) // _SINGLE_COST + 1
     while stack:
-        row = next(stack[-1], NO_ROW)
-        if row == NO_ROW:
-            stack.pop()
-            continue
-        yield row
-        if row in ns.snapshots.deleted_children:
-            stack.append(_deleted_children(ns, row))
-        if row in ns.children.rows:
-            stack.append(iter(ns.children.rows[row][:]))
-
-
-def _deleted_children(ns: Namespace, directory: int) -> Iterator[int]:
-    rows = ns.snapshots.deleted_children.get(directory)
-    return iter(()) if rows is None else rows.keys_while_changing()
+        part: list[int] = []
+        while stack and len(part) < size:
+            directory, inode_id, start = stack.pop()
+            rows = ns.snapshots.deleted_children.get(directory)
+            if directory != top and (children := ns.children.rows.get(directory)):
+                rows = BitMap(children) | (rows or BitMap())  # Its deletion is in progress.
+            if rows is None or ns.ids[directory] != inode_id:
+                continue
+            found = [*islice(rows.iter_equal_or_larger(start), size)]
+            if len(found) == size:
+                stack.append((directory, inode_id, found[-1] + 1))
+            stack += [(row, ns.ids[row], 0) for row in found if ns.kinds[row] == DIRECTORY]
+            part += found
+        yield part
 
 
 # ---- single inodes

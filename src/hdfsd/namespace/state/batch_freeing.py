@@ -1,93 +1,187 @@
-"""Core. Deletes many uniform files at once, or releases their versions.
+"""Core. Deletes many inodes at once, or releases their versions. It imports numpy.
 
-The results equal those of `snapshot_history`, which takes the files that these functions return.
+A batch handles uniform files (`settled_files`) and directories, unless they were renamed under
+snapshots. The results equal those of `snapshot_history`, which takes the rows that a batch returns.
 """
 
 from __future__ import annotations
 
-import numpy as np
+from collections import Counter
+from collections.abc import Iterator
 
+import numpy as np
+from pyroaring import BitMap
+
+from hdfsd.base.containers.row_pair_columns import bitmap, pair_counts, set_pairs
 from hdfsd.namespace.state import snapshot_history as history
 from hdfsd.namespace.state import usage
-from hdfsd.namespace.state.containing_snapshots import newest_above, newest_snapshot
-from hdfsd.namespace.state.file_batches import Mask, among, are_uniform, integers, totals
+from hdfsd.namespace.state.containing_snapshots import newest_of_all
 from hdfsd.namespace.state.file_blocks import MANY_BLOCKS, NO_BLOCK
 from hdfsd.namespace.state.inode import DIRECTORY, FILE, FREE, NO_ROW
-from hdfsd.namespace.state.inode_columns import Integers, blocks_of
+from hdfsd.namespace.state.inode_columns import Flags, Integers, block_counts, blocks_of
+from hdfsd.namespace.state.settled_files import (
+    among,
+    are_deleted,
+    compare,
+    integers,
+    last_states,
+    totals,
+    versions_of,
+)
 from hdfsd.namespace.state.snapshot import NO_SNAPSHOT
 from hdfsd.namespace.state.snapshot_history import Freed
 from hdfsd.namespace.state.tree import Namespace
 from hdfsd.namespace.state.usage_by_type import decide, of_striped
 
-
-def delete_files(ns: Namespace, newest_ids: dict[int, int], freed: Freed) -> list[int]:
-    """Deletes unlinked files, each given with the newest snapshot that contains it. Returns the
-    files that it leaves to the caller."""
-    snapshots, rows = ns.snapshots, integers([*newest_ids])
-    fits = are_uniform(ns, rows, rows) & ~_are_renamed(ns, rows)
-    others: list[int] = rows[~fits].tolist()
-    rows, newest = rows[fits], integers([*newest_ids.values()])[fits]
-    versions = snapshots.versions.get_all(rows.tolist(), ())
-    recorded = integers([each[-1][0] if each else NO_SNAPSHOT for each in versions])
-    is_kept = np.maximum(newest, recorded) != NO_SNAPSHOT
-    _add_versions(ns, rows[newest > recorded], newest[newest > recorded])
-    for inode_id in np.asarray(ns.ids)[rows].tolist():
-        ns.index.delete(inode_id)
-    gone, kept = rows[~is_kept], rows[is_kept]
-    if snapshots.versions:
-        _refund(ns, gone, gone)
-    _free_blocks(ns, gone, freed)
-    _free(ns, gone)
-    _empty(ns, kept)
-    for row in kept.tolist():
-        snapshots.deleted_inodes[ns.ids[row]] = row
-        snapshots.add_deleted_child(ns.parents[row], row)
-    _place(ns, kept)
-    return others
+_VERSIONS_PER_COST = 4
 
 
-def release_versions(ns: Namespace, files: list[int], snapshot_id: int, freed: Freed) -> list[int]:
-    """Drops the files' versions for a deleted snapshot. Returns the files that it leaves to the
-    caller, including those whose version passes to an older snapshot."""
-    snapshots, rows = ns.snapshots, integers(files)
-    versions = snapshots.versions.get_all(files, ())
-    is_deleted = np.asarray(ns.index.find_all(np.asarray(ns.ids)[rows].tolist())) != rows
-    states = np.where(is_deleted, integers([each[-1][1] for each in versions]), rows)
-    parents = _parents(ns, rows)
-    fits = ~_are_renamed(ns, rows) & (parents != NO_ROW)
-    fits[fits] = are_uniform(ns, rows[fits], states[fits])
-    samples = dict(zip(parents[fits].tolist(), rows[fits].tolist()))
-    above = {parent: newest_above(ns, row, snapshot_id)[0] for parent, row in samples.items()}
-    copies = []
-    for at in np.flatnonzero(fits).tolist():
-        row, own, index, older = files[at], versions[at], 0, NO_SNAPSHOT
-        while own[index][0] < snapshot_id:
-            older, index = own[index][0], index + 1
-        if above[ns.parents[row]] > older and newest_snapshot(ns, row, snapshot_id) > older:
-            fits[at] = False
-            continue
-        copies.append(own[index][1])
-        if len(own) > 1:
-            snapshots.versions[row] = own[:index] + own[index + 1 :]
-        else:
-            del snapshots.versions[row]
-    is_gone = fits & is_deleted & (integers([*map(len, versions)]) == 1)
-    _refund(ns, rows[is_gone], states[is_gone])
-    _free_blocks(ns, states[is_gone], freed)
-    _free(ns, integers(copies))
-    ns.extra_rows -= len(copies)
-    _free_deleted(ns, rows[is_gone])
-    _place(ns, rows[fits & is_deleted & ~is_gone])
-    others: list[int] = rows[~fits].tolist()
-    return others
+class _Batch:
+    """The first of some rows, as many as one step can afford."""
+
+    def __init__(self, ns: Namespace, listed: list[int], cost_max: int, single_cost: int) -> None:
+        self._ns, rows = ns, integers(listed)
+        versions = pair_counts(ns.snapshots.versions, rows)
+        end = _affordable(1 + versions // _VERSIONS_PER_COST, cost_max)
+        rows, versions = rows[:end], versions[:end]
+        states, is_file = last_states(ns, rows, are_deleted(ns, rows)), _are(ns, rows, FILE)
+        fits = _are(ns, rows, DIRECTORY)
+        fits[is_file] = compare(ns, rows[is_file], states[is_file]).is_uniform
+        fits = self._narrowed(rows, fits & ~_are_renamed(ns, rows))
+        blocks = block_counts(ns, states)
+        if len(single := np.flatnonzero(~fits)):
+            counts, _, copies = versions_of(ns, rows[single])
+            np.maximum.at(blocks, single.repeat(counts), block_counts(ns, copies))
+        costs = np.maximum(blocks * is_file, np.where(fits, 1, single_cost))
+        costs += np.where(fits, versions // _VERSIONS_PER_COST, versions)
+        end = _affordable(costs, cost_max)
+        self.rows, self._states, self._fits = rows[:end], states[:end], fits[:end]
+        self.cost = int(costs[:end].sum())
+
+    def _narrowed(self, rows: Integers, fits: Flags) -> Flags:
+        return fits
+
+
+def _affordable(costs: Integers, cost_max: int) -> int:
+    return int(costs.cumsum().searchsorted(cost_max)) + 1
+
+
+class Deletion(_Batch):
+    """The rows of whole trees, in which each directory comes after its children."""
+
+    def _narrowed(self, rows: Integers, fits: Flags) -> Flags:
+        """Leaves out the directories that have rare attributes, those that only former children may
+        keep alive, and all that must wait for a row below them."""
+        ns, snapshots = self._ns, self._ns.snapshots
+        self._newest = integers(newest_of_all(ns, rows.tolist()))
+        is_new, has_past = self._newest == NO_SNAPSHOT, pair_counts(snapshots.versions, rows) > 0
+        fits &= ~_have_rare_attributes(ns, rows)
+        fits &= ~(is_new & (has_past | among(rows, snapshots.deleted_children)))
+        above = _positions(rows, _parents(ns, rows))
+        fits[above[(above >= 0) & ~is_new & is_new[above]]] = False
+        for at in above[~fits].tolist():
+            while at >= 0 and fits[at]:
+                fits[at], at = False, above[at]
+        return fits
+
+    def run(self, freed: Freed) -> list[int]:
+        """Call this when the trees are unlinked. Returns the rows that need `delete_inode`."""
+        ns, fits, newest = self._ns, self._fits, self._newest[: len(self.rows)]
+        single: list[int] = self.rows[~fits].tolist()
+        history.record_deletions(ns, single, newest[~fits].tolist())
+        rows, newest = self.rows[fits], newest[fits]
+        for inode_id in np.asarray(ns.ids)[rows].tolist():
+            ns.index.delete(inode_id)
+        if len(gone := rows[newest == NO_SNAPSHOT]):
+            _refund(ns, gone, gone, freed)
+            _free(ns, gone)
+        if len(kept := rows[newest != NO_SNAPSHOT]):
+            _add_last_versions(ns, kept, newest[newest != NO_SNAPSHOT])
+            _empty(ns, kept)
+            for row in kept.tolist():
+                ns.snapshots.deleted_inodes[ns.ids[row]] = row
+            _add_to(ns.snapshots.deleted_children, _parents(ns, kept), kept)
+            _place(ns, kept)
+        return single
+
+
+class Release(_Batch):
+    """Rows that have a version for a deleted snapshot."""
+
+    def run(self, snapshot_id: int, freed: Freed) -> list[int]:
+        """Returns the rows that still need `release_version`."""
+        ns, snapshots = self._ns, self._ns.snapshots
+        rows, states = self.rows[self._fits], self._states[self._fits]
+        heirs = integers(newest_of_all(ns, rows.tolist(), snapshot_id))
+        counts, ids, copies = versions_of(ns, rows)
+        at = np.flatnonzero(ids == snapshot_id)
+        passes = heirs > np.where(at > counts.cumsum() - counts, ids[at - 1], NO_SNAPSHOT)
+        ids[at] = np.where(passes, heirs, NO_SNAPSHOT)
+        counts, stays = counts - ~passes, ids != NO_SNAPSHOT
+        set_pairs(snapshots.versions, rows, counts, ids[stays], copies[stays])
+        snapshots.rows_by_snapshot[snapshot_id] -= bitmap(rows)
+        _add_to(snapshots.rows_by_snapshot, heirs[passes], rows[passes])
+        is_deleted, above = states != rows, []
+        if (is_unused := is_deleted & (counts == 0)).any():
+            above = _free_deleted(ns, rows[is_unused], states[is_unused], freed)
+        _free(ns, dropped := copies[~stays])
+        ns.extra_rows -= len(dropped)
+        for directory in above:
+            if ns.kinds[directory] == DIRECTORY:  # It may have been freed with one below it.
+                history.free_unused(ns, directory)
+        _place(ns, rows[is_deleted & ~is_unused])
+        single: list[int] = self.rows[~self._fits].tolist()
+        return single
+
+
+# ---- columns
+
+
+def _are(ns: Namespace, rows: Integers, kind: int) -> Flags:
+    found: Flags = np.asarray(ns.kinds)[rows] == kind
+    return found
 
 
 def _parents(ns: Namespace, rows: Integers) -> Integers:
     return np.asarray(ns.parents)[rows].astype(np.int64)
 
 
-def _are_renamed(ns: Namespace, rows: Integers) -> Mask:
+def _are_renamed(ns: Namespace, rows: Integers) -> Flags:
     return among(rows, ns.snapshots.renamed_from, ns.snapshots.renamed_to)
+
+
+def _have_rare_attributes(ns: Namespace, rows: Integers) -> Flags:
+    """Returns which rows are in the side tables that only `Namespace.clear_row` empties."""
+    policies = ns.directory_policies, ns.directory_ec_policies, ns.zones
+    quotas = ns.quotas, ns.snapshots.copied_quotas, ns.snapshots.directories
+    return among(rows, *policies, *quotas, ns.satisfier_queue, ns.satisfier_taken)
+
+
+def _positions(rows: Integers, wanted: Integers) -> Integers:
+    """Returns the index in `rows` of each wanted row, or -1."""
+    order = rows.argsort()
+    found = order.take(rows[order].searchsorted(wanted), mode="clip")
+    return np.where(rows[found] == wanted, found, -1)
+
+
+def _grouped(keys: Integers, rows: Integers) -> Iterator[tuple[int, list[int]]]:
+    if len(keys):
+        order = keys.argsort(kind="stable")
+        keys, listed = keys[order], rows[order].tolist()
+        starts = [0, *(np.flatnonzero(keys[1:] != keys[:-1]) + 1).tolist()]
+        for key, start, end in zip(keys[starts].tolist(), starts, [*starts[1:], len(keys)]):
+            yield key, listed[start:end]
+
+
+def _add_to(sets: dict[int, BitMap], keys: Integers, rows: Integers) -> None:
+    for key, group in _grouped(keys, rows):
+        if key in sets:
+            sets[key].update(group)
+        else:
+            sets[key] = BitMap(group)
+
+
+# ---- changes
 
 
 def _place(ns: Namespace, rows: Integers) -> None:
@@ -95,65 +189,126 @@ def _place(ns: Namespace, rows: Integers) -> None:
         history.place(ns, row)
 
 
-def _add_versions(ns: Namespace, rows: Integers, snapshot_ids: Integers) -> None:
-    """Gives files that are being deleted a last version, to which their blocks move."""
-    copies = [ns.new_row(0, ns.names[row], FILE, 0, 0, 0) for row in rows.tolist()]
-    ns.extra_rows += len(copies)
-    blocks, targets = ns.blocks, integers(copies)
-    columns = ns.ids, ns.parents, ns.perms, ns.mtimes, ns.atimes, ns.layout_of
-    for column in (*columns, blocks.ids, blocks.stamps, blocks.lengths):
-        np.asarray(column)[targets] = np.asarray(column)[rows]
-    np.asarray(blocks.ids)[rows] = NO_BLOCK
-    copy_of = dict(zip(rows.tolist(), copies))
-    for table in (ns.acls, ns.xattrs):
-        for row in table.among([*copy_of]):
-            table.copy_row(row, copy_of[row])
-    for (row, copy), snapshot_id in zip(copy_of.items(), snapshot_ids.tolist()):
-        history.add_version(ns, row, snapshot_id, copy)
+def _add_last_versions(ns: Namespace, rows: Integers, newest: Integers) -> None:
+    """Moves the state of inodes that are being deleted to a version for their newest snapshot,
+    unless they have one."""
+    snapshots = ns.snapshots
+    counts, ids, _ = versions_of(ns, rows)
+    lacks = newest > np.append(NO_SNAPSHOT, ids)[counts.cumsum() * (counts > 0)]
+    rows, newest = rows[lacks], newest[lacks]
+    counts, ids, copies = versions_of(ns, rows)
+    ends, added = counts.cumsum(), _move_to_copies(ns, rows)
+    ids, copies = np.insert(ids, ends, newest), np.insert(copies, ends, added)
+    set_pairs(snapshots.versions, rows, counts + 1, ids, copies)
+    _add_to(snapshots.rows_by_snapshot, newest, rows)
 
 
-def _refund(ns: Namespace, rows: Integers, states: Integers) -> None:
-    """Takes the usage of files out of the totals of their directories."""
-    for directory, layout, count, length, space in totals(ns, states, _parents(ns, rows)):
+def _move_to_copies(ns: Namespace, rows: Integers) -> Integers:
+    blocks, copies, is_file = ns.blocks, _new_rows(ns, len(rows)), _are(ns, rows, FILE)
+    ns.extra_rows += len(rows)
+    for column in (ns.ids, ns.kinds, ns.parents, ns.perms, ns.mtimes, ns.atimes, ns.layout_of):
+        np.asarray(column)[copies] = np.asarray(column)[rows]
+    for column in (blocks.ids, blocks.stamps, blocks.lengths):  # A directory keeps its totals.
+        np.asarray(column)[copies] = np.asarray(column)[rows] * is_file
+    np.asarray(blocks.ids)[rows[is_file]] = NO_BLOCK
+    sources, targets = rows.tolist(), copies.tolist()
+    for row, copy in zip(sources, targets):
+        ns.names[copy] = ns.names[row]
+    for table in filter(None, (ns.acls, ns.xattrs)):
+        for copy, slot in zip(targets, table.slots_of(sources)):
+            if slot is not None:
+                table.set_slot(copy, slot)
+    for row, copy in zip(rows[~is_file].tolist(), copies[~is_file].tolist()):
+        ns.children.copy(row, copy)
+        if versions := ns.snapshots.versions.get(row):
+            ns.children.share_if_equal(copy, versions[-1][1])
+    return copies
+
+
+def _new_rows(ns: Namespace, count: int) -> Integers:
+    """Takes free rows, and extends the columns for the rest. The caller fills all columns."""
+    start, first = max(0, len(ns.free_rows) - count), len(ns.ids)
+    reused = ns.free_rows[start:]
+    del ns.free_rows[start:]
+    added = count - len(reused)
+    for column in (ns.ids, ns.kinds, ns.parents, ns.perms, ns.mtimes, ns.atimes, ns.layout_of):
+        column.frombytes(bytes(column.itemsize * added))
+    ns.blocks.add_rows(zeros := bytes(8 * added), zeros, zeros, 0)
+    ns.names.extend([b""] * added)
+    return np.append(reused, np.arange(first, first + added))
+
+
+def _refund(ns: Namespace, rows: Integers, states: Integers, freed: Freed) -> None:
+    """Releases the blocks of whole trees, and takes their usage out of the totals above them. None
+    of their directories may have a storage policy."""
+    is_file, parents = _are(ns, rows, FILE), _parents(ns, rows)
+    block_ids = blocks_of(ns, states[is_file])[1][:, 0].tolist()
+    freed.blocks += block_ids
+    ns.blocks.total -= len(block_ids)
+    above = _positions(rows, parents)
+    tops = np.where(above < 0, np.arange(len(rows)), above)
+    while (above[tops] >= 0).any():
+        tops = tops[tops]
+    holders = parents[tops]
+    for directory, count in Counter(holders.tolist()).items():
+        ns.totals.add(directory, -count)
+    for directory, layout, _, length, space in totals(ns, states[is_file], holders[is_file]):
         size, decided = (0, of_striped(space)) if layout.ec_policy_id else (length, ())
         if layout.storage_policy_id:
             decided = decide(layout.storage_policy_id, size, space, decided)
-        usage.charge(ns, directory, usage.Use(count, size, space, decided), -1)
-
-
-def _free_blocks(ns: Namespace, states: Integers, freed: Freed) -> None:
-    block_ids = blocks_of(ns, states)[1][:, 0].tolist()
-    freed.blocks += block_ids
-    ns.blocks.total -= len(block_ids)
+        usage.charge(ns, directory, usage.Use(0, size, space, decided), -1)
 
 
 def _empty(ns: Namespace, rows: Integers) -> None:
-    """Removes the blocks and attributes of closed files."""
-    for row in rows[np.asarray(ns.blocks.ids)[rows] == MANY_BLOCKS].tolist():
-        ns.blocks.clear(row)
-    np.asarray(ns.blocks.ids)[rows] = NO_BLOCK
-    for row in ns.xattrs.among(rows.tolist()):
+    """Removes the blocks, children and attributes of closed files and of directories."""
+    blocks, is_file = ns.blocks, _are(ns, rows, FILE)
+    files = rows[is_file]
+    for row in files[np.asarray(blocks.ids)[files] == MANY_BLOCKS].tolist():
+        blocks.clear(row)
+    np.asarray(blocks.ids)[files] = NO_BLOCK
+    for row in rows[~is_file].tolist():
+        ns.children.clear(row)
+        ns.shape.changes += 1
+    for row in rows[_have_rare_attributes(ns, rows)].tolist():
         ns.clear_row(row)
-    for row in ns.acls.among(rows.tolist()):
-        ns.acls.discard(row)
+    for table in (ns.acls, ns.xattrs):
+        table.discard_all(rows.tolist())
 
 
 def _free(ns: Namespace, rows: Integers) -> None:
     _empty(ns, rows)
-    for column, value in ((ns.kinds, FREE), (ns.parents, NO_ROW), (ns.layout_of, 0)):
-        np.asarray(column)[rows] = value
+    for row in rows[_are(ns, rows, DIRECTORY)].tolist():
+        ns.totals.forget(row)
+        ns.snapshots.containing.discard(row)
+    for column in (ns.layout_of, ns.blocks.ids, ns.blocks.stamps, ns.blocks.lengths):
+        np.asarray(column)[rows] = 0
+    np.asarray(ns.kinds)[rows], np.asarray(ns.parents)[rows] = FREE, NO_ROW
     for row in rows.tolist():
         ns.names[row] = b""
-    ns.free_rows.extend(rows.tolist())
+    ns.free_rows.frombytes(rows.astype(np.int32).tobytes())
 
 
-def _free_deleted(ns: Namespace, rows: Integers) -> None:
-    """Frees deleted rows, and the deleted directories that were kept only for them."""
-    parents = _parents(ns, rows).tolist()
-    for row, parent in zip(rows.tolist(), parents):
-        ns.snapshots.remove_deleted_child(parent, row)
-        del ns.snapshots.deleted_inodes[ns.ids[row]]
+def _free_deleted(ns: Namespace, rows: Integers, states: Integers, freed: Freed) -> list[int]:
+    """Frees deleted rows that have lost their last version, except for directories that keep a
+    former child. Returns the other directories that have lost their last former child."""
+    former, parents = ns.snapshots.deleted_children, _parents(ns, rows)
+    going, is_gone = Counter(parents.tolist()), np.ones(len(rows), np.bool_)
+    above, directories = _positions(rows, parents), np.flatnonzero(_are(ns, rows, DIRECTORY))
+    for at, row in zip(directories.tolist(), rows[directories].tolist()):
+        if len(former.get(row, ())) > going[row]:
+            while at >= 0 and is_gone[at]:
+                is_gone[at], at = False, above[at]
+    if not is_gone.any():
+        return []
+    rows, emptied = rows[is_gone], []
+    for parent, group in _grouped(parents[is_gone], rows):
+        if len(group) == len(former[parent]):
+            del former[parent]
+            emptied.append(parent)
+        else:
+            former[parent] -= BitMap(group)
+    for inode_id in np.asarray(ns.ids)[rows].tolist():
+        del ns.snapshots.deleted_inodes[inode_id]
+    _refund(ns, rows, states[is_gone], freed)
     _free(ns, rows)
-    for parent in dict.fromkeys(parents):
-        if ns.kinds[parent] == DIRECTORY:  # It may have been freed with a directory below it.
-            history.free_unused(ns, parent)
+    return emptied

@@ -9,10 +9,16 @@ do not change. An answer consists of spans, so its size does not grow with the n
 from __future__ import annotations
 
 from bisect import bisect_left
+from collections.abc import Sequence
 
 from hdfsd.namespace.state.inode import DIRECTORY, NO_ROW
 from hdfsd.namespace.state.snapshot import CURRENT, NO_SNAPSHOT, Snapshot, Span, Spans
 from hdfsd.namespace.state.tree import Namespace
+
+_LEVELS_MAX = 16
+"""The number of ancestors that `newest_of_all` visits before it turns to the cache."""
+_NEIGHBOURS = 64
+"""The number of children on each side that are remembered when a child has been searched for."""
 
 
 def newest_snapshot(ns: Namespace, row: int, below: int = CURRENT) -> int:
@@ -51,6 +57,51 @@ def newest_above(ns: Namespace, row: int, below: int = CURRENT) -> tuple[int, in
             if (last := min(end, record.count_below(below)) - 1) >= start:
                 newest = max(newest, (record.snapshots[last].snapshot_id, holder))
     return newest
+
+
+def newest_of_all(ns: Namespace, rows: Sequence[int], below: int = CURRENT) -> list[int]:
+    """Returns `newest_snapshot` of each row. Most rows are in the newest snapshot of their parent,
+    so the rows of one tree share nearly all of the work."""
+    if not ns.snapshots.count:
+        return [NO_SNAPSHOT] * len(rows)
+    return _NewestSearch(ns, below).of(rows, _LEVELS_MAX)
+
+
+class _NewestSearch:
+    def __init__(self, ns: Namespace, below: int) -> None:
+        self._ns, self._below = ns, below
+        self._above: dict[int, tuple[int, int, set[int]]] = {}
+        """The newest snapshot of each parent, its state there, and some children of that state."""
+
+    def of(self, rows: Sequence[int], levels: int) -> list[int]:
+        ns, above, found = self._ns, self._above, []
+        parents, roots = [*map(ns.parents.__getitem__, rows)], ns.snapshots.directories
+        self._add_parents(dict(zip(parents, rows)), levels)
+        for row, parent in zip(rows, parents):
+            newest_id, state, shown = above[parent]
+            if newest_id != NO_SNAPSHOT and row not in shown:
+                children = ns.children.rows.get(state, ())
+                is_long = len(children) > _NEIGHBOURS
+                at = ns.children.index_from(state, ns.names[row]) if is_long else 0
+                shown.update(children[max(0, at - _NEIGHBOURS) : at + _NEIGHBOURS])
+                if row not in shown:
+                    newest_id = newest_snapshot(ns, row, self._below)
+            found.append(newest_snapshot(ns, row, self._below) if row in roots else newest_id)
+        return found
+
+    def _add_parents(self, samples: dict[int, int], levels: int) -> None:
+        """Takes one child of each parent."""
+        ns, snapshots, above, staying = self._ns, self._ns.snapshots, self._above, []
+        for parent in samples.keys() - above.keys():
+            is_renamed = parent in snapshots.renamed_from or parent in snapshots.renamed_to
+            if is_renamed or parent == NO_ROW or not levels:
+                newest_id, holder = newest_above(ns, samples[parent], self._below)
+                above[parent] = newest_id, snapshots.version_at(holder, newest_id), set()
+            else:
+                staying.append(parent)
+        for parent, newest_id in zip(staying, self.of(staying, levels - 1) if staying else ()):
+            state = parent if newest_id == NO_SNAPSHOT else snapshots.version_at(parent, newest_id)
+            above[parent] = newest_id, state, set()
 
 
 def is_in_snapshot(ns: Namespace, row: int, snapshot_id: int) -> bool:
@@ -149,10 +200,9 @@ def _last_with_child(ns: Namespace, holder: int, row: int, span: Span) -> int | 
     record = ns.snapshots.directories[root]
     if has_child(ns, holder, record.snapshots[end - 1].snapshot_id, row):
         return end - 1
-    versions = ns.snapshots.versions.get(row)
-    if not versions:
+    if (recorded := ns.snapshots.last_recorded(row)) == NO_SNAPSHOT:
         return None
-    last = record.count_below(versions[-1][0] + 1) - 1
+    last = record.count_below(recorded + 1) - 1
     if start <= last < end - 1 and has_child(ns, holder, record.snapshots[last].snapshot_id, row):
         return last
     return None

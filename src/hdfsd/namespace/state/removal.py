@@ -12,11 +12,12 @@ tree, each row counts in its former directory until it was checked against the s
 
 from __future__ import annotations
 
+from collections import Counter
+
 from hdfsd.namespace.state import snapshot_history as history
 from hdfsd.namespace.state import usage
-from hdfsd.namespace.state.containing_snapshots import newest_above, newest_snapshot
+from hdfsd.namespace.state.containing_snapshots import newest_of_all, newest_snapshot
 from hdfsd.namespace.state.inode import DIRECTORY, FILE, NO_ROW
-from hdfsd.namespace.state.snapshot import NO_SNAPSHOT
 from hdfsd.namespace.state.snapshot_history import Freed
 from hdfsd.namespace.state.tree import Namespace
 
@@ -25,7 +26,7 @@ _ROWS_PER_SNAPSHOT_INODE = 8
 _LEVELS_PER_ROW = 16
 """The number of ancestors whose totals can be updated for the cost of one directory."""
 _BATCHES_PER_STEP = 40
-"""Files that fill less than this part of a step are not worth the fixed cost of numpy."""
+"""Inodes that fill less than this part of a step are not worth the fixed cost of numpy."""
 
 
 def remove(ns: Namespace, row: int, freed: Freed) -> None:
@@ -89,105 +90,117 @@ def _share(ns: Namespace) -> int:
     return _ROWS_PER_SNAPSHOT_INODE if ns.snapshots.versions else 1
 
 
-def _is_batch(ns: Namespace, files: int) -> bool:
-    return files > ns.limits.deletion_step // _BATCHES_PER_STEP
+def _is_batch(ns: Namespace, inodes: int) -> bool:
+    return inodes > ns.limits.deletion_step // _BATCHES_PER_STEP
 
 
 def _free_below(ns: Namespace, freed: Freed, cost_max: int) -> int:
     """Frees a part of the oldest deleted tree, from the bottom up, and returns the work done."""
-    top, path, share = next(iter(ns.detached)), ns.removal_path, _share(ns)
-    files: dict[int, int] = {}
-    others: list[int] = []
-    cost = 0
-    while cost < cost_max and top in ns.children.rows:
-        directory = path[-1] if path else top
-        row = ns.children.last(directory)
-        if row == NO_ROW:
-            path.pop()
-        elif ns.kinds[row] == FILE:
-            cost += _unlink_files(ns, directory, files, cost_max - cost)
-        else:
-            history.record_modification_for(ns, row, newest_snapshot(ns, row))
-            if row in ns.children.rows:
-                path.append(row)
-                # A deep descent counts as work, so that it is split into steps.
-                cost += share * (len(path) > _LEVELS_PER_ROW)
-            else:
-                ns.children.remove_last(directory)
-                others.append(row)
-                cost += share
-    _delete_unlinked(ns, files, others, freed)
-    if cost >= cost_max:
+    top, share = next(iter(ns.detached)), _share(ns)
+    if top not in ns.children.rows:
+        del ns.detached[top]
+        _delete(ns, top, freed)
+        return share
+    rows, cost = _last_trees(ns, top, cost_max)
+    if not rows:
         return cost
-    del ns.detached[top]
-    _delete(ns, top, freed)
-    return cost + share
+    if _is_batch(ns, len(rows)):
+        from hdfsd.namespace.state.batch_freeing import Deletion
 
-
-def _unlink_files(ns: Namespace, directory: int, files: dict[int, int], cost_max: int) -> int:
-    """Moves the last files of a directory to `files`, each with the newest snapshot that contains
-    it, and returns the cost of their deletion."""
-    children, is_compared = ns.children.rows[directory], bool(ns.snapshots.versions)
-    start, cost = len(children), 0
-    while start and cost < cost_max and ns.kinds[row := children[start - 1]] == FILE:
-        start -= 1
-        cost += (ns.blocks.count(row) or 1) + is_compared
-    rows = children[start:]
-    newest_id, holder = newest_above(ns, rows[0])
-    shown = ns.children.rows.get(ns.snapshots.version_at(holder, newest_id), ())
-    if newest_id == NO_SNAPSHOT or shown[start : len(children)] == rows:
-        files.update(dict.fromkeys(reversed(rows), newest_id))
+        batch = Deletion(ns, rows, cost_max, share)
+        _unlink(ns, top, rows[: len(batch.rows)])
+        single, cost = batch.run(freed), cost + batch.cost
     else:
-        files.update((row, newest_snapshot(ns, row)) for row in reversed(rows))
-    ns.children.remove_last(directory, len(rows))
+        rows, spent = _affordable(ns, rows, cost_max)
+        single, cost, newest_ids = rows, cost + spent, newest_of_all(ns, rows)
+        _unlink(ns, top, rows)
+        history.record_deletions(ns, rows, newest_ids)
+    for row in single:
+        _delete(ns, row, freed)
     return cost
 
 
-def _delete_unlinked(ns: Namespace, files: dict[int, int], others: list[int], freed: Freed) -> None:
-    """Deletes files, and then other inodes, which are listed from the bottom up."""
-    snapshots, single = ns.snapshots, list(files)
-    if _is_batch(ns, len(files)):
-        from hdfsd.namespace.state.batch_freeing import delete_files
-
-        single = delete_files(ns, files, freed)
-    for row in single:
-        history.record_modification_for(ns, row, files[row])
-        _delete(ns, row, freed)
-    for row in others:
-        has_past = row in snapshots.versions or row in snapshots.renamed_from
-        if has_past or row in snapshots.deleted_children or not snapshots.versions:
-            _delete(ns, row, freed)
+def _last_trees(ns: Namespace, top: int, cost_max: int) -> tuple[list[int], int]:
+    """Lists the next rows to delete: the last child first, and each directory after its children.
+    Also returns the cost of the descent, which is split into steps in a deep tree."""
+    path, children, cost = ns.removal_path, ns.children.rows, 0
+    while (row := ns.children.last(path[-1] if path else top)) in children:
+        if cost >= cost_max:
+            return [], cost
+        history.record_modification_for(ns, row, newest_snapshot(ns, row))
+        path.append(row)
+        cost += _share(ns) * (len(path) > _LEVELS_PER_ROW)
+    # The stack has the complement of each directory whose children are above it.
+    rows: list[int] = []
+    stack, level, left = [*children[path[-1] if path else top][-cost_max:]], len(path), cost_max
+    kinds = ns.kinds
+    while left > 0 and (stack or level):
+        if not stack:
+            level -= 1
+            stack = [*children[path[level - 1] if level else top][-left:-1], ~path[level]]
+            left -= 1
+        if (row := stack.pop()) < 0:
+            rows.append(~row)
+            continue
+        left -= 1
+        if kinds[row] == DIRECTORY and (below := children.get(row)):
+            stack.append(~row)
+            stack += below[-left - 1 :]
         else:
-            ns.totals.add(ns.parents[row], inodes=-1)
-            ns.free_inode(row)
+            rows.append(row)
+    return rows, cost
+
+
+def _unlink(ns: Namespace, top: int, rows: list[int]) -> None:
+    """Takes the first rows of `_last_trees` out of the directories that stay for now."""
+    path, going = ns.removal_path, set(rows)
+    while path and path[-1] in going:
+        path.pop()
+    entered, directory = [], ns.parents[rows[-1]]
+    while directory != (path[-1] if path else top):
+        entered.append(directory)
+        directory = ns.parents[directory]
+    for row in reversed(entered):
+        history.record_modification_for(ns, row, newest_snapshot(ns, row))
+        path.append(row)
+    counts = Counter(map(ns.parents.__getitem__, rows))
+    for row in counts.keys() - going:
+        ns.children.remove_last(row, counts[row])
+    if path and path[-1] not in ns.children.rows:
+        path.pop()
+
+
+def _affordable(ns: Namespace, rows: list[int], cost_max: int) -> tuple[list[int], int]:
+    """Returns the first rows that one step can handle one by one, and their cost."""
+    cost, share, versions = 0, _share(ns), ns.snapshots.versions
+    for count, row in enumerate(rows, 1):
+        copies = [copy for _, copy in versions.get(row, ())]
+        blocks = max(map(ns.blocks.count, (row, *copies))) if ns.kinds[row] == FILE else 0
+        cost += max(share, blocks) + len(copies)
+        if cost >= cost_max:
+            return rows[:count], cost
+    return rows, cost
 
 
 def _release_some(ns: Namespace, freed: Freed, cost_max: int) -> int:
     """Releases versions of the oldest deleted snapshot, and returns the work done."""
     snapshots = ns.snapshots
     snapshot_id = next(iter(snapshots.deleted_snapshots))
-    waiting, cost = snapshots.rows_by_snapshot[snapshot_id], 0
+    waiting = snapshots.rows_by_snapshot[snapshot_id]
     if not waiting:
         del snapshots.rows_by_snapshot[snapshot_id], snapshots.deleted_snapshots[snapshot_id]
-    files, others = [], []
-    for row in reversed(waiting):
-        versions = snapshots.versions[row]
-        if ns.kinds[row] == FILE:
-            files.append(row)
-            copy = snapshots.version_at(row, snapshot_id) if len(versions) > 1 else versions[0][1]
-            cost += 2 * len(versions) + max(ns.blocks.count(row), ns.blocks.count(copy))
-        else:
-            others.append(row)
-            cost += len(versions) - 1 + _ROWS_PER_SNAPSHOT_INODE
-        if cost >= cost_max:
-            break
-    for row in files + others:
-        del waiting[row]
-    if _is_batch(ns, len(files)):
-        from hdfsd.namespace.state.batch_freeing import release_versions
+        return 0
+    # Children mostly have higher rows than their directory, which can then be freed with them.
+    rows = [*waiting.iter_equal_or_larger(waiting[max(0, len(waiting) - cost_max)])][::-1]
+    if _is_batch(ns, len(rows)):
+        from hdfsd.namespace.state.batch_freeing import Release
 
-        files = release_versions(ns, files, snapshot_id, freed)
-    for row in files + others:
+        batch = Release(ns, rows, cost_max, _ROWS_PER_SNAPSHOT_INODE)
+        rows, cost = batch.run(snapshot_id, freed), batch.cost
+    else:
+        rows, cost = _affordable(ns, rows, cost_max)
+    for row in rows:
+        waiting.remove(row)
         history.release_version(ns, row, snapshot_id, freed)
     return cost
 

@@ -1,39 +1,160 @@
-"""Core. Finds the settled files of a large namespace, and counts their usage. It imports numpy.
+"""Core. Measures many files at once, with the same results as `usage_of_files`. It imports numpy.
 
-A file is settled if it is closed, has one place, and has the same blocks in all its snapshots. Its
-last state and its highest replication then describe it, whether it is current or deleted.
+A file is *settled* if it is closed and has the same blocks in all its snapshots. Its last state and
+its highest replication then describe it, whether it is current or deleted. It is also *uniform* if
+all its states have one layout, so that its usage stays the same while any of them is left.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping, Sequence
 from itertools import chain
+from typing import Any, NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
 
-from hdfsd.namespace.state.inode import BATCH_ROWS, DIRECTORY, FILE, FREE, NO_ROW
+from hdfsd.base.containers.row_pair_columns import last_values, pair_counts, pairs_of
+from hdfsd.namespace.state.file_blocks import MANY_BLOCKS, NO_BLOCK
+from hdfsd.namespace.state.inode import BATCH_ROWS, DIRECTORY, FILE, FREE, NO_ROW, FileLayout
 from hdfsd.namespace.state.inode_columns import (
+    Flags,
     Integers,
     block_counts,
     blocks_of,
     layout_columns,
     marked,
+    ranges,
     sums,
 )
 from hdfsd.namespace.state.tree import Namespace
 
+BLOCKS_MAX = 128
+"""The most blocks in all states of a file in a step's batch. Longer files prolong the step."""
+_LOW_BITS = (1 << 14) - 1
+
+
+def integers(values: Sequence[int]) -> Integers:
+    return np.fromiter(values, np.int64, len(values))
+
+
+def among(keys: Integers, *tables: Mapping[Any, Any]) -> Flags:
+    """Returns which keys are in any of the tables."""
+    found = np.zeros(len(keys), np.bool_)
+    for table in filter(None, tables):
+        likely: Integers | slice = slice(None)
+        if len(table) < len(keys):  # The low bits of a small table's keys rule most keys out.
+            seen = np.zeros(_LOW_BITS + 1, np.bool_)
+            seen[np.fromiter(table, np.int64) & _LOW_BITS] = True
+            likely = np.flatnonzero(seen[keys & _LOW_BITS])
+        if not table.keys().isdisjoint(listed := keys[likely].tolist()):
+            found[likely] |= np.fromiter(map(table.__contains__, listed), np.bool_)
+    return found
+
+
+def are_deleted(ns: Namespace, rows: Integers) -> Flags:
+    found: Flags = np.asarray(ns.index.find_all(np.asarray(ns.ids)[rows].tolist())) != rows
+    return found
+
 
 def versions_of(ns: Namespace, rows: Integers) -> tuple[Integers, Integers, Integers]:
-    """Takes rows that have versions. Returns the number of each, and the snapshot ids and the
-    copies of all in order."""
-    versions = list(map(ns.snapshots.versions.__getitem__, rows.tolist()))
-    numbers = np.fromiter(chain.from_iterable(chain.from_iterable(versions)), np.int64)
-    return np.fromiter(map(len, versions), np.int64), numbers[::2], numbers[1::2]
+    """Returns the number of versions of each row, and the snapshot ids and the copies of all."""
+    return pairs_of(ns.snapshots.versions, rows)
+
+
+def last_states(ns: Namespace, rows: Integers, is_deleted: Flags) -> Integers:
+    return np.where(is_deleted, last_values(ns.snapshots.versions, rows), rows)
+
+
+class Comparison(NamedTuple):
+    is_settled: Flags
+    is_uniform: Flags
+    replications: Integers
+    """The highest replication of each settled file's versions, or 0 if the file is uniform."""
+
+
+def compare(
+    ns: Namespace, rows: Integers, states: Integers, blocks_max: float = BLOCKS_MAX
+) -> Comparison:
+    """Compares the last states of files with their versions, also with those of earlier places."""
+    snapshots, places, owners = ns.snapshots, rows, np.arange(len(rows))
+    if len(renamed := np.flatnonzero(among(rows, snapshots.renamed_from))):
+        earlier = [snapshots.earlier_rows(row)[1:] for row in rows[renamed].tolist()]
+        places = np.append(rows, [*chain.from_iterable(earlier)])
+        owners = np.append(owners, renamed.repeat([*map(len, earlier)]))
+    counts = pair_counts(snapshots.versions, places)
+    sizes = np.maximum(block_counts(ns, states), 1) * (np.bincount(owners, counts) + 1)
+    is_settled = (sizes <= blocks_max) & ~among(rows, ns.open_files)
+    is_uniform, replications = is_settled.copy(), np.zeros(len(rows), np.int64)
+    if len(chosen := np.flatnonzero(is_settled[owners] & (counts > 0))):
+        owners, copies = owners[chosen].repeat(counts[chosen]), versions_of(ns, places[chosen])[2]
+        is_settled[owners[~_have_same_blocks(ns, states[owners], copies)]] = False
+        old, new = np.asarray(ns.layout_of)[copies], np.asarray(ns.layout_of)[states[owners]]
+        if len(changed := np.flatnonzero(old != new)):
+            owners, old, new = owners[changed], old[changed], new[changed]
+            layouts, is_uniform[owners] = layout_columns(ns), False
+            is_settled[owners[layouts.ec_policies[old] != layouts.ec_policies[new]]] = False
+            np.maximum.at(replications, owners, layouts.replications[old])
+    return Comparison(is_settled, is_uniform & is_settled, replications)
+
+
+def _have_same_blocks(ns: Namespace, states: Integers, copies: Integers) -> Flags:
+    """Returns which pairs have the same blocks in their final form."""
+    found: Flags = block_counts(ns, states) == block_counts(ns, copies)
+    alike = np.flatnonzero(found)
+    counts, table = blocks_of(ns, states[alike])
+    # The size in an image's diff does not tell whether the snapshot has an empty block.
+    differs = (table != blocks_of(ns, copies[alike])[1]).any(axis=1) | (table[:, 2] <= 0)
+    differs |= among(table[:, 0], ns.snapshots.grown_blocks, ns.snapshots.unfinished_blocks)
+    found[alike.repeat(counts)[differs]] = False
+    return found
+
+
+def stored_bytes(ns: Namespace, states: Integers, ec_policy_id: int = 0) -> Integers:
+    """Returns the bytes in one replica of each file, or with a policy in all units."""
+    blocks = ns.blocks
+    ids, lengths = np.asarray(blocks.ids)[states], np.asarray(blocks.lengths)[states]
+    found = _with_parity(ns, lengths * (ids != NO_BLOCK), ec_policy_id)
+    if len(pooled := np.flatnonzero(ids == MANY_BLOCKS)):
+        positions = ranges(np.asarray(blocks.stamps)[states[pooled]], counts := lengths[pooled])
+        each = _with_parity(ns, np.asarray(blocks.pool)[3 * positions + 2], ec_policy_id)
+        found[pooled] = np.add.reduceat(each, counts.cumsum() - counts)
+    return found
+
+
+def _with_parity(ns: Namespace, lengths: Integers, ec_policy_id: int) -> Integers:
+    if not ec_policy_id:
+        return lengths
+    layout = ns.retained.ec_policy(ec_policy_id).layout
+    stripes, rest = np.divmod(lengths, layout.stripe_bytes)
+    unit_bytes: Integers = stripes * layout.cell_bytes + np.minimum(rest, layout.cell_bytes)
+    return lengths + layout.parity_units * unit_bytes
+
+
+def totals(
+    ns: Namespace, states: Integers, keys: Integers, replications: Integers | None = None
+) -> Iterator[tuple[int, FileLayout, int, int, int]]:
+    """Groups the last states of settled files by their layouts and keys. Yields each key and layout
+    with the number of files, their length, and their space."""
+    indexes = np.asarray(ns.layout_of)[states]
+    for index in np.flatnonzero(np.bincount(indexes)).tolist():
+        layout, chosen = ns.layouts[index], np.flatnonzero(indexes == index)
+        chosen = chosen[keys[chosen].argsort(kind="stable")]
+        own, lengths = keys[chosen], stored_bytes(ns, states[chosen])
+        if layout.ec_policy_id:
+            spaces = stored_bytes(ns, states[chosen], layout.ec_policy_id)
+        else:
+            older = 0 if replications is None else replications[chosen]
+            spaces = lengths * np.maximum(older, layout.replication or 1)
+        starts = np.flatnonzero(np.append(True, own[1:] != own[:-1]))
+        added = np.add.reduceat(np.array((np.ones_like(own), lengths, spaces)), starts, axis=1)
+        for key, count, length, space in zip(own[starts].tolist(), *added.tolist(), strict=True):
+            yield key, layout, count, length, space
 
 
 class SettledFiles:
-    """Columns by row, which are valid until the namespace changes."""
+    """Columns for all rows, which are valid until the namespace changes. Renamed files do not count
+    as settled here, because images store each of their places."""
 
     def __init__(self, ns: Namespace) -> None:
         self._ns, snapshots = ns, ns.snapshots
@@ -46,30 +167,19 @@ class SettledFiles:
         """The row with the last state of each settled file."""
         self.replications = self._layouts.replications[np.asarray(ns.layout_of)]
         self.replications[self.is_deleted] = 0
-        self.versioned = np.fromiter(snapshots.versions, np.int64)
+        self.versioned = np.array(snapshots.versions.rows.to_array(), np.int64)
         """The rows that have versions."""
-        self._changed_blocks = {*snapshots.grown_blocks, *snapshots.unfinished_blocks}
         for start in range(0, len(self.versioned), BATCH_ROWS):
             self._compare_versions(self.versioned[start : start + BATCH_ROWS])
         self.is_settled &= ~self.is_copy
 
     def _compare_versions(self, rows: Integers) -> None:
         ns = self._ns
-        counts, _, copies = versions_of(ns, rows)
-        self.is_copy[copies] = True
-        self.states[rows] = np.where(self.is_deleted[rows], copies[np.cumsum(counts) - 1], rows)
-        rows = np.repeat(rows, counts)
-        states = self.states[rows].astype(np.int64)
-        np.maximum.at(self.replications, rows, self.replications[copies])
-        alike = self.is_settled[rows] & (block_counts(ns, copies) == block_counts(ns, states))
-        alike &= self.ec_policies(copies) == self.ec_policies(states)
-        self.is_settled[rows[~alike]] = False
-        counts, blocks = blocks_of(ns, copies[alike])
-        # The size in an image's diff does not tell whether the snapshot has an empty block.
-        differs = (blocks != blocks_of(ns, states[alike])[1]).any(axis=1) | (blocks[:, 2] <= 0)
-        if changed := self._changed_blocks:
-            differs |= np.fromiter(map(changed.__contains__, blocks[:, 0].tolist()), np.bool_)
-        self.is_settled[np.repeat(rows[alike], counts)[differs]] = False
+        self.is_copy[versions_of(ns, rows)[2]] = True
+        self.states[rows] = states = last_states(ns, rows, self.is_deleted[rows])
+        rows, states = rows[self.is_settled[rows]], states[self.is_settled[rows]]
+        self.is_settled[rows], _, older = compare(ns, rows, states, np.inf)
+        self.replications[rows] = np.maximum(older, self.replications[states])
 
     def ec_policies(self, states: Integers) -> Integers:
         ids: Integers = self._layouts.ec_policies[np.asarray(self._ns.layout_of)[states]]
@@ -112,13 +222,8 @@ class SettledFiles:
     def _held(self, rows: Integers) -> tuple[Integers, Integers]:
         """Works like `usage_of_files.held`."""
         states = self.states[rows].astype(np.int64)
-        (counts, blocks), policies = blocks_of(self._ns, states), self.ec_policies(states)
-        lengths = blocks[:, 2]
+        stored, policies = stored_bytes(self._ns, states), self.ec_policies(states)
         for policy in set(policies[policies != 0].tolist()):
-            layout = self._ns.retained.ec_policy(policy).layout
-            groups = np.repeat(policies == policy, counts)
-            stripes, rest = np.divmod(lengths[groups], layout.stripe_bytes)
-            unit_bytes = stripes * layout.cell_bytes + np.minimum(rest, layout.cell_bytes)
-            lengths[groups] += layout.parity_units * unit_bytes
-        stored, replications = sums(lengths, counts), self.replications[rows] * (policies == 0)
+            stored[policies == policy] = stored_bytes(self._ns, states[policies == policy], policy)
+        replications = self.replications[rows] * (policies == 0)
         return stored * (policies == 0), stored * np.where(replications, replications, 1)

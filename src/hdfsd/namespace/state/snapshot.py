@@ -13,7 +13,10 @@ from bisect import bisect_left, insort
 from dataclasses import dataclass, field
 from operator import attrgetter
 
+from pyroaring import BitMap
+
 from hdfsd.base.containers.paged_dict import PagedDict
+from hdfsd.base.containers.row_pairs import RowPairs
 from hdfsd.base.ids import Block, BlockId
 from hdfsd.namespace.state.children import name_order
 from hdfsd.namespace.state.inode import Quotas
@@ -116,10 +119,9 @@ class SnapshotManager:
         """No snapshot contains an inode with a higher id."""
         self.directories: dict[int, SnapshottableDirectory] = {}
         """The snapshottable directories, by row."""
-        self.versions: PagedDict[tuple[Version, ...]] = PagedDict()
-        """The versions of each row, oldest first. They are tuples of numbers because the garbage
-        collector doesn't track those; otherwise its pauses would grow with them."""
-        self.rows_by_snapshot: dict[int, PagedDict[None]] = {}
+        self.versions = RowPairs()
+        """The versions of each row, oldest first."""
+        self.rows_by_snapshot: dict[int, BitMap] = {}
         """The rows that have a version with each snapshot id."""
         self.renamed_from: dict[int, int] = {}
         """The deleted row that an inode left behind at its last rename, by the inode's newer
@@ -136,7 +138,7 @@ class SnapshotManager:
         instead."""
         self.copied_quotas: dict[int, Quotas] = {}
         """The quotas of directories' snapshot copies, by row."""
-        self.deleted_children: dict[int, PagedDict[None]] = {}
+        self.deleted_children: dict[int, BitMap] = {}
         """The former children of each directory, by its row: deleted rows, and deleted trees that
         snapshots may contain and that are not fully removed yet."""
         self.deleted_snapshots: dict[int, None] = {}
@@ -162,18 +164,18 @@ class SnapshotManager:
         """Records that the row has a version with this snapshot's id."""
         rows = self.rows_by_snapshot.get(snapshot_id)
         if rows is None:
-            rows = self.rows_by_snapshot[snapshot_id] = PagedDict()
-        rows[row] = None
+            rows = self.rows_by_snapshot[snapshot_id] = BitMap()
+        rows.add(row)
 
     def add_deleted_child(self, directory: int, row: int) -> None:
         rows = self.deleted_children.get(directory)
         if rows is None:
-            rows = self.deleted_children[directory] = PagedDict()
-        rows[row] = None
+            rows = self.deleted_children[directory] = BitMap()
+        rows.add(row)
 
     def remove_deleted_child(self, directory: int, row: int) -> None:
         rows = self.deleted_children[directory]
-        del rows[row]
+        rows.remove(row)
         if not rows:
             del self.deleted_children[directory]
 
@@ -190,12 +192,11 @@ class SnapshotManager:
 
     def version_at(self, row: int, snapshot_id: int) -> int:
         """Returns the row that represents an inode in a snapshot that contains it."""
-        versions = self.versions.get(row)
-        if versions:
-            at = bisect_left(versions, (snapshot_id,))
-            if at < len(versions):
-                return versions[at][1]
-        return row
+        return self.versions.value_from(row, snapshot_id, row)
+
+    def last_recorded(self, row: int) -> int:
+        """Returns the snapshot id of a row's newest version, or NO_SNAPSHOT."""
+        return self.versions.last_key(row, NO_SNAPSHOT)
 
     def last_copy(self, row: int) -> int:
         """Returns the newest copy of a deleted inode, or the row itself if there is no copy."""

@@ -12,6 +12,7 @@ from array import array
 from bisect import bisect_left
 from collections.abc import Callable, Collection, Iterator, Sequence
 from itertools import pairwise
+from typing import cast
 
 from hdfsd.base.ids import Block, BlockId, InodeId
 from hdfsd.namespace.state import snapshot_copies, usage
@@ -48,7 +49,7 @@ class Freed:
     def effects(self, ns: Namespace) -> Sequence[Effect]:
         found: list[Effect] = []
         if self.blocks:
-            found.append(BlocksRemoved(tuple(map(BlockId, self.blocks))))
+            found.append(BlocksRemoved(tuple(cast("list[BlockId]", self.blocks))))
         for inode_id, wanted in self._wanted.items():
             row = ns.newest_row(inode_id)
             if row != NO_ROW and replication(ns, row) != wanted:
@@ -153,9 +154,7 @@ def is_block_in_snapshot(ns: Namespace, row: int, index: int) -> bool:
     snapshots = ns.snapshots
     if not snapshots.count:
         return False
-    versions = snapshots.versions.get(row, ())
-    newest_id = newest_snapshot(ns, row)
-    if newest_id != NO_SNAPSHOT and not (versions and versions[-1][0] >= newest_id):
+    if newest_snapshot(ns, row) > snapshots.last_recorded(row):
         return True  # The snapshot contains the current state of the file.
     return snapshot_block_count(ns, row) > index
 
@@ -184,10 +183,8 @@ def record_write(ns: Namespace, row: int, is_shared: bool) -> None:
 
 def record_modification_for(ns: Namespace, row: int, newest_id: int) -> None:
     """Works like `record_modification`, when the newest snapshot that contains the row is known."""
-    if newest_id != NO_SNAPSHOT:
-        versions = ns.snapshots.versions.get(row)
-        if not versions or versions[-1][0] < newest_id:
-            add_version(ns, row, newest_id, snapshot_copies.copy_inode(ns, row))
+    if newest_id != NO_SNAPSHOT and newest_id > ns.snapshots.last_recorded(row):
+        add_version(ns, row, newest_id, snapshot_copies.copy_inode(ns, row))
     if ns.kinds[row] == FILE:
         _record_grown_blocks(ns, row)
 
@@ -218,7 +215,7 @@ def _copies(ns: Namespace, row: int) -> Iterator[int]:
 def add_version(ns: Namespace, row: int, snapshot_id: int, copy: int) -> None:
     """Adds a version, the newest one of the row."""
     snapshots = ns.snapshots
-    snapshots.versions[row] = (*snapshots.versions.get(row, ()), (snapshot_id, copy))
+    snapshots.versions.append(row, (snapshot_id, copy))
     snapshots.index_version(row, snapshot_id)
 
 
@@ -257,8 +254,8 @@ def leave_deleted_row(ns: Namespace, row: int) -> None:
     snapshots.versions[deleted_row] = snapshots.versions.pop(row)
     for snapshot_id, _ in snapshots.versions[deleted_row]:
         rows = snapshots.rows_by_snapshot[snapshot_id]
-        del rows[row]
-        rows[deleted_row] = None
+        rows.remove(row)
+        rows.add(deleted_row)
     earlier = snapshots.renamed_from.get(row)
     if earlier is not None:
         snapshots.renamed_from[deleted_row] = earlier
@@ -330,6 +327,14 @@ def _move(ns: Namespace, row: int, directory: int) -> None:
 
 
 # ---- deletion of inodes
+
+
+def record_deletions(ns: Namespace, rows: Sequence[int], newest_ids: Sequence[int]) -> None:
+    """Prepares the rows of whole trees for `delete_inode`, given the newest snapshot of each."""
+    for row, newest_id in zip(rows, newest_ids, strict=True):
+        record_modification_for(ns, row, newest_id)
+        if ns.kinds[row] == DIRECTORY:
+            ns.children.clear(row)
 
 
 def delete_inode(ns: Namespace, row: int, freed: Freed) -> None:
@@ -467,7 +472,7 @@ def release_deleted_versions(ns: Namespace, row: int, freed: Freed) -> None:
     for member in snapshots.all_rows(row):
         for snapshot_id, _ in snapshots.versions.get(member, ()):
             if snapshot_id in snapshots.deleted_snapshots:
-                del snapshots.rows_by_snapshot[snapshot_id][member]
+                snapshots.rows_by_snapshot[snapshot_id].remove(member)
                 release_version(ns, member, snapshot_id, freed)
 
 

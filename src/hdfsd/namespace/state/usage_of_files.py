@@ -13,7 +13,6 @@ from typing import NamedTuple
 
 from hdfsd.namespace.state.containing_snapshots import newest_snapshot
 from hdfsd.namespace.state.file_blocks import MANY_BLOCKS, NO_BLOCK
-from hdfsd.namespace.state.snapshot import NO_SNAPSHOT
 from hdfsd.namespace.state.tree import Namespace
 
 
@@ -94,8 +93,7 @@ def _snapshot_states(ns: Namespace, row: int, has_left: bool) -> list[int]:
 
 def _is_shown_by_snapshot(ns: Namespace, row: int) -> bool:
     """Returns whether a snapshot has the present state of a row, and keeps it after a change."""
-    versions = ns.snapshots.versions.get(row)
-    return newest_snapshot(ns, row) > (versions[-1][0] if versions else NO_SNAPSHOT)
+    return newest_snapshot(ns, row) > ns.snapshots.last_recorded(row)
 
 
 def _dropped_blocks(

@@ -7,10 +7,14 @@ from typing import Any
 import pytest
 
 from hdfsd.namespace import mutate
+from hdfsd.namespace.checks.resolve import resolve
+from hdfsd.namespace.query import tree_counts
 from hdfsd.namespace.state import usage
 from hdfsd.namespace.state.settled_files import SettledFiles
 from tests.support.random_snapshots import Walk
+from tests.support.steps import finished
 from tests.support.usage_from_scratch import check_usage
+from tests.support.varied_files import VariedWalk
 
 
 def test_sums_by_directory(world: Any) -> None:
@@ -39,3 +43,20 @@ def test_snapshots_have_their_share(seed: int, monkeypatch: pytest.MonkeyPatch) 
         walk.step()
     monkeypatch.setattr(usage, "COLUMNS_FROM", 0)
     check_usage(walk.ns)
+
+
+@pytest.mark.parametrize("seed", range(12))
+def test_batches_count_like_single_files(seed: int, monkeypatch: pytest.MonkeyPatch) -> None:
+    walk = VariedWalk(seed)
+
+    def summary(path: str, batches: int) -> list[object]:
+        monkeypatch.setattr(tree_counts, "_BATCHES_PER_STEP", batches)
+        at = resolve(walk.ns, None, path, reading=True)
+        parts = finished(tree_counts.count(walk.ns, None, at))
+        return [getattr(counts, name) for counts in parts for name in counts.__slots__]
+
+    for _ in range(5):
+        for _ in range(30):
+            walk.step()
+        for path in ("/", *(f"{root}/.snapshot/{name}" for root, name in walk.snapshots)):
+            assert summary(path, 10**9) == summary(path, 1)
