@@ -16,6 +16,7 @@ use crate::namenode::status::{HAS_CRYPT, HAS_EC, Status, policy_below};
 use crate::namenode::striping::for_striped;
 use crate::namenode::tree::{DIRECTORY, PATH_BYTES_MAX, Place, Row, plain};
 use crate::namenode::writes::{BLOCK_BYTES_MAX, Writer, Writing};
+use crate::objects::Object;
 use crate::outcome::{Outcome, attempted, present, require};
 use crate::output::Output;
 use crate::rpc::requests::exactly;
@@ -96,7 +97,7 @@ impl Writer<'_> {
         if let Some(key) = &key {
             self.editor.tree.xattrs.set(row, &key.xattrs)?;
         }
-        let answer = self.write_created(response, row, policy, key)?;
+        let answer = self.editor.write_created(response, row, policy, key, &self.given.success)?;
         self.given.retry.remember(call.id, answer, self.given.now_ms);
         Ok(())
     }
@@ -112,36 +113,6 @@ impl Writer<'_> {
         let Some(striping) = stripings.named(&tree.namespace, &name)? else { return Ok(0) };
         require(request.block_size() >= striping.cell_bytes)?;
         Ok(striping.id)
-    }
-
-    /// Writes the status of a new file, and returns the call's entry for the retry cache. The entry
-    /// of an encrypted or striped file is the whole reply, as in `namenode.state.write_replies`.
-    fn write_created(
-        &mut self,
-        response: &mut Vec<u8>,
-        file: Row,
-        policy: i64,
-        key: Option<NewKey>,
-    ) -> Outcome<Answer> {
-        let Editor { tree, stripings, .. } = &mut self.editor;
-        let (mut status, permission) = (Status::of(tree, file, policy)?, tree.permission(file)?);
-        let striping = stripings.get(&tree.namespace, status.layout.ec_policy_id)?;
-        response.message(1, |out| {
-            if let Some(key) = &key {
-                status.flags |= HAS_CRYPT;
-                out.extend_from_slice(&key.info);
-            }
-            if let Some(striping) = striping {
-                (status.flags, status.policy) = (status.flags | HAS_EC, for_striped(policy));
-                out.bytes(17, &striping.message);
-            }
-            status.write(out, b"", &permission);
-        });
-        if key.is_none() && striping.is_none() {
-            return Ok(Answer::created(tree, file)?);
-        }
-        let empty = &self.given.success;
-        Ok(Answer::Object(empty.add(PyBytes::new(empty.py(), response))?.unbind()))
     }
 
     pub fn mkdirs(&mut self, call: &Call) -> Outcome {
@@ -233,4 +204,37 @@ impl Writing<'_> {
 
 fn modes_of(masked: Option<Mode>, unmasked: Option<Mode>) -> Outcome<Modes> {
     Ok(Modes { masked: mode_of(masked, unmasked)?, unmasked: unmasked.and_then(|mode| mode.perm) })
+}
+
+impl Editor<'_> {
+    /// Writes the status of a new file, and returns the call's entry for the retry cache. The entry
+    /// of an encrypted or striped file is the whole reply, as in `namenode.state.write_replies`.
+    /// `empty` is the packed reply without any field.
+    pub fn write_created(
+        &mut self,
+        response: &mut Vec<u8>,
+        file: Row,
+        policy: i64,
+        key: Option<NewKey>,
+        empty: &Object,
+    ) -> Outcome<Answer> {
+        let Editor { tree, stripings, .. } = self;
+        let (mut status, permission) = (Status::of(tree, file, policy)?, tree.permission(file)?);
+        let striping = stripings.get(&tree.namespace, status.layout.ec_policy_id)?;
+        response.message(1, |out| {
+            if let Some(key) = &key {
+                status.flags |= HAS_CRYPT;
+                out.extend_from_slice(&key.info);
+            }
+            if let Some(striping) = striping {
+                (status.flags, status.policy) = (status.flags | HAS_EC, for_striped(policy));
+                out.bytes(17, &striping.message);
+            }
+            status.write(out, b"", &permission);
+        });
+        if key.is_none() && striping.is_none() {
+            return Ok(Answer::created(tree, file)?);
+        }
+        Ok(Answer::Object(empty.add(PyBytes::new(empty.py(), response))?.unbind()))
+    }
 }

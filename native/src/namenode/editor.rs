@@ -94,6 +94,11 @@ impl<'py> Editor<'py> {
         self.history.as_mut().map_or(Ok(()), |history| history.check_change(&mut self.tree, row))
     }
 
+    /// Returns whether Python has to change a file after this run (`History::postpone_change`).
+    pub fn postpone_change(&mut self, row: Row) -> PyResult<bool> {
+        self.history.as_mut().map_or(Ok(false), |history| history.postpone_change(&self.tree, row))
+    }
+
     /// Resolves the path of an inode whose attributes or blocks are to change.
     pub fn changeable<'a>(&mut self, path: &'a str) -> Outcome<Place<'a>> {
         let place = self.tree.place(path)?;

@@ -108,7 +108,9 @@ impl<'a> Input<'a> {
             MKDIR => {
                 let (id, path) = (self.i64()?, self.string()?);
                 let (time_ms, _atime_ms) = (self.i64()?, self.i64()?);
-                Edit::Mkdir(self.new_inode(id, path, time_ms)?)
+                let inode = self.new_inode(id, path, time_ms)?;
+                self.expect(NO_XATTRS)?;
+                Edit::Mkdir(inode)
             }
             DELETE => {
                 Edit::Delete { path: self.string()?, time_ms: self.i64()?, call: self.call()? }
@@ -149,16 +151,20 @@ impl<'a> Input<'a> {
         let block_size = self.i64()?;
         self.expect(NO_BLOCKS)?;
         let inode = self.new_inode(id, path, time_ms)?;
+        let start = self.0;
+        self.delimited()?;
+        let xattrs = &start[..start.len() - self.0.len()];
         let (client_name, client_machine) = (self.string()?, self.string()?);
         let overwrite = self.u8()? != 0;
-        self.expect(&[NO_POLICY; 2])?;
+        self.expect(&[NO_POLICY])?;
+        let ec_policy_id = self.u8()?.try_into().ok()?;
         let call = self.call()?;
         Some(NewFile {
             inode,
             replication,
             block_size,
-            ec_policy_id: 0,
-            xattrs: NO_XATTRS,
+            ec_policy_id,
+            xattrs,
             client_name,
             client_machine,
             overwrite,
@@ -169,7 +175,6 @@ impl<'a> Input<'a> {
     fn new_inode(&mut self, id: i64, path: &'a str, time_ms: i64) -> Option<NewInode<'a>> {
         let (user, group, mode) = (self.short_text()?, self.short_text()?, self.u16()?);
         let acl = self.acl()?;
-        self.expect(NO_XATTRS)?;
         Some(NewInode { id, path, time_ms, user, group, mode, acl })
     }
 

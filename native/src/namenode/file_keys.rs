@@ -6,6 +6,7 @@ use pyo3::prelude::*;
 use pyo3::sync::PyOnceLock;
 use pyo3::types::{PyBytes, PyTuple};
 
+use crate::input::Input;
 use crate::namenode::tree::{Row, Tree};
 use crate::objects::{Object, Slots, attr};
 use crate::outcome::{Outcome, present, require};
@@ -97,7 +98,24 @@ impl<'py> NewKey<'py> {
     /// the client supports none of the zone's protocol versions.
     pub fn take(take_key: &Object<'py>, zone: &Object<'py>, versions: &[i32]) -> Outcome<Self> {
         let xattr: Object = present(take_key.call1((zone, versions))?.extract()?)?;
-        let value = attr!(xattr.value).cast_into::<PyBytes>()?;
+        Self::of(zone, attr!(xattr.value).cast_into()?)
+    }
+
+    /// Reads the xattrs of an edit. Declines unless they consist of a key.
+    pub fn from_edit(zone: &Object<'py>, field: &[u8]) -> Outcome<Self> {
+        let value = || {
+            let mut input = Input(Input(field).delimited()?);
+            input.expect(&[tag(2)])?;
+            input = Input(input.delimited()?);
+            input.take(KEY_XATTR.len() + 5)?; // The comparison below checks the name and the tags.
+            input.delimited()
+        };
+        let key = Self::of(zone, PyBytes::new(zone.py(), present(value())?))?;
+        require(key.logged == field)?;
+        Ok(key)
+    }
+
+    fn of(zone: &Object<'py>, value: Bound<'py, PyBytes>) -> Outcome<Self> {
         let (mut logged, mut info) = (Vec::with_capacity(128), Vec::with_capacity(128));
         Zone::of(zone)?.write_info(&mut info, STATUS_FIELD, value.as_bytes())?;
         logged.delimited(|list| {

@@ -4,7 +4,7 @@
 use hashbrown::HashSet;
 use pyo3::prelude::*;
 
-use crate::namenode::tree::{Row, SideTable, Tree};
+use crate::namenode::tree::{FILE, Row, SideTable, Tree};
 use crate::objects::{Object, attr, call};
 use crate::outcome::{Outcome, require};
 
@@ -16,6 +16,8 @@ pub struct History<'py> {
     deleted_children: SideTable<'py>,
     /// The ids of older inodes that have passed `check_change` in this run.
     changeable: HashSet<i64>,
+    /// The files that Python changes after this run.
+    postponed: HashSet<Row>,
 }
 
 impl<'py> History<'py> {
@@ -31,11 +33,13 @@ impl<'py> History<'py> {
             renamed: SideTable::of(attr!(snapshots.renamed_from))?,
             deleted_children: SideTable::of(attr!(snapshots.deleted_children))?,
             changeable: HashSet::new(),
+            postponed: HashSet::new(),
         }))
     }
 
     /// Declines if a snapshot needs a copy of an inode before its attributes or contents change.
     pub fn check_change(&mut self, tree: &mut Tree, row: Row) -> Outcome {
+        require(!self.postponed.contains(&row))?;
         let id = tree.ids.get(row);
         if !self.changeable.contains(&id) && self.may_contain(tree, row)? {
             let ns = readable(tree)?;
@@ -47,11 +51,22 @@ impl<'py> History<'py> {
 
     /// Checks an inode that is about to be moved or deleted, alone or with an ancestor.
     pub fn check_removal(&self, tree: &mut Tree, row: Row) -> Outcome {
+        require(!self.postponed.contains(&row))?;
         if self.may_contain(tree, row)? {
             let ns = readable(tree)?;
             require(!call!(self.rules, has_history(ns, row)).is_truthy()?)?;
         }
         require(!self.deleted_children.has(row)?)
+    }
+
+    /// Returns whether the row is a file that a snapshot may contain. If so, the checks decline it
+    /// from now on, so that no later edit overtakes the caller's change.
+    pub fn postpone_change(&mut self, tree: &Tree, row: Row) -> PyResult<bool> {
+        let is_postponed = tree.kinds.get(row) == FILE && self.may_contain(tree, row)?;
+        if is_postponed {
+            self.postponed.insert(row);
+        }
+        Ok(is_postponed)
     }
 
     fn may_contain(&self, tree: &Tree, row: Row) -> PyResult<bool> {

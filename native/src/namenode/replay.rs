@@ -6,9 +6,11 @@ use pyo3::types::{PyBytes, PyTuple};
 
 use crate::namenode::block_changes::{BlockChanges, BlockRules, Growth};
 use crate::namenode::editor::Editor;
-use crate::namenode::edits::{Block, CallId, Edit, decode};
+use crate::namenode::edits::{Block, CallId, Edit, NO_XATTRS, NewFile, decode};
+use crate::namenode::file_keys::NewKey;
 use crate::namenode::retry_cache::{Answer, RetryCache};
-use crate::namenode::tree::Place;
+use crate::namenode::status::policy_below;
+use crate::namenode::tree::{Place, Row};
 use crate::objects::{Object, attr};
 use crate::outcome::{Outcome, attempted, present, require};
 
@@ -35,6 +37,7 @@ pub fn replay<'py>(
     let mut replay = Replay {
         editor: Editor::of(namespace, rules, 0)?,
         blocks: BlockChanges::new(block_rules),
+        times: vec![],
         retry,
         now_ms,
     };
@@ -48,16 +51,18 @@ pub fn replay<'py>(
     if count == 0 {
         return Ok(None);
     }
-    let Replay { mut editor, blocks, .. } = replay;
+    let Replay { mut editor, blocks, times, .. } = replay;
     editor.finish()?;
     let (complete, being_written) = (blocks.complete_columns(py), blocks.being_written());
     let changes = (complete, being_written, blocks.completed, blocks.steps, editor.removed_blocks);
-    (offset, count, changes).into_pyobject(py).map(Some)
+    (offset, count, changes, times).into_pyobject(py).map(Some)
 }
 
 struct Replay<'a, 'py> {
     editor: Editor<'py>,
     blocks: BlockChanges<'py>,
+    /// The new times of files that snapshots may contain. Python sets them after the run.
+    times: Vec<(Row, i64, i64)>,
     retry: &'a mut RetryCache,
     now_ms: i64,
 }
@@ -66,11 +71,7 @@ impl Replay<'_, '_> {
     fn apply(&mut self, edit: Edit) -> Outcome {
         let editor = &mut self.editor;
         match edit {
-            Edit::Add(file) => {
-                let place = editor.tree.place(file.inode.path)?;
-                let row = editor.add_file(&place, &file)?;
-                self.retry.remember(file.call, Answer::created(&editor.tree, row)?, self.now_ms);
-            }
+            Edit::Add(file) => self.add_file(&file)?,
             Edit::Mkdir(inode) => {
                 let place = editor.tree.place(inode.path)?;
                 editor.add_directories(&place, &[inode])?;
@@ -103,7 +104,12 @@ impl Replay<'_, '_> {
                 self.editor.tree.atimes.set(row, atime_ms);
             }
             Edit::Times { path, mtime_ms, atime_ms } => {
-                let row = present(editor.changeable(path)?.row)?;
+                let row = present(editor.tree.place(path)?.row)?;
+                if editor.postpone_change(row)? {
+                    self.times.push((row, mtime_ms, atime_ms));
+                    return Ok(());
+                }
+                editor.check_change(row)?;
                 let tree = &mut editor.tree;
                 for (times, time_ms) in [(&mut tree.mtimes, mtime_ms), (&mut tree.atimes, atime_ms)]
                 {
@@ -123,11 +129,44 @@ impl Replay<'_, '_> {
                 ns.setattr(intern!(ns.py(), "gen_stamp"), stamp)?;
             }
             Edit::BlockId(id) => {
-                require(id >= 0)?;
                 let ns = &editor.tree.namespace;
-                ns.setattr(intern!(ns.py(), "last_block_id"), id)?;
+                let py = ns.py();
+                let name = if id < 0 {
+                    intern!(py, "last_striped_block_id")
+                } else {
+                    intern!(py, "last_block_id")
+                };
+                ns.setattr(name, id)?;
             }
         }
+        Ok(())
+    }
+
+    fn add_file(&mut self, file: &NewFile) -> Outcome {
+        let editor = &mut self.editor;
+        let place = editor.tree.place(file.inode.path)?;
+        let (tree, mut key) = (&editor.tree, None);
+        if file.xattrs != NO_XATTRS {
+            let zone = present(tree.inherited(&tree.zones, place.directory)?)?;
+            key = Some(NewKey::from_edit(&zone, file.xattrs)?);
+        }
+        let is_striped = editor.stripings.get(&tree.namespace, file.ec_policy_id)?.is_some();
+        let is_plain = key.is_none() && !is_striped;
+        // The reply has these values in unsigned fields.
+        let numbers = [file.replication.into(), file.block_size, file.inode.time_ms];
+        require(is_plain || numbers.iter().all(|number| *number >= 0))?;
+        let row = editor.add_file(&place, file)?;
+        if let Some(key) = &key {
+            editor.tree.xattrs.set(row, &key.xattrs)?;
+        }
+        let answer = if is_plain {
+            Answer::created(&editor.tree, row)?
+        } else {
+            let (rules, policy) = (&editor.rules, policy_below(&editor.tree, row)?);
+            let empty = attr!(rules.EMPTY_CREATE_REPLY);
+            editor.write_created(&mut vec![], row, policy, key, &empty)?
+        };
+        self.retry.remember(file.call, answer, self.now_ms);
         Ok(())
     }
 
@@ -139,13 +178,13 @@ impl Replay<'_, '_> {
                 before == unchanged && (last.id, last.stamp) == (completed.id, completed.stamp),
             )?;
         }
-        self.blocks.check(added)?;
         let tree = &mut self.editor.tree;
         let row = tree.file_at(place)?;
-        let (inode_id, replication) = (tree.ids.get(row), tree.layout(row)?.replication);
+        let (inode_id, layout) = (tree.ids.get(row), tree.any_layout(row)?);
+        self.blocks.check(added, layout)?;
         self.editor.grow_file(place, old, new, closing)?;
         let ns = &self.editor.tree.namespace;
-        let growth = Growth { inode_id, replication, completed: kept.last(), added, closing };
+        let growth = Growth { inode_id, layout, completed: kept.last(), added, closing };
         Ok(self.blocks.record(&growth, ns)?)
     }
 

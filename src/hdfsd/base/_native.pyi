@@ -10,7 +10,7 @@ VERSION: str
 _T = TypeVar("_T")
 _Block: TypeAlias = tuple[int, int, int]
 """Id, length, generation stamp."""
-_Step: TypeAlias = tuple[int, int, _Block, int | None, bool]
+_Step: TypeAlias = tuple[int, int, _Block, tuple[int, int] | None, bool]
 _BlockChanges: TypeAlias = tuple[
     list[bytes], list[tuple[int, _Block, int]], list[tuple[int, _Block]], list[_Step], list[BlockId]
 ]
@@ -40,7 +40,7 @@ class Replies:
 
 def replay(
     edits: object, namespace: object, rules: object, block_rules: object, retry: object, now_ms: int
-) -> tuple[int, int, _BlockChanges] | None: ...
+) -> tuple[int, int, _BlockChanges, list[tuple[int, int, int]]] | None: ...
 def read_batch(run: object) -> tuple[_Batch, _Answered] | None: ...
 def find_ids(index: object, ids: list[int]) -> bytes: ...
 def walk_frames(data: bytes, position: int, txid: int) -> tuple[int, int]: ...

@@ -174,6 +174,7 @@ class SnapshotRestorer:
 
     def add_file_states(self, files: Iterable[tuple[int, tuple[Version, ...]]]) -> None:
         """Takes the row and the finished snapshot copies of files whose diffs have no blocks."""
+        self._rows.as_columns = True
         for row, states in files:
             if self._rows.states.setdefault(row, states) is not states:
                 raise corrupt(f"the diffs of inode {self._namespace.ids[row]} are listed twice")

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from bisect import bisect_left
 from collections.abc import Sequence
-from itertools import pairwise
+from itertools import chain, pairwise
 
 from hdfsd.base.ids import Block
 from hdfsd.image.places import Place, Places
@@ -33,12 +33,13 @@ class SnapshotRows:
         self.states: dict[int, tuple[Version, ...]] = {}
         """The diffs of each inode, oldest first. Each is a snapshot id and a row with the inode's
         state at that time. The rows of directories get their children later."""
+        self.as_columns = False
+        """Whether the image is large enough for numpy."""
         self.older_blocks: dict[int, tuple[Block, ...]] = {}
         """The blocks that only the diffs of each file have, as DataNodes have them."""
         self._renamed: dict[int, list[_Member]] = {}
         """The rows of each directory that has several, oldest first."""
         self._holders: dict[tuple[int, int], int] = {}
-        self._is_shown: dict[tuple[tuple[int, int], int], bool] = {}
 
     def build(self) -> None:
         ns, places = self._namespace, self._places
@@ -46,9 +47,10 @@ class SnapshotRows:
         inodes = list(
             dict.fromkeys((*self.states, *places.former, *places.changes, *places.absent))
         )
+        if self.as_columns:
+            adopted = self._adopt_states()
+            inodes = [row for row in inodes if row not in adopted]
         for row in inodes:
-            if ns.kinds[row] == FILE and self._adopt_states(row):
-                continue
             members = self._members(row)
             is_kept_whole = members and row not in self.states and row not in ns.open_files
             self._add_versions(row, members)
@@ -66,24 +68,35 @@ class SnapshotRows:
                 if place.row != NO_ROW:
                     self._attach(place)
 
-    def _adopt_states(self, row: int) -> bool:
-        """Makes the states of a file its versions, if the file has stayed at one place where the
-        snapshot of each state shows it. Files in one directory share that answer."""
-        link, snapshots = self._places.only_link(row), self._namespace.snapshots
-        if link is None or row in self.older_blocks or not (states := self.states[row]):
-            return False
-        older = NO_SNAPSHOT
-        for snapshot_id, _ in states:
-            if (is_shown := self._is_shown.get((link, snapshot_id))) is None:
-                newest = self._shown.newest(self._shown.of_present(row), snapshot_id)
-                is_shown = self._is_shown[link, snapshot_id] = newest == snapshot_id
-            if not is_shown or snapshot_id <= older:
-                return False
-            older = snapshot_id
-        snapshots.versions[row] = self.states.pop(row)
-        for snapshot_id, _ in states:
-            snapshots.index_version(row, snapshot_id)
-        return True
+    def _adopt_states(self) -> set[int]:
+        """Makes the states of each file its versions, if the file has stayed at one place where the
+        snapshot of each state shows it. Returns these files."""
+        import numpy as np
+
+        from hdfsd.base.containers.row_pair_columns import add_to_sets, set_pairs
+
+        ns, shown, rows = self._namespace, self._shown, []
+        answers: dict[tuple[object, ...], bool] = {}  # The files of a directory share answers.
+        for row, states in self.states.items():
+            if ns.kinds[row] != FILE or row in self.older_blocks or not states:
+                continue
+            if (link := self._places.only_link(row)) is None:
+                continue
+            ids = next(zip(*states))
+            if (fits := answers.get((link, ids))) is None:
+                spans = shown.of_present(row)
+                fits = answers[link, ids] = all(
+                    older < one == shown.newest(spans, one)
+                    for older, one in pairwise((NO_SNAPSHOT, *ids))
+                )
+            if fits:
+                rows.append(row)
+        lists = [*map(self.states.pop, rows)]
+        files, counts = np.array(rows, np.int64), np.fromiter(map(len, lists), np.int64)
+        numbers = np.fromiter(chain.from_iterable(chain.from_iterable(lists)), np.int64)
+        set_pairs(ns.snapshots.versions, files, counts, numbers[::2], numbers[1::2])
+        add_to_sets(ns.snapshots.rows_by_snapshot, numbers[::2], files.repeat(counts))
+        return set(rows)
 
     def _members(self, row: int) -> list[_Member]:
         """Gives a row to each place of an inode that is shown, and returns them, oldest first. The

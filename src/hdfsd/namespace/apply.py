@@ -24,6 +24,7 @@ from hdfsd.namespace.edit_paths import directory_at, file_at, mismatch, place_of
 from hdfsd.namespace.snapshot_sharing import ACCESS_TIMES, WRITES, is_shared
 from hdfsd.namespace.state import acl, attributes, removal, usage
 from hdfsd.namespace.state import snapshot_history as history
+from hdfsd.namespace.state.containing_snapshots import newest_of_all
 from hdfsd.namespace.state.effects import (
     BlockCopied,
     BlockGivenUp,
@@ -529,14 +530,22 @@ def _set_owner(ns: Namespace, op: ops.SetOwnerOp, now_ms: int) -> Sequence[Effec
 
 
 def _times(ns: Namespace, op: ops.TimesOp, now_ms: int) -> Sequence[Effect]:
-    row = row_at(ns, op, op.path)
-    if op.mtime >= 0 or not is_shared(ns, row, ACCESS_TIMES):
-        history.record_modification(ns, row)
-    if op.mtime >= 0:
-        ns.mtimes[row] = op.mtime
-    if op.atime >= 0:
-        ns.atimes[row] = op.atime
+    set_times(ns, [(row_at(ns, op, op.path), op.mtime, op.atime)])
     return _NOTHING
+
+
+def set_times(ns: Namespace, changes: Sequence[tuple[int, int, int]]) -> None:
+    """Takes rows with their modification and access times. A negative time means no change."""
+    newest_ids = newest_of_all(ns, [row for row, _, _ in changes])
+    for (row, mtime_ms, atime_ms), newest_id in zip(changes, newest_ids, strict=True):
+        if mtime_ms >= 0 or not is_shared(ns, row, ACCESS_TIMES):
+            for watch in ns.watches:
+                watch[row] = None
+            history.record_modification_for(ns, row, newest_id)
+        if mtime_ms >= 0:
+            ns.mtimes[row] = mtime_ms
+        if atime_ms >= 0:
+            ns.atimes[row] = atime_ms
 
 
 def _change_quota(ns: Namespace, row: int, namespace_quota: int, space_quota: int) -> None:

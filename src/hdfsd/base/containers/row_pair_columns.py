@@ -1,8 +1,9 @@
-"""Core. Reads and replaces the lists of many rows of a `RowPairs` at once. It imports numpy."""
+"""Core. Reads and changes many rows of a `RowPairs`, or of bitmaps, at once. It imports numpy."""
 
 from __future__ import annotations
 
 from array import array
+from collections.abc import Iterator
 
 import numpy as np
 from numpy.typing import NDArray
@@ -15,6 +16,25 @@ Integers = NDArray[np.int64]
 
 def bitmap(rows: Integers) -> BitMap:
     return BitMap(array("I", rows.astype(np.uint32).tobytes()))
+
+
+def grouped(keys: Integers, rows: Integers) -> Iterator[tuple[int, list[int]]]:
+    """Yields each key with the rows that have it."""
+    if len(keys):
+        order = keys.argsort(kind="stable")
+        keys, listed = keys[order], rows[order].tolist()
+        starts = [0, *(np.flatnonzero(keys[1:] != keys[:-1]) + 1).tolist()]
+        for key, start, end in zip(keys[starts].tolist(), starts, [*starts[1:], len(keys)]):
+            yield key, listed[start:end]
+
+
+def add_to_sets(sets: dict[int, BitMap], keys: Integers, rows: Integers) -> None:
+    """Adds each row to the set of its key."""
+    for key, group in grouped(keys, rows):
+        if key in sets:
+            sets[key].update(group)
+        else:
+            sets[key] = BitMap(group)
 
 
 def _slots(table: RowPairs, rows: Integers) -> Integers:

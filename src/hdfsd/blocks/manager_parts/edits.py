@@ -40,6 +40,7 @@ class BlockRules(NamedTuple):
     reported_early: Collection[BlockId]
     """The blocks that are excluded, because their queued messages have to be processed after each
     edit."""
+    last_group_id: int = 0
 
 
 class BlockEdits:
@@ -96,7 +97,8 @@ class BlockEdits:
         # Where old blocks have random ids, even an id above all others may be taken.
         end_id = 0 if reconciler.legacy_limit else SEQUENTIAL_END
         first_id = max(FIRST_BLOCK_ID, reconciler.block_id_seen + 1)
-        return BlockRules(first_id, end_id, reconciler.queued_messages.block_ids)
+        reported = reconciler.queued_messages.block_ids
+        return BlockRules(first_id, end_id, reported, reconciler.group_id_seen)
 
     def add_complete_blocks(self, ids: bytes, stamps: bytes, *others: bytes) -> None:
         """Adds blocks that follow the `rules`, given as the columns of `BlockMap.add_complete`."""

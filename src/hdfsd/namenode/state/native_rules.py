@@ -9,6 +9,7 @@ from functools import lru_cache
 from hdfsd.base.errors import IllegalArgument
 from hdfsd.editlog.fields import read_acl_list, write_acl_list
 from hdfsd.editlog.ops import AclEntry, PermissionStatus
+from hdfsd.namenode.state.write_replies import packed
 from hdfsd.namespace.checks import zones
 from hdfsd.namespace.mutate.names import Modes, inherit
 from hdfsd.namespace.state import acl
@@ -17,6 +18,9 @@ from hdfsd.namespace.state.inode import DIRECTORY
 from hdfsd.namespace.state.snapshot import NO_SNAPSHOT
 from hdfsd.namespace.state.tree import Namespace
 from hdfsd.namespace.state.usage_by_type import of_striped
+from hdfsd.wire.messages import client_namenode
+
+EMPTY_CREATE_REPLY = packed(client_namenode.CreateResponseProto())
 
 _Acl = tuple[AclEntry, ...]
 _Inherited = tuple[int, bytes, _Acl]

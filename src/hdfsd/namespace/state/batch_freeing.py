@@ -7,12 +7,17 @@ snapshots. The results equal those of `snapshot_history`, which takes the rows t
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator
 
 import numpy as np
 from pyroaring import BitMap
 
-from hdfsd.base.containers.row_pair_columns import bitmap, pair_counts, set_pairs
+from hdfsd.base.containers.row_pair_columns import (
+    add_to_sets,
+    bitmap,
+    grouped,
+    pair_counts,
+    set_pairs,
+)
 from hdfsd.namespace.state import snapshot_history as history
 from hdfsd.namespace.state import usage
 from hdfsd.namespace.state.containing_snapshots import newest_of_all
@@ -39,27 +44,32 @@ _VERSIONS_PER_COST = 4
 class _Batch:
     """The first of some rows, as many as one step can afford."""
 
-    def __init__(self, ns: Namespace, listed: list[int], cost_max: int, single_cost: int) -> None:
-        self._ns, rows = ns, integers(listed)
-        versions = pair_counts(ns.snapshots.versions, rows)
-        end = _affordable(1 + versions // _VERSIONS_PER_COST, cost_max)
-        rows, versions = rows[:end], versions[:end]
-        states, is_file = last_states(ns, rows, are_deleted(ns, rows)), _are(ns, rows, FILE)
-        fits = _are(ns, rows, DIRECTORY)
-        fits[is_file] = compare(ns, rows[is_file], states[is_file]).is_uniform
-        fits = self._narrowed(rows, fits & ~_are_renamed(ns, rows))
-        blocks = block_counts(ns, states)
-        if len(single := np.flatnonzero(~fits)):
-            counts, _, copies = versions_of(ns, rows[single])
-            np.maximum.at(blocks, single.repeat(counts), block_counts(ns, copies))
-        costs = np.maximum(blocks * is_file, np.where(fits, 1, single_cost))
-        costs += np.where(fits, versions // _VERSIONS_PER_COST, versions)
-        end = _affordable(costs, cost_max)
-        self.rows, self._states, self._fits = rows[:end], states[:end], fits[:end]
-        self.cost = int(costs[:end].sum())
+    _has_deleted_rows = False
 
-    def _narrowed(self, rows: Integers, fits: Flags) -> Flags:
-        return fits
+    def __init__(self, ns: Namespace, listed: list[int], cost_max: int, single_cost: int) -> None:
+        self._ns, self._cost_max, self._single_cost = ns, cost_max, single_cost
+        rows = integers(listed)
+        self._versions = pair_counts(ns.snapshots.versions, rows)
+        states = rows = rows[: _affordable(1 + self._versions // _VERSIONS_PER_COST, cost_max)]
+        if self._has_deleted_rows:
+            states = last_states(ns, rows, are_deleted(ns, rows))
+        is_file, fits = _are(ns, rows, FILE), _are(ns, rows, DIRECTORY)
+        fits[is_file] = compare(ns, rows[is_file], states[is_file]).is_uniform
+        self._blocks = block_counts(ns, states) * is_file
+        if len(single := np.flatnonzero(is_file & ~fits)):
+            counts, _, copies = versions_of(ns, rows[single])
+            np.maximum.at(self._blocks, single.repeat(counts), block_counts(ns, copies))
+        self.rows, self._states = rows, states
+        self._cut(fits & ~_are_renamed(ns, rows) & ~_have_rare_attributes(ns, rows))
+
+    def _cut(self, fits: Flags) -> None:
+        """Takes the rows that the batch handles itself, and shortens the batch to its cost."""
+        blocks, versions = self._blocks[: len(fits)], self._versions[: len(fits)]
+        costs = np.maximum(blocks, np.where(fits, 1, self._single_cost))
+        costs += np.where(fits, versions // _VERSIONS_PER_COST, versions)
+        end = _affordable(costs, self._cost_max)
+        self.rows, self._states, self._fits = self.rows[:end], self._states[:end], fits[:end]
+        self.cost = int(costs[:end].sum())
 
 
 def _affordable(costs: Integers, cost_max: int) -> int:
@@ -69,20 +79,20 @@ def _affordable(costs: Integers, cost_max: int) -> int:
 class Deletion(_Batch):
     """The rows of whole trees, in which each directory comes after its children."""
 
-    def _narrowed(self, rows: Integers, fits: Flags) -> Flags:
-        """Leaves out the directories that have rare attributes, those that only former children may
-        keep alive, and all that must wait for a row below them."""
-        ns, snapshots = self._ns, self._ns.snapshots
+    def __init__(self, ns: Namespace, listed: list[int], cost_max: int, single_cost: int) -> None:
+        """Also leaves out the rows that no snapshot contains but that something still refers to,
+        and the directories that must wait for a row below them."""
+        super().__init__(ns, listed, cost_max, single_cost)
+        rows, fits, snapshots = self.rows, self._fits, ns.snapshots
         self._newest = integers(newest_of_all(ns, rows.tolist()))
         is_new, has_past = self._newest == NO_SNAPSHOT, pair_counts(snapshots.versions, rows) > 0
-        fits &= ~_have_rare_attributes(ns, rows)
         fits &= ~(is_new & (has_past | among(rows, snapshots.deleted_children)))
         above = _positions(rows, _parents(ns, rows))
         fits[above[(above >= 0) & ~is_new & is_new[above]]] = False
         for at in above[~fits].tolist():
             while at >= 0 and fits[at]:
                 fits[at], at = False, above[at]
-        return fits
+        self._cut(fits)
 
     def run(self, freed: Freed) -> list[int]:
         """Call this when the trees are unlinked. Returns the rows that need `delete_inode`."""
@@ -100,13 +110,15 @@ class Deletion(_Batch):
             _empty(ns, kept)
             for row in kept.tolist():
                 ns.snapshots.deleted_inodes[ns.ids[row]] = row
-            _add_to(ns.snapshots.deleted_children, _parents(ns, kept), kept)
+            add_to_sets(ns.snapshots.deleted_children, _parents(ns, kept), kept)
             _place(ns, kept)
         return single
 
 
 class Release(_Batch):
     """Rows that have a version for a deleted snapshot."""
+
+    _has_deleted_rows = True
 
     def run(self, snapshot_id: int, freed: Freed) -> list[int]:
         """Returns the rows that still need `release_version`."""
@@ -120,11 +132,14 @@ class Release(_Batch):
         counts, stays = counts - ~passes, ids != NO_SNAPSHOT
         set_pairs(snapshots.versions, rows, counts, ids[stays], copies[stays])
         snapshots.rows_by_snapshot[snapshot_id] -= bitmap(rows)
-        _add_to(snapshots.rows_by_snapshot, heirs[passes], rows[passes])
+        add_to_sets(snapshots.rows_by_snapshot, heirs[passes], rows[passes])
         is_deleted, above = states != rows, []
         if (is_unused := is_deleted & (counts == 0)).any():
             above = _free_deleted(ns, rows[is_unused], states[is_unused], freed)
-        _free(ns, dropped := copies[~stays])
+        dropped = copies[~stays]
+        for copy in dropped[_have_rare_attributes(ns, dropped)].tolist():
+            ns.clear_row(copy)
+        _free(ns, dropped)
         ns.extra_rows -= len(dropped)
         for directory in above:
             if ns.kinds[directory] == DIRECTORY:  # It may have been freed with one below it.
@@ -164,23 +179,6 @@ def _positions(rows: Integers, wanted: Integers) -> Integers:
     return np.where(rows[found] == wanted, found, -1)
 
 
-def _grouped(keys: Integers, rows: Integers) -> Iterator[tuple[int, list[int]]]:
-    if len(keys):
-        order = keys.argsort(kind="stable")
-        keys, listed = keys[order], rows[order].tolist()
-        starts = [0, *(np.flatnonzero(keys[1:] != keys[:-1]) + 1).tolist()]
-        for key, start, end in zip(keys[starts].tolist(), starts, [*starts[1:], len(keys)]):
-            yield key, listed[start:end]
-
-
-def _add_to(sets: dict[int, BitMap], keys: Integers, rows: Integers) -> None:
-    for key, group in _grouped(keys, rows):
-        if key in sets:
-            sets[key].update(group)
-        else:
-            sets[key] = BitMap(group)
-
-
 # ---- changes
 
 
@@ -200,7 +198,7 @@ def _add_last_versions(ns: Namespace, rows: Integers, newest: Integers) -> None:
     ends, added = counts.cumsum(), _move_to_copies(ns, rows)
     ids, copies = np.insert(ids, ends, newest), np.insert(copies, ends, added)
     set_pairs(snapshots.versions, rows, counts + 1, ids, copies)
-    _add_to(snapshots.rows_by_snapshot, newest, rows)
+    add_to_sets(snapshots.rows_by_snapshot, newest, rows)
 
 
 def _move_to_copies(ns: Namespace, rows: Integers) -> Integers:
@@ -260,7 +258,7 @@ def _refund(ns: Namespace, rows: Integers, states: Integers, freed: Freed) -> No
 
 
 def _empty(ns: Namespace, rows: Integers) -> None:
-    """Removes the blocks, children and attributes of closed files and of directories."""
+    """Removes the blocks, children, ACLs and xattrs of closed files and of directories."""
     blocks, is_file = ns.blocks, _are(ns, rows, FILE)
     files = rows[is_file]
     for row in files[np.asarray(blocks.ids)[files] == MANY_BLOCKS].tolist():
@@ -269,8 +267,6 @@ def _empty(ns: Namespace, rows: Integers) -> None:
     for row in rows[~is_file].tolist():
         ns.children.clear(row)
         ns.shape.changes += 1
-    for row in rows[_have_rare_attributes(ns, rows)].tolist():
-        ns.clear_row(row)
     for table in (ns.acls, ns.xattrs):
         table.discard_all(rows.tolist())
 
@@ -301,7 +297,7 @@ def _free_deleted(ns: Namespace, rows: Integers, states: Integers, freed: Freed)
     if not is_gone.any():
         return []
     rows, emptied = rows[is_gone], []
-    for parent, group in _grouped(parents[is_gone], rows):
+    for parent, group in grouped(parents[is_gone], rows):
         if len(group) == len(former[parent]):
             del former[parent]
             emptied.append(parent)

@@ -15,6 +15,7 @@ from hdfsd.namespace.state.inode import DIRECTORY, NO_ROW
 from hdfsd.namespace.state.snapshot import CURRENT, NO_SNAPSHOT, Snapshot, Span, Spans
 from hdfsd.namespace.state.tree import Namespace
 
+_FEW_ROWS = 4
 _LEVELS_MAX = 16
 """The number of ancestors that `newest_of_all` visits before it turns to the cache."""
 _NEIGHBOURS = 64
@@ -64,44 +65,42 @@ def newest_of_all(ns: Namespace, rows: Sequence[int], below: int = CURRENT) -> l
     so the rows of one tree share nearly all of the work."""
     if not ns.snapshots.count:
         return [NO_SNAPSHOT] * len(rows)
-    return _NewestSearch(ns, below).of(rows, _LEVELS_MAX)
+    if len(rows) <= _FEW_ROWS:
+        return [newest_snapshot(ns, row, below) for row in rows]
+    search = _NewestSearch(ns, below)
+    return [search.newest(row) for row in rows]
 
 
 class _NewestSearch:
     def __init__(self, ns: Namespace, below: int) -> None:
-        self._ns, self._below = ns, below
+        self._ns, self._below, self._roots = ns, below, ns.snapshots.directories
         self._above: dict[int, tuple[int, int, set[int]]] = {}
         """The newest snapshot of each parent, its state there, and some children of that state."""
 
-    def of(self, rows: Sequence[int], levels: int) -> list[int]:
-        ns, above, found = self._ns, self._above, []
-        parents, roots = [*map(ns.parents.__getitem__, rows)], ns.snapshots.directories
-        self._add_parents(dict(zip(parents, rows)), levels)
-        for row, parent in zip(rows, parents):
-            newest_id, state, shown = above[parent]
-            if newest_id != NO_SNAPSHOT and row not in shown:
-                children = ns.children.rows.get(state, ())
-                is_long = len(children) > _NEIGHBOURS
-                at = ns.children.index_from(state, ns.names[row]) if is_long else 0
-                shown.update(children[max(0, at - _NEIGHBOURS) : at + _NEIGHBOURS])
-                if row not in shown:
-                    newest_id = newest_snapshot(ns, row, self._below)
-            found.append(newest_snapshot(ns, row, self._below) if row in roots else newest_id)
+    def _learn(self, parent: int, child: int, levels: int) -> tuple[int, int, set[int]]:
+        ns, snapshots = self._ns, self._ns.snapshots
+        is_renamed = parent in snapshots.renamed_from or parent in snapshots.renamed_to
+        if is_renamed or parent == NO_ROW or not levels:
+            newest_id, holder = newest_above(ns, child, self._below)
+        else:
+            newest_id, holder = self.newest(parent, levels - 1), parent
+        state = NO_ROW if newest_id == NO_SNAPSHOT else snapshots.version_at(holder, newest_id)
+        found = self._above[parent] = newest_id, state, set()
         return found
 
-    def _add_parents(self, samples: dict[int, int], levels: int) -> None:
-        """Takes one child of each parent."""
-        ns, snapshots, above, staying = self._ns, self._ns.snapshots, self._above, []
-        for parent in samples.keys() - above.keys():
-            is_renamed = parent in snapshots.renamed_from or parent in snapshots.renamed_to
-            if is_renamed or parent == NO_ROW or not levels:
-                newest_id, holder = newest_above(ns, samples[parent], self._below)
-                above[parent] = newest_id, snapshots.version_at(holder, newest_id), set()
-            else:
-                staying.append(parent)
-        for parent, newest_id in zip(staying, self.of(staying, levels - 1) if staying else ()):
-            state = parent if newest_id == NO_SNAPSHOT else snapshots.version_at(parent, newest_id)
-            above[parent] = newest_id, state, set()
+    def newest(self, row: int, levels: int = _LEVELS_MAX) -> int:
+        ns = self._ns
+        parent = ns.parents[row]
+        newest_id, state, shown = self._above.get(parent) or self._learn(parent, row, levels)
+        if newest_id != NO_SNAPSHOT and row not in shown:
+            children = ns.children.rows.get(state, ())
+            if len(children) > _NEIGHBOURS:
+                at = ns.children.index_from(state, ns.names[row])
+                children = children[max(0, at - _NEIGHBOURS) : at + _NEIGHBOURS]
+            shown.update(children)
+            if row not in shown:
+                return newest_snapshot(ns, row, self._below)
+        return newest_snapshot(ns, row, self._below) if row in self._roots else newest_id
 
 
 def is_in_snapshot(ns: Namespace, row: int, snapshot_id: int) -> bool:

@@ -115,8 +115,14 @@ def _free_below(ns: Namespace, freed: Freed, cost_max: int) -> int:
         single, cost, newest_ids = rows, cost + spent, newest_of_all(ns, rows)
         _unlink(ns, top, rows)
         history.record_deletions(ns, rows, newest_ids)
+    snapshots = ns.snapshots
     for row in single:
-        _delete(ns, row, freed)
+        has_past = row in snapshots.versions or row in snapshots.renamed_from
+        if has_past or row in snapshots.deleted_children or not snapshots.versions:
+            _delete(ns, row, freed)
+        else:
+            usage.charge(ns, ns.parents[row], usage.of_inode(ns, row), -1)
+            freed.blocks += ns.free_inode(row)
     return cost
 
 

@@ -183,9 +183,13 @@ def record_write(ns: Namespace, row: int, is_shared: bool) -> None:
 
 def record_modification_for(ns: Namespace, row: int, newest_id: int) -> None:
     """Works like `record_modification`, when the newest snapshot that contains the row is known."""
+    # The new copy of a closed file has the present blocks, so it need not be compared with them.
+    is_open = row in ns.open_files
+    if ns.kinds[row] == FILE and not is_open:
+        _record_grown_blocks(ns, row)
     if newest_id != NO_SNAPSHOT and newest_id > ns.snapshots.last_recorded(row):
         add_version(ns, row, newest_id, snapshot_copies.copy_inode(ns, row))
-    if ns.kinds[row] == FILE:
+    if is_open:
         _record_grown_blocks(ns, row)
 
 

@@ -35,7 +35,7 @@ from tests.support.fakes.checked_files import CheckedFiles
 from tests.support.steps import counted, finished
 from tests.support.usage_from_scratch import check_usage
 
-SMALL_STEPS = Limits(summary_step=40, deletion_step=80)
+SMALL_STEPS = Limits(summary_step=20, deletion_step=80)
 DEPTH = 100
 ALICE = Principal("alice", frozenset({"staff"}))
 Work = Callable[[], Iterable[object]]

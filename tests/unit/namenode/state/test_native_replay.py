@@ -1,5 +1,6 @@
 from collections import Counter
 from collections.abc import Iterator
+from dataclasses import replace
 from random import Random
 from zlib import crc32
 
@@ -9,7 +10,7 @@ from hdfsd.base.errors import CorruptData, HdfsdError, InvariantBroken
 from hdfsd.base.ids import FIRST_BLOCK_ID, NAMENODE_LAYOUT_VERSION, Block
 from hdfsd.editlog import codec, ops
 from hdfsd.namenode.state.native_replay import replay_run
-from hdfsd.standby.replay import STEP_TXNS, replay
+from hdfsd.standby.replay import STEP_TXNS, Edits, replay
 from tests.support.fakes.served_namenode import ServedNameNode
 from tests.support.fakes.small_namenode import CLIENT
 from tests.support.fakes.zones import Tree
@@ -96,6 +97,90 @@ def test_the_edits_of_encryption_zones() -> None:
     tree.create("/plain/in-the-freed-row")
     frames = [codec.encode(op, txid) for txid, op in enumerate(tree.ops, 1)]
     assert outcome(frames, extension=True) == (None, outcome(frames, extension=False)[1])
+
+
+def left_to_python(edits: list[ops.EditOp], *reported: Block) -> list[ops.EditOp]:
+    """Offers each edit to the extension, and compares the state with that of Python's replay."""
+    data = b"".join(codec.encode(op, txid) for txid, op in enumerate(edits, 1))
+    rust, python = (ServedNameNode(extension=each, active=False) for each in (True, False))
+    for block in reported:
+        rust.received(block, "dn1")
+        python.received(block, "dn1")
+    state, now_ms, offset, left = rust.state, rust.clock.now_ms(), 0, []
+    for txid, op in enumerate(edits, 1):
+        python.state.replay(op, txid, now_ms)
+    while True:
+        rest = Edits(data, offset, state.applied_txid + 1, len(edits))
+        offset, _ = replay_run(state, rest, now_ms)
+        if offset == len(data):
+            break
+        op, txid, offset = codec.next_op(data, offset, NAMENODE_LAYOUT_VERSION, "edits", None)
+        state.replay(op, txid, now_ms)
+        left.append(op)
+    for standby in (rust, python):
+        list(standby.state.free_waiting())
+    assert rust.contents(range(9)) == python.contents(range(9))
+    return left
+
+
+def test_encrypted_files_and_their_replies() -> None:
+    tree = Tree()
+    tree.create("/z/f", "/z/nested/d/f")
+    added = [op for op in tree.ops if isinstance(op, ops.AddOp) and op.xattrs]
+    edits = [
+        replace(op, client_id=CLIENT, call_id=added.index(op)) if op in added else op
+        for op in tree.ops
+    ]
+    key, other = added[0].xattrs[0], ops.XAttr(ops.XATTR_USER, "a", b"b")
+    unusual = [
+        replace(added[0], inode_id=30_000, path="/z/two", xattrs=(key, other)),
+        replace(added[0], inode_id=30_001, path="/z/bad", xattrs=(replace(key, value=b"?"),)),
+        replace(added[0], inode_id=30_002, path="/outside"),
+    ]
+    assert [op for op in left_to_python(edits + unusual) if isinstance(op, ops.AddOp)] == unusual
+
+
+@pytest.mark.parametrize("unit", [None, 0, 6])
+@pytest.mark.parametrize("length", [999, 1000])
+def test_striped_files_whose_units_may_be_reported_early(unit: int | None, length: int) -> None:
+    edits: list[ops.EditOp] = [ops.MkdirOp(20_000, "/d", 1, 1, OWNER)]
+
+    def group(block_id: int) -> int:
+        return -(2**63) + 16 * (block_id - FIRST_BLOCK_ID + 1)
+
+    for number in range(5):
+        for op in written_file(number):
+            if number % 2 == 0 and isinstance(op, ops.AddOp):
+                edits.append(replace(op, replication=1, erasure_coding_policy_id=1))
+            elif number % 2 == 0 and isinstance(op, ops.AllocateBlockIdOp):
+                edits.append(replace(op, block_id=group(op.block_id)))
+            elif number % 2 == 0 and isinstance(op, (ops.AddBlockOp, ops.CloseOp)):
+                groups = tuple(replace(one, block_id=group(one.block_id)) for one in op.blocks)
+                edits.append(replace(op, blocks=groups))
+            else:
+                edits.append(op)
+    reported = [] if unit is None else [Block(group(FIRST_BLOCK_ID + 4) + unit, length, 1005)]
+    assert not left_to_python(edits, *reported)
+
+
+def test_no_edit_overtakes_the_times_of_a_file_in_a_snapshot() -> None:
+    edits = [ops.MkdirOp(20_000, "/d", 1, 1, OWNER), *written_file(1), *written_file(2)]
+    edits += [ops.AllowSnapshotOp("/d"), ops.CreateSnapshotOp("/d", "s", 9)]
+    edits += [ops.TimesOp("/d/1", 10, 11), ops.TimesOp("/d/2", -1, 12), ops.TimesOp("/d/1", -1, 13)]
+    edits += [ops.DeleteOp("/d/2", 14), *written_file(4)]
+    assert ops.TimesOp not in map(type, left_to_python(edits))
+
+
+@pytest.mark.parametrize(("count", "is_declined"), [(10_000, False), (10_001, True)])
+def test_a_run_deletes_at_most_20_000_blocks(count: int, is_declined: bool) -> None:
+    edits: list[ops.EditOp] = []
+    for number, ids in enumerate((range(10_000), range(10_000, 10_000 + count))):
+        file = (f"/{number}", 3, 5, 5, 1000)
+        blocks = tuple(Block(FIRST_BLOCK_ID + n, 1000, 1000) for n in ids)
+        edits.append(ops.AddOp(20_001 + number, *file, (), OWNER, (), (), "c", "m", True, 0, 0))
+        edits.append(ops.CloseOp(0, *file, blocks, OWNER))
+    edits += [ops.DeleteOp("/0", 7), ops.DeleteOp("/1", 7)]
+    assert left_to_python(edits) == (edits[-1:] if is_declined else [])
 
 
 def test_steps_are_short_and_end_at_the_last_transaction() -> None:

@@ -174,8 +174,8 @@ def test_a_tree_is_counted_in_steps_while_it_changes(new_world: Any) -> None:
     world = new_world(Limits(summary_step=10, block_size_min=1))
     for number in range(95):
         world.write(f"/d/{number % 5}/{number}", 1)
-    # One pause after /d, and two in each directory of 19 files.
-    assert counted(query.content_summary(world.ns, None, "/d"))[1] == 1 + 5 * 2
+    # There are two pauses for each directory of 19 files.
+    assert counted(query.content_summary(world.ns, None, "/d"))[1] == 5 * 2
     work = query.content_summary(world.ns, world.hdfs, "/d")
     next(work)
     world.do(mutate.delete, "/d", True)

@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from hdfsd.base.errors import AccessControl
+from hdfsd.base.errors import AccessControl, FileNotFound
 from hdfsd.config.settings.namespace import Limits
 from hdfsd.namespace import mutate
 from hdfsd.namespace.checks.resolve import resolve
@@ -66,6 +66,70 @@ def test_changes_in_a_pause_neither_repeat_nor_hide_other_files(new_world: Any) 
     world.write("/elsewhere", 100)  # It takes the row of a deleted file.
     counts, _ = finished(work)
     assert (counts.files, counts.length) == (49, 49)
+
+
+def paused_in_snapshot(world: Any, pauses: int) -> Any:
+    for name in "abcdef":
+        for number in range(8):
+            world.write(f"/d/{name}/{number}", 1)
+    world.do(snapshots.allow, "/d")
+    world.do(snapshots.create, "/d", "s")
+    work = counting(world.ns, "/d/.snapshot/s")
+    for _ in range(pauses):
+        next(work)
+    return work
+
+
+@pytest.mark.parametrize("pauses", [1, 3])
+def test_a_summary_fails_if_its_snapshot_is_deleted_in_a_pause(new_world: Any, pauses: int) -> None:
+    world = new_world(Limits(summary_step=10, block_size_min=1))
+    work = paused_in_snapshot(world, pauses)
+    world.do(snapshots.delete, "/d", "s")
+    world.write("/d/a/new", 100)
+    world.do(snapshots.create, "/d", "s")
+    with pytest.raises(FileNotFound, match=r"/d/\.snapshot/s"):
+        finished(work)
+
+
+@pytest.mark.parametrize("pauses", [1, 3])
+def test_renames_in_a_pause_leave_a_snapshot_as_it_was(new_world: Any, pauses: int) -> None:
+    world = new_world(Limits(summary_step=10, block_size_min=1))
+    work = paused_in_snapshot(world, pauses)
+    for name in "abcdef":
+        world.do(mutate.rename, f"/d/{name}", f"/moved-{name}", overwrite=False)
+        world.write(f"/moved-{name}/new", 100)
+    counts, _ = finished(work)
+    assert (counts.directories, counts.files, counts.length) == (7, 48, 48)
+
+
+@pytest.mark.parametrize("seed", range(6))
+def test_random_changes_in_every_pause(seed: int) -> None:
+    walk = Walk(seed)
+    walk.ns.limits = replace(walk.ns.limits, summary_step=3)
+    for _ in range(100):
+        walk.step()
+
+    def disturbed(path: str) -> tree_counts.Counts:
+        work = counting(walk.ns, path)
+        for _ in range(30):
+            try:
+                next(work)
+            except StopIteration as end:
+                return end.value[0]
+            walk.step()
+        return finished(work)[0]
+
+    for _ in range(3):
+        assert disturbed("/").directories
+        for (root, name), tree in list(walk.snapshots.items())[-1:]:
+            blocks = [node.blocks for _, node in tree.walk()]
+            try:
+                counts = disturbed(f"{root}/.snapshot/{name}")
+            except FileNotFound:
+                assert walk.snapshots.get((root, name)) is not tree
+            else:
+                assert counts.files + counts.directories == len(blocks)
+                assert counts.length == sum(one.num_bytes for each in blocks for one in each)
 
 
 def test_the_first_closed_directory_is_named(world: Any) -> None:

@@ -1,4 +1,4 @@
-"""Freeing files in batches leaves the same namespace and blocks as freeing them one by one."""
+"""Freeing inodes in batches leaves the same namespace and blocks as freeing them one by one."""
 
 from __future__ import annotations
 
@@ -37,8 +37,12 @@ def states(edits: list[ops.EditOp], step: int) -> list[object]:
 @pytest.mark.parametrize("seed", range(12))
 def test_batches_free_like_single_files(seed: int, monkeypatch: pytest.MonkeyPatch) -> None:
     walk = VariedWalk(seed)
-    for _ in range(150):
+    for _ in range(150 if seed < 8 else 40):
         walk.step()
+        for _ in range(
+            0 if seed < 8 else 5
+        ):  # These trees have fewer renames, so more fit a batch.
+            walk.dice.choice((walk.step_mkdir, walk.step_create))()
     for _ in range(20):
         walk.step_delete()
     while walk.snapshots:
