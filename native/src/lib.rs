@@ -6,10 +6,12 @@ mod column;
 mod datanode;
 mod frames;
 mod helpers;
+mod image;
 mod input;
 mod journal;
 mod messages;
 mod namenode;
+mod names;
 mod objects;
 mod outcome;
 mod output;
@@ -31,6 +33,8 @@ fn _native(module: &Bound<PyModule>) -> PyResult<()> {
     // hatch_build.py passes the version of the package.
     module.add("VERSION", option_env!("HDFSD_VERSION").unwrap_or(""))?;
     module.add_class::<namenode::retry_cache::RetryCache>()?;
+    module.add_class::<names::Names>()?;
+    module.add_function(wrap_pyfunction!(image::join_parts, module)?)?;
     module.add_class::<rpc::sending::Replies>()?;
     module.add_class::<rpc::sockets::Sockets>()?;
     module.add_class::<rpc::privacy::Privacy>()?;

@@ -6,7 +6,7 @@
 use hashbrown::HashMap;
 use pyo3::intern;
 use pyo3::prelude::*;
-use pyo3::types::{PyBytes, PyString};
+use pyo3::types::PyString;
 
 use crate::column::{Column, packed};
 use crate::namenode::edits::{Block, NO_ACL, NewFile, NewInode};
@@ -267,7 +267,7 @@ impl<'py> Editor<'py> {
         let permission = self.intern_permission(inode.user, inode.group, mode)?;
         let tree = &mut self.tree;
         let row = if self.free_rows.is_empty()? {
-            tree.names.append(None::<()>)?;
+            tree.names.try_borrow_mut()?.append(b"");
             tree.ids.len()
         } else {
             call!(self.free_rows, pop()).extract()?
@@ -291,7 +291,7 @@ impl<'py> Editor<'py> {
     }
 
     fn link(&mut self, place: &Place, row: Row) -> PyResult<()> {
-        self.tree.names.set_item(row, PyBytes::new(self.children.py(), place.name))?;
+        self.tree.names.try_borrow_mut()?.set(row, place.name);
         self.tree.parents.set(row, place.directory as i32);
         match self.tree.children.get(place.directory)? {
             Some(rows) if place.name.is_ascii() => call!(rows, insert(place.index, row)),

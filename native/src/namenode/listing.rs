@@ -133,7 +133,7 @@ impl Page {
             let permission = page.permissions.len() - 1;
             let Permission { user, group, .. } = &*page.permissions[permission];
             page.size += STATUS_BYTES + user.len() + group.len();
-            page.names.extend_from_slice(tree.name(row)?.as_bytes());
+            tree.write_name(row, &mut page.names)?;
             let mut status = reader.status(&target, row, policy, &mut page.extras)?;
             if row != member {
                 let own = reader.past.latest_own_policy(&mut reader.tree, member)?;

@@ -7,10 +7,11 @@ use std::sync::Arc;
 
 use hashbrown::HashMap;
 use pyo3::prelude::*;
-use pyo3::types::{PyBytes, PyDict, PyList};
+use pyo3::types::{PyDict, PyList};
 
 use crate::column::Column;
 use crate::namenode::edits::Block;
+use crate::names::{BUFFER, Names};
 use crate::objects::{Object, attr, call};
 use crate::outcome::{Outcome, present, require};
 
@@ -108,7 +109,7 @@ pub struct Tree<'py> {
     pub namespace: Object<'py>,
     pub ids: Column<'py, i64>,
     pub parents: Column<'py, i32>,
-    pub names: Bound<'py, PyList>,
+    pub names: Bound<'py, Names>,
     pub kinds: Column<'py, u8>,
     pub perms: Column<'py, u32>,
     pub mtimes: Column<'py, i64>,
@@ -225,12 +226,13 @@ impl<'py> Tree<'py> {
         let mut place = Place { directory, name, index: 0, child_count: 0, row: None };
         let Some(children) = self.children_of(directory)? else { return Ok(place) };
         place.child_count = children.len();
+        let (names, mut buffer) = (self.names.try_borrow()?, BUFFER);
         let mut end = children.len();
         while place.index < end {
             // The last name is tried first, because files are often created in ascending order.
             let index = if end == children.len() { end - 1 } else { place.index.midpoint(end) };
             let row = children.get(index) as Row;
-            match name_order(self.name(row)?.as_bytes(), name) {
+            match name_order(names.get(row, &mut buffer), name) {
                 Ordering::Less => place.index = index + 1,
                 Ordering::Greater => end = index,
                 Ordering::Equal => return Ok(Place { index, row: Some(row), ..place }),
@@ -263,8 +265,9 @@ impl<'py> Tree<'py> {
 
     // --- attributes ---
 
-    pub fn name(&self, row: Row) -> PyResult<Bound<'py, PyBytes>> {
-        Ok(self.names.get_item(row)?.cast_into()?)
+    pub fn write_name(&self, row: Row, out: &mut Vec<u8>) -> PyResult<()> {
+        out.extend_from_slice(self.names.try_borrow()?.get(row, &mut { BUFFER }));
+        Ok(())
     }
 
     pub fn permission(&mut self, row: Row) -> Outcome<Arc<Permission>> {
@@ -343,5 +346,8 @@ pub fn plain(name: &str) -> Outcome<&[u8]> {
 
 /// Compares names by signed bytes, as Hadoop does (DFSUtilClient.compareBytes).
 pub fn name_order(one: &[u8], other: &[u8]) -> Ordering {
-    one.iter().map(|byte| *byte as i8).cmp(other.iter().map(|byte| *byte as i8))
+    let words = one.chunks_exact(8).zip(other.chunks_exact(8));
+    let equal = 8 * words.take_while(|(one, other)| one == other).count();
+    let signed = |byte: &u8| *byte as i8;
+    one[equal..].iter().map(signed).cmp(other[equal..].iter().map(signed))
 }

@@ -9,6 +9,7 @@ from typing import Any, Final, NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
+from hdfsd.base import native
 from hdfsd.image.columns.decode import JOINED, VARINT_BITS, WORD, Numbers, Positions
 
 _CONTINUED: Final = np.uint64(0x0080_8080_8080_8080)
@@ -152,6 +153,9 @@ def compose(
 def joined(parts: Sequence[Part]) -> Text:
     """Puts the parts of each message together."""
     sizes = size_of(parts)
+    if native.AVAILABLE:
+        plain = [(a if isinstance(a, bytes) else _plain(a), _plain(b)) for a, b in parts]
+        return Text(native.extension.join_parts(plain, _plain(sizes)), sizes)
     # Each field is written as a whole word. The next parts overwrite the surplus bytes, or these
     # fall into the gap after the message.
     starts = np.cumsum(sizes + WORD) - sizes
@@ -167,6 +171,11 @@ def joined(parts: Sequence[Part]) -> Text:
         at += part.sizes
     inside = _inside(starts, sizes)
     return Text(buffer[: len(inside)][inside].tobytes(), sizes)
+
+
+def _plain(values: NDArray[Any]) -> NDArray[Any]:
+    """Returns the values as the extension takes them: of 64 bits, contiguous and writable."""
+    return values if values.itemsize == WORD and values.flags.carray else values.astype(np.uint64)
 
 
 def _inside(starts: Positions, sizes: Positions) -> NDArray[np.bool_]:

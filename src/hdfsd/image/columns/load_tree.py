@@ -12,6 +12,7 @@ from operator import lt
 
 import numpy as np
 
+from hdfsd.base.containers.name_column import names_of
 from hdfsd.image.columns import inode_tags as tags
 from hdfsd.image.columns.decode import VARINT_BITS, Cursors
 from hdfsd.image.columns.load_inodes import columns_of
@@ -51,7 +52,7 @@ class TreeLoader:
         if not (entries.finished().all() and self._can_link(directories, rows)):
             return None
         parents = np.repeat(directories, counts)
-        names = list(map(ns.names.__getitem__, rows.tolist()))
+        names = names_of(ns.names, rows.tolist())
         is_ascii = all(map(bytes.isascii, names))
         keys = names if is_ascii else list(map(name_order, names))
         ascends = np.frombuffer(bytes(map(lt, keys, islice(keys, 1, None))), np.bool_)
@@ -105,9 +106,8 @@ class TreeLoader:
             kept, files, counts = np.repeat(chosen, counts), files[chosen], counts[chosen]
             snapshot_ids, sizes, found = decode_file_diffs(data, starts[kept], ends[kept])
         rows = np.repeat(files, counts)
-        names = list(map(ns.names.__getitem__, rows.tolist()))
         try:
-            columns = columns_of(data, found, names, self._unpacker)
+            columns = columns_of(data, found, [b""] * len(rows), self._unpacker)
         except (KeyError, DecodeError):
             return {}
         columns.ids = np.asarray(ns.ids)[rows]

@@ -13,6 +13,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+from hdfsd.base.containers.name_column import names_of
 from hdfsd.image import saved_snapshots
 from hdfsd.image.columns import inode_tags as tags
 from hdfsd.image.columns.encode import (
@@ -151,7 +152,7 @@ class ColumnSaver:
 
     def _head(self, first: NDArray[Any], second: Integers, rows: Integers) -> list[Part]:
         """Encodes the two numbers and the name with which inodes and file diffs begin."""
-        names = text(list(map(self._ns.names.__getitem__, rows.tolist())))
+        names = text(names_of(self._ns.names, rows.tolist()))
         return [*long(tags.TYPE, first), *long(tags.ID, second), *message(tags.NAME, [names])]
 
     def _blocks(self, rows: Integers) -> Text:

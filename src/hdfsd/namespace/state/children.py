@@ -8,6 +8,7 @@ from collections.abc import Mapping, Sequence
 from itertools import islice
 from operator import lt
 
+from hdfsd.base.containers.name_column import NameColumn, names_of
 from hdfsd.base.errors import InvariantBroken
 from hdfsd.namespace.state.inode import NO_ROW
 
@@ -35,7 +36,7 @@ def are_sorted(names: Sequence[bytes]) -> bool:
 
 
 class Children:
-    def __init__(self, names: list[bytes]) -> None:
+    def __init__(self, names: NameColumn) -> None:
         """Creates an empty table. `names` holds the name of each row."""
         self._names = names
         self.rows: dict[int, array[int]] = {}
@@ -68,6 +69,8 @@ class Children:
 
     def _place(self, directory: int, rows: array[int], name: bytes) -> int:
         names = self._names
+        if not isinstance(names, list):
+            return names.place(rows, name)
         if name.isascii() and directory not in self._beyond_ascii:
             return bisect_left(rows, name, key=names.__getitem__)
         return bisect_left(rows, name_order(name), key=lambda row: name_order(names[row]))
@@ -151,7 +154,7 @@ class Children:
         """Sets the children of an empty directory; `rows` must be sorted by name."""
         if rows:
             self.rows[directory] = rows
-        if not b"".join([self._names[row] for row in rows]).isascii():
+        if not b"".join(names_of(self._names, rows)).isascii():
             self._beyond_ascii.add(directory)
         self._seen_directory = NO_ROW
 

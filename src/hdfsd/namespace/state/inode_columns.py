@@ -11,6 +11,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from hdfsd.base.containers.id_pages import set_rows
+from hdfsd.base.containers.name_column import copy_names
 from hdfsd.editlog.ops import AclEntry, XAttr
 from hdfsd.namespace.state.attributes import set_xattrs
 from hdfsd.namespace.state.directory_totals import long
@@ -134,10 +135,13 @@ def restore(ns: Namespace, columns: InodeColumns) -> bool:
 
 
 def add_copies(ns: Namespace, columns: InodeColumns, originals: Integers) -> range:
-    """Adds snapshot copies of files to a namespace that is being loaded, and returns their rows."""
+    """Adds snapshot copies of files to a namespace that is being loaded, and returns their rows.
+    They get the names of their originals."""
     _append(ns, columns, np.asarray(ns.parents)[originals])
     ns.extra_rows += len(originals)
-    return range(len(ns.ids) - len(originals), len(ns.ids))
+    copies = range(len(ns.ids) - len(originals), len(ns.ids))
+    copy_names(ns.names, originals.tolist(), copies)
+    return copies
 
 
 def _append(ns: Namespace, columns: InodeColumns, parents: NDArray[np.int32]) -> None:

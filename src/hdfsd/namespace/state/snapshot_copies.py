@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+from hdfsd.base.containers.name_column import copy_names
 from hdfsd.base.ids import InodeId
 from hdfsd.namespace.state.attributes import quotas_of
 from hdfsd.namespace.state.inode import DIRECTORY, FILE, NO_QUOTAS
@@ -55,8 +56,9 @@ def _limit_last_block(ns: Namespace, row: int, copy: int) -> None:
 def copy_identity(ns: Namespace, row: int) -> int:
     """Creates a row with another row's id, name, kind and parent; it can't be found by its id."""
     copy = ns.new_row(
-        ns.ids[row], ns.names[row], ns.kinds[row], ns.perms[row], ns.mtimes[row], ns.atimes[row]
+        ns.ids[row], b"", ns.kinds[row], ns.perms[row], ns.mtimes[row], ns.atimes[row]
     )
+    copy_names(ns.names, (row,), (copy,))
     ns.extra_rows += 1
     ns.parents[copy] = ns.parents[row]
     return copy

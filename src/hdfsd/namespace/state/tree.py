@@ -26,6 +26,7 @@ from collections.abc import Container, Iterator, Sequence
 from dataclasses import dataclass
 from typing import Any
 
+from hdfsd.base.containers.name_column import new_names
 from hdfsd.base.containers.row_values import PackedRowValues, RowValues
 from hdfsd.base.containers.shrinking import shrink
 from hdfsd.base.errors import ensure
@@ -121,7 +122,7 @@ class Namespace:
         # columns
         self.ids = array("q")
         self.parents = array("i")
-        self.names: list[bytes] = []
+        self.names = new_names()
         self.kinds = array("B")
         self.perms = array("I")
         self.mtimes = array("q")

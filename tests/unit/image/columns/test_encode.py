@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import numpy as np
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -19,6 +20,7 @@ from hdfsd.image.columns.encode import (
 from tests.unit.image.columns.test_decode import cursors
 from tests.unit.image.columns.test_decode import varint as one_varint
 
+pytestmark = pytest.mark.usefixtures("both_twins")
 VALUES = st.integers(0, 2**49 - 1)
 
 
