@@ -11,7 +11,7 @@ from collections.abc import Generator, Iterator, Sequence
 from functools import cache
 from itertools import islice
 
-from pyroaring import BitMap, BitMap64
+from pyroaring import BitMap64
 
 from hdfsd.base.errors import FileNotFound
 from hdfsd.namespace.checks import permission
@@ -33,6 +33,8 @@ _BATCHES_PER_STEP = 200
 _BLOCKS_PER_COST = 4
 _SINGLE_COST = 5
 """The cost of an inode that is counted by itself, where an ordinary file costs 1."""
+_Position = tuple[int, int, int, int]
+"""A directory's row, the `Shape.changes` for which that is valid, its id, and a child's index."""
 
 
 class Counts:
@@ -245,28 +247,32 @@ def _row_in(ns: Namespace, inode_id: int, snapshot_id: int) -> int:
     return next((one for one in places if is_in_snapshot(ns, one, snapshot_id)), NO_ROW)
 
 
+def _starts(ns: Namespace, rows: Sequence[int]) -> list[_Position]:
+    return [(row, ns.shape.changes, ns.ids[row], 0) for row in rows if ns.kinds[row] == DIRECTORY]
+
+
 def _parts_at(
-    ns: Namespace, top_id: int, snapshot_id: int, walked: BitMap64 | None = None
+    ns: Namespace, stack: list[_Position], snapshot_id: int, walked: BitMap64 | None = None
 ) -> Iterator[tuple[int, list[int]]]:
-    """Yields each directory of a tree in a snapshot, with its children that are no directories. The
+    """Yields each directory of trees in a snapshot, with its children that are no directories. The
     further parts of a large directory come with NO_ROW. The tree may change between two items.
     `walked` records the directories, so that later calls leave them out."""
-    stack, size, kinds = [(top_id, 0)], _batch_size(ns), ns.kinds
+    size, kinds, shape = _batch_size(ns), ns.kinds, ns.shape
     while stack:
-        inode_id, at = stack.pop()
-        if (row := _row_in(ns, inode_id, snapshot_id)) == NO_ROW:
-            continue
+        row, changes, inode_id, at = stack.pop()
         if walked is not None and not at:
             if inode_id in walked:
                 continue
             walked.add(inode_id)
+        if changes != shape.changes and (row := _row_in(ns, inode_id, snapshot_id)) == NO_ROW:
+            continue
         children = ns.children.rows.get(ns.snapshots.version_at(row, snapshot_id), ())
         if at + size < len(children):
-            stack.append((inode_id, at + size))
+            stack.append((row, shape.changes, inode_id, at + size))
         part = children[at : at + size]
         files = [child for child in part if kinds[child] != DIRECTORY]
         if len(files) < len(part):
-            stack += [(ns.ids[child], 0) for child in part if kinds[child] == DIRECTORY]
+            stack += _starts(ns, part)
         yield NO_ROW if at else row, files
 
 
@@ -278,7 +284,8 @@ def _count_snapshot(
         _count_one(ns, who, at.row, counts)
         return
     top_id, snapshot_id, snapshots = ns.ids[at.row], at.snapshot_id, ns.snapshots
-    parts, size, changes = _parts_at(ns, top_id, snapshot_id), _batch_size(ns), ns.shape.changes
+    parts = _parts_at(ns, _starts(ns, [_row_in(ns, top_id, snapshot_id)]), snapshot_id)
+    size, changes = _batch_size(ns), ns.shape.changes
     single_ids: list[int] = []
     while True:
         if changes != ns.shape.changes:
@@ -310,37 +317,34 @@ def count_deleted(
     the newest snapshot contains it. A deleted file has the space of all its blocks. Yields the
     cost of each piece of work."""
     former, cost, size = _FormerInodes(ns, top, counts), 0, _batch_size(ns)
-    for snapshot_id, directory, files in _former_parts(ns, directory_ids):
-        former.add(snapshot_id, directory, files)
-        if (cost := cost + _SINGLE_COST + len(files)) >= size:
+    for spent in _find_former(ns, directory_ids, former):
+        if (cost := cost + spent) >= size:
             yield from former.count_files(cost)
             cost = 0
     yield from former.count_files(cost)
 
 
-def _former_parts(ns: Namespace, directory_ids: list[int]) -> Iterator[tuple[int, int, list[int]]]:
-    """Yields a snapshot id with each item of `_parts_at`, for the trees of all former children."""
+def _find_former(ns: Namespace, directory_ids: list[int], former: _FormerInodes) -> Iterator[int]:
+    """Adds the trees of all former children to `former`, and yields the cost of each part."""
     walked: dict[int, BitMap64] = defaultdict(BitMap64)
-    for directory_id in directory_ids:
-        for rows in _deleted_below(ns, ns.row_of(directory_id)):
-            # Unless a deletion is in progress, the last version has the newest snapshot (S1).
-            if ns.detached or not ns.snapshots.is_clean:
-                newest_ids = newest_of_all(ns, rows)
-            else:
-                newest_ids = [*map(ns.snapshots.last_recorded, rows)]
-            found: dict[int, list[tuple[int, int]]] = defaultdict(list)
-            for row, newest_id in zip(rows, newest_ids):
-                found[newest_id].append((row, ns.ids[row]))
-            for _ in found.pop(NO_SNAPSHOT, ()):
-                yield NO_SNAPSHOT, NO_ROW, []
-            for newest_id, inodes in found.items():
-                # A row may have been freed or reused during a pause.
-                left = [row for row, inode_id in inodes if ns.ids[row] == inode_id]
-                tops = [ns.ids[row] for row in left if ns.kinds[row] == DIRECTORY]
-                yield newest_id, NO_ROW, [row for row in left if ns.kinds[row] in (FILE, SYMLINK)]
-                for top_id in tops:
-                    for part in _parts_at(ns, top_id, newest_id, walked[newest_id]):
-                        yield newest_id, *part
+    for rows in _deleted_below(ns, directory_ids):
+        # Unless a deletion is in progress, the last version has the newest snapshot (S1).
+        if ns.detached or not ns.snapshots.is_clean:
+            newest_ids = newest_of_all(ns, rows)
+        else:
+            newest_ids = [*map(ns.snapshots.last_recorded, rows)]
+        found: dict[int, list[int]] = defaultdict(list)
+        for row, newest_id in zip(rows, newest_ids):
+            found[newest_id].append(row)
+        found.pop(NO_SNAPSHOT, None)
+        stacks = {newest_id: _starts(ns, group) for newest_id, group in found.items()}
+        for newest_id, group in found.items():
+            former.add(newest_id, NO_ROW, [row for row in group if ns.kinds[row] != DIRECTORY])
+        yield len(rows) + _SINGLE_COST
+        for newest_id, stack in stacks.items():
+            for directory, files in _parts_at(ns, stack, newest_id, walked[newest_id]):
+                former.add(newest_id, directory, files)
+                yield len(files) + _SINGLE_COST
 
 
 class _FormerInodes:
@@ -382,7 +386,7 @@ class _FormerInodes:
         waiting.clear()
         yield cost
         for row, inode_id, snapshot_id in left:
-            is_valid = ns.ids[row] == inode_id and snapshots.last_recorded(row) >= snapshot_id
+            is_valid = ns.ids[row] == inode_id and row in snapshots.renamed_to
             found = row if is_valid else _row_in(ns, inode_id, snapshot_id)
             if found != NO_ROW and inode_id not in self._known:
                 yield self._count_once(found, snapshot_id)
@@ -430,24 +434,36 @@ def _may_have_grown(ns: Namespace, copy: int) -> bool:
     return block_id in grown or block_id in unfinished
 
 
-def _deleted_below(ns: Namespace, top: int) -> Iterator[list[int]]:
-    """Yields the former children of a directory and everything below them in parts, parents first.
-    The tree may change between two parts."""
-    stack, size = [(top, ns.ids[top], 0)], _batch_size(ns) // _SINGLE_COST + 1
-    while stack:
+def _deleted_below(ns: Namespace, directory_ids: list[int]) -> Iterator[list[int]]:
+    """Yields the former children of directories and everything below them in parts. The tree may
+    change between two parts."""
+    size, waiting = _batch_size(ns) // _SINGLE_COST + 1, directory_ids[::-1]
+    # Each directory has its id, and the index of the next child that still waits for its deletion
+    # or else the lowest row of the next former children.
+    stack: list[tuple[int, int, bool, int]] = []
+    while stack or waiting:
         part: list[int] = []
-        while stack and len(part) < size:
-            directory, inode_id, start = stack.pop()
-            rows = ns.snapshots.deleted_children.get(directory)
-            if directory != top and (children := ns.children.rows.get(directory)):
-                rows = BitMap(children) | (rows or BitMap())  # Its deletion is in progress.
-            if rows is None or ns.ids[directory] != inode_id:
+        left = size
+        while (stack or waiting) and left > 0:
+            if not stack:
+                stack.append((ns.row_of(waiting[-1]), waiting.pop(), False, 0))
+            directory, inode_id, is_index, start = stack.pop()
+            left -= 1
+            if ns.ids[directory] != inode_id:
                 continue
-            found = [*islice(rows.iter_equal_or_larger(start), size)]
-            if len(found) == size:
-                stack.append((directory, inode_id, found[-1] + 1))
-            stack += [(row, ns.ids[row], 0) for row in found if ns.kinds[row] == DIRECTORY]
+            if is_index:
+                found = [*ns.children.rows.get(directory, ())[start : start + size]]
+                stack.append((directory, inode_id, bool(found), start + size if found else 0))
+            else:
+                rows = ns.snapshots.deleted_children.get(directory)
+                found = [*islice(rows.iter_equal_or_larger(start), size)] if rows else []
+                if len(found) == size:
+                    stack.append((directory, inode_id, False, found[-1] + 1))
+            for row in found:
+                if ns.kinds[row] == DIRECTORY:
+                    stack.append((row, ns.ids[row], row in ns.children.rows, 0))
             part += found
+            left -= len(found)
         yield part
 
 

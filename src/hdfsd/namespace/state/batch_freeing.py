@@ -100,7 +100,7 @@ class Deletion(_Batch):
         single: list[int] = self.rows[~fits].tolist()
         history.record_deletions(ns, single, newest[~fits].tolist())
         rows, newest = self.rows[fits], newest[fits]
-        for inode_id in np.asarray(ns.ids)[rows].tolist():
+        for inode_id in np.sort(np.asarray(ns.ids)[rows]).tolist():
             ns.index.delete(inode_id)
         if len(gone := rows[newest == NO_SNAPSHOT]):
             _refund(ns, gone, gone, freed)
