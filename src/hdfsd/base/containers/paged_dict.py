@@ -89,6 +89,12 @@ class PagedDict(Generic[V]):
         page = self._pages.get(key >> _PAGE_BITS)
         return default if page is None else page.get(key, default)
 
+    def get_all(self, keys: Sequence[int], default: V) -> list[V]:
+        nothing: dict[int, V] = {}
+        if not (pages := self._pages):
+            return [default] * len(keys)
+        return [pages.get(key >> _PAGE_BITS, nothing).get(key, default) for key in keys]
+
     def among(self, keys: Sequence[int]) -> set[int]:
         """Returns the keys that the dict has. It is fast for keys that are close to one another."""
         if not self._pages:

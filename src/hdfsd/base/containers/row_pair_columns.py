@@ -38,7 +38,9 @@ def add_to_sets(sets: dict[int, BitMap], keys: Integers, rows: Integers) -> None
 
 
 def _slots(table: RowPairs, rows: Integers) -> Integers:
-    return np.asarray(table.pages).take(rows >> PAGE_BITS, mode="clip") + (rows & PAGE_MASK)
+    pages: NDArray[np.int32] = np.asarray(table.pages).take(rows >> PAGE_BITS, mode="clip")
+    slots: Integers = pages + (rows & PAGE_MASK)
+    return slots
 
 
 def _read(table: RowPairs, positions: Integers) -> Integers:

@@ -212,7 +212,7 @@ def _move_to_copies(ns: Namespace, rows: Integers) -> Integers:
     sources, targets = rows.tolist(), copies.tolist()
     for row, copy in zip(sources, targets):
         ns.names[copy] = ns.names[row]
-    for table in filter(None, (ns.acls, ns.xattrs)):
+    for table in (ns.acls, ns.xattrs):
         for copy, slot in zip(targets, table.slots_of(sources)):
             if slot is not None:
                 table.set_slot(copy, slot)

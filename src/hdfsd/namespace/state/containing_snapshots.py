@@ -93,7 +93,7 @@ class _NewestSearch:
         parent = ns.parents[row]
         newest_id, state, shown = self._above.get(parent) or self._learn(parent, row, levels)
         if newest_id != NO_SNAPSHOT and row not in shown:
-            children = ns.children.rows.get(state, ())
+            children: Sequence[int] = ns.children.rows.get(state, ())
             if len(children) > _NEIGHBOURS:
                 at = ns.children.index_from(state, ns.names[row])
                 children = children[max(0, at - _NEIGHBOURS) : at + _NEIGHBOURS]

@@ -9,8 +9,10 @@ from hdfsd.editlog import ops
 from hdfsd.namespace.apply import apply
 from hdfsd.namespace.checks.permission import Principal
 from hdfsd.namespace.query import status as query
+from hdfsd.namespace.state import containing_snapshots
 from hdfsd.namespace.state.containing_snapshots import is_in_snapshot, newest_snapshot
 from hdfsd.namespace.state.snapshot import NO_SNAPSHOT
+from tests.support.random_snapshots import Walk
 from tests.support.snapshot_tree import Tree
 from tests.support.steps import finished
 
@@ -56,3 +58,19 @@ def test_a_refusal_names_a_directory_whose_later_parent_is_gone() -> None:
     tree.delete("/b")
     with pytest.raises(AccessControl, match='inode="/d/a/secret"'):
         finished(query.content_summary(tree.ns, Principal("eve"), f"/d/.snapshot/{name}"))
+
+
+@pytest.mark.parametrize("seed", range(4))
+def test_many_rows_get_the_answers_of_single_rows(
+    seed: int, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(containing_snapshots, "_NEIGHBOURS", 1)
+    monkeypatch.setattr(containing_snapshots, "_LEVELS_MAX", seed)
+    walk = Walk(seed)
+    for _ in range(200):
+        walk.step()
+    ns = walk.ns
+    rows = sorted({*ns.rows_by_id(), *ns.snapshots.versions}, reverse=True)
+    for below in range(ns.snapshots.counter + 1):
+        expected = [containing_snapshots.newest_snapshot(ns, row, below) for row in rows]
+        assert containing_snapshots.newest_of_all(ns, rows, below) == expected
