@@ -457,7 +457,7 @@ class Reconciler:
         last_numbers = {one: one.last_number for one in (self.queued_messages, self.grown)}
         for replicas in batches_of(report, STEP_ROWS):
             added, is_left = self._take_matching(storage, scan, replicas, missing)
-            yield from redundancy.evaluate_all(added)
+            yield from redundancy.note_reported(added)
             for block_id, length, stamp, state in replicas.chosen(is_left):
                 block = Block(BlockId(block_id), length, GenStamp(stamp))
                 if not self._is_known(storage, scan, block, state):

@@ -76,6 +76,14 @@ class RowSet:
             if rows:
                 yield rows
 
+    def clear(self) -> None:
+        self._rows, self.count = BitMap(), 0
+
+    def following(self, start: int, count: int) -> list[int]:
+        """Returns up to `count` rows: those from `start` on, and then those before it."""
+        rows = chain(self._rows.iter_equal_or_larger(start), self._rows)
+        return list(islice(rows, min(count, self.count)))
+
     def copy(self) -> RowSet:
         return RowSet(self._rows.copy())
 

@@ -165,7 +165,7 @@ def test_a_long_report_is_processed_in_steps(world):
     world.heartbeat("a")
     newcomer = world.add_block(count, replication=1)
     world.received("a", newcomer)
-    assert len(list(steps)) == 2, "steps of STEP_ROWS after the first"
+    assert len(list(steps)) == 4, "two more steps add replicas, and two evaluate them"
     assert world.holders(newcomer) == ["a"]
     assert world.holders(blocks[1]) == []
     assert all(world.holders(what) == ["a"] for what in blocks[2:])

@@ -19,7 +19,7 @@ _ENTRY = datanode.BlockCommandProto(
 """One block without targets. Each number takes ten bytes, which protobuf shortens for the wire."""
 _STARTS = 3, 14, 25
 """The offsets of the id, the generation stamp and the length in an entry."""
-_SHIFTS = np.arange(0, 64, 7, np.uint64)
+_SHIFTS = np.arange(0, 64, 7, dtype=np.uint64)
 _CONTINUES = np.array([0x80] * 9 + [0], np.uint8)
 
 

@@ -212,7 +212,15 @@ class BlockEdits:
     def remove_blocks(self, block_ids: Sequence[BlockId]) -> None:
         """Removes blocks that no file has. An active NameNode orders the deletion of their
         replicas. Complete blocks that exceed one step wait in `unowned` (P7)."""
-        blocks, kept = self._blocks, len(self.unowned)
+        kept = len(self.unowned)
+        self.disown(block_ids)
+        self.remove_unowned(kept)
+        if self.unowned:
+            self.on_unowned()
+
+    def disown(self, block_ids: Sequence[BlockId]) -> None:
+        """Works like `remove_blocks`, but leaves all complete blocks to `remove_unowned`."""
+        blocks = self._blocks
         for block_id in block_ids:
             if block_id in self._copies:
                 # The last snapshot of the block is deleted, but a truncation still has to copy it.
@@ -222,9 +230,6 @@ class BlockEdits:
                 self.drop_source(construction)
             else:
                 self.unowned.append(block_id)
-        self.remove_unowned(kept)
-        if self.unowned:
-            self.on_unowned()
 
     def remove_unowned(self, kept: int = 0) -> None:
         """Removes as many of the waiting blocks as one step allows, except the first `kept`."""
@@ -311,8 +316,9 @@ class BlockEdits:
         copy-on-truncate. Callers pass that old block only while a snapshot holds it (S5)."""
         for block_id in block_ids:
             row = self._blocks.require_row(block_id)
+            is_lowered = replication < self._blocks.replication(row)
             self._blocks.set_replication(row, replication)
-            self._redundancy.evaluate_soon(row)
+            self._redundancy.evaluate_soon(row, is_lowered=is_lowered)
             construction = self._blocks.open.get(row)
             if construction is not None and construction.copy_of is not None:
                 self.set_replication([construction.copy_of], replication)

@@ -92,6 +92,7 @@ class ReplicaReports:
         if context.curRpc >= context.totalRpcs - 1:
             self._leases.release(node.uuid)
             node.dropped_deletions = False
+        yield from self._redundancy.evaluate_reported()
         self._lifecycle.check_safe_mode(max(now_ms, self._datanodes.now_ms))
         if self._lifecycle.active and not any(s.contents_stale for s in node.storages.values()):
             node.report_wanted = False
@@ -161,11 +162,12 @@ class ReplicaReports:
         if not slots.any():
             return slots[:0], batch
         ids = np.array([change.block.blockId for _, change in batch], np.uint64).view(np.int64)
-        ordered = np.sort(ids)
+        order = ids.argsort()  # Neighbouring ids share the processor's cache.
+        ordered = ids[order]
         is_left = (slots == 0) | among(ids, set(ordered[1:][ordered[1:] == ordered[:-1]].tolist()))
         if reconciler.standby:
             is_left |= [change.block.genStamp >= reconciler.gen_stamp_seen for _, change in batch]
-        at, storages = np.flatnonzero(~is_left), list(batch[0][0].node.storages.values())
+        at, storages = order[~is_left[order]], list(batch[0][0].node.storages.values())
         rows, is_left[at] = reconciler.remove_deleted(storages, slots[at], ids[at])
         return rows, list(compress(batch, is_left.tolist()))
 

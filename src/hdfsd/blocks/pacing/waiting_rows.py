@@ -18,7 +18,7 @@ class WaitingRows:
         """The row at which the next search begins, by the index of the storage."""
 
     def clear(self) -> None:
-        self.rows = RowSet()
+        self.rows.clear()
 
     def on(self, node: DataNode, count: int) -> Iterator[int]:
         """Yields up to `count` waiting rows of each storage, from one storage after the other so

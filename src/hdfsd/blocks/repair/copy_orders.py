@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from functools import partial
-from itertools import chain, islice
+from itertools import chain
 from typing import Protocol
 
 from hdfsd.base.ids import Block, BlockId
@@ -114,7 +114,7 @@ class CopyOrders:
         groups = self._ledger.groups
         if row not in self._blocks.layouts:
             return row in self._ledger.needed.rows[HIGHEST].rows and len(self._sources(row)) == 1
-        if self._blocks.block_id(row) not in groups.queues[Urgency.HIGHEST]:
+        if row not in groups.queues[Urgency.HIGHEST].rows:
             return False
         census = groups.census(row)
         return census.readable == census.needed
@@ -134,7 +134,7 @@ class CopyOrders:
     def schedule(self, now_ms: int) -> Iterator[None]:
         """Schedules one round of new copies: at most `work_multiplier` blocks per live node, those
         with the fewest replicas first. Yields every STEP_COPIES. A block that can't be copied now
-        goes to the end of its queue.
+        waits until the others in its queue have had a turn.
 
         Groups have a budget of their own, which only orders use up: in a cluster with too few
         DataNodes for their policy, they would otherwise keep all less urgent work waiting."""
@@ -146,13 +146,9 @@ class CopyOrders:
             groups += yield from self._ledger.groups.schedule(
                 Urgency(queue), groups_max - groups, now_ms
             )
-            waiting = self._needed[queue]
-            for block_id in list(islice(waiting, budget)):
+            for row in self._needed[queue].turns(budget):
                 budget -= 1
-                if self._schedule_block(block_id, queue, now_ms):
-                    scheduled += 1
-                elif block_id in waiting:
-                    waiting[block_id] = waiting.pop(block_id)
+                scheduled += self._schedule_block(row, queue, now_ms)
                 if budget and budget % STEP_COPIES == 0:
                     yield
         self.scheduled_count = scheduled + groups
@@ -214,9 +210,9 @@ class CopyOrders:
             return False
         return self._order_copies(row, grant.node, missing, self._datanodes.now_ms, grant=grant)
 
-    def _schedule_block(self, block_id: BlockId, queue: int, now_ms: int) -> bool:
-        row = self._blocks.row(block_id)
-        if row == NO_ROW or not self._blocks.is_complete(row):
+    def _schedule_block(self, row: int, queue: int, now_ms: int) -> bool:
+        block_id = self._blocks.block_id(row)
+        if not self._blocks.is_complete(row):
             self._ledger.needed.discard(block_id)
             return False
         source = self._source(row, queue)
@@ -286,11 +282,9 @@ class CopyOrders:
         """Orders one copy for each of at most `budget` misplaced blocks. Its arrival makes a
         replica in a crowded rack or upgrade domain surplus."""
         waiting, fruitless = self._needed[BADLY_DISTRIBUTED], 0
-        for number, block_id in enumerate(list(islice(waiting, budget)), 1):
-            self._ledger.requeue_id(block_id)
-            if block_id in waiting:
-                waiting[block_id] = waiting.pop(block_id)
-                row = self._blocks.require_row(block_id)
+        for number, row in enumerate(waiting.turns(budget), 1):
+            self._ledger.requeue_id(self._blocks.block_id(row))
+            if row in waiting.rows:
                 if (source := self._source(row, BADLY_DISTRIBUTED)) is not None:
                     repairs = self._repairs(row)
                     is_ordered = self._order_copies(row, source, 1, now_ms, condition=repairs)

@@ -6,12 +6,11 @@ queues of blocks.striped.repairs, which the counts here include.
 
 from __future__ import annotations
 
-from collections.abc import Sized
 from itertools import chain, islice
 
-from hdfsd.base.containers.long_queue import LongQueue
 from hdfsd.base.ids import BlockId
-from hdfsd.blocks.columns.table import BlockTable, Numbers, packed, take
+from hdfsd.blocks.columns.table import Numbers, packed
+from hdfsd.blocks.pacing.block_queue import BlockQueue
 from hdfsd.blocks.pacing.waiting_rows import WaitingRows
 from hdfsd.blocks.striped.census import Urgency
 from hdfsd.blocks.striped.repairs import GroupRepairs
@@ -37,10 +36,9 @@ def priority(live: int, replication: int, leaving: int = 0) -> int:
 class NeededCopies:
     def __init__(self, groups: GroupRepairs) -> None:
         self._groups = groups
-        self.queues: list[LongQueue[BlockId, int]] = [LongQueue() for _ in range(QUEUES)]
-        """The row of each waiting block, by queue."""
         self.rows = [WaitingRows() for _ in range(QUEUES)]
-        """The same rows, in a form that finds the waiting blocks of one DataNode."""
+        self.queues = [BlockQueue(groups.blocks, waiting.rows, int) for waiting in self.rows]
+        """The same rows, by block id."""
         self._count = 0
 
     def queue_at(self, row: int) -> int | None:
@@ -51,38 +49,32 @@ class NeededCopies:
         return None
 
     def add(self, block_id: BlockId, row: int, queue: int) -> None:
-        """Appends a block that is in no queue."""
+        """Adds a block that is in no queue."""
         self._count += 1
-        self.queues[queue][block_id] = row
         self.rows[queue].rows.add(row)
 
     def discard(self, block_id: BlockId) -> None:
-        for queue, waiting in zip(self.queues, self.rows) if self._count else ():
-            if waiting.rows.count and block_id in queue:
-                waiting.rows.discard(queue.pop(block_id))
-                self._count -= 1
-                return
+        if self._count:
+            row = self._groups.blocks.row(block_id)
+            if (queue := self.queue_at(row)) is not None:
+                self._count -= self.rows[queue].rows.discard(row)
 
-    def move_all(self, rows: Numbers, before: int, after: int, table: BlockTable) -> None:
+    def move_all(self, rows: Numbers, before: int, after: int) -> None:
         """Moves distinct blocks from one queue to another. A negative number means no queue."""
-        ids = take(table.columns.ids, rows).tolist()
         if before >= 0:
             self.rows[before].rows.discard_all(packed(rows))
-            self.queues[before].remove_all(ids)
-            self._count -= len(ids)
+            self._count -= len(rows)
         if after >= 0:
             self.rows[after].rows.add_all(packed(rows))
-            self.queues[after].update(zip(ids, rows.tolist()))
-            self._count += len(ids)
+            self._count += len(rows)
 
-    def clear(self) -> list[Sized]:
-        """Empties all queues, including those of groups. Returns parts for the caller to free."""
-        parts: list[Sized] = [part for queue in self.queues for part in queue.clear()]
-        parts += [part for queue in self._groups.queues for part in queue.clear()]
+    def clear(self) -> None:
+        """Empties all queues, including those of groups."""
+        for groups in self._groups.queues:
+            groups.rows.clear()
         for rows in (*self.rows, *self._groups.waiting):
             rows.clear()
         self._count = 0
-        return parts
 
     @property
     def count(self) -> int:

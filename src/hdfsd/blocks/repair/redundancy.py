@@ -15,16 +15,15 @@ unit is ever surplus (B4).
 
 from __future__ import annotations
 
-from array import array
 from collections import deque
 from collections.abc import Collection, Iterator, Sequence
-from itertools import islice
+from itertools import compress, islice
 
 import numpy as np
 
 from hdfsd.base.ids import Block, BlockId
 from hdfsd.blocks.blockmap import NO_ROW, BlockMap, CorruptMark, CorruptReason
-from hdfsd.blocks.columns.table import STEP_ROWS, BlockTable, Mask, Numbers, among, packed, take
+from hdfsd.blocks.columns.table import BlockTable, Mask, Numbers, among, packed, take
 from hdfsd.blocks.datanodes import MAINTENANCE as MAINTENANCE
 from hdfsd.blocks.datanodes import DataNode, DataNodeRegistry, Storage
 from hdfsd.blocks.events import BLOCK_MISSING, GROUP_MISSING, REPLICA_CORRUPT, REPLICA_OUTDATED
@@ -32,8 +31,15 @@ from hdfsd.blocks.pacing.grants import RepairGrants
 from hdfsd.blocks.placement.choice import Placement
 from hdfsd.blocks.placement.verdict import shortfall
 from hdfsd.blocks.repair.copy_orders import CopyOrders
+from hdfsd.blocks.repair.deferred_rows import BATCH_ROWS, DeferredRows
 from hdfsd.blocks.repair.excess_replicas import ExcessReplicas
-from hdfsd.blocks.repair.needed_copies import BADLY_DISTRIBUTED, LOST, NeededCopies, priority
+from hdfsd.blocks.repair.needed_copies import (
+    BADLY_DISTRIBUTED,
+    HIGHEST,
+    LOST,
+    NeededCopies,
+    priority,
+)
 from hdfsd.blocks.repair.pending_copies import PendingCopies
 from hdfsd.blocks.repair.removals import STEP_BLOCKS, Removals, ReplicaCounts
 from hdfsd.blocks.repair.surplus import Surplus
@@ -76,8 +82,7 @@ class Redundancy:
         self.table = BlockTable(blocks)
         self.judge = Judge(settings, self.table, datanodes, self.pending.block_ids, self.excess)
         self.surplus = Surplus(settings, self.table, datanodes, self.judge)
-        self._deferred = array("q")
-        """The ids that `evaluate_soon` has left to a round. No urgent job must wait for them."""
+        self._deferred = DeferredRows(self.table, settings.heartbeat_interval_ms)
         self._prompt_count = 0
         """The number of rows that `evaluate_soon` has evaluated since the last round."""
         self._unsearched: deque[BlockId] = deque()
@@ -147,11 +152,12 @@ class Redundancy:
     def clear(self) -> None:
         """Drops all work, when this NameNode becomes active or standby."""
         self.populating = False
-        self.removals.garbage.add([*self.needed.clear(), *self.pending.clear()])
+        self.needed.clear()
+        self.removals.garbage.add(self.pending.clear())
         self._unsearched.clear()
         self.removals.clear()
         self._undecided.clear()
-        del self._deferred[:]
+        self._deferred.clear()
         self.grants.has_backlog = False
         self._rescan = iter(())
 
@@ -384,19 +390,14 @@ class Redundancy:
         """Checks deferred and postponed blocks."""
         yield from self._evaluate_each(self._undecided)
         self._prompt_count = 0
-        while ids := self._deferred[-STEP_ROWS:]:
-            del self._deferred[-STEP_ROWS:]
-            yield from self._evaluate_ids(ids)
-            if len(ids) < STEP_ROWS:
-                break  # Later arrivals wait for the next round, which makes larger batches.
+        for rows in self._deferred.take_due(self._datanodes.now_ms):
+            yield from self.evaluate_all(rows)
+            yield
         waiting = self.removals.postponed.detach()
         while waiting:
-            yield from self._evaluate_ids(waiting.take(STEP_BLOCKS))
-
-    def _evaluate_ids(self, block_ids: Collection[int]) -> Iterator[None]:
-        rows = self.table.replica_rows(np.fromiter(block_ids, np.int64))
-        yield from self.evaluate_all(rows[rows != NO_ROW])
-        yield
+            rows = self.table.replica_rows(np.fromiter(waiting.take(STEP_BLOCKS), np.int64))
+            yield from self.evaluate_all(rows[rows != NO_ROW])
+            yield
 
     def scan_all(self) -> Iterator[None]:
         """Fills the empty queues from all blocks (processMisReplicatedBlocks). A quicker pass first
@@ -421,7 +422,12 @@ class Redundancy:
 
     def remove_replicas(self, rows: Numbers, kept: Mask) -> None:
         ids = take(self.table.columns.ids, rows)
-        for row in rows[among(ids, self.excess.by_block, self.removals.moved_blocks)].tolist():
+        chosen, storages = self.excess.by_block.get_all(ids.tolist(), ()), self._blocks.storages
+        for block_id, indexes in compress(zip(ids.tolist(), chosen), chosen):
+            for index in indexes:
+                if not kept[index + 1]:
+                    self.removals.removed(block_id, storages[index])
+        for row in rows[among(ids, self.removals.moved_blocks)].tolist():
             for storage in self._blocks.holders(row):
                 if not kept[storage.index + 1]:
                     self.removals.removed(self._blocks.block_id(row), storage)
@@ -440,7 +446,7 @@ class Redundancy:
             self.removals.choose_all_excess(verdicts.rows[verdicts.has_surplus])
             verdicts = self.judge.verdicts(verdicts.rows)
         for rows, before, after in verdicts.moves(self.needed.rows, is_striped=False):
-            self.needed.move_all(rows, before, after, self.table)
+            self.needed.move_all(rows, before, after)
             if after in LOST and before not in LOST:
                 self._log_missing(rows)
         for rows, before, after in verdicts.moves(self.groups.waiting, is_striped=True):
@@ -448,6 +454,9 @@ class Redundancy:
             if after == Urgency.LOST:
                 self._log_missing(rows)
         is_urgent = verdicts.is_decided & verdicts.is_endangered & (verdicts.queue != NO_QUEUE)
+        if self.copies.endangered.count:
+            is_sound = verdicts.is_decided & (verdicts.queue != HIGHEST)
+            self.copies.endangered.discard_all(packed(verdicts.owners[is_sound]))
         self.copies.endangered.add_all(packed(verdicts.owners[is_urgent]))
         self._undecided.extend(verdicts.rows[~verdicts.is_decided].tolist())
         yield from self._evaluate_each(self._undecided)
@@ -458,13 +467,32 @@ class Redundancy:
         for row in rows.tolist():
             self._datanodes.events.add(kind, blocks.block_id(row), inode_id=blocks.inode_id(row))
 
-    def evaluate_soon(self, row: int) -> None:
-        """Evaluates the first few rows at once, and all others together in the next round."""
-        if self.populating and self._prompt_count < self._settings.column_rows_min:
+    def evaluate_soon(self, row: int, *, is_lowered: bool) -> None:
+        """Call this when a block has a new replication. The first few after a round are evaluated
+        at once, and all others together in a later round."""
+        if not self.populating:
+            return
+        if self._prompt_count < self._settings.column_rows_min:
             self._prompt_count += 1
             self.evaluate(row)
-        elif self.populating:
-            self._deferred.append(self._blocks.block_id(row))
+        elif is_lowered:
+            self._deferred.add_lowered(row, self._datanodes.now_ms)
+        else:
+            self._deferred.changed.add(row)
+
+    def note_reported(self, rows: Numbers) -> Iterator[None]:
+        """Call this when a full report has added replicas, and `evaluate_reported` at its end."""
+        if self.populating and len(rows):
+            waiting = self._deferred.reported
+            waiting.add_all(packed(rows))
+            if waiting.count + len(rows) > BATCH_ROWS:
+                yield from self.evaluate_reported()
+
+    def evaluate_reported(self) -> Iterator[None]:
+        for rows in self._deferred.take(self._deferred.reported):
+            yield from self.evaluate_all(rows)
+            if len(rows) >= STEP_BLOCKS:
+                yield
 
     def _evaluate_each(self, rows: deque[int]) -> Iterator[None]:
         cost = 0

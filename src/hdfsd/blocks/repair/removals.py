@@ -222,7 +222,7 @@ class Removals:
     def removed(self, block_id: BlockId, storage: Storage) -> None:
         """Call this when a replica was removed from the map."""
         deletions = storage.node.invalidate
-        if storage.index in self._excess.storages(block_id) and deletions.get(block_id):
+        if deletions.get(block_id) and storage.index in self._excess.storages(block_id):
             # The replica may be reported on another volume. The queued deletion would then remove
             # it without the stricter checks that protect a good replica.
             deletions.discard(block_id)

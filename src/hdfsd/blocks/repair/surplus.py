@@ -106,14 +106,13 @@ class Surplus:
         others = judge.without_excess(rows, holders) * ~is_own
         heard_ms = table.of_storages(others, self._heard_ms, _NEVER)
         wanted = take(table.columns.replications, rows)
-
-        def can_replace(counts: Mask) -> Mask:
-            after = judge.shortfall(rules, nodes * counts, wanted)[0]
-            before = judge.shortfall(rules, nodes * (counts | is_own), wanted)[0]
-            found: Mask = is_good & (counts.sum(0) >= wanted) & (after == before)
-            return found
-
-        return can_replace(heard_ms > np.array(since_ms)), can_replace(heard_ms > _NEVER)
+        heard, running = heard_ms > np.array(since_ms), heard_ms > _NEVER
+        cases = np.hstack(
+            [nodes * one for one in (heard, running, heard | is_own, running | is_own)]
+        )
+        after, before = judge.shortfall(rules, cases, np.tile(wanted, 4))[0].reshape(2, 2, -1)
+        now, later = is_good & (after == before)
+        return now & (heard.sum(0) >= wanted), later & (running.sum(0) >= wanted)
 
     def _heard_ms(self, storage: Storage) -> int:
         node = storage.node

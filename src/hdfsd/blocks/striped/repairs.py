@@ -9,14 +9,12 @@ from __future__ import annotations
 
 from collections.abc import Callable, Generator, Sequence
 from functools import partial
-from itertools import islice
 from typing import NamedTuple, Protocol
 
-from hdfsd.base.containers.long_queue import LongQueue
 from hdfsd.base.errors import ensure
 from hdfsd.base.ids import BlockId
 from hdfsd.blocks.blockmap import BlockMap
-from hdfsd.blocks.columns.table import BlockTable, Numbers, packed, take
+from hdfsd.blocks.columns.table import BlockTable, Numbers, packed
 from hdfsd.blocks.datanodes import (
     DataNode,
     DataNodeRegistry,
@@ -26,9 +24,11 @@ from hdfsd.blocks.datanodes import (
     urgent_in,
 )
 from hdfsd.blocks.events import GROUP_MISSING
+from hdfsd.blocks.pacing.block_queue import BlockQueue
 from hdfsd.blocks.pacing.grants import MISSES_MAX, Grant
 from hdfsd.blocks.pacing.waiting_rows import WaitingRows
 from hdfsd.blocks.placement.choice import Placement
+from hdfsd.blocks.rowset import RowSet
 from hdfsd.blocks.striped.census import Census, Orders, Unit, Urgency, take_census
 from hdfsd.blocks.striped.spread import Spread, striped_policy
 from hdfsd.blocks.striped.unfinished import UnfinishedUnits
@@ -71,11 +71,11 @@ class GroupRepairs:
         ledger: Ledger,
     ) -> None:
         self._settings = settings
-        self._blocks = blocks
+        self.blocks = self._blocks = blocks
         self._datanodes = datanodes
         self._placement = placement
         self._ledger = ledger
-        self.queues: list[LongQueue[BlockId, Sequence[int]]] = [LongQueue() for _ in Urgency]
+        self.queues = [BlockQueue(blocks, RowSet(), blocks.unit_rows) for _ in Urgency]
         """The groups that need work, with the rows of their units, by urgency."""
         self.waiting = [WaitingRows() for _ in Urgency]
         self.unfinished = UnfinishedUnits(blocks, datanodes, settings.pending_timeout_ms)
@@ -100,11 +100,11 @@ class GroupRepairs:
             urgency = census.urgency()
             if urgency is None and self.spread(census).is_misplaced:
                 urgency = Urgency.MISPLACED
-        if urgency is None or group_id not in self.queues[urgency]:
+        if urgency is None or row not in self.queues[urgency].rows:
             self.forget(group_id)
             if urgency is not None:
-                rows = self.queues[urgency][group_id] = self._blocks.unit_rows(row)
-                for unit_row in rows:
+                self.queues[urgency].rows.add(row)
+                for unit_row in self._blocks.unit_rows(row):
                     self.waiting[urgency].rows.add(unit_row)
             if urgency is Urgency.LOST:
                 inode_id = self._blocks.inode_id(row)
@@ -115,31 +115,28 @@ class GroupRepairs:
         """Moves distinct groups from one queue to another. A negative number means no queue."""
         for layout, at in table.by_layout(groups):
             assert layout is not None
-            rows, units = groups[at], packed(table.units(groups[at], layout).T)
-            ids = take(table.columns.ids, rows).tolist()
+            rows, units = packed(groups[at]), packed(table.units(groups[at], layout).T)
             if before >= 0:
                 self.waiting[before].rows.discard_all(units)
-                self.queues[before].remove_all(ids)
+                self.queues[before].rows.discard_all(rows)
             if after >= 0:
                 self.waiting[after].rows.add_all(units)
-                ranges = map(range, (rows + 1).tolist(), (rows + 1 + layout.units).tolist())
-                self.queues[after].update(zip(ids, ranges))
+                self.queues[after].rows.add_all(rows)
 
     def forget(self, group_id: BlockId) -> None:
+        row = self._blocks.row(group_id)
         for queue, waiting in zip(self.queues, self.waiting):
-            for unit_row in queue.pop(group_id) if waiting.rows.count and group_id in queue else ():
-                waiting.rows.discard(unit_row)
+            if queue.rows.count and queue.rows.discard(row):
+                for unit_row in self._blocks.unit_rows(row):
+                    waiting.rows.discard(unit_row)
 
     # --- orders --------------------------------------------------------------------------------
 
     def schedule(self, urgency: Urgency, budget: int, now_ms: int) -> Generator[None, None, int]:
-        """Tries the first `budget` groups of a queue, and returns how many of them got orders. The
-        others go to the end of the queue."""
-        waiting, scheduled = self.queues[urgency], 0
-        for number, group_id in enumerate(list(islice(waiting, budget)), 1):
-            row = self._blocks.row(group_id)
-            if group_id in waiting and self.requeue(row) is urgency:
-                waiting[group_id] = waiting.pop(group_id)
+        """Tries the next `budget` groups of a queue, and returns how many of them got orders."""
+        scheduled = 0
+        for number, row in enumerate(self.queues[urgency].turns(budget), 1):
+            if self.requeue(row) is urgency:
                 scheduled += self.order(row, urgency, now_ms)
             if number % STEP_GROUPS == 0:
                 yield

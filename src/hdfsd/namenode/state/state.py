@@ -17,6 +17,7 @@ from hdfsd.base.priorities import Scheduler
 from hdfsd.blocks import events
 from hdfsd.blocks.blockmap import NO_ROW
 from hdfsd.blocks.manager import BlockManager
+from hdfsd.blocks.manager_parts.edits import REMOVAL_STEP
 from hdfsd.config.replicas.caching import CachingSettings
 from hdfsd.config.settings.namenode import NameNodeSettings
 from hdfsd.editlog import codec
@@ -263,11 +264,17 @@ class NameNodeState:
             yield
 
     def _free_next(self) -> None:
-        if self.blocks.edits.unowned:
-            self.blocks.edits.remove_unowned()
+        """Frees some inodes, or the blocks of several such steps, which are cheaper together."""
+        edits = self.blocks.edits
+        if len(edits.unowned) >= REMOVAL_STEP or not removal.is_waiting(self.namespace):
+            edits.remove_unowned()
             return
         for effect in free_next(self.namespace):
-            self._update_blocks(effect)
+            match effect:
+                case BlocksRemoved(removed):
+                    edits.disown(removed)
+                case _:
+                    self._update_blocks(effect)
 
     def _apply(self, op: EditOp, now_ms: int, *, is_strict: bool = False) -> None:
         """Applies an op. With `is_strict`, it raises InvariantBroken afterwards if the op was

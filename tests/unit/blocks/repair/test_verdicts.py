@@ -112,6 +112,8 @@ def history(worlds, seed, rows_min):
         for one in nodes:
             one.upgrade_domain = one.host[1]
         list(manager.losses.remove_lost_replicas())
+        # A single replica is evaluated while its storage is still stale, and then has to wait.
+        list(manager.redundancy.rescan_postponed())
         list(manager.decommission.check(turn * 10**6))
         yield from state_of(manager)
 

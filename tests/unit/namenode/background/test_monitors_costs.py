@@ -107,5 +107,5 @@ def test_a_round_finishes_the_new_replication_of_a_long_file(
         node.received(block, *NAMES[:3])
     node.blocks.edits.set_replication([block.block_id for block in blocks], 2)
     assert node.blocks.redundancy.removals.deletion_count == STEP
-    list(node.blocks.tick(node.clock.ms))
+    list(node.blocks.tick(node.clock.ms + node.blocks.settings.redundancy_interval_ms))
     assert node.blocks.redundancy.removals.deletion_count == FILES
