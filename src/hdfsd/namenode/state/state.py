@@ -262,6 +262,7 @@ class NameNodeState:
         while removal.is_snapshot_cleanup_waiting(self.namespace):
             self._free_next()
             yield
+        self.blocks.edits.remove_unowned()
 
     def _free_next(self) -> None:
         """Frees some inodes, or the blocks of several such steps, which are cheaper together."""
