@@ -8,13 +8,13 @@ import os
 import re
 import shutil
 import tempfile
-from collections.abc import Iterator
-from contextlib import contextmanager
+from collections.abc import Iterable, Iterator
+from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import BinaryIO, cast
 
 from hdfsd.base.errors import CorruptData
-from hdfsd.editlog.files import md5_name
+from hdfsd.editlog.files import md5_name, parse_image
 
 _MD5_BYTES_MAX = 4096
 
@@ -72,3 +72,13 @@ def replaced(path: str) -> Iterator[BinaryIO]:
         os.replace(temporary, target)
     finally:
         Path(temporary).unlink(missing_ok=True)
+
+
+def images_in(directories: Iterable[Path]) -> list[Path]:
+    """Returns the complete images in those of the directories that exist, the newest first."""
+    found = []
+    for directory in directories:
+        with suppress(FileNotFoundError):
+            found += [(parse_image(path.name), path) for path in directory.iterdir()]
+    images = [(one.txid, path) for one, path in found if one and one.kind == "fsimage"]
+    return [path for _, path in sorted(images, reverse=True)]

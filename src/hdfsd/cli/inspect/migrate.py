@@ -8,7 +8,7 @@ from __future__ import annotations
 import json
 import sys
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager
 from functools import partial
 from pathlib import Path
 
@@ -18,7 +18,7 @@ from rich.progress import Progress as Bars
 from hdfsd.base.command_parser import parse_line
 from hdfsd.base.command_syntax import HELP
 from hdfsd.base.errors import ConfigError, CorruptData, HdfsdError, NotBuilt, UsageError
-from hdfsd.cli.common.local_files import check_digest, mapped
+from hdfsd.cli.common.local_files import check_digest, images_in, mapped
 from hdfsd.cli.common.valued_options import size_of_option
 from hdfsd.cli.inspect.command_lines import MIGRATE
 from hdfsd.config.checks.unusable_values import without_unusable_values
@@ -27,7 +27,6 @@ from hdfsd.config.fields import directories
 from hdfsd.config.settings.namenode import NameNodeSettings
 from hdfsd.config.web_addresses import HttpPolicy, http_policy
 from hdfsd.daemons.impersonation import service_authorization_of
-from hdfsd.editlog import files
 from hdfsd.image.sections import ImageReader
 from hdfsd.io.host_files import read_host_lists
 from hdfsd.io.process.limited_child import ChildStopped, Progress, run_limited, spare_bytes
@@ -140,12 +139,8 @@ def _newest_image(conf: Configuration, report: Report) -> Path | None:
     found = []
     for node in (node for service in report.services for node in service.namenodes):
         scoped = conf.scoped(node.nameservice, node.node_id)
-        for directory in directories(scoped, "dfs.namenode.name.dir"):
-            with suppress(FileNotFoundError):
-                for path in Path(directory, "current").iterdir():
-                    if (image := files.parse_image(path.name)) and image.kind == "fsimage":
-                        found.append((image.txid, path))
-    return max(found)[1] if found else None
+        found += [Path(one, "current") for one in directories(scoped, "dfs.namenode.name.dir")]
+    return next(iter(images_in(found)), None)
 
 
 def _read_image(path: Path, data: bytes, report: Report, limit: int, progress: Progress) -> None:

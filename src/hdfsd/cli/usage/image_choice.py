@@ -9,7 +9,7 @@ from pathlib import Path
 
 from hdfsd.base.errors import UsageError
 from hdfsd.base.units import parse_duration_ms
-from hdfsd.editlog.files import parse_image
+from hdfsd.cli.common.local_files import images_in
 from hdfsd.image.sections import MAGIC
 
 
@@ -55,9 +55,5 @@ def earlier_image(typed: str, later: str) -> str:
 
 
 def _images_in(directory: Path) -> list[Path]:
-    """Returns the complete images of a directory or of its `current`, the newest first."""
     current = directory / "current"
-    paths = (current if current.is_dir() else directory).iterdir()
-    found = ((parse_image(path.name), path) for path in paths)
-    images = [(one.txid, path) for one, path in found if one and one.kind == "fsimage"]
-    return [path for _, path in sorted(images, reverse=True)]
+    return images_in([current if current.is_dir() else directory])
