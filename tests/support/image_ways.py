@@ -37,6 +37,7 @@ def way(*, as_columns: bool) -> Iterator[None]:
         ):
             patched.setattr(f"hdfsd.{name}", 23)
         patched.setattr("hdfsd.image.columns.save_inodes._BATCH_WEIGHT", 60)
+        patched.setattr("hdfsd.namespace.state.settled_files.WIDE_LEVEL", 2)
         yield
 
 

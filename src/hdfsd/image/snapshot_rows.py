@@ -11,6 +11,7 @@ from bisect import bisect_left
 from collections.abc import Sequence
 from itertools import chain, pairwise
 
+from hdfsd.base.containers.name_column import copy_names
 from hdfsd.base.ids import Block
 from hdfsd.image.places import Place, Places
 from hdfsd.image.repairs import Repairs
@@ -148,7 +149,7 @@ class SnapshotRows:
                     unused.remove(copy)
                 else:
                     copy = snapshot_copies.copy_inode(ns, copy)
-                ns.names[copy] = ns.names[member]
+                copy_names(ns.names, (member,), (copy,))
                 versions.append((snapshot_id, copy))
                 ns.snapshots.index_version(member, snapshot_id)
                 before = changes[bisect_left(changes, snapshot_id) - 1]

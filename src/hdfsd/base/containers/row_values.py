@@ -93,6 +93,14 @@ class RowValues(MutableMapping[int, V]):
             pages[number] = list(_EMPTY_PAGE)
         pages[number][row & _MASK] = slot
 
+    def fill_slots(self, first: int, slots: list[Any]) -> None:
+        """Sets the slots of consecutive rows that have no values yet."""
+        for start in range(first & ~_MASK, first + len(slots), _MASK + 1):
+            row = max(start, first)
+            if any(part := slots[row - first : start + _MASK + 1 - first]):
+                self.set_slot(row, None)  # This creates the page.
+                self.pages[row >> _PAGE_BITS][row - start : row - start + len(part)] = part
+
 
 class PackedRowValues(RowValues[V]):
     """A column whose slots hold the values in a smaller form."""

@@ -155,15 +155,16 @@ def _append(ns: Namespace, columns: InodeColumns, parents: NDArray[np.int32]) ->
     ns.mtimes.frombytes(columns.mtimes.tobytes())
     ns.atimes.frombytes(columns.atimes.tobytes())
     _append_blocks(ns, columns.block_counts, columns.blocks)
+    acls: list[object] = [None] * len(parents)
     for entries, positions in columns.acls:
         if entries:
             ns.stored_names.add(names_in_acl(entries))
             for position in positions:
-                ns.acls.set_slot(first + position, entries)
+                acls[position] = entries
+    ns.acls.fill_slots(first, acls)
     if columns.keys:
         ns.stored_names.add([(XATTR, KEY_XATTR)])
-        for position, key in columns.keys.items():
-            ns.xattrs.set_slot(first + position, key)
+        ns.xattrs.fill_slots(first, list(map(columns.keys.get, range(len(parents)))))
     for position, xattrs in columns.xattrs.items():
         set_xattrs(ns, first + position, xattrs)
 

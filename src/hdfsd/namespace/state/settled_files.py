@@ -31,6 +31,7 @@ from hdfsd.namespace.state.tree import Namespace
 
 BLOCKS_MAX = 128
 """The most blocks in all states of a file in a step's batch. Longer files prolong the step."""
+WIDE_LEVEL = 32
 _LOW_BITS = (1 << 14) - 1
 
 
@@ -150,6 +151,28 @@ def totals(
         added = np.add.reduceat(np.array((np.ones_like(own), lengths, spaces)), starts, axis=1)
         for key, count, length, space in zip(own[starts].tolist(), *added.tolist(), strict=True):
             yield key, layout, count, length, space
+
+
+def sum_up_wide_levels(ns: Namespace, directories: Sequence[int]) -> list[int]:
+    """Does the work of `DirectoryTotals.sum_up` from the leaves upwards, as long as a level has
+    many directories. Returns the directories that are left for that method."""
+    own, parents, rows = ns.totals, np.asarray(ns.parents), integers(directories)
+    # A directory counts its unfinished subdirectories. The last entry belongs to NO_ROW.
+    waiting = np.zeros(len(parents) + 1, np.int32)
+    np.add.at(waiting, parents[rows], np.int32(1))
+    level = rows[waiting[rows] == 0]
+    while len(level := level[parents[level] != NO_ROW]) >= WIDE_LEVEL:
+        above = parents[level].astype(np.int64)
+        for row in level[among(level, own.decided, ns.directory_policies)].tolist():
+            decided = own.seen_above(row, own.size[row], own.space[row], own.decided.get(row, ()))
+            own.add_alone(ns.parents[row], 0, 0, 0, decided)
+        for column in map(np.asarray, (own.inodes, own.size, own.space)):
+            np.add.at(column, above, column[level])
+        above, counts = np.unique(above, return_counts=True)
+        waiting[level], waiting[above] = -1, waiting[above] - counts
+        level = above[waiting[above] == 0]
+    left: list[int] = rows[waiting[rows] >= 0].tolist()
+    return left
 
 
 class SettledFiles:

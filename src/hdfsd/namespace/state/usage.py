@@ -238,8 +238,8 @@ def _count_rows(ns: Namespace) -> list[int]:
 
 
 def _count_columns(ns: Namespace) -> list[int]:
-    """Works like `_count_rows`."""
-    from hdfsd.namespace.state.settled_files import SettledFiles
+    """Works like `_count_rows`, but sums up most directories itself, and returns the others."""
+    from hdfsd.namespace.state.settled_files import SettledFiles, sum_up_wide_levels
 
     files = SettledFiles(ns)
     directories, others = files.reset_totals()
@@ -247,4 +247,4 @@ def _count_columns(ns: Namespace) -> list[int]:
         ns.totals.add_alone(ns.parents[row], *of_bytes(ns, row, size, space))
     for row in others:
         ns.totals.add_alone(ns.parents[row], *of_bytes(ns, row, *held(ns, row)))
-    return directories
+    return sum_up_wide_levels(ns, directories)

@@ -11,6 +11,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from functools import cache
+from operator import add
 
 from hdfsd.namespace.state.storage_policy import (
     ORDINAL_OF_TYPE,
@@ -25,7 +26,6 @@ Decided = tuple[int, ...]
 type, and the part of them in striped files that still waits for a policy. It is empty if nothing is
 decided."""
 _NO_TYPES = (0,) * STORAGE_TYPE_COUNT
-_NOTHING_DECIDED = (0, 0, *_NO_TYPES, 0)
 
 
 def of_striped(space: int) -> Decided:
@@ -41,7 +41,9 @@ def add_decided(first: Sequence[int], second: Sequence[int], sign: int = 1) -> D
     """Returns first + sign × second."""
     if not second:
         return tuple(first)
-    total = tuple(a + sign * b for a, b in zip(first or _NOTHING_DECIDED, second, strict=True))
+    if sign != 1:
+        second = [sign * value for value in second]
+    total = tuple(map(add, first, second) if first else second)
     return total if any(total) else ()
 
 

@@ -26,3 +26,15 @@ def test_random_changes(is_packed: bool) -> None:
         assert (dict(column), len(column)) == (expected, len(expected))
         assert column.among(rows[1:]) == sorted(expected)
         assert list(map(column.get, rows)) == list(map(expected.get, rows))
+
+
+def test_runs_of_slots_are_filled_across_pages() -> None:
+    column, chance, slots = RowValues[float](), Random(1), list[float | None]()
+    for count in (0, 1, 1023, 1024, 5, 3000, 2500, 700):
+        run = [chance.choice((None, chance.random())) for _ in range(count)]
+        column.fill_slots(len(slots), run)
+        slots += run
+        assert column.slots_of(range(len(slots) + 1)) == [*slots, None]
+    empty = RowValues[float]()
+    empty.fill_slots(5, [None] * 2000)
+    assert not empty
