@@ -9,7 +9,9 @@ import pytest
 
 from hdfsd.base.errors import AccessControl, FileNotFound
 from hdfsd.config.settings.namespace import Limits
+from hdfsd.editlog.ops import DeleteOp
 from hdfsd.namespace import mutate
+from hdfsd.namespace.apply import apply, free_next
 from hdfsd.namespace.checks.resolve import resolve
 from hdfsd.namespace.mutate import snapshots
 from hdfsd.namespace.query import tree_counts
@@ -130,6 +132,23 @@ def test_random_changes_in_every_pause(seed: int) -> None:
             else:
                 assert counts.files + counts.directories == len(blocks)
                 assert counts.length == sum(one.num_bytes for each in blocks for one in each)
+
+
+def test_a_wide_tree_counts_the_same_at_each_step_of_its_deletion(new_world: Any) -> None:
+    world = new_world(Limits(summary_step=10, deletion_step=7, block_size_min=1))
+    for number in range(90):
+        world.write(f"/d/t/{number % 3}/{number}", 1)
+    world.do(snapshots.allow, "/d")
+    world.do(snapshots.create, "/d", "s")
+    world.write("/d/t/1/later", 100)
+    apply(world.ns, DeleteOp("/d/t", 1))
+    found = []
+    while world.ns.detached:
+        free_next(world.ns)
+        _, deleted = finished(counting(world.ns, "/d"))
+        found.append((deleted.directories, deleted.files, deleted.length, deleted.space))
+    assert len(found) > 10
+    assert set(found) == {(4, 90, 90, 270)}
 
 
 def test_the_first_closed_directory_is_named(world: Any) -> None:
