@@ -179,14 +179,14 @@ class SnapshotLoader:
         end = records.next
         with _described(records):
             self._restorer.settle()
-            done = self._columns.file_states(
+            done, left = self._columns.file_states(
                 records.data, files.spans, files.inode_ids, files.counts
             )
-            self._restorer.add_file_states(done.values())
-        for index, position in enumerate(files.positions):
-            if index not in done:
-                records.seek(position)
-                self._add_file(records, files.inode_ids[index], files.counts[index])
+            if done is not None:
+                self._restorer.add_file_states(done)
+        for index in left:
+            records.seek(files.positions[index])
+            self._add_file(records, files.inode_ids[index], files.counts[index])
         records.seek(end)
 
     def _add_file(self, records: Records, inode_id: int, count: int) -> None:

@@ -11,8 +11,8 @@ contradictions.
 from __future__ import annotations
 
 from bisect import bisect_left
-from collections.abc import Iterable, Sequence
-from typing import NamedTuple, TypeVar, cast
+from collections.abc import Sequence
+from typing import TYPE_CHECKING, NamedTuple, TypeVar, cast
 
 from hdfsd.base.errors import CorruptData
 from hdfsd.base.ids import Block, InodeId
@@ -29,9 +29,11 @@ from hdfsd.namespace.state.snapshot import (
     SNAPSHOT_ID_MAX,
     Snapshot,
     SnapshottableDirectory,
-    Version,
 )
 from hdfsd.namespace.state.tree import Namespace
+
+if TYPE_CHECKING:
+    from hdfsd.image.columns.load_tree import FileStates
 
 
 class InodeReference(NamedTuple):
@@ -172,12 +174,16 @@ class SnapshotRestorer:
         """Completes the present tree. This must precede the first snapshot copy."""
         self._places.settle()
 
-    def add_file_states(self, files: Iterable[tuple[int, tuple[Version, ...]]]) -> None:
-        """Takes the row and the finished snapshot copies of files whose diffs have no blocks."""
-        self._rows.as_columns = True
-        for row, states in files:
-            if self._rows.states.setdefault(row, states) is not states:
-                raise corrupt(f"the diffs of inode {self._namespace.ids[row]} are listed twice")
+    def add_file_states(self, files: FileStates) -> None:
+        """Takes the finished snapshot copies of files whose diffs have no blocks."""
+        self._rows.batches.append(files)
+        for row in files.rows.tolist():
+            self._check_is_new(row)
+            self._rows.batched.add(row)
+
+    def _check_is_new(self, row: int) -> None:
+        if row in self._rows.states or row in self._rows.batched:
+            raise corrupt(f"the diffs of inode {self._namespace.ids[row]} are listed twice")
 
     def add_file(self, inode_id: int, diffs: Sequence[FileDiff]) -> None:
         ns = self._namespace
@@ -240,8 +246,7 @@ class SnapshotRestorer:
         gets the id up to which Hadoop applies it."""
         ns = self._namespace
         self._places.settle()
-        if row in self._rows.states:
-            raise corrupt(f"the diffs of inode {ns.ids[row]} are listed twice")
+        self._check_is_new(row)
         newer = ns.snapshots.counter
         for diff in diffs:
             if not NO_SNAPSHOT < diff.snapshot_id < newer:
@@ -280,7 +285,8 @@ class SnapshotRestorer:
                     del lost[place.inode]
                     waiting.append(place.inode)
         for row in lost:
-            has_diffs = "has diffs, but " if self._rows.states.get(row) else ""
+            has_states = self._rows.states.get(row) or row in self._rows.batched
+            has_diffs = "has diffs, but " if has_states else ""
             problem = f"inode {ns.ids[row]} {has_diffs}is in no directory"
             if not ns.snapshots.counter and ns.kinds[row] == FILE and ns.blocks.count(row):
                 # There never was a snapshot, so this is no deleted file that Hadoop failed to free.

@@ -9,7 +9,10 @@ from __future__ import annotations
 
 from bisect import bisect_left
 from collections.abc import Sequence
-from itertools import chain, pairwise
+from itertools import pairwise
+from typing import TYPE_CHECKING
+
+from pyroaring import BitMap
 
 from hdfsd.base.containers.name_column import copy_names
 from hdfsd.base.ids import Block
@@ -20,6 +23,9 @@ from hdfsd.namespace.state import snapshot_copies
 from hdfsd.namespace.state.inode import DIRECTORY, FILE, NO_ROW
 from hdfsd.namespace.state.snapshot import NO_SNAPSHOT, Spans, Version
 from hdfsd.namespace.state.tree import Namespace
+
+if TYPE_CHECKING:
+    from hdfsd.image.columns.load_tree import FileStates
 
 _Member = tuple[int, Spans]
 """One of the rows of an inode, and the snapshots that show it."""
@@ -34,8 +40,9 @@ class SnapshotRows:
         self.states: dict[int, tuple[Version, ...]] = {}
         """The diffs of each inode, oldest first. Each is a snapshot id and a row with the inode's
         state at that time. The rows of directories get their children later."""
-        self.as_columns = False
-        """Whether the image is large enough for numpy."""
+        self.batches: list[FileStates] = []
+        self.batched = BitMap()
+        """The files of a large image whose states are in `batches` instead."""
         self.older_blocks: dict[int, tuple[Block, ...]] = {}
         """The blocks that only the diffs of each file have, as DataNodes have them."""
         self._renamed: dict[int, list[_Member]] = {}
@@ -45,12 +52,11 @@ class SnapshotRows:
     def build(self) -> None:
         ns, places = self._namespace, self._places
         self._shown.cut_cycles()
+        while self.batches:
+            self.states |= self.batches.pop().adopt(ns, places, self._shown)
         inodes = list(
             dict.fromkeys((*self.states, *places.former, *places.changes, *places.absent))
         )
-        if self.as_columns:
-            adopted = self._adopt_states()
-            inodes = [row for row in inodes if row not in adopted]
         for row in inodes:
             members = self._members(row)
             is_kept_whole = members and row not in self.states and row not in ns.open_files
@@ -68,36 +74,6 @@ class SnapshotRows:
             for place in former:
                 if place.row != NO_ROW:
                     self._attach(place)
-
-    def _adopt_states(self) -> set[int]:
-        """Makes the states of each file its versions, if the file has stayed at one place where the
-        snapshot of each state shows it. Returns these files."""
-        import numpy as np
-
-        from hdfsd.base.containers.row_pair_columns import add_to_sets, set_pairs
-
-        ns, shown, rows = self._namespace, self._shown, []
-        answers: dict[tuple[object, ...], bool] = {}  # The files of a directory share answers.
-        for row, states in self.states.items():
-            if ns.kinds[row] != FILE or row in self.older_blocks or not states:
-                continue
-            if (link := self._places.only_link(row)) is None:
-                continue
-            ids = next(zip(*states))
-            if (fits := answers.get((link, ids))) is None:
-                spans = shown.of_present(row)
-                fits = answers[link, ids] = all(
-                    older < one == shown.newest(spans, one)
-                    for older, one in pairwise((NO_SNAPSHOT, *ids))
-                )
-            if fits:
-                rows.append(row)
-        lists = [*map(self.states.pop, rows)]
-        files, counts = np.array(rows, np.int64), np.fromiter(map(len, lists), np.int64)
-        numbers = np.fromiter(chain.from_iterable(chain.from_iterable(lists)), np.int64)
-        set_pairs(ns.snapshots.versions, files, counts, numbers[::2], numbers[1::2])
-        add_to_sets(ns.snapshots.rows_by_snapshot, numbers[::2], files.repeat(counts))
-        return set(rows)
 
     def _members(self, row: int) -> list[_Member]:
         """Gives a row to each place of an inode that is shown, and returns them, oldest first. The

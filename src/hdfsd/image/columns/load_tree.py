@@ -9,15 +9,19 @@ from array import array
 from collections.abc import Iterable, Sequence
 from itertools import islice
 from operator import lt
+from typing import NamedTuple
 
 import numpy as np
 
 from hdfsd.base.containers.name_column import names_of
+from hdfsd.base.containers.row_pair_columns import add_to_sets, set_pairs
 from hdfsd.image.columns import inode_tags as tags
 from hdfsd.image.columns.decode import VARINT_BITS, Cursors
 from hdfsd.image.columns.load_inodes import columns_of
 from hdfsd.image.columns.plain_inodes import decode_file_diffs
 from hdfsd.image.inodes import InodeUnpacker
+from hdfsd.image.places import Places
+from hdfsd.image.visibility import Visibility
 from hdfsd.namespace.state import inode_columns
 from hdfsd.namespace.state.children import name_order
 from hdfsd.namespace.state.inode import DIRECTORY, FILE, NO_ROW, ROOT
@@ -25,6 +29,38 @@ from hdfsd.namespace.state.inode_columns import Integers, blocks_of, sums
 from hdfsd.namespace.state.snapshot import CURRENT, Version
 from hdfsd.namespace.state.tree import Namespace
 from hdfsd.wire.messages import DecodeError
+
+
+class FileStates(NamedTuple):
+    """The states of many files, each file's oldest first. As tuples, they would leave 200 bytes
+    each in Python's allocator after the load."""
+
+    rows: Integers
+    counts: Integers
+    snapshot_ids: Integers
+    copies: Integers
+
+    def adopt(
+        self, ns: Namespace, places: Places, shown: Visibility
+    ) -> dict[int, tuple[Version, ...]]:
+        """Makes the states of each file its versions, if the file has stayed at one place where the
+        snapshot of each state shows it. Returns the states of the other files."""
+        rows, counts, ids, copies = self
+        owners, are_shown = rows.repeat(counts), []
+        answers: dict[object, bool] = {}  # The files of a directory share answers.
+        for row, one in zip(owners.tolist(), ids.tolist(), strict=True):
+            link = places.only_link(row)
+            if (answer := answers.get((link, one))) is None:
+                answer = link is not None and shown.newest(shown.of_present(row), one) == one
+                answers[link, one] = answer
+            are_shown.append(answer)
+        fits = sums(np.array(are_shown), counts) == counts
+        kept = fits.repeat(counts)
+        set_pairs(ns.snapshots.versions, rows[fits], counts[fits], ids[kept], copies[kept])
+        add_to_sets(ns.snapshots.rows_by_snapshot, ids[kept], owners[kept])
+        left = zip(ids[~kept].tolist(), copies[~kept].tolist(), strict=True)
+        others = zip(rows[~fits].tolist(), counts[~fits].tolist(), strict=True)
+        return {row: tuple(islice(left, count)) for row, count in others}
 
 
 class TreeLoader:
@@ -85,9 +121,9 @@ class TreeLoader:
         spans: tuple[array[int], array[int]],
         inode_ids: Sequence[int],
         diff_counts: Sequence[int],
-    ) -> dict[int, tuple[int, tuple[Version, ...]]]:
+    ) -> tuple[FileStates | None, Sequence[int]]:
         """Creates a snapshot copy for each diff of the files whose diffs are all ordinary. Returns
-        the row and the states of these files, oldest first, by their index in `inode_ids`."""
+        the states of these files, and the indexes of the other files in `inode_ids`."""
         ns, counts = self._ns, np.array(diff_counts, np.int64)
         files = self._rows_of(np.array(inode_ids, np.uint64).view(np.int64))
         starts, ends = np.asarray(spans[0]), np.asarray(spans[1])
@@ -101,7 +137,7 @@ class TreeLoader:
         chosen &= sums(fits, counts) == counts
         chosen &= sums(blocks[:, 2] >> VARINT_BITS, block_counts) == 0  # Sums must not overflow.
         if not chosen.any():
-            return {}
+            return None, range(len(inode_ids))
         if not chosen.all():
             kept, files, counts = np.repeat(chosen, counts), files[chosen], counts[chosen]
             snapshot_ids, sizes, found = decode_file_diffs(data, starts[kept], ends[kept])
@@ -109,14 +145,12 @@ class TreeLoader:
         try:
             columns = columns_of(data, found, [b""] * len(rows), self._unpacker)
         except (KeyError, DecodeError):
-            return {}
+            return None, range(len(inode_ids))
         columns.ids = np.asarray(ns.ids)[rows]
         columns.block_counts, columns.blocks = _cut(*blocks_of(ns, rows), sizes)
         copies = inode_columns.add_copies(ns, columns, rows)
-        versions = zip(reversed(snapshot_ids.tolist()), reversed(copies), strict=True)
-        states = [tuple(islice(versions, count)) for count in reversed(counts.tolist())]
-        by_file = zip(files.tolist(), reversed(states), strict=True)
-        return dict(zip(np.flatnonzero(chosen).tolist(), by_file, strict=True))
+        states = files, counts, snapshot_ids, np.arange(copies.start, copies.stop)
+        return FileStates(*(column[::-1] for column in states)), np.flatnonzero(~chosen).tolist()
 
 
 def _cut(counts: Integers, blocks: Integers, sizes: Integers) -> tuple[Integers, Integers]:

@@ -11,6 +11,7 @@ from collections import Counter
 import numpy as np
 from pyroaring import BitMap
 
+from hdfsd.base.containers.name_column import copy_names
 from hdfsd.base.containers.row_pair_columns import (
     add_to_sets,
     bitmap,
@@ -210,8 +211,7 @@ def _move_to_copies(ns: Namespace, rows: Integers) -> Integers:
         np.asarray(column)[copies] = np.asarray(column)[rows] * is_file
     np.asarray(blocks.ids)[rows[is_file]] = NO_BLOCK
     sources, targets = rows.tolist(), copies.tolist()
-    for row, copy in zip(sources, targets):
-        ns.names[copy] = ns.names[row]
+    copy_names(ns.names, sources, targets)
     for table in (ns.acls, ns.xattrs):
         for copy, slot in zip(targets, table.slots_of(sources)):
             if slot is not None:
