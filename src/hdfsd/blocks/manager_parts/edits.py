@@ -248,8 +248,7 @@ class BlockEdits:
         """Returns the rows of as many of the last blocks as one step can remove."""
         table = self._redundancy.table
         rows = table.replica_rows(ids)
-        if (rows == NO_ROW).any():
-            raise KeyError(int(ids[rows.argmin()]))
+        rows[rows == NO_ROW] = list(map(self._blocks.require_row, ids[rows == NO_ROW].tolist()))
         rows, costs = table.owners(rows), np.ones(len(rows), np.int64)
         for layout, at in table.by_layout(rows):
             costs[at] = layout.units if layout else 1

@@ -3,10 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping
+from itertools import chain
 from typing import TypeVar
+
+import numpy as np
 
 from hdfsd.base.ids import BlockId
 from hdfsd.blocks.blockmap import BlockMap
+from hdfsd.blocks.columns.table import STEP_ROWS, take
 from hdfsd.blocks.rowset import RowSet
 
 V = TypeVar("V")
@@ -25,7 +29,8 @@ class BlockQueue(Mapping[BlockId, V]):
         return self.rows.count
 
     def __iter__(self) -> Iterator[BlockId]:
-        return map(self._blocks.block_id, self.rows)
+        ids, batches = self._blocks.columns().ids, self.rows.batches(STEP_ROWS)
+        return chain.from_iterable(take(ids, np.asarray(rows)).tolist() for rows in batches)
 
     def __getitem__(self, block_id: BlockId) -> V:
         if (row := self._blocks.row(block_id)) not in self.rows:
