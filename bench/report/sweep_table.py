@@ -1,4 +1,4 @@
-"""Core. The summary of the sweep for benchmarks.md and the README."""
+"""Core. The summary of the sweep for docs/reference/benchmarks.md and the README."""
 
 from __future__ import annotations
 
