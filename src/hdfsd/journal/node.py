@@ -85,7 +85,7 @@ class JournalNode:
         for base in edits_dirs:
             self._disk.make_dirs(base, self._directory_mode)
             for name in self._disk.list(base):
-                if name.startswith(".") or self._edits_dir_of(name) != base:
+                if name.startswith(".") or name == "lost+found" or self._edits_dir_of(name) != base:
                     continue
                 if not self._disk.is_dir(f"{base}/{name}"):
                     continue

@@ -38,6 +38,7 @@ def test_journals_are_found_again(tmp_path: Path) -> None:
         await node.close()
         (tmp_path / "a-file").write_text("")
         (tmp_path / ".hidden").mkdir()
+        (tmp_path / "lost+found").mkdir()  # Only root may enter it on a disk of its own.
         node = node_of(tmp_path)
         await node.open_all((str(tmp_path),))
         assert list(node.journals()) == ["ns1", "ns2"]
