@@ -33,9 +33,9 @@ sys.stdin.read()
 
 
 def test_every_primary_keeps_the_verified_bytes(new_hadoop: NewHadoop) -> None:
-    with SingleCluster(
-        new_hadoop(), {"nn": HDFSD} | DATANODES, {"dfs.replication": "3"}
-    ) as cluster:
+    # The first DataNode to report the open files would otherwise count as too busy for the next.
+    settings = {"dfs.replication": "3", "dfs.namenode.redundancy.considerLoad": "false"}
+    with SingleCluster(new_hadoop(), {"nn": HDFSD} | DATANODES, settings) as cluster:
         cluster.create()
         url = f"hdfs://{cluster.at('nn')}"
 
