@@ -34,7 +34,8 @@ _BLOCKS_PER_COST = 4
 _SINGLE_COST = 5
 """The cost of an inode that is counted by itself, where an ordinary file costs 1."""
 _Position = tuple[int, int, int, int]
-"""A directory's row, the `Shape.changes` for which that is valid, its id, and a child's index."""
+"""A directory's row, the value of `Shape.changes` when the row was looked up, the directory's id,
+and the index of its next child."""
 
 
 class Counts:
@@ -165,7 +166,7 @@ def _contents(ns: Namespace, level: Sequence[int]) -> tuple[list[int], list[int]
 def _check_trees(
     ns: Namespace, who: Principal | None, tops: Sequence[int], directories: list[int]
 ) -> None:
-    """Raises AccessControl for the first closed directory in the order of a recursive listing."""
+    """Raises AccessControl for the first directory, depth first, that the caller may not list."""
     if who is None or who.is_unrestricted:
         return
     if all(permission.allows(ns, who, row, READ | EXECUTE) for row in directories):
@@ -341,10 +342,21 @@ def _find_former(ns: Namespace, directory_ids: list[int], former: _FormerInodes)
         for newest_id, group in found.items():
             former.add(newest_id, NO_ROW, [row for row in group if ns.kinds[row] != DIRECTORY])
         yield len(rows) + _SINGLE_COST
-        for newest_id, stack in stacks.items():
-            for directory, files in _parts_at(ns, stack, newest_id, walked[newest_id]):
-                former.add(newest_id, directory, files)
-                yield len(files) + _SINGLE_COST
+        while stacks:
+            stack = stacks.pop(newest_id := max(stacks))
+            parts = _parts_at(ns, stack, newest_id, walked[newest_id])
+            while ns.snapshots.exists(newest_id) and (part := next(parts, None)):
+                former.add(newest_id, *part)
+                yield len(part[1]) + _SINGLE_COST
+            # Directories are left if the snapshot was deleted in a pause. Its lists of children may
+            # name reused rows now, so the walk continues in older snapshots.
+            for _, _, inode_id, _ in stack:
+                row = ns.newest_row(inode_id)
+                places = [] if row == NO_ROW else ns.snapshots.earlier_rows(row)
+                for place, older_id in zip(places, newest_of_all(ns, places, newest_id)):
+                    if older_id != NO_SNAPSHOT:
+                        stacks.setdefault(older_id, []).extend(_starts(ns, [place]))
+                yield _SINGLE_COST
 
 
 class _FormerInodes:
@@ -438,8 +450,8 @@ def _deleted_below(ns: Namespace, directory_ids: list[int]) -> Iterator[list[int
     """Yields the former children of directories and everything below them in parts. The tree may
     change between two parts."""
     size, waiting = _batch_size(ns) // _SINGLE_COST + 1, directory_ids[::-1]
-    # Each directory has its id, and the index of the next child that still waits for its deletion
-    # or else the lowest row of the next former children.
+    # An entry has a directory's row and id, and where to continue. With `is_index`, that is an index
+    # into the children that still await their deletion. Otherwise it is the row of a former child.
     stack: list[tuple[int, int, bool, int]] = []
     while stack or waiting:
         part: list[int] = []

@@ -160,6 +160,10 @@ class SnapshotManager:
         self.containing.clear()
         self.shared_ids.clear()
 
+    def exists(self, snapshot_id: int) -> bool:
+        """Returns whether a snapshot has this id. Every snapshot has a version of its root."""
+        return snapshot_id in self.rows_by_snapshot and snapshot_id not in self.deleted_snapshots
+
     def index_version(self, row: int, snapshot_id: int) -> None:
         """Records that the row has a version with this snapshot's id."""
         rows = self.rows_by_snapshot.get(snapshot_id)

@@ -9,7 +9,7 @@ import pytest
 
 from hdfsd.base.errors import AccessControl, FileNotFound
 from hdfsd.config.settings.namespace import Limits
-from hdfsd.editlog.ops import DeleteOp
+from hdfsd.editlog.ops import DeleteOp, DeleteSnapshotOp
 from hdfsd.namespace import mutate
 from hdfsd.namespace.apply import apply, free_next
 from hdfsd.namespace.checks.resolve import resolve
@@ -179,3 +179,33 @@ def test_a_file_that_was_in_two_places_has_its_newest_length_and_highest_replica
     world.do(mutate.delete, second, False)
     _, deleted = finished(counting(world.ns, "/d"))
     assert (deleted.files, deleted.length, deleted.space) == (1, 15, 45)
+
+
+@pytest.mark.parametrize("has_older", [False, True])
+@pytest.mark.parametrize("steps", [2, 5, 100])
+@pytest.mark.parametrize("pauses", range(1, 5))
+def test_rows_that_a_deleted_snapshot_frees_in_a_pause_are_not_counted(
+    new_world: Any, pauses: int, steps: int, has_older: bool
+) -> None:
+    world = new_world(Limits(summary_step=10, deletion_step=5, block_size_min=1))
+    for number in range(40):
+        world.write(f"/d/t/{number % 2}/{number}", 1)
+    world.do(snapshots.allow, "/d")
+    if has_older:
+        world.do(snapshots.create, "/d", "older")
+    world.do(snapshots.create, "/d", "s")
+    world.do(mutate.delete, "/d/t", True)
+    while world.ns.detached:
+        free_next(world.ns)
+    work = counting(world.ns, "/d")
+    for _ in range(pauses):
+        next(work)
+    apply(world.ns, DeleteSnapshotOp("/d", "s", 1))
+    for _ in range(steps):
+        free_next(world.ns)
+    for number in range(10):
+        world.write(f"/other{number}", 100)
+    _, deleted = finished(work)
+    assert deleted.length == deleted.files <= 40
+    if has_older:
+        assert (deleted.directories, deleted.files) == (3, 40)
