@@ -266,7 +266,7 @@ class NameNodeServer:
         self._policy.stages = Stages(
             look_up=context.racks.after(principals.look_up),
             runs=runs,
-            run_key=run_key if runs else None,
+            run_key=run_key,
             runs_mix_users=True,
             check_state=lifecycle.check_state,
             wait_for_takeover=lifecycle.wait_for_takeover,

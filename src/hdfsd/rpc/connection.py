@@ -18,8 +18,10 @@ and a plain `uint32` in replies: -3 comes back as 4294967293. A length below 0 o
 
 from __future__ import annotations
 
+import struct
 from collections.abc import Callable, Mapping
 from enum import Enum
+from functools import lru_cache
 from typing import NamedTuple, TypeVar
 
 from hdfsd.base import native
@@ -86,6 +88,16 @@ id."""
 CALL_ID_OFFSET = 6
 """The offset of the call id in a frame whose header is shorter than 128 bytes."""
 ZIGZAG_MAX = 0xFFFFFFFF
+COPIED_BYTES_MAX = 4096
+"""The size up to which copying a frame is faster than decoding its header."""
+VARINTS_MAX = 1024
+"""The number of cached varints. Successive call ids differ only in their first byte, so the rest of
+an id is seldom converted."""
+
+_varint = lru_cache(VARINTS_MAX)(varint)
+_pack_reply_start = struct.Struct(">iBBB").pack
+_new_tuple = tuple.__new__
+"""The constructor of a named tuple is a slower Python function."""
 
 M = TypeVar("M", bound=Message)
 
@@ -101,6 +113,7 @@ _DETAILS: Mapping[type[RemoteFault], Detail] = {
     RpcVersionMismatch: ResponseHeader.ERROR_RPC_VERSION_MISMATCH,
 }
 """The errorDetail of each error class; all other classes have ERROR_APPLICATION."""
+_APPLICATION = ResponseHeader.ERROR_APPLICATION
 
 
 class State(Enum):
@@ -205,6 +218,22 @@ class Protect(NamedTuple):
 ServerEvent = ProxyContext | Request | Output | Protect | Disconnect
 
 
+_KnownHeader = tuple[struct.Struct, bytes, int, bytes, bytes, int, int | None, bytes]
+"""The header of a call: the layout of its frame up to the length of the request header; the bytes
+before the call id, the sign and continuation bits of the id's first byte, and the bytes after the
+id; and its client id, retry count, state id and context."""
+
+
+@lru_cache(VARINTS_MAX)
+def _upper_id_bits(rest: bytes) -> int | None:
+    """Returns the part of a call id that follows its first byte, or None if that is invalid."""
+    try:
+        number, end = read_varint(rest, 0) if rest else (0, 0)
+    except PeerError:
+        return None
+    return number << 6 if end == len(rest) and number << 7 <= ZIGZAG_MAX else None
+
+
 class _Fatal(Exception):
     """An error that ends the connection with a FATAL response."""
 
@@ -262,10 +291,10 @@ class ServerConnection:
         "_head",
         "_identity",
         "_last",
-        "_last_method",
-        "_last_tail",
+        "_is_within_frame",
         "_login",
-        "_reply_key",
+        "_reply_client_id",
+        "_reply_retry_count",
         "_reply_tail",
         "_sasl",
         "_sasl_frames",
@@ -305,13 +334,11 @@ class ServerConnection:
         self._sasl_frames: SaslFrames | None = None
         """The outer frames, during the handshake and while the stream is wrapped."""
         self._identity: Identity | None = None
-        self._reply_key: tuple[bytes, int] | None = None
+        self._reply_client_id: bytes | None = None
+        self._reply_retry_count = 0
         self._reply_tail = b""
-        self._last: Request | None = None
-        self._last_tail = b""
-        """The bytes after the call id in the header of the last call."""
-        self._last_method = b""
-        """The delimited request header of the last call; the next call usually has the same."""
+        self._last: _KnownHeader | None = None
+        self._is_within_frame = False
 
     def receive(self, data: bytes) -> list[ServerEvent]:
         """Returns the events of all frames that are complete now, in order."""
@@ -320,14 +347,19 @@ class ServerConnection:
             data = self._receive_header(data, events)
         if self._sasl_frames is not None and not self.closed:
             data = self._receive_sasl(self._sasl_frames, data, events)
-        if native.AVAILABLE and self.state is _OPEN and not self._frames.waiting:
-            size = native.extension.split_calls(data, self._frame_bytes_max, Request, events)
+        if self.state is _OPEN and not self._is_within_frame:
+            if native.AVAILABLE:
+                size = native.extension.split_calls(data, self._frame_bytes_max, Request, events)
+            else:
+                size = self._split_like_last(data, events)
             if size == len(data):
                 return events
             data = data[size:]
         if not data or self.closed:
             return events
-        for body in self._frames.feed(data):
+        bodies = self._frames.feed(data)
+        self._is_within_frame = self._frames.waiting
+        for body in bodies:
             if not self._receive_frame(body, events):
                 return events
         if self._frames.error is not None:
@@ -345,7 +377,7 @@ class ServerConnection:
         outer = self._sasl_frames
         return (
             self.state is _OPEN
-            and not self._frames.waiting
+            and not self._is_within_frame
             and (outer is None or outer.is_read_natively)
         )
 
@@ -409,9 +441,7 @@ class ServerConnection:
 
     def _receive_frame(self, body: bytes, events: list[ServerEvent]) -> bool:
         """Handles one frame; returns False if it ended the connection."""
-        request = self._parse_like_last(body)
-        if request is not None:
-            events.append(request)
+        if len(body) <= COPIED_BYTES_MAX and self._split_like_last(frame(body), events):
             return True
         call_id, retry_count = CALL_ID_FAILED, RETRY_COUNT_NONE
         try:
@@ -439,40 +469,48 @@ class ServerConnection:
             return False
         return True
 
-    def _parse_like_last(self, body: bytes) -> Request | None:
-        """Returns the call if its header differs from the previous one only in the call id,
-        otherwise None. This holds for nearly all calls, and comparing bytes is much faster than
-        decoding them."""
-        last = self._last
-        if last is None or self.state is not State.OPEN or body[1:CALL_ID_OFFSET] != CALL_HEAD:
-            return None
-        end = 1 + body[0]
+    def _split_like_last(self, data: bytes, events: list[ServerEvent]) -> int:
+        """Adds the whole calls at the start of `data` whose headers differ from the stored one only
+        in the call id, and returns their size. This holds for nearly all calls, and comparing bytes
+        is much faster than decoding them."""
+        if self._last is None:
+            return 0
+        layout, last_head, marks, last_tail, client_id, retries, state_id, context = self._last
+        offset, total = 0, len(data)
         try:
-            number, after_id = read_varint(body, CALL_ID_OFFSET)
-        except PeerError:
-            return None
-        if number & 1 or number > ZIGZAG_MAX or body[after_id:end] != self._last_tail:
-            return None
-        method_end = end + len(self._last_method)
-        if body[end:method_end] == self._last_method:
-            method: bytes | None = last.header
-        else:
-            method, method_end = _read_or_none(body, end)
-        parameter = _read_or_none(body, method_end)[0]
-        _, client_id, retry_count, state_id, _, _, context = last
-        return Request(
-            number >> 1, client_id, retry_count, state_id, method or b"", parameter, context
-        )
+            while offset < total:
+                size, head, low, rest, tail, method_size = layout.unpack_from(data, offset)
+                if head != last_head or tail != last_tail or low & 0x81 != marks:
+                    break
+                upper, end = _upper_id_bits(rest), offset + 4 + size
+                if upper is None or method_size > 127 or end > total:
+                    break
+                method_start = offset + layout.size
+                method_end = method_start + method_size
+                length, start = data[method_end], method_end + 1
+                if length > 127:
+                    length, start = read_varint(data, method_end)
+                if start + length != end or size > self._frame_bytes_max:
+                    break
+                call_id, method = upper | low >> 1 & 63, data[method_start:method_end]
+                fields = call_id, client_id, retries, state_id, method, data[start:end], context
+                events.append(_new_tuple(Request, fields))
+                offset = end
+        except (struct.error, IndexError, PeerError):
+            pass  # The frame is incomplete or damaged, which the decoder finds out.
+        return offset
 
     def _store_header(self, request: Request, body: bytes, end: int) -> Request:
-        """Stores the call for `_parse_like_last`, unless its header has more than 127 bytes.
-
-        `end` is the offset after the header.
-        """
-        if body[0] < 128 and body[1:CALL_ID_OFFSET] == CALL_HEAD:
-            self._last_tail = body[read_varint(body, CALL_ID_OFFSET)[1] : end]
-            self._last_method = delimited(request.header)
-            self._last = request
+        """Stores the header, which ends at `end`, for `_split_like_last`."""
+        id_start = read_varint(body, 0)[1] + len(CALL_HEAD)
+        head = body[:id_start]
+        if end <= COPIED_BYTES_MAX and head.endswith(CALL_HEAD):
+            number, id_end = read_varint(body, id_start)
+            if number == request.call_id << 1:
+                layout = struct.Struct(f">i{id_start}sB{id_end - id_start - 1}s{end - id_end}sB")
+                _, client_id, retries, state_id, _, _, context = request
+                marks, tail = body[id_start] & 0x80, body[id_end:end]
+                self._last = layout, head, marks, tail, client_id, retries, state_id, context
         return request
 
     def _request(
@@ -567,9 +605,9 @@ class ServerConnection:
     def reply_tail(self, client_id: bytes, retry_count: int) -> bytes:
         """Returns the fields of a SUCCESS header after the call id. They are cached for the last
         client id."""
-        key = (client_id, retry_count)
-        if key != self._reply_key:
-            self._reply_key, self._reply_tail = key, _reply_tail(client_id, retry_count)
+        if client_id != self._reply_client_id or retry_count != self._reply_retry_count:
+            self._reply_client_id, self._reply_retry_count = client_id, retry_count
+            self._reply_tail = b"\x10\x00\x18\x09" + _client_fields(client_id, retry_count)
         return self._reply_tail
 
 
@@ -638,22 +676,20 @@ def _caller_of(context: Context, address: str, port: int) -> Caller:
     return Caller(info.effectiveUser, info.realUser, address, port)
 
 
-def _reply_tail(client_id: bytes, retry_count: int) -> bytes:
-    return b"\x10\x00\x18\x09\x3a" + delimited(client_id) + b"\x40" + varint(zigzag(retry_count))
+def _client_fields(client_id: bytes, retry_count: int) -> bytes:
+    return b"\x3a%b%b\x40%b" % (_varint(len(client_id)), client_id, _varint(zigzag(retry_count)))
 
 
 def success_frame(call_id: int, tail: bytes, payload: bytes, state_id: int | None = None) -> bytes:
     """Builds a SUCCESS response. `tail` comes from ServerConnection.reply_tail."""
-    number = varint(call_id & 0xFFFFFFFF)
     if state_id is not None:
-        tail += b"\x48" + varint(state_id & 0xFFFFFFFFFFFFFFFF)
-    size, payload_size = 1 + len(number) + len(tail), len(payload)
-    header_length = size.to_bytes() if size < 128 else varint(size)
-    payload_length = varint(payload_size)
-    total = len(header_length) + size + len(payload_length) + payload_size
-    return b"".join(
-        (LENGTH.pack(total), header_length, b"\x08", number, tail, payload_length, payload)
-    )
+        tail += b"\x48" + _varint(state_id & 0xFFFFFFFFFFFFFFFF)
+    if call_id < 128 or len(tail) > 120:
+        return frame(delimited(b"\x08" + varint(call_id & 0xFFFFFFFF) + tail), delimited(payload))
+    rest, length = _varint(call_id >> 7), _varint(len(payload))
+    size = 2 + len(rest) + len(tail)
+    start = _pack_reply_start(1 + size + len(length) + len(payload), size, 8, call_id & 127 | 128)
+    return b"".join((start, rest, tail, length, payload))
 
 
 def failure_frame(
@@ -667,21 +703,24 @@ def failure_frame(
     state_id: int | None = None,
 ) -> bytes:
     """Builds an ERROR or FATAL response, which is a header and nothing after it."""
-    header = ResponseHeader(
-        callId=call_id & 0xFFFFFFFF,
-        status=status,
-        serverIpcVersionNum=VERSION,
-        exceptionClassName=fault.wire_class,
-        errorMsg=fault.message,
-        errorDetail=_DETAILS.get(type(fault), ResponseHeader.ERROR_APPLICATION)
-        if detail is None
-        else detail,
-        clientId=client_id,
-        retryCount=retry_count,
+    if detail is None:
+        detail = _DETAILS.get(type(fault), _APPLICATION)
+    name, text = fault.wire_class.encode(), fault.message.encode()
+    # The tags are those of RpcResponseHeaderProto, whose constructor would take twice as long.
+    header = b"\x08%b\x10%c\x18\x09\x22%b%b\x2a%b%b\x30%c%b" % (
+        varint(call_id & 0xFFFFFFFF),
+        status,
+        _varint(len(name)),
+        name,
+        _varint(len(text)),
+        text,
+        detail,
+        _client_fields(client_id, retry_count),
     )
     if state_id is not None:
-        header.stateId = state_id
-    return frame(delimited(header.SerializeToString()))
+        header += b"\x48" + _varint(state_id & 0xFFFFFFFFFFFFFFFF)
+    length = _varint(len(header))
+    return LENGTH.pack(len(length) + len(header)) + length + header
 
 
 class Response(NamedTuple):

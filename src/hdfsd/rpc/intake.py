@@ -96,7 +96,8 @@ class Intake:
         self, peer: Peer, caller: Caller, events: list[ServerEvent], index: int, bytes_max: int
     ) -> int:
         """Serves the request at `index`, or a run that begins there and whose replies take about
-        `bytes_max` at most. Returns the number of requests that it has consumed."""
+        `bytes_max` at most. That is 0 for a call that the extension has declined already. Returns
+        the number of requests that it has consumed."""
         request: Request = events[index]  # type: ignore[assignment]
         stages, repeats = self._policy.stages, self._repeats
         try:
@@ -129,7 +130,7 @@ class Intake:
         if peer.term.has_ended and peer.term.bars(method):
             may_run = False
         if route.run_handler is not None and may_run:
-            if served := self.offer_run(peer, caller, events, index, bytes_max):
+            if bytes_max and (served := self.offer_run(peer, caller, events, index, bytes_max)):
                 return served
             self._native_counts.declined[method.name] += 1
 
@@ -152,10 +153,13 @@ class Intake:
         return 1
 
     def run_key(self, peer: Peer, caller: Caller, header: bytes) -> Hashable | None:
-        """Returns a value that is equal for the calls that may share a run, or None if calls with
-        this request header share no runs."""
-        route, run_key = self._routes.cached.get(header), self._policy.stages.run_key
-        if route is None or route.run_handler is None or run_key is None:
+        """Returns a value that is equal for the calls that the extension may answer together, or
+        None if it answers no calls with this request header for several connections."""
+        try:
+            route, run_key = self._routes.find(header), self._policy.stages.run_key
+        except RemoteFault:
+            return None
+        if route.run_handler is None or run_key is None:
             return None
         if peer.authorized_protocol not in (None, route.method.protocol):
             return None

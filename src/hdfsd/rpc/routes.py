@@ -117,6 +117,6 @@ def parse_parameter(route: Route, parameter: bytes | None) -> Message:
         raise InvalidProtocolBuffer(str(error)) from error
     if not message.IsInitialized():
         raise InvalidProtocolBuffer(missing_fields(message))
-    if field := bad_string(message, parameter):
+    if not parameter.isascii() and (field := bad_string(message, parameter)):
         raise InvalidProtocolBuffer(f"String field {field} is not UTF-8")
     return message

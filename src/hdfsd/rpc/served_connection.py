@@ -46,8 +46,9 @@ log = logging.getLogger(__name__)
 DAEMON_GRACE_MS = 60_000
 """When file descriptors run out, the connection that has been idle longest is closed. This much is
 taken off the idle time of other daemons, because losing their connections can cause a failover."""
-RUN_KEYS_MAX = 32
-"""The number of request headers whose run keys a connection remembers."""
+RUN_KEYS_MAX = 128
+RUN_HEADER_BYTES_MAX = 128
+"""The number and the size of the request headers whose run keys a connection remembers."""
 
 
 class Server(PeerServer, Protocol):
@@ -207,34 +208,39 @@ class ServedConnection(asyncio.Protocol):
     # -- shared runs
 
     def take_call(self, data: bytes, now_ns: int, groups: Groups) -> None:
-        """Adds the received call to a group of similar calls from other connections, which the
-        native extension answers together. Any other data is served as usual."""
+        """Adds the received call to a group of calls from other connections, which are answered
+        together. Any other data is served as usual."""
         server, transport = self._server, self._transport
         if transport is None or transport.is_closing():
             return
         self.peer.received_ns = now_ns
         server.counts.received_bytes += len(data)
         events = self._core.receive(data)
-        self.run_keys = self._run_keys if self._core.is_between_calls else None
+        if self.outbox.loan is not None:
+            self._publish_run_keys()
         is_waiting = self._backlog or self._is_client_slow or self._waiting_for is not None
         if len(events) == 1 and not is_waiting:
             request = events[0]
             if type(request) is Request:
-                if key := self._run_keys.get(request.header) or self._find_run_key(request.header):
-                    groups[key][self] = request
-                    return
+                key = self._run_keys.get(request.header) or self._find_run_key(request.header)
+                groups[key][self] = request
+                return
         self.peer.mark_ns = self._now_ns()
         self._accept(events)
 
-    def _find_run_key(self, header: bytes) -> RunKey | None:
+    def _publish_run_keys(self) -> None:
+        self.run_keys = self._run_keys if self._core.is_between_calls else None
+
+    def _find_run_key(self, header: bytes) -> RunKey:
         assert self._core.caller is not None
         key = self._server.shared_runs.key_of(self.peer, self._core.caller, header)
-        if key is not None and len(self._run_keys) < RUN_KEYS_MAX:
+        if len(header) <= RUN_HEADER_BYTES_MAX and len(self._run_keys) < RUN_KEYS_MAX:
             self._run_keys[header] = key
         return key
 
     def forget_run_keys(self) -> None:
         self._run_keys.clear()
+        self.reclaim_socket()  # The extension remembers the key of a lent socket's last call.
 
     def lend_socket(self) -> None:
         """Lets the extension read the socket in place of the transport."""
@@ -242,6 +248,7 @@ class ServedConnection(asyncio.Protocol):
         if transport is not None and self.is_reading and not transport.is_closing():
             if loan := self._server.shared_runs.borrow(self, transport, self._core.private_frames):
                 self.outbox.loan = loan
+                self._publish_run_keys()
                 transport.pause_reading()
 
     def reclaim_socket(self) -> None:
@@ -265,7 +272,7 @@ class ServedConnection(asyncio.Protocol):
         return waiting is None
 
     def serve_call(self, request: Request) -> None:
-        """Serves a call from `take_call` that no shared run has answered."""
+        """Serves a call from `take_call` outside of a shared run."""
         if not self._server.is_broken:
             self.peer.mark_ns = self._now_ns()
             self._accept([request])

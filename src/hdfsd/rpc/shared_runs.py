@@ -2,8 +2,9 @@
 
 Most clients have one call in flight. The data that their connections receive in one turn of the
 event loop is therefore served together, at the start of the next turn. Calls of one method whose
-callers are alike for its handler share a run. A connection serves everything else itself, including
-each call that the handler leaves.
+callers are alike for the extension share one of its runs. All other single calls, of any method,
+share a mixed run: they are dispatched one after the other, and their replies are sent afterwards.
+Python is much faster while no system calls interrupt it.
 
 While many connections are ready in each turn, the extension reads their sockets in place of their
 transports, groups their calls, and sends their replies together. It spreads the system calls over
@@ -12,8 +13,8 @@ ends.
 
 Each caller of such a run counts as one writer for the group commit (D3). Each call has the rights
 of its own user, and only a run of `create` is limited to one host. No runs are shared with the log
-of slow calls, or in the simulator. With a call queue, calls share runs while the queue is empty and
-a turn has at most 32 of them; their users are charged as usual.
+of slow calls, or in the simulator. With a call queue, only the extension's runs are shared, while
+the queue is empty and a turn has at most 32 calls; their users are charged as usual.
 """
 
 from __future__ import annotations
@@ -49,7 +50,7 @@ UNGATHERED = 15
 received data. Gathering costs time, and saves none on a server that is not busy."""
 EMPTY_RUNS_MAX = 2
 """The number of shared runs in a row that answer nothing, after which the rest of their group is
-served call by call. A connection offers a declined call again, so each such run is wasted."""
+served call by call. The offer of a single call costs less."""
 BUSY_MIN = 4
 """The number of connections with data in one turn from which the extension reads their sockets."""
 LONE_TURNS_MAX = 16
@@ -64,9 +65,16 @@ class Server(PeerServer, Protocol):
     intake: Intake
     scheduler: Scheduler | None
 
+    @property
+    def is_broken(self) -> bool: ...
+
 
 class RunKey:
     """One value of `Intake.run_key`. It is compared by identity, which is faster."""
+
+
+MIXED = RunKey()
+"""The key of the calls that the extension does not answer together."""
 
 
 class Member(Protocol):
@@ -81,6 +89,7 @@ class Member(Protocol):
     def take_call(self, data: bytes, now_ns: int, groups: Groups) -> None: ...
     def lend_socket(self) -> None: ...
     def reclaim_socket(self) -> None: ...
+    def update_reading(self) -> None: ...
     def admit(self, request: Request) -> bool: ...
     def serve_call(self, request: Request) -> None: ...
 
@@ -104,10 +113,12 @@ class SharedRuns:
         """The number of lent sockets that had data in their last turn."""
         self._lone_turns = 0
         self._send_by_ns = 0
+        self._dispatched: list[Peer] = []
+        """The connections of the mixed run whose replies are not sent yet."""
 
-    def key_of(self, peer: Peer, caller: Caller, header: bytes) -> RunKey | None:
+    def key_of(self, peer: Peer, caller: Caller, header: bytes) -> RunKey:
         value = self._intake.run_key(peer, caller, header)
-        return None if value is None else self._keys.setdefault(value, RunKey())
+        return MIXED if value is None else self._keys.setdefault(value, RunKey())
 
     def borrow(
         self,
@@ -163,7 +174,6 @@ class SharedRuns:
             work()
             return
         sockets.is_queueing = True
-        self._send_by_ns = self.now_ns() + QUEUED_NS_MAX
         try:
             work()
         finally:
@@ -181,9 +191,20 @@ class SharedRuns:
             member.peer.outbox.send(frame)
 
     def _send_if_due(self) -> None:
-        if self._sockets is not None and self.now_ns() > self._send_by_ns:
-            self._send_queued(self._sockets)
+        if self.now_ns() > self._send_by_ns:
+            self._end_mixed_run()
+            if self._sockets is not None:
+                self._send_queued(self._sockets)
             self._send_by_ns = self.now_ns() + QUEUED_NS_MAX
+
+    def _end_mixed_run(self) -> None:
+        peers, self._dispatched = self._dispatched, []
+        for peer in peers:
+            try:
+                peer.end_batch()
+            except Exception:  # outermost: a bug ends only its connection (P9)
+                log.exception("unexpected error: closing a connection")
+                peer.abort()
 
     def _send_queued(self, sockets: native.extension.Sockets) -> None:
         sent_bytes, unsent = sockets.send_queued()
@@ -209,30 +230,57 @@ class SharedRuns:
         if len(arrived) == 1:
             self._ungathered = UNGATHERED
         self._serve(arrived, defaultdict(dict))
-        if len(arrived) + self._ready >= BUSY_MIN:
+        if native.AVAILABLE and len(arrived) + self._ready >= BUSY_MIN:
             for member in arrived:
                 member.lend_socket()
 
     def _serve(self, arrived: dict[Member, bytes], groups: Groups) -> None:
         now_ns = self.now_ns()
+        self._send_by_ns = now_ns + QUEUED_NS_MAX
         for member, data in arrived.items():
             try:
                 member.take_call(data, now_ns, groups)
             except Exception:  # noqa: BLE001 - outermost: a bug ends only its connection (P9)
                 _abort(member)
-            self._send_if_due()
+            if self._sockets is not None:
+                self._send_if_due()
         scheduler = self._server.scheduler
-        may_share = scheduler is None or scheduler.may_skip(sum(map(len, groups.values())))
-        for group in groups.values():
+        may_share = scheduler is None or (
+            MIXED not in groups and scheduler.may_skip(sum(map(len, groups.values())))
+        )
+        for key, group in groups.items():
             try:
-                if may_share and len(group) > 1:
+                if may_share and key is not MIXED and len(group) > 1:
                     self._serve_group(group)
                 else:
-                    for member, request in group.items():
-                        member.serve_call(request)
-                        self._send_if_due()
+                    self._serve_mixed(group.items(), BYTES_MAX)
             except Exception:  # noqa: BLE001 - outermost: no client may wait for ever
                 _abort(*group)
+        if self._dispatched:
+            self._end_mixed_run()
+
+    def _serve_mixed(self, calls: Iterable[tuple[Member, Request]], bytes_max: int) -> None:
+        """Adds calls to the mixed run, or to the call queue. `bytes_max` is for `Intake.take`."""
+        server = self._server
+        unanswered_max, mark_ns = server.limits.unanswered_max, self.now_ns()
+        for member, request in calls:
+            try:
+                if server.scheduler is not None:
+                    member.serve_call(request)
+                elif not server.is_broken and member.admit(request):
+                    peer, caller = member.peer, member.caller
+                    assert caller is not None
+                    peer.mark_ns, peer.is_dispatching = mark_ns, True
+                    self._dispatched.append(peer)
+                    self._intake.take(peer, caller, [request], 0, bytes_max)
+                    if peer.unanswered >= unanswered_max:
+                        member.update_reading()
+                    mark_ns = peer.mark_ns
+            except Exception:  # noqa: BLE001 - outermost: a bug ends only its connection (P9)
+                _abort(member)
+            if mark_ns > self._send_by_ns:
+                self._send_if_due()
+                mark_ns = self.now_ns()
 
     def _serve_group(self, group: dict[Member, Request]) -> None:
         """Serves calls with equal keys. A call that is not admitted stays with its connection."""
@@ -245,15 +293,15 @@ class SharedRuns:
             except Exception:  # noqa: BLE001 - outermost: a bug must not affect other users (P9)
                 _abort(member)
         index, empty_runs = 0, 0
-        while index < len(members):
-            if empty_runs < EMPTY_RUNS_MAX and index + 1 < len(members):
-                count = self._offer(members, requests, index)
-                index += count
-                empty_runs = 0 if count else empty_runs + 1
-            if index < len(members):
-                members[index].serve_call(requests[index])
-                index += 1
-            self._send_if_due()
+        while empty_runs < EMPTY_RUNS_MAX and index + 1 < len(members):
+            if count := self._offer(members, requests, index):
+                index, empty_runs = index + count, 0
+                self._send_if_due()
+            else:
+                self._serve_mixed([(members[index], requests[index])], 0)
+                index, empty_runs = index + 1, empty_runs + 1
+        if index < len(members):
+            self._serve_mixed(zip(members[index:], requests[index:], strict=True), BYTES_MAX)
 
     def _offer(self, members: list[Member], requests: list[Request], start: int) -> int:
         """Offers the calls from `start` on as a run, and returns the number of answered ones."""

@@ -117,11 +117,6 @@ class AuditLog:
         self._now_ns = clock.now_ns
         self._debug_commands = frozenset(settings.debug_commands)
         self._texts = _TextCache(settings)
-        self._forms_groups = settings.in_background
-        self._group: tuple[str, str, bytes] | None = None
-        """The command, permission and context of `_paths`, whose lines are not written yet."""
-        self._paths: list[str] = []
-        self._call: Call | None = None
         self._refresh_ns = 0
         self._line_start = ""
         self._is_on = False
@@ -133,7 +128,7 @@ class AuditLog:
         rule = RULES.get(method.protocol, {}).get(method.name)
         if method.name in TOKEN_METHODS:
             rule = token_rule(method.name, self._short_name)
-        if isinstance(rule, PathRule) and self._forms_groups:
+        if isinstance(rule, PathRule):
             return self._watch_path(method, handler, rule)
         make_rule = RULE_MAKERS.get(method.name) if rule is None else lambda request, ns: rule
         if make_rule is None:
@@ -150,15 +145,19 @@ class AuditLog:
             except DENIALS:
                 self._note(chosen(request, None, self._state.namespace), call)
                 raise
-            return self._noted(result, chosen, request, call)
+            if type(result) is not method.response or call.is_repeated:
+                return self._noted(result, chosen, request, call)
+            if entries := chosen(request, result, self._state.namespace):
+                self._note(entries, call)
+            return result
 
         return audited
 
     def _watch_path(self, method: Method, handler: Handler, rule: PathRule) -> Handler:
-        """Works like `watch`, but collects the paths of consecutive calls whose lines are otherwise
-        equal. Formatting them together costs half as much."""
+        """Works like `watch`, but formats the usual line of a call with one path directly."""
         output, state, response = self._output, self._state, method.response
         command, path_of, shows_permission = rule.command, rule.path_of, rule.shows_permission
+        now_ns, by_id = self._now_ns, self._texts.by_id
 
         def audited(request: Any, call: Call) -> Result:
             if output.holds_calls:
@@ -170,36 +169,20 @@ class AuditLog:
                 raise
             if type(result) is not response or call.is_repeated:
                 return self._noted(result, rule, request, call)
-            path = path_of(request)
-            shown = permission_at(state.namespace, path) if shows_permission else NULL
-            if (command, shown, call.context) == self._group:
-                self._paths.append(path)
-            else:
-                if self._group is not None:
-                    self._end_group()
-                self._group, self._paths, self._call = (command, shown, call.context), [path], call
-                call.after_batch(self._end_group)
+            texts = by_id.get(id(call.caller))
+            if texts is None or now_ns() >= self._refresh_ns:
+                texts = self._texts_of(call)
+            if self._is_on and command not in self._hidden:
+                path = path_of(request)
+                shown = permission_at(state.namespace, path) if shows_permission else NULL
+                output.write(
+                    f"{self._line_start}{texts.allowed}{command}"
+                    f"\tsrc={path if is_plain(path) else escaped(path)}"
+                    f"\tdst=null\tperm={shown}{texts[call.context]}".encode()
+                )
             return result
 
         return audited
-
-    def _end_group(self) -> None:
-        """Writes the collected lines. A group never outlasts the batch of its connection."""
-        group, call, paths = self._group, self._call, self._paths
-        if group is None or call is None:
-            return
-        self._group = self._call = None
-        (command, shown, context), texts = group, self._texts_of(call)
-        if self._is_on and command not in self._hidden:
-            head = f"{self._line_start}{texts.allowed}{command}\tsrc="
-            tail = f"\tdst=null\tperm={shown}{texts[context]}"
-            sources = paths if is_plain("".join(paths)) else map(escaped, paths)
-            self._output.write(f"{head}{(tail + head).join(sources)}{tail}".encode())
-
-    def _write(self, lines: bytes) -> None:
-        if self._group is not None:
-            self._end_group()
-        self._output.write(lines)
 
     def _noted(self, result: Result, rule: Rule, request: Message, call: Call) -> Result:
         """Logs a handler's result, now or when it is ready. After work, the handler runs again."""
@@ -245,7 +228,7 @@ class AuditLog:
                 self._refresh()
                 caller, until_ns, audit = run.caller, self._refresh_ns, None
                 if self._is_on and command not in self._hidden:
-                    audit = *parts_of(caller), parts_of, self._write
+                    audit = *parts_of(caller), parts_of, output.write
             run.audit = audit
             return handler(run)
 
@@ -296,8 +279,8 @@ class AuditLog:
         return self._texts.add(call.caller, _protocol_of(call)) if texts is None else texts
 
     def _note(self, entries: Iterable[Entry], call: Call | _Read) -> None:
-        texts = self._texts_of(call)
         for allowed, command, source, target, permission in entries:
+            texts = self._texts_of(call)
             if self._is_on and command not in self._hidden:
                 line = (
                     f"{self._line_start}{texts.allowed if allowed else texts.denied}{command}"
@@ -305,7 +288,7 @@ class AuditLog:
                     f"\tdst={NULL if target is None else escaped(target)}"
                     f"\tperm={permission}{texts[call.context]}"
                 )
-                self._write(line.encode())
+                self._output.write(line.encode())
 
 
 def _protocol_of(call: Call | _Read) -> str:
