@@ -262,7 +262,10 @@ class NameNodeState:
         while removal.is_snapshot_cleanup_waiting(self.namespace):
             self._free_next()
             yield
-        self.blocks.edits.remove_unowned()
+            edits = self.blocks.edits
+            if edits.unowned and not removal.is_snapshot_cleanup_waiting(self.namespace):
+                edits.remove_unowned()
+                yield
 
     def _free_next(self) -> None:
         """Frees some inodes, or the blocks of several such steps, which are cheaper together."""

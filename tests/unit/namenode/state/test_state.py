@@ -287,3 +287,13 @@ def test_a_step_of_a_deletion_is_bounded_by_its_blocks(files: int, last: EditOp)
     counts += [len(state.blocks.blocks) for _ in state.free_waiting()]
     assert (counts[0], counts[-1]) == (3 * REMOVAL_STEP, 0)
     assert all(before - after <= REMOVAL_STEP for before, after in pairwise(counts))
+
+
+def test_a_caller_with_no_snapshot_cleanup_to_await_removes_no_blocks() -> None:
+    """Each `getQuotaUsage` is such a caller, and many of them may run without a pause."""
+    state = fresh()
+    ids = range(FIRST.block_id, FIRST.block_id + REMOVAL_STEP + 10)
+    blocks = [Block(BlockId(one), LENGTH, FIRST.gen_stamp) for one in ids]
+    replay(state, [add_op("/f", 16386), close_op("/f", *blocks), ops.DeleteOp("/f", 5)])
+    assert list(state.free_snapshot_states()) == []
+    assert len(state.blocks.blocks) == 10
