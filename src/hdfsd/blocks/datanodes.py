@@ -359,7 +359,7 @@ class DataNode:
 
     @property
     def urgent_count(self) -> int:
-        """The number of its queued orders for blocks and groups that one more loss would end."""
+        """The number of queued orders for blocks and groups that one more loss would destroy."""
         return urgent_in(self.transfers) + urgent_in(self.reconstructions)
 
     def queue_order(self, order: Transfer | Reconstruction) -> None:

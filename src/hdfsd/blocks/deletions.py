@@ -84,7 +84,7 @@ class Deletions:
         self._unconfirmed.pop(block_id, None)
 
     def await_reports(self, sent: Mapping[int, Deletion], now_ms: int) -> None:
-        """Works like `await_report` for deletions that have had their first command."""
+        """Works like `await_report` for deletions that were just sent for the first time."""
         self.stop_awaiting_all(sent)
         self._unconfirmed.update(zip(sent, zip(sent.values(), repeat(now_ms), repeat(1))))
 

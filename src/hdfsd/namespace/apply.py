@@ -535,7 +535,7 @@ def _times(ns: Namespace, op: ops.TimesOp, now_ms: int) -> Sequence[Effect]:
 
 
 def set_times(ns: Namespace, changes: Sequence[tuple[int, int, int]]) -> None:
-    """Takes rows with their modification and access times. A negative time means no change."""
+    """Sets the modification and access times of rows. A negative time means no change."""
     newest_ids = newest_of_all(ns, [row for row, _, _ in changes])
     for (row, mtime_ms, atime_ms), newest_id in zip(changes, newest_ids, strict=True):
         if mtime_ms >= 0 or not is_shared(ns, row, ACCESS_TIMES):

@@ -10,7 +10,7 @@ STEP_ENTRIES = 10_000
 
 
 class Garbage:
-    """Tables that nothing else refers to. Only lists and paged dicts are divided."""
+    """Tables that nothing else refers to. Only lists and paged dicts are freed in parts."""
 
     def __init__(self) -> None:
         self._tables: list[Sized] = []

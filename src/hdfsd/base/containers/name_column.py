@@ -23,7 +23,7 @@ def names_of(names: NameColumn, rows: Sequence[int]) -> list[bytes]:
 
 
 def copy_names(names: NameColumn, rows: Sequence[int], to: Sequence[int]) -> None:
-    """Gives the rows `to` the names of `rows`. Unlike an assignment, it never stores one twice."""
+    """Gives the rows `to` the names of `rows`. Each pair shares the memory of its name."""
     if isinstance(names, list):
         for row, target in zip(rows, to, strict=True):
             names[target] = names[row]

@@ -1,4 +1,4 @@
-"""Core. Encodes a command to delete replicas from columns."""
+"""Core. Encodes the command that tells a DataNode to delete replicas, for all of them at once."""
 
 from __future__ import annotations
 
@@ -16,7 +16,8 @@ _ENTRY = datanode.BlockCommandProto(
     targetStorageUuids=[hdfs.StorageUuidsProto()],
     targetStorageTypes=[hdfs.StorageTypesProto()],
 ).SerializePartialToString()
-"""One block without targets. Each number takes ten bytes, which protobuf shortens for the wire."""
+"""The encoding of one block without targets. Each number is padded to ten bytes, so that all
+entries have one size. Protobuf removes the padding when it serializes the command."""
 _STARTS = 3, 14, 25
 """The offsets of the id, the generation stamp and the length in an entry."""
 _SHIFTS = np.arange(0, 64, 7, dtype=np.uint64)

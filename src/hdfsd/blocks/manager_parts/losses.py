@@ -17,7 +17,7 @@ from hdfsd.blocks.repair.redundancy import Redundancy
 from hdfsd.blocks.rowset import RowSet
 
 STEP_LOST = 250
-"""The number of awaited copies of dead nodes after which a step ends."""
+"""A step ends once it has cancelled this many copies from or to dead nodes."""
 
 
 class Losses:

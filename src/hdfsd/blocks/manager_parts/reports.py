@@ -29,9 +29,9 @@ Changes = datanode.BlockReceivedAndDeletedRequestProto
 _Change = tuple[Storage, datanode.ReceivedDeletedBlockInfoProto]
 
 STEP_CHANGES = 250
-"""The changes that one step processes singly. The most expensive change takes about 0.1 ms."""
+"""The number of changes that one step processes singly. Each takes up to about 0.1 ms."""
 STEP_DELETIONS = 2_000
-"""The deletions that one step processes together."""
+"""The number of deletions that one step processes together."""
 
 
 class ReplicaReports:

@@ -12,7 +12,7 @@ from hdfsd.blocks.rowset import RowSet
 BATCH_ROWS = 8_000
 """The number of rows in a step. If all are units or have surplus replicas, it takes about 30 ms."""
 HELD_HEARTBEATS = 5
-"""The most heartbeat intervals for which a steady flow of lowered replications is collected."""
+"""A row with a lowered replication waits at most this many heartbeat intervals for further rows."""
 
 
 class DeferredRows:

@@ -151,7 +151,7 @@ class PendingCopies:
             self._pending.pop(block_id, None)
 
     def _count(self, block_id: BlockId, pending: _Awaited, change: int) -> None:
-        """Adds the block to the records of its DataNodes, or with -1 removes it."""
+        """Adds the block to the records of its DataNodes, or removes it if `change` is -1."""
         record = set.add if change > 0 else set.discard
         if pending.source is not None:
             record(self._by_node[pending.source], block_id)

@@ -1,7 +1,8 @@
 """Core. Chooses the surplus replicas of many blocks at once, and checks that they may be deleted.
 
 The results equal those of the rules for one row, in placement.excess, striped.spread and
-repair.removals. A row that needs more than its holders and their places is left to those rules.
+repair.removals. Those rules still decide if a row's storages differ in type, or if one of them is
+stale, silent or out of service.
 """
 
 from __future__ import annotations
@@ -87,7 +88,7 @@ class Surplus:
         return rows, holders[levels, np.arange(len(rows))]
 
     def _least(self, holders: Numbers, *keys: Numbers | Mask) -> Numbers:
-        """Finds the holder in each column that has the lowest keys, and then the least space."""
+        """Finds the holder in each column that has the lowest keys, then the least free space."""
         space = self._table.of_storages(holders, lambda one: min(one.remaining, -_NEVER), 0)
         levels: Numbers = np.lexsort((space, *reversed(keys), holders == 0), axis=0)[0]
         return levels
@@ -95,8 +96,8 @@ class Surplus:
     def check(
         self, node: DataNode, rows: Numbers, stamps: list[int], since_ms: list[int]
     ) -> tuple[Mask, Mask]:
-        """Returns which of the node's replicas are good ones that others can replace now, and
-        which they can replace after their next heartbeats (P5, B3)."""
+        """Returns two masks of the node's good replicas: those that may be deleted now, and those
+        that may be deleted once the other holders have sent another heartbeat (P5, B3)."""
         table, judge, rules = self._table, self._judge, self._settings.placement
         holders = table.holders(rows)
         nodes = table.node_numbers(holders)

@@ -44,7 +44,7 @@ class Verdicts:
         """Whether the block or group lacks replicas, and one more loss would destroy it."""
         self.has_surplus = np.zeros(len(rows), np.bool_)
         """Whether the row is undecided only because it has too many live replicas. A unit is
-        marked only if its second copy is the only one in its group."""
+        marked only if it has two copies and no other unit of its group has several."""
 
     def moves(
         self, waiting: Sequence[WaitingRows], *, is_striped: bool

@@ -268,7 +268,8 @@ class NameNodeState:
                 yield
 
     def _free_next(self) -> None:
-        """Frees some inodes, or the blocks of several such steps, which are cheaper together."""
+        """Frees some inodes, or removes the blocks that earlier steps have collected. Blocks are
+        cheaper to remove in large batches."""
         edits = self.blocks.edits
         if len(edits.unowned) >= REMOVAL_STEP or not removal.is_waiting(self.namespace):
             edits.remove_unowned()

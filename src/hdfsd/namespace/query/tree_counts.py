@@ -450,7 +450,7 @@ def _deleted_below(ns: Namespace, directory_ids: list[int]) -> Iterator[list[int
     """Yields the former children of directories and everything below them in parts. The tree may
     change between two parts."""
     size, waiting = _batch_size(ns) // _SINGLE_COST + 1, directory_ids[::-1]
-    # An entry has a directory's row and id, and where to continue. With `is_index`, that is an index
+    # An entry has a directory's row and id, and where to continue. With `is_index`, it is an index
     # into the children that still await their deletion. Otherwise it is the row of a former child.
     stack: list[tuple[int, int, bool, int]] = []
     while stack or waiting:

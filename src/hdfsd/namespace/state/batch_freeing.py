@@ -43,7 +43,7 @@ _VERSIONS_PER_COST = 4
 
 
 class _Batch:
-    """The first of some rows, as many as one step can afford."""
+    """As many rows from the start of a list as one step can afford."""
 
     _has_deleted_rows = False
 
@@ -64,7 +64,8 @@ class _Batch:
         self._cut(fits & ~_are_renamed(ns, rows) & ~_have_rare_attributes(ns, rows))
 
     def _cut(self, fits: Flags) -> None:
-        """Takes the rows that the batch handles itself, and shortens the batch to its cost."""
+        """Shortens the batch to the cost of one step. `fits` marks the rows that are handled in
+        bulk; the others cost more."""
         blocks, versions = self._blocks[: len(fits)], self._versions[: len(fits)]
         costs = np.maximum(blocks, np.where(fits, 1, self._single_cost))
         costs += np.where(fits, versions // _VERSIONS_PER_COST, versions)
@@ -81,8 +82,8 @@ class Deletion(_Batch):
     """The rows of whole trees, in which each directory comes after its children."""
 
     def __init__(self, ns: Namespace, listed: list[int], cost_max: int, single_cost: int) -> None:
-        """Also leaves out the rows that no snapshot contains but that something still refers to,
-        and the directories that must wait for a row below them."""
+        """Leaves two more kinds of rows to the caller: those that are in no snapshot but have
+        versions or former children, and the directories above any row that is left to it."""
         super().__init__(ns, listed, cost_max, single_cost)
         rows, fits, snapshots = self.rows, self._fits, ns.snapshots
         self._newest = integers(newest_of_all(ns, rows.tolist()))

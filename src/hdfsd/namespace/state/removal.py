@@ -136,7 +136,7 @@ def _last_trees(ns: Namespace, top: int, cost_max: int) -> tuple[list[int], int]
         history.record_modification_for(ns, row, newest_snapshot(ns, row))
         path.append(row)
         cost += _share(ns) * (len(path) > _LEVELS_PER_ROW)
-    # The stack has the complement of each directory whose children are above it.
+    # A directory waits on the stack as `~row` until its children have been listed.
     rows: list[int] = []
     stack, level, left = [*children[path[-1] if path else top][-cost_max:]], len(path), cost_max
     kinds = ns.kinds

@@ -30,7 +30,7 @@ from hdfsd.namespace.state.inode_columns import (
 from hdfsd.namespace.state.tree import Namespace
 
 BLOCKS_MAX = 128
-"""The most blocks in all states of a file in a step's batch. Longer files prolong the step."""
+"""A file with more blocks than this in all its states would make a batch take too long."""
 WIDE_LEVEL = 32
 _LOW_BITS = (1 << 14) - 1
 
@@ -112,7 +112,7 @@ def _have_same_blocks(ns: Namespace, states: Integers, copies: Integers) -> Flag
 
 
 def stored_bytes(ns: Namespace, states: Integers, ec_policy_id: int = 0) -> Integers:
-    """Returns the bytes in one replica of each file, or with a policy in all units."""
+    """Returns the bytes in one replica of each file, or in all its units if a policy is given."""
     blocks = ns.blocks
     ids, lengths = np.asarray(blocks.ids)[states], np.asarray(blocks.lengths)[states]
     found = _with_parity(ns, lengths * (ids != NO_BLOCK), ec_policy_id)
@@ -157,7 +157,7 @@ def sum_up_wide_levels(ns: Namespace, directories: Sequence[int]) -> list[int]:
     """Does the work of `DirectoryTotals.sum_up` from the leaves upwards, as long as a level has
     many directories. Returns the directories that are left for that method."""
     own, parents, rows = ns.totals, np.asarray(ns.parents), integers(directories)
-    # A directory counts its unfinished subdirectories. The last entry belongs to NO_ROW.
+    # `waiting` counts each directory's unfinished subdirectories. Its last entry is for NO_ROW.
     waiting = np.zeros(len(parents) + 1, np.int32)
     np.add.at(waiting, parents[rows], np.int32(1))
     level = rows[waiting[rows] == 0]
