@@ -6,7 +6,7 @@ file must write the checksum file again, or delete it.
 
 from __future__ import annotations
 
-import contextlib
+import errno
 import os
 import posixpath
 import struct
@@ -19,6 +19,8 @@ from hdfsd.wire.checksum import CRC_BYTES, ChecksumType, ChunkChecksum
 MAGIC = b"crc\0"
 _HEADER = struct.Struct(">4si")
 _READ_BYTES = 1 << 18
+_ABSENT = errno.ENOENT, errno.ENAMETOOLONG
+"""The errors that mean that a file has no checksum file."""
 
 
 def checksum_path(path: str) -> str:
@@ -34,15 +36,21 @@ def is_checksum_file(name: str) -> bool:
 
 def forget(path: str) -> None:
     """Deletes the checksum file of a file that has changed."""
-    with contextlib.suppress(FileNotFoundError):
+    try:
         os.unlink(checksum_path(path))
+    except OSError as error:
+        if error.errno not in _ABSENT:
+            raise
 
 
 def follow(source: str, target: str) -> None:
     """Renames the checksum file of a file that has been renamed."""
     try:
         os.replace(checksum_path(source), checksum_path(target))
-    except FileNotFoundError:
+    except OSError as error:
+        if error.errno not in _ABSENT:
+            raise
+        forget(source)
         forget(target)
 
 

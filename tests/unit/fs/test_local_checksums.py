@@ -49,3 +49,9 @@ def test_a_key_turns_the_check_off(home: Path) -> None:
     assert main(["-cp", "g", "h"]) == 1
     assert main(["-D", "fs.file.checksum.verify=false", "-cp", "g", "h"]) == 0
     assert (home / "h").read_bytes() == b"changed"
+
+
+def test_a_name_may_be_too_long_to_have_a_checksum_file(home: Path) -> None:
+    name = "g" * (255 - len("._COPYING_"))
+    assert main(["-get", "f", name]) == 0
+    assert names(home) == ["f", name]
