@@ -85,8 +85,6 @@ RETRY_COUNT_NONE = -1
 CALL_HEAD = b"\x08\x02\x10\x00\x18"
 """The first bytes of a call's header: RPC_PROTOCOL_BUFFER, RPC_FINAL_PACKET, the tag of the call
 id."""
-CALL_ID_OFFSET = 6
-"""The offset of the call id in a frame whose header is shorter than 128 bytes."""
 ZIGZAG_MAX = 0xFFFFFFFF
 COPIED_BYTES_MAX = 4096
 """The size up to which copying a frame is faster than decoding its header."""
@@ -290,8 +288,8 @@ class ServerConnection:
         "_frames",
         "_head",
         "_identity",
-        "_last",
         "_is_within_frame",
+        "_last",
         "_login",
         "_reply_client_id",
         "_reply_retry_count",

@@ -94,6 +94,8 @@ class Peer:
         """The counts of the client's user; None before its first call."""
         self.is_dispatching = False
         """Whether the calls of a read are being dispatched, which `end_batch` ends."""
+        self.send_with_others: Callable[[Peer], None] | None = None
+        """The function that has deferred replies sent soon, if the connection shares runs."""
         self._batch_work: dict[Callable[[], None], None] = {}
         self._flush_scheduled = False
         self._disconnect_listeners: dict[Hashable, Callable[[], None]] = {}
@@ -348,7 +350,9 @@ class Peer:
         # Many deferred calls are released together: one write sends all their replies.
         if self.is_dispatching:
             return
-        if not self.unanswered:
+        if self.send_with_others is not None:
+            self.send_with_others(self)
+        elif not self.unanswered:
             self.outbox.flush()
         elif not self._flush_scheduled:
             self._flush_scheduled = True

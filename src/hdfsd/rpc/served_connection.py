@@ -288,6 +288,8 @@ class ServedConnection(asyncio.Protocol):
             and transport is not None
             and transport.get_extra_info("socket") is not None
         )
+        if self._shares_runs:
+            self.peer.send_with_others = server.shared_runs.send_soon
 
     # -- the call queue
 

@@ -199,7 +199,7 @@ class RpcServer:
         """Replaces the call queue. Waiting calls move to the new one, or are dispatched at once."""
         former = self.scheduler
         self.scheduler = (
-            None if settings is None else Scheduler(settings, self.clock, self._is_change)
+            None if settings is None else Scheduler(settings, self.clock, self.is_change)
         )
         if former is not None:
             if self.scheduler is not None:
@@ -219,7 +219,7 @@ class RpcServer:
             self.counts.backed_off += 1
             raise
 
-    def _is_change(self, request: Request) -> bool:
+    def is_change(self, request: Request) -> bool:
         try:
             return not self.routes.find(request.header).method.read_only
         except RemoteFault:

@@ -48,9 +48,6 @@ BYTES_MAX = 1 << 20
 UNGATHERED = 15
 """The number of reads that are served at once after a turn in which only one connection has
 received data. Gathering costs time, and saves none on a server that is not busy."""
-EMPTY_RUNS_MAX = 2
-"""The number of shared runs in a row that answer nothing, after which the rest of their group is
-served call by call. The offer of a single call costs less."""
 BUSY_MIN = 4
 """The number of connections with data in one turn from which the extension reads their sockets."""
 LONE_TURNS_MAX = 16
@@ -67,6 +64,7 @@ class Server(PeerServer, Protocol):
 
     @property
     def is_broken(self) -> bool: ...
+    def is_change(self, request: Request) -> bool: ...
 
 
 class RunKey:
@@ -113,8 +111,9 @@ class SharedRuns:
         """The number of lent sockets that had data in their last turn."""
         self._lone_turns = 0
         self._send_by_ns = 0
-        self._dispatched: list[Peer] = []
-        """The connections of the mixed run whose replies are not sent yet."""
+        self._dispatched: dict[Peer, None] = {}
+        """The connections whose replies from Python are not sent yet."""
+        self._is_send_scheduled = False
 
     def key_of(self, peer: Peer, caller: Caller, header: bytes) -> RunKey:
         value = self._intake.run_key(peer, caller, header)
@@ -190,15 +189,29 @@ class SharedRuns:
         for member, frame in left:
             member.peer.outbox.send(frame)
 
+    def send_soon(self, peer: Peer) -> None:
+        """Sends a connection's output after the other replies that are being released."""
+        self._dispatched[peer] = None
+        if not self._is_send_scheduled:
+            self._is_send_scheduled = True
+            asyncio.get_running_loop().call_soon(self._send_released)
+
+    def _send_released(self) -> None:
+        self._is_send_scheduled = False
+        self.send_together(self._end_mixed_run)
+
     def _send_if_due(self) -> None:
         if self.now_ns() > self._send_by_ns:
-            self._end_mixed_run()
-            if self._sockets is not None:
-                self._send_queued(self._sockets)
-            self._send_by_ns = self.now_ns() + QUEUED_NS_MAX
+            self._send_all()
+
+    def _send_all(self) -> None:
+        self._end_mixed_run()
+        if self._sockets is not None:
+            self._send_queued(self._sockets)
+        self._send_by_ns = self.now_ns() + QUEUED_NS_MAX
 
     def _end_mixed_run(self) -> None:
-        peers, self._dispatched = self._dispatched, []
+        peers, self._dispatched = self._dispatched, {}
         for peer in peers:
             try:
                 peer.end_batch()
@@ -235,6 +248,8 @@ class SharedRuns:
                 member.lend_socket()
 
     def _serve(self, arrived: dict[Member, bytes], groups: Groups) -> None:
+        if self._dispatched:
+            self._send_all()  # Released replies must not wait for new calls.
         now_ns = self.now_ns()
         self._send_by_ns = now_ns + QUEUED_NS_MAX
         for member, data in arrived.items():
@@ -271,7 +286,7 @@ class SharedRuns:
                     peer, caller = member.peer, member.caller
                     assert caller is not None
                     peer.mark_ns, peer.is_dispatching = mark_ns, True
-                    self._dispatched.append(peer)
+                    self._dispatched[peer] = None
                     self._intake.take(peer, caller, [request], 0, bytes_max)
                     if peer.unanswered >= unanswered_max:
                         member.update_reading()
@@ -279,7 +294,7 @@ class SharedRuns:
             except Exception:  # noqa: BLE001 - outermost: a bug ends only its connection (P9)
                 _abort(member)
             if mark_ns > self._send_by_ns:
-                self._send_if_due()
+                self._send_all()
                 mark_ns = self.now_ns()
 
     def _serve_group(self, group: dict[Member, Request]) -> None:
@@ -292,16 +307,17 @@ class SharedRuns:
                     requests.append(request)
             except Exception:  # noqa: BLE001 - outermost: a bug must not affect other users (P9)
                 _abort(member)
-        index, empty_runs = 0, 0
-        while empty_runs < EMPTY_RUNS_MAX and index + 1 < len(members):
-            if count := self._offer(members, requests, index):
-                index, empty_runs = index + count, 0
-                self._send_if_due()
-            else:
+        index = 0
+        while index + 1 < len(members):
+            count = self._offer(members, requests, index)
+            index += count
+            self._send_if_due()
+            # A run of reads also ends at its limits, so the next read is offered again.
+            if index < len(members) and (not count or self._server.is_change(requests[index])):
                 self._serve_mixed([(members[index], requests[index])], 0)
-                index, empty_runs = index + 1, empty_runs + 1
+                index += 1
         if index < len(members):
-            self._serve_mixed(zip(members[index:], requests[index:], strict=True), BYTES_MAX)
+            self._serve_mixed([(members[index], requests[index])], BYTES_MAX)
 
     def _offer(self, members: list[Member], requests: list[Request], start: int) -> int:
         """Offers the calls from `start` on as a run, and returns the number of answered ones."""

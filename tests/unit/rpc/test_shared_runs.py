@@ -160,6 +160,7 @@ async def test_replies_edits_audit_log_and_counts_are_those_of_python(
             await turn(some, [frame[:cut] for frame, cut in zip(frames, cuts, strict=True)])
             replies = await turn(some, [f[cut:] for f, cut in zip(frames, cuts, strict=True)])
             await until(lambda server=twin.server: server.unanswered() == (0, 0))
+            await asyncio.sleep(0)
             replies = [early + peer.replies() for early, peer in zip(replies, some, strict=True)]
             results.append(
                 [
@@ -236,21 +237,14 @@ async def test_a_held_run_that_fails_ends_only_its_connections(node: ServedNameN
 
 
 @in_loop
-async def test_few_declined_calls_are_offered_twice(
-    node: ServedNameNode, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    peers, offers = [*await three(node), *await three(node)], []
-    offer = node.server.intake.offer_run
-
-    def note_shared(*arguments: Any, senders: Any = None) -> int:
-        if senders:
-            offers.append(arguments)
-        return offer(*arguments, senders=senders)
-
-    monkeypatch.setattr(node.server.intake, "offer_run", note_shared)
-    root = c.GetFileInfoRequestProto(src="/").SerializeToString()
-    assert ids(await turn(peers, [frame_of("getFileInfo", root, 1)] * 6)) == [[1]] * 6
-    assert len(offers) == shared_runs.EMPTY_RUNS_MAX
+async def test_a_declined_change_is_offered_once(node: ServedNameNode) -> None:
+    peers = [*await three(node), *await three(node)]
+    bad, intake = frame_of("mkdirs", b"", 9), node.server.intake
+    with patch.object(intake, "offer_run", wraps=intake.offer_run) as offer:
+        replies = await turn(peers, [bad, bad, *mkdirs(1), bad, *mkdirs(2, 3)])
+    assert ids(replies) == [[9], [9], [1], [9], [2], [3]]
+    assert [call.args[3] for call in offer.call_args_list] == [0, 1, 2, 4]
+    assert ("mkdirs", 3, 3) in node.server.counts.native.methods()
 
 
 @in_loop
@@ -611,6 +605,20 @@ async def test_a_queued_reply_is_sent_before_its_connection_closes(crowd: Crowd)
     await warm_up(crowd)
     await crowd.send(frame_of("getFileInfo", STAT, 4) + b"\xff" * 8)
     assert ids(await crowd.replies()) == [list(range(5))] * CLIENTS
+
+
+@in_crowd
+async def test_no_lent_socket_makes_a_change_after_its_term(crowd: Crowd) -> None:
+    server = crowd.node.server
+    for frame in mkdirs(2, 3):
+        await crowd.send(frame)
+    txid = crowd.node.state.applied_txid
+    server.policy.terms.current.is_active = lambda: True
+    server.policy.terms.end(0)
+    server.forget_run_keys()
+    await crowd.send(*mkdirs(4))
+    assert crowd.node.state.applied_txid == txid
+    assert {some[-1].fault.message for some in await crowd.replies()} == {OLD_CONNECTION}
 
 
 @pytest.mark.parametrize("count", [1, 3])

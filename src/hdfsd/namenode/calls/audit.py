@@ -128,55 +128,34 @@ class AuditLog:
         rule = RULES.get(method.protocol, {}).get(method.name)
         if method.name in TOKEN_METHODS:
             rule = token_rule(method.name, self._short_name)
-        if isinstance(rule, PathRule):
-            return self._watch_path(method, handler, rule)
-        make_rule = RULE_MAKERS.get(method.name) if rule is None else lambda request, ns: rule
-        if make_rule is None:
+        make_rule = RULE_MAKERS.get(method.name) if rule is None else None
+        if rule is None and make_rule is None:
             return handler
         # Health checks, transitions and checkpoints must not wait for the log.
         may_wait = method.protocol == CLIENT_PROTOCOL
+        output, state, now_ns, by_id = self._output, self._state, self._now_ns, self._texts.by_id
 
         def audited(request: Any, call: Call) -> Result:
-            if self._output.holds_calls and may_wait:
+            if output.holds_calls and may_wait:
                 return self._once_there_is_room(audited, request, call)
-            chosen = make_rule(request, self._state.namespace)
+            chosen = rule if make_rule is None else make_rule(request, state.namespace)
+            assert chosen is not None
             try:
                 result = handler(request, call)
             except DENIALS:
-                self._note(chosen(request, None, self._state.namespace), call)
+                self._note(chosen(request, None, state.namespace), call)
                 raise
-            if type(result) is not method.response or call.is_repeated:
+            is_executed = type(result) is method.response and not call.is_repeated
+            if not is_executed or type(chosen) is not PathRule:
                 return self._noted(result, chosen, request, call)
-            if entries := chosen(request, result, self._state.namespace):
-                self._note(entries, call)
-            return result
-
-        return audited
-
-    def _watch_path(self, method: Method, handler: Handler, rule: PathRule) -> Handler:
-        """Works like `watch`, but formats the usual line of a call with one path directly."""
-        output, state, response = self._output, self._state, method.response
-        command, path_of, shows_permission = rule.command, rule.path_of, rule.shows_permission
-        now_ns, by_id = self._now_ns, self._texts.by_id
-
-        def audited(request: Any, call: Call) -> Result:
-            if output.holds_calls:
-                return self._once_there_is_room(audited, request, call)
-            try:
-                result = handler(request, call)
-            except DENIALS:
-                self._note(rule(request, None, state.namespace), call)
-                raise
-            if type(result) is not response or call.is_repeated:
-                return self._noted(result, rule, request, call)
             texts = by_id.get(id(call.caller))
             if texts is None or now_ns() >= self._refresh_ns:
                 texts = self._texts_of(call)
-            if self._is_on and command not in self._hidden:
-                path = path_of(request)
-                shown = permission_at(state.namespace, path) if shows_permission else NULL
+            if self._is_on and chosen.command not in self._hidden:
+                path = chosen.path_of(request)
+                shown = permission_at(state.namespace, path) if chosen.shows_permission else NULL
                 output.write(
-                    f"{self._line_start}{texts.allowed}{command}"
+                    f"{self._line_start}{texts.allowed}{chosen.command}"
                     f"\tsrc={path if is_plain(path) else escaped(path)}"
                     f"\tdst=null\tperm={shown}{texts[call.context]}".encode()
                 )

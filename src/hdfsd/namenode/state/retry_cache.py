@@ -36,7 +36,8 @@ class RetryCache(Generic[T]):
     def __init__(self, *, life_ms: int, entries_max: int) -> None:
         self._life_ms = life_ms
         self._entries_max = entries_max
-        self._entries: dict[bytes, KnownCall[T]] = {}
+        self._entries: dict[bytes, tuple[T | None, int]] = {}
+        """The fields of each KnownCall. The garbage collector stops visiting a plain tuple."""
         self._order: deque[bytes] = deque()
         """The keys, oldest first: a dict finds its first key slowly after many deletions."""
         self._next_expiry_ms = 0
@@ -49,44 +50,36 @@ class RetryCache(Generic[T]):
 
     def find(self, client_id: bytes, call_id: int, now_ms: int) -> KnownCall[T] | None:
         """Returns the entry of an earlier attempt, unless it has expired."""
-        if not _identifies(client_id, call_id):
+        if len(client_id) != CLIENT_ID_BYTES or call_id < 0:
             return None
-        entry = self._entries.get(_key(client_id, call_id))
-        if entry is None or entry.expires_ms <= now_ms:
+        entry = self._entries.get(client_id + call_id.to_bytes(CALL_ID_BYTES))
+        if entry is None or entry[1] <= now_ms:
             return None
         self.found_count += 1
-        return entry
+        return KnownCall(*entry)
 
     def add(self, client_id: bytes, call_id: int, answer: T | None, now_ms: int) -> None:
         """Remembers a logged call; ids that no client sends (empty, negative) are ignored."""
-        if not _identifies(client_id, call_id):
+        if len(client_id) != CLIENT_ID_BYTES or call_id < 0:
             return
         if now_ms >= self._next_expiry_ms:
             self.expire(now_ms)
-        key = _key(client_id, call_id)
+        key = client_id + call_id.to_bytes(CALL_ID_BYTES)
         known = self._entries.get(key)
         if known is not None:
-            self._entries[key] = KnownCall(answer, known.expires_ms)
+            self._entries[key] = answer, known[1]
             return
         if len(self._order) >= self._entries_max:
             del self._entries[self._order.popleft()]
-        self._entries[key] = KnownCall(answer, now_ms + self._life_ms)
+        self._entries[key] = answer, now_ms + self._life_ms
         self._order.append(key)
         self.added_count += 1
 
     def expire(self, now_ms: int) -> bool:
         """Removes some of the expired entries; returns True if none is left."""
         for _ in range(EXPIRED_MAX):
-            if not self._order or self._entries[self._order[0]].expires_ms > now_ms:
+            if not self._order or self._entries[self._order[0]][1] > now_ms:
                 self._next_expiry_ms = now_ms + EXPIRY_INTERVAL_MS
                 return True
             del self._entries[self._order.popleft()]
         return False
-
-
-def _identifies(client_id: bytes, call_id: int) -> bool:
-    return len(client_id) == CLIENT_ID_BYTES and call_id >= 0
-
-
-def _key(client_id: bytes, call_id: int) -> bytes:
-    return client_id + call_id.to_bytes(CALL_ID_BYTES, "big")
