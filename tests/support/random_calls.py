@@ -196,6 +196,8 @@ class JobCalls(RandomCalls):
                 request.recursive = self._usually(True, False)
             case "rename2":
                 request.overwriteDest, request.moveToTrash = flag, self._usually(False, True)
+                if flag and self.random.random() < 0.5:
+                    request.src, request.dst = self._existing(FILE), self._existing(FILE)
             case "addBlock":
                 request.src = self._usually(request.src, self._existing(FILE))
                 request.fileId = self._usually(request.fileId, 0, request.fileId + 1)

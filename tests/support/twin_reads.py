@@ -83,6 +83,9 @@ class _Comparison:
             for method in READING:
                 chosen = [self._path(method, paths) for _ in range(CALLS_PER_RUN)]
                 await self._compare(method, chosen)
+            files = [path for path, kind in paths if kind == FILE]
+            for method in ("getFileInfo", "getListing", "getContentSummary"):
+                await self._compare(method, ["/", *files[number::ROUNDS][:CALLS_PER_RUN], "/none"])
         await node.server.stop()
         return self._seen + node.answered_natively
 
@@ -94,6 +97,8 @@ class _Comparison:
             paths = list(_paths(walk.ns, "", ROOT, CURRENT))
             present = [path for path, kind in paths if kind == DIRECTORY and "/." not in path]
             await self._compare("getContentSummary", present[1:])
+            await self._compare("getContentSummary", ["/"])
+            await self._compare("getContentSummary", [p for p, kind in paths if kind == FILE][::3])
             for method in ("getFileInfo", "getContentSummary"):
                 await self._compare(
                     method, [self._path(method, paths) for _ in range(CALLS_PER_RUN)]

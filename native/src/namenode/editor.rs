@@ -46,7 +46,7 @@ struct Writer<'py> {
 pub struct Editor<'py> {
     pub tree: Tree<'py>,
     pub stripings: Stripings<'py>,
-    /// The module `namenode.state.native_rules`.
+    /// The module `namenode.state.native_changes`.
     pub rules: Object<'py>,
     pub last_inode_id: i64,
     /// Blocks of deleted files, which the caller removes from the block map.
@@ -196,10 +196,16 @@ impl<'py> Editor<'py> {
         Ok(())
     }
 
-    pub fn rename(&mut self, source: &Subtree, target: &Place, time_ms: i64) -> Outcome {
-        require(target.row.is_none() && !source.rows.contains(&target.directory))?;
+    pub fn rename(&mut self, source: &Subtree, to: &str, overwrite: bool, time_ms: i64) -> Outcome {
+        let target = self.tree.place(to)?;
+        require(!source.rows.contains(&target.directory))?;
         self.check_change(target.directory)?;
         let row = source.rows[0];
+        if target.row.is_some() {
+            require(overwrite && self.tree.file_at(&target)? != self.tree.file_at(&source.place)?)?;
+            let replaced = self.subtree(to)?;
+            self.delete(&replaced, time_ms)?;
+        }
         if self.tree.kinds.get(row) == DIRECTORY {
             self.tree.flush()?;
             call!(self.tree.namespace, set_parent(row, target.directory));
@@ -215,6 +221,10 @@ impl<'py> Editor<'py> {
         let old = self.tree.permission(row)?;
         let permission = self.intern_permission(&old.user, &old.group, mode & 0o1777)?;
         self.tree.perms.set(row, permission);
+        if self.tree.kinds.get(row) == DIRECTORY {
+            let ns = &self.tree.namespace;
+            call!(attr!(ns.traversals), clear());
+        }
         Ok(())
     }
 
@@ -306,7 +316,9 @@ impl<'py> Editor<'py> {
         if self.tree.kinds.get(rows[0]) == DIRECTORY {
             self.tree.forget_directory(path, rows[0])?;
         }
-        call!(self.children, remove_at(place.directory, place.index));
+        // The index in `place` is outdated if a rename has just replaced a sibling.
+        let index = self.tree.find(place.directory, place.name)?.index;
+        call!(self.children, remove_at(place.directory, index));
         self.charge(place.directory, *usage, -1)?;
         self.touch(place.directory, time_ms);
         Ok(())

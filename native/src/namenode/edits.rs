@@ -78,7 +78,7 @@ pub enum Edit<'a> {
     Add(NewFile<'a>),
     Mkdir(NewInode<'a>),
     Delete { path: &'a str, time_ms: i64, call: CallId<'a> },
-    Rename { source: &'a str, target: &'a str, time_ms: i64, call: CallId<'a> },
+    Rename { source: &'a str, target: &'a str, overwrite: bool, time_ms: i64, call: CallId<'a> },
     AddBlock { path: &'a str, last_blocks: Vec<Block>, call: CallId<'a> },
     Close { path: &'a str, mtime_ms: i64, atime_ms: i64, blocks: Vec<Block> },
     Times { path: &'a str, mtime_ms: i64, atime_ms: i64 },
@@ -88,6 +88,8 @@ pub enum Edit<'a> {
 }
 
 // --- decoding ---
+
+const RENAME_OVERWRITE: u8 = 1;
 
 /// Returns the edit with this txid at the start of `data`, and the size of its frame.
 pub fn decode(data: &[u8], txid: i64) -> Option<(Edit<'_>, usize)> {
@@ -117,11 +119,9 @@ impl<'a> Input<'a> {
             }
             RENAME | RENAME_OLD => {
                 let (source, target, time_ms) = (self.string()?, self.string()?, self.i64()?);
-                if opcode == RENAME {
-                    let options = self.u32()?; // The options matter only if the target exists.
-                    self.take(options as usize)?;
-                }
-                Edit::Rename { source, target, time_ms, call: self.call()? }
+                let option_count = if opcode == RENAME { self.u32()? } else { 0 };
+                let overwrite = self.take(option_count as usize)?.contains(&RENAME_OVERWRITE);
+                Edit::Rename { source, target, overwrite, time_ms, call: self.call()? }
             }
             ADD_BLOCK => {
                 let (path, last_blocks) = (self.string()?, self.last_blocks()?);

@@ -14,9 +14,9 @@ use crate::helpers;
 use crate::messages::GetListing;
 use crate::namenode::access::{EXECUTE, READ};
 use crate::namenode::locations::Locator;
-use crate::namenode::reads::{Reader, Reading};
+use crate::namenode::reads::{Reader, Reading, Target};
 use crate::namenode::status::{Status, or_else};
-use crate::namenode::tree::{DIRECTORY, FILE, Permission, Row};
+use crate::namenode::tree::{FILE, Permission, Row};
 use crate::objects::{Object, attr};
 use crate::outcome::{Outcome, present, require};
 use crate::output::Output;
@@ -77,6 +77,7 @@ pub fn get_listing<'py>(
 #[derive(Default)]
 struct Page {
     header: Vec<u8>,
+    is_missing: bool,
     entries: Vec<Entry>,
     names: Vec<u8>,
     /// The encoded fields that `Status` lacks, such as the locations of files.
@@ -106,10 +107,14 @@ impl Page {
     ) -> Outcome<Self> {
         let start_after = present(request.start_after.as_deref())?;
         require(!start_after.starts_with(b"/"))?;
-        let target = present(reader.resolve(call, request.src())?)?;
+        let Some(target) = reader.resolve(call, request.src())? else {
+            return Ok(Page { is_missing: true, ..Page::default() });
+        };
+        if reader.tree.kinds.get(target.row) == FILE {
+            return Self::of_file(reader, locator, &target);
+        }
         let (directory, policy) = (target.row, reader.policy_of(&target)?);
         let Reader { tree, who, .. } = reader;
-        require(tree.kinds.get(directory) == DIRECTORY)?;
         who.check(tree, directory, READ | EXECUTE)?;
 
         let start = tree.find(directory, start_after)?;
@@ -153,13 +158,35 @@ impl Page {
         Ok(page)
     }
 
+    /// Lists a file, as one entry without a name.
+    fn of_file<'py>(
+        reader: &mut Reader<'py>,
+        locator: Option<&mut Locator>,
+        file: &Target<'py>,
+    ) -> Outcome<Self> {
+        let mut page = Page::default();
+        let mut status = reader.status(file, file.row, 0, &mut page.extras)?;
+        status.policy = reader.policy_of(file)?;
+        if let Some(locator) = locator {
+            locator.write_whole(&mut page.extras, reader, file, file.row)?;
+        }
+        page.permissions.push(reader.tree.permission(file.row)?);
+        page.entries.push(Entry { status, ends: (0, page.extras.len()), permission: 0 });
+        page.size = STATUS_BYTES + page.extras.len();
+        Ok(page)
+    }
+
     /// Returns the encoded reply. The first thread that asks for it encodes it.
     fn frame(&self) -> &[u8] {
         self.frame.get_or_init(|| {
             let mut frame = Vec::with_capacity(self.size);
             write_frame(&mut frame, |out| {
                 out.extend_from_slice(&self.header);
-                out.delimited(|response| response.message(1, |listing| self.write(listing)));
+                out.delimited(|response| {
+                    if !self.is_missing {
+                        response.message(1, |listing| self.write(listing))
+                    }
+                });
             });
             frame
         })

@@ -10,7 +10,7 @@ use crate::namenode::file_keys::{STATUS_FIELD, Zone};
 use crate::namenode::past::{Past, snapshot_named};
 use crate::namenode::status::{HAS_CRYPT, HAS_EC, Status, or_else, own_policy, policy_below};
 use crate::namenode::striping::{Stripings, for_striped};
-use crate::namenode::tree::{DIRECTORY, FILE, PATH_BYTES_MAX, Row, Tree, plain};
+use crate::namenode::tree::{DIRECTORY, FILE, PATH_BYTES_MAX, ROOT, Row, Tree, plain};
 use crate::objects::{Object, attr};
 use crate::outcome::{Outcome, present, require};
 use crate::output::Output;
@@ -28,7 +28,7 @@ pub fn get_file_info<'py>(run: Run<'py>, reading: Reading<'py>) -> PyResult<Answ
 /// Returns the module with the parts of reads that Python computes.
 pub fn rules(py: Python<'_>) -> PyResult<&Bound<'_, PyModule>> {
     static MODULE: PyOnceLock<Py<PyModule>> = PyOnceLock::new();
-    let import = || py.import("hdfsd.namespace.query.native_rules").map(Bound::unbind);
+    let import = || py.import("hdfsd.namespace.query.native_queries").map(Bound::unbind);
     Ok(MODULE.get_or_try_init(py, import)?.bind(py))
 }
 
@@ -60,7 +60,7 @@ impl<'py> Reader<'py> {
     }
 
     /// Resolves a path that the caller may traverse, or returns `None` if nothing is there.
-    /// Declines the root, symbolic links, and paths that are not in their plain form.
+    /// Declines symbolic links and paths that are not in their plain form.
     pub fn resolve(&mut self, call: &Call, path: &str) -> Outcome<Option<Target<'py>>> {
         self.who.switch_to(call)?;
         if let Some(observed_txid) = self.observed_txid {
@@ -68,6 +68,9 @@ impl<'py> Reader<'py> {
         }
         require(path.starts_with('/') && path.len() <= PATH_BYTES_MAX)?;
         call.audit_path(path);
+        if path == "/" {
+            return Ok(Some(self.at(ROOT)?));
+        }
         let in_snapshot = path.contains("/.").then(|| path.split_once("/.snapshot/")).flatten();
         let (above, rest) = present(in_snapshot.or_else(|| path.rsplit_once('/')))?;
         let (directory, exists) = self.tree.nearest_directory(above)?;

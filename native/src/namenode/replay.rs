@@ -81,9 +81,9 @@ impl Replay<'_, '_> {
                 editor.delete(&subtree, time_ms)?;
                 self.remember(call);
             }
-            Edit::Rename { source, target, time_ms, call } => {
-                let (source, target) = (editor.subtree(source)?, editor.tree.place(target)?);
-                editor.rename(&source, &target, time_ms)?;
+            Edit::Rename { source, target, overwrite, time_ms, call } => {
+                let source = editor.subtree(source)?;
+                editor.rename(&source, target, overwrite, time_ms)?;
                 self.remember(call);
             }
             Edit::AddBlock { path, last_blocks, call } => {

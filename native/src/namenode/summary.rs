@@ -86,7 +86,7 @@ impl Handler for Summary<'_> {
         // Both requests consist of a path in their first field.
         let request: GetFileInfo = present(exactly(call.parameter))?;
         let top = present(self.reader.resolve(call, present(request.src.as_deref())?)?)?;
-        require(self.reader.tree.kinds.get(top.row) == DIRECTORY)?;
+        let ec_policy = self.ec_policy_of(&top)?;
         let (inodes_max, space_max, types_max) = self.quotas_of(&top)?;
         let (counts, with_deleted) = self.count(&top)?;
         let deleted = self.count_deleted(top.row, &with_deleted)?;
@@ -107,8 +107,7 @@ impl Handler for Summary<'_> {
             for (field, total) in (8..).zip([length, files, directories, space]) {
                 out.number(field, narrow(total)?);
             }
-            let name = top.ec_policy.as_ref().map_or(Ok(""), |name| name.extract())?;
-            out.bytes(12, name.as_bytes());
+            out.bytes(12, ec_policy.as_bytes());
             Ok(())
         })
     }
@@ -128,6 +127,20 @@ fn write_types(out: &mut Vec<u8>, quotas: ByType, consumed: ByType) {
 }
 
 impl<'py> Summary<'py> {
+    /// Returns the name of the erasure coding policy that a summary shows.
+    fn ec_policy_of(&mut self, top: &Target) -> Outcome<String> {
+        let tree = &mut self.reader.tree;
+        if tree.kinds.get(top.row) == DIRECTORY {
+            return Ok(top.ec_policy.as_ref().map_or(Ok(String::new()), |name| name.extract())?);
+        }
+        let (id, ns) = (tree.any_layout(top.row)?.ec_policy_id, &tree.namespace);
+        if self.reader.stripings.get(ns, id)?.is_none() {
+            return Ok("Replicated".into());
+        }
+        let policy = call!(attr!(ns.retained), ec_policy(id));
+        Ok(attr!(policy.name).extract()?)
+    }
+
     /// Returns the quotas for inodes, space and storage types.
     fn quotas_of(&self, top: &Target) -> Outcome<(i64, i64, ByType)> {
         let ns = &self.reader.tree.namespace;
@@ -152,7 +165,12 @@ impl<'py> Summary<'py> {
     fn count(&mut self, top: &Target) -> Outcome<(Counts, Vec<Parent>)> {
         let (mut counts, mut with_deleted, mut others) =
             (Counts::default(), vec![], Vec::with_capacity(32));
-        let mut directories = vec![(top.row, self.reader.policy_of(top)?)];
+        let policy = self.reader.policy_of(top)?;
+        if self.reader.tree.kinds.get(top.row) == FILE {
+            self.count_file(top.row, top.row, policy, &mut counts)?;
+            return Ok((counts, with_deleted));
+        }
+        let mut directories = vec![(top.row, policy)];
         while let Some((directory, inherited)) = directories.pop() {
             let Reader { tree, who, .. } = &mut self.reader;
             who.check(tree, directory, READ | EXECUTE)?;

@@ -137,7 +137,7 @@ impl Writer<'_> {
         Ok(())
     }
 
-    /// Renames to a path that does not exist. `has_options` is true for rename2.
+    /// Renames to a new path, or a file onto another file. `has_options` is true for rename2.
     fn rename(&mut self, call: &Call, has_options: bool) -> Outcome {
         let request: Rename = present(exactly(call.parameter))?;
         require(request.overwrite.is_some() == has_options)?;
@@ -164,7 +164,7 @@ impl Writer<'_> {
         let (paths, wall_ms) = ([request.src(), request.dst()], self.given.wall_ms);
         let frame = Frame::rename(self.next_txid(), paths, logged, wall_ms, call.id);
         let frame = self.fitting(frame)?;
-        self.editor.rename(&source, &target, wall_ms)?;
+        self.editor.rename(&source, request.dst(), request.overwrite(), wall_ms)?;
         self.log(&frame);
         self.remember(call);
         Ok(())

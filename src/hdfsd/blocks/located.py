@@ -118,15 +118,15 @@ class LocatedBlocks:
     ) -> None:
         """Fills `into` as `located_block` would."""
         into.CopyFrom(self._template(tuple(storages)))
-        into.corrupt = corrupt
-        into.offset = offset
+        if corrupt or offset:
+            into.corrupt, into.offset = corrupt, offset
         extended = into.b
         extended.blockId = block.block_id & (1 << 64) - 1
         extended.generationStamp = block.gen_stamp
         extended.numBytes = block.num_bytes
 
     def _template(self, storages: tuple[Storage, ...]) -> hdfs.LocatedBlockProto:
-        infos = [node_info(storage.node) for storage in storages]
+        infos = [storage.node.info or node_info(storage.node) for storage in storages]
         known = self._templates.get(storages)
         if known is not None and all(map(is_, infos, known.infos)):
             return known.message

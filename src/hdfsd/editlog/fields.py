@@ -98,7 +98,7 @@ def encode_utf8(text: str) -> bytes:
     """Encodes a string in Java's legacy format, prefixed with its length. Raises IllegalArgument if
     the string is too long; Hadoop's UTF8 class truncates it instead, which would lose a path.
     """
-    raw = legacy_utf8(text)
+    raw = text.encode() if text.isascii() and "\0" not in text else legacy_utf8(text)
     if len(raw) > UTF8_BYTES_MAX:
         raise IllegalArgument(
             f"a string of {len(raw)} bytes does not fit into an edit log op"
@@ -198,8 +198,13 @@ def read_acl_list(data: bytes, pos: int) -> tuple[tuple[AclEntry, ...], int]:
         name = None
         if bits & 0x40:
             name, pos = read_utf8(data, pos)
-        entries.append(AclEntry(bits >> 3 & 3, bits >> 5 & 1, bits & 7, name))
+        entries.append(_listed_acl_entry(bits, name))
     return tuple(entries), pos
+
+
+@lru_cache(maxsize=1024)
+def _listed_acl_entry(bits: int, name: str | None) -> AclEntry:
+    return AclEntry(bits >> 3 & 3, bits >> 5 & 1, bits & 7, name)
 
 
 def write_acl_list(value: tuple[AclEntry, ...]) -> bytes:
@@ -261,19 +266,31 @@ def _write_xattr_pb(value: tuple[str, tuple[XAttr, ...]]) -> bytes:
 def _read_acl_pb(data: bytes, pos: int) -> tuple[tuple[str, tuple[AclEntry, ...]], int]:
     raw, pos = read_delimited(data, pos)
     message = _parse(editlog_messages.AclEditLogProto, raw)
-    entries = tuple(
+    src = message.src
+    message.ClearField("src")
+    return (src, _acl_entries(message.SerializePartialToString())), pos
+
+
+@lru_cache(maxsize=1024)
+def _acl_entries(raw: bytes) -> tuple[AclEntry, ...]:
+    return tuple(
         AclEntry(e.type, e.scope, e.permissions, e.name if e.HasField("name") else None)
-        for e in message.entries
+        for e in editlog_messages.AclEditLogProto.FromString(raw).entries
     )
-    return (message.src, entries), pos
 
 
 def _write_acl_pb(value: tuple[str, tuple[AclEntry, ...]]) -> bytes:
     src, entries = value
-    message = editlog_messages.AclEditLogProto(src=src)
+    path = editlog_messages.AclEditLogProto(src=src).SerializeToString()
+    return write_delimited(path + _render_acl_entries(tuple(entries)))
+
+
+@lru_cache(maxsize=1024)
+def _render_acl_entries(entries: tuple[AclEntry, ...]) -> bytes:
+    message = editlog_messages.AclEditLogProto()
     for e in entries:
         message.entries.add(type=e.type, scope=e.scope, permissions=e.permission, name=e.name)
-    return write_delimited(message.SerializeToString())
+    return message.SerializePartialToString()
 
 
 # -- blocks ----------------------------------------------------------------------------------

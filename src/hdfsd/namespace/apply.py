@@ -50,7 +50,7 @@ from hdfsd.namespace.state.inode import (
 from hdfsd.namespace.state.pending_recovery import PendingRecovery
 from hdfsd.namespace.state.snapshot import QUOTA_MAX, SnapshottableDirectory
 from hdfsd.namespace.state.snapshot_history import Freed
-from hdfsd.namespace.state.storage_policy import with_policy
+from hdfsd.namespace.state.storage_policy import policy_of_xattrs, with_policy
 from hdfsd.namespace.state.stored_names import names_in_acl
 from hdfsd.namespace.state.tree import Namespace
 
@@ -311,6 +311,9 @@ def _update_blocks(
     if len(old) > len(new) + 1:
         raise mismatch(op, "more than the last block is missing")
     history.record_write(ns, row, is_shared(ns, row, WRITES))
+    is_same = old == new
+    if is_same and not closing:
+        return _NOTHING
     before = usage.held(ns, row)
     inode_id = _id(ns, row)
     effects: list[Effect] = []
@@ -323,7 +326,7 @@ def _update_blocks(
         effects += _shorten_snapshots(ns, op, row, new[-1].num_bytes)
     if len(new) > common:
         effects.append(_added(ns, row, new[common:], not closing))
-    if old != new:
+    if not is_same:
         released = history.release_blocks(ns, row, common)
         effects.extend(_removed(released))
         if len(old) > common and not released:
@@ -333,7 +336,7 @@ def _update_blocks(
     if record is not None and len(old) != len(new):
         record.last_open = len(new) > len(old)
     if record is not None and record.recovery and record.recovery.truncate_to is not None:
-        record.recovery = record.recovery if old == new else PendingRecovery()
+        record.recovery = record.recovery if is_same else PendingRecovery()
     if closing and record is not None:
         ns.close_file(row)
     usage.change(ns, row, before)
@@ -472,7 +475,8 @@ def _concat(ns: Namespace, op: ops.ConcatDeleteOp, now_ms: int) -> Sequence[Effe
         usage.charge(ns, directory, usage.of_inode(ns, row), -1)
         ns.unlink(row)
         ns.free_inode(row)
-    ns.blocks.set(target, (*ns.blocks.of(target), *moved))
+    for block in moved:
+        ns.blocks.append(target, block)
     ns.mtimes[target] = op.timestamp
     _touch_directory(ns, directory, op.timestamp)
     usage.change(ns, target, before)
@@ -505,8 +509,8 @@ def _set_replication(ns: Namespace, op: ops.SetReplicationOp, now_ms: int) -> Se
     history.record_modification(ns, row)
     before = usage.held(ns, row)
     wanted = history.replication(ns, row)
-    layout = ns.layouts[ns.layout_of[row]]
-    ns.layout_of[row] = ns.intern_layout(layout._replace(replication=op.replication))
+    _, block_size, policy_id, _ = ns.layouts[ns.layout_of[row]]
+    ns.layout_of[row] = ns.intern_layout(FileLayout(op.replication, block_size, policy_id, 0))
     usage.change(ns, row, before)
     if history.replication(ns, row) == wanted:
         return _NOTHING
@@ -517,7 +521,7 @@ def _set_permissions(ns: Namespace, op: ops.SetPermissionsOp, now_ms: int) -> Se
     row = row_at(ns, op, op.src)
     history.record_modification(ns, row)
     user, group, _ = ns.permissions[ns.perms[row]]
-    ns.perms[row] = ns.intern_permission(user, group, op.mode & 0o1777)
+    ns.set_permission(row, user, group, op.mode & 0o1777)
     return _NOTHING
 
 
@@ -525,7 +529,7 @@ def _set_owner(ns: Namespace, op: ops.SetOwnerOp, now_ms: int) -> Sequence[Effec
     row = row_at(ns, op, op.src)
     history.record_modification(ns, row)
     user, group, mode = ns.permissions[ns.perms[row]]
-    ns.perms[row] = ns.intern_permission(op.username or user, op.groupname or group, mode)
+    ns.set_permission(row, op.username or user, op.groupname or group, mode)
     return _NOTHING
 
 
@@ -603,6 +607,9 @@ def _set_storage_policy(ns: Namespace, op: ops.SetStoragePolicyOp, now_ms: int) 
 def _set_xattrs(ns: Namespace, row: int, xattrs: tuple[ops.XAttr, ...]) -> None:
     """Sets the xattrs and corrects the usage. A directory's storage policy is an xattr, so the
     usage below it may move to another storage type."""
+    if policy_of_xattrs(xattrs) == ns.directory_policies.get(row, 0):
+        attributes.set_xattrs(ns, row, xattrs)
+        return
     before = usage.of_tree(ns, row)
     attributes.set_xattrs(ns, row, xattrs)
     more = usage.add(usage.of_tree(ns, row), before, -1)
@@ -622,8 +629,8 @@ def _set_acl(ns: Namespace, op: ops.SetAclOp, now_ms: int) -> Sequence[Effect]:
         ns.acls[row] = stored
         ns.stored_names.add(names_in_acl(stored))
     else:
-        ns.acls.pop(row, None)
-    ns.perms[row] = ns.intern_permission(user, group, mode)
+        ns.acls.discard(row)
+    ns.set_permission(row, user, group, mode)
     return _NOTHING
 
 

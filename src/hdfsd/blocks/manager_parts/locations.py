@@ -224,7 +224,7 @@ class BlockLocations:
         row = self._blocks.require_row(block.block_id)
         layout = self._blocks.layout(row)
         if layout is None:
-            return located.located_block(block, self._pool, offset, self._blocks.expected(row))
+            return self.new_located_block(block, self._blocks.expected(row), offset)
         answer = located_group(block, self._pool, offset, expected_units(self._blocks, row))
         add_unknown_units(answer, layout)
         return answer

@@ -78,7 +78,7 @@ class HandlerContext:
         # Hadoop can't replay an edit with another client id, and the retry cache ignores such ids.
         has_ids = len(call.client_id) == CLIENT_ID_BYTES
         return RequestInfo(
-            self.who(call.caller),
+            self._principal_of(call.caller.user),
             clock.wall_ms(),
             call.client_id if has_ids else NO_CLIENT_ID,
             call.call_id if has_ids else NO_CALL_ID,
@@ -128,7 +128,7 @@ class HandlerContext:
     ) -> None:
         """Commits the ops that a function of `namespace.mutate` returns for these arguments."""
         state, request = self.state, self.request(call)
-        state.commit(decide(state.namespace, request, *arguments, **options), self.clock.now_ms())
+        state.commit(decide(state.namespace, request, *arguments, **options), request.lease_ms)
 
     def change_once(
         self,

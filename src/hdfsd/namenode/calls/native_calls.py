@@ -33,7 +33,7 @@ from hdfsd.base.ids import Block, BlockId, GenStamp, InodeId
 from hdfsd.config.protection.token_signing import SHA1
 from hdfsd.editlog.ops import XAttr
 from hdfsd.namenode.calls.handler_context import HandlerContext
-from hdfsd.namenode.state import native_rules
+from hdfsd.namenode.state import native_changes
 from hdfsd.namenode.state.allowed_calls import HAState
 from hdfsd.namenode.state.state import NameNodeState
 from hdfsd.namenode.state.write_replies import packed
@@ -75,7 +75,7 @@ _TakeXAttr = Callable[[zones.Zone, list[int]], XAttr | None]
 class Writing:
     """The data that the extension needs to change the namespace for a caller."""
 
-    rules: ClassVar[ModuleType] = native_rules
+    rules: ClassVar[ModuleType] = native_changes
     method: str
     namespace: Namespace
     who: Who

@@ -51,10 +51,13 @@ class ClientBatchedListing:
             except RemoteFault as fault:
                 part.exception.className, part.exception.message = fault.wire_class, fault.message
                 continue
-            part.partialListing.extend(listing.partialListing)
+            # Both messages have the statuses in their first field, and parsing copies them fastest.
+            remaining = listing.remainingEntries
+            listing.ClearField("remainingEntries")
+            part.MergeFromString(listing.SerializePartialToString())
             entries += len(listing.partialListing)
-            if listing.remainingEntries or entries >= limits.list_limit:
-                if listing.remainingEntries or at < len(paths) - 1:
+            if remaining or entries >= limits.list_limit:
+                if remaining or at < len(paths) - 1:
                     last_name = listing.partialListing[-1].path if listing.partialListing else b""
                     answer.hasMore = True
                     answer.startAfter = batched_listing.key(paths, at, last_name)

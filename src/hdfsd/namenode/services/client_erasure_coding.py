@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from functools import lru_cache
+
 from hdfsd.base.errors import HadoopIllegalArgument
 from hdfsd.erasure.layout import Layout
 from hdfsd.erasure.policies import CODERS, REPLICATION, completed
@@ -10,7 +12,7 @@ from hdfsd.namenode.calls.handler_context import HandlerContext
 from hdfsd.namenode.state import ec_policies
 from hdfsd.namespace.mutate import erasure_coding as mutate_erasure_coding
 from hdfsd.namespace.query import status as query
-from hdfsd.namespace.state.retained import ec_policy_name, schema_in
+from hdfsd.namespace.state.retained import EcPolicyRecord, ec_policy_name, schema_in
 from hdfsd.rpc.server import Call
 from hdfsd.wire.messages import erasure_coding
 from hdfsd.wire.services import CLIENT_PROTOCOL
@@ -32,11 +34,8 @@ class ClientErasureCoding:
         self, request: erasure_coding.GetErasureCodingPoliciesRequestProto, call: Call
     ) -> erasure_coding.GetErasureCodingPoliciesResponseProto:
         namespace = self._context.state.namespace
-        answer = erasure_coding.GetErasureCodingPoliciesResponseProto()
-        for policy in mutate_erasure_coding.policies(namespace):
-            shown = answer.ecPolicies.add(state=namespace.retained.ec_state(policy))
-            shown.MergeFrom(policy.message(whole=True))
-        return answer
+        policies = tuple(mutate_erasure_coding.policies(namespace))
+        return _policies_reply(policies, tuple(map(namespace.retained.ec_state, policies)))
 
     def get_erasure_coding_policy(
         self, request: erasure_coding.GetErasureCodingPolicyRequestProto, call: Call
@@ -128,3 +127,13 @@ class ClientErasureCoding:
     ) -> erasure_coding.UnsetErasureCodingPolicyResponseProto:
         self._context.change(call, mutate_erasure_coding.unset_policy, request.src)
         return erasure_coding.UnsetErasureCodingPolicyResponseProto()
+
+
+@lru_cache(maxsize=1)
+def _policies_reply(
+    policies: tuple[EcPolicyRecord, ...], states: tuple[int, ...]
+) -> erasure_coding.GetErasureCodingPoliciesResponseProto:
+    answer = erasure_coding.GetErasureCodingPoliciesResponseProto()
+    for policy, state in zip(policies, states, strict=True):
+        answer.ecPolicies.add(state=state).MergeFrom(policy.message(whole=True))
+    return answer

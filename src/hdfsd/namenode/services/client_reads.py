@@ -61,10 +61,9 @@ class ClientReads:
         self, request: client_namenode.GetFileLinkInfoRequestProto, call: Call
     ) -> client_namenode.GetFileLinkInfoResponseProto:
         context = self._context
-        status = query.file_status(
-            context.state.namespace, context.who(call.caller), request.src, follow=False
-        )
-        return client_namenode.GetFileLinkInfoResponseProto(fs=status)
+        answer, who = client_namenode.GetFileLinkInfoResponseProto(), context.who(call.caller)
+        query.file_status(context.state.namespace, who, request.src, follow=False, into=answer.fs)
+        return answer
 
     @in_steps
     def get_located_file_info(
@@ -72,7 +71,8 @@ class ClientReads:
     ) -> Generator[None, None, client_namenode.GetLocatedFileInfoResponseProto]:
         context = self._context
         who = context.who(call.caller)
-        status = query.file_status(context.state.namespace, who, request.src)
+        answer = client_namenode.GetLocatedFileInfoResponseProto()
+        status = query.file_status(context.state.namespace, who, request.src, into=answer.fs)
         if status is not None and status.fileType == _IS_FILE:
             # A block token lets the caller read the data, so the caller needs read permission,
             # which `located_file` checks.
@@ -83,7 +83,7 @@ class ClientReads:
             yield from self._add_locations(status, file, request.src, call)
             if signs:
                 yield from self._add_tokens(status.locations, call)
-        return client_namenode.GetLocatedFileInfoResponseProto(fs=status)
+        return answer
 
     def get_listing(
         self, request: client_namenode.GetListingRequestProto, call: Call
@@ -249,10 +249,11 @@ class ClientReads:
         if len(found.blocks) > BLOCKS_PER_STEP:
             return begin(self._answer_in_steps(request, found, call), context.state)
         response = client_namenode.GetBlockLocationsResponseProto()
-        self._fill_located(response.locations, found, request.offset, request.length, call)
-        self._check_locations(request, found, response.locations)
+        located = response.locations
+        self._fill_located(located, found, request.offset, request.length, call)
+        self._check_locations(request, found, located)
         if context.block_access is not None:
-            context.block_access.allow_reading(_all_blocks(response.locations), call.caller.user)
+            context.block_access.allow_reading(_all_blocks(located), call.caller.user)
         return response
 
     def _answer_in_steps(
@@ -290,14 +291,14 @@ class ClientReads:
         due."""
         context = self._context
         state = context.state
-        if not _all_located(located):
+        if not state.is_serving and not _all_located(located):
             self._send_to_active(request.src)
             if state.blocks.safe_mode.active:
                 raise context.safe_mode_fault(
                     f"Zero blocklocations for {request.src}", ends_by_itself=True
                 )
-        last = located.lastBlock
-        if found.blocks and not (located.isLastBlockComplete or last.locs or last.b.numBytes):
+        last = located.lastBlock if found.blocks and not located.isLastBlockComplete else None
+        if last is not None and not (last.locs or last.b.numBytes):
             # Hadoop's client would take this block for empty and silently read a short file,
             # although its DataNodes may only be late. If the block has a length, the client asks
             # again, and fails if no location appears (P11).
@@ -315,10 +316,16 @@ class ClientReads:
         self, status: hdfs.HdfsFileStatusProto, file: query.LocatedFile, path: str, call: Call
     ) -> Generator[None, None, None]:
         """Adds the located blocks of a file to its status. `path` is the path in the request."""
-        located = yield from self._locate(file, path, (0, LONG_MAX), call)
-        if not _all_located(located):
+        located = status.locations
+        if len(file.blocks) <= BLOCKS_PER_STEP:
+            try:
+                self._fill_located(located, file, 0, LONG_MAX, call)
+            except KeyError:
+                raise FileNotFound(f"File does not exist: {path}") from None
+        else:
+            located.CopyFrom((yield from self._locate(file, path, (0, LONG_MAX), call)))
+        if self._context.state.ha_state is HAState.OBSERVER and not _all_located(located):
             self._send_to_active(path)
-        status.locations.CopyFrom(located)
         if status.HasField("fileEncryptionInfo"):
             status.locations.fileEncryptionInfo.CopyFrom(status.fileEncryptionInfo)
 
@@ -387,7 +394,7 @@ class ClientReads:
             into = answer.blocks.add()
             blocks.locations.located_block(shown.block_id, start, reader=reader, into=into)
         if shown is last:
-            answer.lastBlock.CopyFrom(answer.blocks[-1])
+            answer.lastBlock.CopyFrom(into)
         else:
             start = sum(block.num_bytes for block in found.blocks[:-1])
             blocks.locations.located_block(
@@ -454,8 +461,9 @@ class ClientReads:
         self, request: acl.GetAclStatusRequestProto, call: Call
     ) -> acl.GetAclStatusResponseProto:
         context = self._context
-        status = query.acl_status(context.state.namespace, context.who(call.caller), request.src)
-        return acl.GetAclStatusResponseProto(result=status)
+        answer, who = acl.GetAclStatusResponseProto(), context.who(call.caller)
+        query.acl_status(context.state.namespace, who, request.src, answer.result)
+        return answer
 
     def get_x_attrs(
         self, request: xattr.GetXAttrsRequestProto, call: Call
@@ -481,14 +489,12 @@ class ClientReads:
             context.state.namespace, context.who(call.caller), request.path
         )
         policy = policy_or_default(context.state.namespace, policy_id)
-        return client_namenode.GetStoragePolicyResponseProto(storagePolicy=_policy(policy))
+        return _POLICY_REPLIES[policy.policy_id]
 
     def get_storage_policies(
         self, request: client_namenode.GetStoragePoliciesRequestProto, call: Call
     ) -> client_namenode.GetStoragePoliciesResponseProto:
-        return client_namenode.GetStoragePoliciesResponseProto(
-            policies=[_policy(policy) for policy in POLICIES]
-        )
+        return _ALL_POLICIES_REPLY
 
     def get_data_encryption_key(
         self, request: client_namenode.GetDataEncryptionKeyRequestProto, call: Call
@@ -570,3 +576,12 @@ def _policy(policy: BlockStoragePolicy) -> hdfs.BlockStoragePolicyProto:
 
 def _types(numbers: Iterable[int]) -> hdfs.StorageTypesProto:
     return hdfs.StorageTypesProto(storageTypes=numbers)  # type: ignore[arg-type]
+
+
+_ALL_POLICIES_REPLY = client_namenode.GetStoragePoliciesResponseProto(
+    policies=map(_policy, POLICIES)
+)
+_POLICY_REPLIES = {
+    policy.policyId: client_namenode.GetStoragePolicyResponseProto(storagePolicy=policy)
+    for policy in _ALL_POLICIES_REPLY.policies
+}

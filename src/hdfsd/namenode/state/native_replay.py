@@ -7,7 +7,7 @@ from hdfsd.base import native
 from hdfsd.base.errors import ensure
 from hdfsd.base.ids import Block, BlockId, GenStamp, InodeId, TxId
 from hdfsd.blocks.manager import BlockManager
-from hdfsd.namenode.state import native_rules
+from hdfsd.namenode.state import native_changes
 from hdfsd.namenode.state.state import NameNodeState
 from hdfsd.namespace.apply import is_settled, set_times
 from hdfsd.namespace.state.tree import Namespace
@@ -25,7 +25,7 @@ def replay_run(state: NameNodeState, edits: Edits, now_ms: int) -> tuple[int, in
         return edits.offset, 0
     ensure("P4", edits.first_txid == state.applied_txid + 1, edits.first_txid, state.applied_txid)
     replayed = native.extension.replay(
-        edits, namespace, native_rules, blocks.edits.rules(), state.retry, now_ms
+        edits, namespace, native_changes, blocks.edits.rules(), state.retry, now_ms
     )
     if replayed is None:
         return edits.offset, 0

@@ -8,8 +8,10 @@ from __future__ import annotations
 
 from array import array
 from collections.abc import Generator
+from functools import lru_cache
 from typing import NamedTuple, TypeAlias
 
+from hdfsd.base.containers.column_values import divided
 from hdfsd.base.errors import AccessControl
 from hdfsd.editlog.ops import ACL_ACCESS, ACL_GROUP, ACL_USER, AclEntry
 from hdfsd.namespace.state import usage
@@ -30,6 +32,9 @@ ACTION_NAMES = (
     "ALL",
 )
 """The names of Hadoop's FsAction, indexed by access bits."""
+_TRAVERSALS_MAX = 20_000
+_FILES_PER_COST = 32
+"""The number of files that can be skipped in the time that the check of a directory takes."""
 
 
 class Principal:
@@ -64,6 +69,7 @@ class Principal:
         return sum(_grants(self, permission, acl, bits) << bits for bits in range(ALL + 1))
 
 
+@lru_cache(maxsize=1024)
 def mode_text(mode: int) -> str:
     """Formats a mode like `rwxr-xr-x`, with `t` or `T` at the end for the sticky bit
     (FsPermission.toString)."""
@@ -138,21 +144,29 @@ def deny(ns: Namespace, who: Principal, row: int, bits: int, path: str = "") -> 
 def check(ns: Namespace, who: Principal, row: int, bits: int, path: str = "") -> None:
     """Raises AccessControl unless the caller has the access `bits` to this inode. `path` is the
     path in the request, which differs from the inode's own if it leads through a snapshot."""
-    if not who.is_unrestricted and not allows(ns, who, row, bits):
+    if who.is_unrestricted:
+        return
+    if not _grants(who, ns.permissions[ns.perms[row]], ns.acls.get(row), bits):
         raise deny(ns, who, row, bits, path)
 
 
 def check_traverse(ns: Namespace, who: Principal, directory: int) -> None:
     """Requires EXECUTE on the directory and its ancestors. The error names the topmost directory
     that lacks it."""
+    passed, changes = ns.traversals, ns.shape.changes
+    if passed.get((who, directory)) == changes:
+        return
     refused = NO_ROW
     row = directory
     while row != NO_ROW:
-        if not allows(ns, who, row, EXECUTE):
+        if not _grants(who, ns.permissions[ns.perms[row]], ns.acls.get(row), EXECUTE):
             refused = row
         row = ns.parents[row]
     if refused != NO_ROW:
         raise deny(ns, who, refused, EXECUTE)
+    if len(passed) >= _TRAVERSALS_MAX:
+        passed.clear()
+    passed[who, directory] = changes
 
 
 def check_owner(ns: Namespace, who: Principal, row: int) -> None:
@@ -231,6 +245,7 @@ def check_subtree(
         who.is_unrestricted
         or ns.kinds[row] != DIRECTORY
         or cleared == CheckedSubtree(ns.ids[row], bits)
+        or (ignore_empty and row not in ns.children.rows)
     ):
         return None
     work = check_subtree_in_steps(ns, who, row, bits, ignore_empty=ignore_empty)
@@ -246,6 +261,8 @@ def check_subtree_in_steps(
 ) -> SubtreeCheck:
     """Makes the checks of `check_subtree` in steps. Rows that change meanwhile are checked again,
     so that the result holds for the whole tree at the end."""
+    if _is_open_throughout(ns, who, top, bits):
+        return CheckedSubtree(ns.ids[top], bits)
     changed: dict[int, None] = {}
     ns.watches.append(changed)
     below_top = ns.search_for((top,))
@@ -274,6 +291,27 @@ def check_subtree_in_steps(
     finally:
         ns.watches = [watch for watch in ns.watches if watch is not changed]
     return CheckedSubtree(ns.ids[top], bits)
+
+
+def _is_open_throughout(ns: Namespace, who: Principal, top: int, bits: int) -> bool:
+    """Returns whether one step shows that all directories of a tree grant `bits`, and that no
+    sticky bit applies. Each combination of permission and ACL is evaluated once."""
+    if ns.kinds[top] != DIRECTORY:
+        return True
+    ns.totals.update_below(top)
+    cost = ns.totals.inodes[top] // _FILES_PER_COST
+    level, perms, granting = array("i", [top]), ns.perms, set()
+    while level:
+        if (cost := cost + len(level)) >= ns.limits.summary_step > 0:
+            return False
+        for row, acl in zip(level, ns.acls.slots_of(level)):
+            if (key := (perms[row], id(acl))) not in granting:
+                own = ns.permissions[perms[row]]
+                if (own.mode & STICKY and own.user != who.user) or not _grants(who, own, acl, bits):
+                    return False
+                granting.add(key)
+        level, _ = divided(ns.kinds, ns.children.of_all(level), DIRECTORY)
+    return True
 
 
 def check_snapshot_subtree(

@@ -60,7 +60,9 @@ def verify_move(ns: Namespace, row: int, directory: int, replaced: int) -> None:
     if is_unlimited(ns):
         return
     common, left = _common_ancestor(ns, source, directory), usage.of_departure(ns, row)
-    changes_all = left.inodes or effective_policy(ns, source) != effective_policy(ns, directory)
+    changes_all = left.inodes or (
+        source != directory and effective_policy(ns, source) != effective_policy(ns, directory)
+    )
     if common == directory and not changes_all:
         return
     moved = usage.of_tree(ns, row)

@@ -60,6 +60,9 @@ class Resolved(NamedTuple):
     """The erasure coding policy of the nearest directory that had one, for a path in a snapshot."""
 
 
+_AT_ROOT = Resolved("/", ROOT, NO_ROW, b"", ROOT)
+
+
 def ec_policy_name_at(ns: Namespace, at: Resolved) -> str:
     """Returns the erasure coding policy of the nearest directory on a path that has one, or ""."""
     if at.snapshot_id != CURRENT:
@@ -130,7 +133,8 @@ def resolve(
     ParentNotDirectory (otherwise AccessControl, as in Hadoop's signatures). With `follow`, a
     symlink at the end of the path raises UnresolvedPath; a symlink in the middle always does.
     """
-    special = "/." in path or "//" in path or path[-1:] == "/" or path[:1] != "/"
+    parent, _, name = path.rpartition("/")
+    special = not name or path[0] != "/" or "/." in path or "//" in path
     if creating and (special or ":" in path) and not paths.is_valid_name(path):
         raise invalid_path(f"Invalid file name: {path}")
     if special:
@@ -143,9 +147,9 @@ def resolve(
                 if not reading:
                     raise SnapshotReadOnly("Modification on a read-only snapshot is disallowed")
                 return found
-    parent, _, name = path.rpartition("/")
-    if not name:
-        return Resolved("/", ROOT, NO_ROW, b"", ROOT)
+        parent, _, name = path.rpartition("/")
+        if not name:
+            return _AT_ROOT
     directory = ns.directory_row(parent)
     if directory < 0:
         return _unfinished(ns, who, path, creating)

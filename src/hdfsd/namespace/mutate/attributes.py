@@ -3,7 +3,7 @@ FSDirAclOp, FSDirXAttrOp)."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 
 from hdfsd.base import paths
 from hdfsd.base.errors import (
@@ -282,17 +282,14 @@ def check_acls_enabled(ns: Namespace) -> None:
 
 
 def _change_acl(
-    ns: Namespace,
-    request: RequestInfo,
-    path: str,
-    change: Callable[[tuple[AclEntry, ...]], tuple[AclEntry, ...]],
+    ns: Namespace, request: RequestInfo, path: str, change: acl.Change, *spec: tuple[AclEntry, ...]
 ) -> list[EditOp]:
     """Returns the op that changes an ACL. `change` maps the old logical ACL to the new one."""
     check_acls_enabled(ns)
     at = _owned(ns, request, path)
     mode = ns.permissions[ns.perms[at.row]].mode
     try:
-        entries = change(acl.logical(ns.acls.get(at.row, ()), mode))
+        entries = acl.changed(ns.acls.get(at.row, ()), mode, change, *spec)
         if ns.kinds[at.row] != DIRECTORY and any(e.scope == ACL_DEFAULT for e in entries):
             raise AclFault(f"{_NO_DEFAULT_ACL} Path: {at.path}")
     except AclFault as wrong:
@@ -303,13 +300,13 @@ def _change_acl(
 def modify_acl_entries(
     ns: Namespace, request: RequestInfo, path: str, spec: Sequence[AclEntry]
 ) -> list[EditOp]:
-    return _change_acl(ns, request, path, lambda existing: acl.merge(existing, spec))
+    return _change_acl(ns, request, path, acl.merge, tuple(spec))
 
 
 def remove_acl_entries(
     ns: Namespace, request: RequestInfo, path: str, spec: Sequence[AclEntry]
 ) -> list[EditOp]:
-    return _change_acl(ns, request, path, lambda existing: acl.remove(existing, spec))
+    return _change_acl(ns, request, path, acl.remove, tuple(spec))
 
 
 def remove_default_acl(ns: Namespace, request: RequestInfo, path: str) -> list[EditOp]:
@@ -317,7 +314,7 @@ def remove_default_acl(ns: Namespace, request: RequestInfo, path: str) -> list[E
 
 
 def remove_acl(ns: Namespace, request: RequestInfo, path: str) -> list[EditOp]:
-    return _change_acl(ns, request, path, lambda existing: ())
+    return _change_acl(ns, request, path, acl.remove_all)
 
 
 def set_acl(
@@ -326,7 +323,7 @@ def set_acl(
     """Returns the op that replaces an ACL. An empty spec removes the ACL."""
     if not spec:
         return remove_acl(ns, request, path)
-    return _change_acl(ns, request, path, lambda existing: acl.replace_all(existing, spec))
+    return _change_acl(ns, request, path, acl.replace_all, tuple(spec))
 
 
 # ---- extended attributes

@@ -147,7 +147,7 @@ def inherit(
         return Inherited(status, (), ())
     stored, mode = found
     logical = acl.logical(stored, mode) if stored else ()
-    return Inherited(status._replace(mode=mode), logical, stored)
+    return Inherited(PermissionStatus(status.user, status.group, mode), logical, stored)
 
 
 # ---- mkdirs

@@ -8,7 +8,7 @@ of the snapshots was deleted during a pause. (DirectorySnapshottableFeature.comp
 from __future__ import annotations
 
 import sys
-from collections.abc import Generator, Iterator, Sequence
+from collections.abc import Generator, Iterable, Iterator, Sequence
 from typing import NamedTuple
 
 from hdfsd.base.errors import SnapshotFault
@@ -80,6 +80,7 @@ class Search:
         self._ns = ns
         self._asked = asked
         self._looked = 0
+        self._step = step_of(ns)
         self._later_paths: dict[int, LinkedPath | None] = {}
         """Results of `_later_path` for directories."""
         self._repeated: dict[tuple[int, int], bool] = {}
@@ -227,6 +228,9 @@ class Search:
         return path
 
     def _directory_differs(self, pair: Pair) -> Generator[None, None, bool]:
+        children = self._ns.children.rows
+        if len(children.get(pair.before, ())) != len(children.get(pair.after, ())):
+            return True
         if _attributes_changed(self._ns, pair.row, self._asked, pair.after):
             return True
         if pair.before != pair.after:
@@ -240,7 +244,12 @@ class Search:
         """Yields the children of both states, for one range of names after another. Each range is
         looked up anew, because the present state may change in a pause."""
         ns, children = self._ns, self._ns.children
-        size = min(_PART_MAX, step_of(ns))
+        size = min(_PART_MAX, self._step)
+        old, new = children.rows.get(pair.before, ()), children.rows.get(pair.after, ())
+        if not name and (count := max(len(old), len(new))) <= size:
+            self._looked += max(count, _PART_COST)
+            yield old[:], new[:]
+            return
         while True:
             sides = [
                 (state, children.rows.get(state, ()), children.index_from(state, name))
@@ -259,11 +268,13 @@ class Search:
             if not name:
                 return
 
-    def _pause(self) -> Iterator[None]:
-        if self._looked >= step_of(self._ns):
-            self._looked = 0
-            yield None
-            require_snapshots(self._ns, self._asked)
+    def _pause(self) -> Iterable[None]:
+        return self._paused() if self._looked >= self._step else ()
+
+    def _paused(self) -> Iterator[None]:
+        self._looked = 0
+        yield None
+        require_snapshots(self._ns, self._asked)
 
 
 def _leading_to_changes(ns: Namespace, asked: Comparison) -> set[int] | None:

@@ -208,7 +208,7 @@ def _sorted_changes(ns: Namespace, asked: Comparison) -> Generator[None, None, l
             yield
     parts[-1].sort(key=_first)
     found, cost = [], 0
-    for (depth, _), change in merge(*parts, key=_first):
+    for (depth, _), change in merge(*parts, key=_first) if len(parts) > 1 else parts[0]:
         found.append(change)
         cost += 1 + depth // LEVELS_PER_INODE
         if cost >= step_of(ns):

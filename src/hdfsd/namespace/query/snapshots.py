@@ -20,12 +20,12 @@ def snapshottable_directories(
     if not allowed:
         return None
     answer = hdfs.SnapshottableDirectoryListingProto()
+    if not who.is_superuser:
+        allowed = [one for one in allowed if ns.permissions[ns.perms[one[0]]].user == who.user]
     placed = [(_parent_path(ns, row), ns.names[row], row, record) for row, record in allowed]
     for parent, name, row, record in sorted(
         placed, key=lambda p: (name_order(p[0]), name_order(p[1]))
     ):
-        if not who.is_superuser and ns.permissions[ns.perms[row]].user != who.user:
-            continue
         entry = answer.snapshottableDirListing.add(
             snapshot_quota=record.quota,
             snapshot_number=len(record.snapshots),

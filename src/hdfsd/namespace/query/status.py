@@ -12,6 +12,7 @@ from functools import lru_cache
 from typing import NamedTuple
 
 from hdfsd.base import paths
+from hdfsd.base.containers.name_column import names_of
 from hdfsd.base.errors import (
     AccessControl,
     FileNotFound,
@@ -199,14 +200,14 @@ def _named_statuses(
     statuses = into.partialListing[:]
     names, ids, kinds, mtimes, atimes = ns.names, ns.ids, ns.kinds, ns.mtimes, ns.atimes
     block_ids, lengths = ns.blocks.ids, ns.blocks.lengths
-    for status, row in zip(statuses, rows, strict=True):
-        status.path = names[row]
+    for status, row, name in zip(statuses, rows, names_of(names, rows), strict=True):
+        status.path = name
         status.modification_time = mtimes[row] & UINT64_MAX
         status.access_time = atimes[row] & UINT64_MAX
         status.fileId = ids[row]
         if kinds[row] == FILE and block_ids[row] > 0:
             status.length = lengths[row]  # The file has exactly one block.
-        else:
+        elif kinds[row] != FILE or block_ids[row]:
             _add_content(ns, row, status)
     return statuses
 
@@ -214,12 +215,12 @@ def _named_statuses(
 def _encoded_templates(ns: Namespace, rows: Sequence[int], policy_id: int) -> bytes:
     """Encodes a listing with the template of each row. Parsing it creates all statuses at once,
     which is several times as fast as copying each template."""
-    kinds, perms, layout_of, acls = ns.kinds, ns.perms, ns.layout_of, ns.acls or ()
+    kinds, perms, layout_of, acls = ns.kinds, ns.perms, ns.layout_of, ns.acls.slots_of(rows)
     policies, snapshottable = ns.directory_policies, ns.snapshots.directories
     known: dict[tuple[int, ...], bytes] = {}
     parts = []
-    for row in rows:
-        key: tuple[int, ...] = (perms[row], layout_of[row], row in acls)
+    for row, entries in zip(rows, acls):
+        key: tuple[int, ...] = (perms[row], layout_of[row], entries is None)
         if kinds[row] != FILE:
             key += (kinds[row], policies.get(row, 0), row in snapshottable)
         if (part := known.get(key)) is None:
@@ -568,7 +569,7 @@ def _located(ns: Namespace, row: int, atime_due: bool, *, in_snapshot: bool = Fa
     """Builds the LocatedFile of a row. With `in_snapshot`, the file counts as closed, because
     nothing is written in a snapshot."""
     blocks = ns.blocks.of(row)
-    length = sum(block.num_bytes for block in blocks)
+    length = ns.blocks.length(row)
     record = None if in_snapshot else ns.open_files.get(row)
     last_open = record is not None and record.last_open and bool(blocks)
     if last_open:
@@ -813,20 +814,32 @@ def quota_usage(
 # ---- ACLs and extended attributes
 
 
-def acl_status(namespace: Namespace, who: Principal | None, path: str) -> acl.AclStatusProto:
+def acl_status(
+    namespace: Namespace, who: Principal | None, path: str, into: acl.AclStatusProto | None = None
+) -> acl.AclStatusProto:
     """Answers getAclStatus with the stored entries. The entries of owner, mask and other are in the
-    permission."""
+    permission. If `into` is given, that message is filled instead of a new one."""
+    into = acl.AclStatusProto() if into is None else into
     check_acls_enabled(namespace)
     at = resolve(namespace, who, path, reading=True)
     if at.snapshots_of >= 0:
-        return acl.AclStatusProto(owner="", group="", sticky=False)
+        into.owner, into.group, into.sticky = "", "", False
+        return into
     row = require_any(at)
-    user, group, mode = namespace.permissions[namespace.perms[row]]
+    into.CopyFrom(
+        _acl_status(namespace.permissions[namespace.perms[row]], namespace.acls.get(row, ()))
+    )
+    return into
+
+
+@lru_cache(maxsize=1024)
+def _acl_status(permitted: Permission, entries: tuple[AclEntry, ...]) -> acl.AclStatusProto:
+    user, group, mode = permitted
     return acl.AclStatusProto(
         owner=user,
         group=group,
         sticky=bool(mode & STICKY),
-        entries=map(acl_entry_message, namespace.acls.get(row, ())),
+        entries=map(acl_entry_message, entries),
         permission=acl.FsPermissionProto(perm=mode),
     )
 

@@ -9,17 +9,18 @@ from array import array
 from collections import defaultdict
 from collections.abc import Generator, Iterator, Sequence
 from functools import cache
-from itertools import islice
+from itertools import compress, islice
 
-from pyroaring import BitMap64
+from pyroaring import BitMap, BitMap64
 
+from hdfsd.base.containers.column_values import are_alike, divided, values_at
 from hdfsd.base.errors import FileNotFound
 from hdfsd.namespace.checks import permission
 from hdfsd.namespace.checks.permission import EXECUTE, READ, Principal
 from hdfsd.namespace.checks.resolve import Resolved
 from hdfsd.namespace.state import attributes, usage
 from hdfsd.namespace.state.containing_snapshots import is_in_snapshot, newest_of_all
-from hdfsd.namespace.state.file_blocks import MANY_BLOCKS
+from hdfsd.namespace.state.file_blocks import MANY_BLOCKS, NO_BLOCK
 from hdfsd.namespace.state.inode import DIRECTORY, FILE, NO_ROW, SYMLINK
 from hdfsd.namespace.state.snapshot import CURRENT, NO_SNAPSHOT
 from hdfsd.namespace.state.storage_policy import STORAGE_TYPE_COUNT, STRIPING_POLICY_IDS
@@ -100,7 +101,7 @@ def _count_current(
     # the name of the next child, or None when all that is below the directory has been counted.
     stack: list[tuple[int, int, bytes | None]] = [(top, ids[top], b"")]
     while stack:
-        files: list[int] = []
+        files = array("i")
         policies: list[int] = []
         cost, outdated = 0, len(stack)
         while stack and cost < size:
@@ -120,7 +121,9 @@ def _count_current(
                 continue
             at = ns.children.index_from(row, first) if first else 0
             ns.totals.update_below(row)
-            part = _small_trees(ns, children[at : at + size], size)
+            part = children[at : at + size]
+            if ns.totals.inodes[row] > size:
+                part = _small_trees(ns, part, size)
             if (end := at + (len(part) or 1)) < len(children):
                 stack.append((row, inode_id, ns.names[children[end]]))
             if not part:
@@ -134,12 +137,13 @@ def _count_current(
             files += found
             policies += _inherited_policies(ns, row, directories, found)
             cost += len(found) + len(directories)
-        single = _count_files(ns, files, policies, counts, is_inherited=True)
-        stack += [(row, ids[row], b"") for row in single]
+        if files and not _count_alike(ns, files, policies, counts):
+            single = _count_files(ns, files.tolist(), policies, counts, is_inherited=True)
+            stack += [(row, ids[row], b"") for row in single]
         yield cost
 
 
-def _small_trees(ns: Namespace, rows: Sequence[int], size: int) -> Sequence[int]:
+def _small_trees(ns: Namespace, rows: array[int], size: int) -> array[int]:
     """Returns the first rows whose trees together have at most `size` inodes."""
     kinds, below = ns.kinds, ns.totals.inodes
     for at, row in enumerate(rows):
@@ -149,17 +153,15 @@ def _small_trees(ns: Namespace, rows: Sequence[int], size: int) -> Sequence[int]
     return rows
 
 
-def _contents(ns: Namespace, level: Sequence[int]) -> tuple[list[int], list[int]]:
+def _contents(ns: Namespace, level: array[int]) -> tuple[list[int], array[int]]:
     """Returns the directories of some trees, level by level, and all their other inodes."""
-    kinds = ns.kinds
     directories: list[int] = []
-    others: list[int] = []
-    while found := [row for row in level if kinds[row] == DIRECTORY]:
+    others = array("i")
+    while level:
+        found, rest = divided(ns.kinds, level, DIRECTORY)
         directories += found
-        if len(found) < len(level):
-            others += [row for row in level if kinds[row] != DIRECTORY]
-        level = array("i", b"".join(filter(None, map(ns.children.rows.get, found)))).tolist()
-    others += level
+        others += rest
+        level = ns.children.of_all(found)
     return directories, others
 
 
@@ -179,7 +181,7 @@ def _check_trees(
 
 
 def _inherited_policies(
-    ns: Namespace, top: int, directories: list[int], files: list[int]
+    ns: Namespace, top: int, directories: list[int], files: Sequence[int]
 ) -> list[int]:
     """Returns the storage policy of each file's directory. The directories come parents first."""
     own, known = ns.directory_policies, {top: attributes.effective_policy(ns, top)}
@@ -192,6 +194,32 @@ def _inherited_policies(
 
 def _batch_size(ns: Namespace) -> int:
     return min(_BATCH_MAX, ns.limits.summary_step or _BATCH_MAX)
+
+
+def _count_alike(ns: Namespace, files: array[int], policies: list[int], counts: Counts) -> bool:
+    """Counts closed, replicated files of one layout and inherited policy, with at most one block
+    and no earlier states. Returns False, and counts nothing, if there is another inode."""
+    layouts, snapshots = values_at(ns.layout_of, files), ns.snapshots
+    if not are_alike(layouts) or policies.count(policies[0]) < len(policies):
+        return False
+    for table in (ns.symlinks, ns.open_files, snapshots.renamed_from):
+        if table and not table.keys().isdisjoint(files):
+            return False
+    if snapshots.versions and snapshots.versions.rows.intersect(
+        BitMap(array("I", files.tobytes()))
+    ):
+        return False
+    replication, _, own_policy, is_striped = ns.layouts[layouts[0]]
+    block_ids, lengths = values_at(ns.blocks.ids, files), values_at(ns.blocks.lengths, files)
+    if is_striped or (lowest_id := min(block_ids)) < NO_BLOCK:
+        return False
+    length = sum(compress(lengths, block_ids) if lowest_id == NO_BLOCK else lengths)
+    space = length * (replication or 1)
+    counts.files += len(files)
+    counts.length += length
+    counts.space += space
+    _count_types(counts, own_policy or policies[0], length, space)
+    return True
 
 
 def _count_files(

@@ -8,7 +8,7 @@ and all entries of the default scope. With an access ACL, the mode's group bits 
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
 from functools import lru_cache
 
@@ -30,6 +30,10 @@ _TYPE_NAMES = ("user", "group", "mask", "other")
 _REQUIRED = (ACL_USER, ACL_GROUP, ACL_OTHER)
 
 Key = tuple[int, int, str]
+Change = Callable[..., tuple[AclEntry, ...]]
+"""A function that takes a logical ACL, and a spec if it needs one, and returns the new ACL."""
+_remembered = lru_cache(maxsize=1024)
+"""A decorator for pure functions of ACLs. A site has few different ACLs, on many inodes."""
 
 
 def key_of(entry: AclEntry) -> Key:
@@ -60,6 +64,11 @@ def minimal(mode: int) -> tuple[AclEntry, ...]:
 def logical(stored: Sequence[AclEntry], mode: int) -> tuple[AclEntry, ...]:
     """Builds the logical ACL from the stored entries and the mode
     (AclStorage.readINodeLogicalAcl)."""
+    return _logical(tuple(stored), mode)
+
+
+@_remembered
+def _logical(stored: tuple[AclEntry, ...], mode: int) -> tuple[AclEntry, ...]:
     access = tuple(e for e in stored if e.scope == ACL_ACCESS)
     default = tuple(e for e in stored if e.scope == ACL_DEFAULT)
     if not access:
@@ -74,6 +83,11 @@ def logical(stored: Sequence[AclEntry], mode: int) -> tuple[AclEntry, ...]:
 def split(full: Sequence[AclEntry], mode: int) -> tuple[tuple[AclEntry, ...], int]:
     """Splits a logical ACL into the stored entries and the mode. Keeps the sticky bit
     (AclStorage.updateINodeAcl)."""
+    return _split(tuple(full), mode)
+
+
+@_remembered
+def _split(full: tuple[AclEntry, ...], mode: int) -> tuple[tuple[AclEntry, ...], int]:
     entries = sorted(full, key=key_of)
     access = [e for e in entries if e.scope == ACL_ACCESS]
     default = tuple(e for e in entries if e.scope == ACL_DEFAULT)
@@ -113,6 +127,13 @@ def inherit(
     client sent the mode before its umask, pass that one (HDFS-6962): a default ACL replaces the
     umask.
     """
+    return _inherit(tuple(parent), mode, is_directory)
+
+
+@_remembered
+def _inherit(
+    parent: tuple[AclEntry, ...], mode: int, is_directory: bool
+) -> tuple[tuple[AclEntry, ...], int] | None:
     default = [e for e in parent if e.scope == ACL_DEFAULT]
     if not default:
         return None
@@ -236,6 +257,19 @@ def _validated(entries: Sequence[AclEntry]) -> tuple[AclEntry, ...]:
             which = "default ACL" if scope == ACL_DEFAULT else "ACL"
             raise AclFault(f"Invalid {which}: the user, group and other entries are required.")
     return ordered
+
+
+@_remembered
+def changed(
+    stored: tuple[AclEntry, ...], mode: int, change: Change, *spec: tuple[AclEntry, ...]
+) -> tuple[AclEntry, ...]:
+    """Returns the logical ACL of an inode after a change."""
+    return change(logical(stored, mode), *spec)
+
+
+def remove_all(existing: Sequence[AclEntry]) -> tuple[AclEntry, ...]:
+    """Removes the whole ACL (removeAcl)."""
+    return ()
 
 
 def merge(existing: Sequence[AclEntry], spec: Iterable[AclEntry]) -> tuple[AclEntry, ...]:

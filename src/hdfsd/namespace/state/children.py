@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from array import array
 from bisect import bisect_left
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from itertools import islice
 from operator import lt
 
@@ -87,6 +87,10 @@ class Children:
             return 0
         at = self._place(directory, rows, name)
         return at + (at < len(rows) and self._names[rows[at]] == name)
+
+    def of_all(self, directories: Iterable[int]) -> array[int]:
+        """Returns the children of several directories, one directory after the other."""
+        return array("i", b"".join(filter(None, map(self.rows.get, directories))))
 
     def last(self, directory: int) -> int:
         """Returns the last child of a directory, or NO_ROW when it is empty."""

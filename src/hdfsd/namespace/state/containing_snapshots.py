@@ -25,20 +25,21 @@ _NEIGHBOURS = 64
 def newest_snapshot(ns: Namespace, row: int, below: int = CURRENT) -> int:
     """Returns the id of the newest snapshot older than `below` that contains the row, or
     NO_SNAPSHOT."""
-    if not ns.snapshots.count:
+    if not ns.snapshots.count or ns.ids[row] > ns.snapshots.last_inode_id:
         return NO_SNAPSHOT
     known, directories = ns.snapshots.containing, ns.snapshots.directories
     newest = NO_SNAPSHOT
-    if below == CURRENT and (spans := known.get(row)) is not None:
+    if below == CURRENT and ns.kinds[row] == DIRECTORY and (spans := known.get(row)) is not None:
         for root, _, end in spans:
             newest = max(newest, directories[root].snapshots[end - 1].snapshot_id)
         return newest
     if (own := directories.get(row)) is not None and (end := own.count_below(below)):
         newest = own.snapshots[end - 1].snapshot_id
     for holder in _holders(ns, row):
-        if holder not in known:
+        if (spans := known.get(holder)) is None:
             _learn(ns, holder)
-        for root, start, end in known[holder]:
+            spans = known[holder]
+        for root, start, end in spans:
             record = directories[root]
             older = (root, start, end if below == CURRENT else min(end, record.count_below(below)))
             if (last := _last_with_child(ns, holder, row, older)) is not None:

@@ -148,8 +148,9 @@ class DirectoryTotals:
     def add_alone(self, row: int, inodes: int, size: int, space: int, decided: Decided) -> None:
         """Adds to the totals of a directory, but not to those of its ancestors."""
         self.inodes[row] += inodes
-        self.size[row] = long(self.size[row] + size)
-        self.space[row] = long(self.space[row] + space)
+        if size or space:
+            self.size[row] = long(self.size[row] + size)
+            self.space[row] = long(self.space[row] + space)
         if decided:
             total = add_decided(self.decided.get(row, ()), decided)
             if total:

@@ -70,7 +70,8 @@ class SnapshottableDirectory:
 
     def named(self, name: str) -> Snapshot | None:
         at = self._place_of(name)
-        return next((one for one in self.by_name[at : at + 1] if one.name == name), None)
+        is_there = at < len(self.by_name) and self.by_name[at].name == name
+        return self.by_name[at] if is_there else None
 
     def _place_of(self, name: str) -> int:
         key = Snapshot(NO_SNAPSHOT, name).name_key()

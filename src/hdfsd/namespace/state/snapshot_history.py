@@ -76,6 +76,8 @@ def snapshottable_below(ns: Namespace, row: int) -> Iterator[tuple[int, Snapshot
     if ns.kinds[row] != DIRECTORY:
         return
     directories = ns.snapshots.directories
+    if len(directories) == 1 and ns.parents[row] != NO_ROW:
+        return  # The only entry is that of the root.
     for directory in _at_or_below(ns, row, directories):
         if directories[directory].quota:
             yield directory, directories[directory]
@@ -84,6 +86,8 @@ def snapshottable_below(ns: Namespace, row: int) -> Iterator[tuple[int, Snapshot
 def _at_or_below(ns: Namespace, directory: int, rows: Collection[int]) -> list[int]:
     """Returns those of `rows` that are in a directory's tree, by ascending inode id. It walks the
     tree if that is smaller than `rows`."""
+    if directory not in ns.children.rows:
+        return [directory] if directory in rows and ns.is_current(directory) else []
     if len(rows) > _FEW_ROWS and usage.below(ns, directory).inodes < len(rows):
         found = filter(rows.__contains__, ns.subtree(directory))
     else:
@@ -166,7 +170,7 @@ def record_modification(ns: Namespace, row: int) -> None:
     """Saves the current state of a row if a snapshot contains it and has no version of it yet."""
     for watch in ns.watches:
         watch[row] = None
-    if ns.snapshots.count:
+    if ns.snapshots.count and ns.ids[row] <= ns.snapshots.last_inode_id:
         record_modification_for(ns, row, newest_snapshot(ns, row))
 
 
@@ -198,7 +202,7 @@ def _record_grown_blocks(ns: Namespace, row: int) -> None:
     snapshot has the length of that time, so the current values would be lost when the file drops
     the block."""
     snapshots = ns.snapshots
-    if row not in snapshots.versions and row not in snapshots.renamed_from:
+    if row not in snapshots.versions.rows and row not in snapshots.renamed_from:
         return
     for copy in _copies(ns, row):
         shared = ns.blocks.common(row, copy)

@@ -63,6 +63,8 @@ _CACHED_DIRECTORIES_MAX = 1 << 16
 _CACHED_PATH_CHARS_MAX = 1000
 """The longest path that is cached. The paths of all ancestors of a longer path would take too much
 memory."""
+_FORGOTTEN_CHILDREN_MAX = 32
+"""The most inodes of a tree whose paths leave the cache one by one. A larger tree clears it."""
 _FIRST_GEN_STAMP = GenStamp(1000)
 """The generation stamp with which a new namespace starts (GenerationStamp.LAST_RESERVED_STAMP)."""
 
@@ -116,7 +118,7 @@ class Namespace:
         self.last_striped_block_id = BlockId(-(2**63))
         self.permissions: list[Permission] = []
         self.layouts: list[FileLayout] = []
-        self._permission_index: dict[Permission, int] = {}
+        self._permission_index: dict[tuple[str, str, int], int] = {}
         self._layout_index: dict[FileLayout, int] = {}
         self.stored_names = StoredNames()
         # columns
@@ -170,6 +172,9 @@ class Namespace:
         self.zone_search = AncestorSearch(self.shape, self.zones)
         self.ec_policy_search = AncestorSearch(self.shape, self.directory_ec_policies)
         self._detached_search = AncestorSearch(self.shape, self.detached)
+        self.traversals: dict[tuple[object, int], int] = {}
+        """The principals and directories that have passed `permission.check_traverse`, each with
+        the `Shape.changes` for which that holds. A directory's new permission or ACL clears it."""
         self.extra_rows = 0
         """Number of rows whose inode has another row: snapshot copies, and deleted rows left by
         renames."""
@@ -263,13 +268,19 @@ class Namespace:
             self.satisfier_taken.pop(row, None)
 
     def intern_permission(self, user: str, group: str, mode: int) -> int:
-        permission = Permission(user, group, mode)
-        index = self._permission_index.get(permission)
+        index = self._permission_index.get((user, group, mode))
         if index is None:
+            permission = Permission(user, group, mode)
             index = self._permission_index[permission] = len(self.permissions)
             self.permissions.append(permission)
             self.stored_names.add(((USER, user), (GROUP, group)))
         return index
+
+    def set_permission(self, row: int, user: str, group: str, mode: int) -> None:
+        """Changes the permission of an inode. A change of its ACL must call this too."""
+        self.perms[row] = self.intern_permission(user, group, mode)
+        if self.kinds[row] == DIRECTORY:
+            self.traversals.clear()
 
     def intern_layout(self, layout: FileLayout) -> int:
         index = self._layout_index.get(layout)
@@ -407,12 +418,17 @@ class Namespace:
     def forget_directory(self, path: str, row: int) -> None:
         """Removes a path and all below it from the cache, before a rename or deletion."""
         self._long_directory = ("", ROOT)
-        if path not in self._directories:
-            return
-        if row in self.children.rows:
-            self.forget_directories()
-        else:
-            del self._directories[path]
+        waiting, left = [(path, row)], _FORGOTTEN_CHILDREN_MAX
+        for place, directory in waiting:
+            if self._directories.pop(place, None) is None:
+                continue
+            children = self.children.rows.get(directory, ())
+            if (left := left - len(children)) < 0:
+                self.forget_directories()
+                return
+            for child in children:
+                name = self.names[child].decode(errors="surrogateescape")
+                waiting.append((f"{place}/{name}", child))
 
     def forget_directories(self) -> None:
         self._long_directory = ("", ROOT)

@@ -105,7 +105,7 @@ def of_inode(ns: Namespace, row: int) -> Use:
     if ns.kinds[row] != FILE:
         return ONE_INODE
     size, space = held(ns, row)
-    return Use(1, size, space, of_bytes(ns, row, size, space).decided)
+    return Use(1, size, space, of_bytes(ns, row, size, space).decided) if space else ONE_INODE
 
 
 def below(ns: Namespace, directory: int) -> Use:
@@ -176,7 +176,7 @@ def charge(ns: Namespace, directory: int, use: Use, sign: int = 1) -> None:
     """Adds a usage to every directory from `directory` up to the root."""
     if not any(use):
         return
-    decided = add_decided((), use.decided, sign)
+    decided = use.decided and add_decided((), use.decided, sign)
     ns.totals.add(directory, sign * use.inodes, sign * use.size, sign * use.space, decided)
 
 

@@ -39,6 +39,8 @@ _UNCHANGED = Planned()
 def held(ns: Namespace, row: int, planned: Planned = _UNCHANGED) -> tuple[int, int]:
     """Returns the bytes of a file in one replica and in all replicas. The former are 0 for a
     striped file."""
+    if planned is _UNCHANGED and ns.blocks.ids[row] == NO_BLOCK and not _has_past(ns, row):
+        return 0, 0
     kept, last_bytes, added, last_open, replication, has_left = planned
     layout, lengths = ns.layouts[ns.layout_of[row]], ns.blocks.lengths_of(row)
     if kept is None:
@@ -48,7 +50,8 @@ def held(ns: Namespace, row: int, planned: Planned = _UNCHANGED) -> tuple[int, i
     if last_open is None:
         last_open = row in ns.open_files and ns.open_files[row].last_open
     states = None
-    if ns.ids[row] <= ns.snapshots.last_inode_id:
+    is_old = ns.ids[row] <= ns.snapshots.last_inode_id
+    if is_old and (planned is not _UNCHANGED or _has_past(ns, row)):
         has_left = has_left or row in ns.snapshots.renamed_to
         states = _snapshot_states(ns, row, has_left)
         if planned is not _UNCHANGED and _is_shown_by_snapshot(ns, row):
@@ -76,6 +79,10 @@ def held(ns: Namespace, row: int, planned: Planned = _UNCHANGED) -> tuple[int, i
         return 0, stored + full * layout.block_size * striping.units
     size = sum(lengths) + full * layout.block_size
     return size, size * (replication or 1)
+
+
+def _has_past(ns: Namespace, row: int) -> bool:
+    return row in ns.snapshots.versions.rows or row in ns.snapshots.renamed_from
 
 
 def _snapshot_states(ns: Namespace, row: int, has_left: bool) -> list[int]:

@@ -6,12 +6,14 @@ from typing import NamedTuple
 
 import pytest
 
-from hdfsd.base.errors import InvariantBroken, IOFault
+from hdfsd.base.errors import AccessControl, InvariantBroken, IOFault
 from hdfsd.editlog import ops
 from hdfsd.image.load import load
 from hdfsd.image.save import save
 from hdfsd.image.sections import ImageHeader
-from hdfsd.namenode.state import native_rules
+from hdfsd.namenode.state import native_changes
+from hdfsd.namespace.checks.permission import Principal
+from hdfsd.namespace.checks.resolve import resolve
 from hdfsd.wire.messages import Message, acl
 from hdfsd.wire.messages import client_namenode as c
 from tests.support.fakes.served_namenode import ServedNameNode, frame_of
@@ -51,6 +53,10 @@ def rename(source: str, target: str) -> Step:
     return "rename", c.RenameRequestProto(src=source, dst=target)
 
 
+def replace(source: str, target: str, *, overwrite: bool = True) -> Step:
+    return "rename2", c.Rename2RequestProto(src=source, dst=target, overwriteDest=overwrite)
+
+
 def quota(path: str, inodes: int = 2, space: int = LONG_MAX) -> Step:
     return "setQuota", c.SetQuotaRequestProto(
         path=path, namespaceQuota=inodes, storagespaceQuota=space
@@ -80,6 +86,7 @@ TRASH = (
 )
 SINCE_SNAPSHOT = [*snapshot("/t"), mkdirs("/t/a/new/x")]
 DELETE_NEW = "delete", c.DeleteRequestProto(src="/t/a/new", recursive=True)
+FILES = [create("/t/f"), create("/t/g"), create("/t/h")]
 PROTECTED = {"fs.protected.directories": "/t/a/b"}
 UNCHECKED = {"dfs.permissions.enabled": "false"}
 
@@ -132,6 +139,15 @@ CASES = {
     "move between zones": Case(
         [mkdirs("/z/x/y"), mkdirs("/z/nested/to")], rename("/z/x/y", "/z/nested/to/y"), False
     ),
+    "replace an earlier sibling": Case(FILES, replace("/t/g", "/t/f"), True),
+    "replace a later sibling": Case(FILES, replace("/t/f", "/t/g"), True),
+    "replace a file by itself": Case(FILES, replace("/t/f", "/t/f"), False),
+    "replace a file by a directory": Case(FILES, replace("/t/to", "/t/f"), False),
+    "replace a directory by a file": Case(FILES, replace("/t/f", "/t/to"), False),
+    "replace without the option": Case(FILES, replace("/t/f", "/t/g", overwrite=False), False),
+    "replace what a snapshot has": Case(
+        [*FILES, *snapshot("/t"), create("/t/new")], replace("/t/new", "/t/f"), False
+    ),
     "chmod as the owner": Case([TO_ANN], chmod("/t/a", 0o700), True),
     "chmod as another user": Case([], chmod("/t/a", 0o700), False),
     "chmod without access": Case([TO_ANN, chmod("/t", 0)], chmod("/t/a", 0), False, UNCHECKED),
@@ -174,6 +190,35 @@ def test_jobs_with_acls_quotas_policies_and_snapshots_are_those_of_python() -> N
     calls, edits = (sum(of, Counter()) for of in zip(*map(compare_site_jobs, (0, 3)), strict=True))
     assert set(calls) == set(JOBS)
     assert min(edits[ops.AddOp], edits[ops.MkdirOp]) > 20
+
+
+@pytest.mark.parametrize("has_extension", [True, False])
+@pytest.mark.parametrize(
+    ("steps", "directory"),
+    [
+        ([chmod("/t", 0o770)], "/t/a/b"),
+        ([ACL], "/t/a/b"),
+        ([TO_ANN], "/t/a/b"),
+        ([MOVE], "/t/to/a/b"),
+        ([DELETE, mkdirs("/t/to/a/b")], "/t/to/a/b"),
+    ],
+    ids=["mode", "ACL", "owner", "move", "reused rows"],
+)
+def test_a_remembered_traversal_ends_with_the_right(
+    steps: list[Step], directory: str, has_extension: bool
+) -> None:
+    node, ann = ServedNameNode(extension=has_extension), Principal("ann")
+    tree = mkdirs("/t/a/b"), mkdirs("/t/to"), chmod("/t/to", 0o700), chmod("/t/a", 0o077)
+
+    async def change() -> None:
+        assert not any(await refusals(node, *tree))
+        resolve(node.state.namespace, ann, "/t/a/b/f")
+        assert node.state.namespace.traversals
+        assert not any(await refusals(node, *steps))
+
+    asyncio.run(change())
+    with pytest.raises(AccessControl):
+        resolve(node.state.namespace, ann, f"{directory}/f")
 
 
 async def refusals(node: ServedNameNode, *steps: Step) -> list[bool]:
@@ -227,7 +272,7 @@ def test_a_fault_in_the_middle_of_a_run_stops_the_namenode(monkeypatch: pytest.M
 
     node = ServedNameNode(extension=True)
     asyncio.run(refusals(node, mkdirs("/t"), DEFAULT_ACL))
-    monkeypatch.setattr(native_rules, "inherited_acl", fail)
+    monkeypatch.setattr(native_changes, "inherited_acl", fail)
     assert asyncio.run(refusals(node, mkdirs("/a"), mkdirs("/t/b"))) == []
     with pytest.raises(InvariantBroken, match="applied but not logged"):
         asyncio.run(node.server.run())

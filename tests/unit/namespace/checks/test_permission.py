@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Generator
+from random import Random
 from typing import Any
 
 import pytest
@@ -59,7 +60,7 @@ def test_owner_then_group_then_other(
 ) -> None:
     world.mkdir("/d")
     row = world.ns.lookup("/d")
-    world.ns.perms[row] = world.ns.intern_permission("alice", "staff", 0o654)
+    world.ns.set_permission(row, "alice", "staff", 0o654)
     who = Principal(user, frozenset(filter(None, [groups])))
     assert allows(world.ns, who, row, bits) is allowed
 
@@ -89,7 +90,7 @@ def test_access_acl_under_its_mask(
 ) -> None:
     world.mkdir("/d")
     row = world.ns.lookup("/d")
-    world.ns.perms[row] = world.ns.intern_permission("alice", "staff", 0o751)
+    world.ns.set_permission(row, "alice", "staff", 0o751)
     world.ns.acls[row] = (USER_BOB, OWNING, GUESTS)
     who = Principal(user, frozenset(filter(None, [groups])))
     assert allows(world.ns, who, row, bits) is allowed
@@ -106,7 +107,7 @@ def test_the_topmost_closed_directory_is_named(world: Any) -> None:
     world.mkdir("/a/b/c/d")
     for path in ("/a/b", "/a/b/c"):
         row = world.ns.lookup(path)
-        world.ns.perms[row] = world.ns.intern_permission("alice", "staff", 0o700)
+        world.ns.set_permission(row, "alice", "staff", 0o700)
     with pytest.raises(AccessControl, match='access=EXECUTE, inode="/a/b":alice:staff:drwx------'):
         permission.check_traverse(world.ns, world.bob, world.ns.lookup("/a/b/c/d"))
     permission.check_traverse(world.ns, world.alice, world.ns.lookup("/a/b/c/d"))
@@ -139,7 +140,7 @@ def wide(new_world: Callable[[Limits], Any]) -> Any:
     for number in range(10):
         world.mkdir(f"/t/{number}/below")
     for row in world.ns.subtree(world.ns.lookup("/t")):
-        world.ns.perms[row] = world.ns.intern_permission("bob", "guests", 0o777)
+        world.ns.set_permission(row, "bob", "guests", 0o777)
     world.do(mutate.set_permission, "/t/8", 0o1777)
     world.do(mutate.set_owner, "/t/8", "carol", None)
     return world
@@ -299,3 +300,32 @@ def test_the_first_that_a_sticky_directory_forbids_is_named(world: Any) -> None:
     )
     with pytest.raises(AccessControl, match='path="/d/b"'):
         finished(work)
+
+
+def test_the_check_of_a_whole_tree_agrees_with_that_of_each_inode(
+    world: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def outcome() -> str | None:
+        try:
+            permission.check_subtree(world.ns, world.bob, ROOT, permission.READ)
+        except AccessControl as refusal:
+            return refusal.message
+        return None
+
+    random, directories, outcomes = Random(0), [""], set()
+    for number in range(40):
+        directories.append(f"{random.choice(directories)}/d{number}")
+        world.mkdir(directories[-1])
+        world.write(f"{random.choice(directories)}/f{number}")
+    for path in random.choices(directories[1:], k=100):
+        entry = AclEntry(ACL_USER, ACL_ACCESS, random.choice((1, 5, 5)), "bob")
+        world.do(mutate.modify_acl_entries, path, [entry])
+        world.do(mutate.set_permission, path, random.choice((0o755, 0o755, 0o1755, 0o711)))
+        outcomes.add(found := outcome())
+        with monkeypatch.context() as patch:
+            patch.setattr(permission, "_is_open_throughout", lambda *_: False)
+            assert outcome() == found
+        world.do(mutate.remove_acl, path)
+        world.do(mutate.set_permission, path, 0o755)
+    assert None in outcomes
+    assert len(outcomes) > 10

@@ -125,7 +125,7 @@ def test_the_snapshots_of_the_root_are_read_only(world: Any) -> None:
 def test_traverse_is_checked_as_far_as_the_path_exists(world: Any) -> None:
     world.mkdir("/closed/in", 0o700)
     row = world.ns.lookup("/closed")
-    world.ns.perms[row] = world.ns.intern_permission("hdfs", "supergroup", 0o700)
+    world.ns.set_permission(row, "hdfs", "supergroup", 0o700)
     for path in ("/closed/in", "/closed/none", "/closed/none/x"):
         with pytest.raises(AccessControl, match='inode="/closed"'):
             resolve(world.ns, world.bob, path)

@@ -281,7 +281,7 @@ class Asker:
 
 def test_answers_are_those_of_hadoop(new_world: Any) -> None:
     world = new_world(LIMITS)
-    world.ns.perms[0] = world.ns.intern_permission("root", "supergroup", 0o755)
+    world.ns.set_permission(0, "root", "supergroup", 0o755)
     asker = Asker(world)
     lines = ANSWERS.read_text().splitlines()
     different = []
