@@ -33,6 +33,9 @@ pub fn replay<'py>(
     retry: &mut RetryCache,
     now_ms: i64,
 ) -> PyResult<Option<Bound<'py, PyTuple>>> {
+    if decode(&edits.data.as_bytes()[edits.offset..], edits.first_txid).is_none() {
+        return Ok(None); // This saves the cost of borrowing the columns.
+    }
     let py = namespace.py();
     let mut replay = Replay {
         editor: Editor::of(namespace, rules, 0)?,

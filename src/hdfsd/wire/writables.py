@@ -51,6 +51,8 @@ def read_vint(data: bytes, pos: int) -> tuple[int, int]:
 
 
 def read_size(data: bytes, pos: int) -> tuple[int, int]:
+    if pos < len(data) and (size := data[pos]) < 128:
+        return size, pos + 1
     size, pos = read_vint(data, pos)
     if size < 0:
         raise ValueError(f"invalid length {size}")

@@ -283,9 +283,13 @@ def check_subtree_in_steps(
                     check(ns, who, row, bits)
                 if seen.get(ns.ids[row]) != ns.perms[row]:
                     seen[ns.ids[row]] = ns.perms[row]
+                    if children and not ns.permissions[ns.perms[row]].mode & STICKY:
+                        # Files matter only below a sticky bit, and a new bit queues them again.
+                        count += len(children) // _FILES_PER_COST
+                        children, _ = divided(ns.kinds, children, DIRECTORY)
                     to_see.extend(children)
             count += 1
-            if count == ns.limits.summary_step:
+            if count >= ns.limits.summary_step > 0:
                 count = 0
                 yield
     finally:
@@ -310,7 +314,8 @@ def _is_open_throughout(ns: Namespace, who: Principal, top: int, bits: int) -> b
                 if (own.mode & STICKY and own.user != who.user) or not _grants(who, own, acl, bits):
                     return False
                 granting.add(key)
-        level, _ = divided(ns.kinds, ns.children.of_all(level), DIRECTORY)
+        if level := ns.children.of_all(level):
+            level, _ = divided(ns.kinds, level, DIRECTORY)
     return True
 
 

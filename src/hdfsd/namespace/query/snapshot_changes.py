@@ -245,7 +245,8 @@ class Search:
         looked up anew, because the present state may change in a pause."""
         ns, children = self._ns, self._ns.children
         size = min(_PART_MAX, self._step)
-        old, new = children.rows.get(pair.before, ()), children.rows.get(pair.after, ())
+        old: Sequence[int] = children.rows.get(pair.before, ())
+        new: Sequence[int] = children.rows.get(pair.after, ())
         if not name and (count := max(len(old), len(new))) <= size:
             self._looked += max(count, _PART_COST)
             yield old[:], new[:]

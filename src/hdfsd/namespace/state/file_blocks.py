@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from array import array
 from collections.abc import Sequence
+from typing import Any
 
 from hdfsd.base.ids import Block, BlockId, GenStamp
 
@@ -67,11 +68,8 @@ class FileBlocks:
             return ()
         if block_id != MANY_BLOCKS:
             return (Block(BlockId(block_id), self.lengths[row], GenStamp(self.stamps[row])),)
-        packed = self._pooled(row)
-        return tuple(
-            Block(BlockId(packed[at]), packed[at + 2], GenStamp(packed[at + 1]))
-            for at in range(0, len(packed), 3)
-        )
+        packed: Sequence[Any] = self._pooled(row)
+        return tuple(map(Block, packed[0::3], packed[2::3], packed[1::3]))
 
     def last(self, row: int) -> Block | None:
         return None if self.ids[row] == NO_BLOCK else self.at(row, -1)

@@ -74,7 +74,7 @@ class SnapshottableDirectory:
         return self.by_name[at] if is_there else None
 
     def _place_of(self, name: str) -> int:
-        key = Snapshot(NO_SNAPSHOT, name).name_key()
+        key = name_order(name.encode(errors="surrogatepass"))
         return bisect_left(self.by_name, key, key=Snapshot.name_key)
 
     def count_below(self, snapshot_id: int) -> int:
