@@ -225,7 +225,7 @@ class Reconciler:
             if storage.deleted_replicas:
                 own = ids[~is_left & (slots == storage.index + 1)]
                 storage.deleted_replicas.discard_all(own.tolist())
-        storages[0].node.invalidate.stop_awaiting_all(ids[~is_left].tolist())
+        storages[0].node.invalidate.stop_awaiting_all(ids[~is_left])
         if len(rows := rows[is_known & ~is_left]):
             self._redundancy.remove_replicas(rows, table.slots_except(storages))
         return rows, is_left

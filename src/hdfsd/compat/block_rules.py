@@ -7,6 +7,7 @@ from dataclasses import dataclass
 
 from hdfsd.base.ids import Block, BlockId
 from hdfsd.blocks.columns.commands import deletion_command
+from hdfsd.blocks.columns.packed_deletions import pack, unpack
 from hdfsd.blocks.datanodes import DataNode, Storage
 from hdfsd.blocks.repair.removals import Removals
 from hdfsd.blocks.striped.census import Census
@@ -23,12 +24,12 @@ class ReportRules:
 
 
 def take_invalidations(self: Removals, node: DataNode) -> list[Block]:
-    return [Block(BlockId(block_id), *one[:2]) for block_id, one in self.take_deletions(node)]
+    return [Block(block_id, *one[:2]) for block_id, one in unpack(self.take_deletions(node))]
 
 
 def invalidate_command(blocks: Sequence[Block], pool: str) -> datanode.DatanodeCommandProto:
     deletions = [(int64(one.block_id), (one.num_bytes, one.gen_stamp, 0)) for one in blocks]
-    return deletion_command(deletions, pool)
+    return deletion_command(pack(deletions), pool)
 
 
 def movable_units(census: Census, row: int, storage: Storage) -> list[tuple[int, Storage]]:

@@ -1,6 +1,7 @@
 from __future__ import annotations
 
 from hdfsd.base.containers.paged_dict import PagedDict
+from hdfsd.blocks.columns.packed_deletions import pack
 from hdfsd.blocks.deletions import Deletions
 
 DELETION = (100, 1001, 5)
@@ -11,6 +12,17 @@ def of(*block_ids):
     for block_id in block_ids:
         deletions.add(block_id, DELETION)
     return deletions
+
+
+def test_the_latest_deletion_counts_however_it_was_added():
+    deletions, newer = of(1, 2), (100, 1002, 6)
+    deletions.postpone(3, DELETION)
+    deletions.add_all(pack((block_id, newer) for block_id in range(2, 6)))
+    deletions.add(4, DELETION)
+    deletions.discard(5)
+    assert (len(deletions), deletions.get(3)) == (4, newer)
+    assert dict(deletions.take(4)) == {1: DELETION, 2: newer, 3: newer, 4: DELETION}
+    assert deletions.is_settled
 
 
 def test_taken_deletions_are_removed():

@@ -2,11 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-
 import numpy as np
 
-from hdfsd.blocks.deletions import Deletion
+from hdfsd.blocks.columns.packed_deletions import Records
 from hdfsd.wire.messages import datanode, hdfs
 
 _WIDEST = (1 << 64) - 1
@@ -24,11 +22,8 @@ _SHIFTS = np.arange(0, 64, 7, dtype=np.uint64)
 _CONTINUES = np.array([0x80] * 9 + [0], np.uint8)
 
 
-def deletion_command(
-    deletions: Sequence[tuple[int, Deletion]], pool: str
-) -> datanode.DatanodeCommandProto:
-    ids = np.array([block_id for block_id, _ in deletions], np.int64).view(np.uint64)
-    lengths, stamps = (np.array([one[at] for _, one in deletions], np.uint64) for at in (0, 1))
+def deletion_command(records: Records, pool: str) -> datanode.DatanodeCommandProto:
+    ids, stamps, lengths = records["id"].view(np.uint64), records["stamp"], records["length"]
     entries = np.tile(np.frombuffer(_ENTRY, np.uint8), (len(ids), 1))
     for start, column in zip(_STARTS, (ids, stamps, lengths)):
         digits = (column[:, None] >> _SHIFTS).astype(np.uint8)

@@ -126,7 +126,7 @@ class Heartbeats:
             return [located.recovery_command(recoveries, self._pool)]
         commands = self._copy_commands(node, room)
         may_delete = self._datanodes.now_ms >= self._lifecycle.deletes_from_ms
-        if may_delete and (deletions := self._redundancy.removals.take_deletions(node)):
+        if may_delete and len(deletions := self._redundancy.removals.take_deletions(node)):
             commands.append(deletion_command(deletions, self._pool))
         if node.balancer_bandwidth:
             commands.append(located.bandwidth_command(node.balancer_bandwidth))

@@ -3,15 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Generator, Iterator, Sequence
-from itertools import compress, islice
 
 import numpy as np
+from numpy.typing import NDArray
 
 from hdfsd.base.errors import InvalidReportLease, IOFault, UnregisteredNode
 from hdfsd.base.ids import Block, BlockId, GenStamp
 from hdfsd.blocks import located
 from hdfsd.blocks.blockmap import NO_ROW, BlockMap, CorruptReason
-from hdfsd.blocks.columns.table import Numbers, among
+from hdfsd.blocks.columns.changes import change_columns
+from hdfsd.blocks.columns.table import Mask, Numbers, among
 from hdfsd.blocks.datanodes import DataNode, DataNodeRegistry, Storage
 from hdfsd.blocks.leases import ReportLeases
 from hdfsd.blocks.manager_parts.lifecycle import BlockLifecycle
@@ -26,7 +27,7 @@ _RECEIVED = datanode.ReceivedDeletedBlockInfoProto.RECEIVED
 _RECEIVING = datanode.ReceivedDeletedBlockInfoProto.RECEIVING
 _DELETED = datanode.ReceivedDeletedBlockInfoProto.DELETED
 Changes = datanode.BlockReceivedAndDeletedRequestProto
-_Change = tuple[Storage, datanode.ReceivedDeletedBlockInfoProto]
+_Entry = tuple[Storage, datanode.StorageReceivedDeletedBlocksProto]
 
 STEP_CHANGES = 250
 """The number of changes that one step processes singly. Each takes up to about 0.1 ms."""
@@ -116,64 +117,79 @@ class ReplicaReports:
         if node is None:
             raise IOFault("Got incremental block report from unregistered or dead node")
         began = node.registrations, node.reports_begun
-        changes, cost = self._changes_of(node, request), 0
-        while batch := list(islice(changes, STEP_DELETIONS)):
-            for work in self._process_batch(batch):
-                if (cost := cost + work) >= STEP_CHANGES:
-                    cost = 0
-                    yield
-                    now_ms = max(now_ms, self._datanodes.now_ms)
-                    if not node.registered or began != (node.registrations, node.reports_begun):
-                        raise IOFault(
-                            f"A newer message of {node} has overtaken its incremental report"
-                        )
+        entries, cost = [(self._storage_of(node, entry), entry) for entry in request.blocks], 0
+        for work in self._process_entries(entries):
+            if (cost := cost + work) >= STEP_CHANGES:
+                cost = 0
+                yield
+                now_ms = max(now_ms, self._datanodes.now_ms)
+                if not node.registered or began != (node.registrations, node.reports_begun):
+                    raise IOFault(f"A newer message of {node} has overtaken its incremental report")
         self._lifecycle.check_safe_mode(now_ms)
 
-    def _changes_of(self, node: DataNode, request: Changes) -> Iterator[_Change]:
-        for entry in request.blocks:
-            proto = (
-                entry.storage
-                if entry.HasField("storage")
-                else hdfs.DatanodeStorageProto(storageUuid=entry.storageUuid)
-            )
-            storage = self._datanodes.storage(node, proto)
-            for change in entry.blocks:
-                yield storage, change
+    def _storage_of(
+        self, node: DataNode, entry: datanode.StorageReceivedDeletedBlocksProto
+    ) -> Storage:
+        if entry.HasField("storage"):
+            return self._datanodes.storage(node, entry.storage)
+        proto = hdfs.DatanodeStorageProto(storageUuid=entry.storageUuid)
+        return self._datanodes.storage(node, proto)
 
-    def _process_batch(self, batch: list[_Change]) -> Iterator[int]:
-        """Processes changes, and yields the cost of each part of the work."""
-        if (count := len(batch)) >= self._column_rows_min:
-            rows, batch = self._remove_deleted(batch)
+    def _process_entries(self, entries: list[_Entry]) -> Iterator[int]:
+        """Processes the changes of some storages, and yields the cost of each part of the work."""
+        counts = [len(entry.blocks) for _, entry in entries]
+        if sum(counts) >= self._column_rows_min:
+            yield from self._process_columns(entries, counts)
+            return
+        for storage, entry in entries:
+            for change in entry.blocks:
+                self._process_change(storage, change)
+                yield 1
+
+    def _process_columns(self, entries: list[_Entry], counts: list[int]) -> Iterator[int]:
+        parts, node = [], entries[0][0].node
+        for _, entry in entries:
+            parts.append(change_columns(entry))
+            yield STEP_CHANGES if len(entry.blocks) > STEP_DELETIONS else 0
+        columns, numbers = np.hstack(parts), np.arange(len(entries)).repeat(counts)
+        firsts = np.cumsum([0, *counts]).tolist()
+        for start in range(0, len(numbers), STEP_DELETIONS):
+            batch = slice(start, start + STEP_DELETIONS)
+            ids, stamps, statuses = columns[:, batch]
+            slots = np.array([0 if one.failed else one.index + 1 for one, _ in entries])
+            slots = slots[numbers[batch]] * (statuses == _DELETED)
+            rows, is_left = self._remove_deleted(node, slots, ids.view(np.int64), stamps)
             for _ in self._redundancy.evaluate_all(rows):
                 yield STEP_CHANGES
-            yield (count - len(batch)) * STEP_CHANGES // STEP_DELETIONS
-        for storage, change in batch:
-            if not storage.failed:
-                self._process_change(storage, change)
-            yield 1
+            left = np.flatnonzero(is_left) + start
+            yield (len(ids) - len(left)) * STEP_CHANGES // STEP_DELETIONS
+            for at, number in zip(left.tolist(), numbers[left].tolist()):
+                storage, entry = entries[number]
+                self._process_change(storage, entry.blocks[at - firsts[number]])
+                yield 1
 
-    def _remove_deleted(self, batch: list[_Change]) -> tuple[Numbers, list[_Change]]:
-        """Processes the deletions that do not depend on other changes. Returns the rows that have
-        lost a replica, and the remaining changes."""
+    def _remove_deleted(
+        self, node: DataNode, slots: Numbers, ids: Numbers, stamps: NDArray[np.uint64]
+    ) -> tuple[Numbers, Mask]:
+        """Processes the deletions that do not depend on other changes, whose slots are 0. Returns
+        the rows that have lost a replica, and which changes remain."""
         reconciler = self._reconciler
-        slots = np.array(
-            [s.index + 1 if c.status == _DELETED and not s.failed else 0 for s, c in batch]
-        )
         if not slots.any():
-            return slots[:0], batch
-        ids = np.array([change.block.blockId for _, change in batch], np.uint64).view(np.int64)
+            return slots[:0], slots == 0
         order = ids.argsort()  # Neighbouring ids share the processor's cache.
         ordered = ids[order]
         is_left = (slots == 0) | among(ids, set(ordered[1:][ordered[1:] == ordered[:-1]].tolist()))
         if reconciler.standby:
-            is_left |= [change.block.genStamp >= reconciler.gen_stamp_seen for _, change in batch]
-        at, storages = order[~is_left[order]], list(batch[0][0].node.storages.values())
+            is_left |= stamps >= reconciler.gen_stamp_seen
+        at, storages = order[~is_left[order]], list(node.storages.values())
         rows, is_left[at] = reconciler.remove_deleted(storages, slots[at], ids[at])
-        return rows, list(compress(batch, is_left.tolist()))
+        return rows, is_left
 
     def _process_change(
         self, storage: Storage, change: datanode.ReceivedDeletedBlockInfoProto
     ) -> None:
+        if storage.failed:
+            return
         proto, status = change.block, change.status
         block_id, length, stamp = BlockId(int64(proto.blockId)), proto.numBytes, proto.genStamp
         if status == _RECEIVED and not change.deleteHint:

@@ -15,7 +15,6 @@ from collections import OrderedDict
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass, replace
 from enum import Enum
-from itertools import repeat
 from typing import Protocol
 
 import numpy as np
@@ -25,9 +24,17 @@ from hdfsd.base.containers.paged_dict import PagedDict
 from hdfsd.base.errors import ensure
 from hdfsd.base.ids import Block, BlockId, GenStamp
 from hdfsd.blocks.blockmap import NO_ROW, BlockMap
-from hdfsd.blocks.columns.table import BlockTable, Numbers, among, runs, take
+from hdfsd.blocks.columns.packed_deletions import (
+    NO_RECORDS,
+    RECORD,
+    Deletion,
+    Records,
+    join,
+    pack,
+    unpack,
+)
+from hdfsd.blocks.columns.table import BlockTable, Mask, Numbers, among, runs, take
 from hdfsd.blocks.datanodes import DataNode, DataNodeRegistry, Storage
-from hdfsd.blocks.deletions import Deletion
 from hdfsd.blocks.placement.excess import choose_excess_replica
 from hdfsd.blocks.repair.excess_replicas import ExcessReplicas
 from hdfsd.blocks.repair.surplus import Surplus
@@ -160,20 +167,28 @@ class Removals:
     def delete_all(self, rows: Numbers, holders: Numbers) -> None:
         """Works like `delete` for the rows' replicas in a matrix of slots."""
         table, populating = self._ledger.table, self._ledger.populating
-        columns, now_ms = table.columns, self._datanodes.now_ms
-        values = (take(column, rows).tolist() for column in (columns.lengths, columns.stamps))
+        columns, records = table.columns, np.zeros(len(rows), RECORD)
+        records["id"], records["since_ms"] = take(columns.ids, rows), self._datanodes.now_ms
+        records["length"] = take(columns.lengths, rows)
+        records["stamp"] = take(columns.stamps, rows)
         places = table.node_numbers(holders) if populating else holders
         levels, at = places.nonzero()
         places, at = np.divmod(np.sort(places[levels, at] * len(rows) + at), len(rows))
+        # Random ids would make the bitmaps of the packed queues slow.
+        if populating and not among(records["id"], columns.random_ids).any():
+            records = records.take(at)
+            for place, run in runs(places):
+                if (node := table.nodes[place - 1]).alive:
+                    node.invalidate.add_all(records[run])
+            return
         # The replicas of a block share the objects of its id and its deletion.
-        ids = take(columns.ids, rows).astype(object)[at].tolist()
-        deletions = np.fromiter(zip(*values, repeat(now_ms)), object)[at].tolist()
+        entries = np.fromiter(unpack(records), object)[at].tolist()
         for place, run in runs(places):
             if not populating:
-                storage = self._blocks.storages[place - 1]
-                storage.deleted_replicas.update(zip(ids[run], deletions[run]))
+                self._blocks.storages[place - 1].deleted_replicas.update(entries[run])
             elif (node := table.nodes[place - 1]).alive:
-                node.invalidate.add_all(ids[run], deletions[run])
+                for entry in entries[run]:
+                    node.invalidate.add(*entry)
 
     def delete_unfinished(self, storage: Storage, block: Block) -> None:
         """Works like `delete`, but first gives the replica's writer time to finish. The writer then
@@ -202,7 +217,7 @@ class Removals:
 
     def cancel_work(self, node: DataNode) -> None:
         """Cancels the node's deletions and all its other queued commands."""
-        self.garbage.add([node.invalidate.take_unconfirmed(), *node.cancel_work()])
+        self.garbage.add(node.cancel_work())
 
     def free_cancelled_deletions(self) -> Iterator[None]:
         return self.garbage.free()
@@ -358,42 +373,43 @@ class Removals:
 
     # --- deletions for a heartbeat -------------------------------------------------------------
 
-    def take_deletions(self, node: DataNode) -> list[tuple[int, Deletion]]:
+    def take_deletions(self, node: DataNode) -> Records:
         """Takes at most `invalidate_limit` replicas that the node must delete now."""
-        queue, repeated = node.invalidate, self._repeat_unconfirmed(node)
+        queue = node.invalidate
+        if queue.is_settled:
+            return NO_RECORDS
+        repeated = pack(self._repeat_unconfirmed(node))
         if not queue:
             return repeated
-        taken = dict(queue.take(self._settings.invalidate_limit - len(repeated)))
-        waiting, unclear = self._check_all(node, taken)
-        for block_id in unclear:
-            length, gen_stamp, since_ms = taken[block_id]
-            block = Block(block_id, length, gen_stamp)
-            decision = self._decide_deletion(node, block, since_ms)
-            if decision is DeletionDecision.WAIT:
-                waiting.append(block_id)
-            elif decision is DeletionDecision.KEEP:
-                del taken[block_id]
+        taken = queue.take_records(self._settings.invalidate_limit - len(repeated))
+        is_safe, may_wait = self._check_all(node, taken)
+        unclear = np.flatnonzero(~is_safe & ~may_wait)
+        for at, (block_id, deletion) in zip(unclear.tolist(), unpack(taken.take(unclear))):
+            block = Block(block_id, *deletion[:2])
+            decision = self._decide_deletion(node, block, deletion[2])
+            is_safe[at] = decision is DeletionDecision.DELETE
+            may_wait[at] = decision is DeletionDecision.WAIT
+            if decision is DeletionDecision.KEEP:
                 self._keep(node, block)
-        for block_id in waiting:
-            queue.postpone(block_id, taken.pop(block_id))
-        queue.await_reports(taken, self._datanodes.now_ms)
-        return [*repeated, *taken.items()]
+        for entry in unpack(taken.compress(may_wait & ~is_safe)):
+            queue.postpone(*entry)
+        if len(sent := taken.compress(is_safe)):
+            queue.await_reports(sent, self._datanodes.now_ms)
+        return join(repeated, sent)
 
-    def _check_all(
-        self, node: DataNode, deletions: dict[int, Deletion]
-    ) -> tuple[list[BlockId], list[BlockId]]:
-        """Returns the deletions that must wait, and those for `_decide_deletion`. All others are
-        safe."""
-        if len(deletions) < self._settings.column_rows_min:
-            return [], list(map(BlockId, deletions))
-        ids = np.fromiter(deletions, np.int64)
-        rows = self._ledger.table.replica_rows(ids)
-        ids, rows = ids[rows != NO_ROW], rows[rows != NO_ROW]
-        if len(ids) < self._settings.column_rows_min:
-            return [], ids.tolist()
-        _, stamps, since_ms = map(list, zip(*map(deletions.__getitem__, ids.tolist())))
-        is_safe, may_wait = self._ledger.surplus.check(node, rows, stamps, since_ms)
-        return ids[~is_safe & may_wait].tolist(), ids[~is_safe & ~may_wait].tolist()
+    def _check_all(self, node: DataNode, deletions: Records) -> tuple[Mask, Mask]:
+        """Returns which deletions are safe, and which of the others must wait. The rest is for
+        `_decide_deletion`."""
+        is_safe, may_wait = np.zeros((2, len(deletions)), np.bool_)
+        if len(deletions) >= self._settings.column_rows_min:
+            order = deletions["id"].argsort()  # Neighbouring ids share the processor's cache.
+            rows = np.empty_like(order)
+            rows[order] = self._ledger.table.replica_rows(deletions["id"][order])
+            is_safe = rows == NO_ROW
+            if len(at := np.flatnonzero(~is_safe)) >= self._settings.column_rows_min:
+                known = deletions.take(at)
+                is_safe[at], may_wait[at] = self._ledger.surplus.check(node, rows[at], known)
+        return is_safe, may_wait
 
     def _repeat_unconfirmed(self, node: DataNode) -> list[tuple[int, Deletion]]:
         """Returns the deletions whose commands may have been lost, if they are still safe, and

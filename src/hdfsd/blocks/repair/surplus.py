@@ -12,6 +12,7 @@ from collections.abc import Iterator
 import numpy as np
 
 from hdfsd.base.errors import ensure
+from hdfsd.blocks.columns.packed_deletions import Records
 from hdfsd.blocks.columns.table import BlockTable, Mask, Numbers, take
 from hdfsd.blocks.datanodes import DataNode, DataNodeRegistry, Storage
 from hdfsd.blocks.repair.verdicts import Judge, different
@@ -93,9 +94,7 @@ class Surplus:
         levels: Numbers = np.lexsort((space, *reversed(keys), holders == 0), axis=0)[0]
         return levels
 
-    def check(
-        self, node: DataNode, rows: Numbers, stamps: list[int], since_ms: list[int]
-    ) -> tuple[Mask, Mask]:
+    def check(self, node: DataNode, rows: Numbers, deletions: Records) -> tuple[Mask, Mask]:
         """Returns two masks of the node's good replicas: those that may be deleted now, and those
         that may be deleted once the other holders have sent another heartbeat (P5, B3)."""
         table, judge, rules = self._table, self._judge, self._settings.placement
@@ -103,11 +102,11 @@ class Surplus:
         nodes = table.node_numbers(holders)
         is_own = nodes == table.number_of(node)
         is_good = is_own.any(0) & ~table.are_unclear(rows, holders)
-        is_good &= take(table.columns.stamps, rows) == np.array(stamps, np.uint64)
+        is_good &= take(table.columns.stamps, rows) == deletions["stamp"]
         others = judge.without_excess(rows, holders) * ~is_own
         heard_ms = table.of_storages(others, self._heard_ms, _NEVER)
         wanted = take(table.columns.replications, rows)
-        heard, running = heard_ms > np.array(since_ms), heard_ms > _NEVER
+        heard, running = heard_ms > deletions["since_ms"], heard_ms > _NEVER
         cases = np.hstack(
             [nodes * one for one in (heard, running, heard | is_own, running | is_own)]
         )

@@ -1,6 +1,7 @@
 from __future__ import annotations
 
 from hdfsd.blocks.columns.commands import deletion_command
+from hdfsd.blocks.columns.packed_deletions import pack
 from hdfsd.wire.messages import datanode
 
 
@@ -13,6 +14,6 @@ def test_numbers_of_all_widths_are_encoded_as_protobuf_does():
         for field in expected.targets, expected.targetStorageUuids, expected.targetStorageTypes:
             field.add()
     assert (
-        deletion_command(deletions, "pool").blkCmd.SerializeToString()
+        deletion_command(pack(deletions), "pool").blkCmd.SerializeToString()
         == expected.SerializeToString()
     )

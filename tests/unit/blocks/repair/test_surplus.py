@@ -9,6 +9,7 @@ import pytest
 
 from hdfsd.base.ids import Block
 from hdfsd.blocks.blockmap import CorruptMark, CorruptReason
+from hdfsd.blocks.columns.packed_deletions import unpack
 from hdfsd.blocks.manager_parts.reports import Changes
 from hdfsd.blocks.repair.removals import Removals
 from hdfsd.config.replicas.placement import PlacementPolicy
@@ -82,7 +83,7 @@ def history(worlds, seed, rows_min, *, active=True):
         if turn % 4 == 0:
             disturb(dice, dice.choice(storages))
         node = dice.choice(storages).node
-        yield (ordered := sorted(ledger.removals.take_deletions(node)))
+        yield (ordered := sorted(unpack(ledger.removals.take_deletions(node))))
         changes = [(int(dice.random() < 0.1), world.DELETED, one, 1001) for one, _ in ordered]
         for one in dice.choices(ids, k=5 if active else 40):
             if one > 0 and dice.random() < 0.1:
