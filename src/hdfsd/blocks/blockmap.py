@@ -385,17 +385,17 @@ class BlockMap:
             for unit in self.unit_rows(row):
                 self._clear(unit)
             self._corrupt_unit_count -= len(self._corrupt_units.pop(row, ()))
+        self._unindex(self._ids[row])
         self.release([row])
 
     def release(self, rows: list[int]) -> None:
-        """Frees the ids and rows of emptied blocks, or of emptied groups of one layout."""
+        """Frees the rows of emptied blocks, or groups of one layout, which are in no index."""
         layout = self.layout(rows[0])
-        for row in rows:
-            self._unindex(self._ids[row])
-            self._layout_of[row] = 0
         if layout is None:
             self._free.extend(rows)
         else:
+            for row in rows:
+                self._layout_of[row] = 0
             self.group_counts[layout] -= len(rows)
             self._free_groups.setdefault(layout.units, []).extend(rows)
             self._uncounted += len(rows)

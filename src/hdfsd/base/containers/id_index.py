@@ -10,7 +10,8 @@ An id takes 4 bytes in a page, and about 12 in `scattered`.
 from __future__ import annotations
 
 from array import array
-from collections.abc import Iterator
+from bisect import bisect_left
+from collections.abc import Iterator, Sequence
 
 from hdfsd.base.containers.sorted_ids import SortedIds
 
@@ -78,7 +79,27 @@ class IdIndex:
             self.scattered.remove(key)
             return
         page[slot] = self._empty
-        used = self._used[number] = self._used[number] - 1
+        self._count_deleted(number, 1)
+
+    def delete_all(self, keys: Sequence[int]) -> None:
+        """Works like `delete` for ascending ids."""
+        start, mask, empty = 0, self._mask, self._empty
+        while start < len(keys):
+            number, count = keys[start] >> self._bits, 0
+            end = bisect_left(keys, number + 1 << self._bits, start)
+            page = self.pages.get(number, self._empty_page)
+            for key in keys[start:end]:
+                if page[key & mask] == empty:
+                    self.scattered.remove(key)
+                else:
+                    page[key & mask] = empty
+                    count += 1
+            if count:
+                self._count_deleted(number, count)
+            start = end
+
+    def _count_deleted(self, number: int, count: int) -> None:
+        used = self._used[number] = self._used[number] - count
         if not used:
             self._dissolve(number)
         elif used < self._used_min and number != self._emptying:

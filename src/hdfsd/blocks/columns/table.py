@@ -272,7 +272,17 @@ class BlockTable:
         np.asarray(self.columns.states)[parts] = 0
         np.asarray(self.columns.inodes)[owners] = 0
         self.blocks.complete_count -= len(owners)
+        self._unindex(take(self.columns.ids, owners))
         self.blocks.release(owners.tolist())
+
+    def _unindex(self, ids: Numbers) -> None:
+        is_sequential = (ids >= FIRST_BLOCK_ID) & (ids < SEQUENTIAL_END)
+        is_random = among(ids, self.columns.random_ids)
+        for block_id in ids[is_random].tolist():
+            del self.columns.random_ids[block_id]
+        self.blocks.sequential.delete_all(np.sort(ids[is_sequential]).tolist())
+        keys = ids[~is_sequential & ~is_random] >> 4 & GROUP_KEY_MASK
+        self.blocks.groups.delete_all(np.sort(keys).tolist())
 
     def _recount(self, rows: Numbers, live: Numbers) -> None:
         """Updates the flag SAFE of rows with so many good replicas, and that of their groups."""

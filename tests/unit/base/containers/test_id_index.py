@@ -37,6 +37,9 @@ def test_random_changes(seed: int) -> None:
                 is_new = model.isdisjoint(chosen)
                 assert load(index, 5, chosen) == is_new
                 model.update(chosen if is_new else ())
+            case 2:
+                index.delete_all(sorted(model.intersection(chosen)))
+                model.difference_update(chosen)
             case _:
                 for key in model.intersection(chosen):
                     index.delete(key)
