@@ -1,5 +1,5 @@
 //! System calls on descriptors that Python owns. A failure gives `None` and no reason, because
-//! Python repeats the call and reports its error. Only the calls that wait return their error.
+//! Python repeats the call and reports its error. Calls that wait or write a file return theirs.
 
 use std::io::{self, IoSlice};
 use std::os::fd::RawFd;
@@ -117,14 +117,27 @@ pub fn send_descriptors(socket: RawFd, descriptors: [RawFd; 2], mut byte: u8) ->
 }
 
 /// Writes all parts, one after the other.
-pub fn write_at(file: RawFd, parts: &[IoSlice], offset: usize) -> Option<()> {
-    let (offset, number) = (offset.try_into().ok()?, parts.len().try_into().ok()?);
-    // SAFETY: an IoSlice has the layout of an iovec, and there are `number` of them.
-    let count = unsafe { libc::pwritev(file, parts.as_ptr().cast(), number, offset) };
-    (usize::try_from(count) == Ok(parts.iter().map(|part| part.len()).sum())).then_some(())
+pub fn write_at(file: RawFd, mut parts: &mut [IoSlice], mut offset: usize) -> io::Result<()> {
+    while !parts.is_empty() {
+        let (first, number) = (parts.as_ptr().cast(), parts.len() as _);
+        // SAFETY: an IoSlice has the layout of an iovec, and there are `number` of them.
+        let count = retrying(|| unsafe { libc::pwritev(file, first, number, offset as _) })?;
+        if count == 0 {
+            return Err(io::ErrorKind::WriteZero.into());
+        }
+        IoSlice::advance_slices(&mut parts, count);
+        offset += count;
+    }
+    Ok(())
 }
 
-/// Starts writing the changed pages before `end` to the disk.
+/// Makes the content and the size of a file durable.
+pub fn sync_file(file: RawFd) -> io::Result<()> {
+    // SAFETY: the call takes no pointers.
+    retrying(|| unsafe { libc::fdatasync(file) } as isize).map(drop)
+}
+
+/// Starts writing the changed pages before `end` to the disk, or all of them if it is 0.
 pub fn start_writeback(file: RawFd, end: usize) {
     // SAFETY: the call takes no pointers.
     unsafe { libc::sync_file_range(file, 0, end as _, libc::SYNC_FILE_RANGE_WRITE) };

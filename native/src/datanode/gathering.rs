@@ -19,7 +19,7 @@ pub struct Gathering {
     batch_bytes: usize,
     steady_bytes: usize,
     packet_bytes: usize,
-    /// Whether a packet was shorter than the previous one. Such a writer is never kept waiting.
+    /// Whether a packet was synced, or shorter than the previous one. Such a writer never waits.
     has_flushed: bool,
     is_on: bool,
 }
@@ -42,8 +42,8 @@ impl Gathering {
         if self.is_on { wait.min(PAUSE) } else { wait }
     }
 
-    pub fn note_packet(&mut self, data_bytes: usize) {
-        self.has_flushed |= data_bytes < self.packet_bytes;
+    pub fn note_packet(&mut self, data_bytes: usize, syncs: bool) {
+        self.has_flushed |= syncs || data_bytes < self.packet_bytes;
         self.packet_bytes = data_bytes;
         self.steady_bytes += data_bytes;
         self.switch(self.steady_bytes >= STEADY_BYTES && !self.has_flushed);

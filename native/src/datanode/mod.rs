@@ -2,6 +2,7 @@
 
 pub mod change_reports;
 pub mod gathering;
+pub mod packet_writer;
 pub mod pipeline_reply;
 pub mod read_runs;
 pub mod relay;

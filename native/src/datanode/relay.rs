@@ -2,10 +2,10 @@
 //! Twin: `BlockReceiver` in `datanode.transfer.receiver`.
 //!
 //! A run stops before the first thing that is not ordinary, and leaves it in its receive buffer or
-//! its socket. Python then repeats a system call that has failed, and handles the error.
+//! its socket. Python then repeats a socket's call that has failed, and handles the error. An error
+//! of the disk is returned instead, because a failed sync must never be repeated (R6).
 
 use std::collections::VecDeque;
-use std::io::IoSlice;
 use std::num::NonZeroUsize;
 use std::os::fd::RawFd;
 use std::sync::Mutex;
@@ -18,41 +18,25 @@ use pyo3::exceptions::PyBufferError;
 use pyo3::prelude::*;
 
 use crate::datanode::gathering::Gathering;
+use crate::datanode::packet_writer::{LENGTHS_BYTES, Lengths, Packet, PacketWriter};
 use crate::datanode::pipeline_reply::Reply;
 use crate::input::Input;
 use crate::output::Output;
 use crate::packets::Checksum;
-use crate::system_calls::{
-    drop_pages, monotonic_s, poll, receive, send_now, start_writeback, write_at,
-};
+use crate::system_calls::{monotonic_s, poll, receive, send_now};
 
-const CRC_BYTES: usize = 4;
-const META_HEADER_BYTES: usize = 7;
-/// The size of a packet header that does not ask for a sync.
-const HEADER_BYTES: usize = 25;
-const LENGTHS_BYTES: usize = 6;
-/// The number of packets in one write, which is below the system's IOV_MAX.
-const PACKETS_PER_WRITE: usize = 512;
-
-/// The replica's length on disk, its acknowledged length, and the checksum of an incomplete chunk.
-type Lengths = (usize, usize, Vec<u8>);
 /// A socket, its receive buffer, and the start and end of the unused bytes.
 pub type Connection = (RawFd, PyBuffer<u8>, usize, usize);
 /// The sequence number of a packet, and the offset in the block after it.
 type Written = (i64, usize);
 
-/// `datanode.transfer.native_relay.Rules`.
+/// The fields of `datanode.transfer.native_relay.Rules` that concern the pipeline.
 #[derive(FromPyObject)]
 pub struct Rules {
-    data: RawFd,
-    meta: RawFd,
     kind: u8,
     chunk_bytes: NonZeroUsize,
     packet_bytes_max: usize,
-    offset_min: usize,
-    writeback_bytes: NonZeroUsize,
-    starts_writeback: bool,
-    drops_pages: bool,
+    may_sync: bool,
     run_ms: u64,
     is_first: bool,
     ends_early: bool,
@@ -73,6 +57,9 @@ pub struct Outcome {
     has_last: bool,
     last_ack: Vec<u8>,
     received_s: f64,
+    synced_bytes: Option<usize>,
+    errno: i32,
+    has_failed_sync: bool,
 }
 
 /// The times since which the neighbours have waited. Twin: `PacketResponder`.
@@ -93,9 +80,13 @@ pub struct Relay {
 #[pymethods]
 impl Relay {
     #[new]
-    #[pyo3(signature = (lengths, waiting_since_s = None))]
-    fn new(lengths: Lengths, waiting_since_s: Option<f64>) -> Self {
-        let waits = Waits { for_mirror_s: waiting_since_s, of_upstream_s: None };
+    #[pyo3(signature = (lengths, waiting_since_s = None, unanswered_since_s = None))]
+    fn new(
+        lengths: Lengths,
+        waiting_since_s: Option<f64>,
+        unanswered_since_s: Option<f64>,
+    ) -> Self {
+        let waits = Waits { for_mirror_s: waiting_since_s, of_upstream_s: unanswered_since_s };
         Self { lengths: lengths.into(), waits: waits.into(), reply: Reply::default() }
     }
 
@@ -118,12 +109,15 @@ impl Relay {
     fn run(
         &self,
         py: Python,
-        rules: Rules,
+        rules: &Bound<PyAny>,
         mut upstream: Connection,
         mut mirror: Option<Connection>,
         waiting: Vec<Written>,
     ) -> PyResult<Outcome> {
+        let writer = PacketWriter::new(rules.extract()?, &self.lengths);
+        let rules: Rules = rules.extract()?;
         let mut hop = Hop {
+            writer,
             checksum: Checksum::new(rules.kind, rules.chunk_bytes)?,
             gathering: Gathering::new(upstream.0, upstream.1.len_bytes()),
             unsent_bytes: 0,
@@ -141,6 +135,8 @@ impl Relay {
             upstream: (hop.upstream.start, hop.upstream.end),
             mirror: hop.mirror.map_or((0, 0), |mirror| (mirror.start, mirror.end)),
             waiting: hop.waiting.into(),
+            synced_bytes: hop.writer.synced_bytes,
+            has_failed_sync: hop.writer.has_failed_sync,
             ..hop.outcome
         })
     }
@@ -196,49 +192,11 @@ struct PipelineAck {
     flag: Vec<u32>,
 }
 
-/// A packet in the receive buffer.
-struct Packet<'a> {
-    seqno: i64,
-    offset: usize,
-    is_last: bool,
-    crcs: &'a [u8],
-    data: &'a [u8],
-}
-
-impl<'a> Packet<'a> {
-    /// Parses what follows the lengths of a packet.
-    fn parse(mut input: Input<'a>, chunk_bytes: usize) -> Option<Self> {
-        input.expect(&[0x09])?;
-        let offset = usize::try_from(input.i64()?.swap_bytes()).ok()?;
-        input.expect(&[0x11])?;
-        let seqno = input.i64()?.swap_bytes();
-        input.expect(&[0x18])?;
-        let is_last = input.u8().filter(|&flag| flag <= 1)? == 1;
-        input.expect(&[0x25])?;
-        let data_bytes = input.u32()?.swap_bytes() as usize;
-        let crcs = input.take(data_bytes.div_ceil(chunk_bytes) * CRC_BYTES)?;
-        (input.0.len() == data_bytes).then_some(Self {
-            seqno,
-            offset,
-            is_last,
-            crcs,
-            data: input.0,
-        })
-    }
-
-    fn end(&self) -> usize {
-        self.offset + self.data.len()
-    }
-
-    fn size(&self) -> usize {
-        LENGTHS_BYTES + HEADER_BYTES + self.crcs.len() + self.data.len()
-    }
-}
-
 /// The methods return `None` to end the run.
 struct Hop<'a> {
     rules: Rules,
     checksum: Checksum,
+    writer: PacketWriter<'a>,
     gathering: Gathering,
     /// The number of bytes before `upstream.start` that the next node has not accepted yet.
     unsent_bytes: usize,
@@ -306,91 +264,77 @@ impl Hop<'_> {
         self.outcome.has_received = true;
         let result = self.write_packets();
         self.outcome.received_s = monotonic_s();
-        if let Some(mirror) = &self.mirror {
-            if !self.waiting.is_empty() {
-                self.waits.lock().unwrap().for_mirror_s.get_or_insert(self.outcome.received_s);
-            }
-            let written = &self.upstream.buffer[..self.upstream.start];
-            self.unsent_bytes = send_now(mirror.socket, written).len();
-        } else {
-            while !self.waiting.is_empty() {
-                self.acknowledge(1);
-            }
+        while self.mirror.is_none() && !self.waiting.is_empty() {
+            self.acknowledge(1);
         }
         self.send_acks().and(result)
     }
 
+    /// Writes and forwards the complete packets. They can be acknowledged only after their sync.
     fn write_packets(&mut self) -> Option<()> {
-        let received = Input(&self.upstream.buffer[self.upstream.start..self.upstream.end]);
+        let received = &self.upstream.buffer[self.upstream.start..self.upstream.end];
         let mut packets = Vec::new();
-        let result = self.take_packets(received, &mut packets);
-        let adjacent = packets.chunk_by(|one, next| one.end() == next.offset && !next.is_last);
-        for batch in adjacent.flat_map(|all| all.chunks(PACKETS_PER_WRITE)) {
-            self.waits.lock().unwrap().of_upstream_s.get_or_insert_with(monotonic_s);
-            if batch[0].is_last {
-                self.outcome.has_last = true;
-            } else {
-                self.write(batch)?;
-            }
-            for packet in batch {
-                self.waiting.push_back((packet.seqno, packet.end()));
-                self.outcome.seqno = Some(packet.seqno);
-                self.upstream.start += packet.size();
-                self.gathering.note_packet(packet.data.len());
-            }
+        let result = self.take_packets(Input(received), &mut packets);
+        let Some(first) = packets.first() else { return result };
+        self.waits.lock().unwrap().of_upstream_s.get_or_insert_with(monotonic_s);
+        let mut unsent = &received[..packets.iter().map(|packet| packet.size).sum()];
+        self.upstream.start += unsent.len();
+        let needs_sync = packets.iter().any(|packet| self.writer.needs_sync(packet));
+        if let Some(mirror) = self.mirror.as_ref().filter(|_| needs_sync) {
+            unsent = send_now(mirror.socket, unsent); // All nodes then sync at the same time.
+        }
+        let written = self.writer.write(&packets);
+        if let Some(mirror) = &self.mirror {
+            self.waits.lock().unwrap().for_mirror_s.get_or_insert_with(monotonic_s);
+            self.unsent_bytes = send_now(mirror.socket, unsent).len();
+        }
+        if let Err(error) = written {
+            self.outcome.errno = error.raw_os_error().unwrap_or(libc::EIO);
+            self.outcome.seqno = Some(first.seqno);
+            return None;
+        }
+        for packet in &packets {
+            self.waiting.push_back((packet.seqno, packet.end()));
+            self.outcome.seqno = Some(packet.seqno);
+            self.outcome.has_last |= packet.is_last;
+            self.gathering.note_packet(packet.data.len(), packet.syncs);
         }
         result
     }
 
-    /// Collects complete packets for as long as each starts at a chunk and extends the replica.
-    /// The first run of a block also takes an empty last packet.
+    /// Collects complete packets for as long as each starts at a chunk and extends the replica, or
+    /// only asks for a sync. The first run of a block also takes an empty last packet.
     fn take_packets<'b>(&self, mut input: Input<'b>, packets: &mut Vec<Packet<'b>>) -> Option<()> {
         let (rules, mut length) = (&self.rules, self.lengths.lock().unwrap().0);
         while input.0.len() >= LENGTHS_BYTES {
             let (packet_bytes, header_bytes) = (input.u32()? as usize, input.u16()? as usize);
-            if packet_bytes > rules.packet_bytes_max || header_bytes != HEADER_BYTES {
+            let syncs = Packet::has_sync_field(header_bytes)?;
+            if packet_bytes > rules.packet_bytes_max {
                 return None;
             }
             // The packet's length counts its own four bytes, but not the header.
-            let Some(rest) = input.take(HEADER_BYTES + packet_bytes.checked_sub(4)?) else { break };
-            let packet = Packet::parse(Input(rest), rules.chunk_bytes.get())?;
+            let Some(rest) = input.take(header_bytes + packet_bytes.checked_sub(4)?) else { break };
+            let packet = Packet::parse(Input(rest), syncs, rules.chunk_bytes.get())?;
+            if !rules.may_sync && self.writer.needs_sync(&packet) {
+                return None;
+            }
             if packet.is_last {
                 let is_ordinary =
                     packet.seqno >= 0 && packet.offset == length && packet.data.is_empty();
                 return (rules.is_first && is_ordinary && input.0.is_empty())
                     .then(|| packets.push(packet));
             }
-            let is_ordinary = packet.seqno >= 0
-                && packet.offset % rules.chunk_bytes == 0
-                && (rules.offset_min..=length).contains(&packet.offset)
-                && packet.end() > length;
+            let extends = packet.offset % rules.chunk_bytes == 0 && packet.end() > length;
+            let only_syncs = syncs && packet.data.is_empty();
+            let is_ordinary =
+                packet.seqno >= 0 && packet.offset <= length && (extends || only_syncs);
             let is_tail = self.mirror.is_none();
             if !is_ordinary || is_tail && self.checksum.crcs(packet.data) != packet.crcs {
                 return None;
             }
-            length = packet.end();
+            length = length.max(packet.end());
             packets.push(packet);
         }
-        Some(())
-    }
-
-    /// Writes adjacent packets with one call for each file. Twin: `ReplicaFiles.write`.
-    fn write(&self, packets: &[Packet]) -> Option<()> {
-        let (rules, offset, last) = (&self.rules, packets.first()?.offset, packets.last()?);
-        let (data, crcs): (Vec<_>, Vec<_>) =
-            packets.iter().map(|one| (IoSlice::new(one.data), IoSlice::new(one.crcs))).unzip();
-        write_at(rules.data, &data, offset)?;
-        write_at(rules.meta, &crcs, META_HEADER_BYTES + offset / rules.chunk_bytes * CRC_BYTES)?;
-        let step_end = last.end() - last.end() % rules.writeback_bytes;
-        if step_end > offset && rules.starts_writeback {
-            start_writeback(rules.data, step_end);
-        }
-        if step_end > offset && rules.drops_pages {
-            drop_pages(rules.data, step_end);
-        }
-        let mut lengths = self.lengths.lock().unwrap();
-        lengths.0 = last.end();
-        last.crcs[last.data.len() / rules.chunk_bytes * CRC_BYTES..].clone_into(&mut lengths.2);
         Some(())
     }
 

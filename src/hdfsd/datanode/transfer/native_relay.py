@@ -9,10 +9,14 @@ acknowledged bytes. Used space and new bandwidth limits may lag by one run, whic
 ms. Once a writer has sent 8 MiB of a run without a pause or a flush, the node waits up to 2 ms for
 512 KiB, and then writes, forwards and acknowledges them together. Daemons with injected faults make
 no such runs.
+
+A run syncs the files for packets that need it, once Python has made their names durable at the
+replica's first sync. It returns an error of the disk, so that no failed sync is repeated (R6).
 """
 
 from __future__ import annotations
 
+import os
 from collections import deque
 from typing import NamedTuple
 
@@ -38,7 +42,7 @@ class Rules(NamedTuple):
     chunk_bytes: int
     packet_bytes_max: int
     offset_min: int
-    """The lowest offset of a packet. Replacing the checksum of durable bytes needs a sync."""
+    """The end of the durable bytes. Replacing the checksum of such bytes needs a sync."""
     writeback_bytes: int
     starts_writeback: bool
     drops_pages: bool
@@ -49,6 +53,8 @@ class Rules(NamedTuple):
     """Whether the run ends as soon as only the last packet is unacknowledged."""
     has_last: bool = False
     """Whether an earlier run has forwarded the last packet."""
+    may_sync: bool = False
+    """Whether the run takes packets that need a sync."""
 
 
 class Outcome(NamedTuple):
@@ -60,7 +66,7 @@ class Outcome(NamedTuple):
     waiting: list[tuple[int, int]]
     """The sequence number and end of each packet that is not acknowledged yet."""
     seqno: int | None
-    """The last packet that the run has written."""
+    """The last packet that the run has written, or the first one that has failed."""
     has_received: bool
     has_acknowledged: bool
     unsent_packets: bytes
@@ -72,6 +78,15 @@ class Outcome(NamedTuple):
     """The acknowledgement of the last packet, if it is due once the replica is finalized."""
     received_s: float = 0.0
     """The time since which the upstream node has been silent, after the first run of a block."""
+    synced_bytes: int | None = None
+    """The replica's length at the run's latest sync."""
+    errno: int = 0
+    """The error of the write or the sync that has ended the run."""
+    has_failed_sync: bool = False
+
+    @property
+    def disk_error(self) -> OSError | None:
+        return OSError(self.errno, os.strerror(self.errno)) if self.errno else None
 
     @property
     def awaits_only_end(self) -> bool:
@@ -89,6 +104,11 @@ class Outcome(NamedTuple):
 FirstRun = tuple["native.extension.Relay", Outcome]
 
 
+def new_run(opened: OpenReplica, unanswered_since_s: float | None = None) -> native.extension.Relay:
+    lengths = opened.replica.on_disk, opened.replica.acked, opened.last_crc
+    return native.extension.Relay(lengths, None, unanswered_since_s)
+
+
 def relay(
     replicas: OpenReplicas,
     opened: OpenReplica,
@@ -97,14 +117,21 @@ def relay(
     *,
     waiting: deque[WrittenPacket],
     packet_bytes_max: int,
+    run: native.extension.Relay | None = None,
 ) -> Outcome:
     """Makes one run, and updates the replica, the streams and `waiting`. Raises IOFault if the
     volume has failed."""
-    run = native.extension.Relay((opened.replica.on_disk, opened.replica.acked, opened.last_crc))
+    run = run or new_run(opened)
     with replicas.following(opened, run.lengths):
         pairs = [(packet.seqno, packet.end) for packet in waiting]
         outcome = make_run(
-            run, opened.files, upstream, mirror, waiting=pairs, packet_bytes_max=packet_bytes_max
+            run,
+            opened.files,
+            upstream,
+            mirror,
+            waiting=pairs,
+            packet_bytes_max=packet_bytes_max,
+            may_sync=opened.has_durable_names and opened.files.trusts_syncs(),
         )
     waiting.clear()
     waiting.extend(outcome.waiting_packets())
@@ -121,8 +148,10 @@ def make_run(
     packet_bytes_max: int,
     ends_early: bool = False,
     has_last: bool = False,
+    may_sync: bool = False,
 ) -> Outcome:
-    """Makes one run, and updates the streams. `waiting` is None for the first run of a block."""
+    """Makes one run, and updates the files and the streams. `waiting` is None for the first run
+    of a block. The caller must end the write after a `disk_error`."""
     run_ms = RUN_MS_MAX
     for stream in (upstream, mirror):
         if stream and 0 < stream.receive_ms < run_ms * RUNS_PER_TIMEOUT:
@@ -141,11 +170,18 @@ def make_run(
         is_first=waiting is None,
         ends_early=ends_early,
         has_last=has_last,
+        may_sync=may_sync,
     )
     found = run.run(
         rules, _connection(upstream), _connection(mirror) if mirror else None, waiting or []
     )
     outcome = Outcome(**found)
+    if outcome.synced_bytes is not None:
+        files.was_synced, files.kept_bytes = True, outcome.synced_bytes
+    if outcome.has_failed_sync:
+        files.distrust_syncs()
+    if error := outcome.disk_error:
+        files.on_error(error)
     upstream.start, upstream.end = outcome.upstream
     if mirror is not None:
         mirror.start, mirror.end = outcome.mirror

@@ -13,7 +13,7 @@ from collections.abc import Callable, Sequence
 from hdfsd.base import native
 from hdfsd.base.errors import HdfsdError, LinkError
 from hdfsd.datanode.replicas.hang_rules import LATE_S
-from hdfsd.datanode.transfer.native_relay import Outcome, relay
+from hdfsd.datanode.transfer.native_relay import Outcome, new_run, relay
 from hdfsd.datanode.transfer.pipeline import Acknowledgement, Hop, WrittenPacket
 from hdfsd.datanode.transfer.stream import ReplicaStream
 from hdfsd.datanode.volumes.open_replicas import OpenReplica, OpenReplicas
@@ -56,11 +56,13 @@ class PacketResponder:
         """The time at which the wait for the next node's acknowledgement began, if one is due."""
         self._sending_since_s: float | None = None
         self._unanswered_since_s: float | None = None
+        self._run: native.extension.Relay | None = None
 
     def unanswered_since_s(self) -> float | None:
         """Returns the time since which the upstream node has waited for an acknowledgement from
         this node, or None if none is due. Any thread may call this."""
-        return self._unanswered_since_s
+        run = self._run
+        return self._unanswered_since_s if run is None else run.unanswered_since_s()
 
     def waiting_since_s(self) -> float | None:
         """Returns the time since which this node has waited for the next node to accept or
@@ -100,16 +102,21 @@ class PacketResponder:
         extension could not send, and handles the acknowledgements that it has left. Raises the
         errors of `receive_acks`."""
         was_owed = bool(self._hop.waiting)
-        if not was_owed:  # A run is short, unless the disk stalls while it writes a new packet.
-            self._unanswered_since_s = time.monotonic()
-        outcome = relay(
-            self._replicas,
-            self._opened,
-            self._upstream,
-            self.mirror,
-            waiting=self._hop.waiting,
-            packet_bytes_max=packet_bytes_max,
-        )
+        run = self._run = new_run(self._opened, self._unanswered_since_s)
+        try:
+            outcome = relay(
+                self._replicas,
+                self._opened,
+                self._upstream,
+                self.mirror,
+                waiting=self._hop.waiting,
+                packet_bytes_max=packet_bytes_max,
+                run=run,
+            )
+        finally:
+            self._unanswered_since_s, self._run = run.unanswered_since_s(), None
+        if outcome.errno:
+            return outcome
         self._send_rest(outcome)
         if outcome.has_acknowledged or not was_owed:
             self._owed_since_s = time.monotonic()
@@ -122,6 +129,8 @@ class PacketResponder:
         self._owed_since_s = run.waiting_since_s() or 0.0
         self._unanswered_since_s = run.unanswered_since_s()
         self._hop.waiting.extend(outcome.waiting_packets())
+        if outcome.errno:
+            return
         self._send_rest(outcome)
         if outcome.unsent_packets:
             self._owed_since_s = time.monotonic()

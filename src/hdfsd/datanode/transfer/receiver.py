@@ -54,8 +54,7 @@ class BlockReceiver:
         self._files = opened.files
         self._has_native = native.AVAILABLE and sent == opened.files.checksum
         self._expects_ordinary = False
-        """Whether the latest packet was neither a sync nor the last one. The native extension
-        relays only such packets."""
+        """Whether the latest packet was not the last one, which the native extension leaves."""
         self._upstream = upstream
         self._answers = answers
         self._bytes_max = packet_bytes_max
@@ -109,6 +108,8 @@ class BlockReceiver:
         self._last_received, self._received_s = outcome.has_last, outcome.received_s
         self._expects_ordinary = outcome.seqno is not None and not outcome.has_last
         self._responder.resume(run, outcome)
+        if error := outcome.disk_error:
+            raise error
         if outcome.unsent_packets or outcome.unsent_acks:  # Sending them may have taken long.
             self._received_s = time.monotonic()
 
@@ -128,6 +129,8 @@ class BlockReceiver:
         outcome = self._responder.relay(self._bytes_max)
         if outcome.seqno is not None:
             self._writer.seqno = outcome.seqno
+        if error := outcome.disk_error:
+            raise error
         if not self._responder.over:
             self._handle_packets()
         if outcome.has_received:
@@ -191,7 +194,7 @@ class BlockReceiver:
                 self._last_received = True
                 break
         if packets:
-            self._expects_ordinary = not packets[-1].sync and not packets[-1].last
+            self._expects_ordinary = not packets[-1].last
             if self._pace is not None:
                 self._pace(stream.start - packets[0].start)
             self._responder.forward(stream.view[packets[0].start : stream.start])

@@ -210,6 +210,17 @@ class ReplicaFiles:
         """Returns whether the extension may write instead of `write`."""
         return self.on_timed is None and self.checksum.crc_bytes > 0
 
+    def trusts_syncs(self) -> bool:
+        """Returns whether no sync is known to have failed. Only `WatchedFiles` remember that."""
+        return True
+
+    def distrust_syncs(self) -> None:
+        """Handles a failed sync (R6). Without the cached pages, a restarted DataNode verifies what
+        the disk really has."""
+        for descriptor in (self.data, self.meta):
+            with contextlib.suppress(OSError):
+                os.posix_fadvise(descriptor, 0, 0, os.POSIX_FADV_DONTNEED)
+
     @_reports_errors
     def data_bytes(self) -> int:
         return os.fstat(self.data).st_size

@@ -9,7 +9,6 @@ verified and rewritten. If the disk fails the sync of a directory, the volume fa
 
 from __future__ import annotations
 
-import contextlib
 import errno
 import os
 import time
@@ -66,18 +65,18 @@ class WatchedFiles(ReplicaFiles):
         try:
             super()._sync_data()
         except OSError:
-            self._distrust()
+            self.distrust_syncs()
             raise
 
     def truncate(self, old_length: int, new_length: int) -> None:
         try:
             super().truncate(old_length, new_length)
         except OSError:
-            self._distrust()
+            self.distrust_syncs()
             raise
 
     def sync(self) -> None:
-        if self._key in self._failed:
+        if not self.trusts_syncs():
             raise OSError(errno.EIO, "an earlier sync of this replica has failed", self.path)
         self._sync()
 
@@ -86,17 +85,17 @@ class WatchedFiles(ReplicaFiles):
         try:
             super().sync()
         except OSError:
-            self._distrust()
+            self.distrust_syncs()
             raise
         finally:
             self._running.pop(id(self), None)
 
-    def _distrust(self) -> None:
+    def trusts_syncs(self) -> bool:
+        return self._key not in self._failed
+
+    def distrust_syncs(self) -> None:
         self._failed.add(self._key)
-        # Without the cached pages, a restarted DataNode verifies what the disk really has.
-        for descriptor in (self.data, self.meta):
-            with contextlib.suppress(OSError):
-                os.posix_fadvise(descriptor, 0, 0, os.POSIX_FADV_DONTNEED)
+        super().distrust_syncs()
 
     def rewrite(self, length: int) -> None:
         """Verifies, writes and syncs the first `length` bytes again, after which syncs can be

@@ -43,7 +43,7 @@ def random_write(lab: Any, nodes: list[Any], block: Any, seed: int) -> list[obje
             size = dice.choice([*[dice.randrange(1, 3000)] * 12, 0, 1024, 60_000])
             if seed in LARGE_SEEDS:
                 size = dice.choice([*[FULL_BYTES] * 8, size, size, 130_001, 300_000])
-            data, sync = DATA[offset : offset + size], dice.random() < 0.03
+            data, sync = DATA[offset : offset + size], dice.random() < (0.03 if seed % 3 else 0.4)
             crcs = checksum.crcs(data)
             burst += packet_header(
                 offset=offset,

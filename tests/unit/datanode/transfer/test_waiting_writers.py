@@ -11,7 +11,7 @@ from typing import Any
 
 import pytest
 
-from hdfsd.datanode.transfer import native_relay, packet_responder, waiting_writers
+from hdfsd.datanode.transfer import native_relay, waiting_writers
 from hdfsd.datanode.volumes.open_replicas import OpenReplicas
 from hdfsd.wire.messages import data_transfer, hdfs
 from hdfsd.wire.packets import HEARTBEAT_SEQNO, Status
@@ -78,31 +78,6 @@ def test_heartbeats_are_sent_while_a_small_block_is_finalized(
             writing = lab.Writing(nodes[:count], lab.block(count), client="DFSClient_1")
             writing.send(0, b"", last=True)
             assert writing.ack() == (HEARTBEAT_SEQNO, FINE[:count])
-        released.set()
-
-
-@pytest.mark.usefixtures("extension")
-def test_heartbeats_are_also_sent_while_the_extension_is_stalled(
-    lab: Any, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    node, relay = lab.start(timeout_ms=PATIENT_MS), packet_responder.relay
-    released = threading.Event()
-
-    def stalled(*arguments: Any, **options: Any) -> Any:
-        released.wait(PATIENT_MS / 1000)
-        return relay(*arguments, **options)
-
-    monkeypatch.setattr(packet_responder, "relay", stalled)
-    monkeypatch.setattr(waiting_writers, "INTERVAL_S", 0.01)
-    with watching([node], PATIENT_MS):
-        writing = lab.Writing([node], lab.block(), client="DFSClient_1")
-        writing.stream.set_timeouts(PATIENT_MS, PATIENT_MS)
-        for offset in (0, 512):  # The sync ends the first run of the block.
-            writing.send(offset, bytes(512), sync=not offset)
-            while writing.ack()[0] == HEARTBEAT_SEQNO:
-                pass
-        writing.send(1024, bytes(512))
-        assert [writing.ack()[0] for _ in range(3)] == [HEARTBEAT_SEQNO] * 3
         released.set()
 
 
