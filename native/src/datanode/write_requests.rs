@@ -132,14 +132,7 @@ pub struct NewBlock {
     message: Vec<u8>,
     #[pyo3(get)]
     pool_id: String,
-    #[pyo3(get)]
-    block: (i64, u64, u64),
-    #[pyo3(get)]
-    storage_type: &'static str,
-    #[pyo3(get)]
-    drop_behind: Option<bool>,
-    #[pyo3(get)]
-    java_pipeline_size: usize,
+    block_id: i64,
     #[pyo3(get)]
     targets: Vec<(String, u16)>,
     #[pyo3(get)]
@@ -171,16 +164,11 @@ impl NewBlock {
         if !is_ordinary {
             return None;
         }
-        let (block, nodes) = (&request.header.base.block, request.targets.len() + 1);
-        let is_from_java = request.pipeline_size as usize == nodes
-            && request.header.client.starts_with("DFSClient_");
+        let block = &request.header.base.block;
         Some(Self {
             message: message.into(),
             pool_id: block.pool_id.clone(),
-            block: (block.id, block.bytes(), block.stamp),
-            storage_type: request.storage_type.map_or("", |kind| STORAGE_TYPES[kind as usize - 1]),
-            drop_behind: request.caching.as_ref().and_then(|caching| caching.drop_behind),
-            java_pipeline_size: if is_from_java { nodes } else { 0 },
+            block_id: block.id,
             targets: request.targets.iter().map(|one| address(one)).collect::<Option<_>>()?,
             storage_types,
             storage_ids: request.storage_id.iter().chain(&request.target_ids).cloned().collect(),
@@ -192,7 +180,7 @@ impl NewBlock {
     fn is_allowed(&self, checks: &TokenChecks, now_ms: i64) -> bool {
         let access = Access {
             pool_id: &self.pool_id,
-            block_id: self.block.0,
+            block_id: self.block_id,
             mode: WRITE,
             storage_types: &self.storage_types,
             storage_ids: &self.storage_ids,

@@ -119,10 +119,6 @@ class TokenChecks:
 class NewBlock:
     message: bytes
     pool_id: str
-    block: tuple[Any, int, Any]  # These are the fields of a Block.
-    storage_type: str
-    drop_behind: bool | None
-    java_pipeline_size: int  # This is 0 unless `is_from_java_client` holds.
     targets: list[tuple[str, int]]
     for_mirror: bytes  # This is the whole operation for the first target.
     @staticmethod

@@ -8,10 +8,11 @@ from __future__ import annotations
 
 import math
 import mmap
+import re
 import socket
 import time
-from collections.abc import Callable
-from typing import Self, TypeVar
+from collections.abc import Callable, Sequence
+from typing import Any, Self, TypeVar
 
 from hdfsd.base.errors import ConnectFailed, DeadlineExceeded, LinkError, PeerError
 from hdfsd.base.ids import Address
@@ -32,6 +33,7 @@ M = TypeVar("M", bound=Message)
 OnSocket = Callable[[socket.socket], None]
 BUFFER_BYTES = 1 << 20
 SMALL_BUFFER_BYTES = 256 << 10
+_IPV4 = re.compile(r"[0-9]{1,3}(\.[0-9]{1,3}){3}")
 _SPARE_BUFFERS_MAX = {BUFFER_BYTES: 16, SMALL_BUFFER_BYTES: 32}
 _spare_buffers: dict[int, list[memoryview]] = {size: [] for size in _SPARE_BUFFERS_MAX}
 
@@ -313,11 +315,17 @@ def _connected_under(watch: Watch, address: Address, timeout_ms: int) -> socket.
         attempt_ms *= 2
 
 
+def _places_of(address: Address) -> Sequence[tuple[Any, ...]]:
+    """Resolves an address. DataNodes mostly have IPv4 addresses, which need no resolver."""
+    if _IPV4.fullmatch(address.host) and 0 <= address.port < 1 << 16:
+        return [(socket.AF_INET, socket.SOCK_STREAM, 0, "", (address.host, address.port))]
+    return socket.getaddrinfo(address.host, address.port, type=socket.SOCK_STREAM)
+
+
 def _connected(address: Address, timeout_ms: int, on_socket: OnSocket | None) -> socket.socket:
     """Connects to the first of the host's addresses that answers. Raises OSError."""
     last_error = OSError("the name has no address")
-    places = socket.getaddrinfo(address.host, address.port, type=socket.SOCK_STREAM)
-    for family, kind, protocol, _, place in places:
+    for family, kind, protocol, _, place in _places_of(address):
         sock = socket.socket(family, kind, protocol)
         try:
             if on_socket is not None:

@@ -19,7 +19,7 @@ from collections.abc import Callable
 from dataclasses import replace
 
 from hdfsd.base.errors import ConnectFailed, IOFault, LinkError, PeerError, RemoteFault
-from hdfsd.base.ids import Address, GenStamp
+from hdfsd.base.ids import GenStamp
 from hdfsd.datanode.namenodes.messages import extended_block_of
 from hdfsd.datanode.replicas.activity import WRITE_OPENINGS
 from hdfsd.datanode.replicas.hang_rules import LATE_S, WriteRole, role_in_pipeline
@@ -166,6 +166,11 @@ class BlockWrite:
         # The client must wait for longer than this node is going to wait for the next one.
         self._reply.since_s = time.monotonic()
         self._is_open = True
+        settings, files = self._peers.settings, opened.files
+        files.syncs_behind = settings.syncs_behind
+        files.drops_behind = drops_pages(
+            self._request.cachingStrategy, default=settings.drops_written_pages
+        )
         discard = False
         try:
             self._write(opened)
@@ -188,13 +193,13 @@ class BlockWrite:
             with contextlib.suppress(OSError):
                 self._to_mirror.shutdown(socket.SHUT_RDWR)
 
-    def _open_mirror(self, sock: socket.socket, address: Address | None = None) -> None:
+    def _open_mirror(self, sock: socket.socket) -> None:
         self._to_mirror = sock
         if self._interrupted:
             raise ConnectionAbortedError("the writer was interrupted")
         if self._answers:
             self._unwatch_mirror()
-            address = address or self._peers.address_of(self._request.targets[0])
+            address = self._peers.address_of(self._request.targets[0])
             began_s = time.monotonic()
             self._successor = Successor(
                 address, sock, lambda: began_s, upstream=self._stream.sock, leave=self._interrupt
@@ -336,7 +341,7 @@ class BlockWrite:
                 self.mirror = self._peers.connect(
                     targets[0], len(targets), self._open_mirror, token=token
                 )
-                self.mirror.send(operation(Op.WRITE_BLOCK, self._for_mirror()))
+                self.mirror.send(self._for_mirror())
             except (LinkError, PeerError, RemoteFault) as error:
                 return self._give_up_mirror(error)
         return None
@@ -368,7 +373,8 @@ class BlockWrite:
         status = Status.ERROR_ACCESS_TOKEN if is_stale else Status.ERROR
         return status, _blamed(status, self._request.targets[0])
 
-    def _for_mirror(self) -> data_transfer.OpWriteBlockProto:
+    def _for_mirror(self) -> bytes:
+        """Encodes the operation for the next node."""
         request = data_transfer.OpWriteBlockProto()
         request.CopyFrom(self._request)
         del request.targets[:1]
@@ -377,14 +383,9 @@ class BlockWrite:
         if request.targetStorageIds:
             request.storageId = request.targetStorageIds.pop(0)
         request.pinning = request.targetPinnings.pop(0) if request.targetPinnings else False
-        return request
+        return operation(Op.WRITE_BLOCK, request)
 
     def _receive(self, opened: OpenReplica, first_run: FirstRun | None = None) -> None:
-        settings, files = self._peers.settings, opened.files
-        files.syncs_behind = settings.syncs_behind
-        files.drops_behind = drops_pages(
-            self._request.cachingStrategy, default=settings.drops_written_pages
-        )
         receiver = BlockReceiver(
             self._replicas,
             opened,
@@ -396,7 +397,7 @@ class BlockWrite:
             pace=self._pace,
             is_paced=self._peers.limits.writes.is_limited,
             signals=self._peers.signals,
-            packet_bytes_max=settings.packet_bytes_max,
+            packet_bytes_max=self._peers.settings.packet_bytes_max,
         )
         self.watch_mirror(receiver.waiting_since_s)
         self._unanswered_since_s = receiver.unanswered_since_s

@@ -1,8 +1,8 @@
 """Adapter. Handles WRITE_BLOCK for a client's new block with the help of the extension.
 
-The extension reads the request, and one run then passes the reply, the packets and their
-acknowledgements. Python opens and finalizes the replica. If the run ends before the block does,
-`block_write`, which defines the behaviour, continues from that point.
+The extension checks the request and its token. `block_write`, which defines the behaviour, opens
+the replica and connects to the next node. One run then passes the reply, the packets and their
+acknowledgements. If the run ends before the block does, `block_write` continues from that point.
 
 The run publishes since when each neighbour has waited, so silent nodes are probed and writers get
 heartbeats on time. A socket's timeout may end later by one run, which is at most a tenth of that
@@ -13,24 +13,19 @@ Python then syncs while the later nodes do, and a second run waits for their ack
 from __future__ import annotations
 
 import functools
-import socket
-import time
 
 from hdfsd.base import native
-from hdfsd.base.errors import ConnectFailed, InvalidToken, LinkError
-from hdfsd.base.ids import Address, Block
-from hdfsd.datanode.replicas.activity import WRITE_OPENINGS
+from hdfsd.base.errors import InvalidToken
 from hdfsd.datanode.transfer.block_write import BlockWrite
 from hdfsd.datanode.transfer.native_relay import Outcome, make_run
 from hdfsd.datanode.transfer.op_rights import check_request
 from hdfsd.datanode.transfer.packet_responder import PacketResponder
 from hdfsd.datanode.transfer.peers import Peers, wall_ms
 from hdfsd.datanode.transfer.stream import ReplicaStream
-from hdfsd.datanode.transfer.waiting_writers import DueReply
+from hdfsd.datanode.transfer.waiting_writers import is_from_java_client
 from hdfsd.datanode.volumes.open_replicas import OpenReplica, OpenReplicas
-from hdfsd.wire.checksum import ChunkChecksum
 from hdfsd.wire.messages import data_transfer
-from hdfsd.wire.packets import Op, Stage, Status, parse
+from hdfsd.wire.packets import Op, Status, parse
 
 
 def is_ordinary(new: native.extension.NewBlock, peers: Peers) -> bool:
@@ -52,9 +47,6 @@ def is_ordinary(new: native.extension.NewBlock, peers: Peers) -> bool:
 class NativeWrite(BlockWrite):
     """A write for which `is_ordinary` holds."""
 
-    _stage = Stage.PIPELINE_SETUP_CREATE
-    _client = _answers = True
-    _sent = ChunkChecksum()
     _run: native.extension.Relay | None = None
 
     def __init__(
@@ -64,25 +56,12 @@ class NativeWrite(BlockWrite):
         stream: ReplicaStream,
         new: native.extension.NewBlock,
     ) -> None:
-        # The constructor of the base class would need the parsed request.
-        self._replicas, self._peers, self._stream, self._new = replicas, peers, stream, new
-        self.block = Block(*new.block)
-        self._reply = DueReply(stream)
+        request = parse(data_transfer.OpWriteBlockProto, new.message)
+        super().__init__(replicas, peers, stream, request)
+        self._new = new
 
-    @functools.cached_property
-    def _request(self) -> data_transfer.OpWriteBlockProto:  # type: ignore[override]
-        return parse(data_transfer.OpWriteBlockProto, self._new.message)
-
-    def open_replica(self) -> OpenReplica:
-        peers, began_ns = self._peers, time.monotonic_ns()
-        writer = self._new_writer()
-        opened = self._replicas.create_rbw(
-            self.block, self._sent, writer, storage_type=self._new.storage_type
-        )
-        peers.activity.add_duration(WRITE_OPENINGS, time.monotonic_ns() - began_ns)
-        if self._new.java_pipeline_size:
-            self._replicas.leave_trace(opened)
-        return opened
+    def _for_mirror(self) -> bytes:
+        return self._new.for_mirror
 
     def _is_reply_sent(self) -> bool:
         return self._has_replied or (self._run is not None and self._run.withhold_reply())
@@ -97,42 +76,12 @@ class NativeWrite(BlockWrite):
         elif self._set_up(*(failure or self._mirror_reply())):
             self._receive(opened)
 
-    def _ask_mirror(self) -> tuple[int, str] | None:
-        settings, targets = self._peers.settings, self._new.targets
-        if not targets:
-            return None
-        if settings.use_hostname or settings.security.levels or settings.security.encrypts:
-            return super()._ask_mirror()
-        try:
-            self._connect(*targets[0], nodes=len(targets)).send(self._new.for_mirror)
-        except LinkError as error:
-            return self._give_up_mirror(error)
-        return None
-
-    def _connect(self, ip: str, port: int, *, nodes: int) -> ReplicaStream:
-        """Works like `Peers.connect` for an IPv4 address without a handshake."""
-        settings, peer = self._peers.settings, f"{ip}:{port}"
-        timeout_ms = settings.extended(settings.timeout_ms, nodes)
-        try:
-            sock = socket.socket()
-            self.mirror = mirror = ReplicaStream(sock, peer, timeout_ms, is_crowded=True)
-            self._open_mirror(sock, Address(ip, port))
-            sock.settimeout(timeout_ms / 1000 or None)
-            sock.connect((ip, port))
-            sock.settimeout(None)
-        except OSError as error:
-            raise ConnectFailed(f"{peer}: {error}") from error
-        mirror.set_timeouts(timeout_ms, settings.extended(settings.write_timeout_ms, nodes))
-        return mirror
-
     def _run_natively(self, opened: OpenReplica) -> Outcome | None:
         """Makes the run if it can, and finalizes the replica if the run reaches the block's end."""
         stream, mirror, files, successor = self._stream, self.mirror, opened.files, self._successor
         if not (files.allows_native_writes() and stream.is_plain and (mirror or stream).is_plain):
             return None
-        settings, writers, drops = self._peers.settings, self._peers.writers, self._new.drop_behind
-        files.syncs_behind = settings.syncs_behind
-        files.drops_behind = settings.drops_written_pages if drops is None else drops
+        settings, writers = self._peers.settings, self._peers.writers
         run = native.extension.Relay(
             (0, 0, b""), successor.waiting_since_s() if successor else None
         )
@@ -148,8 +97,8 @@ class NativeWrite(BlockWrite):
         )
         self._replicas.follow(opened, run.lengths)
         try:
-            if nodes := self._new.java_pipeline_size:
-                writers.add(stream, nodes, run.unanswered_since_s)
+            if is_from_java_client(self._request):
+                writers.add(stream, self._request.pipelineSize, run.unanswered_since_s)
             outcome = relay(waiting=None, ends_early=syncs)
             if outcome.last_ack:
                 self._finalize(opened, outcome)

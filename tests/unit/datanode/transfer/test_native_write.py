@@ -24,14 +24,13 @@ from hdfsd.datanode.transfer.op_rights import check_request
 from hdfsd.datanode.transfer.peers import op_reply
 from hdfsd.datanode.transfer.receiver import BlockReceiver
 from hdfsd.datanode.transfer.stream import ReplicaStream
-from hdfsd.datanode.transfer.waiting_writers import is_from_java_client
 from hdfsd.datanode.volumes.replica_files import ReplicaFiles
 from hdfsd.security.tokens.block_keys import DataNodeKeys, NameNodeKeys, key_ids
 from hdfsd.security.tokens.block_tokens import AccessMode
 from hdfsd.security.tokens.encoding import to_proto
 from hdfsd.wire import framing
 from hdfsd.wire.checksum import ChunkChecksum
-from hdfsd.wire.messages import data_transfer, hdfs
+from hdfsd.wire.messages import data_transfer
 from hdfsd.wire.packets import (
     NOTICE_SEQNO,
     OP_PREFIX_BYTES,
@@ -287,7 +286,7 @@ def test_a_request_in_pieces_takes_the_short_way(lab: Any, monkeypatch: pytest.M
         stream.end += stream.sock.recv_into(stream.view[stream.end :], 10)
 
     monkeypatch.setattr(ReplicaStream, "fill", fill)
-    monkeypatch.delattr(BlockWrite, "__init__")
+    monkeypatch.delattr(BlockWrite, "_write")
     lab.write([lab.start()], lab.block(), DATA)
 
 
@@ -359,14 +358,11 @@ def test_the_extension_reads_requests_and_tokens_as_python_does(lab: Any) -> Non
             continue
         request = parse(data_transfer.OpWriteBlockProto, message)
         write = BlockWrite(node.store.open_replicas, node.peers, stream, request)
-        for name in ("_stage", "_client", "_answers", "_sent"):
-            assert getattr(write, name) == getattr(native_write.NativeWrite, name)
-        assert Block(*new.block) == write.block
+        assert (write._stage, write._sent) == (Stage.PIPELINE_SETUP_CREATE, ChunkChecksum())
+        assert write._answers
         assert write._new_stamp <= write.block.gen_stamp
-        assert (new.storage_type or "DISK") == hdfs.StorageTypeProto.Name(request.storageType)
-        assert new.java_pipeline_size == request.pipelineSize * is_from_java_client(request)
         assert new.targets == [(one.id.ipAddr, one.id.xferPort) for one in request.targets]
-        assert not new.targets or new.for_mirror == operation(Op.WRITE_BLOCK, write._for_mirror())
+        assert not new.targets or new.for_mirror == write._for_mirror()
         verdicts.append(new.is_allowed(keys.checks, NOW_MS))
         with nullcontext() if verdicts[-1] else pytest.raises(InvalidToken):
             check_request(keys, Op.WRITE_BLOCK, request, now_ms=NOW_MS)
