@@ -227,7 +227,7 @@ class Stream:
     def acks(self) -> list[Ack]:
         """Returns the complete acknowledgements after one receive. Those that arrived together with
         the reply to the request come first, even if the peer has closed the connection since."""
-        if message_bounds(self.view, self.start, self.end) is None:
+        if self.start == self.end or message_bounds(self.view, self.start, self.end) is None:
             self.make_room(64)
             self.fill()
         acks, self.start = scan_acks(self.view, self.start, self.end)

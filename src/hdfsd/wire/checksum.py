@@ -87,7 +87,7 @@ class ChunkChecksum:
     @property
     def crc_bytes(self) -> int:
         """Returns the size of one checksum in bytes: 4, or 0 for the kind NULL."""
-        return 0 if self.kind is ChecksumType.NULL else CRC_BYTES
+        return CRC_BYTES if self.kind else 0
 
     def chunk_count(self, data_bytes: int) -> int:
         return -(-data_bytes // self.bytes_per_checksum)
@@ -95,7 +95,7 @@ class ChunkChecksum:
     def crcs_bytes(self, data_bytes: int) -> int:
         """Returns the size of all checksums for `data_bytes` of data that starts at a chunk
         boundary."""
-        return self.chunk_count(data_bytes) * self.crc_bytes
+        return -(-data_bytes // self.bytes_per_checksum) * CRC_BYTES if self.kind else 0
 
     def meta_bytes(self, data_bytes: int) -> int:
         """Returns the size of the meta file for `data_bytes` of data."""

@@ -103,6 +103,10 @@ def message_bounds(data: BytesLike, start: int, end: int) -> tuple[int, int] | N
 
     Raises PeerError for a length above MESSAGE_BYTES_MAX or an invalid varint.
     """
+    if start >= end:
+        return None
+    if (size := data[start]) < 0x80:
+        return (start + 1, start + 1 + size) if start + size < end else None
     size = shift = 0
     for at in range(start, min(end, start + 5)):
         byte = data[at]
@@ -229,16 +233,20 @@ class _SignalledAck(Ack):
 def ack_message(seqno: int, statuses: Sequence[int], signals: tuple[int, ...] = ()) -> bytes:
     """Encodes a delimited PipelineAckProto. `signals` are those of the first nodes."""
     number = framing.varint(seqno << 1 ^ seqno >> 63)  # The field is a sint64.
-    return framing.delimited(_SEQNO_TAG + number + _status_fields(tuple(statuses), signals))
+    head, tail = _around_seqno(len(number), tuple(statuses), signals)
+    return head + number + tail
 
 
 @lru_cache(maxsize=64)
-def _status_fields(statuses: tuple[int, ...], signals: tuple[int, ...]) -> bytes:
-    """Encodes the fields of an acknowledgement after its sequence number, which are the same for
+def _around_seqno(
+    seqno_bytes: int, statuses: tuple[int, ...], signals: tuple[int, ...]
+) -> tuple[bytes, bytes]:
+    """Encodes the bytes of an acknowledgement around its sequence number, which are the same for
     nearly all packets."""
     flags = [status | sum(signals[at : at + 1]) for at, status in enumerate(statuses)]
     message = data_transfer.PipelineAckProto(reply=statuses, flag=flags)  # type: ignore[arg-type]
-    return message.SerializePartialToString()
+    tail = message.SerializePartialToString()
+    return framing.varint(len(_SEQNO_TAG) + seqno_bytes + len(tail)) + _SEQNO_TAG, tail
 
 
 def scan_acks(data: BytesLike, start: int, end: int) -> tuple[list[Ack], int]:
@@ -247,9 +255,10 @@ def scan_acks(data: BytesLike, start: int, end: int) -> tuple[list[Ack], int]:
     Raises PeerError.
     """
     acks: list[Ack] = []
-    while bounds := message_bounds(data, start, end):
+    while start < end and (bounds := message_bounds(data, start, end)):
         message = parse(data_transfer.PipelineAckProto, data[bounds[0] : bounds[1]])
-        ack = Ack(message.seqno, tuple(message.reply))
+        # A slice of a repeated field is much faster than its iterator.
+        ack = Ack(message.seqno, tuple(message.reply[:]))
         if (flags := message.flag[:]) and max(flags) > _STATUS_BITS:
             ack = signalled = _SignalledAck(*ack)
             signalled.signals = tuple(flag & ~_STATUS_BITS for flag in flags)

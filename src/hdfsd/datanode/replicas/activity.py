@@ -32,11 +32,13 @@ class Activity:
 
     def read(self, size: int, *, local: bool) -> None:
         """Counts a block, or a part of one, that was sent to a reader."""
-        self.add(BlocksRead=1, BytesRead=size)
-        if local:
-            self.add(ReadsFromLocalClient=1)
-        else:
-            self.add(ReadsFromRemoteClient=1, RemoteBytesRead=size)
+        with self._lock:
+            counts = self._counts
+            counts["BlocksRead"] += 1
+            counts["BytesRead"] += size
+            counts["ReadsFromLocalClient" if local else "ReadsFromRemoteClient"] += 1
+            if not local:
+                counts["RemoteBytesRead"] += size
 
     def wrote(self, size: int, *, local: bool) -> None:
         """Counts a block, or a part of one, that was received from a client or from another

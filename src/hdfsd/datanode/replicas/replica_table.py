@@ -53,6 +53,12 @@ class ReplicaTable:
             shares[storage_id] = columns.adding(replica)
             self._in_use[block_id] = self._objects.pop(block_id)
 
+    def swap(self, old: Replica, new: Replica) -> bool:
+        """Replaces a replica if the table has this very object, and returns whether it did."""
+        if is_known := self._objects.get(old.block_id) is old:
+            self._objects[old.block_id] = new
+        return is_known
+
     def adopt(self, columns: ReplicaColumns) -> bool:
         """Adds the replicas of a directory at once. Returns False, and changes nothing, if the
         directory or one of its blocks is known, or if there is room for them as objects."""

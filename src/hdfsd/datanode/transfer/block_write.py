@@ -86,6 +86,7 @@ class BlockWrite:
         self._transfer = self._stage in _TRANSFERS
         self._client = bool(request.header.clientName)
         self._answers = self._client and not self._transfer
+        self._answers_java = self._answers and is_from_java_client(request)
         self._sent = checksum_of(request.requestedChecksum)
         self.block = extended_block_of(request.header.baseHeader.block)
         self._new_stamp = GenStamp(request.latestGenerationStamp or self.block.gen_stamp)
@@ -107,7 +108,7 @@ class BlockWrite:
             self._writer = self._unanswered_since_s = self._blocked_since_s = None
 
     def _may_hold_reply(self) -> bool:
-        return self._answers and is_from_java_client(self._request) and not self._is_reply_sent()
+        return self._answers_java and not self._is_reply_sent()
 
     def review(self) -> None:
         """Implements `stalled_writes.RunningWrite`."""
@@ -228,7 +229,7 @@ class BlockWrite:
             except OSError:
                 self._replicas.close(opened)
                 raise
-        if self._answers and is_from_java_client(self._request):
+        if self._answers_java:
             self._replicas.leave_trace(opened)
         return opened
 

@@ -22,7 +22,6 @@ from hdfsd.datanode.transfer.op_rights import check_request
 from hdfsd.datanode.transfer.packet_responder import PacketResponder
 from hdfsd.datanode.transfer.peers import Peers, wall_ms
 from hdfsd.datanode.transfer.stream import ReplicaStream
-from hdfsd.datanode.transfer.waiting_writers import is_from_java_client
 from hdfsd.datanode.volumes.open_replicas import OpenReplica, OpenReplicas
 from hdfsd.wire.messages import data_transfer
 from hdfsd.wire.packets import Op, Status, parse
@@ -97,7 +96,7 @@ class NativeWrite(BlockWrite):
         )
         self._replicas.follow(opened, run.lengths)
         try:
-            if is_from_java_client(self._request):
+            if self._answers_java:
                 writers.add(stream, self._request.pipelineSize, run.unanswered_since_s)
             outcome = relay(waiting=None, ends_early=syncs)
             if outcome.last_ack:

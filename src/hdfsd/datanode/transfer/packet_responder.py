@@ -180,8 +180,10 @@ class PacketResponder:
             return
         if not self._hop.waiting:
             self._owed_since_s = time.monotonic()
-        self._acknowledge(self._hop.written(packets))
-        self._finalize_early()
+        if due := self._hop.written(packets):
+            self._acknowledge(due)
+        if packets[-1].last:
+            self._finalize_early()
 
     def receive_acks(self) -> None:
         """Receives acknowledgements from the next node. Raises LinkError, PeerError, OSError."""
@@ -195,7 +197,8 @@ class PacketResponder:
             return
         self._acknowledge(self._hop.acknowledged(acks))
         self._owed_since_s = time.monotonic()
-        self._finalize_early()
+        if self._hop.waiting:
+            self._finalize_early()
 
     @property
     def _is_finalized(self) -> bool:
@@ -211,19 +214,19 @@ class PacketResponder:
     def _acknowledge(self, acks: Sequence[Acknowledgement]) -> None:
         if not acks:
             return
-        acked = max(ack.acked for ack in acks)
+        own, messages, acked, has_last, has_end = self._signals(), [], -1, False, False
+        for seqno, statuses, visible, last, end, signals in acks:
+            messages.append(ack_message(seqno, statuses, (own, *signals)))
+            acked, has_last, has_end = max(acked, visible), has_last or last, has_end or end
         if acked >= 0 and not self._is_finalized:
             self._replicas.acknowledge(self._opened, acked)
-        if any(ack.last for ack in acks):
+        if has_last:
             if not self._is_finalized:
                 self._replicas.finalize(self._opened)
             self.over = True
-        own = self._signals()
-        self._upstream.send(
-            b"".join(ack_message(ack.seqno, ack.statuses, (own, *ack.signals)) for ack in acks)
-        )
+        self._upstream.send(b"".join(messages))
         self._note_answer()
-        if any(ack.end for ack in acks):
+        if has_end:
             self.over = True
             self._unanswered_since_s = None
             self._upstream.discard_until_closed()

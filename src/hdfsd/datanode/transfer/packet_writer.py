@@ -50,13 +50,9 @@ class PacketWriter:
         self._replicas = replicas
         self._opened = opened
         self._peer = peer
-        self._sent = sent
         self._stored = opened.files.checksum
+        self._sent = self._stored if sent == self._stored else sent  # Identity is faster to test.
         self._verifies = verifies or sent != self._stored
-
-    @property
-    def _on_disk(self) -> int:
-        return self._opened.replica.on_disk
 
     def write(self, packets: Sequence[Packet], view: memoryview) -> list[WrittenPacket]:
         """Writes packets of `view`, and syncs them if one asks for it. Raises BadChecksum,
@@ -85,19 +81,22 @@ class PacketWriter:
                 # The writer of a lazily persisted file sends no checksums.
                 crcs = memoryview(self._sent.crcs(data))
             self._verify(packet, data, crcs)
-            plan = plan_write(packet, run.end if run else self._on_disk, self._sent, self._stored)
-            if plan is WriteMode.AS_IS and run and packet.offset_in_block == run.end:
+            on_disk = run.end if run else self._opened.replica.on_disk
+            plan = plan_write(packet, on_disk, self._sent, self._stored)
+            if run and plan is WriteMode.AS_IS and packet.offset_in_block == run.end:
                 run.parts.append(data)
                 run.crcs.append(crcs)
                 run.end += packet.data_bytes
             elif plan is not WriteMode.NOTHING:
-                self._write(run)
+                if run:
+                    self._write(run)
                 run = self._begin(plan, packet, data, crcs)
             if packet.sync and synced is None:
                 synced = packet
             end = packet.offset_in_block + packet.data_bytes
             written.append(WrittenPacket(packet.seqno, end, packet.last))
-        self._write(run)
+        if run:
+            self._write(run)
         if synced is not None and synced.last:
             # The replica is finalized next, which moves the files and syncs their directory.
             self._opened.files.sync()
@@ -137,12 +136,10 @@ class PacketWriter:
         new checksum of the chunk would otherwise hide any damage."""
         if start == offset:
             return b""
-        present = min(self._stored.bytes_per_checksum, self._on_disk - start)
+        present = min(self._stored.bytes_per_checksum, self._opened.replica.on_disk - start)
         return self._opened.files.read_verified(start, present)[: offset - start]
 
-    def _write(self, run: _Run | None) -> None:
-        if run is None:
-            return
+    def _write(self, run: _Run) -> None:
         crcs = run.crcs[0] if len(run.crcs) == 1 else b"".join(run.crcs)
         self._opened.files.write(run.offset, run.parts, crcs)
         unfinished = run.end % self._stored.bytes_per_checksum

@@ -7,6 +7,7 @@ import secrets
 import time
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
+from functools import lru_cache
 
 from hdfsd.base.errors import HdfsdError, RemoteFault
 from hdfsd.base.ids import Address, Block
@@ -32,6 +33,7 @@ OPERATION_ERRORS = (HdfsdError, OSError)
 """Errors that an operation may raise without a defect in the code."""
 TOKEN_USER = "datanode"
 """The user in the tokens that DataNodes sign. Only logs show it."""
+_checked_checksum = lru_cache(maxsize=16)(ChunkChecksum.checked)
 _CORES = os.cpu_count() or 1
 
 
@@ -149,7 +151,7 @@ def wall_ms() -> int:
 def checksum_of(message: data_transfer.ChecksumProto) -> ChunkChecksum:
     """Converts a checksum message. Raises PeerError for a type of checksum that hdfsd does not
     support."""
-    return ChunkChecksum.checked(message.type, message.bytesPerChecksum)
+    return _checked_checksum(message.type, message.bytesPerChecksum)
 
 
 def drops_pages(strategy: data_transfer.CachingStrategyProto, *, default: bool) -> bool:

@@ -54,7 +54,9 @@ def plan_write(
         )
     if packet.offset_in_block + packet.data_bytes <= on_disk:
         return WriteMode.NOTHING
-    if packet.offset_in_block % stored.bytes_per_checksum or sent != stored:
+    if packet.offset_in_block % stored.bytes_per_checksum or (
+        sent is not stored and sent != stored
+    ):
         return WriteMode.RECOMPUTE
     return WriteMode.AS_IS
 
@@ -95,14 +97,13 @@ class Hop:
     def written(self, packets: Iterable[WrittenPacket]) -> list[Acknowledgement]:
         """Records that packets were written here (and synced, if they asked for it). Returns the
         acknowledgements that are due."""
-        self.waiting.extend(packets)
-        if not self.is_tail and not self.mirror_failed:
-            return []
-        downstream = () if self.is_tail else (ERROR,)
-        return [
-            self._acknowledge(packet, (SUCCESS, *downstream), end=bool(downstream))
-            for packet in self._take_waiting()
-        ]
+        waiting, due = self.waiting, []
+        waiting.extend(packets)
+        if self.is_tail or self.mirror_failed:
+            statuses = (SUCCESS,) if self.is_tail else (SUCCESS, ERROR)
+            while waiting:
+                due.append(self._acknowledge(waiting.popleft(), statuses, end=not self.is_tail))
+        return due
 
     def acknowledged(self, acks: Iterable[Ack]) -> list[Acknowledgement]:
         """Takes acknowledgements from the next node and returns those to send upstream. Raises
@@ -121,7 +122,7 @@ class Hop:
                 # The data was damaged on the way from this node. Failing here makes the client drop
                 # this node, and not the one that noticed.
                 raise PeerError("the next node reported that this node sent corrupt data")
-            bad = any(status != SUCCESS for status in ack.statuses)
+            bad = ack.statuses.count(SUCCESS) < len(ack.statuses)
             statuses = (SUCCESS, *ack.statuses)
             passed = self._acknowledge(self.waiting.popleft(), statuses, end=bad)
             due.append(passed._replace(signals=ack.signals) if ack.signals else passed)
@@ -143,11 +144,6 @@ class Hop:
         for the oldest unanswered packet."""
         oldest = self.waiting[0].seqno if self.waiting else seqno
         return Acknowledgement(oldest, (status,), -1, False, True)
-
-    def _take_waiting(self) -> list[WrittenPacket]:
-        packets = list(self.waiting)
-        self.waiting.clear()
-        return packets
 
     def _acknowledge(
         self, packet: WrittenPacket, statuses: tuple[int, ...], *, end: bool

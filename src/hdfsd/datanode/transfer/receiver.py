@@ -56,6 +56,8 @@ class BlockReceiver:
         self._expects_ordinary = False
         """Whether the latest packet was not the last one, which the native extension leaves."""
         self._upstream = upstream
+        self._upstream_descriptor = upstream.fileno()
+        self._poll = _poll_of(upstream, mirror)
         self._answers = answers
         self._bytes_max = packet_bytes_max
         self._writer = PacketWriter(
@@ -92,7 +94,7 @@ class BlockReceiver:
             if not self._responder.over:
                 self._handle_packets()
             while not self._responder.over:
-                if self._can_relay() and self._relay():
+                if self._has_native and self._can_relay() and self._relay():
                     continue
                 if not self._responder.over:
                     self._receive_next()
@@ -115,8 +117,7 @@ class BlockReceiver:
 
     def _can_relay(self) -> bool:
         return (
-            self._has_native
-            and self._expects_ordinary
+            self._expects_ordinary
             and self._files.allows_native_writes()
             and not self._is_paced()
             and self._responder.can_relay()
@@ -139,39 +140,34 @@ class BlockReceiver:
 
     def _receive_next(self) -> None:
         """Waits for packets from upstream or acknowledgements from the next node, and handles
-        them."""
+        them. Raises LinkError if the upstream node is silent for too long; a silent next node is
+        treated as lost, and the client is notified."""
         mirror = self._responder.mirror
         if mirror is None or not self._answers:
             self._receive_packets()
             return
-        for descriptor in self._wait(mirror):
-            if descriptor == mirror.fileno():
-                self._responder.receive_acks()
-            else:
-                self._receive_packets()
-            if self._responder.over:
-                return
-
-    def _wait(self, mirror: ReplicaStream) -> list[int]:
-        """Waits for the neighbours, and returns the descriptors of those that have sent something.
-        Raises LinkError if the upstream node is silent for too long; a silent next node is treated
-        as lost, and the client is notified."""
-        upstream, poll = self._upstream, select.poll()
-        deadlines_s = {mirror.fileno(): self._responder.mirror_deadline_s}
-        if not self._last_received:
+        responder, upstream = self._responder, self._upstream
+        mirror_end_s, upstream_end_s = responder.mirror_deadline_s, math.inf
+        if self._last_received:
             # After its last packet a client may close its side and still read acknowledgements.
-            poll.register(upstream.fileno(), select.POLLIN)
-            deadlines_s[upstream.fileno()] = self._received_s + upstream.receive_limit_s
-        poll.register(mirror.fileno(), select.POLLIN)
-        left_s = min(deadlines_s.values()) - time.monotonic()
-        found = poll.poll(None if left_s == math.inf else max(0, math.ceil(left_s * 1000)))
-        ready, now_s = [descriptor for descriptor, _ in found], time.monotonic()
-        silent = [fd for fd, end_s in deadlines_s.items() if end_s <= now_s and fd not in ready]
-        if mirror.fileno() in silent:
-            self._responder.lose_mirror(mirror.silence())
-        elif silent:
-            raise upstream.silence()
-        return [] if self._responder.over else ready
+            self._poll = _poll_of(mirror)
+        else:
+            upstream_end_s = self._received_s + upstream.receive_limit_s
+        end_s = min(mirror_end_s, upstream_end_s)
+        left_ms = None if end_s == math.inf else math.ceil((end_s - time.monotonic()) * 1000)
+        ready = self._poll.poll(left_ms and max(0, left_ms))
+        if (now_s := time.monotonic()) >= end_s:
+            if now_s >= mirror_end_s and mirror.fileno() not in dict(ready):
+                responder.lose_mirror(mirror.silence())
+            elif now_s >= upstream_end_s and self._upstream_descriptor not in dict(ready):
+                raise upstream.silence()
+        for descriptor, _ in ready:
+            if responder.over:
+                return
+            if descriptor == self._upstream_descriptor:
+                self._receive_packets()
+            else:
+                responder.receive_acks()
 
     def _receive_packets(self) -> None:
         stream = self._upstream
@@ -187,7 +183,8 @@ class BlockReceiver:
         nothing."""
         stream, bytes_max = self._upstream, self._bytes_max
         packets: list[Packet] = []
-        while (packet := scan_packet(stream.view, stream.start, stream.end, bytes_max)) is not None:
+        view, end = stream.view, stream.end
+        while stream.start < end and (packet := scan_packet(view, stream.start, end, bytes_max)):
             packets.append(packet)
             stream.start = packet.end
             if packet.last:
@@ -200,3 +197,10 @@ class BlockReceiver:
             self._responder.forward(stream.view[packets[0].start : stream.start])
             self._responder.written(self._writer.write(packets, stream.view))
             self._received_s = time.monotonic()
+
+
+def _poll_of(*streams: ReplicaStream | None) -> select.poll:
+    poll = select.poll()
+    for stream in filter(None, streams):
+        poll.register(stream.fileno(), select.POLLIN)
+    return poll

@@ -12,6 +12,7 @@ range beyond the end of the replica and an unknown replica are answered with ERR
 from __future__ import annotations
 
 from dataclasses import dataclass
+from functools import lru_cache
 
 from hdfsd.base import native
 from hdfsd.base.errors import CorruptData, IOFault
@@ -19,6 +20,7 @@ from hdfsd.datanode.transfer.limits import Throttle
 from hdfsd.datanode.transfer.stream import ReplicaStream, StoredPacket
 from hdfsd.datanode.volumes.store import ReplicaSnapshot
 from hdfsd.wire.checksum import ChecksumType, ChunkChecksum
+from hdfsd.wire.framing import varint
 from hdfsd.wire.messages import data_transfer
 from hdfsd.wire.packets import Status, delimited, packet_header
 
@@ -92,36 +94,48 @@ class BlockSender:
 
     def info(self) -> data_transfer.ReadOpChecksumInfoProto:
         """Describes the checksums, for the reply that precedes the packets."""
-        info = data_transfer.ReadOpChecksumInfoProto(chunkOffset=self.span.start)
-        info.checksum.type = int(self.checksum.kind)  # type: ignore[assignment]
-        info.checksum.bytesPerChecksum = self.checksum.bytes_per_checksum
-        return info
+        return _reply(self.checksum, self.span.start).readOpChecksumInfo
 
     def reply_and_send(self, stream: ReplicaStream) -> None:
         """Sends the successful reply to a read request, followed by the packets."""
-        reply = data_transfer.BlockOpResponseProto(
-            status=Status.SUCCESS, readOpChecksumInfo=self.info()
-        )
-        head = delimited(reply)
+        checksum, offset = self.checksum, varint(self.span.start)
+        reply = _before_offset(checksum.kind, checksum.bytes_per_checksum, len(offset)) + offset
         is_short = 0 < self.span.length <= min(SHORT_READ_BYTES, self._packet_bytes)
-        if not (is_short and self._is_ordinary(stream) and self._send_at_once(stream, head)):
-            stream.send_more(head)
+        if not (is_short and self._is_free()):
+            stream.send_more(reply)
             self.send(stream)
+        elif not (self._is_ordinary(stream) and self._send_at_once(stream, reply)):
+            self._send_short(stream, reply)
+
+    def _is_free(self) -> bool:
+        """Returns whether the next packets are neither verified nor throttled."""
+        return not self._verifies and (self._throttle is None or self._throttle.is_free())
 
     def _is_ordinary(self, stream: ReplicaStream) -> bool:
         """Returns whether the native extension may send the next packets."""
         return (
             native.AVAILABLE
             and stream.is_plain
-            and not self._verifies
             and not self._snapshot.last_crc
             and self._snapshot.files.on_timed is None
-            and (self._throttle is None or self._throttle.is_free())
+            and self._is_free()
         )
 
+    def _send_short(self, stream: ReplicaStream, reply: bytes) -> None:
+        """Sends the reply, a single data packet and the empty last packet with one system call."""
+        at, count = self.span.start, self.span.length
+        try:
+            crcs, data = self._crcs(at, count), self._snapshot.files.read(at, count)
+        except (OSError, CorruptData):
+            stream.send(reply)  # Without a reply, the client would blame a stale connection.
+            raise
+        head = packet_header(offset=at, seqno=0, data_bytes=count, crcs_bytes=len(crcs), last=False)
+        last = packet_header(offset=at + count, seqno=1, data_bytes=0, crcs_bytes=0, last=True)
+        stream.send(b"".join((reply, head, crcs, data, last)))
+
     def _send_at_once(self, stream: ReplicaStream, reply: bytes) -> bool:
-        """Sends the reply, a single data packet and the empty last packet with one call of the
-        native extension. Returns False, with nothing sent, if the files can't be read."""
+        """Works like `_send_short` with one call of the native extension. Returns False, with
+        nothing sent, if the files can't be read."""
         header, crcs, data = self._stored_packet(0)
         unsent = native.extension.send_ranges(
             stream.fileno(),
@@ -181,10 +195,23 @@ class BlockSender:
             return b""
         snapshot = self._snapshot
         crcs = snapshot.files.crcs(offset, count)
-        if len(crcs) != self.checksum.crcs_bytes(count):
-            raise CorruptData(snapshot.files.path, offset, "checksums are missing")
         if snapshot.last_crc and offset + count == snapshot.replica.on_disk:
             # A writer may have extended the last chunk and replaced its checksum since this read
             # began, so the checksum from that moment is sent.
             crcs = crcs[: -len(snapshot.last_crc)] + snapshot.last_crc
         return crcs
+
+
+def _reply(checksum: ChunkChecksum, offset: int) -> data_transfer.BlockOpResponseProto:
+    reply = data_transfer.BlockOpResponseProto(status=Status.SUCCESS)
+    info = reply.readOpChecksumInfo
+    info.checksum.type = int(checksum.kind)  # type: ignore[assignment]
+    info.checksum.bytesPerChecksum, info.chunkOffset = checksum.bytes_per_checksum, offset
+    return reply
+
+
+@lru_cache(maxsize=64)
+def _before_offset(kind: ChecksumType, chunk_bytes: int, offset_bytes: int) -> bytes:
+    """Encodes a delimited reply up to its last value, which is a varint of `offset_bytes` bytes."""
+    example = 1 << 7 * (offset_bytes - 1)
+    return delimited(_reply(ChunkChecksum(kind, chunk_bytes), example))[:-offset_bytes]

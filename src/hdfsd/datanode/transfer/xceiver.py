@@ -60,6 +60,7 @@ from hdfsd.datanode.transfer.peers import (
     reason_of,
     wall_ms,
 )
+from hdfsd.datanode.transfer.pipeline import ERROR_CHECKSUM
 from hdfsd.datanode.transfer.port_pools import PortPool, PortPools
 from hdfsd.datanode.transfer.sender import READ_PACKET_BYTES, SHORT_READ_BYTES, BlockSender, Range
 from hdfsd.datanode.transfer.stream import ReplicaStream
@@ -315,7 +316,7 @@ class Xceiver:
                 more = self._dispatch(op)
             if not more or not self._settings.keepalive_ms:
                 return
-            if op in RUN_OPERATIONS and self._stream.is_plain:
+            if self._grants is not None and op in RUN_OPERATIONS and self._stream.is_plain:
                 self._run_natively()
             self._idle_since_s = time.monotonic()
             self._stream.set_timeouts(self._settings.keepalive_ms, self._settings.write_timeout_ms)
@@ -451,7 +452,7 @@ class Xceiver:
 
     def _read_status(self, snapshot: ReplicaSnapshot) -> bool:
         status = self._stream.message(data_transfer.ClientReadStatusProto).status
-        if status == Status.ERROR_CHECKSUM:
+        if status == ERROR_CHECKSUM:
             self._check_reported(snapshot)
         return True
 

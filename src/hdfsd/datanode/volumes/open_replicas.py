@@ -472,10 +472,10 @@ class OpenReplicas:
             opened.has_durable_names = True
 
     def _update(self, opened: OpenReplica, replica: Replica) -> None:
-        opened.replica = replica
+        old, opened.replica = opened.replica, replica
         opened.reservation.written = replica.on_disk
         if opened.beside is None:
-            self._replicas.set(replica)
+            self._replicas.grow(old, replica)
 
     # -- closing
 

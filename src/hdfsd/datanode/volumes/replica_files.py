@@ -200,11 +200,13 @@ class ReplicaFiles:
 
     @classmethod
     def open_complete(cls, path: str, meta_path: str, length: int) -> ReplicaFiles | None:
-        """Opens files for reading with one call of the native extension. Returns None unless they
-        have the default type of checksum and at least `length` bytes of data."""
+        """Opens files for reading. Returns None after an error, and unless they have the default
+        type of checksum and at least `length` bytes of data."""
         sizes = length, _USUAL_CHECKSUM.meta_bytes(length)
-        found = native.extension.open_replica((path, meta_path), sizes, _USUAL_HEADER)
-        return None if found is None else cls(*found, _USUAL_CHECKSUM, path, is_native=True)
+        open_both = native.extension.open_replica if native.AVAILABLE else _open_replica
+        if (found := open_both((path, meta_path), sizes, _USUAL_HEADER)) is None:
+            return None
+        return cls(*found, _USUAL_CHECKSUM, path, is_native=native.AVAILABLE)
 
     def allows_native_writes(self) -> bool:
         """Returns whether the extension may write instead of `write`."""
@@ -232,10 +234,8 @@ class ReplicaFiles:
     def write(self, offset: int, parts: Sequence[BytesLike], crcs: BytesLike) -> None:
         """Writes data at `offset`, and the checksums of its chunks. Raises OSError."""
         self.is_durable = False
-        at = offset
-        for first in range(0, len(parts), _VECTORS_MAX):
-            at += _write_all(self.data, at, list(parts[first : first + _VECTORS_MAX]))
-        if self.checksum.chunk_start(offset) < self.kept_bytes:
+        at = offset + _write_all(self.data, offset, parts)
+        if self.kept_bytes and self.checksum.chunk_start(offset) < self.kept_bytes:
             # This write replaces the checksum of a chunk that holds synced bytes. If the new
             # checksum reached the disk before its data, those bytes would fail verification after a
             # power failure.
@@ -394,6 +394,24 @@ class ReplicaFiles:
         self.data = self.meta = -1
 
 
+def _open_replica(
+    paths: tuple[str, str], sizes: tuple[int, int], header: bytes
+) -> tuple[int, int] | None:
+    """Returns the descriptors of `open_complete`, whose caller repeats a call that has failed."""
+    opened = []
+    try:
+        opened.append(data := os.open(paths[0], os.O_RDONLY))
+        opened.append(meta := os.open(paths[1], os.O_RDONLY))
+        fits = os.fstat(data).st_size >= sizes[0] and os.fstat(meta).st_size == sizes[1]
+        if fits and os.pread(meta, len(header), 0) == header:
+            return data, meta
+    except OSError:
+        pass
+    for descriptor in opened:
+        os.close(descriptor)
+    return None
+
+
 def examine(path: str, meta_path: str) -> VerifiedPrefix:
     """Returns the verified prefix of a replica that has no writer (R1). Raises OSError."""
     try:
@@ -415,11 +433,11 @@ def validated_length(path: str, meta_path: str) -> int:
     return examine(path, meta_path).length
 
 
-def _write_all(descriptor: int, offset: int, parts: list[BytesLike]) -> int:
+def _write_all(descriptor: int, offset: int, parts: Sequence[BytesLike]) -> int:
     total = sum(map(len, parts))
-    written = os.pwritev(descriptor, parts, offset)
+    written = os.pwritev(descriptor, parts[:_VECTORS_MAX], offset)
     if written != total:
-        # The write was short, as on a disk that is almost full. The rest is written in one piece.
+        # There are too many parts, or the disk is almost full. The rest is written in one piece.
         rest = memoryview(b"".join(parts))[written:]
         while rest:
             count = os.pwrite(descriptor, rest, offset + total - len(rest))

@@ -221,6 +221,14 @@ class ReplicaMap:
         else:
             self.rereads.discard(replica.block_id)
 
+    def grow(self, old: Replica, new: Replica) -> None:
+        """Works like `set` for an unfinished replica of which only the lengths have changed."""
+        if not self._replicas.swap(old, new):
+            self.set(new)
+        elif new.on_disk != old.on_disk:
+            added = _space_for(new.on_disk) - _space_for(old.on_disk)
+            self._volumes[new.storage_id].used_bytes += added
+
     def on_outdated(self, block_id: BlockId) -> None:
         for watcher in self.watchers:
             watcher(block_id)

@@ -19,7 +19,6 @@ from contextlib import suppress
 from dataclasses import dataclass
 from typing import TypeVar
 
-from hdfsd.base import native
 from hdfsd.base.errors import CorruptData, HdfsdError, IOFault, ReplicaNotFound, StorageError
 from hdfsd.base.ids import Block, BlockId, GenStamp, NamespaceInfo
 from hdfsd.config.replicas.space import PlacementSettings
@@ -639,7 +638,7 @@ class Store:
         """Returns the replica with open files. Raises ReplicaNotFound, CorruptData (already
         reported) and OSError."""
         self.corrupt_replicas.read_again(block.block_id)
-        if native.AVAILABLE and (snapshot := self._open_finalized(block)) is not None:
+        if (snapshot := self._open_finalized(block)) is not None:
             return snapshot
         with self._replicas.lock:
             replica = self._replicas.require(block)

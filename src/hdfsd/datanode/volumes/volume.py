@@ -334,7 +334,7 @@ class Volume:
         return watched
 
     def open_complete(self, replica: Replica) -> ReplicaFiles | None:
-        """Opens the files of a replica with the extension; returns None if anything is unusual."""
+        """Opens the files of a replica for reading; returns None if anything is unusual."""
         with self.reporting_errors(replica.block_id):
             files = ReplicaFiles.open_complete(*self.paths_of(replica), replica.on_disk)
         return None if files is None else self._watched(files, replica)

@@ -311,6 +311,8 @@ class DataNodeKeys:
                 + (hint if len(token.password) not in (0, len(password)) else "")
             )
         check_rights(content, block, mode, now_ms=now_ms)
+        if not (storage_types or storage_ids):
+            return
         _check_storages(
             "StorageTypes", type_names(content.storage_types), type_names(storage_types)
         )
@@ -351,7 +353,7 @@ def check_rights(
 
 
 def _check_storages(kind: str, allowed: Sequence[str], requested: Sequence[str]) -> None:
-    if allowed and Counter(requested) - Counter(allowed):
+    if allowed and list(allowed) != requested and Counter(requested) - Counter(allowed):
         raise InvalidToken(
             f"Block token with {kind} {listed(allowed)} not valid for access with {kind}"
             f" {excerpt(listed(requested))}"

@@ -25,6 +25,7 @@ from hdfsd.wire.writables import read_text, read_vlong, write_text, write_vlong
 KIND = "HDFS_BLOCK_TOKEN"
 IDENTIFIER_BYTES_MAX = 65_536
 """The longest identifier that is read. It has room for the storages of over 1,000 replicas."""
+_USUAL_RIGHTS_BYTES_MAX = 512
 _SHOWN_MAX = 1000
 _BLOCK_ID_TAG = b"\x28"
 
@@ -160,19 +161,23 @@ def _from_legacy(data: bytes) -> BlockTokenIdentifier:
     user, pos = _read_string(data, pos)
     pool_id, pos = _read_string(data, pos)
     block_id, pos = read_vlong(data, pos)
-    modes, pos = _read_list(data, pos, read_text)
+    read = _read_usual_rights if len(data) - pos <= _USUAL_RIGHTS_BYTES_MAX else _read_rights
+    return BlockTokenIdentifier(expiry_ms, key_id, user, pool_id, block_id, *read(data[pos:]))
+
+
+def _read_rights(data: bytes) -> tuple[tuple[AccessMode, ...], tuple[int, ...], tuple[str, ...]]:
+    """Reads the modes and the storages, which the tokens of many blocks share."""
+    modes, pos = _read_list(data, 0, read_text)
     types, pos = _read_list(data, pos, read_text)
     storage_ids, pos = _read_list(data, pos, _read_string)
-    return BlockTokenIdentifier(
-        expiry_ms,
-        key_id,
-        user,
-        pool_id,
-        block_id,
+    return (
         tuple(AccessMode[name] for name in modes),
         tuple(map(hdfs.StorageTypeProto.Value, types)),
         tuple(storage_ids),
     )
+
+
+_read_usual_rights = lru_cache(maxsize=1024)(_read_rights)
 
 
 def _write_string(text: str) -> bytes:

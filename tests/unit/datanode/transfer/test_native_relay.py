@@ -111,6 +111,7 @@ def test_flushed_records_are_visible_although_python_does_not_write_them(
         (reported,) = nodes[0].store.replicas(nodes[0].volumes[0].storage_id)
         (in_all,) = nodes[1].store.replicas_by_storage()[nodes[1].volumes[0].storage_id]
         assert reported.visible == in_all.visible == end
+        assert nodes[0].volumes[0].used_bytes == end + writing.checksum.meta_bytes(end)
         assert lab.read(nodes[2], lab.block(), 0, end).data == DATA[:end]
     assert not calls
 

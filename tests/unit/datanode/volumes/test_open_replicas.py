@@ -66,8 +66,9 @@ def test_directories_are_synced_only_for_a_new_name(lab: Any, synced: list[str])
 
 
 def test_data_is_synced_before_the_checksum_of_synced_bytes_is_replaced(
-    lab: Any, synced: list[str]
+    lab: Any, synced: list[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
+    monkeypatch.setattr(native, "AVAILABLE", False)  # test_native_relay_syncs.py covers its syncs.
     writing = lab.Writing([lab.start()], lab.block(7))
     writing.send(0, DATA[:100], sync=True)
     writing.ack()
