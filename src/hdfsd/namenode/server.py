@@ -268,6 +268,7 @@ class NameNodeServer:
             runs=runs,
             run_key=run_key,
             runs_mix_users=True,
+            optional_runs={name for _, name in runs} - {"getListing", "getContentSummary"},
             check_state=lifecycle.check_state,
             wait_for_takeover=lifecycle.wait_for_takeover,
             wait_for_state=lifecycle.wait_for_state,

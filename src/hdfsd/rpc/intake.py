@@ -28,6 +28,11 @@ from hdfsd.security.kerberos.names import PrincipalName
 from hdfsd.wire.messages import rpc_header
 from hdfsd.wire.services import PROTOCOL_META_INFO, RetryClass
 
+DECLINED_MAX = 32
+OFFER_INTERVAL = 8
+"""After DECLINED_MAX empty runs of a method in a row, only one in OFFER_INTERVAL is offered. That
+happens while clients poll for a lock file, and a futile offer adds half to the cost of a call."""
+
 _IN_THE_FRAMES = rpc_header.RpcResponseHeaderProto()
 """The placeholder for the replies of a held run, which are serialised already."""
 
@@ -50,6 +55,8 @@ class Intake:
         self._dispatcher = dispatcher
         self._repeats = dispatcher.repeats
         self._native_counts = native_counts
+        self._empty_runs: dict[str, int] = {}
+        """The number of runs of each method since the last one that has answered a call."""
         self._state_id = state_id
         self._on_broken = on_broken
         self.kerberos: Login | None = None
@@ -191,6 +198,10 @@ class Intake:
         if route.run_handler is None or not self.offers_runs:
             return 0
         stages, method = self._policy.stages, route.method
+        empty = self._empty_runs.get(method.name, 0)
+        self._empty_runs[method.name] = empty + 1
+        if empty >= DECLINED_MAX and empty % OFFER_INTERVAL and method.name in stages.optional_runs:
+            return 0
         state_id = None if self._state_id is None else self._state_id()
         run = Run(caller, events, index, header, self._repeats.retries, state_id, bytes_max)
         run.senders = senders
@@ -206,6 +217,7 @@ class Intake:
             self._on_broken(broken)
             return len(events) - index
         if count:
+            self._empty_runs[method.name] = 0
             self._native_counts.answered[method.name] += count
             held = HeldRun(peer, method, count, frames, count if senders else 1)
             if stages.hold is not None and stages.hold(held, _IN_THE_FRAMES):

@@ -127,6 +127,9 @@ class Stages:
     runs_mix_users: bool = False
     """Whether the run handlers take the user of each call from `Run.senders`. Otherwise only calls
     of one user share a run."""
+    optional_runs: Collection[str] = ()
+    """The methods whose calls may skip a run handler that keeps declining them. Their ordinary
+    handlers must not be much slower."""
 
 
 class CallPolicy:

@@ -278,8 +278,8 @@ class ServedConnection(asyncio.Protocol):
             self._accept([request])
 
     def begin_calls(self) -> None:
-        """Decides at the first call whether this connection's calls may share runs. Only clients
-        call methods that have runs, and the log of slow calls needs the time of each call."""
+        """Decides at the first call whether this connection's calls may share runs. Other daemons'
+        calls are never delayed for that, and the log of slow calls needs the time of each call."""
         server, transport = self._server, self._transport
         self._shares_runs = (
             server.policy.stages.run_key is not None

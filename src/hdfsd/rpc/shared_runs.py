@@ -310,8 +310,9 @@ class SharedRuns:
         index = 0
         while index + 1 < len(members):
             count = self._offer(members, requests, index)
-            index += count
-            self._send_if_due()
+            if count:
+                index += count
+                self._send_if_due()
             # A run of reads also ends at its limits, so the next read is offered again.
             if index < len(members) and (not count or self._server.is_change(requests[index])):
                 self._serve_mixed([(members[index], requests[index])], 0)
@@ -321,7 +322,7 @@ class SharedRuns:
 
     def _offer(self, members: list[Member], requests: list[Request], start: int) -> int:
         """Offers the calls from `start` on as a run, and returns the number of answered ones."""
-        caller, events = members[start].caller, cast(list[ServerEvent], requests)
+        caller, events = members[start].caller, cast("list[ServerEvent]", requests)
         assert caller is not None
         peers = _Peers(self, members, start, self.now_ns())
         count = self._intake.offer_run(peers, caller, events, start, BYTES_MAX, senders=members)

@@ -26,6 +26,7 @@ from hdfsd.rpc.access.service_authorization import ServiceAuthorization
 from hdfsd.rpc.access.service_policy import service_rules
 from hdfsd.rpc.connection import OLD_CONNECTION, ClientConnection, Response
 from hdfsd.rpc.dispatcher import TOO_LATE
+from hdfsd.rpc.intake import DECLINED_MAX, OFFER_INTERVAL
 from hdfsd.rpc.outbox import Outbox
 from hdfsd.rpc.scheduling import scheduler
 from hdfsd.rpc.served_connection import ServedConnection
@@ -245,6 +246,19 @@ async def test_a_declined_change_is_offered_once(node: ServedNameNode) -> None:
     assert ids(replies) == [[9], [9], [1], [9], [2], [3]]
     assert [call.args[3] for call in offer.call_args_list] == [0, 1, 2, 4]
     assert ("mkdirs", 3, 3) in node.server.counts.native.methods()
+
+
+@pytest.mark.parametrize("is_optional", [False, True])
+@in_loop
+async def test_a_method_that_is_always_declined_is_offered_seldom(
+    node: ServedNameNode, is_optional: bool
+) -> None:
+    set_stages(node.server.policy, optional_runs={"mkdirs"} if is_optional else ())
+    peer = await node.connect("hdfs", Peer(HOSTS[0], 1, has_socket=False))
+    node.send(peer, [frame_of("mkdirs", b"", 99)] * (DECLINED_MAX + 1))
+    for frame in mkdirs(*range(20)):
+        assert [reply.fault for reply in node.send(peer, [frame])] == [None]
+    assert node.answered_natively["mkdirs"] == 20 - is_optional * (OFFER_INTERVAL - 1)
 
 
 @in_loop
