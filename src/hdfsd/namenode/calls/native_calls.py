@@ -65,8 +65,6 @@ _SUCCESSES = {
 }
 _SUMMARY_STEP_MAX = 100_000
 """The most inodes that the summaries of one run count, whatever the configured step is (P7)."""
-DECLINES_MAX, SKIPPED_RUNS = 32, 15
-"""The number of declined runs in a row after which a method pauses, and the length of a pause."""
 Who = tuple[Principal, Callable[[Caller], Principal]]
 """The principal of a run's first caller, and the function that returns those of the others."""
 _TakeKey = Callable[[str], EncryptedKey | None]
@@ -114,26 +112,7 @@ def run_handlers(
         "getContentSummary": partial(_get_content_summary, context),
         **{method: partial(_change, context, method, take_xattr) for method in _CHANGES},
     }
-    return {(CLIENT_PROTOCOL, method): _pausing(one) for method, one in handlers.items()}
-
-
-def _pausing(handler: RunHandler) -> RunHandler:
-    """Asks a handler only now and then while it declines everything, as it does for clients that
-    poll a missing file. A declined attempt costs about as much as Python's refusal."""
-    declines = skips = 0
-
-    def handle(run: Run) -> Answered:
-        nonlocal declines, skips
-        if skips:
-            skips -= 1
-            return NONE_ANSWERED
-        answered = handler(run)
-        declines = 0 if answered[0] else declines + 1
-        if declines >= DECLINES_MAX:
-            skips = SKIPPED_RUNS
-        return answered
-
-    return handle
+    return {(CLIENT_PROTOCOL, method): handler for method, handler in handlers.items()}
 
 
 def run_key(method: Method, caller: Caller) -> Hashable:

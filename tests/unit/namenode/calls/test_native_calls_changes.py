@@ -11,7 +11,6 @@ from hdfsd.editlog import ops
 from hdfsd.image.load import load
 from hdfsd.image.save import save
 from hdfsd.image.sections import ImageHeader
-from hdfsd.namenode.calls.native_calls import DECLINES_MAX, SKIPPED_RUNS
 from hdfsd.namenode.state import native_changes
 from hdfsd.namespace.checks.permission import Principal
 from hdfsd.namespace.checks.resolve import resolve
@@ -220,13 +219,6 @@ def test_a_remembered_traversal_ends_with_the_right(
     asyncio.run(change())
     with pytest.raises(AccessControl):
         resolve(node.state.namespace, ann, f"{directory}/f")
-
-
-def test_the_extension_pauses_after_many_refusals_and_then_resumes() -> None:
-    node = ServedNameNode(extension=True)
-    refused, allowed = [mkdirs("/:")] * DECLINES_MAX, [mkdirs("/t")] * 40
-    assert sum(asyncio.run(refusals(node, *refused, *allowed))) == len(refused)
-    assert node.answered_natively["mkdirs"] == len(allowed) - SKIPPED_RUNS
 
 
 async def refusals(node: ServedNameNode, *steps: Step) -> list[bool]:
