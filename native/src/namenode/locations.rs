@@ -11,7 +11,7 @@ use pyo3::types::{PyBytes, PyDict, PyList};
 
 use crate::messages::GetBlockLocations;
 use crate::namenode::access::READ;
-use crate::namenode::block_map::{BlockMap, WIDTH};
+use crate::namenode::block_map::{BlockMap, STORED, WIDTH};
 use crate::namenode::block_tokens::Signers;
 use crate::namenode::edits::Block;
 use crate::namenode::located::{File, Found, Holder, Located};
@@ -209,8 +209,9 @@ impl<'py> Locator<'py> {
                 self.add_holder(attr!(storage.index).extract()?, unit)?;
             }
         }
+        let at = self.blocks.entry(row);
         let block =
-            Block { id, length: self.blocks.lengths.get(row), stamp: self.blocks.stamps.get(row) };
+            Block { id, length: self.blocks.lengths.get(at), stamp: self.blocks.stamps.get(at) };
         let (holders, is_group) = (first..self.found.holders.len(), units.is_some());
         Ok((row, Located { block, offset: 0, is_wanted: false, is_corrupt, is_group, holders }))
     }
@@ -220,7 +221,7 @@ impl<'py> Locator<'py> {
         require(self.blocks.states.get(group) & STATE == 0)?;
         let first = self.found.holders.len();
         for (unit, row) in (0..).zip(group + 1..=group + units) {
-            if self.blocks.lengths.get(row) != 0 {
+            if self.blocks.states.get(row) & STORED != 0 {
                 self.add_replicas(row, unit)?;
             }
         }

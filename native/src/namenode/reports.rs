@@ -9,7 +9,7 @@ use pyo3::prelude::*;
 use pyo3::types::PyBytes;
 
 use crate::column::{Column, packed};
-use crate::namenode::block_map::{BlockMap, WIDTH};
+use crate::namenode::block_map::{BlockMap, Units, WIDTH};
 use crate::namenode::id_index::BATCH_IDS;
 use crate::objects::Object;
 
@@ -50,28 +50,29 @@ pub fn compare_replicas<'py>(
     replicas: &[u8],
     slot: usize,
     tables: Object<'py>,
-    ids: Object<'py>,
     node_of_slot: Object<'py>,
 ) -> PyResult<(Bytes<'py>, Bytes<'py>)> {
     let blocks = BlockMap::of(&tables)?;
-    let (ids, nodes) = (Column::<i64>::of(ids)?, Column::<i64>::of(node_of_slot)?);
+    let (units, nodes) = (blocks.units()?, Column::<i64>::of(node_of_slot)?);
     let values = replicas.chunks_exact(8).map(|one| i64::from_ne_bytes(one.try_into().unwrap()));
     let values = Vec::from_iter(values);
     let (mut rows, mut verdicts) = (vec![], vec![]);
     let mut position_of = HashMap::with_capacity(values.len() / 4);
     for batch in values.chunks(4 * BATCH_IDS) {
-        let found = blocks.replica_rows(&Vec::from_iter(batch.iter().step_by(4).copied()), &ids)?;
+        let found =
+            blocks.replica_rows(&Vec::from_iter(batch.iter().step_by(4).copied()), &units)?;
         // The rows are far apart. Reading them together lets the misses of the cache overlap.
         for &row in found.iter().flatten() {
-            let first = blocks.slots.get(row * WIDTH);
-            black_box((blocks.stamps.get(row), blocks.lengths.get(row), first));
+            let (first, entry) = (blocks.slots.get(row * WIDTH), blocks.entry(row));
+            black_box((blocks.states.get(row), units.positions.get(row)));
+            black_box((blocks.stamps.get(entry), blocks.lengths.get(entry), first));
         }
         for (replica, row) in batch.chunks_exact(4).zip(found) {
             let mut verdict = OTHER;
             if let Some(row) = row {
                 match position_of.insert(row, verdicts.len()) {
                     Some(earlier) => verdicts[earlier] = OTHER,
-                    None => verdict = judge(&blocks, row, replica, slot, &nodes)?,
+                    None => verdict = judge(&blocks, &units, row, replica, slot, &nodes)?,
                 }
             }
             rows.push(row.map_or(-1, |row| row as i64));
@@ -83,13 +84,15 @@ pub fn compare_replicas<'py>(
 
 fn judge(
     blocks: &BlockMap,
+    units: &Units,
     row: usize,
     replica: &[i64],
     slot: usize,
     nodes: &Column<i64>,
 ) -> PyResult<u8> {
-    let ([extra, corrupt, _], stamp) = (&blocks.unusual, blocks.stamps.get(row));
-    let is_equal = stamp >= 0 && replica[1..] == [blocks.lengths.get(row), stamp, FINALIZED];
+    let ([extra, corrupt, _], entry) = (&blocks.unusual, blocks.entry(row));
+    let (length, stamp) = (units.length(row, blocks.lengths.get(entry)), blocks.stamps.get(entry));
+    let is_equal = stamp >= 0 && replica[1..] == [length, stamp, FINALIZED];
     if !is_equal || blocks.states.get(row) & STATE != 0 || corrupt.has(row)? {
         return Ok(OTHER);
     }

@@ -11,7 +11,8 @@ from hdfsd.base.containers.id_index import IdIndex
 from hdfsd.base.containers.id_pages import set_rows
 from hdfsd.base.errors import ensure
 from hdfsd.base.ids import Block, BlockId, GenStamp
-from hdfsd.blocks.blockmap import GROUP_KEY_MASK, PAGE_BITS
+from hdfsd.blocks.blockmap import GROUP_KEY_MASK, PAGE_BITS, STORED
+from hdfsd.blocks.columns.table import unit_lengths
 from hdfsd.blocks.manager import BlockManager
 from hdfsd.erasure.layout import UNITS_MAX, Layout
 
@@ -54,20 +55,15 @@ def add_groups(manager: BlockManager, columns: BlockColumns, layout: Layout) -> 
     is_new = not target.random_ids or target.random_ids.keys().isdisjoint(ids.tolist())
     ensure("B1", is_new, "a block group has the id of a block")
     rows = blocks.add_empty_groups(layout, len(ids))
-    own = slice(rows.start, None, rows.step)
-    np.asarray(target.ids)[own] = ids
-    np.asarray(target.lengths)[own] = columns.lengths
-    np.asarray(target.inodes)[own] = columns.inodes
-    np.asarray(target.stamps)[rows.start :].reshape(len(ids), -1)[:] = columns.stamps[:, None]
-    stripes, rest = np.divmod(columns.lengths, layout.stripe_bytes)
+    values, own = target.values, slice(-len(ids), None)
+    np.asarray(values.ids)[own] = ids
+    np.asarray(values.lengths)[own] = columns.lengths
+    np.asarray(values.inodes)[own] = columns.inodes
+    np.asarray(values.stamps)[own] = columns.stamps
     for index in range(layout.units):
-        units = slice(rows.start + 1 + index, None, rows.step)
-        before = index * layout.cell_bytes if index < layout.data_units else 0
-        lengths = stripes * layout.cell_bytes + np.clip(rest - before, 0, layout.cell_bytes)
-        np.asarray(target.ids)[units] = ids + index
-        np.asarray(target.lengths)[units] = lengths
-        np.asarray(target.replications)[units] = 1
-        np.asarray(target.replications)[own] += lengths > 0
+        is_stored = unit_lengths(layout, columns.lengths, index) > 0
+        np.asarray(target.states)[rows.start + 1 + index :: rows.step][is_stored] |= STORED
+        np.asarray(values.replications)[own] += is_stored
     _index(blocks.groups, ids >> 4 & GROUP_KEY_MASK, rows)
     for at in np.flatnonzero(columns.lengths <= 0).tolist():
         blocks.set_block(rows[at], blocks.block(rows[at]))  # An empty group is safe at once.

@@ -8,7 +8,7 @@ An erasure-coded block group has a row without replicas, followed by one row for
 and parity blocks, which are called units. A unit has a replication of 1, and its file, state,
 generation stamp and length follow from those of its group.
 
-A group of RS-6-3 takes about 500 bytes.
+A group of RS-6-3 takes about 200 bytes.
 """
 
 from __future__ import annotations
@@ -23,6 +23,7 @@ from typing import NamedTuple
 from hdfsd.base.containers.id_index import IdIndex
 from hdfsd.base.errors import ensure
 from hdfsd.base.ids import FIRST_BLOCK_ID, Block, BlockId, GenStamp, InodeId
+from hdfsd.blocks.columns.values import BlockValues
 from hdfsd.blocks.datanodes import DataNode, Storage
 from hdfsd.blocks.group_layouts import GroupLayouts
 from hdfsd.erasure.layout import Layout, group_id, unit_index
@@ -41,6 +42,8 @@ SAFE = 0x80
 leaving safe mode. On a unit it means that the unit is not empty and has a good replica."""
 UNIT = 0x40
 """A flag in the column of states: the row is a unit."""
+STORED = 0x20
+"""A flag in the column of states: the row is a unit that is not empty."""
 STATE = 0x0F
 GROUP_KEY_MASK = (1 << 60) - 1
 
@@ -192,11 +195,7 @@ class UnderConstruction:
 class Columns(NamedTuple):
     """The parts of the map, for code that works on many rows at once."""
 
-    ids: array[int]
-    stamps: array[int]
-    lengths: array[int]
-    inodes: array[int]
-    replications: array[int]
+    values: BlockValues
     states: bytearray
     slots: array[int]
     extra: dict[int, list[int]]
@@ -211,11 +210,10 @@ class BlockMap:
         """Takes the registry's list of storages by index, which may grow later."""
         self.storages = storages
         self.safe_replication = safe_replication
-        self._ids = array("q")
-        self._stamps = array("q")
-        self._lengths = array("q")
-        self._inodes = array("q")
-        self._replication = array("h")
+        self._values = values = BlockValues()
+        self._ids, self._stamps, self._lengths = values.ids, values.stamps, values.lengths
+        self._inodes, self._replication = values.inodes, values.replications
+        self._entry, self._positions = values.entry, values.positions
         self._states = bytearray()
         self._slots = array("i")
         """The replicas, in WIDTH slots per row. A slot holds a storage's index + 1, or 0 if it is
@@ -251,7 +249,7 @@ class BlockMap:
         self.safe_count = 0
 
     def __len__(self) -> int:
-        return len(self._ids) - len(self._free) - self._uncounted
+        return len(self._states) - len(self._free) - self._uncounted
 
     @property
     def corrupt_count(self) -> int:
@@ -296,8 +294,8 @@ class BlockMap:
     def rows(self) -> Iterator[int]:
         """Yields the rows of all blocks and groups. The map may change during the iteration, but
         rows that are added meanwhile may be missed."""
-        for row in range(len(self._ids)):
-            if self._inodes[row]:
+        for row in range(len(self._states)):
+            if not self._positions[row] and self._inodes[self._entry(row)]:
                 yield row
 
     def add(self, inode_id: InodeId, block: Block, replication: int, state: BlockState) -> int:
@@ -305,16 +303,15 @@ class BlockMap:
         ensure("B1", self.row(block.block_id) == NO_ROW, "the block is in the map already", block)
         if self._free:
             row = self._free.pop()
-            self._ids[row], self._stamps[row] = block.block_id, block.gen_stamp
-            self._lengths[row], self._inodes[row] = block.num_bytes, inode_id
-            self._replication[row], self._states[row] = replication, state
+            at = self._entry(row)
+            self._ids[at], self._stamps[at] = block.block_id, block.gen_stamp
+            self._lengths[at], self._inodes[at] = block.num_bytes, inode_id
+            self._replication[at], self._states[row] = replication, state
         else:
-            row = len(self._ids)
-            self._ids.append(block.block_id)
-            self._stamps.append(block.gen_stamp)
-            self._lengths.append(block.num_bytes)
-            self._inodes.append(inode_id)
-            self._replication.append(replication)
+            row = len(self._states)
+            self._values.append(
+                block.block_id, block.gen_stamp, block.num_bytes, inode_id, replication
+            )
             self._states.append(state)
             self._layout_of.append(0)
             self._slots.extend((0,) * WIDTH)
@@ -331,16 +328,7 @@ class BlockMap:
     ) -> range:
         """Adds complete blocks without replicas, from columns. The caller adds the new rows to the
         pages (`block_columns`)."""
-        first = len(self._ids)
-        self._ids.frombytes(ids)
-        self._stamps.frombytes(stamps)
-        self._lengths.frombytes(lengths)
-        self._inodes.frombytes(inodes)
-        self._replication.frombytes(replications)
-        rows = range(first, len(self._ids))
-        self._states.extend(bytes(len(rows)))
-        self._layout_of.extend(bytes(len(rows)))
-        self._slots.frombytes(bytes(self._slots.itemsize * WIDTH * len(rows)))
+        rows = self._extend(1, ids, stamps, lengths, inodes, replications)
         self.complete_count += len(rows)
         if self.safe_replication <= 0:
             for row in rows:
@@ -379,13 +367,13 @@ class BlockMap:
             self.complete_count -= 1
         if flags & SAFE:
             self.safe_count -= 1
-        self._inodes[row] = 0
+        self._inodes[self._entry(row)] = 0
         self._clear(row)
         if self._layout_of[row]:
             for unit in self.unit_rows(row):
                 self._clear(unit)
             self._corrupt_unit_count -= len(self._corrupt_units.pop(row, ()))
-        self._unindex(self._ids[row])
+        self._unindex(self._ids[self._entry(row)])
         self.release([row])
 
     def release(self, rows: list[int]) -> None:
@@ -444,15 +432,16 @@ class BlockMap:
         if free := self._free_groups.get(layout.units):
             row = free.pop()
         else:
-            row = self._append_empty(layout.units + 1)
+            row = self._append_empty(layout.units + 1, 1)
         self._uncounted -= 1
         self._layout_of[row] = self.layouts.number(layout)
         self.group_counts[layout] += 1
-        self._ids[row], self._inodes[row] = group.block_id, inode_id
+        at = self._entry(row)
+        self._ids[at], self._inodes[at] = group.block_id, inode_id
         self._states[row] = BlockState.UNDER_CONSTRUCTION
         self._index(group.block_id, row)
-        for unit_id, unit in enumerate(self.unit_rows(row), group.block_id):
-            self._ids[unit], self._replication[unit], self._states[unit] = unit_id, 1, UNIT
+        for unit in self.unit_rows(row):
+            self._states[unit] = UNIT
         self.set_block(row, group)
         self.set_state(row, state)
         return row
@@ -461,23 +450,27 @@ class BlockMap:
         """Adds complete groups, and returns their rows. The caller fills their `columns`, and adds
         them to the index (`block_columns`)."""
         size = layout.units + 1
-        first = self._append_empty(size * count)
+        first = self._append_empty(size, count)
         self._layout_of[first::size] = bytes([self.layouts.number(layout)]) * count
         self._states[first:] = bytes([0, *[UNIT] * layout.units]) * count
         self._uncounted -= count
         self.group_counts[layout] += count
         self.complete_count += count
-        return range(first, len(self._ids), size)
+        return range(first, len(self._states), size)
 
-    def _append_empty(self, count: int) -> int:
-        """Appends rows that do not count as blocks, and returns the first."""
-        for column in (self._ids, self._stamps, self._lengths, self._inodes, self._replication):
-            column.frombytes(bytes(column.itemsize * count))
-        self._states.extend(bytes(count))
-        self._layout_of.extend(bytes(count))
-        self._slots.frombytes(bytes(self._slots.itemsize * WIDTH * count))
-        self._uncounted += count
-        return len(self._ids) - count
+    def _append_empty(self, size: int, count: int) -> int:
+        """Appends groups of `size` rows that do not count as blocks, and returns the first row."""
+        self._uncounted += size * count
+        columns = self._ids, self._stamps, self._lengths, self._inodes, self._replication
+        return self._extend(size, *[bytes(one.itemsize * count) for one in columns]).start
+
+    def _extend(self, size: int, *values: bytes) -> range:
+        self._values.extend(size, *values)
+        rows = range(len(self._states), len(self._positions))
+        self._states.extend(bytes(len(rows)))
+        self._layout_of.extend(bytes(len(rows)))
+        self._slots.frombytes(bytes(self._slots.itemsize * WIDTH * len(rows)))
+        return rows
 
     def layout(self, row: int) -> Layout | None:
         """Returns the layout of a group, and None for any other row."""
@@ -499,20 +492,20 @@ class BlockMap:
 
     def owner(self, row: int) -> int:
         """Returns the row of the group if `row` is a unit, and otherwise `row` itself."""
-        return row - 1 - unit_index(self._ids[row]) if self._states[row] & UNIT else row
+        return row - self._positions[row]
 
     def _resize_units(self, row: int) -> None:
-        layout, length, stored = self.layouts[row], self._lengths[row], 0
+        layout, length, stored = self.layouts[row], self._lengths[self._entry(row)], 0
         for index, unit in enumerate(self.unit_rows(row)):
-            self._lengths[unit] = layout.unit_bytes(length, index)
-            self._stamps[unit] = self._stamps[row]
+            is_stored = layout.unit_bytes(length, index) > 0
+            self._states[unit] = self._states[unit] & ~STORED | (STORED if is_stored else 0)
             self._flag_unit(unit)
-            stored += self._lengths[unit] > 0
-        self._replication[row] = stored
+            stored += is_stored
+        self._replication[self._entry(row)] = stored
         self._recount(row)
 
     def _flag_unit(self, row: int) -> None:
-        is_live = self._lengths[row] > 0 and self.live_count(row) > 0
+        is_live = self._states[row] & STORED and self.live_count(row) > 0
         self._states[row] = self._states[row] & ~SAFE | (SAFE if is_live else 0)
 
     def _count_corrupt_unit(self, row: int) -> None:
@@ -526,36 +519,44 @@ class BlockMap:
     # --- columns -------------------------------------------------------------------------------
 
     def columns(self) -> Columns:
-        numbers = self._ids, self._stamps, self._lengths, self._inodes, self._replication
-        return Columns(*numbers, self._states, self._slots, self._extra, self._others)
+        return Columns(self._values, self._states, self._slots, self._extra, self._others)
 
     def tables(self) -> tuple[object, ...]:
         """Returns the tables that the extension works on (native/src/namenode/block_map.rs)."""
-        columns = (self._stamps, self._lengths, self._states, self._slots)
+        values, layouts = self._values, self.layouts
+        numbers = self._stamps, self._lengths, values.firsts, values.offsets
+        units = self._positions, layouts.numbers, layouts.cell_bytes, layouts.data_units
+        columns = numbers, units, self._states, self._slots
         return self.sequential, self.groups, *columns, self._extra, self.corrupt, self.open
 
     def block(self, row: int) -> Block:
-        return Block(self.block_id(row), self._lengths[row], self.gen_stamp(row))
+        if self._positions[row]:
+            return Block(self.block_id(row), self.length(row), self.gen_stamp(row))
+        at = self._entry(row)
+        return Block(BlockId(self._ids[at]), self._lengths[at], GenStamp(self._stamps[at]))
 
     def block_id(self, row: int) -> BlockId:
-        return BlockId(self._ids[row])
+        return BlockId(self._ids[self._entry(row)] + (self._positions[row] or 1) - 1)
 
     def gen_stamp(self, row: int) -> GenStamp:
-        return GenStamp(self._stamps[row])
+        return GenStamp(self._stamps[self._entry(row)])
 
     def length(self, row: int) -> int:
-        return self._lengths[row]
+        length = self._lengths[self._entry(row)]
+        if (position := self._positions[row]) and (layout := self.layout(row - position)):
+            return layout.unit_bytes(length, position - 1)
+        return length
 
     def inode_id(self, row: int) -> InodeId:
-        return InodeId(self._inodes[row] or self._inodes[self.owner(row)])
+        return InodeId(self._inodes[self._entry(row)])
 
     def policy(self, row: int) -> BlockStoragePolicy:
         """Returns the storage policy that applies to the block now."""
-        return self.policy_of_file(InodeId(self._inodes[row] or self.inode_id(row)))
+        return self.policy_of_file(InodeId(self._inodes[self._entry(row)]))
 
     def replication(self, row: int) -> int:
         """Returns a block's expected number of replicas, or a group's number of non-empty units."""
-        return self._replication[row]
+        return 1 if self._positions[row] else self._replication[self._entry(row)]
 
     def state(self, row: int) -> BlockState:
         return _STATES[self._states[row] & STATE]
@@ -565,16 +566,17 @@ class BlockMap:
 
     def set_block(self, row: int, block: Block) -> None:
         """Sets length and generation stamp."""
-        self._lengths[row], self._stamps[row] = block.num_bytes, block.gen_stamp
+        at = self._entry(row)
+        self._lengths[at], self._stamps[at] = block.num_bytes, block.gen_stamp
         if self._layout_of[row]:
             self._resize_units(row)
 
     def set_inode(self, row: int, inode_id: InodeId) -> None:
-        self._inodes[row] = inode_id
+        self._inodes[self._entry(row)] = inode_id
 
     def set_replication(self, row: int, replication: int) -> None:
         if not self._layout_of[row]:
-            self._replication[row] = replication
+            self._replication[self._entry(row)] = replication
 
     def set_state(self, row: int, state: BlockState) -> None:
         """Sets the state of a block. COMPLETE drops the data about construction; every other state
@@ -628,7 +630,7 @@ class BlockMap:
         elif not self._layout_of[row]:
             return self.live_count(row) >= minimum
         live = sum(self._states[unit] >= SAFE for unit in self.unit_rows(row))
-        return live >= self.layouts[row].used_data_units(self._lengths[row])
+        return live >= self.layouts[row].used_data_units(self._lengths[self._entry(row)])
 
     def expected(self, row: int) -> list[Storage]:
         """Returns the storages on which an incomplete block is being written, or the holders of a
@@ -677,11 +679,13 @@ class BlockMap:
         must be complete or under construction, match the replica, and have a free slot, no corrupt
         replica and none on this node. Otherwise nothing changes, and the result is NO_ROW."""
         row = self.row(block_id)
-        if row == NO_ROW or block_id < 0 or self._stamps[row] != stamp or row in self.corrupt:
+        if row == NO_ROW or block_id < 0 or row in self.corrupt:
+            return NO_ROW
+        if self._stamps[entry := self._entry(row)] != stamp:
             return NO_ROW
         flags, slots = self._states[row], self._slots
         if flags & STATE != BlockState.UNDER_CONSTRUCTION:
-            if flags & STATE != BlockState.COMPLETE or self._lengths[row] != length:
+            if flags & STATE != BlockState.COMPLETE or self._lengths[entry] != length:
                 return NO_ROW
         at = row * WIDTH
         while slot := slots[at]:
@@ -728,7 +732,7 @@ class BlockMap:
         """Returns whether the replica is marked corrupt with a generation stamp other than the
         block's."""
         mark = self.corrupt_mark(row, storage)
-        return mark is not None and mark.gen_stamp != self._stamps[row]
+        return mark is not None and mark.gen_stamp != self._stamps[self._entry(row)]
 
     def _unmark(self, row: int, index: int) -> None:
         marks = self.corrupt.get(row)

@@ -18,7 +18,7 @@ import numpy as np
 from hdfsd.base.errors import DisallowedDatanode
 from hdfsd.base.ids import BlockId, InodeId
 from hdfsd.blocks.blockmap import NO_ROW, BlockMap
-from hdfsd.blocks.columns.table import STEP_ROWS, Numbers, take
+from hdfsd.blocks.columns.table import STEP_ROWS, Numbers
 from hdfsd.blocks.datanodes import DataNode, DataNodeRegistry, Storage, describe
 from hdfsd.blocks.events import NODE_WAITS, SERVICE_CHANGED
 from hdfsd.blocks.host_lists import HostLists
@@ -255,16 +255,16 @@ class Decommission:
 
     def _check_decided(self, node: DataNode, verdicts: Verdicts, leaving: Leaving) -> list[BlockId]:
         """Works like `_check_block` for many rows, and returns the blocks that it can't decide."""
-        columns, settings = self._redundancy.table.columns, self._settings
+        table, settings = self._redundancy.table, self._settings
         rows, live, is_unit = verdicts.rows, verdicts.live, verdicts.is_striped
         is_decided = verdicts.is_decided & (is_unit | (verdicts.queue != BADLY_DISTRIBUTED))
-        unit_lacks = (live == 0) & (take(columns.lengths, rows) > 0)
+        unit_lacks = (live == 0) & table.are_stored(rows)
         if node.admin_state == _States.ENTERING_MAINTENANCE:
             unit_lacks &= ~verdicts.is_readable
-            lacks = (live < take(columns.replications, rows)) & (live < settings.maintenance_min)
+            lacks = (live < table.replications(rows)) & (live < settings.maintenance_min)
         else:
             lacks = (verdicts.queue != NO_QUEUE) & (live < settings.default_replication)
-        lacks, ids = np.where(is_unit, unit_lacks, lacks) & is_decided, take(columns.ids, rows)
+        lacks, ids = np.where(is_unit, unit_lacks, lacks) & is_decided, table.ids(rows)
         leaving.blocks += ids[lacks].tolist()
         leaving.without_others += int(np.count_nonzero(lacks & ~verdicts.is_readable))
         return list(ids[~is_decided].tolist())

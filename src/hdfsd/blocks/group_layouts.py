@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from array import array
 from collections import Counter
 from collections.abc import Iterator, Mapping
 from itertools import compress, count
@@ -16,13 +17,18 @@ class GroupLayouts(Mapping[int, Layout]):
         self.numbers = bytearray()
         """The number of each row's layout, or 0 if the row is not a group."""
         self.by_number: dict[int, Layout] = {}
+        self.cell_bytes, self.data_units = array("q", [1]), array("q", [1])
+        """These fields of the layouts, by number. The ones of number 0 leave a length as it is."""
         self.counts: Counter[Layout] = Counter()
         self._number_of: dict[Layout, int] = {}
 
     def number(self, layout: Layout) -> int:
         """Returns a layout's number. It fits into a byte, as the id of its policy does."""
         number = self._number_of.setdefault(layout, len(self._number_of) + 1)
-        self.by_number[number] = layout
+        if number not in self.by_number:
+            self.by_number[number] = layout
+            self.cell_bytes.append(layout.cell_bytes)
+            self.data_units.append(layout.data_units)
         return number
 
     def __contains__(self, row: object) -> bool:

@@ -133,7 +133,7 @@ class SafeMode:
         for number, rows in enumerate(table.windows(SCAN_ROWS)):
             if not table.have_replicas(rows, max(len(nodes), 2)):
                 return
-            if (number + 1) * SCAN_ROWS < len(table.columns.ids):
+            if (number + 1) * SCAN_ROWS < len(table.columns.states):
                 yield
         if self._datanodes.live() == nodes:
             self._extension_ms = 0

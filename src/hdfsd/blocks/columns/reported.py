@@ -10,7 +10,7 @@ from numpy.typing import NDArray
 
 from hdfsd.base import native
 from hdfsd.blocks.blockmap import NO_ROW
-from hdfsd.blocks.columns.table import BlockTable, Mask, Numbers, among, take
+from hdfsd.blocks.columns.table import BlockTable, Mask, Numbers, among
 from hdfsd.blocks.datanodes import Storage
 from hdfsd.blocks.reports import LENGTH_MASK, STATE_MASK, Reported, replicas_of
 from hdfsd.wire.messages import datanode
@@ -80,7 +80,7 @@ def compare(table: BlockTable, storage: Storage, replicas: Replicas) -> tuple[Nu
     Both kinds are finalized, occur once, and equal a complete block without corrupt replicas."""
     columns = table.columns
     if native.AVAILABLE and not columns.random_ids:
-        parts = table.blocks.tables(), columns.ids, table.node_of_slot()
+        parts = table.blocks.tables(), table.node_of_slot()
         fields = replicas.fields.tobytes()
         found, marks = native.extension.compare_replicas(fields, storage.index + 1, *parts)
         verdicts = np.frombuffer(marks, np.uint8)
@@ -92,8 +92,8 @@ def compare(table: BlockTable, storage: Storage, replicas: Replicas) -> tuple[Nu
     # NO_ROW reads the last row, whose values are then ignored.
     holders, ordered = table.holders(rows), np.sort(rows)
     matches &= table.are_complete(rows) & ~table.are_unclear(rows, holders)
-    matches &= take(columns.stamps, rows) == replicas.stamps
-    matches &= take(columns.lengths, rows) == replicas.lengths
+    matches &= table.stamps(rows) == replicas.stamps
+    matches &= table.lengths(rows) == replicas.lengths
     matches &= ~among(rows, set(ordered[1:][ordered[1:] == ordered[:-1]].tolist()))
     slot = np.array(storage.index + 1)
     is_on_node = (table.node_numbers(holders) == table.node_numbers(slot)).any(0)

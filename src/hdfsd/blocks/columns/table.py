@@ -23,10 +23,11 @@ from hdfsd.blocks.blockmap import (
     SAFE,
     SEQUENTIAL_END,
     STATE,
-    UNIT,
+    STORED,
     WIDTH,
     BlockMap,
 )
+from hdfsd.blocks.columns.values import SPAN_BITS
 from hdfsd.blocks.datanodes import DataNode, Storage
 from hdfsd.erasure.layout import UNITS_MAX, Layout
 
@@ -71,6 +72,14 @@ def runs(keys: Numbers) -> Iterator[tuple[int, slice]]:
     return zip(keys[starts].tolist(), map(slice, starts, [*starts[1:], len(keys)]))
 
 
+def unit_lengths(layout: Layout, lengths: Numbers, indices: Numbers | int) -> Numbers:
+    """Works like `Layout.unit_bytes` for the lengths of many groups."""
+    stripes, rest = np.divmod(lengths, layout.stripe_bytes)
+    before = np.int64(layout.cell_bytes) * indices * (indices < layout.data_units)
+    found: Numbers = stripes * layout.cell_bytes + np.clip(rest - before, 0, layout.cell_bytes)
+    return found
+
+
 def _find(index: IdIndex, keys: Numbers) -> Numbers:
     if native.AVAILABLE:
         values = np.frombuffer(native.extension.find_ids(index, keys.tolist()), np.int32)
@@ -84,6 +93,7 @@ class BlockTable:
     def __init__(self, blocks: BlockMap) -> None:
         self.blocks = blocks
         self.columns = blocks.columns()
+        self._values = self.columns.values
         self.nodes: list[DataNode] = []
         """The DataNodes by their numbers - 1."""
         self._number_of: dict[DataNode, int] = {}
@@ -91,13 +101,56 @@ class BlockTable:
 
     # --- reading ---
 
+    def _has_units(self) -> bool:
+        return len(self._values.ids) < len(self._values.offsets)
+
+    def _entries(self, rows: Numbers) -> Numbers:
+        values = self._values
+        if not self._has_units():
+            return rows
+        entries: Numbers = take(values.firsts, rows >> SPAN_BITS) + take(values.offsets, rows)
+        return entries
+
+    def ids(self, rows: Numbers) -> Numbers:
+        ids = take(self._values.ids, self._entries(rows))
+        if self._has_units():
+            ids += np.maximum(take(self._values.positions, rows), 1) - 1
+        return ids
+
+    def stamps(self, rows: Numbers) -> Numbers:
+        return take(self._values.stamps, self._entries(rows))
+
+    def inodes(self, rows: Numbers) -> Numbers:
+        return take(self._values.inodes, self._entries(rows))
+
+    def replications(self, rows: Numbers) -> NDArray[np.int16]:
+        found = take(self._values.replications, self._entries(rows))
+        if self._has_units():
+            found[take(self._values.positions, rows) != 0] = 1
+        return found
+
+    def lengths(self, rows: Numbers) -> Numbers:
+        lengths = take(self._values.lengths, self._entries(rows))
+        positions = take(self._values.positions, rows)
+        if len(units := positions.nonzero()[0]):
+            for layout, at in self.by_layout(self.owners(rows[units])):
+                if layout is not None:
+                    some = units[at]
+                    lengths[some] = unit_lengths(layout, lengths[some], positions[some] - 1)
+        return lengths
+
+    def are_stored(self, units: Numbers) -> Mask:
+        """Returns which rows are units that are not empty."""
+        return (take(self.columns.states, units) & STORED).astype(np.bool_)
+
     def windows(self, size: int) -> Iterator[Numbers]:
         """Yields the complete blocks and groups among each `size` rows, as they are by then."""
-        inodes, states = self.columns.inodes, self.columns.states
-        for start in range(0, len(inodes), size):
+        positions, states = self._values.positions, self.columns.states
+        for start in range(0, len(states), size):
             part = slice(start, start + size)
             is_complete = np.asarray(states[part]) & STATE == 0
-            yield np.flatnonzero(is_complete & (np.asarray(inodes[part]) != 0)) + start
+            rows = np.flatnonzero(is_complete & (np.asarray(positions[part]) == 0)) + start
+            yield rows[self.inodes(rows) != 0]
 
     def replica_rows(self, ids: Numbers) -> Numbers:
         blocks = self.blocks
@@ -123,8 +176,8 @@ class BlockTable:
     def owners(self, rows: Numbers) -> Numbers:
         if not self.blocks.layouts:
             return rows
-        indices = take(self.columns.ids, rows) & (UNITS_MAX - 1)
-        return np.where(take(self.columns.states, rows) & UNIT, rows - 1 - indices, rows)
+        owners: Numbers = rows - take(self._values.positions, rows)
+        return owners
 
     def by_layout(self, owners: Numbers) -> Iterator[tuple[Layout | None, Numbers]]:
         """Yields each layout with its positions in `owners`. Replicated blocks have None."""
@@ -137,7 +190,7 @@ class BlockTable:
         return groups + np.arange(1, layout.units + 1)[:, None]
 
     def used_data_units(self, groups: Numbers, layout: Layout) -> Numbers:
-        cells: Numbers = -(-take(self.columns.lengths, groups) // layout.cell_bytes)
+        cells: Numbers = -(-take(self._values.lengths, self._entries(groups)) // layout.cell_bytes)
         return np.minimum(cells, layout.data_units)
 
     def _slots(self, rows: Numbers) -> Numbers:
@@ -201,7 +254,7 @@ class BlockTable:
             some = owners[at]
             if layout is None:
                 left = kept[self._slots(some)].sum(0)
-                found[at] = left < np.minimum(take(self.columns.replications, some), 2)
+                found[at] = left < np.minimum(self.replications(some), 2)
             else:
                 left = kept.take(take(self.columns.slots, self.units(some, layout) * WIDTH)).sum(0)
                 found[at] = left <= self.used_data_units(some, layout)
@@ -212,7 +265,7 @@ class BlockTable:
         or at least `enough`."""
         for layout, at in self.by_layout(owners):
             rows = owners[at]
-            wanted = take(self.columns.replications, rows).astype(np.int64)
+            wanted = self.replications(rows).astype(np.int64)
             if layout is None:
                 holders, wanted = self.holders(rows), np.minimum(wanted, enough)
                 live, unclear = (holders != 0).sum(0), self.are_unclear(rows, holders)
@@ -270,9 +323,9 @@ class BlockTable:
         self.keep_replicas(parts, np.zeros(len(self.blocks.storages) + 1, np.bool_))
         self.blocks.safe_count += self._flag(owners, np.zeros(len(owners), np.bool_))
         np.asarray(self.columns.states)[parts] = 0
-        np.asarray(self.columns.inodes)[owners] = 0
+        np.asarray(self._values.inodes)[self._entries(owners)] = 0
         self.blocks.complete_count -= len(owners)
-        self._unindex(take(self.columns.ids, owners))
+        self._unindex(self.ids(owners))
         self.blocks.release(owners.tolist())
 
     def _unindex(self, ids: Numbers) -> None:
@@ -292,7 +345,7 @@ class BlockTable:
             if layout is None:
                 is_enough = live[at] >= self.blocks.safe_replication
             else:
-                self._flag(some, (live[at] > 0) & (take(self.columns.lengths, some) > 0))
+                self._flag(some, (live[at] > 0) & self.are_stored(some))
                 some = np.sort(owners[at])
                 some = some[np.append(True, some[1:] != some[:-1])]
                 is_enough = self._live_units(some, layout) >= self.used_data_units(some, layout)

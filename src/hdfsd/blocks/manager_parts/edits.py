@@ -18,7 +18,7 @@ from hdfsd.blocks.blockmap import (
     UnderConstruction,
     WrittenReplica,
 )
-from hdfsd.blocks.columns.table import Numbers, among, take
+from hdfsd.blocks.columns.table import Numbers, among
 from hdfsd.blocks.datanodes import Storage
 from hdfsd.blocks.manager_parts.lifecycle import BlockLifecycle
 from hdfsd.blocks.manager_parts.writes import BlockWrites
@@ -268,7 +268,7 @@ class BlockEdits:
             parts = parts[:, ~is_odd].T.ravel()
             if len(parts):
                 redundancy.removals.delete_all(parts, table.holders(parts))
-                ids = take(table.columns.ids, parts)
+                ids = table.ids(parts)
                 for block_id in ids[redundancy.have_work(parts) | among(ids, *reported)].tolist():
                     self._forget(block_id)
                 table.remove(owners[~is_odd], parts)

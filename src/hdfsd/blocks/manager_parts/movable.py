@@ -13,7 +13,6 @@ import numpy as np
 from hdfsd.base.errors import HadoopIllegalArgument, IllegalArgument
 from hdfsd.base.ids import Block, InodeId
 from hdfsd.blocks.blockmap import NO_ROW, BlockMap
-from hdfsd.blocks.columns.table import take
 from hdfsd.blocks.datanodes import DataNodeRegistry, Storage
 from hdfsd.blocks.located import block_proto
 from hdfsd.blocks.repair.redundancy import Redundancy
@@ -106,7 +105,7 @@ class MovableBlocks:
         table, size = self._redundancy.table, FIRST_BATCH_ROWS
         while len(rows := np.fromiter(islice(turns, size * len(walks)), np.int64)):
             used = (rows != NO_ROW).nonzero()[0]
-            large = used[take(table.columns.lengths, table.owners(rows[used])) >= least_bytes]
+            large = used[table.lengths(table.owners(rows[used])) >= least_bytes]
             for at, row in zip(large.tolist(), rows[large].tolist()):
                 yield storages[at % len(storages)], row
             if len(rows) >= STEP_ROWS:

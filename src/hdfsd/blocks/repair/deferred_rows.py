@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 import numpy as np
 
-from hdfsd.blocks.columns.table import BlockTable, Numbers, take
+from hdfsd.blocks.columns.table import BlockTable, Numbers
 from hdfsd.blocks.rowset import RowSet
 
 BATCH_ROWS = 8_000
@@ -49,7 +49,7 @@ class DeferredRows:
         for batch in waiting.batches(BATCH_ROWS):
             waiting.discard_all(batch)
             rows = np.array(batch, np.int64)
-            yield rows[take(self._table.columns.inodes, self._table.owners(rows)) != 0]
+            yield rows[self._table.inodes(rows) != 0]
 
     def clear(self) -> None:
         for waiting in self.reported, self.changed, self._lowered:

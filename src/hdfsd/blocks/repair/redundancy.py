@@ -23,7 +23,7 @@ import numpy as np
 
 from hdfsd.base.ids import Block, BlockId
 from hdfsd.blocks.blockmap import NO_ROW, BlockMap, CorruptMark, CorruptReason
-from hdfsd.blocks.columns.table import BlockTable, Mask, Numbers, among, packed, take
+from hdfsd.blocks.columns.table import BlockTable, Mask, Numbers, among, packed
 from hdfsd.blocks.datanodes import MAINTENANCE as MAINTENANCE
 from hdfsd.blocks.datanodes import DataNode, DataNodeRegistry, Storage
 from hdfsd.blocks.events import BLOCK_MISSING, GROUP_MISSING, REPLICA_CORRUPT, REPLICA_OUTDATED
@@ -171,7 +171,7 @@ class Redundancy:
 
     def have_work(self, rows: Numbers) -> Mask:
         """Returns for which blocks or units `forget` may have something to drop."""
-        removals, ids = self.removals, take(self.table.columns.ids, rows)
+        removals, ids = self.removals, self.table.ids(rows)
         found = among(ids, self.pending.block_ids, self.excess.by_block)
         found |= among(ids, removals.postponed, removals.moved_blocks)
         for waiting in (*self.needed.rows, *self.groups.waiting):
@@ -403,7 +403,7 @@ class Redundancy:
         """Fills the empty queues from all blocks (processMisReplicatedBlocks). A quicker pass first
         finds the blocks that one more loss would destroy."""
         table = self.table
-        if len(table.columns.ids) > SKIMMED_BLOCKS:
+        if len(table.columns.states) > SKIMMED_BLOCKS:
             for rows in table.windows(SKIMMED_BLOCKS):
                 yield from self.evaluate_all(table.endangered(rows, table.slots_except(())))
                 yield
@@ -412,7 +412,7 @@ class Redundancy:
     def _scan(self) -> Iterator[None]:
         for rows in self.table.windows(SKIMMED_BLOCKS):
             yield from self.evaluate_all(rows)
-            if len(self.table.columns.ids) > SKIMMED_BLOCKS:
+            if len(self.table.columns.states) > SKIMMED_BLOCKS:
                 yield
 
     def keep_replicas(self, rows: Numbers, kept: Mask) -> Iterator[None]:
@@ -421,7 +421,7 @@ class Redundancy:
         yield from self.evaluate_all(rows)
 
     def remove_replicas(self, rows: Numbers, kept: Mask) -> None:
-        ids = take(self.table.columns.ids, rows)
+        ids = self.table.ids(rows)
         chosen, storages = self.excess.by_block.get_all(ids.tolist(), ()), self._blocks.storages
         for block_id, indexes in compress(zip(ids.tolist(), chosen), chosen):
             for index in indexes:

@@ -33,7 +33,7 @@ from hdfsd.blocks.columns.packed_deletions import (
     pack,
     unpack,
 )
-from hdfsd.blocks.columns.table import BlockTable, Mask, Numbers, among, runs, take
+from hdfsd.blocks.columns.table import BlockTable, Mask, Numbers, among, runs
 from hdfsd.blocks.datanodes import DataNode, DataNodeRegistry, Storage
 from hdfsd.blocks.placement.excess import choose_excess_replica
 from hdfsd.blocks.repair.excess_replicas import ExcessReplicas
@@ -168,9 +168,9 @@ class Removals:
         """Works like `delete` for the rows' replicas in a matrix of slots."""
         table, populating = self._ledger.table, self._ledger.populating
         columns, records = table.columns, np.zeros(len(rows), RECORD)
-        records["id"], records["since_ms"] = take(columns.ids, rows), self._datanodes.now_ms
-        records["length"] = take(columns.lengths, rows)
-        records["stamp"] = take(columns.stamps, rows)
+        records["id"], records["since_ms"] = table.ids(rows), self._datanodes.now_ms
+        records["length"] = table.lengths(rows)
+        records["stamp"] = table.stamps(rows)
         places = table.node_numbers(holders) if populating else holders
         levels, at = places.nonzero()
         places, at = np.divmod(np.sort(places[levels, at] * len(rows) + at), len(rows))
@@ -287,10 +287,10 @@ class Removals:
     def choose_all_excess(self, rows: Numbers) -> None:
         """Works like `choose_excess` for the rows that repair.surplus can decide, but leaves it to
         the caller to queue them again."""
-        ids, storages = self._ledger.table.columns.ids, self._blocks.storages
-        rows = np.unique(rows[~among(take(ids, rows), self._moves, self._excess.by_block)])
+        table, storages = self._ledger.table, self._blocks.storages
+        rows = np.unique(rows[~among(table.ids(rows), self._moves, self._excess.by_block)])
         for some, slots in self._ledger.surplus.choose(rows):
-            for block_id, slot in zip(take(ids, some).tolist(), slots.tolist()):
+            for block_id, slot in zip(table.ids(some).tolist(), slots.tolist()):
                 self._excess.add(block_id, storages[slot - 1], self._datanodes.now_ms)
             self.delete_all(some, slots[None, :])
 

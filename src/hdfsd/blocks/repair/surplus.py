@@ -13,7 +13,7 @@ import numpy as np
 
 from hdfsd.base.errors import ensure
 from hdfsd.blocks.columns.packed_deletions import Records
-from hdfsd.blocks.columns.table import BlockTable, Mask, Numbers, take
+from hdfsd.blocks.columns.table import BlockTable, Mask, Numbers
 from hdfsd.blocks.datanodes import DataNode, DataNodeRegistry, Storage
 from hdfsd.blocks.repair.verdicts import Judge, different
 from hdfsd.config.replicas.blocks import BlockSettings
@@ -56,7 +56,7 @@ class Surplus:
     def _of_blocks(self, rows: Numbers, holders: Numbers) -> Iterator[tuple[Numbers, Numbers]]:
         table, judge = self._table, self._judge
         while len(rows):
-            wanted, nodes = take(table.columns.replications, rows), table.node_numbers(holders)
+            wanted, nodes = table.replications(rows), table.node_numbers(holders)
             racks = judge.racks(nodes)
             rack_count, is_alone = different(racks), _are_single(racks)
             keys = [is_alone & (rack_count <= wanted)]
@@ -76,7 +76,7 @@ class Surplus:
         table, judge, rules = self._table, self._judge, self._settings.ec_placement
         ensure("B4", bool(holders[1].all()), "a unit has no second copy")
         units, holders = table.units(table.owners(rows), layout), holders[:2]
-        is_stored = take(table.columns.lengths, units) > 0
+        is_stored = table.are_stored(units)
         others = judge.staying(units.ravel()).max(0).reshape(units.shape)
         others *= is_stored & (units != rows)
         nodes, faults = table.node_numbers(holders), []
@@ -102,10 +102,10 @@ class Surplus:
         nodes = table.node_numbers(holders)
         is_own = nodes == table.number_of(node)
         is_good = is_own.any(0) & ~table.are_unclear(rows, holders)
-        is_good &= take(table.columns.stamps, rows) == deletions["stamp"]
+        is_good &= table.stamps(rows) == deletions["stamp"]
         others = judge.without_excess(rows, holders) * ~is_own
         heard_ms = table.of_storages(others, self._heard_ms, _NEVER)
-        wanted = take(table.columns.replications, rows)
+        wanted = table.replications(rows)
         heard, running = heard_ms > deletions["since_ms"], heard_ms > _NEVER
         cases = np.hstack(
             [nodes * one for one in (heard, running, heard | is_own, running | is_own)]

@@ -111,7 +111,7 @@ class Judge:
     def _judge_blocks(self, found: Verdicts, at: Numbers) -> None:
         rows, settings = found.rows[at], self._settings
         live, maintained, leaving, staying, is_unclear = self._count(rows)
-        replication = take(self._table.columns.replications, rows).astype(np.int64)
+        replication = self._table.replications(rows).astype(np.int64)
         at_least = np.minimum(replication, settings.maintenance_min)
         wanted = np.maximum(replication - maintained, at_least)
         is_misplaced = self._fall_short(settings.placement, staying, replication)
@@ -133,7 +133,7 @@ class Judge:
         units = table.units(groups, layout)
         counts = self._count(units.ravel())
         copies, maintained, leaving = (each.reshape(units.shape) for each in counts[:3])
-        is_stored = take(table.columns.lengths, units) > 0
+        is_stored = table.are_stored(units)
         is_absent = is_stored & (copies == 0)
         stored, needed = is_stored.sum(0), table.used_data_units(groups, layout)
         spare = stored - is_absent.sum(0) - needed
@@ -167,7 +167,7 @@ class Judge:
     def without_excess(self, rows: Numbers, holders: Numbers) -> Numbers:
         """Returns the holders, with 0 for those whose replicas were chosen as surplus."""
         if chosen := self._excess.by_block:
-            ids = take(self._table.columns.ids, rows)
+            ids = self._table.ids(rows)
             is_few = len(chosen) < len(rows)
             at = np.flatnonzero(among(ids, chosen)) if is_few else np.arange(len(rows))
             holders = holders.copy()
@@ -186,7 +186,7 @@ class Judge:
         kinds = take(bytearray([0, *kind_of]), nodes)
         is_unclear = table.are_unclear(rows, holders)
         if self._awaited:
-            is_unclear |= among(take(table.columns.ids, rows), self._awaited)
+            is_unclear |= among(table.ids(rows), self._awaited)
         live, maintained, leaving = (
             (kinds == kind).sum(0, np.int8) for kind in (_LIVE, _MAINTAINED, _LEAVING)
         )

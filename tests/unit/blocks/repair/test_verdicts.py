@@ -66,7 +66,7 @@ def report(world, dice, name, replicas):
 
 def state_of(manager):
     blocks, ledger = manager.blocks, manager.redundancy
-    yield repr(blocks.columns()[:7]), repr(sorted(blocks.columns().extra.items()))
+    yield repr(blocks.columns()[:3]), repr(sorted(blocks.columns().extra.items()))
     yield blocks.safe_count, repr(sorted(blocks.corrupt.items()))
     yield [(list(s.rows), sorted(s.deleted_replicas)) for s in manager.datanodes.storages]
     yield [(sorted(n.invalidate.ids()), n.admin_state) for n in manager.datanodes.nodes()]
