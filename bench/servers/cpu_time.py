@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager, suppress
+from functools import lru_cache
 from pathlib import Path
 from time import clock_gettime
 
@@ -24,7 +25,7 @@ def cpu_s(pid: int) -> float:
 
 
 def main_thread_cpu_s(pid: int) -> float:
-    return int(Path(f"/proc/{pid}/schedstat").read_text().split()[0]) / 1e9
+    return _thread_cpu_s(f"/proc/{pid}")
 
 
 def cpu_times(pids: Iterable[int]) -> dict[int, float]:
@@ -39,13 +40,29 @@ def cpu_times(pids: Iterable[int]) -> dict[int, float]:
 def compiler_times(pids: Iterable[int]) -> dict[int, float]:
     """Returns the CPU seconds of each JIT compiler in these processes, by thread id."""
     found = {}
-    for thread in (path for pid in pids for path in Path(f"/proc/{pid}/task").glob("*")):
-        with suppress(OSError):
-            name, _, rest = (thread / "stat").read_text().rpartition(")")
-            # HotSpot calls them "C1 CompilerThread0" and so on, and Linux keeps 15 characters.
-            if name.endswith(" CompilerThre"):
-                found[int(thread.name)] = sum(map(int, rest.split()[11:13])) / TICKS_PER_S
+    for pid in pids:
+        for thread in _threads(pid):
+            with suppress(OSError):
+                if _is_compiler(directory := f"/proc/{pid}/task/{thread}"):
+                    found[int(thread)] = _thread_cpu_s(directory)
     return found
+
+
+def _threads(pid: int) -> list[str]:
+    try:
+        return os.listdir(f"/proc/{pid}/task")
+    except OSError:
+        return []
+
+
+@lru_cache(maxsize=4096)
+def _is_compiler(thread: str) -> bool:
+    """HotSpot calls its compilers "C1 CompilerThread0" and so on, and Linux keeps 15 characters."""
+    return Path(thread, "comm").read_text().endswith(" CompilerThre\n")
+
+
+def _thread_cpu_s(directory: str) -> float:
+    return int(Path(directory, "schedstat").read_text().split()[0]) / 1e9
 
 
 def spent_s(before: Mapping[int, float], after: Mapping[int, float]) -> float:
