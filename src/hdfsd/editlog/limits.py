@@ -21,8 +21,6 @@ _FREQUENT = frozenset(
         *(ops.AddOp, ops.CloseOp, ops.MkdirOp, ops.DeleteOp, ops.RenameOp, ops.RenameOldOp),
         *(ops.AllocateBlockIdOp, ops.SetGenstampV2Op, ops.AddBlockOp, ops.UpdateBlocksOp),
         *(ops.TimesOp, ops.SetPermissionsOp, ops.SetOwnerOp, ops.SetReplicationOp),
-        *(ops.AppendOp, ops.SetStoragePolicyOp, ops.SetAclOp, ops.SetXAttrOp, ops.RemoveXAttrOp),
-        *(ops.CreateSnapshotOp, ops.RenameSnapshotOp, ops.DeleteSnapshotOp),
     )
 )
 """The ops that are not read back, to save time. Their encoders check every field."""
