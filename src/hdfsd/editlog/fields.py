@@ -18,6 +18,7 @@ from dataclasses import dataclass
 from functools import lru_cache
 from typing import Any, TypeVar
 
+from hdfsd.base.containers.sized_cache import sized_cache
 from hdfsd.base.errors import IllegalArgument
 from hdfsd.base.ids import Block
 from hdfsd.editlog.ops import (
@@ -202,7 +203,7 @@ def read_acl_list(data: bytes, pos: int) -> tuple[tuple[AclEntry, ...], int]:
     return tuple(entries), pos
 
 
-@lru_cache(maxsize=1024)
+@sized_cache
 def _listed_acl_entry(bits: int, name: str | None) -> AclEntry:
     return AclEntry(bits >> 3 & 3, bits >> 5 & 1, bits & 7, name)
 
@@ -271,7 +272,7 @@ def _read_acl_pb(data: bytes, pos: int) -> tuple[tuple[str, tuple[AclEntry, ...]
     return (src, _acl_entries(message.SerializePartialToString())), pos
 
 
-@lru_cache(maxsize=1024)
+@sized_cache
 def _acl_entries(raw: bytes) -> tuple[AclEntry, ...]:
     return tuple(
         AclEntry(e.type, e.scope, e.permissions, e.name if e.HasField("name") else None)
@@ -285,7 +286,7 @@ def _write_acl_pb(value: tuple[str, tuple[AclEntry, ...]]) -> bytes:
     return write_delimited(path + _render_acl_entries(tuple(entries)))
 
 
-@lru_cache(maxsize=1024)
+@sized_cache
 def _render_acl_entries(entries: tuple[AclEntry, ...]) -> bytes:
     message = editlog_messages.AclEditLogProto()
     for e in entries:

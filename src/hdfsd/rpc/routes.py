@@ -24,8 +24,8 @@ from hdfsd.wire.services import PROTOCOLS, Method
 from hdfsd.wire.strings import bad_string
 
 ROUTES_MAX = 4096
-"""The number of request headers to cache. Further ones are parsed on each call, so the cache stays
-bounded."""
+HEADER_BYTES_MAX = 512
+"""The number and the size of the cached request headers. Others are parsed on each call."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -60,7 +60,7 @@ class Routes:
         route = self.cached.get(header)
         if route is None:
             route = self._find_route(header)
-            if len(self.cached) < ROUTES_MAX:
+            if len(self.cached) < ROUTES_MAX and len(header) <= HEADER_BYTES_MAX:
                 self.cached[header] = route
         return route
 

@@ -972,6 +972,16 @@ def test_invented_headers_are_not_remembered_for_ever() -> None:
         run(story)
 
 
+def test_a_padded_header_is_served_but_not_remembered() -> None:
+    async def story(world: World) -> None:
+        talk, padded = world.connect(), header("getFileInfo")[1:] + b"\x52" + delimited(bytes(9000))
+        talk.say(frame(RPC_HEADER + delimited(padded) + b"\x03\x0a\x01/"))
+        assert [answer.fault for answer in talk.answers()] == [None]
+        assert not world.server.routes.cached
+
+    run(story)
+
+
 def test_an_address_that_can_t_be_had() -> None:
     class Taken(OneAddress):
         async def listen(self, address: Address, factory: Any) -> OneAddress:

@@ -13,6 +13,7 @@ from typing import NamedTuple
 
 from hdfsd.base import paths
 from hdfsd.base.containers.name_column import names_of
+from hdfsd.base.containers.sized_cache import sized_cache
 from hdfsd.base.errors import (
     AccessControl,
     FileNotFound,
@@ -832,7 +833,7 @@ def acl_status(
     return into
 
 
-@lru_cache(maxsize=1024)
+@sized_cache
 def _acl_status(permitted: Permission, entries: tuple[AclEntry, ...]) -> acl.AclStatusProto:
     user, group, mode = permitted
     return acl.AclStatusProto(

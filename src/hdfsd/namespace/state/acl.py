@@ -12,6 +12,7 @@ from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
 from functools import lru_cache
 
+from hdfsd.base.containers.sized_cache import sized_cache
 from hdfsd.base.errors import AclFault
 from hdfsd.editlog.ops import (
     ACL_ACCESS,
@@ -32,8 +33,6 @@ _REQUIRED = (ACL_USER, ACL_GROUP, ACL_OTHER)
 Key = tuple[int, int, str]
 Change = Callable[..., tuple[AclEntry, ...]]
 """A function that takes a logical ACL, and a spec if it needs one, and returns the new ACL."""
-_remembered = lru_cache(maxsize=1024)
-"""A decorator for pure functions of ACLs. A site has few different ACLs, on many inodes."""
 
 
 def key_of(entry: AclEntry) -> Key:
@@ -67,7 +66,7 @@ def logical(stored: Sequence[AclEntry], mode: int) -> tuple[AclEntry, ...]:
     return _logical(tuple(stored), mode)
 
 
-@_remembered
+@sized_cache
 def _logical(stored: tuple[AclEntry, ...], mode: int) -> tuple[AclEntry, ...]:
     access = tuple(e for e in stored if e.scope == ACL_ACCESS)
     default = tuple(e for e in stored if e.scope == ACL_DEFAULT)
@@ -86,7 +85,7 @@ def split(full: Sequence[AclEntry], mode: int) -> tuple[tuple[AclEntry, ...], in
     return _split(tuple(full), mode)
 
 
-@_remembered
+@sized_cache
 def _split(full: tuple[AclEntry, ...], mode: int) -> tuple[tuple[AclEntry, ...], int]:
     entries = sorted(full, key=key_of)
     access = [e for e in entries if e.scope == ACL_ACCESS]
@@ -130,7 +129,7 @@ def inherit(
     return _inherit(tuple(parent), mode, is_directory)
 
 
-@_remembered
+@sized_cache
 def _inherit(
     parent: tuple[AclEntry, ...], mode: int, is_directory: bool
 ) -> tuple[tuple[AclEntry, ...], int] | None:
@@ -259,7 +258,7 @@ def _validated(entries: Sequence[AclEntry]) -> tuple[AclEntry, ...]:
     return ordered
 
 
-@_remembered
+@sized_cache
 def changed(
     stored: tuple[AclEntry, ...], mode: int, change: Change, *spec: tuple[AclEntry, ...]
 ) -> tuple[AclEntry, ...]:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import tracemalloc
 from collections.abc import Callable
 
 import pytest
@@ -158,3 +159,15 @@ def test_logical_is_the_inverse_of_split(spec: list[AclEntry], mode: int) -> Non
     if named:
         mask = new_mode >> 3 & 7
         assert all(e.permission & ~mask == 0 for e in named)
+
+
+@pytest.mark.parametrize("change", [acl.remove, acl.merge])
+def test_long_names_in_specs_do_not_stay_in_memory(change: acl.Change) -> None:
+    tracemalloc.start()
+    try:
+        for number in range(60):
+            spec = entries(f"default:user:{number:0500000}:7")
+            acl.changed((), 0o755, change, spec)
+        assert tracemalloc.get_traced_memory()[0] < 10 << 20
+    finally:
+        tracemalloc.stop()
