@@ -377,7 +377,7 @@ class BlockMap:
         self.release([row])
 
     def release(self, rows: list[int]) -> None:
-        """Frees the rows of emptied blocks, or groups of one layout, which are in no index."""
+        """Frees emptied blocks, or groups of one layout. Their ids must have left the index."""
         layout = self.layout(rows[0])
         if layout is None:
             self._free.extend(rows)

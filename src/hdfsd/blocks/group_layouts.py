@@ -18,7 +18,7 @@ class GroupLayouts(Mapping[int, Layout]):
         """The number of each row's layout, or 0 if the row is not a group."""
         self.by_number: dict[int, Layout] = {}
         self.cell_bytes, self.data_units = array("q", [1]), array("q", [1])
-        """These fields of the layouts, by number. The ones of number 0 leave a length as it is."""
+        """These fields of each layout, by number. Entry 0 is 1, which leaves a length unchanged."""
         self.counts: Counter[Layout] = Counter()
         self._number_of: dict[Layout, int] = {}
 

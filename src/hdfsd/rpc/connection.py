@@ -95,7 +95,7 @@ an id is seldom converted."""
 _varint = lru_cache(VARINTS_MAX)(varint)
 _pack_reply_start = struct.Struct(">iBBB").pack
 _new_tuple = tuple.__new__
-"""The constructor of a named tuple is a slower Python function."""
+"""This builds a named tuple faster than its own constructor, which is written in Python."""
 
 M = TypeVar("M", bound=Message)
 

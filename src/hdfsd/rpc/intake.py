@@ -30,8 +30,9 @@ from hdfsd.wire.services import PROTOCOL_META_INFO, RetryClass
 
 DECLINED_MAX = 32
 OFFER_INTERVAL = 8
-"""After DECLINED_MAX empty runs of a method in a row, only one in OFFER_INTERVAL is offered. That
-happens while clients poll for a lock file, and a futile offer adds half to the cost of a call."""
+"""After DECLINED_MAX empty runs of a method in a row, only one in OFFER_INTERVAL is offered to the
+extension. It keeps declining while clients poll for a lock file, for example, and each declined
+offer adds half to the cost of the call."""
 
 _IN_THE_FRAMES = rpc_header.RpcResponseHeaderProto()
 """The placeholder for the replies of a held run, which are serialised already."""
@@ -103,8 +104,8 @@ class Intake:
         self, peer: Peer, caller: Caller, events: list[ServerEvent], index: int, bytes_max: int
     ) -> int:
         """Serves the request at `index`, or a run that begins there and whose replies take about
-        `bytes_max` at most. That is 0 for a call that the extension has declined already. Returns
-        the number of requests that it has consumed."""
+        `bytes_max` at most. If the extension has declined the call already, pass 0 to skip the run.
+        Returns the number of requests that it has consumed."""
         request: Request = events[index]  # type: ignore[assignment]
         stages, repeats = self._policy.stages, self._repeats
         try:

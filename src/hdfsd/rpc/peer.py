@@ -95,7 +95,7 @@ class Peer:
         self.is_dispatching = False
         """Whether the calls of a read are being dispatched, which `end_batch` ends."""
         self.send_with_others: Callable[[Peer], None] | None = None
-        """The function that has deferred replies sent soon, if the connection shares runs."""
+        """If the connection shares runs, this function schedules the sending of its replies."""
         self._batch_work: dict[Callable[[], None], None] = {}
         self._flush_scheduled = False
         self._disconnect_listeners: dict[Hashable, Callable[[], None]] = {}

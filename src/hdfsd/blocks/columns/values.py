@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from functools import cache
 
 SPAN_BITS = 8
-"""A span is as many rows as one byte can count."""
+"""The rows are divided into spans of 256, so that an offset within a span fits into a byte."""
 _SPAN = 1 << SPAN_BITS
 
 

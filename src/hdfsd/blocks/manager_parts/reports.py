@@ -171,8 +171,8 @@ class ReplicaReports:
     def _remove_deleted(
         self, node: DataNode, slots: Numbers, ids: Numbers, stamps: NDArray[np.uint64]
     ) -> tuple[Numbers, Mask]:
-        """Processes the deletions that do not depend on other changes, whose slots are 0. Returns
-        the rows that have lost a replica, and which changes remain."""
+        """Processes the deletions that do not depend on other changes. A change whose slot is 0 is
+        skipped. Returns the rows that have lost a replica, and which changes remain."""
         reconciler = self._reconciler
         if not slots.any():
             return slots[:0], slots == 0

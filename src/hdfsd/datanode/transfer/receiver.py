@@ -54,7 +54,7 @@ class BlockReceiver:
         self._files = opened.files
         self._has_native = native.AVAILABLE and sent == opened.files.checksum
         self._expects_ordinary = False
-        """Whether the latest packet was not the last one, which the native extension leaves."""
+        """Whether a packet has arrived and more will follow. Only then may the extension relay."""
         self._upstream = upstream
         self._upstream_descriptor = upstream.fileno()
         self._poll = _poll_of(upstream, mirror)

@@ -200,8 +200,8 @@ class ReplicaFiles:
 
     @classmethod
     def open_complete(cls, path: str, meta_path: str, length: int) -> ReplicaFiles | None:
-        """Opens files for reading. Returns None after an error, and unless they have the default
-        type of checksum and at least `length` bytes of data."""
+        """Opens files for reading. Returns None if that fails, if they have an unusual type of
+        checksum, or if they have fewer than `length` bytes of data."""
         sizes = length, _USUAL_CHECKSUM.meta_bytes(length)
         open_both = native.extension.open_replica if native.AVAILABLE else _open_replica
         if (found := open_both((path, meta_path), sizes, _USUAL_HEADER)) is None:
@@ -397,7 +397,7 @@ class ReplicaFiles:
 def _open_replica(
     paths: tuple[str, str], sizes: tuple[int, int], header: bytes
 ) -> tuple[int, int] | None:
-    """Returns the descriptors of `open_complete`, whose caller repeats a call that has failed."""
+    """Opens both files, or returns None. The caller then opens them again to learn the reason."""
     opened = []
     try:
         opened.append(data := os.open(paths[0], os.O_RDONLY))

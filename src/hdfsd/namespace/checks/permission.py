@@ -284,7 +284,8 @@ def check_subtree_in_steps(
                 if seen.get(ns.ids[row]) != ns.perms[row]:
                     seen[ns.ids[row]] = ns.perms[row]
                     if children and not ns.permissions[ns.perms[row]].mode & STICKY:
-                        # Files matter only below a sticky bit, and a new bit queues them again.
+                        # Only a sticky directory needs its files checked. If the bit is set during
+                        # a pause, the children are queued again.
                         count += len(children) // _FILES_PER_COST
                         children, _ = divided(ns.kinds, children, DIRECTORY)
                     to_see.extend(children)

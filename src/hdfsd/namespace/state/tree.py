@@ -64,7 +64,7 @@ _CACHED_PATH_CHARS_MAX = 1000
 """The longest path that is cached. The paths of all ancestors of a longer path would take too much
 memory."""
 _FORGOTTEN_CHILDREN_MAX = 32
-"""The most inodes of a tree whose paths leave the cache one by one. A larger tree clears it."""
+"""If a moved or deleted tree has more inodes than this, the whole cache of paths is cleared."""
 _FIRST_GEN_STAMP = GenStamp(1000)
 """The generation stamp with which a new namespace starts (GenerationStamp.LAST_RESERVED_STAMP)."""
 
@@ -174,7 +174,8 @@ class Namespace:
         self._detached_search = AncestorSearch(self.shape, self.detached)
         self.traversals: dict[tuple[object, int], int] = {}
         """The principals and directories that have passed `permission.check_traverse`, each with
-        the `Shape.changes` for which that holds. A directory's new permission or ACL clears it."""
+        the value of `Shape.changes` at that time. An entry with an older value is invalid. The
+        table is cleared when the owner, group, mode or ACL of any directory changes."""
         self.extra_rows = 0
         """Number of rows whose inode has another row: snapshot copies, and deleted rows left by
         renames."""
