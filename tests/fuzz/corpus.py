@@ -6,7 +6,7 @@ import gzip
 from collections.abc import Iterator
 from pathlib import Path
 
-from hdfsd.rpc.connection import ClientConnection
+from hdfsd.rpc.client_connection import ClientConnection
 from hdfsd.wire.messages import qjournal
 from hdfsd.wire.services import PROTOCOLS, QJOURNAL_PROTOCOL
 from tests.fuzz import security_target

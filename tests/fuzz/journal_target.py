@@ -21,7 +21,7 @@ from hdfsd.editlog.codec import encode
 from hdfsd.editlog.ops import StartLogSegmentOp
 from hdfsd.journal.node import JournalNode
 from hdfsd.journal.service import JournalService
-from hdfsd.rpc.connection import ClientConnection
+from hdfsd.rpc.client_connection import ClientConnection
 from hdfsd.rpc.server import RpcServer
 from hdfsd.wire.messages import Message, qjournal
 from hdfsd.wire.services import INTER_QJOURNAL_PROTOCOL, PROTOCOLS, QJOURNAL_PROTOCOL

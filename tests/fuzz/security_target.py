@@ -15,7 +15,9 @@ from hdfsd.base.tokens import Token
 from hdfsd.config.protection.block_tokens import BlockTokenSettings
 from hdfsd.config.protection.security import Protection, SecuritySettings
 from hdfsd.config.replicas.data_port import DataPortSecurity
-from hdfsd.rpc.connection import SASL_OPENING, ClientConnection, ServerConnection
+from hdfsd.rpc.client_connection import ClientConnection
+from hdfsd.rpc.connection import ServerConnection
+from hdfsd.rpc.frames import SASL_OPENING
 from hdfsd.rpc.sasl_frames import SaslFrames
 from hdfsd.security import sasl
 from hdfsd.security.jaas import parse_jaas

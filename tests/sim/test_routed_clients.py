@@ -11,7 +11,7 @@ import pytest
 
 from hdfsd.namenode.calls.routed_calls import RoutedCalls
 from hdfsd.rpc.caller import Origin
-from hdfsd.rpc.connection import ClientConnection
+from hdfsd.rpc.client_connection import ClientConnection
 from hdfsd.sim import cluster_seeds
 from hdfsd.sim.cluster import USER
 from hdfsd.sim.cluster_seeds import draw, run_seed

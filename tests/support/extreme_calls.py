@@ -16,7 +16,7 @@ from hdfsd.image.save import save
 from hdfsd.image.sections import ImageHeader
 from hdfsd.namenode.state.state import NameNodeState
 from hdfsd.namespace.state.snapshot import SNAPSHOT_ID_MAX
-from hdfsd.rpc.connection import ClientConnection, Response
+from hdfsd.rpc.client_connection import ClientConnection, Response
 from hdfsd.wire.messages import Message
 from tests.support.fakes.served_namenode import METHODS, ServedNameNode
 from tests.support.fakes.small_namenode import CLIENT, extended

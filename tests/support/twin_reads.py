@@ -15,7 +15,7 @@ from hdfsd.namespace.state.inode import DIRECTORY, FILE, ROOT
 from hdfsd.namespace.state.snapshot import CURRENT
 from hdfsd.namespace.state.tree import Namespace
 from hdfsd.ports.key_provider import EncryptedKey
-from hdfsd.rpc.connection import Response
+from hdfsd.rpc.client_connection import Response
 from hdfsd.wire.messages import Message, acl, hdfs
 from hdfsd.wire.messages import client_namenode as c
 from tests.support.fakes.served_namenode import METHODS, ServedNameNode, frame_of

@@ -20,7 +20,7 @@ from hdfsd.namespace.state.attributes import striping
 from hdfsd.namespace.state.inode import ROOT
 from hdfsd.namespace.state.tree import Namespace
 from hdfsd.ports.audit_output import AuditOutput
-from hdfsd.rpc.connection import Response
+from hdfsd.rpc.client_connection import Response
 from hdfsd.sim.ports.key_provider import SimKeyProvider
 from hdfsd.standby.replay import replay
 from hdfsd.wire.messages import client_namenode

@@ -34,7 +34,7 @@ from hdfsd.config.settings.client import ClientSettings
 from hdfsd.ports.network import Network
 from hdfsd.ports.randomness import Dice
 from hdfsd.rpc.client import ClientLimits, RpcClient
-from hdfsd.rpc.connection import OLD_CONNECTION
+from hdfsd.rpc.frames import OLD_CONNECTION
 from hdfsd.rpc.retry import Action, Backoff, decide, decisive_error, delay_ms, is_answer
 from hdfsd.wire.messages import Message, client_namenode, ha_service
 from hdfsd.wire.services import CLIENT_PROTOCOL, PROTOCOLS

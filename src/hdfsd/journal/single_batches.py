@@ -13,7 +13,8 @@ from hdfsd.base import native
 from hdfsd.base.errors import RemoteFault
 from hdfsd.journal.effects import Append
 from hdfsd.journal.node import JournalNode
-from hdfsd.rpc.connection import Request, failure_frame
+from hdfsd.rpc.connection import Request
+from hdfsd.rpc.frames import failure_frame
 from hdfsd.rpc.runs import NONE_ANSWERED, Answered, Run
 
 

@@ -28,16 +28,10 @@ from hdfsd.base.ids import Address
 from hdfsd.base.tokens import Token
 from hdfsd.ports.network import Network, login_on
 from hdfsd.ports.randomness import Dice
+from hdfsd.rpc.client_connection import ClientConnection, Refused, ReplacedAttempt, Response
 from hdfsd.rpc.client_handshake import Claim, ClientHandshake
-from hdfsd.rpc.connection import (
-    CALL_ID_MAX,
-    ClientConnection,
-    Disconnect,
-    Refused,
-    ReplacedAttempt,
-    Response,
-    missing_fields,
-)
+from hdfsd.rpc.connection import missing_fields
+from hdfsd.rpc.frames import CALL_ID_MAX, Disconnect
 from hdfsd.rpc.sasl_frames import SaslFrames
 from hdfsd.wire.framing import FRAME_BYTES_MAX
 from hdfsd.wire.messages import DecodeError, Message

@@ -24,7 +24,8 @@ from hdfsd.rpc.access.protocol_principals import (
     principal_in_realm,
     server_principal,
 )
-from hdfsd.rpc.connection import SASL_OPENING, Disconnect, Refused, parse_response
+from hdfsd.rpc.client_connection import Refused, parse_response
+from hdfsd.rpc.frames import SASL_OPENING, Disconnect
 from hdfsd.rpc.sasl_frames import SaslFrames
 from hdfsd.security.kerberos.names import PrincipalName
 from hdfsd.security.mechanisms.digest_md5 import RPC, DigestClient, new_nonce

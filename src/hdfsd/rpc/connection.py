@@ -1,19 +1,8 @@
-"""Core. Both ends of an RPC connection, version 9: handshake, call ids, pings, replies.
+"""Core. The server's end of an RPC connection, whose bytes `frames` describes.
 
 Takes received bytes and returns events; also makes the bytes to send. Order of the checks: Hadoop's
 Server.Connection.processOneRpc. Bad input is answered as Hadoop answers it, and ends only this
 connection (P9).
-
-The client sends `hrpc`, version 9, a service class (0) and the authentication: 0x00 for none, 0xDF
-for SASL. A valid header gets no answer. The connection context follows with call id -3, and calls
-may follow at once. An invalid header is answered with a fatal reply, and `GET ` with HTTP
-status 404.
-
-A request has three delimited messages: RpcRequestHeaderProto, RequestHeaderProto and the
-parameters. A reply has RpcResponseHeaderProto and, after SUCCESS, the result. Replies may come in
-any order. FATAL closes the connection, ERROR does not. The call id is a zigzag `sint32` in requests
-and a plain `uint32` in replies: -3 comes back as 4294967293. A length below 0 or above
-`ipc.maximum.data.length` (128 MiB) closes the connection without a reply.
 """
 
 from __future__ import annotations
@@ -26,92 +15,59 @@ from typing import NamedTuple, TypeVar
 
 from hdfsd.base import native
 from hdfsd.base.errors import (
-    NoSuchMethod,
-    NoSuchProtocol,
     PeerError,
     RemoteFault,
     RpcServerError,
-    RpcVersionMismatch,
     SaslFailed,
 )
 from hdfsd.ports.login import Login
 from hdfsd.rpc.caller import Caller as Caller
 from hdfsd.rpc.caller import proven_caller
+from hdfsd.rpc.frames import (
+    AUTH_SASL,
+    CALL_ID_FAILED,
+    CALL_ID_PING,
+    HEADER_BYTES,
+    RETRY_COUNT_NONE,
+    VARINTS_MAX,
+    Context,
+    Detail,
+    Disconnect,
+    ResponseHeader,
+    failure_frame,
+    fatal_frame,
+    refuse_header,
+    success_tail,
+)
 from hdfsd.rpc.sasl_frames import CALL_ID_CONTEXT, CALL_ID_SASL, SaslFrames
 from hdfsd.security.sasl import SIMPLE, Identity, SaslMessage, SaslNegotiation, TokenVerifier
 from hdfsd.wire.framing import (
     FRAME_BYTES_MAX,
-    LENGTH,
     FrameReader,
-    delimited,
     frame,
     read_delimited,
     read_varint,
-    varint,
-    zigzag,
 )
 from hdfsd.wire.messages import (
     DecodeError,
     EncodeError,
     Message,
-    ipc_connection_context,
     rpc_header,
 )
-from hdfsd.wire.services import Method
 from hdfsd.wire.strings import bad_string
 
 RequestHeader = rpc_header.RpcRequestHeaderProto
-ResponseHeader = rpc_header.RpcResponseHeaderProto
-Context = ipc_connection_context.IpcConnectionContextProto
-Detail = ResponseHeader.RpcErrorCodeProto
 
-MAGIC = b"hrpc"
-VERSION = 9
-HEADER_BYTES = 7
-AUTH_NONE = 0x00
-AUTH_SASL = 0xDF
-SIMPLE_OPENING = MAGIC + bytes((VERSION, 0, AUTH_NONE))
-SASL_OPENING = MAGIC + bytes((VERSION, 0, AUTH_SASL))
-
-CALL_ID_FAILED = -1
-CALL_ID_PING = -4
-CALL_ID_MAX = 0x7FFFFFFF
-TOO_LATE = "The client has already retried this call: this attempt is not executed"
-OLD_CONNECTION = (
-    "This NameNode has been standby since the connection was opened, so the call is not executed:"
-    " repeat it on a new connection"
-)
-RETRY_COUNT_NONE = -1
 CALL_HEAD = b"\x08\x02\x10\x00\x18"
 """The first bytes of a call's header: RPC_PROTOCOL_BUFFER, RPC_FINAL_PACKET, the tag of the call
 id."""
 ZIGZAG_MAX = 0xFFFFFFFF
 COPIED_BYTES_MAX = 4096
 """The size up to which copying a frame is faster than decoding its header."""
-VARINTS_MAX = 1024
-"""The number of cached varints. Successive call ids differ only in their first byte, so the rest of
-an id is seldom converted."""
-
-_varint = lru_cache(VARINTS_MAX)(varint)
-_pack_reply_start = struct.Struct(">iBBB").pack
 _new_tuple = tuple.__new__
 """This builds a named tuple faster than its own constructor, which is written in Python."""
 
 M = TypeVar("M", bound=Message)
-
-NOT_HTTP = (
-    b"HTTP/1.1 404 Not Found\r\nContent-type: text/plain\r\n\r\n"
-    b"This is a Hadoop IPC port, not an HTTP port; the web pages are on another port.\r\n"
-)
-
-_DETAILS: Mapping[type[RemoteFault], Detail] = {
-    NoSuchMethod: ResponseHeader.ERROR_NO_SUCH_METHOD,
-    NoSuchProtocol: ResponseHeader.ERROR_NO_SUCH_PROTOCOL,
-    RpcServerError: ResponseHeader.ERROR_RPC_SERVER,
-    RpcVersionMismatch: ResponseHeader.ERROR_RPC_VERSION_MISMATCH,
-}
-"""The errorDetail of each error class; all other classes have ERROR_APPLICATION."""
-_APPLICATION = ResponseHeader.ERROR_APPLICATION
 
 
 class State(Enum):
@@ -197,13 +153,6 @@ class ProxyContext(NamedTuple):
     `ServerConnection.refuse`."""
 
     caller: Caller
-
-
-class Disconnect(NamedTuple):
-    """The request to close the connection after sending the pending output. No more events
-    follow."""
-
-    reason: str
 
 
 class Protect(NamedTuple):
@@ -392,7 +341,7 @@ class ServerConnection:
             return b""
         head, rest = self._head[:HEADER_BYTES], self._head[HEADER_BYTES:]
         self._head = b""
-        refusal = _refuse_header(head)
+        refusal = refuse_header(head)
         if refusal is not None:
             if refusal.data:
                 events.append(Output(refusal.data))
@@ -432,7 +381,7 @@ class ServerConnection:
         self, fault: RemoteFault, events: list[ServerEvent], call_id: int | None = None
     ) -> None:
         call_id = CALL_ID_FAILED if call_id is None else call_id
-        events.append(Output(_refused(fault, ResponseHeader.FATAL_UNAUTHORIZED, call_id)))
+        events.append(Output(fatal_frame(fault, ResponseHeader.FATAL_UNAUTHORIZED, call_id)))
         self._disconnect(fault.message, events)
 
     # -- frames
@@ -605,51 +554,8 @@ class ServerConnection:
         client id."""
         if client_id != self._reply_client_id or retry_count != self._reply_retry_count:
             self._reply_client_id, self._reply_retry_count = client_id, retry_count
-            self._reply_tail = b"\x10\x00\x18\x09" + _client_fields(client_id, retry_count)
+            self._reply_tail = success_tail(client_id, retry_count)
         return self._reply_tail
-
-
-class _HeaderRefusal(NamedTuple):
-    data: bytes
-    reason: str
-
-
-def _refuse_header(head: bytes) -> _HeaderRefusal | None:
-    """Returns the reply to a bad connection header, or None for a good one
-    (Server.readAndProcess)."""
-    version = int.from_bytes(head[4:5], "big", signed=True)
-    if head[:4] == b"GET ":
-        return _HeaderRefusal(NOT_HTTP, "an HTTP request on an IPC port")
-    if head[:4] != MAGIC:
-        return _HeaderRefusal(_version_reply(version), f"{head[:4]!r} is not {MAGIC!r}")
-    if version != VERSION:
-        return _HeaderRefusal(_version_reply(version), f"IPC version {version} is not {VERSION}")
-    if head[6] not in (AUTH_NONE, AUTH_SASL):
-        auth = int.from_bytes(head[6:7], "big", signed=True)
-        fault = RemoteFault(f"Unknown auth protocol:{auth}", "org.apache.hadoop.ipc.IpcException")
-        return _HeaderRefusal(_refused(fault, ResponseHeader.FATAL_UNAUTHORIZED), fault.message)
-    return None
-
-
-def _version_reply(version: int) -> bytes:
-    """Returns the answer in the form that this version of client understands
-    (setupBadVersionResponse)."""
-    text = f"Server IPC version {VERSION} cannot communicate with client version {version}"
-    fault = RpcVersionMismatch(text)
-    strings = b"".join(LENGTH.pack(len(t)) + t.encode() for t in (fault.wire_class, text))
-    if version >= 9:
-        return _refused(fault, ResponseHeader.FATAL_VERSION_MISMATCH)
-    if version >= 3:
-        return LENGTH.pack(CALL_ID_FAILED) + LENGTH.pack(-1) + strings
-    if version == 2:
-        return LENGTH.pack(0) + b"\x01" + strings
-    return b""
-
-
-def _refused(fault: RemoteFault, detail: Detail, call_id: int = CALL_ID_FAILED) -> bytes:
-    return failure_frame(
-        call_id, b"", RETRY_COUNT_NONE, fault, status=ResponseHeader.FATAL, detail=detail
-    )
 
 
 def _check_header(header: RequestHeader) -> None:
@@ -672,183 +578,3 @@ def _caller_of(context: Context, address: str, port: int) -> Caller:
     if not info.HasField("effectiveUser") or info.realUser in ("", info.effectiveUser):
         return Caller(info.effectiveUser, None, address, port)
     return Caller(info.effectiveUser, info.realUser, address, port)
-
-
-def _client_fields(client_id: bytes, retry_count: int) -> bytes:
-    return b"\x3a%b%b\x40%b" % (_varint(len(client_id)), client_id, _varint(zigzag(retry_count)))
-
-
-def success_frame(call_id: int, tail: bytes, payload: bytes, state_id: int | None = None) -> bytes:
-    """Builds a SUCCESS response. `tail` comes from ServerConnection.reply_tail."""
-    if state_id is not None:
-        tail += b"\x48" + _varint(state_id & 0xFFFFFFFFFFFFFFFF)
-    if call_id < 128 or len(tail) > 120:
-        return frame(delimited(b"\x08" + varint(call_id & 0xFFFFFFFF) + tail), delimited(payload))
-    rest, length = _varint(call_id >> 7), _varint(len(payload))
-    size = 2 + len(rest) + len(tail)
-    start = _pack_reply_start(1 + size + len(length) + len(payload), size, 8, call_id & 127 | 128)
-    return b"".join((start, rest, tail, length, payload))
-
-
-def failure_frame(
-    call_id: int,
-    client_id: bytes,
-    retry_count: int,
-    fault: RemoteFault,
-    *,
-    status: ResponseHeader.RpcStatusProto = ResponseHeader.ERROR,
-    detail: Detail | None = None,
-    state_id: int | None = None,
-) -> bytes:
-    """Builds an ERROR or FATAL response, which is a header and nothing after it."""
-    if detail is None:
-        detail = _DETAILS.get(type(fault), _APPLICATION)
-    name, text = fault.wire_class.encode(), fault.message.encode()
-    # The tags are those of RpcResponseHeaderProto, whose constructor would take twice as long.
-    header = b"\x08%b\x10%c\x18\x09\x22%b%b\x2a%b%b\x30%c%b" % (
-        varint(call_id & 0xFFFFFFFF),
-        status,
-        _varint(len(name)),
-        name,
-        _varint(len(text)),
-        text,
-        detail,
-        _client_fields(client_id, retry_count),
-    )
-    if state_id is not None:
-        header += b"\x48" + _varint(state_id & 0xFFFFFFFFFFFFFFFF)
-    length = _varint(len(header))
-    return LENGTH.pack(len(length) + len(header)) + length + header
-
-
-class Response(NamedTuple):
-    """The answer to one call."""
-
-    call_id: int
-    fault: RemoteFault | None
-    payload: bytes
-    """The serialised response message; empty with a fault."""
-    state_id: int | None
-
-
-class ReplacedAttempt(Response):
-    """The server's refusal (TOO_LATE) of an attempt that the client has already retried. The retry
-    may still be answered on this connection."""
-
-    retry_count: int
-
-
-class Refused(NamedTuple):
-    """A FATAL response: the server closes the connection, and all calls on it are lost."""
-
-    fault: RemoteFault
-
-
-ClientEvent = Response | Refused | Disconnect
-
-
-class ClientConnection:
-    """The client's end of a connection, apart from SASL (rpc.client_handshake). `receive` never
-    raises."""
-
-    __slots__ = ("_client_id", "_closed", "_frame_bytes_max", "_frames", "_request_tail")
-
-    def __init__(self, client_id: bytes, frame_bytes_max: int = FRAME_BYTES_MAX) -> None:
-        self._frames = FrameReader(frame_bytes_max)
-        self._frame_bytes_max = frame_bytes_max
-        self._client_id = client_id
-        self._request_tail = b"\x22" + delimited(client_id) + b"\x28"
-        self._closed = False
-
-    def opening(self, protocol: str, user: str, real_user: str | None) -> bytes:
-        """Returns the first bytes of a connection without SASL; calls may follow at once."""
-        return SIMPLE_OPENING + self.context(protocol, user, real_user)
-
-    def context(self, protocol: str, user: str | None, real_user: str | None) -> bytes:
-        """Returns the frame that names the protocol and the caller."""
-        names = ipc_connection_context.UserInformationProto(effectiveUser=user, realUser=real_user)
-        body = delimited(Context(protocol=protocol, userInfo=names).SerializeToString())
-        return self._frame(CALL_ID_CONTEXT, RETRY_COUNT_NONE, None, body)
-
-    def ping(self, pulse_ms: int = 0, *, is_lossy: bool = False) -> bytes:
-        """Returns a ping. One of a regular series, a pulse, has the interval as its retry count,
-        which Hadoop's servers ignore. On a link that loses many packets, the count is negated."""
-        count = -pulse_ms if is_lossy else pulse_ms
-        return self._frame(CALL_ID_PING, count or RETRY_COUNT_NONE, None, b"")
-
-    def request(
-        self,
-        method: Method,
-        payload: bytes,
-        *,
-        call_id: int,
-        retry_count: int = 0,
-        state_id: int | None = None,
-    ) -> bytes:
-        """Returns the frame of one call."""
-        if native.AVAILABLE:
-            return native.extension.call_frame(
-                method.request_header, payload, self._client_id, call_id, retry_count, state_id
-            )
-        body = method.request_header + varint(len(payload)) + payload
-        return self._frame(call_id, retry_count, state_id, body)
-
-    def _frame(self, call_id: int, retry_count: int, state_id: int | None, body: bytes) -> bytes:
-        header = b"".join(
-            (
-                b"\x08\x02\x10\x00\x18",
-                varint(zigzag(call_id)),
-                self._request_tail,
-                varint(zigzag(retry_count)),
-            )
-        )
-        if state_id is not None:
-            header += b"\x40" + varint(state_id & 0xFFFFFFFFFFFFFFFF)
-        return frame(delimited(header), body)
-
-    def receive(self, data: bytes) -> list[ClientEvent]:
-        """Returns the replies in all frames that are complete now, in order."""
-        events: list[ClientEvent] = []
-        if self._closed:
-            return events
-        if native.AVAILABLE and not self._frames.waiting:
-            size = native.extension.split_replies(data, self._frame_bytes_max, Response, events)
-            if not (data := data[size:]):
-                return events
-        for body in self._frames.feed(data):
-            event = parse_response(body)
-            events.append(event)
-            if not isinstance(event, Response):
-                self._closed = True
-                return events
-        if self._frames.error is not None:
-            self._closed = True
-            events.append(Disconnect(self._frames.error))
-        return events
-
-
-def parse_response(body: bytes) -> ClientEvent:
-    try:
-        head, offset = read_delimited(body, 0)
-        header = ResponseHeader.FromString(head)
-        if not header.IsInitialized():
-            return Disconnect("a response header without call id or status")
-        state_id = header.stateId if header.HasField("stateId") else None
-        if header.status == ResponseHeader.SUCCESS:
-            payload = read_delimited(body, offset)[0]
-            return Response(header.callId, None, payload, state_id)
-    except (PeerError, DecodeError) as error:
-        return Disconnect(f"a response that can't be read: {error}")
-    fault = RemoteFault.of(header.exceptionClassName, message_of(header.errorMsg))
-    if header.status == ResponseHeader.FATAL:
-        return Refused(fault)
-    if fault.message == TOO_LATE:
-        replaced = ReplacedAttempt(header.callId, fault, b"", state_id)
-        replaced.retry_count = header.retryCount
-        return replaced
-    return Response(header.callId, fault, b"", state_id)
-
-
-def message_of(error_text: str) -> str:
-    """Returns the message without the Java stack trace that follows it in errorMsg."""
-    return error_text.partition("\n\tat ")[0]

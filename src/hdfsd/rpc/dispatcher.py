@@ -24,7 +24,7 @@ from typing import Any, TypeAlias
 
 from hdfsd.base.errors import InvariantBroken, IOFault, RemoteFault, StandbyError
 from hdfsd.rpc.call import DEFERRED, Call, Deferred, Handler, Result
-from hdfsd.rpc.connection import TOO_LATE
+from hdfsd.rpc.frames import TOO_LATE
 from hdfsd.rpc.long_calls.joins import Job, Joins
 from hdfsd.rpc.policy import CallPolicy
 from hdfsd.rpc.repeats import Repeats

@@ -18,8 +18,9 @@ from hdfsd.ports.login import Login
 from hdfsd.rpc.access.protocol_principals import refusal, require_allowed
 from hdfsd.rpc.call import DEFERRED, Call, HeldRun, RunPeer
 from hdfsd.rpc.call_counts import NativeCounts
-from hdfsd.rpc.connection import TOO_LATE, Caller, Request, ServerEvent
+from hdfsd.rpc.connection import Caller, Request, ServerEvent
 from hdfsd.rpc.dispatcher import Dispatcher
+from hdfsd.rpc.frames import TOO_LATE
 from hdfsd.rpc.peer import Peer
 from hdfsd.rpc.policy import CallPolicy
 from hdfsd.rpc.routes import Routes

@@ -15,13 +15,8 @@ from hdfsd.base.errors import InvariantBroken, RemoteFault, StandbyError
 from hdfsd.ports.clock import Clock
 from hdfsd.rpc.call import Call, HeldRun, fault_of
 from hdfsd.rpc.call_counts import CallCounts, MethodCounts, UserCounts
-from hdfsd.rpc.connection import (
-    OLD_CONNECTION,
-    Request,
-    ServerConnection,
-    failure_frame,
-    success_frame,
-)
+from hdfsd.rpc.connection import Request, ServerConnection
+from hdfsd.rpc.frames import OLD_CONNECTION, failure_frame, success_frame
 from hdfsd.rpc.long_calls.departure import has_left
 from hdfsd.rpc.long_calls.joins import Joins
 from hdfsd.rpc.outbox import Outbox

@@ -27,12 +27,9 @@ from hdfsd.ports.login import Login
 from hdfsd.ports.network import Listener, Network, login_on
 from hdfsd.rpc.call import DEFERRED, NO_CALL_ID, Call, Deferred, Handler, Result, fault_of
 from hdfsd.rpc.call_counts import CallCounts
-from hdfsd.rpc.connection import (
-    TOO_LATE,
-    Caller,
-    Request,
-)
+from hdfsd.rpc.connection import Caller, Request
 from hdfsd.rpc.dispatcher import Dispatcher
+from hdfsd.rpc.frames import TOO_LATE
 from hdfsd.rpc.intake import Intake
 from hdfsd.rpc.meta import ProtocolMetaInfo
 from hdfsd.rpc.policy import CallPolicy

@@ -13,7 +13,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 
 from hdfsd.base.errors import RetriableError
-from hdfsd.rpc.connection import OLD_CONNECTION
+from hdfsd.rpc.frames import OLD_CONNECTION
 from hdfsd.wire.services import CLIENT_PROTOCOL, Method
 
 

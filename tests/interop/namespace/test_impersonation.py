@@ -16,7 +16,7 @@ from typing import Any
 
 import pytest
 
-from hdfsd.rpc.connection import ClientConnection
+from hdfsd.rpc.client_connection import ClientConnection
 from hdfsd.wire.framing import read_delimited
 from hdfsd.wire.messages import client_namenode, rpc_header
 from hdfsd.wire.services import CLIENT_PROTOCOL, PROTOCOLS

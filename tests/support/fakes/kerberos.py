@@ -9,7 +9,7 @@ from hdfsd.base.errors import KerberosFailed
 from hdfsd.base.ids import Address
 from hdfsd.base.tokens import Token
 from hdfsd.config.protection.security import SecuritySettings
-from hdfsd.rpc.connection import SASL_OPENING
+from hdfsd.rpc.frames import SASL_OPENING
 from hdfsd.rpc.sasl_frames import SaslFrames
 from hdfsd.security.kerberos.names import NameRules
 from hdfsd.security.sasl import SaslMessage

@@ -16,7 +16,7 @@ from hdfsd.namenode.state.background_work import repeat
 from hdfsd.namenode.state.write_replies import Created, packed, unpacked
 from hdfsd.namespace.state import inode_records
 from hdfsd.ports.audit_output import AuditOutput
-from hdfsd.rpc.connection import ClientConnection, Response
+from hdfsd.rpc.client_connection import ClientConnection, Response
 from hdfsd.rpc.policy import Stages
 from hdfsd.rpc.runs import Answered, Run, RunHandler
 from hdfsd.rpc.server import RpcServer

@@ -12,7 +12,7 @@ import pytest
 from hdfs_native import WriteOptions
 
 from hdfsd.base.errors import RemoteFault
-from hdfsd.rpc.connection import ClientConnection
+from hdfsd.rpc.client_connection import ClientConnection
 from hdfsd.wire.messages import client_namenode, data_transfer, qjournal
 from hdfsd.wire.packets import Op, operation
 from hdfsd.wire.services import CLIENT_PROTOCOL, PROTOCOLS, QJOURNAL_PROTOCOL

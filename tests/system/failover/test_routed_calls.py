@@ -6,7 +6,7 @@ import socket
 
 import pytest
 
-from hdfsd.rpc.connection import ClientConnection, Response
+from hdfsd.rpc.client_connection import ClientConnection, Response
 from hdfsd.wire.messages import Message, acl
 from hdfsd.wire.messages import client_namenode as c
 from hdfsd.wire.services import CLIENT_PROTOCOL

@@ -32,7 +32,7 @@ from hdfsd.minicluster.realm import Realm
 from hdfsd.rpc.access.impersonation import Impersonation
 from hdfsd.rpc.call import Call
 from hdfsd.rpc.client import RpcClient
-from hdfsd.rpc.connection import SASL_OPENING
+from hdfsd.rpc.frames import SASL_OPENING
 from hdfsd.rpc.policy import CallPolicy, Stages
 from hdfsd.rpc.server import RpcServer
 from hdfsd.security.sasl import TokenOwner

@@ -19,14 +19,8 @@ from hdfsd.base.errors import (
 )
 from hdfsd.base.ids import Address
 from hdfsd.rpc.client import ClientLimits, RpcClient
-from hdfsd.rpc.connection import (
-    Caller,
-    Output,
-    Request,
-    ServerConnection,
-    failure_frame,
-    success_frame,
-)
+from hdfsd.rpc.connection import Caller, Output, Request, ServerConnection
+from hdfsd.rpc.frames import failure_frame, success_frame
 from hdfsd.wire.messages import Message, client_namenode
 from hdfsd.wire.services import CLIENT_PROTOCOL
 

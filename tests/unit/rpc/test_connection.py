@@ -1,4 +1,4 @@
-"""Both ends of a connection as tables of bytes; expected answers are recorded from Hadoop 3.4.1."""
+"""The server's end as tables of bytes; expected answers are recorded from Hadoop 3.4.1."""
 
 from __future__ import annotations
 
@@ -10,31 +10,20 @@ from hypothesis import strategies as st
 
 from hdfsd.base.errors import (
     AuthorizationFailed,
-    FileNotFound,
-    NoSuchMethod,
-    RemoteFault,
-    RpcVersionMismatch,
-    StandbyError,
 )
+from hdfsd.rpc.client_connection import ClientConnection
 from hdfsd.rpc.connection import (
-    NOT_HTTP,
     REFUSALS,
     TRANSITIONS,
     Arrival,
     Caller,
-    ClientConnection,
-    Disconnect,
     Output,
     ProxyContext,
-    Refused,
     Request,
-    Response,
     ServerConnection,
     State,
-    failure_frame,
-    message_of,
-    success_frame,
 )
+from hdfsd.rpc.frames import NOT_HTTP, Disconnect
 from hdfsd.wire.framing import delimited, frame, read_delimited
 from hdfsd.wire.messages import client_namenode, rpc_header
 from hdfsd.wire.services import CLIENT_PROTOCOL, PROTOCOLS
@@ -463,114 +452,7 @@ def test_headers_of_random_bytes(data: bytes) -> None:
     assert not any(isinstance(event, Request) for event in events)
 
 
-# -- answers
-
-SAMPLE = bytes.fromhex(
-    "00000049 1a 0801 1000 1809 3a10 30313233343536373839616263646566 4000 2d 0a2b 0801 1200 1800"
-    "2203 08ed03 2a04 726f6f74 3204 726f6f74 3800 4000 5000 5800 688180 01 7000 8001 00 9001 08"
-)
-"""The reply of Hadoop 3.4.1 to getFileInfo("/")."""
-
-
-def test_success_frame_is_byte_for_byte_hadoop_s() -> None:
-    payload, _ = read_delimited(SAMPLE[4:], 27)
-    tail = ServerConnection("").reply_tail(CLIENT_ID, 0)
-    assert success_frame(1, tail, payload) == SAMPLE
-    parsed = client_namenode.GetFileInfoResponseProto.FromString(payload)
-    assert parsed.fs.permission.perm == 0o755
-    assert parsed.fs.fileId == 16385
-
-
-def test_success_frame_reads_as_protobuf() -> None:
-    server = ServerConnection("")
-    for call_id in (0, 127, 128, 2**31 - 1, -33):
-        for retry_count in (-1, 0, 5):
-            tail = server.reply_tail(CLIENT_ID, retry_count)
-            data = success_frame(call_id, tail, b"x" * 200, state_id=-1)
-            head, offset = read_delimited(data[4:], 0)
-            answer = rpc_header.RpcResponseHeaderProto.FromString(head)
-            assert answer.callId == call_id % 2**32
-            assert (answer.clientId, answer.retryCount) == (CLIENT_ID, retry_count)
-            assert (answer.status, answer.serverIpcVersionNum, answer.stateId) == (0, 9, -1)
-            assert read_delimited(data[4:], offset) == (b"x" * 200, len(data) - 4)
-
-
-def test_an_empty_result_is_one_zero_byte() -> None:
-    tail = ServerConnection("").reply_tail(b"", -1)
-    assert success_frame(0, tail, b"")[-1:] == b"\x00"
-
-
-@pytest.mark.parametrize(
-    ("fault", "detail"),
-    [
-        (StandbyError("no"), 1),
-        (NoSuchMethod("no"), 2),
-        (RpcVersionMismatch("no"), 6),
-        (RemoteFault("no", "com.example.Strange"), 1),
-    ],
-)
-def test_failure_frames_through_the_client(fault: RemoteFault, detail: int) -> None:
-    data = failure_frame(9, CLIENT_ID, 2, fault, state_id=77)
-    answer = read_header(data)
-    assert (answer.errorDetail, answer.clientId, answer.retryCount) == (detail, CLIENT_ID, 2)
-    (event,) = ClientConnection(CLIENT_ID).receive(data)
-    assert isinstance(event, Response)
-    assert (event.call_id, event.payload, event.state_id) == (9, b"", 77)
-    assert type(event.fault) is type(fault)
-    assert event.fault is not None
-    assert event.fault.wire_class == fault.wire_class
-
-
-# -- the client's end
-
-
-@pytest.mark.parametrize("step", [1, 3, 10**6])
-def test_answers_in_pieces(step: int) -> None:
-    tail = ServerConnection("").reply_tail(CLIENT_ID, 0)
-    data = success_frame(3, tail, b"abc") + success_frame(2, tail, b"") + SAMPLE
-    end, events = ClientConnection(CLIENT_ID), []
-    for offset in range(0, len(data), step):
-        events += end.receive(data[offset : offset + step])
-    assert events[:2] == [Response(3, None, b"abc", None), Response(2, None, b"", None)]
-    assert isinstance(events[2], Response)
-    assert events[2].call_id == 1
-
-
-def test_only_the_message_is_kept_of_a_java_stack_trace() -> None:
-    text = "File does not exist: /a\nin two lines\n\tat org.apache.Foo.bar(Foo.java:1)\n\tat x"
-    assert message_of(text) == "File does not exist: /a\nin two lines"
-    (event,) = ClientConnection(CLIENT_ID).receive(failure_frame(1, b"", 0, FileNotFound(text)))
-    assert isinstance(event, Response)
-    assert isinstance(event.fault, FileNotFound)
-    assert event.fault.message == "File does not exist: /a\nin two lines"
-
-
-def test_a_fatal_answer_ends_the_connection() -> None:
-    output = ServerConnection("").receive(b"hrpc\x0a\x00\x00")[0]
-    assert isinstance(output, Output)
-    end = ClientConnection(CLIENT_ID)
-    (event,) = end.receive(output.data + SAMPLE)
-    assert isinstance(event, Refused)
-    assert isinstance(event.fault, RpcVersionMismatch)
-    assert end.receive(SAMPLE) == []
-
-
-@pytest.mark.parametrize(
-    "data",
-    [
-        frame(),
-        frame(b"\xff" * 20),
-        frame(delimited(b"\x08\x01")),
-        frame(delimited(b"\x08\x01\x10\x00") + b"\x05abc"),
-        b"\xff\xff\xff\xff",
-        b"\x7f\xff\xff\xff",
-    ],
-)
-def test_answers_that_can_t_be_read_end_the_connection(data: bytes) -> None:
-    end = ClientConnection(CLIENT_ID)
-    (event,) = end.receive(data)
-    assert isinstance(event, Disconnect)
-    assert end.receive(SAMPLE) == []
+# -- pings
 
 
 def test_the_last_ping_gives_the_interval_of_pulses_and_the_state_of_the_link() -> None:

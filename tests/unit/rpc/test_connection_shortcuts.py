@@ -7,14 +7,8 @@ import pytest
 
 from hdfsd.base import native
 from hdfsd.base.errors import FileNotFound
-from hdfsd.rpc.connection import (
-    RequestHeader,
-    ResponseHeader,
-    ServerConnection,
-    ServerEvent,
-    failure_frame,
-    success_frame,
-)
+from hdfsd.rpc.connection import RequestHeader, ServerConnection, ServerEvent
+from hdfsd.rpc.frames import ResponseHeader, failure_frame, success_frame
 from hdfsd.wire.framing import delimited, frame
 from tests.unit.rpc.test_connection import CLIENT_ID, GET_FILE_INFO, OPENING
 

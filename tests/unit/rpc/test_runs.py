@@ -8,7 +8,8 @@ import pytest
 from hdfsd.base import native
 from hdfsd.base.errors import InvariantBroken, StandbyError
 from hdfsd.namenode.state.allowed_calls import HAState, gate_for
-from hdfsd.rpc.connection import ClientConnection, ServerConnection
+from hdfsd.rpc.client_connection import ClientConnection
+from hdfsd.rpc.connection import ServerConnection
 from hdfsd.rpc.dispatcher import TOO_LATE
 from hdfsd.rpc.server import ServerLimits
 from hdfsd.wire.messages import acl, client_namenode

@@ -10,7 +10,7 @@ import uvloop
 
 from hdfsd.base.ids import Address
 from hdfsd.io.network import TcpNetwork
-from hdfsd.rpc.connection import ClientConnection
+from hdfsd.rpc.client_connection import ClientConnection
 from hdfsd.wire.messages import acl
 from hdfsd.wire.messages import client_namenode as c
 from hdfsd.wire.services import CLIENT_PROTOCOL

@@ -5,16 +5,9 @@ from __future__ import annotations
 import pytest
 
 from hdfsd.config.protection.security import Protection, SecuritySettings
-from hdfsd.rpc.connection import (
-    ClientConnection,
-    Disconnect,
-    Output,
-    Protect,
-    Request,
-    ResponseHeader,
-    ServerConnection,
-    ServerEvent,
-)
+from hdfsd.rpc.client_connection import ClientConnection
+from hdfsd.rpc.connection import Output, Protect, Request, ServerConnection, ServerEvent
+from hdfsd.rpc.frames import Disconnect, ResponseHeader
 from hdfsd.wire.framing import read_delimited
 from hdfsd.wire.services import CLIENT_PROTOCOL, PROTOCOLS
 from tests.support.fakes.kerberos import FakeLogin, kerberos_handshake, wrapped

@@ -22,8 +22,10 @@ from hdfsd.base.errors import (
 )
 from hdfsd.base.ids import Address
 from hdfsd.rpc.access.impersonation import Impersonation
-from hdfsd.rpc.connection import Caller, ClientConnection, Disconnect, Refused, Response
+from hdfsd.rpc.client_connection import ClientConnection, Refused, Response
+from hdfsd.rpc.connection import Caller
 from hdfsd.rpc.connection_budget import ConnectionBudget
+from hdfsd.rpc.frames import Disconnect
 from hdfsd.rpc.server import (
     DEFERRED,
     Call,

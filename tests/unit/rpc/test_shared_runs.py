@@ -24,8 +24,9 @@ from hdfsd.rpc import shared_runs
 from hdfsd.rpc.access.impersonation import Impersonation
 from hdfsd.rpc.access.service_authorization import ServiceAuthorization
 from hdfsd.rpc.access.service_policy import service_rules
-from hdfsd.rpc.connection import OLD_CONNECTION, ClientConnection, Response
+from hdfsd.rpc.client_connection import ClientConnection, Response
 from hdfsd.rpc.dispatcher import TOO_LATE
+from hdfsd.rpc.frames import OLD_CONNECTION
 from hdfsd.rpc.intake import DECLINED_MAX, OFFER_INTERVAL
 from hdfsd.rpc.outbox import Outbox
 from hdfsd.rpc.scheduling import scheduler

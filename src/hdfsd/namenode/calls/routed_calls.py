@@ -15,7 +15,8 @@ from functools import lru_cache
 from ipaddress import ip_address
 
 from hdfsd.rpc.caller import Caller, Origin
-from hdfsd.rpc.connection import CALL_ID_MAX, Request
+from hdfsd.rpc.connection import Request
+from hdfsd.rpc.frames import CALL_ID_MAX
 from hdfsd.security.sasl import AuthMethod
 from hdfsd.wire.messages import rpc_header
 

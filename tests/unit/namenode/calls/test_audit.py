@@ -13,7 +13,7 @@ from hdfsd.base import native
 from hdfsd.base.errors import StandbyError
 from hdfsd.base.logger_names import AUDIT
 from hdfsd.namenode.calls import audit
-from hdfsd.rpc.connection import Response
+from hdfsd.rpc.client_connection import Response
 from hdfsd.wire.framing import delimited, frame
 from hdfsd.wire.messages import Message, acl, rpc_header
 from hdfsd.wire.messages import client_namenode as c

@@ -14,7 +14,7 @@ from hdfsd.config.protection.token_signing import ALGORITHM_KEY
 from hdfsd.config.settings.namespace import Limits
 from hdfsd.namenode.ha.observer_reads import ObserverReads
 from hdfsd.namenode.state.allowed_calls import HAState
-from hdfsd.rpc.connection import Response
+from hdfsd.rpc.client_connection import Response
 from hdfsd.wire.messages import Message, acl, rpc_header
 from hdfsd.wire.messages import client_namenode as c
 from tests.support.fakes.served_namenode import ServedNameNode, frame_of

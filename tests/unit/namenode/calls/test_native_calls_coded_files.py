@@ -13,7 +13,7 @@ from hdfsd.base.errors import (
     UnknownCryptoProtocolVersion,
 )
 from hdfsd.editlog import ops
-from hdfsd.rpc.connection import Response
+from hdfsd.rpc.client_connection import Response
 from hdfsd.sim.ports.key_provider import SimKeyProvider
 from hdfsd.wire.messages import Message, acl, hdfs
 from hdfsd.wire.messages import client_namenode as c

@@ -5,7 +5,8 @@ from __future__ import annotations
 import pytest
 
 from hdfsd.base.errors import IOFault, PeerError
-from hdfsd.rpc.connection import ClientConnection, Response, failure_frame, success_frame
+from hdfsd.rpc.client_connection import ClientConnection, Response
+from hdfsd.rpc.frames import failure_frame, success_frame
 from hdfsd.rpc.long_calls.early_frame import (
     EARLY_BYTES,
     MESSAGE_ROOM_BYTES,

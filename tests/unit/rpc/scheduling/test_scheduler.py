@@ -13,7 +13,8 @@ from hdfsd.base.errors import IOFault, RetriableError, StandbyError
 from hdfsd.config.configuration import Configuration
 from hdfsd.namenode.services.refresh import CallQueueService
 from hdfsd.rpc.call import Call, DirectCall
-from hdfsd.rpc.connection import Caller, ClientConnection, Response
+from hdfsd.rpc.client_connection import ClientConnection, Response
+from hdfsd.rpc.connection import Caller
 from hdfsd.rpc.direct_calls import DirectCalls
 from hdfsd.rpc.policy import CallPolicy, Stages
 from hdfsd.rpc.scheduling.fair_queue import TURN_CALLS

@@ -14,7 +14,8 @@ from hdfsd.io.process.process_figures import this_process
 from hdfsd.io.randomness import RealDice
 from hdfsd.ports.http import HttpRequest
 from hdfsd.rpc.client import RpcClient
-from hdfsd.rpc.connection import Request, success_frame
+from hdfsd.rpc.connection import Request
+from hdfsd.rpc.frames import success_frame
 from hdfsd.rpc.policy import CallPolicy, Stages
 from hdfsd.rpc.runs import NONE_ANSWERED, Answered, Run
 from hdfsd.rpc.server import Call, RpcServer
