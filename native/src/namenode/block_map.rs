@@ -11,7 +11,7 @@ use crate::objects::Object;
 pub const WIDTH: usize = 3;
 /// The same value as `blockmap.STORED`.
 pub const STORED: u8 = 0x20;
-/// The same value as `columns.values.SPAN_BITS`.
+/// The same value as `block_values.SPAN_BITS`.
 const SPAN_BITS: u32 = 8;
 
 pub struct BlockMap<'py> {

@@ -168,7 +168,7 @@ impl Call<'_> {
         }
     }
 
-    /// Writes the header of the call's reply. Twin: `rpc.connection.success_frame`.
+    /// Writes the header of the call's reply. Twin: `rpc.frames.success_frame`.
     pub fn write_header(&self, out: &mut Vec<u8>, state_id: Option<i64>) {
         let zigzag = (self.retry_count << 1) ^ (self.retry_count >> 31);
         out.delimited(|header| {

@@ -23,7 +23,7 @@ from typing import NamedTuple
 from hdfsd.base.containers.id_index import IdIndex
 from hdfsd.base.errors import ensure
 from hdfsd.base.ids import FIRST_BLOCK_ID, Block, BlockId, GenStamp, InodeId
-from hdfsd.blocks.columns.values import BlockValues
+from hdfsd.blocks.block_values import BlockValues
 from hdfsd.blocks.datanodes import DataNode, Storage
 from hdfsd.blocks.group_layouts import GroupLayouts
 from hdfsd.erasure.layout import Layout, group_id, unit_index

@@ -14,10 +14,10 @@ from hdfsd.base.containers.paged_dict import PagedDict
 from hdfsd.base.delays import Delays
 from hdfsd.base.errors import UnregisteredNode
 from hdfsd.base.ids import BlockId, NamespaceInfo
-from hdfsd.blocks.columns.packed_deletions import Deletion
 from hdfsd.blocks.deletions import Deletions
 from hdfsd.blocks.events import NODE_RETURNED, STORAGE_FAILED, Events
 from hdfsd.blocks.node_index import ROOMY_BYTES, Entry, NodeIndex
+from hdfsd.blocks.packed_deletions import Deletion
 from hdfsd.blocks.rowset import RowSet
 from hdfsd.blocks.topology.racks import DEFAULT_RACK, Racks
 from hdfsd.config.replicas.blocks import BlockSettings

@@ -9,7 +9,7 @@ from numpy.typing import NDArray
 
 from hdfsd.base.containers.paged_dict import PagedDict
 from hdfsd.base.ids import BlockId
-from hdfsd.blocks.columns.packed_deletions import (
+from hdfsd.blocks.packed_deletions import (
     UNIT_IDS_END,
     Deletion,
     PackedDeletions,

@@ -7,8 +7,8 @@ from dataclasses import dataclass
 
 from hdfsd.base.ids import Block, BlockId
 from hdfsd.blocks.columns.commands import deletion_command
-from hdfsd.blocks.columns.packed_deletions import pack, unpack
 from hdfsd.blocks.datanodes import DataNode, Storage
+from hdfsd.blocks.packed_deletions import pack, unpack
 from hdfsd.blocks.repair.removals import Removals
 from hdfsd.blocks.striped.census import Census
 from hdfsd.wire.integers import int64

@@ -1,8 +1,8 @@
 from __future__ import annotations
 
 from hdfsd.base.containers.paged_dict import PagedDict
-from hdfsd.blocks.columns.packed_deletions import pack
 from hdfsd.blocks.deletions import Deletions
+from hdfsd.blocks.packed_deletions import pack
 
 DELETION = (100, 1001, 5)
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import numpy as np
 
-from hdfsd.blocks.columns.packed_deletions import Records
+from hdfsd.blocks.packed_deletions import Records
 from hdfsd.wire.messages import datanode, hdfs
 
 _WIDEST = (1 << 64) - 1

@@ -17,6 +17,7 @@ from hdfsd.base import native
 from hdfsd.base.containers.id_index import IdIndex
 from hdfsd.base.containers.paged_dict import PagedDict
 from hdfsd.base.ids import FIRST_BLOCK_ID
+from hdfsd.blocks.block_values import SPAN_BITS
 from hdfsd.blocks.blockmap import (
     GROUP_KEY_MASK,
     NO_ROW,
@@ -27,7 +28,6 @@ from hdfsd.blocks.blockmap import (
     WIDTH,
     BlockMap,
 )
-from hdfsd.blocks.columns.values import SPAN_BITS
 from hdfsd.blocks.datanodes import DataNode, Storage
 from hdfsd.erasure.layout import UNITS_MAX, Layout
 

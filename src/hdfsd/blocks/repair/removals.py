@@ -24,7 +24,9 @@ from hdfsd.base.containers.paged_dict import PagedDict
 from hdfsd.base.errors import ensure
 from hdfsd.base.ids import Block, BlockId, GenStamp
 from hdfsd.blocks.blockmap import NO_ROW, BlockMap
-from hdfsd.blocks.columns.packed_deletions import (
+from hdfsd.blocks.columns.table import BlockTable, Mask, Numbers, among, runs
+from hdfsd.blocks.datanodes import DataNode, DataNodeRegistry, Storage
+from hdfsd.blocks.packed_deletions import (
     NO_RECORDS,
     RECORD,
     Deletion,
@@ -33,8 +35,6 @@ from hdfsd.blocks.columns.packed_deletions import (
     pack,
     unpack,
 )
-from hdfsd.blocks.columns.table import BlockTable, Mask, Numbers, among, runs
-from hdfsd.blocks.datanodes import DataNode, DataNodeRegistry, Storage
 from hdfsd.blocks.placement.excess import choose_excess_replica
 from hdfsd.blocks.repair.excess_replicas import ExcessReplicas
 from hdfsd.blocks.repair.surplus import Surplus

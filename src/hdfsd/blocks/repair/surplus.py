@@ -12,9 +12,9 @@ from collections.abc import Iterator
 import numpy as np
 
 from hdfsd.base.errors import ensure
-from hdfsd.blocks.columns.packed_deletions import Records
 from hdfsd.blocks.columns.table import BlockTable, Mask, Numbers
 from hdfsd.blocks.datanodes import DataNode, DataNodeRegistry, Storage
+from hdfsd.blocks.packed_deletions import Records
 from hdfsd.blocks.repair.verdicts import Judge, different
 from hdfsd.config.replicas.blocks import BlockSettings
 from hdfsd.erasure.layout import Layout

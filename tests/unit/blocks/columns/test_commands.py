@@ -1,7 +1,7 @@
 from __future__ import annotations
 
 from hdfsd.blocks.columns.commands import deletion_command
-from hdfsd.blocks.columns.packed_deletions import pack
+from hdfsd.blocks.packed_deletions import pack
 from hdfsd.wire.messages import datanode
 
 

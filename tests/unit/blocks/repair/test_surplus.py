@@ -9,8 +9,8 @@ import pytest
 
 from hdfsd.base.ids import Block
 from hdfsd.blocks.blockmap import CorruptMark, CorruptReason
-from hdfsd.blocks.columns.packed_deletions import unpack
 from hdfsd.blocks.manager_parts.reports import Changes
+from hdfsd.blocks.packed_deletions import unpack
 from hdfsd.blocks.repair.removals import Removals
 from hdfsd.config.replicas.placement import PlacementPolicy
 from hdfsd.erasure.layout import BUILT_IN

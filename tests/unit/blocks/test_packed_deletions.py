@@ -6,8 +6,8 @@ from itertools import takewhile
 import numpy as np
 import pytest
 
-from hdfsd.blocks.columns import packed_deletions
-from hdfsd.blocks.columns.packed_deletions import RECORD, PackedDeletions
+from hdfsd.blocks import packed_deletions
+from hdfsd.blocks.packed_deletions import RECORD, PackedDeletions
 
 IDS = [first + n**5 for first in (-(2**63), -(2**40), 2**30) for n in range(15)]
 

@@ -7,9 +7,9 @@ import numpy as np
 import pytest
 
 from hdfsd.base.ids import FIRST_BLOCK_ID, Block
+from hdfsd.blocks.block_values import BlockValues
 from hdfsd.blocks.blockmap import BlockMap, BlockState
 from hdfsd.blocks.columns.table import BlockTable
-from hdfsd.blocks.columns.values import BlockValues
 from hdfsd.erasure.layout import BUILT_IN
 
 
