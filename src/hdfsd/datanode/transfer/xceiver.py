@@ -183,9 +183,10 @@ class XceiverServer(Copier):
         store, peers = pool or self.pools.all[0]
 
         def count(change: int) -> None:
+            # Heartbeats report `_copies`, so it falls last: the stream must be free by then (P18).
+            (self._repairs.begin if change > 0 else self._repairs.end)(block.num_bytes)
             with self._lock:
                 self._copies += change
-            (self._repairs.begin if change > 0 else self._repairs.end)(block.num_bytes)
 
         def work() -> None:
             try:
