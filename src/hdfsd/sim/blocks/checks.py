@@ -336,7 +336,10 @@ class BlockChecker:
         if bad := counted - good.get(block.block_id, set()):
             return f"the bad replica of {block} on {min(bad)} counts as good"
         wanted = min(manager.redundancy.wanted(row, counts), len(in_service))
-        if not wanted <= counts.live <= blocks.replication(row) or counts.corrupt:
+        corrupt = {one.node.host for one in blocks.holders(row) if blocks.is_corrupt(row, one)}
+        if len(in_service) < blocks.replication(row):
+            corrupt &= in_service  # The others stay until a DataNode can take their replacement.
+        if not wanted <= counts.live <= blocks.replication(row) or corrupt:
             return f"{block} should have {wanted} replicas: {counts}"
         # A replica in maintenance keeps its place, so its rack counts.
         if self._racks_of(counted & staying) < min(wanted, self._racks_of(in_service), 2):
