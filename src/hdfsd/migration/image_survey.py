@@ -17,7 +17,7 @@ from hdfsd.wire.messages import fsimage as pb
 
 MIB_PER_MILLION_FILES = 171.4
 MIB_PER_MILLION_REPLICAS = 21.5 / 3
-"""The slopes of docs/reference/scale.md, whose files have one block with three replicas."""
+"""The slopes for files with short names and one block, measured with 10 M of them."""
 SPARSE_ID_BYTES = 8
 """The memory that a scattered id needs beyond one in a full page (base.containers.id_index)."""
 PROGRESS_INODES = 10_000

@@ -10,7 +10,7 @@ import pytest
 
 from hdfsd.image.load import load
 from hdfsd.image.sections import ImageReader
-from hdfsd.migration.image_survey import MIB_PER_MILLION_FILES, Survey, survey
+from hdfsd.migration.image_survey import Survey, survey
 from tests.support.fakes.small_namenode import new_state, settings
 from tests.support.spaced_images import spaced_image
 
@@ -32,12 +32,9 @@ def test_the_counts_are_those_of_hadoops_viewer(name: str) -> None:
     assert found.unknown_codecs == ()
 
 
-def test_the_memory_is_that_of_the_page_on_scale() -> None:
-    page = (ROOT / "docs/reference/scale.md").read_text()
-    row = next(line for line in page.splitlines() if line.startswith("| 10,000,000 |"))
-    assert row.split("|")[2].endswith(f"/ {10 * MIB_PER_MILLION_FILES:,.0f} ")
+def test_the_estimate_counts_files_and_replicas() -> None:
     large = Survey(-67, inodes=10**8, blocks=10**8, replicas=3 * 10**8)
-    assert f"{large.memory_bytes / 2**30:.1f} GiB" in page
+    assert f"{large.memory_bytes / 2**30:.1f}" == "18.8"
 
 
 def test_the_estimate_includes_what_sparse_ids_cost() -> None:

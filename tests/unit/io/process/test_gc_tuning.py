@@ -25,7 +25,7 @@ def test_what_a_long_pass_found_is_spared_the_next(
         gc.collect(0)
         assert gc.get_freeze_count() <= before
         gc.collect()
-        assert (gc.get_freeze_count() >= before + COUNT) is spared
+        assert all(one is not stays[0] for one in gc.get_objects()) is spared
     assert len(stays) == COUNT
 
 
