@@ -60,6 +60,12 @@ class StoredReplica:
         stored = (bytes(file.on_device().data) for file in (self.data, self.meta))
         return *self.state(), *stored, self.is_readable
 
+    def has_first_chunk(self) -> bool:
+        """Returns whether the first checksum fits any beginning of the data."""
+        data, header = bytes(self.data.data[:SECTOR_BYTES]), _CHECKSUM.meta_header()
+        starts = (header + _CHECKSUM.crcs(data[:end]) for end in range(len(data), 0, -1))
+        return any(map(self.meta.data.startswith, starts))
+
     def matches_checksums(self) -> bool:
         expected = _CHECKSUM.meta_header() + _CHECKSUM.crcs(bytes(self.data.data))
         return self.is_readable and self.meta.data == expected
@@ -125,7 +131,10 @@ class BlockChecker:
         if row == NO_ROW or replica.gen_stamp < blocks.gen_stamp(row):
             return False
         if not blocks.is_complete(row):
-            return replica.data not in self.spoiled
+            # A replica that a power failure has emptied must not replace a damaged one (R2).
+            is_hurt = self.damage.get(blocks.inode_id(row), Damage()).is_hurt
+            is_void = is_hurt and replica.data in self._damaged_at and not replica.has_first_chunk()
+            return replica.data not in self.spoiled and not is_void
         return (
             replica.gen_stamp == blocks.gen_stamp(row)
             and len(replica.data.data) == blocks.length(row)
