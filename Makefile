@@ -11,7 +11,7 @@ BIN := $(VENV)/bin
 READY := $(VENV)/.ready
 MOUNT := $(VENV)/.mount
 # With REPORTS, each target writes a JUnit report into that directory.
-PYTEST = $(BIN)/python -m pytest $(if $(REPORTS),--junitxml=$(REPORTS)/$@.xml)
+PYTEST = $(BIN)/python -m pytest $(if $(REPORTS),--junitxml=$(REPORTS)/$@$(PART).xml)
 # The files that use a marker. Every worker would otherwise collect all tests, only to drop most.
 marked = $(sort $(shell grep -rlE --include='test_*.py' 'mark\.$(1)\b' tests))
 # All tests of a file run in one worker, and files start in the order of tests/conftest.py.
@@ -63,7 +63,7 @@ export HDFSD_BOOKKEEPER_LIB ?= $(abspath $(HADOOP)/bookkeeper)
 
 .PHONY: help setup lint lint-rust check test test-rest test-all test-packages \
   test-sim test-python test-python-cluster test-conda \
-  test-soak soak sim sim-part sim-blocks sim-pipelines sim-journal sim-quiet sim-members sim-machines sim-pairs sim-remember fuzz chaos histories interop interop-setup apps \
+  test-soak test-soak-parts soak sim sim-part sim-blocks sim-pipelines sim-journal sim-quiet sim-members sim-machines sim-pairs sim-remember fuzz chaos histories interop interop-setup apps \
   compiled test-compiled wheels deb bench bench-check bench-slopes bench-journal $(EXPERIMENTS) demo docs site \
   bench-outages bench-repairs bench-failover bench-lock-outages bench-checkpoint bench-journal-kinds \
   bench-observers bench-shell bench-soak lock clean
@@ -81,7 +81,8 @@ help:
 	@echo "make test-rest    the part of test-all that make test leaves out"
 	@echo "make test-sim tests of the simulator: chosen seeds, and planted bugs that it must find"
 	@echo "make soak     the long campaigns, with fresh seeds, for MINUTES=$(MINUTES) (SOAK_SEED= repeats a run)"
-	@echo "make test-soak    the tests that are too long for the gate"
+	@echo "make test-soak    the tests that are too long for the gate; PART=N runs one part of them"
+	@echo "make test-soak-parts  prints the numbers of these parts"
 	@echo "make sim-remember records the seeds that find the planted bugs, which keeps test-sim short"
 	@echo "make sim      SEEDS=$(SEEDS) seeds of a simulated cluster with all causes of failovers"
 	@echo "make sim-part     CI_SEEDS=$(CI_SEEDS) of these seeds"
@@ -213,7 +214,11 @@ test-soak: test-packages interop-setup $(OTHER_JARS) $(RCLONE)
 	  /usr/lib/$$(uname -m)-linux-gnu/ganesha/libfsalvfs.so nfs-ganesha-vfs "tests of NFS" \
 	  $(if $(filter x86_64,$(shell uname -m)),linux.uml user-mode-linux "tests of NFS") \
 	  modprobe kmod "tests of NFS" nfs-cp libnfs-utils "tests of NFS"
-	$(PYTEST) -n $(INTEROP_WORKERS) $(SPREAD) --timeout 3000 -m soak $(call marked,soak)
+	@files=$$($(if $(PART),$(BIN)/python -m tests.soak.parts --part $(PART),echo) $(call marked,soak)) && \
+	  $(PYTEST) -n $(INTEROP_WORKERS) $(SPREAD) --timeout 3000 -m soak $$files
+
+test-soak-parts: $(READY)
+	@$(BIN)/python -m tests.soak.parts $(call marked,soak)
 
 # The downloads come first, so that they do not use up the time of the campaigns.
 soak: test-packages interop-setup $(OTHER_JARS) $(APPLICATIONS)
