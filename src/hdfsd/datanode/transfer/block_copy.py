@@ -79,7 +79,9 @@ class BlockCopy:
                 raise IOFault(f"Can't send unfinalized {replica.describe()}")
             if replica.on_disk < self.block.num_bytes:
                 reason = f"{replica.on_disk} bytes, the NameNode has {self.block.num_bytes}"
-                store.corrupt_replicas.mark(replica, reason)
+                # A replica with a newer stamp may have been truncated since the order (P8).
+                if replica.gen_stamp <= self.block.gen_stamp:
+                    store.corrupt_replicas.mark(replica, reason)
                 raise IOFault(f"Can't replicate {replica.describe()}: {reason}")
         return replica
 

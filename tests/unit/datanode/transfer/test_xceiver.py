@@ -425,6 +425,16 @@ def test_a_replica_shorter_than_the_namenode_expects_is_not_copied(lab: Any) -> 
     assert "100 bytes, the NameNode has 101" in nodes[0].listener.corrupted[0][1]
 
 
+def test_an_order_from_before_a_truncation_marks_no_replica_corrupt(lab: Any) -> None:
+    nodes = [lab.start() for _ in range(2)]
+    lab.write(nodes[:1], lab.block(), DATA[:100])
+    ordered = lab.block(stamp=lab.block().gen_stamp - 1, size=101)
+    nodes[0].server.copy(ordered, [nodes[1].target], [1], [""])
+    wait_for("the end of the copy", lambda: not nodes[0].server.copies_running)
+    assert not nodes[0].store.find(ID).corrupt
+    assert nodes[1].store.find(ID) is None
+
+
 @pytest.mark.parametrize("finished", [True, False])
 def test_a_replica_is_copied_to_a_new_node_for_a_client(lab: Any, finished: bool) -> None:
     first, second = lab.start(), lab.start()
