@@ -173,6 +173,8 @@ class LocalRecovery:
         return new
 
     def _copy(self, volume: Volume, old: Replica, new: Replica) -> None:
+        """Makes the copy for a truncation. A second primary may repeat this after the NameNode has
+        counted the copy, so a sound one with this stamp or a newer one is never replaced (P5)."""
         draft = replace(new, state=ReplicaState.TEMPORARY)
         removed: list[str] = []
         try:
@@ -184,16 +186,19 @@ class LocalRecovery:
                 target.sync()
             with self._replicas.lock:
                 self._replicas.require_unchanged(old)
-                if (earlier := self._replicas.get(new.block_id)) is not None:
-                    # An interrupted recovery left this copy.
-                    removed = self._replicas.remove(earlier)
-                with self._replicas.at_disk(new.block_id, volume):
-                    volume.move(draft, new)
-                self._replicas.set(new)
+                kept = self._replicas.get(new.block_id)
+                if kept is None or kept.corrupt or kept.gen_stamp < new.gen_stamp:
+                    if kept is not None:  # An interrupted recovery left this copy.
+                        removed = self._replicas.remove(kept)
+                    with self._replicas.at_disk(new.block_id, volume):
+                        volume.move(draft, new)
+                    self._replicas.set(kept := new)
                 self._replicas.require_unchanged(old)
                 restored = replace(
                     old, state=old.base_state, original=None, recovery_id=NO_RECOVERY
                 )
                 self._replicas.set(restored)
+            if kept != new:
+                raise IOFault(f"{kept.describe()} has changed since this recovery first made it")
         finally:
             delete_files([*removed, *filter(os.path.exists, volume.paths_of(draft))])

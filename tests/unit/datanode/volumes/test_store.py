@@ -631,6 +631,23 @@ def test_truncate_with_snapshots_makes_a_copy(lab: Any, length: int) -> None:
     assert lab.read(node, lab.block(), 0, 5000).data == DATA
 
 
+def test_a_repeated_truncation_replaces_only_an_older_copy(lab: Any) -> None:
+    node = lab.start()
+    lab.write([node], lab.block(), DATA)
+
+    def truncate(recovery_id: int) -> int:
+        recover(node, lab.block(), recovery_id)
+        update(node, lab.block(size=5000), recovery_id, 700, new_id=ID + 9)
+        (meta,) = node.files(f"current/finalized/**/blk_{ID + 9}_*.meta")
+        return int(meta.stat().st_ino)
+
+    assert truncate(1003) == truncate(1003) != truncate(1004)
+    with pytest.raises(IOFault, match="has changed since this recovery"):
+        truncate(1003)
+    assert lab.read(node, lab.block(ID + 9, 1004), 0, 700).data == DATA[:700]
+    assert node.store.find(ID).state is ReplicaState.FINALIZED
+
+
 def test_a_corrupt_replica_takes_no_part_in_a_recovery(lab: Any) -> None:
     node = lab.start()
     lab.write([node], lab.block(), DATA)
