@@ -9,6 +9,7 @@ import pytest
 
 from tests.interop.clusters import SingleCluster
 from tests.interop.hadoop import HADOOP, HDFSD, Hadoop
+from tests.support.waiting import wait_for
 
 pytestmark = [pytest.mark.interop, pytest.mark.slow]
 
@@ -44,6 +45,11 @@ def test_the_totals_are_those_of_hadoops_shell(hadoop: Hadoop) -> None:
         for line in ("-safemode enter", "-saveNamespace", "-safemode leave"):
             run(f"dfsadmin {line}")
 
+        def shows_the_checkpoint() -> bool:
+            bean = cluster.bean("nn", "FSNamesystem")
+            return bool(bean["FilesTotal"] > 1 and bean["TransactionsSinceLastCheckpoint"] == 1)
+
+        wait_for("Hadoop's metrics, which it caches for 10 s", shows_the_checkpoint)
         for path in ("/", "/d/a", "/d/b", "/d/striped"):
             found = json.loads(ours.must("usage", "--json", path))
             whole = found["total"]
