@@ -222,7 +222,7 @@ def verify_only_the_last_chunk(patch: MonkeyPatch) -> None:
 
 
 def offer_a_replica_without_verifying_it(patch: MonkeyPatch) -> None:
-    patch.setattr(LocalRecovery, "_verify", lambda self, before, replica, known_bytes: replica)
+    patch.setattr(LocalRecovery, "_verify", lambda self, before, replica, block: replica)
 
 
 def take_a_damaged_replica_for_torn(patch: MonkeyPatch) -> None:

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, replace
 
+from hdfsd.base.ids import Block
 from hdfsd.datanode.replicas.replica import Replica
 from hdfsd.wire.checksum import CRC_BYTES, META_HEADER_BYTES, ChunkChecksum
 from hdfsd.wire.replica_state import ReplicaState
@@ -64,6 +65,14 @@ def judge_chunk(
         is_torn = flipped < len(chunk) and not any(rest_of_sector)
     damage = "" if is_torn else f"the checksum of the chunk at offset {offset} is wrong"
     return VerifiedPrefix(offset, damage)
+
+
+def is_cut_short(replica: Replica, block: Block) -> bool:
+    """Returns whether a finalized replica lacks bytes that the NameNode knows of, as half a copy
+    does. Its checksums may be right, but it must not set the length of a recovery (R2). The units
+    of a block group have other lengths than their group, and are left out."""
+    is_final = replica.base_state is ReplicaState.FINALIZED and block.block_id > 0
+    return is_final and replica.gen_stamp == block.gen_stamp and replica.on_disk < block.num_bytes
 
 
 def damage_of(

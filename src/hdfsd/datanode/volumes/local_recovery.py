@@ -25,7 +25,7 @@ from hdfsd.datanode.replicas.replica import (
     check_start_recovery,
     check_update,
 )
-from hdfsd.datanode.replicas.torn_writes import VerifiedPrefix, damage_of, shortened
+from hdfsd.datanode.replicas.torn_writes import VerifiedPrefix, damage_of, is_cut_short, shortened
 from hdfsd.datanode.volumes.corrupt_replicas import CorruptReplicas
 from hdfsd.datanode.volumes.open_replicas import OpenReplicas
 from hdfsd.datanode.volumes.replica_files import examine
@@ -77,10 +77,10 @@ class LocalRecovery:
                     if is_idle := self._open.get(block.block_id) is None:
                         self._replicas.set(recovering)
                 if is_idle:
-                    return self._verify(replica, recovering, block.num_bytes)
+                    return self._verify(replica, recovering, block)
             self._open.stop_writer(block.block_id)
 
-    def _verify(self, before: Replica, replica: Replica, known_bytes: int) -> Replica:
+    def _verify(self, before: Replica, replica: Replica, block: Block) -> Replica:
         """Returns the replica under recovery with its verified length, or raises IOFault."""
         volume = self._replicas.volume_of(replica)
         paths = volume.paths_of(replica)
@@ -89,10 +89,12 @@ class LocalRecovery:
             damage = damage_of(
                 replica,
                 prefix,
-                known_bytes,
+                block.num_bytes,
                 sync_on_close=self._sync_on_close,
                 has_failed_sync=volume.has_failed_sync(replica),
             )
+            if not damage and is_cut_short(replica, block):
+                damage = f"{replica.on_disk} bytes, the NameNode has {block.num_bytes}"
             if not damage:
                 return self._offer(volume, replica, prefix)
         except (OSError, CorruptData) as error:

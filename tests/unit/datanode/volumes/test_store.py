@@ -648,6 +648,13 @@ def test_a_repeated_truncation_replaces_only_an_older_copy(lab: Any) -> None:
     assert node.store.find(ID).state is ReplicaState.FINALIZED
 
 
+def test_half_a_finalized_replica_takes_no_part_in_a_recovery(lab: Any) -> None:
+    node = lab.start()
+    lab.write([node], lab.block(), DATA[:512])
+    with pytest.raises(IOFault, match="is corrupt: 512 bytes, the NameNode has 2521"):
+        recover(node, lab.block(size=2521), 1003)
+
+
 def test_a_corrupt_replica_takes_no_part_in_a_recovery(lab: Any) -> None:
     node = lab.start()
     lab.write([node], lab.block(), DATA)
