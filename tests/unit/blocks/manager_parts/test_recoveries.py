@@ -27,6 +27,18 @@ def test_any_recovery_finishes_a_truncation(world):
     assert world.manager.status.truncating_to(what.block_id) is None
 
 
+def test_a_replica_does_not_count_if_its_volume_failed_during_the_recovery(world):
+    nodes(world, "ab")
+    what, agreed = open_block(world, "ab"), world.block(0, 40, 1005)
+    assert world.manager.recoveries.start_recovery(what.block_id, 1005, world.now_ms)
+    good, failed = world.storage("a"), world.storage("b")
+    failed.failed = True
+    world.manager.edits.update_block(16386, what, agreed, True)
+    world.manager.recoveries.finish_recovery(agreed, [good, failed])
+    blocks = world.manager.blocks
+    assert list(blocks.holders(blocks.row(what.block_id))) == [good]
+
+
 def test_a_recovery_from_command_to_agreement(world):
     nodes(world, "ab")
     what = open_block(world, "ab")
