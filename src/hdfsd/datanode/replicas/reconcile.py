@@ -85,14 +85,16 @@ def compare(files: BlockFiles, replica: Replica | None, storage_id: str) -> Reco
 
 def judge_duplicate(copy: Replica, replica: Replica | None) -> ReconcileAction:
     """Decides about a further copy of a block beside the replica in use. Even an outdated copy
-    stays while the replica is unfinished or corrupt, because it may have the only good data."""
+    stays while the replica is unfinished or corrupt, because it may have the only good data. A
+    corrupt copy stays if it is newer or longer, for the same reason."""
     if replica is None:
         return ReconcileAction.ADOPT
     if replica.state is not ReplicaState.FINALIZED:
         return ReconcileAction.NOTHING
     if preference(copy) > preference(replica):
         return ReconcileAction.NOTHING if copy.corrupt else ReconcileAction.ADOPT
-    return ReconcileAction.NOTHING if replica.corrupt else ReconcileAction.DELETE_COPY
+    is_longer = copy.gen_stamp == replica.gen_stamp and copy.on_disk > replica.on_disk
+    return ReconcileAction.NOTHING if replica.corrupt or is_longer else ReconcileAction.DELETE_COPY
 
 
 def _unknown(files: BlockFiles) -> Reconciliation:

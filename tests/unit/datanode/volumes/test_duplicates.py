@@ -84,3 +84,14 @@ def test_a_duplicate_is_used_when_the_other_volume_fails(node: Any) -> None:
     node.store.duplicates.resolve(ID)
     assert node.store.find(ID).gen_stamp == 7
     node.listener.wait_for(BlockStatus.RECEIVED, ID)
+
+
+def test_a_damaged_copy_stays_beside_a_shorter_replica(node: Any) -> None:
+    short, longer = lay(node, 0, FINALIZED, 7), lay(node, 1, FINALIZED, 7)
+    short.write_bytes(DATA[:512])
+    short.with_name(f"blk_{ID}_7.meta").write_bytes(CRC.meta_header() + CRC.crcs(DATA[:512]))
+    longer.write_bytes(b"x" + DATA[1:])
+    load_and_resolve(node)
+    assert set(node.root.rglob(f"blk_{ID}")) == {short, longer}
+    asyncio.run(node.store.invalidate([Block(ID, 0, GenStamp(7))]))
+    assert not list(node.root.rglob("blk_*"))
