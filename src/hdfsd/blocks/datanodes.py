@@ -6,7 +6,7 @@ Behaviour: Hadoop's DatanodeManager, HeartbeatManager, DatanodeDescriptor, Datan
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
@@ -388,6 +388,13 @@ class DataNode:
 
     def __str__(self) -> str:
         return self.xfer_address
+
+
+def release_space(storages: Iterable[Storage]) -> None:
+    """Ends one reservation on each storage, for a block that will not arrive. Unused reservations
+    would make the DataNodes look full for up to 20 minutes."""
+    for storage in storages:
+        storage.node.block_arrived(storage.storage_type)
 
 
 class DataNodeRegistry:

@@ -19,7 +19,7 @@ from hdfsd.blocks.blockmap import (
     WrittenReplica,
 )
 from hdfsd.blocks.columns.table import Numbers, among
-from hdfsd.blocks.datanodes import Storage
+from hdfsd.blocks.datanodes import Storage, release_space
 from hdfsd.blocks.manager_parts.lifecycle import BlockLifecycle
 from hdfsd.blocks.manager_parts.writes import BlockWrites
 from hdfsd.blocks.reconcile import Reconciler
@@ -226,6 +226,7 @@ class BlockEdits:
                 # The last snapshot of the block is deleted, but a truncation still has to copy it.
                 self._copies[block_id].keeps_source = False
             elif blocks.open and (construction := blocks.open.get(blocks.row(block_id))):
+                release_space(self._writes.reserved(block_id))
                 self._remove(blocks.row(block_id))
                 self.drop_source(construction)
             else:

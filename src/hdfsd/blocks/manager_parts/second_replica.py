@@ -70,9 +70,7 @@ class SecondReplica:
         if not pipeline:
             raise DataNodeAwaited(_refusal(path, "its last DataNode has not registered yet"))
         failed = [uuid for uuid in failed if uuid != pipeline[0].node.uuid]
-        found = self._choose(path, block_size, policy, pipeline, (failed, failed[-1:]))[1:]
-        found[0].node.block_scheduled(found[0].storage_type)
-        return found
+        return self._choose(path, block_size, policy, pipeline, (failed, failed[-1:]))[1:]
 
     def _choose(
         self,

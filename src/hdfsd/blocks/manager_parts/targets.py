@@ -129,13 +129,11 @@ class WriteTargets:
         excluded: Collection[str] = (),
         policy: BlockStoragePolicy = HOT,
     ) -> list[Storage]:
-        """Chooses further storages for a pipeline that lost nodes (getAdditionalDatanode)."""
-        targets = self._choose(
+        """Chooses further storages for a pipeline that lost nodes (getAdditionalDatanode). Their
+        space is reserved only when the writer adds them to its pipeline."""
+        return self._choose(
             count, block_size, writer, excluded, policy=policy, chosen=existing, least=1
         )
-        for storage in targets:
-            storage.node.block_scheduled(storage.storage_type)
-        return targets
 
     def _choose(
         self,

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from hdfsd.base.errors import IOFault
 from hdfsd.base.ids import Block, BlockId
 from hdfsd.blocks.blockmap import BEING_WRITTEN, BlockMap, BlockState, WrittenReplica
-from hdfsd.blocks.datanodes import DataNodeRegistry, Storage
+from hdfsd.blocks.datanodes import DataNodeRegistry, Storage, release_space
 from hdfsd.blocks.decommission import Decommission
 from hdfsd.blocks.reconcile import Reconciler
 from hdfsd.blocks.repair.redundancy import Redundancy
@@ -48,8 +48,20 @@ class BlockWrites:
     def set_pipeline(
         self, block_id: BlockId, node_uuids: Sequence[str], storage_ids: Sequence[str]
     ) -> None:
-        """Works like `set_expected`, with the ids that a client has sent."""
+        """Works like `set_expected` with the ids that a client has sent, and reserves space."""
         self.set_expected(block_id, self._datanodes.select_with_gaps(node_uuids, storage_ids))
+        for storage in self.reserved(block_id):
+            storage.node.block_scheduled(storage.storage_type)
+
+    def reserved(self, block_id: BlockId) -> list[Storage]:
+        """Returns the storages that keep space free for a replica of an open block."""
+        blocks = self._blocks
+        return [
+            storage
+            for part in blocks.parts(blocks.require_row(block_id))
+            for storage in blocks.expected(part)
+            if not blocks.holds(part, storage)
+        ]
 
     def _expect(self, row: int, targets: Sequence[Storage]) -> None:
         construction, stamp = self._blocks.open[row], self._blocks.gen_stamp(row)
@@ -109,5 +121,4 @@ class BlockWrites:
             if self._blocks.length(unit):
                 self._redundancy.expect(unit, self._blocks.expected(unit), self._datanodes.now_ms)
             elif not self._blocks.holders(unit):
-                for storage in self._blocks.expected(unit):
-                    storage.node.block_arrived(storage.storage_type)
+                release_space(self._blocks.expected(unit))

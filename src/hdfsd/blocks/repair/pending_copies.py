@@ -9,7 +9,7 @@ from functools import cache
 from typing import NamedTuple
 
 from hdfsd.base.ids import BlockId
-from hdfsd.blocks.datanodes import DataNode, Storage
+from hdfsd.blocks.datanodes import DataNode, Storage, release_space
 from hdfsd.blocks.pacing.grants import RepairGrants
 
 
@@ -94,13 +94,13 @@ class PendingCopies:
 
     def forget(self, block_id: BlockId) -> None:
         if block_id in self._pending:
-            self._set(block_id, None)
+            self._cancel(block_id)
 
     def cancel_from(self, block_id: BlockId, source: DataNode) -> None:
         """Stops waiting for the block's copies if `source` was to send them."""
         pending = self._pending.get(block_id)
         if pending is not None and pending.source is source:
-            self._set(block_id, None)
+            self._cancel(block_id)
 
     def cancel_node(self, node: DataNode, *, written: bool) -> Iterator[BlockId]:
         """Stops waiting for the copies from and to the node, and yields each affected block. With
@@ -111,7 +111,7 @@ class PendingCopies:
                 continue
             lost = pending.source is node
             kept = [t for t in pending.targets if t.node is not node and not lost]
-            self._set(block_id, pending._replace(targets=kept))
+            self._cancel(block_id, kept)
             yield block_id
 
     def expire(self, limit_ms: int, among: Iterable[BlockId] | None = None) -> Iterator[BlockId]:
@@ -128,7 +128,7 @@ class PendingCopies:
                 delay_ms(one.node, since_ms) > late_ms for one in targets
             ):
                 continue
-            self._set(block_id, None)
+            self._cancel(block_id)
             self.timed_out_count += 1
             yield block_id
 
@@ -139,6 +139,13 @@ class PendingCopies:
         self._by_node.clear()
         self._grants.incoming.clear()
         return tables
+
+    def _cancel(self, block_id: BlockId, kept: Sequence[Storage] = ()) -> None:
+        """Stops waiting for all targets but `kept`, and frees the space reserved for the copies."""
+        pending = self._pending[block_id]
+        if not pending.written:
+            release_space(target for target in pending.targets if target not in kept)
+        self._set(block_id, pending._replace(targets=list(kept)) if kept else None)
 
     def _set(self, block_id: BlockId, pending: _Awaited | None) -> None:
         """Replaces the awaited replicas of a block."""

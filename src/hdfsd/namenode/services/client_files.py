@@ -16,6 +16,7 @@ from typing import TypeVar, cast
 
 from hdfsd.base.errors import IOFault, NotReplicatedYet, RetriableError, UnregisteredNode
 from hdfsd.base.ids import Block, InodeId
+from hdfsd.blocks.datanodes import release_space
 from hdfsd.blocks.manager_parts.second_replica import DataNodeAwaited
 from hdfsd.editlog import ops
 from hdfsd.editlog.limits import check_block_length
@@ -446,7 +447,9 @@ class ClientFiles:
         uuids = [node.datanodeUuid for node in request.newNodes]
         file = mutate.check_pipeline(context.state.namespace, request.clientName, owner, old)
         blocks.targets.second_replica.check_pipeline(file.path, file.replication, uuids)
+        old_pipeline = blocks.writes.reserved(old.block_id)
         context.change(call, mutate.update_pipeline, request.clientName, owner, old, new)
+        release_space(old_pipeline)
         blocks.writes.set_pipeline(new.block_id, uuids, list(request.storageIDs))
         return client_namenode.UpdatePipelineResponseProto()
 

@@ -57,3 +57,16 @@ def test_overdue_copies_are_searched_in_steps(worlds, monkeypatch):
         ledger.pending.expect_written(world.FIRST + number, [world.storage("a")], number % 2)
     steps = [(ledger.expire_pending(MINUTE), ledger.pending.count_of(node)) for _ in range(3)]
     assert steps == [(False, 25), (False, 20), (True, 15)]
+
+
+def test_a_copy_that_is_given_up_reserves_no_space(worlds):
+    world = worlds(pending_timeout_ms=MINUTE)
+    what = world.add_block(replication=2)
+    world.add_replicas("a", what)
+    world.add_node("b")
+    for _ in range(3):
+        world.tick(MINUTE)
+        assert world.transfers(world.heartbeat("a")) == [(what.block_id, ["b"])]
+        assert world.storage("b").node.scheduled == 1
+    world.manager.edits.remove_blocks([what.block_id])
+    assert world.storage("b").node.scheduled == 0
