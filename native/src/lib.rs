@@ -43,6 +43,7 @@ fn _native(module: &Bound<PyModule>) -> PyResult<()> {
     module.add_function(wrap_pyfunction!(rpc::client::call_frame, module)?)?;
     module.add_function(wrap_pyfunction!(rpc::client::split_replies, module)?)?;
     module.add_function(wrap_pyfunction!(frames::walk_frames, module)?)?;
+    module.add_function(wrap_pyfunction!(namenode::access::unlike_directories, module)?)?;
     module.add_function(wrap_pyfunction!(namenode::id_index::find_ids, module)?)?;
     module.add_function(wrap_pyfunction!(namenode::reports::decode_replicas, module)?)?;
     module.add_function(wrap_pyfunction!(namenode::reports::compare_replicas, module)?)?;

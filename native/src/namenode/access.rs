@@ -3,11 +3,12 @@
 
 use std::sync::{LazyLock, Mutex};
 
-use hashbrown::HashMap;
+use hashbrown::{HashMap, HashSet};
 use pyo3::prelude::*;
 use pyo3::pybacked::PyBackedStr;
 
-use crate::namenode::tree::{Row, Tree};
+use crate::column::Column;
+use crate::namenode::tree::{DIRECTORY, Row, RowValues, SideTable, Tree};
 use crate::objects::{Object, attr, call};
 use crate::outcome::{Outcome, present, require};
 use crate::rpc::run::Call;
@@ -105,4 +106,29 @@ impl<'py> Principal<'py> {
         let is_owner = *self.user == above.user || *self.user == own.user;
         require(self.is_unrestricted || above.mode & STICKY == 0 || is_owner)
     }
+}
+
+/// Works like Python's `permission.unlike_directories`.
+#[pyfunction]
+pub fn unlike_directories(ns: Object, top: Row, budget: i64) -> PyResult<Vec<Row>> {
+    let kinds = Column::<u8>::of(attr!(ns.kinds))?;
+    let perms = Column::<u32>::of(attr!(ns.perms))?;
+    let acls = RowValues::of(attr!(ns.acls))?;
+    let children = SideTable::of(attr!(ns.children.rows))?;
+    let (mut directories, mut seen, mut found) = (vec![top], HashSet::new(), vec![]);
+    let mut next = 0;
+    while let Some(&row) = directories.get(next) {
+        if directories.len() as i64 >= budget {
+            return Ok(vec![]);
+        }
+        if seen.insert((perms.get(row), acls.get(row)?.map(|acl| acl.as_ptr()))) {
+            found.push(row);
+        }
+        if let Some(below) = children.get(row)?.map(Column::<i32>::of).transpose()? {
+            let rows = below.cells().iter().map(|child| child.get() as Row);
+            directories.extend(rows.filter(|child| kinds.get(*child) == DIRECTORY));
+        }
+        next += 1;
+    }
+    Ok(found)
 }

@@ -64,7 +64,7 @@ pub struct RowValues<'py> {
 impl<'py> RowValues<'py> {
     const PAGE_ROWS: usize = 1 << 10;
 
-    fn of(column: Object<'py>) -> PyResult<Self> {
+    pub fn of(column: Object<'py>) -> PyResult<Self> {
         Ok(Self { pages: attr!(column.pages).cast_into()?, column })
     }
 

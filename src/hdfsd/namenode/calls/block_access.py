@@ -95,9 +95,14 @@ class BlockAccess:
 
     def allow_reading(self, blocks: Iterable[hdfs.LocatedBlockProto], user: str) -> None:
         """Adds tokens to the blocks of a file that the user may read."""
-        template = self.read_template(user)
+        template, previous = self.read_template(user), None
         for block in blocks:
-            _sign(block, template)
+            # Most replies name the file's last block twice.
+            if previous and previous.b.blockId == block.b.blockId and not block.blockIndices:
+                block.blockToken.CopyFrom(previous.blockToken)
+            else:
+                _sign(block, template)
+            previous = block
 
     def encryption_key(self) -> hdfs.DataEncryptionKeyProto | None:
         if not self._keys.settings.encrypts_transfers:

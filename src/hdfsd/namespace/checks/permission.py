@@ -6,11 +6,13 @@ Access bits are the low three of a mode: 4 read, 2 write, 1 execute.
 
 from __future__ import annotations
 
+import sys
 from array import array
 from collections.abc import Generator
 from functools import lru_cache
 from typing import NamedTuple, TypeAlias
 
+from hdfsd.base import native
 from hdfsd.base.containers.column_values import divided
 from hdfsd.base.errors import AccessControl
 from hdfsd.editlog.ops import ACL_ACCESS, ACL_GROUP, ACL_USER, AclEntry
@@ -304,20 +306,31 @@ def _is_open_throughout(ns: Namespace, who: Principal, top: int, bits: int) -> b
     if ns.kinds[top] != DIRECTORY:
         return True
     ns.totals.update_below(top)
-    cost = ns.totals.inodes[top] // _FILES_PER_COST
-    level, perms, granting = array("i", [top]), ns.perms, set()
-    while level:
-        if (cost := cost + len(level)) >= ns.limits.summary_step > 0:
+    budget = (ns.limits.summary_step or sys.maxsize) - ns.totals.inodes[top] // _FILES_PER_COST
+    find = native.extension.unlike_directories if native.AVAILABLE else unlike_directories
+    rows = find(ns, top, budget)
+    for row in rows:
+        own = ns.permissions[ns.perms[row]]
+        if own.mode & STICKY and own.user != who.user:
             return False
+        if not _grants(who, own, ns.acls.get(row), bits):
+            return False
+    return bool(rows)
+
+
+def unlike_directories(ns: Namespace, top: int, budget: int) -> list[int]:
+    """Returns one directory for each combination of permission and ACL in a tree. The list is
+    empty if the tree has `budget` directories or more."""
+    level, perms = array("i", [top]), ns.perms
+    found: dict[tuple[int, int], int] = {}
+    while level:
+        if (budget := budget - len(level)) <= 0:
+            return []
         for row, acl in zip(level, ns.acls.slots_of(level)):
-            if (key := (perms[row], id(acl))) not in granting:
-                own = ns.permissions[perms[row]]
-                if (own.mode & STICKY and own.user != who.user) or not _grants(who, own, acl, bits):
-                    return False
-                granting.add(key)
+            found.setdefault((perms[row], id(acl)), row)
         if level := ns.children.of_all(level):
             level, _ = divided(ns.kinds, level, DIRECTORY)
-    return True
+    return list(found.values())
 
 
 def check_snapshot_subtree(
@@ -341,10 +354,13 @@ def check_snapshot_subtree(
                 raise _deny_sticky(ns, who, above, state)
         if ns.kinds[state] == DIRECTORY:
             check(ns, who, state, bits)
-            if state in ns.children.rows:
-                stack.append((state, iter(ns.children.rows[state][:])))
+            if children := ns.children.rows.get(state):
+                if not ns.permissions[ns.perms[state]].mode & STICKY:
+                    count += len(children) // _FILES_PER_COST
+                    children, _ = divided(ns.kinds, children, DIRECTORY)
+                stack.append((state, iter(children[:])))
         count += 1
-        if count == ns.limits.summary_step:
+        if count >= ns.limits.summary_step > 0:
             count = 0
             yield
 

@@ -37,6 +37,9 @@ _CREATE, _MODIFY, _DELETE, _RENAME = "+", "M", "-", "R"
 """The labels of the kinds of change (SnapshotDiffReport.DiffType.getLabel)."""
 
 
+_joined = b"/".join
+
+
 class Change(NamedTuple):
     """A file or directory that is in both states and differs; `path` is its earlier path."""
 
@@ -156,13 +159,14 @@ def report(
     found = yield from _sorted_changes(ns, asked)
     renames = yield from _renames(found, step_of(ns))
     entries = (each for change in found for each in _entries(change, renames, asked.from_earlier))
-    cost = 0
+    cost, step, add = 0, step_of(ns), answer.diffReportEntries.add
     for label, source, target in entries:
-        entry = answer.diffReportEntries.add(fullpath=_joined(source), modificationLabel=label)
+        entry = add()
+        entry.fullpath, entry.modificationLabel = _joined(source), label
         if target is not None:
             entry.targetPath = _joined(target)
         cost += 1 + (len(source) + len(target or ())) // LEVELS_PER_INODE
-        if cost >= step_of(ns):
+        if cost >= step:
             cost = 0
             yield
     return answer
@@ -266,10 +270,6 @@ def _entries(
             yield (_RENAME, source, target) if from_earlier else (_RENAME, target, source)
         else:
             yield went, (*change.path, child.name), None
-
-
-def _joined(names: Names) -> bytes:
-    return b"/".join(names)
 
 
 # ---- the report in pages
@@ -408,11 +408,9 @@ class _Page:
     def _add_child(self, pair: Pair, child: Child, *, is_deleted: bool) -> None:
         self._left -= 1
         entries = self._answer.deletedEntries if is_deleted else self._answer.createdEntries
-        entry = entries.add(
-            fullpath=_joined((*pair.path, child.name)),
-            dirId=self._ns.ids[pair.row],
-            fileId=child.inode_id,
-            isReference=child.target is not None if is_deleted else child.is_reference,
-        )
+        entry = entries.add()
+        entry.fullpath = _joined((*pair.path, child.name))
+        entry.dirId, entry.fileId = self._ns.ids[pair.row], child.inode_id
+        entry.isReference = child.target is not None if is_deleted else child.is_reference
         if child.target is not None:
             entry.targetPath = _joined(child.target)

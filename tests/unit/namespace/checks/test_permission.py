@@ -8,6 +8,7 @@ from typing import Any
 
 import pytest
 
+from hdfsd.base import native
 from hdfsd.base.errors import AccessControl
 from hdfsd.config.settings.namespace import Limits
 from hdfsd.editlog.ops import (
@@ -322,7 +323,13 @@ def test_the_check_of_a_whole_tree_agrees_with_that_of_each_inode(
         world.do(mutate.modify_acl_entries, path, [entry])
         world.do(mutate.set_permission, path, random.choice((0o755, 0o755, 0o1755, 0o711)))
         outcomes.add(found := outcome())
+        for budget in (-1, 41, 42) if native.AVAILABLE else ():
+            rows = native.extension.unlike_directories(world.ns, ROOT, budget)
+            assert rows == permission.unlike_directories(world.ns, ROOT, budget)
+            assert bool(rows) == (budget > len(directories))
         with monkeypatch.context() as patch:
+            patch.setattr(native, "AVAILABLE", False)
+            assert outcome() == found
             patch.setattr(permission, "_is_open_throughout", lambda *_: False)
             assert outcome() == found
         world.do(mutate.remove_acl, path)
