@@ -139,6 +139,8 @@ class ReplicaReports:
         """Processes the changes of some storages, and yields the cost of each part of the work."""
         counts = [len(entry.blocks) for _, entry in entries]
         if sum(counts) >= self._column_rows_min:
+            # The work begins after a pause, because all DataNodes may report at the same moment.
+            yield STEP_CHANGES
             yield from self._process_columns(entries, counts)
             return
         for storage, entry in entries:

@@ -196,7 +196,7 @@ class DatanodeService:
     async def _finish_changes(
         self, steps: Generator[None, None, None], node: DataNode | None
     ) -> datanode.BlockReceivedAndDeletedResponseProto:
-        await self._run_report(steps, node)
+        await self._run_report(_after_pause(steps), node)
         return datanode.BlockReceivedAndDeletedResponseProto()
 
     def error_report(
@@ -293,6 +293,12 @@ class DatanodeService:
         blocks.events.add(RECOVERY_DONE, recovery_id, agreed.block_id, outcome, inode_id=inode_id)
         log_events(self._state, context.clock.now_ms())
         return answer
+
+
+def _after_pause(steps: Generator[None, None, None]) -> Generator[None, None, None]:
+    """Makes the first step wait for a turn too."""
+    yield
+    yield from steps
 
 
 def _report_priority(node: DataNode) -> Priority:
