@@ -13,8 +13,11 @@ import contextvars
 import hashlib
 import heapq
 from asyncio import events
+from bisect import insort
 from collections import deque
 from collections.abc import Callable, Coroutine
+from itertools import count
+from operator import attrgetter
 from types import CoroutineType, GeneratorType
 from typing import Any, TypeVar, Union, cast
 
@@ -57,8 +60,9 @@ class Trace:
 class Lane:
     """The callbacks of one process, and whether they may run."""
 
-    def __init__(self, name: str) -> None:
+    def __init__(self, name: str, number: int = 0) -> None:
         self.name = name
+        self.number = number
         self.alive = True
         self.paused = False
         self.ready: deque[events.Handle] = deque()
@@ -74,6 +78,7 @@ class Lane:
         return f"Lane({self.name})"
 
 
+_number = attrgetter("number")
 _lane: contextvars.ContextVar[Lane] = contextvars.ContextVar("hdfsd.sim.lane")
 
 
@@ -97,6 +102,9 @@ class SimLoop(asyncio.BaseEventLoop):
         """The unhandled exceptions of callbacks."""
         self.world = Lane("world")
         self.lanes: list[Lane] = [self.world]
+        self._lane_numbers = count(1)
+        self._busy: list[Lane] = []
+        """The lanes that have ready callbacks, in the order of `lanes`."""
         self.set_exception_handler(self._keep_error)
         self.set_task_factory(cast(Any, self._make_task))
 
@@ -106,7 +114,7 @@ class SimLoop(asyncio.BaseEventLoop):
     # -- lanes
 
     def add_lane(self, name: str) -> Lane:
-        lane = Lane(name)
+        lane = Lane(name, next(self._lane_numbers))
         self.lanes.append(lane)
         return lane
 
@@ -123,7 +131,9 @@ class SimLoop(asyncio.BaseEventLoop):
                 _close_task(task, lane)
         if lane.on_end is not None:
             lane.on_end()
-        lane.ready.clear()
+        if lane.ready:
+            lane.ready.clear()
+            self._busy.remove(lane)
 
     def spawn(self, lane: Lane, work: Coroutine[Any, Any, T]) -> asyncio.Task[T]:
         """Creates a task in this lane, whichever lane is running now."""
@@ -144,8 +154,13 @@ class SimLoop(asyncio.BaseEventLoop):
         handle = events.Handle(callback, args, self, context)
         lane = context.get(_lane) or self.world
         if lane.alive:
-            lane.ready.append(handle)
+            self._queue(lane, handle)
         return handle
+
+    def _queue(self, lane: Lane, handle: events.Handle) -> None:
+        if not lane.ready:
+            insort(self._busy, lane, key=_number)
+        lane.ready.append(handle)
 
     def call_soon_threadsafe(  # type: ignore[override]
         self,
@@ -186,12 +201,14 @@ class SimLoop(asyncio.BaseEventLoop):
     def _run_once(self) -> None:
         """Runs callbacks until the loop is stopped; BaseEventLoop checks that after each call."""
         while not self._stopping:  # type: ignore[attr-defined]
-            runnable = [lane for lane in self.lanes if lane.ready and not lane.paused]
+            runnable = [lane for lane in self._busy if not lane.paused]
             if not runnable:
                 self._advance()
                 continue
             lane = runnable[self._dice.below(len(runnable))] if len(runnable) > 1 else runnable[0]
             handle = lane.ready.popleft()
+            if not lane.ready:
+                self._busy.remove(lane)
             self._steps += 1
             if self._steps > STEPS_MAX:
                 raise Deadlock(f"{STEPS_MAX} callbacks, and time stands at {self._now_s} s")
@@ -209,7 +226,7 @@ class SimLoop(asyncio.BaseEventLoop):
         while self._timers and self._timers[0][0] <= self._now_s:
             _, _, timer, lane = heapq.heappop(self._timers)
             if lane.alive and not timer.cancelled():
-                lane.ready.append(timer)
+                self._queue(lane, timer)
 
     # -- tasks and errors
 
