@@ -158,6 +158,7 @@ class BlockManager:
             lifecycle=self.lifecycle,
             recoveries=self.recoveries,
             losses=self.losses,
+            column_rows_min=settings.column_rows_min,
         )
         self.reports = ReplicaReports(
             column_rows_min=settings.column_rows_min,

@@ -5,6 +5,8 @@ Only an active NameNode sends commands (P5). Behaviour: Hadoop's DatanodeManager
 
 from __future__ import annotations
 
+import sys
+
 from hdfsd.blocks import located
 from hdfsd.blocks.blockmap import BlockMap
 from hdfsd.blocks.columns.commands import deletion_command
@@ -37,7 +39,9 @@ class Heartbeats:
         lifecycle: BlockLifecycle,
         recoveries: BlockRecoveries,
         losses: Losses,
+        column_rows_min: int = sys.maxsize,
     ) -> None:
+        self._column_rows_min = column_rows_min
         self._pool = pool
         self._blocks = blocks
         self._datanodes = datanodes
@@ -78,7 +82,12 @@ class Heartbeats:
         return accepted
 
     def heartbeat(
-        self, request: datanode.HeartbeatRequestProto, now_ms: int, wall_ms: int
+        self,
+        request: datanode.HeartbeatRequestProto,
+        now_ms: int,
+        wall_ms: int,
+        *,
+        with_deletions: bool = True,
     ) -> tuple[list[datanode.DatanodeCommandProto], int]:
         """Returns commands (only RegisterCommand for an unknown node) and the report lease id.
         Raises UnregisteredNode for a DataNode of another namespace, and DisallowedDatanode for one
@@ -106,7 +115,7 @@ class Heartbeats:
                 *self._copy_commands(node, offered_room(request)),
                 located.register_command(),
             ], lease
-        return self._commands(node, offered_room(request)), lease
+        return self._commands(node, offered_room(request), with_deletions), lease
 
     def invite(self, uuid: str) -> int | None:
         """Returns the pause after which a DataNode may send its next heartbeat early, to get more
@@ -117,7 +126,7 @@ class Heartbeats:
         return self._redundancy.grants.invite(node)
 
     def _commands(
-        self, node: DataNode, room: RepairRoom | None
+        self, node: DataNode, room: RepairRoom | None, with_deletions: bool
     ) -> list[datanode.DatanodeCommandProto]:
         """Returns the commands for a node in Hadoop's order. If there are recoveries, they are the
         only commands (DatanodeManager.handleHeartbeat)."""
@@ -125,13 +134,30 @@ class Heartbeats:
         if recoveries:
             return [located.recovery_command(recoveries, self._pool)]
         commands = self._copy_commands(node, room)
-        may_delete = self._datanodes.now_ms >= self._lifecycle.deletes_from_ms
-        if may_delete and len(deletions := self._redundancy.removals.take_deletions(node)):
-            commands.append(deletion_command(deletions, self._pool))
+        if with_deletions:
+            commands += self.take_deletions(node)
         if node.balancer_bandwidth:
             commands.append(located.bandwidth_command(node.balancer_bandwidth))
             node.balancer_bandwidth = 0
         return commands
+
+    def has_many_deletions(self, node: DataNode) -> bool:
+        """Returns whether the node's next heartbeat gets so many deletions that their checks are
+        a step of long work."""
+        return len(node.invalidate) >= self._column_rows_min and self._may_delete(node)
+
+    def take_deletions(self, node: DataNode) -> list[datanode.DatanodeCommandProto]:
+        """Returns the command to delete replicas, if one is due and safe now (P5)."""
+        if self._may_delete(node) and len(taken := self._redundancy.removals.take_deletions(node)):
+            return [deletion_command(taken, self._pool)]
+        return []
+
+    def _may_delete(self, node: DataNode) -> bool:
+        return (
+            self._lifecycle.sends_commands
+            and self._datanodes.now_ms >= self._lifecycle.deletes_from_ms
+            and not (node.report_wanted or node.recoveries)
+        )
 
     def _copy_commands(
         self, node: DataNode, room: RepairRoom | None

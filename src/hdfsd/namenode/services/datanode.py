@@ -1,13 +1,14 @@
 """Driver. DatanodeProtocol and DatanodeLifelineProtocol of a NameNode.
 
-Long block reports are processed in steps, between which the event loop is free (P7). All other
-calls are answered at once.
+Long block reports and long lists of deletions are processed in steps, between which the event loop
+is free (P7). All other calls are answered at once.
 """
 
 from __future__ import annotations
 
 import logging
 from collections.abc import Awaitable, Generator
+from functools import partial
 from typing import TypeVar
 
 from hdfsd.base.errors import IOFault, StandbyError
@@ -93,11 +94,13 @@ class DatanodeService:
 
     def send_heartbeat(
         self, request: datanode.HeartbeatRequestProto, call: Call
-    ) -> datanode.HeartbeatResponseProto:
-        commands, lease = self._state.blocks.heartbeats.heartbeat(
-            request, self._clock.now_ms(), self._clock.wall_ms()
-        )
+    ) -> Answer[datanode.HeartbeatResponseProto]:
         datanodes, uuid = self._state.blocks.datanodes, request.registration.datanodeID.datanodeUuid
+        heartbeats, node = self._state.blocks.heartbeats, datanodes.get(uuid)
+        is_long = node is not None and heartbeats.has_many_deletions(node)
+        commands, lease = heartbeats.heartbeat(
+            request, self._clock.now_ms(), self._clock.wall_ms(), with_deletions=not is_long
+        )
         if self._state.is_serving:
             commands.extend(self._state.caching.commands(uuid, self._clock.now_ms()))
         if (access := self._context.block_access) is not None:
@@ -117,10 +120,26 @@ class DatanodeService:
             rollingUpgradeStatus=None if upgrade is None or upgrade.finalized else upgrade,
             rollingUpgradeStatusV2=upgrade,
             fullBlockReportLeaseId=lease,
-            isSlownode=datanodes.get(uuid) in datanodes.slow_nodes or None,
+            isSlownode=node in datanodes.slow_nodes or None,
         )
-        if (pause_ms := self._state.blocks.heartbeats.invite(uuid)) is not None:
+        if (pause_ms := heartbeats.invite(uuid)) is not None:
             invite(reply, pause_ms)
+        return self._add_deletions(reply, request, node) if node and is_long else reply
+
+    async def _add_deletions(
+        self,
+        reply: datanode.HeartbeatResponseProto,
+        request: datanode.HeartbeatRequestProto,
+        node: DataNode,
+    ) -> datanode.HeartbeatResponseProto:
+        """Completes a reply in a turn of its own, because all DataNodes may call at once (P7)."""
+
+        def steps() -> Generator[None, None, None]:
+            yield
+            if self._state.blocks.datanodes.find_registered(request.registration) is node:
+                reply.cmds.extend(self._state.blocks.heartbeats.take_deletions(node))
+
+        await self._run_report(steps(), node, Priority.URGENT if reply.cmds else None)
         return reply
 
     def _rolling_upgrade(self) -> hdfs.RollingUpgradeStatusProto | None:
@@ -168,13 +187,19 @@ class DatanodeService:
             node.reports_begun += 1
         return node
 
-    async def _run_report(self, steps: Generator[None, None, T], node: DataNode | None) -> T:
+    async def _run_report(
+        self,
+        steps: Generator[None, None, T],
+        node: DataNode | None,
+        priority: Priority | None = None,
+    ) -> T:
         """Runs the steps of a report, and records how long its sender waits (P26)."""
         if node is None:
             return await run_in_steps(steps, self._state)
         node.report_began(self._clock.now_ms())
         try:
-            return await run_in_steps(steps, self._state, lambda: _report_priority(node))
+            chosen = partial(_report_priority, node) if priority is None else priority
+            return await run_in_steps(steps, self._state, chosen)
         finally:
             node.report_ended(self._clock.now_ms())
 

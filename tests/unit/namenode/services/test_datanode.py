@@ -296,3 +296,23 @@ def test_a_lifeline_updates_the_figures_only(rig, state, service):
     reg = register(service)
     DatanodeLifelineService(rig.context).send_lifeline(heartbeat(reg), CALL)
     assert state.blocks.datanodes.get("uuid").storages["s0"].remaining == 9
+
+
+@pytest.mark.parametrize("is_deposed", [False, True])
+def test_many_deletions_wait_for_a_turn_and_need_the_active_role_then(is_deposed):
+    rig = HandlerRig()
+    rig.add_nodes("a")
+    blocks = rig.state.blocks
+    (node,) = blocks.datanodes.nodes()
+    for number in range(100):
+        block = Block(BlockId(FIRST + number), 1, GenStamp(900))
+        blocks.redundancy.removals.delete(node.storages["a-s0"], block)
+    request = datanode.HeartbeatRequestProto(registration=rig.nodes["a"])
+    request.reports.add(storageUuid="a-s0", storage={"storageUuid": "a-s0"})
+    answer = rig.datanode.send_heartbeat(request, CALL)
+    assert len(node.invalidate) == 100
+    if is_deposed:
+        blocks.lifecycle.become_standby()
+    counts = [len(command.blkCmd.blocks) for command in asyncio.run(answer).cmds]
+    assert counts == ([] if is_deposed else [100])
+    assert not node.open_reports
