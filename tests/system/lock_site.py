@@ -200,12 +200,9 @@ def controller_cut_off(site: LockSite, old: str, new: str) -> None:
 
 def controller_frozen(site: LockSite, old: str, new: str) -> None:
     site.processes[f"zkfc-{old}"].freeze()
-    if site.lock == "file":
-        site.expect_no_failover(old)
-    else:
-        site.expect_failover(old, new)
-        site.processes[f"zkfc-{old}"].thaw()
-        assert site.until_whole() == new
+    site.expect_failover(old, new)
+    site.processes[f"zkfc-{old}"].thaw()
+    assert site.until_whole() == new
 
 
 def service_down(site: LockSite, old: str, new: str) -> None:
