@@ -1,0 +1,21 @@
+"""The assertions that hold for every cause of an outage."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from tests.interop.outages.causes import Cause, trial
+from tests.interop.outages.init_site import InitSite
+
+
+def assert_no_call_fails(site: InitSite, cause: Cause, clients: Sequence[str]) -> int:
+    """Returns the number of failovers during the fault."""
+    result = trial(site, cause, clients, pace=2)
+    logs = "".join(site.processes[client].end_of_log() for client in clients)
+    assert result.problems == []
+    for seen in filter(None, (result.fault, result.repair)):
+        assert [seen.failed_calls(client) for client in clients] == [0] * len(clients), logs
+    if cause.disks:
+        rows = [row for own in result.fault.rows.values() for row in own.values()]
+        assert all(row.is_over for row in rows), f"a call has waited for the repair{logs}"
+    return len(result.fault.takeovers_s)
