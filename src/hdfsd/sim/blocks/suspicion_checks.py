@@ -34,6 +34,7 @@ class SuspicionChecker:
         self._troubled: set[_Pair] = set()
         """The pairs that a fault has ever separated."""
         self._silent_since_s: dict[_Pair, float] = {}
+        self._heard_ms: dict[_Pair, int] = {}
         self._most_silent_s: dict[str, float] = {}
         """The last time at which most heartbeats were late at each NameNode."""
         self._had_majority: set[str] = set()
@@ -66,6 +67,11 @@ class SuspicionChecker:
         is_watched = node is not None and node.connected and not node.stopping
         # Without pulses on its connection, a frozen DataNode is suspected only once it is stale.
         has_pulses = node is not None and getattr(node.link, "pulse_ms", None)
+        # A fault may end and begin again between two checks, and a message may pass meanwhile.
+        heard_ms = getattr(node and node.link, "heard_ms", 0)
+        if heard_ms != self._heard_ms.get(pair):
+            self._heard_ms[pair] = heard_ms
+            self._silent_since_s.pop(pair, None)
         if is_watched and has_pulses and (is_cut or process is None):
             self._silent_since_s.setdefault(pair, world.loop.time())
         else:
