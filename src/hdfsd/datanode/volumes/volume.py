@@ -6,6 +6,7 @@ The layout is Hadoop's version -57, so each system opens what the other wrote.
 from __future__ import annotations
 
 import contextlib
+import itertools
 import logging
 import os
 import shutil
@@ -95,6 +96,7 @@ class Volume:
         self._lock: DiskLock | None = lock
         self.unlisted: set[str] = set()
         """The directories that the disk could not list when the volume was loaded."""
+        self._check_numbers = itertools.count()
         self.calls = DiskCalls(path)
         self.deleter = ThreadPoolExecutor(1, "delete")
         """The thread for the deletions that NameNodes order, which wait there during a hang."""
@@ -271,7 +273,9 @@ class Volume:
         ):
             with os.scandir(directory) as entries:
                 next(entries, None)
-        _write_and_delete(os.path.join(tmp, f"{CHECK_FILE}{time.monotonic_ns()}"))
+        # Two checks may run within one tick of the clock, and must not share a file.
+        name = f"{CHECK_FILE}{time.monotonic_ns()}_{next(self._check_numbers)}"
+        _write_and_delete(os.path.join(tmp, name))
 
     # -- paths
 
