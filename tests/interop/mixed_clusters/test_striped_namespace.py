@@ -212,7 +212,9 @@ ec -disablePolicy
 @pytest.fixture(scope="module")
 def cluster(new_hadoop: NewHadoop) -> Iterator[MixedCluster]:
     kinds = KINDS | {"jn0": HDFSD, "dn0": HADOOP, "dn1": HDFSD, "dn2": HDFSD}
-    with MixedCluster(new_hadoop(), kinds, SETTINGS) as made:
+    # A new NameNode of Hadoop would rebuild units that are not reported yet, and so add locations.
+    settings = SETTINGS | {"dfs.namenode.redundancy.interval.seconds": "3600s"}
+    with MixedCluster(new_hadoop(), kinds, settings) as made:
         for name, content in CONTENTS.items():
             (made.local / name).write_bytes(content)
         for name, text in {

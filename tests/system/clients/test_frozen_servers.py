@@ -13,7 +13,7 @@ import pytest
 from hdfsd.testing import Cluster
 from tests.support.real.commands import run_hdfsd
 from tests.support.real.mini_cluster import FINDS_FROZEN, PATIENT
-from tests.support.waiting import PATIENCE_S
+from tests.support.waiting import PATIENCE_S, wait_for
 
 pytestmark = [pytest.mark.system, pytest.mark.soak]
 
@@ -50,7 +50,14 @@ def shell(cluster: Cluster, *words: str, stdin: bytes = b"") -> bytes:
 @pytest.mark.parametrize("directory", ["", "/striped"])
 def test_a_frozen_datanode_is_left(cluster: Cluster, directory: str) -> None:
     fs, old, stream = cluster.fs, f"{directory}/old", f"{directory}/stream"
-    fs.pipe_file(old, DATA * 6)
+
+    def is_written_to_all() -> bool:
+        fs.pipe_file(old, DATA * 6)
+        return len(cluster.holders(old)) == len(cluster.datanodes)
+
+    # The client still avoids a DataNode that an earlier test has frozen. A group without that
+    # DataNode can't spare another one, so its writer would wait.
+    wait_for("a file on all DataNodes", is_written_to_all)
     with fs.open(stream, "wb") as file:
         file.write(DATA * 15)
         file.flush()
