@@ -142,8 +142,7 @@ class Heartbeats:
         return commands
 
     def has_many_deletions(self, node: DataNode) -> bool:
-        """Returns whether the node's next heartbeat gets so many deletions that their checks are
-        a step of long work."""
+        """Returns whether so many deletions are due that checking them may take milliseconds."""
         return len(node.invalidate) >= self._column_rows_min and self._may_delete(node)
 
     def take_deletions(self, node: DataNode) -> list[datanode.DatanodeCommandProto]:

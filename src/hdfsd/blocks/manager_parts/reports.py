@@ -139,7 +139,8 @@ class ReplicaReports:
         """Processes the changes of some storages, and yields the cost of each part of the work."""
         counts = [len(entry.blocks) for _, entry in entries]
         if sum(counts) >= self._column_rows_min:
-            # The work begins after a pause, because all DataNodes may report at the same moment.
+            # This cost forces a pause before any work, so that the reports of many DataNodes don't
+            # all run in one iteration of the event loop.
             yield STEP_CHANGES
             yield from self._process_columns(entries, counts)
             return

@@ -54,7 +54,8 @@ class BlockWrites:
             storage.node.block_scheduled(storage.storage_type)
 
     def reserved(self, block_id: BlockId) -> list[Storage]:
-        """Returns the storages that keep space free for a replica of an open block."""
+        """Returns the storages of an open block's pipeline that have not finalized it. Space for
+        the block is reserved on these."""
         blocks = self._blocks
         return [
             storage

@@ -97,7 +97,7 @@ class BlockAccess:
         """Adds tokens to the blocks of a file that the user may read."""
         template, previous = self.read_template(user), None
         for block in blocks:
-            # Most replies name the file's last block twice.
+            # Most replies name the file's last block twice. A group has further tokens to sign.
             if previous and previous.b.blockId == block.b.blockId and not block.blockIndices:
                 block.blockToken.CopyFrom(previous.blockToken)
             else:

@@ -139,6 +139,7 @@ class DatanodeService:
             if self._state.blocks.datanodes.find_registered(request.registration) is node:
                 reply.cmds.extend(self._state.blocks.heartbeats.take_deletions(node))
 
+        # The other commands may include the copy of a last replica, which must not wait (P25).
         await self._run_report(steps(), node, Priority.URGENT if reply.cmds else None)
         return reply
 
@@ -321,7 +322,7 @@ class DatanodeService:
 
 
 def _after_pause(steps: Generator[None, None, None]) -> Generator[None, None, None]:
-    """Makes the first step wait for a turn too."""
+    """Repeats the pause at which `steps` has stopped. `run_in_steps` would continue at once."""
     yield
     yield from steps
 
