@@ -17,6 +17,7 @@ from pathlib import Path
 from typing import Any, cast
 
 from bench.age.job_cost import JobCost, cost_of_call, cost_of_steps
+from bench.age.loop_cost import cost_on_loop
 from hdfsd.base.ids import BlockId, GenStamp, NamespaceInfo, NodeId, StorageInfo
 from hdfsd.blocks.manager import BlockManager
 from hdfsd.config.configuration import Configuration
@@ -41,7 +42,7 @@ from hdfsd.io.process.gc_tuning import sparing_collector
 from hdfsd.io.randomness import RealDice
 from hdfsd.rpc.client import RpcClient
 from hdfsd.wire.checksum import ChunkChecksum
-from hdfsd.wire.messages import Message, datanode
+from hdfsd.wire.messages import datanode
 from hdfsd.wire.replica_state import ReplicaState
 
 VOLUMES, REPLICAS, FILES, PEERS = 12, 5_000_000, 20_000, 2_000
@@ -52,18 +53,18 @@ SITE = {"fs.defaultFS": "hdfs://localhost:8020"}
 
 
 class _Outside:
-    """An idle data port, and a connection that serializes and keeps the requests."""
+    """An idle data port, and a connection that keeps the requests."""
 
     copies_running = transfers_running = 0
 
     def __init__(self) -> None:
-        self.requests: list[Any] = []
+        self.requests: list[bytes] = []
 
-    async def call(self, method: str, request: Message, deadline_ms: int) -> Message:
-        request.SerializeToString()
+    def send_now(
+        self, method: str, request: bytes, deadline_ms: int, waiter: asyncio.Future[Any]
+    ) -> None:
         self.requests.append(request)
-        await asyncio.sleep(0)
-        return datanode.BlockReportResponseProto()
+        waiter.get_loop().call_soon(waiter.set_result, datanode.BlockReportResponseProto())
 
 
 def measure(scale: float = 1.0) -> Iterator[JobCost]:
@@ -122,10 +123,10 @@ def _reports(store: Store, scale: float) -> Iterator[JobCost]:
     node = messages.registration(ADDRESSES, store.datanode_uuid, INFO)
     size = f"{len(ids):,} replicas on {VOLUMES} volumes"
     yield cost_of_call("DataNode: heartbeat", size, lambda: actor._heartbeat_request(node))
-    yield cost_of_steps("DataNode: full block report", size, actor._report_all(node).__await__())
+    yield cost_on_loop("DataNode: full block report", size, actor._report_all(node))
 
     # A NameNode handles each volume's report by itself, so one volume stands for all.
-    ids, request = ids[::VOLUMES], outside.requests[0]
+    ids, request = ids[::VOLUMES], datanode.BlockReportRequestProto.FromString(outside.requests[0])
     del request.reports[1:]
     manager, size = _namenode(ids), f"one volume with {len(ids):,} replicas"
     manager.heartbeats.register(node, ADDRESSES.ip, 0)
@@ -137,9 +138,10 @@ def _reports(store: Store, scale: float) -> Iterator[JobCost]:
     changed = ids[: int(CHANGES_MAX * scale)]
     for replica in filter(None, (store.find(BlockId(block_id)) for block_id in changed)):
         actor.replica_changed(BlockChange.of(replica, BlockStatus.RECEIVED))
-    size, sending = f"{len(changed):,} changes", actor._report_changes(node).__await__()
-    yield cost_of_steps("DataNode: incremental block reports", size, sending)
-    steps = map(manager.reports.received_and_deleted, outside.requests, itertools.repeat(0))
+    size, sending = f"{len(changed):,} changes", actor._report_changes(node)
+    yield cost_on_loop("DataNode: incremental block reports", size, sending)
+    sent = map(datanode.BlockReceivedAndDeletedRequestProto.FromString, outside.requests)
+    steps = map(manager.reports.received_and_deleted, sent, itertools.repeat(0))
     yield cost_of_steps("NameNode: incremental block reports", size, steps)
 
 
