@@ -83,6 +83,7 @@ def test_ganesha(
     hdfs_cluster: Cluster, tmp_path: Path, need_program: Callable[[str, str], str]
 ) -> None:
     ganesha = need_program("ganesha.nfsd", "nfs-ganesha nfs-ganesha-vfs")
+    need_program("cc", "gcc")
     need_program("linux.uml", "user-mode-linux")
     (block,) = (one for one in blocks_of("docs/users/mount.md") if "ganesha.conf" in one.text)
     top, conf, local = tmp_path / "top", tmp_path / "ganesha.conf", tmp_path / "local"

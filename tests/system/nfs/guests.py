@@ -85,7 +85,11 @@ class Guest:
         )
         init.chmod(0o755)
         number = int(self._network.rpartition(".")[2])
+        library = self._directory / "full_registers.so"
+        source = Path(__file__).with_name("full_registers.c")
+        subprocess.run(["cc", "-shared", "-fPIC", "-Wl,-z,now", "-o", library, source], check=True)
         command = [
+            *("env", f"LD_PRELOAD={library}"),
             *("linux.uml", "mem=1G", "quiet", "root=/dev/root", "rootfstype=hostfs", "rw"),
             *(f"init={init}", "con=null", "con0=null,fd:1", f"uml_dir={self._directory}"),
             f"vec0:transport=tap,ifname=tap0,mac=02:00:00:00:00:{number:02x}",

@@ -30,6 +30,7 @@ OTHER = {"nn1": "nn2", "nn2": "nn1"}
 HAS_ENDED = "Shutting down NameNode"
 """The sign that a NameNode has ended. Its ssh client stays as long as the helper process hangs."""
 PROGRAMS = {
+    "cc": "gcc",
     "ganesha.nfsd": "nfs-ganesha nfs-ganesha-vfs",
     "linux.uml": "user-mode-linux",
     "mount.nfs": "nfs-common",
