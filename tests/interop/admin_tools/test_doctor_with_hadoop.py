@@ -8,7 +8,7 @@ import pytest
 
 from tests.interop.clusters import MixedCluster
 from tests.interop.hadoop import HADOOP, Hadoop, all_of, controllers_of
-from tests.support.real.commands import run_hdfsd
+from tests.support.real.commands import IGNORE_SPACE, run_hdfsd
 from tests.support.waiting import wait_for
 
 pytestmark = [pytest.mark.interop, pytest.mark.soak, pytest.mark.slow, pytest.mark.timeout(1200)]
@@ -27,7 +27,7 @@ def test_the_doctor_knows_hadoops_daemons(peer: MixedCluster) -> None:
     def diagnosis() -> dict[str, str]:
         """The subject of each rule's last finding."""
         # The cluster has one DataNode, and so one replica.
-        options = ("--json", "--timeout", "20", "--ignore", "dangerous-value")
+        options = ("--json", "--timeout", "20", "--ignore", "dangerous-value", *IGNORE_SPACE)
         done = run_hdfsd("--config", str(peer.conf), "doctor", *options)
         return {found["rule"]: found["subject"] for found in json.loads(done.stdout)["findings"]}
 

@@ -15,6 +15,12 @@ from tests.support.real.fork_server import Child, fork_request
 
 HDFSD = (sys.executable, "-m", "hdfsd.cli.main")
 """The command line that starts `hdfsd` in a new interpreter."""
+IGNORE_SPACE = tuple(
+    word for kind in ("cluster", "volume", "disk") for word in ("--ignore", f"{kind}-nearly-full")
+)
+"""The options of `doctor` for tests that expect a healthy cluster. The cluster shares the disk of
+the machine that runs the tests, which other files may have nearly filled."""
+DOCTOR = " ".join(("doctor", *IGNORE_SPACE))
 
 
 def run_hdfsd(

@@ -17,7 +17,7 @@ from playwright.sync_api import expect
 from hdfsd.wire.messages import client_namenode, inotify
 from tests.support.aged.history import RECENT_SEGMENTS
 from tests.support.aged.storage import KEY
-from tests.support.real.commands import output_of, run_hdfsd
+from tests.support.real.commands import IGNORE_SPACE, output_of, run_hdfsd
 from tests.support.real.deployments import Site
 from tests.support.real.mini_cluster import MiniCluster
 from tests.support.real.ports import HOST, free_ports
@@ -50,7 +50,7 @@ def first_events(cluster: MiniCluster, txid: int) -> Any:
 
 def test_doctor_and_fsck(old_cluster: MiniCluster) -> None:
     old_cluster.api.wait_until_healthy()
-    assert "CRITICAL" not in old_cluster.run("doctor").stdout
+    assert "CRITICAL" not in old_cluster.run("doctor", *IGNORE_SPACE).stdout
     checked = old_cluster.must("fsck", "/data")
     assert f"Total files:\t{HISTORY.files}\n" in checked
     assert "is HEALTHY" in old_cluster.must("fsck", "/data/d0", "-includeSnapshots")

@@ -11,7 +11,7 @@ from collections.abc import Iterator
 import pytest
 
 from hdfsd.testing import Cluster, ClusterError
-from tests.support.real.commands import output_of, run_hdfsd
+from tests.support.real.commands import IGNORE_SPACE, output_of, run_hdfsd
 from tests.support.real.mini_cluster import PATIENT
 from tests.support.real.probes import bean_at
 from tests.support.waiting import PATIENCE_S, wait_for
@@ -68,7 +68,7 @@ def test_copies_stay_in_their_pool(federation: Cluster) -> None:
 
 def test_the_doctor_and_the_balancer_see_both(federation: Cluster) -> None:
     federation.wait_until_healthy()
-    command = [sys.executable, "-m", "hdfsd", "doctor", "--json"]
+    command = [sys.executable, "-m", "hdfsd", "doctor", "--json", *IGNORE_SPACE]
     report = json.loads(
         subprocess.run(command, env=federation.env, capture_output=True, check=False).stdout
     )

@@ -12,6 +12,7 @@ from pathlib import Path
 
 import pytest
 
+from tests.support.real.commands import DOCTOR
 from tests.support.waiting import wait_for
 from tests.system.booted_hosts import BootedHosts
 from tests.system.packaged_hosts import AS_HDFS, booted, machines_of, package_of, procedure
@@ -57,7 +58,11 @@ def hosts(
 
 
 def run_in_order(hosts: BootedHosts, *blocks: Block) -> list[str]:
-    return [hosts.must(name, block.text) for block in blocks for name in machines_of(block)]
+    return [
+        hosts.must(name, block.text.replace("hdfsd doctor", f"hdfsd {DOCTOR}"))
+        for block in blocks
+        for name in machines_of(block)
+    ]
 
 
 def run_at_once(hosts: BootedHosts, *blocks: Block) -> list[str]:
@@ -98,7 +103,7 @@ def test_the_guide_leads_to_a_cluster_that_fails_over(hosts: BootedHosts) -> Non
         ("haadmin -getAllServiceState", 0),
         ("haadmin -explain", 255),
         ("haadmin -failover nn2 nn1", 255),
-        ("doctor --timeout 20", 3),
+        (f"{DOCTOR} --timeout 20", 3),
         ("ok-to-stop --timeout 20 node3", 3),
     ):
         denied = hosts.run("node3", f"hdfsd {command}")
@@ -123,7 +128,7 @@ def test_the_package_serves_through_restarts_and_repairs(
     assert "Native extension: present" in run_in_order(hosts, *commands_of(PAGE))[-1]
 
     def assert_healthy() -> None:
-        doctor = f"{AS_HDFS} doctor --timeout 20"
+        doctor = f"{AS_HDFS} {DOCTOR} --timeout 20"
         wait_for(
             "a healthy cluster",
             lambda: hosts.run("node4", doctor).returncode == 0,

@@ -11,6 +11,7 @@ import pytest
 
 from hdfsd.cli import init
 from hdfsd.cli.inspect import doctor
+from tests.support.real.commands import IGNORE_SPACE
 
 pytestmark = pytest.mark.system
 
@@ -24,7 +25,7 @@ def test_the_doctor_and_systemd_accept_the_files(
     finally:
         os.umask(umask)
     assert all(path.stat().st_mode & 0o004 for path in tmp_path.rglob("*"))
-    assert doctor.main(["--config", str(tmp_path), "--offline"]) == 0
+    assert doctor.main(["--config", str(tmp_path), "--offline", *IGNORE_SPACE]) == 0
     analyze = need_program("systemd-analyze", "systemd")
     command = [analyze, "verify", str(tmp_path / "systemd/hdfsd@.service")]
     verified = subprocess.run(command, capture_output=True, text=True, check=False)
@@ -37,7 +38,7 @@ def test_systemd_accepts_the_units_of_an_address(
     need_program("keepalived", "keepalived")
     assert init.main(["a,b,c", "--address", "10.0.0.9", "--out", str(tmp_path)]) == 0
     assert "enable --now hdfsd@tickler hdfsd-keepalived" in capsys.readouterr().out
-    assert doctor.main(["--config", str(tmp_path), "--offline"]) == 0
+    assert doctor.main(["--config", str(tmp_path), "--offline", *IGNORE_SPACE]) == 0
     units = [f"{tmp_path}/systemd/hdfsd{name}.service" for name in ("-keepalived", "@tickler")]
     command = [need_program("systemd-analyze", "systemd"), "verify", *units]
     verified = subprocess.run(command, capture_output=True, text=True, check=False)

@@ -13,6 +13,7 @@ from pathlib import Path
 import pytest
 
 from hdfsd import __version__
+from tests.support.real.commands import DOCTOR
 from tests.support.waiting import wait_for
 from tests.system.booted_hosts import BootedHosts
 from tests.system.packaged_hosts import AS_HDFS, booted, machines_of, package_of, procedure
@@ -116,7 +117,7 @@ def hand_out(hosts: BootedHosts, package: Path) -> None:
 
 
 def assert_healthy(hosts: BootedHosts) -> None:
-    until(hosts, "node3", f"{AS_HDFS} doctor --timeout 20")
+    until(hosts, "node3", f"{AS_HDFS} {DOCTOR} --timeout 20")
     assert hosts.must("node3", "hdfsd dfs -count /many").split()[1] == str(FILES)
     assert hosts.must("node3", "hdfsd dfs -cat /many/{1..50}") == hosts.must("node3", "seq 50")
 

@@ -12,7 +12,7 @@ from typing import Any
 import pytest
 
 from hdfsd.security.kerberos.causes import Cause
-from tests.support.real.commands import HDFSD, output_of, run_hdfsd
+from tests.support.real.commands import HDFSD, IGNORE_SPACE, output_of, run_hdfsd
 from tests.support.real.mini_cluster import SMALL, MiniCluster, StartCluster
 from tests.support.waiting import wait_for
 
@@ -35,7 +35,7 @@ def run(
 
 
 def doctor(cluster: MiniCluster, variables: Variables, *options: str) -> dict[str, Any]:
-    ignored = ("--ignore", "few-journalnodes", "--ignore", "dangerous-value")
+    ignored = ("--ignore", "few-journalnodes", "--ignore", "dangerous-value", *IGNORE_SPACE)
     done = run(cluster, variables, "doctor", *options, "--json", "--timeout", "60", *ignored)
     return dict(json.loads(done.stdout))
 

@@ -18,6 +18,7 @@ from pathlib import Path
 import pytest
 from prometheus_client.parser import text_string_to_metric_families
 
+from tests.support.real.commands import IGNORE_SPACE
 from tests.support.real.mini_cluster import MiniCluster, StartCluster
 from tests.support.waiting import wait_for
 from tests.system import monitoring_files
@@ -117,7 +118,7 @@ def test_the_attributes_exist(cluster: MiniCluster) -> None:
 
 def diagnosis(cluster: MiniCluster, *options: str) -> tuple[int, dict[str, str]]:
     """The exit code, and the subject of each rule's last finding."""
-    done = cluster.hdfsd("doctor", "--json", *options)
+    done = cluster.hdfsd("doctor", "--json", *IGNORE_SPACE, *options)
     shown = json.loads(done.stdout)
     return done.returncode, {found["rule"]: found["subject"] for found in shown["findings"]}
 

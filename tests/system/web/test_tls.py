@@ -14,6 +14,7 @@ from typing import Any
 
 import pytest
 
+from tests.support.real.commands import IGNORE_SPACE
 from tests.support.real.deployments import defined
 from tests.support.real.mini_cluster import MiniCluster, StartCluster
 from tests.support.real.ports import HOST
@@ -95,7 +96,8 @@ def test_the_tools_use_it(cluster: MiniCluster, tmp_path: Path) -> None:
     untrusting = cluster.hdfsd("dfs", "-Dhadoop.ssl.client.conf=none", "-ls", "swebhdfs://hdfsd/")
     assert (untrusting.returncode, b"certificate verify failed" in untrusting.stderr) == (1, True)
     # On a machine with other work, a daemon may be silent for seconds.
-    wait_for("no findings", lambda: not cluster.hdfsd("doctor", "--timeout", "20").returncode)
+    doctor = ("doctor", "--timeout", "20", *IGNORE_SPACE)
+    wait_for("no findings", lambda: not cluster.hdfsd(*doctor).returncode)
 
 
 def test_images_and_segments_are_sent_with_it(cluster: MiniCluster) -> None:
