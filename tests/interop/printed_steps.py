@@ -11,6 +11,7 @@ import shlex
 import sys
 import time
 from collections.abc import Callable, Mapping
+from contextlib import AbstractContextManager, nullcontext
 from typing import Any
 
 from tests.interop.clusters import Cluster
@@ -30,9 +31,13 @@ class Operator:
     """Carries out steps in the JSON form of `hdfsd migrate check`."""
 
     def __init__(
-        self, site: Cluster, let_clients_work: Callable[[], object] = lambda: None
+        self,
+        site: Cluster,
+        let_clients_work: Callable[[], object] = lambda: None,
+        pause_striping: Callable[[], AbstractContextManager[None]] = nullcontext,
     ) -> None:
         self._site, self._let_clients_work = site, let_clients_work
+        self._pause_striping = pause_striping
 
     def hdfsd(self, *words: str) -> tuple[int, str]:
         """Runs a command on the operator's machine. Returns its exit code and all its output."""
@@ -44,8 +49,10 @@ class Operator:
         for step in steps:
             for datanode in self._site.named("dn") if step["host"] == "each DataNode" else [""]:
                 sys.stdout.write(f"{time.strftime('%X')} {step['title']} {datanode}\n")
-                for command in step["commands"]:
-                    self._run(command, step["member"], datanode)
+                must_pause = "pause Java's writers of striped files" in step["title"]
+                with self._pause_striping() if must_pause else nullcontext():
+                    for command in step["commands"]:
+                        self._run(command, step["member"], datanode)
                 self._let_clients_work()
                 for check in step["checks"]:
                     self._await(check, step["whileFailing"], datanode)

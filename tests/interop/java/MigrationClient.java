@@ -1,16 +1,19 @@
+import java.io.File;
 import java.util.Arrays;
 import java.util.Random;
 import org.apache.hadoop.fs.FSDataInputStream;
 import org.apache.hadoop.fs.FSDataOutputStream;
 import org.apache.hadoop.fs.FileSystem;
 import org.apache.hadoop.fs.Path;
+import org.apache.hadoop.hdfs.DistributedFileSystem;
 import org.apache.hadoop.hdfs.HdfsConfiguration;
 
 /**
  * Works in rounds until it reads a byte from standard input, and prints the number of each. A round
  * writes a file in /replicated and one in /striped, reads them and two earlier ones, and flushes a
  * record to a file that stays open all the time. No call is repeated: any exception or wrong byte
- * ends the program with status 1. At the end it reads every file.
+ * ends the program with status 1. At the end it reads every file. While the local file
+ * no-striping exists, the files of both directories are written with replicas.
  */
 public class MigrationClient {
   private static final String[] DIRECTORIES = {"/replicated/", "/striped/"};
@@ -50,7 +53,11 @@ public class MigrationClient {
 
   private static void write(FileSystem fs, String directory, int round) throws Exception {
     Path temporary = new Path(directory + round + ".tmp");
-    try (FSDataOutputStream out = fs.create(temporary, false)) {
+    var builder = ((DistributedFileSystem) fs).createFile(temporary).overwrite(false);
+    if (new File("no-striping").exists()) {
+      builder.replicate();
+    }
+    try (FSDataOutputStream out = builder.build()) {
       out.write(content(round));
     }
     must(fs.rename(temporary, new Path(directory + round)), "rename " + temporary);

@@ -7,6 +7,7 @@ import json
 import re
 import sys
 from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
 
 import pytest
 
@@ -94,7 +95,15 @@ def assert_all_are(site: Site, kind: str) -> None:
 def test_in_and_out_without_a_failed_call(site: Site) -> None:
     client = JavaWriter(site.hadoop, site.conf, "MigrationClient")
     client.wait_for_files(3, PATIENCE_S)
-    operator = Operator(site, lambda: client.wait_for_files(2, PATIENCE_S))
+
+    @contextmanager
+    def pause_striping() -> Iterator[None]:
+        (marker := site.hadoop.root / "no-striping").touch()
+        client.wait_for_files(1, PATIENCE_S)
+        yield
+        marker.unlink()
+
+    operator = Operator(site, lambda: client.wait_for_files(2, PATIENCE_S), pause_striping)
     code, said = operator.hdfsd("migrate", "check")
     assert code == 2, said
     assert f"{MAPPING}=RacksByName" in said
