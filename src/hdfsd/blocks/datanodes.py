@@ -390,6 +390,12 @@ class DataNode:
         return self.xfer_address
 
 
+def reserve_space(storages: Iterable[Storage]) -> None:
+    """Reserves space on each storage for a block that is on its way."""
+    for storage in storages:
+        storage.node.block_scheduled(storage.storage_type)
+
+
 def release_space(storages: Iterable[Storage]) -> None:
     """Ends one reservation on each storage, for a block that will not arrive. Unused reservations
     would make the DataNodes look full for up to 20 minutes."""

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Sequence
 
 from hdfsd.base.errors import IOFault, NotReplicatedYet
-from hdfsd.blocks.datanodes import DataNode, DataNodeRegistry, Storage
+from hdfsd.blocks.datanodes import DataNode, DataNodeRegistry, Storage, reserve_space
 from hdfsd.blocks.manager_parts.lifecycle import BlockLifecycle
 from hdfsd.blocks.manager_parts.second_replica import SecondReplica
 from hdfsd.blocks.placement.choice import Placement
@@ -102,8 +102,7 @@ class WriteTargets:
                 f"{excluded_count or 'no'} node(s) are excluded in this operation."
                 f"{self._lacking_types(policy)}"
             )
-        for storage in targets:
-            storage.node.block_scheduled(storage.storage_type)
+        reserve_space(targets)
         return targets
 
     def _lacking_types(self, policy: BlockStoragePolicy) -> str:

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from hdfsd.base.errors import IOFault
 from hdfsd.base.ids import Block, BlockId
 from hdfsd.blocks.blockmap import BEING_WRITTEN, BlockMap, BlockState, WrittenReplica
-from hdfsd.blocks.datanodes import DataNodeRegistry, Storage, release_space
+from hdfsd.blocks.datanodes import DataNodeRegistry, Storage, release_space, reserve_space
 from hdfsd.blocks.decommission import Decommission
 from hdfsd.blocks.reconcile import Reconciler
 from hdfsd.blocks.repair.redundancy import Redundancy
@@ -50,8 +50,7 @@ class BlockWrites:
     ) -> None:
         """Works like `set_expected` with the ids that a client has sent, and reserves space."""
         self.set_expected(block_id, self._datanodes.select_with_gaps(node_uuids, storage_ids))
-        for storage in self.reserved(block_id):
-            storage.node.block_scheduled(storage.storage_type)
+        reserve_space(self.reserved(block_id))
 
     def reserved(self, block_id: BlockId) -> list[Storage]:
         """Returns the storages of an open block's pipeline that have not finalized it. Space for

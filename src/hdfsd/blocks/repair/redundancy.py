@@ -25,7 +25,7 @@ from hdfsd.base.ids import Block, BlockId
 from hdfsd.blocks.blockmap import NO_ROW, BlockMap, CorruptMark, CorruptReason
 from hdfsd.blocks.columns.table import BlockTable, Mask, Numbers, among, packed
 from hdfsd.blocks.datanodes import MAINTENANCE as MAINTENANCE
-from hdfsd.blocks.datanodes import DataNode, DataNodeRegistry, Storage
+from hdfsd.blocks.datanodes import DataNode, DataNodeRegistry, Storage, reserve_space
 from hdfsd.blocks.events import BLOCK_MISSING, GROUP_MISSING, REPLICA_CORRUPT, REPLICA_OUTDATED
 from hdfsd.blocks.pacing.grants import RepairGrants
 from hdfsd.blocks.placement.choice import Placement
@@ -323,14 +323,13 @@ class Redundancy:
         """Call this when `source` is to send further copies of a block."""
         block_id = self._blocks.block_id(row)
         self.pending.expect_copies(block_id, source, [*self.awaited(block_id), *targets], now_ms)
-        for target in targets:
-            target.node.block_scheduled(target.storage_type)
+        reserve_space(targets)
         self.requeue(row)
 
     def await_copy(self, row: int, source: DataNode, target: Storage, now_ms: int) -> None:
         """Call this when `source` is to send a unit to `target`."""
         self.pending.expect_copies(self._blocks.block_id(row), source, [target], now_ms)
-        target.node.block_scheduled(target.storage_type)
+        reserve_space([target])
 
     # --- misplaced -----------------------------------------------------------------------------
 

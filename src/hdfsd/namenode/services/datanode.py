@@ -140,7 +140,7 @@ class DatanodeService:
                 reply.cmds.extend(self._state.blocks.heartbeats.take_deletions(node))
 
         # The other commands may include the copy of a last replica, which must not wait (P25).
-        await self._run_report(steps(), node, Priority.URGENT if reply.cmds else None)
+        await self._work_for_caller(steps(), node, Priority.URGENT if reply.cmds else None)
         return reply
 
     def _rolling_upgrade(self) -> hdfs.RollingUpgradeStatusProto | None:
@@ -175,7 +175,7 @@ class DatanodeService:
         steps = self._state.blocks.reports.process_report(
             request, self._clock.now_ms(), self._clock.wall_ms()
         )
-        command = await self._run_report(steps, self._count_report(request.registration))
+        command = await self._work_for_caller(steps, self._count_report(request.registration))
         rolling = self._state.namespace.retained.rolling_upgrade_start_ms is not None
         if rolling or not self._state.upgrade_finalized:
             command = _without_finalization(command)
@@ -188,19 +188,21 @@ class DatanodeService:
             node.reports_begun += 1
         return node
 
-    async def _run_report(
+    async def _work_for_caller(
         self,
         steps: Generator[None, None, T],
         node: DataNode | None,
         priority: Priority | None = None,
+        *,
+        at_once: bool = True,
     ) -> T:
-        """Runs the steps of a report, and records how long its sender waits (P26)."""
+        """Runs the steps of a call, and records how long its DataNode waits (P26)."""
         if node is None:
-            return await run_in_steps(steps, self._state)
+            return await run_in_steps(steps, self._state, at_once=at_once)
         node.report_began(self._clock.now_ms())
         try:
             chosen = partial(_report_priority, node) if priority is None else priority
-            return await run_in_steps(steps, self._state, chosen)
+            return await run_in_steps(steps, self._state, chosen, at_once=at_once)
         finally:
             node.report_ended(self._clock.now_ms())
 
@@ -222,7 +224,7 @@ class DatanodeService:
     async def _finish_changes(
         self, steps: Generator[None, None, None], node: DataNode | None
     ) -> datanode.BlockReceivedAndDeletedResponseProto:
-        await self._run_report(_after_pause(steps), node)
+        await self._work_for_caller(steps, node, at_once=False)
         return datanode.BlockReceivedAndDeletedResponseProto()
 
     def error_report(
@@ -319,12 +321,6 @@ class DatanodeService:
         blocks.events.add(RECOVERY_DONE, recovery_id, agreed.block_id, outcome, inode_id=inode_id)
         log_events(self._state, context.clock.now_ms())
         return answer
-
-
-def _after_pause(steps: Generator[None, None, None]) -> Generator[None, None, None]:
-    """Repeats the pause at which `steps` has stopped. `run_in_steps` would continue at once."""
-    yield
-    yield from steps
 
 
 def _report_priority(node: DataNode) -> Priority:

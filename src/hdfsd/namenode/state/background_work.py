@@ -89,16 +89,22 @@ async def run_in_steps(
     work: Generator[None, None, T],
     state: Busy,
     priority: Priority | Callable[[], Priority] = Priority.REQUEST,
+    *,
+    at_once: bool = True,
 ) -> T:
-    """Runs the work to its end; returns its value. A function gives the priority of each step."""
+    """Runs the work to its end; returns its value. A function gives the priority of each step.
+    With `at_once=False`, even the first step waits for its turn."""
     loop = asyncio.get_running_loop()
     state.long_works += 1
     try:
-        while True:
-            began_s = loop.time()
+        began_s = loop.time()
+        if at_once:
             next(work)
+        while True:
             current = priority if isinstance(priority, Priority) else priority()
             await next_turn(state, current, loop.time() - began_s)
+            began_s = loop.time()
+            next(work)
     except StopIteration as done:
         value: T = done.value
         return value
