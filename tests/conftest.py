@@ -175,6 +175,17 @@ def zookeeper(
 
 
 @pytest.fixture(scope="session")
+def site_programs(
+    network_namespaces: None,
+    hadoop_lib: Path,
+    zookeeper_command: list[str],
+    need_program: Callable[[str, str], str],
+) -> None:
+    """Requires what a site of `hdfsd init` needs (tests/interop/outages)."""
+    need_program("nft", "nftables")
+
+
+@pytest.fixture(scope="session")
 def etcd_programs(need_program: Callable[[str, str], str]) -> None:
     need_program("etcd", "etcd-server")
     need_program("etcdctl", "etcd-client")

@@ -9,7 +9,6 @@ further cores can't share. gil_time.c measures that part, so this program needs 
 from __future__ import annotations
 
 import argparse
-import subprocess
 import sys
 from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, closing, contextmanager
@@ -22,6 +21,7 @@ from bench.report.figures import markdown
 from bench.servers.cpu_time import own_cpu_s
 from bench.servers.single_datanode import REPORTED, DataNode
 from bench.servers.single_namenode import HdfsdSide
+from tests.support.real.c_libraries import compiled
 
 PART = "large-blocks"
 HEADER = (
@@ -77,8 +77,7 @@ def main() -> None:
     lines: list[list[str]] = []
     with HdfsdSide.formatted() as namenode, namenode.running():
         directory = namenode.directory
-        library, source = directory / "gil_time.so", Path(__file__).with_name("gil_time.c")
-        subprocess.run(["cc", "-O2", "-shared", "-fPIC", "-o", library, source, "-ldl"], check=True)
+        library = compiled(Path(__file__).with_name("gil_time.c"), directory)
         nodes = [DataNode(directory / f"dn{n}", namenode.address) for n in range(REPLICAS)]
         with closing(JavaClient(namenode.conf, directory)) as client:
             for side in [options.only] if options.only else REPORTED:

@@ -25,7 +25,7 @@ import random
 import sys
 import time
 from collections import Counter
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from pathlib import Path
 
 import pytest
@@ -50,13 +50,7 @@ pytestmark = [
 
 
 @pytest.fixture(autouse=True)
-def _programs(
-    network_namespaces: None,
-    hadoop_lib: Path,
-    zookeeper_command: list[str],
-    need_program: Callable[[str, str], str],
-) -> None:
-    need_program("nft", "nftables")
+def _programs(site_programs: None) -> None:
     linearizability.need_porcupine()
 
 

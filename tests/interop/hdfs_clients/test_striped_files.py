@@ -119,19 +119,11 @@ def clients_for(layout: Layout) -> list[str]:
 
 
 @pytest.mark.parametrize(
-    ("layout", "writers"),
-    [
-        pytest.param(SMALL, clients_for(SMALL), id=SMALL.name),
-        *(
-            pytest.param(layout, [name], marks=pytest.mark.soak, id=f"{layout.name}-{name}")
-            for layout in BUILT_IN.values()
-            for name in clients_for(layout)
-        ),
-    ],
+    "layout",
+    [SMALL, *(pytest.param(layout, marks=pytest.mark.soak) for layout in BUILT_IN.values())],
+    ids=lambda layout: layout.name,
 )
-def test_every_length_with_every_number_of_missing_units(
-    hadoop: Hadoop, layout: Layout, writers: list[str]
-) -> None:
+def test_every_length_with_every_number_of_missing_units(hadoop: Hadoop, layout: Layout) -> None:
     lengths = lengths_of(layout)
     data = random.Random(1).randbytes(lengths[-1])
     with cluster_for(layout) as cluster:
@@ -139,7 +131,7 @@ def test_every_length_with_every_number_of_missing_units(
         native = NativeClient(cluster.url, cluster.conf_dir, data)
         clients = {"java": java, "native": native}
         files = {}
-        for name, length in product(writers, lengths):
+        for name, length in product(clients_for(layout), lengths):
             path = f"/{name}-{length}"
             assert clients[name].write(path, length, STRIPES * layout.cell_bytes) == "ok", path
             check_units(cluster, path, data[:length])
@@ -147,7 +139,9 @@ def test_every_length_with_every_number_of_missing_units(
         for path, length in files.items():
             assert (java.read(path, length), native.read(path, length)) == ("ok", "ok"), path
 
-        losses = {path: losses_of(cluster, path, layout) for path in files if files[path]}
+        # Both writers have stored the same units, so the files of one are enough for the losses.
+        losing = [f"/java-{length}" for length in lengths if length]
+        losses = {path: losses_of(cluster, path, layout) for path in losing}
         for missing, path in product(range(1, layout.parity_units + 2), losses):
             for file in next(losses[path]):
                 file.unlink()

@@ -25,6 +25,7 @@ from kazoo.client import KazooClient
 
 from hdfsd.deploy.site_plan import ZOOKEEPER_UNIT
 from tests.interop import hadoop
+from tests.support.real.c_libraries import compiled
 from tests.support.real.commands import HDFSD, output_of, run_hdfsd
 from tests.support.real.loop_disks import EXT4, LoopDisk, halt
 from tests.support.real.processes import Process
@@ -119,11 +120,6 @@ class InitSite:
         self.machines.make()
         for machine in SERVERS:
             self._add_disks(machine)
-        if self._slow_disks:
-            source = Path(__file__).with_name("slow_syncs.c")
-            subprocess.run(
-                ["cc", "-shared", "-fPIC", "-o", self.root / "slow.so", source], check=True
-            )
         lock = ("--etcd", self._etcd_urls) if self.lock == ETCD else ()
         words = ("--user", USER, "--conf-dir", str(self.conf), *lock, *self._options)
         self.instructions = output_of(run_hdfsd("init", *SERVERS, *words))
@@ -251,7 +247,8 @@ class InitSite:
     def _spawn(self, name: str, machine: str, command: Sequence[str | Path]) -> Process:
         if self._slow_disks:
             delay = f"SLOW_SYNCS={self.root}/slow-{machine}"
-            command = ["env", f"LD_PRELOAD={self.root}/slow.so", delay, *command]
+            library = compiled(Path(__file__).with_name("slow_syncs.c"), self.root)
+            command = ["env", f"LD_PRELOAD={library}", delay, *command]
         return self.machines.spawn(name, machine, command, env=self.environment, cwd=self.root)
 
     def delay_syncs(self, machine: str, seconds: float) -> None:

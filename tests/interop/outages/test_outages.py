@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from dataclasses import replace
 from pathlib import Path
 
@@ -51,10 +52,15 @@ def test_a_namenode_without_journalnodes_is_replaced_only_if_the_standby_reaches
     assert "because nn1 could not reach the JournalNodes" in explanation
 
 
+@pytest.fixture(scope="module")
+def site_with_disks(
+    loop_devices: None, tmp_path_factory: pytest.TempPathFactory
+) -> Iterator[InitSite]:
+    with InitSite(tmp_path_factory.mktemp("site"), disks=ALL_DISKS) as site:
+        yield site
+
+
 @pytest.mark.soak
 @pytest.mark.parametrize("name", DISK_CAUSES)
-def test_applications_go_on_while_a_disk_hangs(
-    loop_devices: None, tmp_path: Path, name: str
-) -> None:
-    with InitSite(tmp_path, disks=ALL_DISKS) as site:
-        assert_no_call_fails(site, CAUSES[name], (JAVA, OURS))
+def test_applications_go_on_while_a_disk_hangs(site_with_disks: InitSite, name: str) -> None:
+    assert_no_call_fails(site_with_disks, CAUSES[name], (JAVA, OURS))

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from contextlib import closing
 from pathlib import Path
 
@@ -11,18 +10,11 @@ import pytest
 from tests.chaos.power_cuts import SOON_DEAD, PowerCuts, writes
 from tests.interop.outages.init_site import ROOT_DISK, SERVERS, InitSite
 
-pytestmark = [pytest.mark.interop, pytest.mark.timeout(1200)]
-
-
-@pytest.fixture(autouse=True)
-def _programs(
-    network_namespaces: None,
-    loop_devices: None,
-    hadoop_lib: Path,
-    zookeeper_command: list[str],
-    need_program: Callable[[str, str], str],
-) -> None:
-    need_program("nft", "nftables")
+pytestmark = [
+    pytest.mark.interop,
+    pytest.mark.timeout(1200),
+    pytest.mark.usefixtures("site_programs", "loop_devices"),
+]
 
 
 def test_the_cluster_comes_back_with_all_that_it_has_acknowledged(tmp_path: Path) -> None:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection
+from collections.abc import Collection
 from pathlib import Path
 from signal import SIGCONT
 
@@ -12,7 +12,12 @@ from tests.interop.outages.causes import JOURNAL_PORT, freeze
 from tests.interop.outages.init_site import PATIENCE_S, SERVERS, InitSite
 from tests.support.real.commands import output_of
 
-pytestmark = [pytest.mark.interop, pytest.mark.soak, pytest.mark.timeout(1200)]
+pytestmark = [
+    pytest.mark.interop,
+    pytest.mark.soak,
+    pytest.mark.timeout(1200),
+    pytest.mark.usefixtures("site_programs"),
+]
 
 EVIDENCE = "the JournalNodes last heard their writer"
 
@@ -43,16 +48,6 @@ def freeze_and_thaw_the_active(site: InitSite, before: str) -> str:
 def is_m1_standby(site: InitSite) -> bool:
     site.restart_ended()
     return b"standby" in site.run("haadmin", "-getServiceState", "nn1").stdout
-
-
-@pytest.fixture(autouse=True)
-def _programs(
-    network_namespaces: None,
-    hadoop_lib: Path,
-    zookeeper_command: list[str],
-    need_program: Callable[[str, str], str],
-) -> None:
-    need_program("nft", "nftables")
 
 
 def test_the_lock_is_taken_from_hadoops_controller(tmp_path: Path) -> None:

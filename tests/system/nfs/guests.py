@@ -11,6 +11,7 @@ import subprocess
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
+from tests.support.real.c_libraries import compiled
 from tests.support.real.processes import Process
 from tests.system.machines import Machines
 
@@ -85,9 +86,7 @@ class Guest:
         )
         init.chmod(0o755)
         number = int(self._network.rpartition(".")[2])
-        library = self._directory / "full_registers.so"
-        source = Path(__file__).with_name("full_registers.c")
-        subprocess.run(["cc", "-shared", "-fPIC", "-Wl,-z,now", "-o", library, source], check=True)
+        library = compiled(Path(__file__).with_name("full_registers.c"), self._directory)
         command = [
             *("env", f"LD_PRELOAD={library}"),
             *("linux.uml", "mem=1G", "quiet", "root=/dev/root", "rootfstype=hostfs", "rw"),

@@ -20,6 +20,7 @@ from hdfsd.datanode.volumes.replica_files import ReplicaFiles
 from hdfsd.datanode.volumes.volume import Volume
 from hdfsd.wire.packets import HEARTBEAT_SEQNO, Status
 from hdfsd.wire.replica_state import ReplicaState
+from tests.support.real.c_libraries import compiled
 from tests.support.waiting import wait_for
 from tests.unit.datanode.transfer.test_stalled_writes import HOUR_MS, patient_nodes, watching
 
@@ -140,9 +141,8 @@ def test_all_nodes_sync_at_once_and_a_hanging_sync_is_noticed(
 ) -> None:
     """Only a preloaded library can hold up the extension's syncs, so the test restarts with one."""
     if "SLOW_SYNCS" not in os.environ:
-        root, library = request.config.rootpath, tmp_path / "slow.so"
-        source = root / "tests/interop/outages/slow_syncs.c"
-        subprocess.run(["cc", "-shared", "-fPIC", "-o", library, source], check=True)
+        root = request.config.rootpath
+        library = compiled(root / "tests/interop/outages/slow_syncs.c", tmp_path)
         monkeypatch.setenv("LD_PRELOAD", str(library))
         monkeypatch.setenv("SLOW_SYNCS", str(tmp_path / "delay"))
         test = f"{__file__}::{request.node.originalname}"
