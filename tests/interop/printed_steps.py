@@ -16,7 +16,7 @@ from typing import Any
 
 from tests.interop.clusters import Cluster
 from tests.interop.hadoop import HADOOP, HDFSD
-from tests.support.real.commands import run_hdfsd
+from tests.support.real.commands import IGNORE_SPACE, run_hdfsd
 from tests.support.waiting import wait_for
 
 PATIENCE_S = 300
@@ -92,7 +92,7 @@ class Operator:
                 command = command.replace(word, str(value))
         program, *words = shlex.split(command.replace("HOST", "localhost"))
         assert program == "hdfsd"
-        return self.hdfsd(*words)
+        return self.hdfsd(*words, *(IGNORE_SPACE if words == ["doctor"] else ()))
 
     def _await(self, check: Json, while_failing: str, datanode: str) -> None:
         said = [""]

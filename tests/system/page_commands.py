@@ -13,6 +13,8 @@ from dataclasses import dataclass
 from pathlib import Path
 from textwrap import dedent
 
+from tests.support.real.commands import DOCTOR
+
 ROOT = Path(__file__).resolve().parents[2]
 BLOCK = re.compile(
     r"^(?: *<!-- (?P<mark>not run|needs): [^\n]+ -->\n)?"
@@ -48,7 +50,8 @@ def blocks_of(page: str) -> list[Block]:
     blocks, section, end = [], "", 0
     for found in BLOCK.finditer(text):
         *_, section = section, *HEADING.findall(text, end, found.start())
-        blocks.append(Block(found["language"], dedent(found["text"]), found["mark"] or "", section))
+        content = dedent(found["text"]).replace("hdfsd doctor", f"hdfsd {DOCTOR}")
+        blocks.append(Block(found["language"], content, found["mark"] or "", section))
         end = found.end()
     return blocks
 

@@ -58,11 +58,7 @@ def hosts(
 
 
 def run_in_order(hosts: BootedHosts, *blocks: Block) -> list[str]:
-    return [
-        hosts.must(name, block.text.replace("hdfsd doctor", f"hdfsd {DOCTOR}"))
-        for block in blocks
-        for name in machines_of(block)
-    ]
+    return [hosts.must(name, block.text) for block in blocks for name in machines_of(block)]
 
 
 def run_at_once(hosts: BootedHosts, *blocks: Block) -> list[str]:

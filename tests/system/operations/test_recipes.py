@@ -17,7 +17,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.support.real.commands import DOCTOR, run_hdfsd
+from tests.support.real.commands import run_hdfsd
 from tests.support.real.mini_cluster import PATIENT, SMALL, MiniCluster, StartCluster
 from tests.support.real.ports import free_ports
 from tests.support.real.socket_directory import socket_directory
@@ -273,7 +273,7 @@ RECIPES = (
     Recipe(
         page="operators/troubleshooting",
         cluster=(),
-        names=lambda _: {"doctor": f"{DOCTOR} --timeout 20"},
+        names=lambda _: {"doctor": "doctor --timeout 20"},
         prints="is HEALTHY",
     ),
     Recipe(page="operators/upgrades", prints="Rolling upgrade is finalized"),
