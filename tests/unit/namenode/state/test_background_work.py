@@ -49,6 +49,19 @@ def test_a_transition_is_waited_for() -> None:
     play(story)
 
 
+def test_the_first_step_may_wait_for_its_turn() -> None:
+    async def story() -> None:
+        state, done = busy(), list[int]()
+        state.in_transition = True
+        working = asyncio.ensure_future(run_in_steps(counted(done), state, at_once=False))
+        await asyncio.sleep(30)
+        assert done == []
+        state.in_transition = False
+        assert await working == "the value"
+
+    play(story)
+
+
 def test_others_have_a_turn_between_two_steps() -> None:
     async def story() -> None:
         order: list[str] = []
