@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from array import array
 from collections import defaultdict
-from collections.abc import Generator, Iterator, Sequence
+from collections.abc import Generator, Iterator, Sequence, Sized
 from functools import cache
 from itertools import compress, islice
 
@@ -137,8 +137,9 @@ def _count_current(
             files += found
             policies += _inherited_policies(ns, row, directories, found)
             cost += len(found) + len(directories)
-        if files and not _count_alike(ns, files, policies, counts):
-            single = _count_files(ns, files.tolist(), policies, counts, is_inherited=True)
+        if files:
+            if (single := _count_alike(ns, files, policies, counts)) is None:
+                single = _count_files(ns, files.tolist(), counts, inherited=policies)
             stack += [(row, ids[row], b"") for row in single]
         yield cost
 
@@ -196,51 +197,59 @@ def _batch_size(ns: Namespace) -> int:
     return min(_BATCH_MAX, ns.limits.summary_step or _BATCH_MAX)
 
 
-def _count_alike(ns: Namespace, files: array[int], policies: list[int], counts: Counts) -> bool:
-    """Counts closed, replicated files of one layout and inherited policy, with at most one block
-    and no earlier states. Returns False, and counts nothing, if there is another inode."""
+def _are_few(ns: Namespace, files: Sized) -> bool:
+    return len(files) <= _batch_size(ns) // _BATCHES_PER_STEP
+
+
+def _count_alike(
+    ns: Namespace, files: array[int], policies: list[int], counts: Counts
+) -> list[int] | None:
+    """Counts replicated files of one layout and inherited policy that have at most one block. A few
+    of the inodes may be links, be open or have earlier states: those are returned, and not counted.
+    Returns None, and counts nothing, for any other inodes."""
     layouts, snapshots = values_at(ns.layout_of, files), ns.snapshots
     if not are_alike(layouts) or policies.count(policies[0]) < len(policies):
-        return False
+        return None
+    rows = BitMap(array("I", files.tobytes()))
+    others = rows & snapshots.versions.rows
     for table in (ns.symlinks, ns.open_files, snapshots.renamed_from):
         if table and not table.keys().isdisjoint(files):
-            return False
-    if snapshots.versions and snapshots.versions.rows.intersect(
-        BitMap(array("I", files.tobytes()))
-    ):
-        return False
+            others.update(filter(table.__contains__, files))
+    if others:
+        if others == rows or not _are_few(ns, others):
+            return None
+        files = array("i", (rows - others).to_array().tobytes())
     replication, _, own_policy, is_striped = ns.layouts[layouts[0]]
     block_ids, lengths = values_at(ns.blocks.ids, files), values_at(ns.blocks.lengths, files)
     if is_striped or (lowest_id := min(block_ids)) < NO_BLOCK:
-        return False
+        return None
     length = sum(compress(lengths, block_ids) if lowest_id == NO_BLOCK else lengths)
     space = length * (replication or 1)
     counts.files += len(files)
     counts.length += length
     counts.space += space
     _count_types(counts, own_policy or policies[0], length, space)
-    return True
+    return [*others]
 
 
 def _count_files(
     ns: Namespace,
     files: list[int],
-    policies: list[int],
     counts: Counts,
     *,
-    is_inherited: bool = False,
+    inherited: list[int] | None = None,
     is_former: bool = False,
 ) -> list[int]:
-    """Counts many files at once, and returns those that must be counted one by one. `policies` has
-    the storage policy of each file, or with `is_inherited` that of its directory. With `is_former`,
-    files may be deleted, and only those are counted that all snapshots show alike."""
-    if len(files) <= _batch_size(ns) // _BATCHES_PER_STEP:
+    """Counts many files at once, and returns those that must be counted one by one. `inherited` has
+    the storage policy of each file's directory, if the caller knows it. With `is_former`, files may
+    be deleted, and only those are counted that all snapshots show alike."""
+    if _are_few(ns, files):
         return files
     import numpy as np
 
     from hdfsd.namespace.state import settled_files as settled
 
-    rows, keys = settled.integers(files), settled.integers(policies)
+    rows, keys = settled.integers(files), settled.integers(inherited or _latest_policies(ns, files))
     states = settled.last_states(ns, rows, settled.are_deleted(ns, rows)) if is_former else rows
     is_settled, is_uniform, replications = settled.compare(ns, rows, states)
     fits = (is_uniform if is_former else is_settled) & (np.asarray(ns.kinds)[rows] == FILE)
@@ -249,7 +258,7 @@ def _count_files(
         counts.files += number
         counts.length += length
         counts.space += space
-        policy_id = (is_inherited and layout.storage_policy_id) or key
+        policy_id = (layout.storage_policy_id or key) if inherited else key
         if not layout.ec_policy_id or policy_id in STRIPING_POLICY_IDS:
             _count_types(counts, policy_id, length, length * (layout.replication or 1))
     others: list[int] = rows[~fits].tolist()
@@ -334,7 +343,7 @@ def _count_snapshot(
                 break
         if not cost:
             return
-        single = _count_files(ns, states, _latest_policies(ns, states), counts)
+        single = _count_files(ns, states, counts)
         single_ids = [ns.ids[row] for row in single]
         yield cost
 
@@ -420,7 +429,7 @@ class _FormerInodes:
             if now == NO_ROW or has_left(ns.ids[ns.parents[now]]):
                 is_renamed = row in snapshots.renamed_from or row in snapshots.renamed_to
                 (single if is_renamed or ns.ids[row] in self._changing else batch).append(row)
-        single += _count_files(ns, batch, _latest_policies(ns, batch), self._counts, is_former=True)
+        single += _count_files(ns, batch, self._counts, is_former=True)
         self._known.update([ns.ids[row] for row in set(batch).difference(single)])
         left = [(row, ns.ids[row], waiting[row]) for row in single]
         waiting.clear()

@@ -79,10 +79,10 @@ def latest_policy(ns: Namespace, inode_id: int) -> int:
     row = ns.index.find(inode_id)
     if row != NO_ROW:
         return effective_policy(ns, row)
-    row = ns.newest_row(inode_id)
+    row = ns.snapshots.deleted_inodes.get(inode_id, NO_ROW)
     if row == NO_ROW:
         return 0
-    policy_id = latest_own_policy(ns, inode_id) or _policy_above_deleted(ns, row)
+    policy_id = own_policy(ns, ns.snapshots.last_copy(row)) or _policy_above_deleted(ns, row)
     return _for_striped(policy_id) if policy_id and striping(ns, row) else policy_id
 
 

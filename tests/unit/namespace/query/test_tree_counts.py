@@ -56,6 +56,20 @@ def test_files_of_one_directory_with_different_layouts(world: Any) -> None:
     assert (counts.types[SSD], counts.types[DISK], counts.types[ARCHIVE]) == (101, 2, 30)
 
 
+@pytest.mark.parametrize("changed", [2, 30, 40])
+def test_files_with_earlier_states_among_others(world: Any, changed: int) -> None:
+    for number in range(40):
+        world.write(f"/d/{number}", 10)
+    for number in range(changed):
+        world.do(mutate.set_replication, f"/d/{number}", 5)
+    world.do(snapshots.allow, "/d")
+    world.do(snapshots.create, "/d", "s")
+    for number in range(changed):
+        world.do(mutate.set_replication, f"/d/{number}", 3)
+    counts, _ = finished(counting(world.ns, "/d"))
+    assert (counts.files, counts.length, counts.space) == (40, 400, 1200 + 20 * changed)
+
+
 def test_changes_in_a_pause_neither_repeat_nor_hide_other_files(new_world: Any) -> None:
     world = new_world(Limits(summary_step=10, block_size_min=1))
     for number in range(10, 60):
