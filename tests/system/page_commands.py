@@ -3,6 +3,7 @@
 A `sh` block is run. A block in another language is a file, whose first line is a comment with the
 name; a `python` block without a name is a program that is run at its place.
 `<!-- not run: REASON -->` or `<!-- needs: hadoop -->` before a block limits where it runs.
+The only change to the text is that `hdfsd doctor` gets the options of `IGNORE_SPACE`.
 """
 
 from __future__ import annotations

@@ -203,8 +203,8 @@ def _replace_datanodes(services: Sequence[Nameservice], old: str, new: str) -> S
     actors = ("-server", DATANODE_HOST, "-port", WEB_PORT, "-service", "DataNode")
     return Step(
         f"Replace the DataNodes, one at a time. {DATANODE_HOST}, {IPC_PORT} and {WEB_PORT} are"
-        " those of the DataNode. While one stops, pause Java's writers of striped files, which can"
-        " otherwise hang",
+        " those of the DataNode. First pause Java's writers of striped files, which can hang when"
+        " it stops, and resume them after these commands",
         (
             _ours("dfsadmin", "-shutdownDatanode", f"{DATANODE_HOST}:{IPC_PORT}", "upgrade"),
             f"while {old} --daemon status datanode; do sleep 1; done",

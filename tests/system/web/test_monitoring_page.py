@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import json
 import re
+import shutil
 import signal
 import subprocess
 import urllib.request
@@ -130,6 +131,9 @@ def test_the_doctor_finds_nothing_in_a_healthy_cluster(cluster: MiniCluster) -> 
     done = cluster.hdfsd("doctor", "--timeout", "20")
     summary = "Checked the configuration and 2 NameNodes, 3 JournalNodes, 3 DataNodes: "
     assert done.stdout.decode().startswith(summary)
+    disk = shutil.disk_usage(cluster.directory)
+    if disk.free > 0.15 * disk.total:
+        assert b"nearly-full" not in done.stdout
 
 
 def test_the_doctor_finds_what_is_broken(cluster: MiniCluster) -> None:

@@ -204,9 +204,9 @@ def _are_few(ns: Namespace, files: Sized) -> bool:
 def _count_alike(
     ns: Namespace, files: array[int], policies: list[int], counts: Counts
 ) -> list[int] | None:
-    """Counts replicated files of one layout and inherited policy that have at most one block. A few
-    of the inodes may be links, be open or have earlier states: those are returned, and not counted.
-    Returns None, and counts nothing, for any other inodes."""
+    """Counts a batch of replicated files that have one layout, one inherited policy, and at most
+    one block each. Links, open files and files with earlier states are returned uncounted. Returns
+    None, and counts nothing, if the batch is of another kind, or has many or only such inodes."""
     layouts, snapshots = values_at(ns.layout_of, files), ns.snapshots
     if not are_alike(layouts) or policies.count(policies[0]) < len(policies):
         return None
