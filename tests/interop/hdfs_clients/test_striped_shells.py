@@ -238,7 +238,9 @@ def test_short_groups_within_a_file_and_a_snapshot_that_ends_before_them(cluster
     cluster.ours.must("dfs", "-appendToFile", "-n", "source", path := f"{top}/0")
     cluster.wait_for_units(path)
     data = b"".join(DATA[:length] for length in lengths)
-    for group in (0, 1, 2):
+    # Java's reader avoids a DataNode for the rest of the file once a unit is missing there. So the
+    # whole file may lose only as many units as one group could.
+    for group in (0, 2):
         cluster.unit(path, 0, group).unlink()
     cluster.must_have(path, data + DATA[:7])
     cluster.must_have(f"{top}/.snapshot/s/0", data)
