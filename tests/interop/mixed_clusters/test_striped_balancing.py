@@ -33,6 +33,8 @@ SETTINGS = {
     "dfs.balancer.getBlocks.min-block-size": 1024,
     # Hadoop's balancer computes amounts from the capacity of the whole disk.
     "dfs.balancer.max-size-to-move": 2 * UNIT_BYTES,
+    # The decommission changes the balance, possibly after each of the few groups has moved once.
+    "dfs.balancer.movedWinWidth": 2000,
     "dfs.namenode.decommission.interval": "1s",
 }
 
