@@ -7,6 +7,7 @@ import shutil
 import signal
 import subprocess
 from collections.abc import Callable, Iterator
+from contextlib import ExitStack
 from pathlib import Path
 from typing import Any
 
@@ -14,6 +15,7 @@ import hypothesis
 import pytest
 
 from hdfsd.base import native
+from hdfsd.config.sizes import OFF
 from hdfsd.io.process import code_copy
 from hdfsd.minicluster.realm import PACKAGES as KERBEROS_PACKAGES
 from hdfsd.minicluster.realm import Realm
@@ -25,6 +27,7 @@ from tests.support.real.loop_disks import LoopDisks
 from tests.support.real.mini_cluster import PATIENT, MiniCluster, StartCluster, clusters
 from tests.support.real.processes import Processes
 from tests.support.real.zookeeper import ZooKeeper
+from tests.support.sizes import SetSizes, default_sizes
 from tests.support.waiting import PATIENCE_S
 
 ROOT = Path(__file__).resolve().parent.parent
@@ -56,13 +59,18 @@ def pytest_make_parametrize_id(val: object, argname: str) -> str | None:
     return argname if is_binary else None
 
 
-@pytest.fixture(scope="module", params=[0, 1 << 60], ids=["columns", "one by one"])
+@pytest.fixture(scope="module", params=[1, OFF], ids=["columns", "one by one"])
 def both_ways_to_load(request: pytest.FixtureRequest) -> Iterator[None]:
     """Images are loaded and saved as large ones are, then as small ones."""
-    with pytest.MonkeyPatch.context() as patched:
-        for module in ("image.load", "image.save", "namespace.state.usage", "namenode.state.state"):
-            patched.setattr(f"hdfsd.{module}.COLUMNS_FROM", request.param)
+    with default_sizes(columns_from=request.param):
         yield
+
+
+@pytest.fixture
+def set_sizes() -> Iterator[SetSizes]:
+    """Changes the default sizes (config.sizes) until the test ends."""
+    with ExitStack() as stack:
+        yield lambda **sizes: stack.enter_context(default_sizes(**sizes))
 
 
 def missing(what: str) -> None:

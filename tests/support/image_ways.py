@@ -6,10 +6,9 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from random import Random
 
-import pytest
-
 from hdfsd.base.errors import CorruptData, InvariantBroken
 from hdfsd.base.ids import Block, BlockId, GenStamp, InodeId, TxId
+from hdfsd.config.sizes import OFF
 from hdfsd.editlog import ops
 from hdfsd.image.load import load
 from hdfsd.image.save import save
@@ -19,6 +18,7 @@ from hdfsd.namespace.state import usage
 from hdfsd.namespace.state.inode import KEY_XATTR
 from hdfsd.namespace.state.tree import Namespace
 from tests.support.fakes.small_namenode import new_state, settings
+from tests.support.sizes import default_sizes
 
 HEADER = ImageHeader(7, TxId(55))
 _SETTINGS = settings()
@@ -27,17 +27,12 @@ _SETTINGS = settings()
 @contextmanager
 def way(*, as_columns: bool) -> Iterator[None]:
     """Selects a way. Batches are short, so that a small image has several."""
-    with pytest.MonkeyPatch.context() as patched:
-        for module in ("image.load", "image.save", "namespace.state.usage", "namenode.state.state"):
-            patched.setattr(f"hdfsd.{module}.COLUMNS_FROM", 0 if as_columns else 1 << 60)
-        for name in (
-            *("image.load.STEP_INODES", "image.load.STEP_DIRECTORIES"),
-            *("image.load_snapshots.BATCH_ROWS", "image.columns.save_inodes.BATCH_ROWS"),
-            "namespace.state.settled_files.BATCH_ROWS",
-        ):
-            patched.setattr(f"hdfsd.{name}", 23)
-        patched.setattr("hdfsd.image.columns.save_inodes._BATCH_WEIGHT", 60)
-        patched.setattr("hdfsd.namespace.state.settled_files.WIDE_LEVEL", 2)
+    with default_sizes(
+        columns_from=1 if as_columns else OFF,
+        batch_rows=15,
+        loaded_directories_step=23,
+        wide_level_from=2,
+    ):
         yield
 
 

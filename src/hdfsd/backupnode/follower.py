@@ -22,7 +22,7 @@ from hdfsd.namenode.state.state import NameNodeState
 from hdfsd.namenode.storage.name_directories import NameStorage
 from hdfsd.ports.clock import Clock
 from hdfsd.secondary.signature import Segment
-from hdfsd.standby.replay import STEP_TXNS, replay
+from hdfsd.standby.replay import replay
 
 log = logging.getLogger(__name__)
 
@@ -124,7 +124,7 @@ class Follower:
                 return
             for count, (op, txid) in enumerate(ops, 1):
                 self._state.replay(op, txid, self._clock.now_ms())
-                if count % STEP_TXNS == 0:
+                if count % self._state.namespace.sizes.replayed_txns_step == 0:
                     await asyncio.sleep(0)
 
     # --- checkpoints ---
@@ -192,5 +192,6 @@ async def apply_contiguous(state: NameNodeState, local: LocalEdits, clock: Clock
             # segment.
             offset=offset + offset_of(data[offset:], first[1], next_txid),
             last_txid=last_txid,
+            sizes=state.namespace.sizes,
         ):
             await asyncio.sleep(0)

@@ -20,7 +20,6 @@ from hdfsd.namespace.state.former_paths import cost_of, last_path, search_below
 from hdfsd.namespace.state.tree import Namespace
 
 INT_MAX = (1 << 31) - 1
-BLOCKS_PER_STEP = 1000
 
 
 class CorruptBlock(NamedTuple):
@@ -63,7 +62,7 @@ def list_corrupt_blocks(
             cost += cost_of(block.path)
         if len(found) >= ns.limits.corrupt_files_max:
             break
-        if cost >= BLOCKS_PER_STEP:
+        if cost >= ns.sizes.checked_blocks_step:
             cost = 0
             yield
     return Page(found, str(position))

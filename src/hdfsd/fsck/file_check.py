@@ -21,12 +21,8 @@ from hdfsd.namespace.state.attributes import default_policy, striping
 from hdfsd.namespace.state.storage_policy import STRIPING_POLICY_IDS
 from hdfsd.namespace.state.tree import Namespace
 
-STEP_WORK = 2_000
-"""The amount of work between two pauses, in units of roughly one microsecond."""
 FILE_WORK, QUICK_BLOCK_WORK, BLOCK_WORK, UNIT_WORK = 5, 2, 25, 10
 LEVELS_PER_WORK = 8
-BLOCKS_IN_FILE_MAX = STEP_WORK // QUICK_BLOCK_WORK
-"""A file with more blocks than this is checked in steps."""
 FILES_PER_DOT = 100
 
 
@@ -70,6 +66,7 @@ class FileCheck:
         self.striped_totals = Totals()
         self.storage = StorageSummary() if options.storage_policies else None
         self.text: list[str] = []
+        self.step = ns.sizes.fsck_step
         self.work = 0
         """The work since the last pause. The caller resets it."""
         self.is_damaged = False
@@ -89,7 +86,9 @@ class FileCheck:
         block_ids, size = ns.blocks.tail(row, 0)
         replication, _, _, ec_policy_id = ns.layouts[ns.layout_of[row]]
         count, replicas = len(block_ids), 0
-        if count > BLOCKS_IN_FILE_MAX or (replication < self._minimum and not ec_policy_id):
+        if count * QUICK_BLOCK_WORK > self.step or (
+            replication < self._minimum and not ec_policy_id
+        ):
             return False
         for block_id in block_ids:
             block_row = self._blocks.row(block_id)
@@ -144,7 +143,7 @@ class FileCheck:
             if block is not written:
                 self._check(found, block, replication, findings)
             self.work += BLOCK_WORK if layout is None else UNIT_WORK * layout.units
-            if self.work >= STEP_WORK:
+            if self.work >= self.step:
                 yield
         if written is not None and self._shows_blocks:
             self._describe_written(written, findings)

@@ -12,7 +12,7 @@ from hdfsd.base.java.formats import date_text
 from hdfsd.blocks.manager import BlockManager
 from hdfsd.fsck.block_lookup import BlockLookup
 from hdfsd.fsck.corrupt_files import lines_with_snapshots, list_corrupt_blocks
-from hdfsd.fsck.file_check import FILE_WORK, STEP_WORK, FileCheck
+from hdfsd.fsck.file_check import FILE_WORK, FileCheck
 from hdfsd.fsck.options import SHOW_PROGRESS, FsckOptions
 from hdfsd.fsck.replicas import Replicas
 from hdfsd.fsck.totals import erasure_coded_summary, replicated_summary
@@ -148,7 +148,7 @@ class Report:
                     yield found.path
                     take_break()
             check.work += FILE_WORK
-            if check.work >= STEP_WORK:
+            if check.work >= check.step:
                 yield None
                 take_break()
 

@@ -24,7 +24,6 @@ from hdfsd.namespace.state.inode import DIRECTORY, FILE
 from hdfsd.namespace.state.snapshot import CURRENT
 from hdfsd.namespace.state.tree import Namespace
 
-CHILDREN_AT_ONCE = 1000
 ENTERED = -1
 """The kind with which a directory is first reported, before its snapshots and the directory itself
 are visited."""
@@ -167,7 +166,7 @@ class TreeWalk:
             directory.breaks = breaks
         rows = ns.children.rows.get(state)
         first = ns.children.index_after(state, directory.after) if directory.after else 0
-        chosen = rows[first : first + CHILDREN_AT_ONCE] if rows is not None else ()
+        chosen = rows[first : first + ns.sizes.fsck_children] if rows is not None else ()
         if not chosen:
             self._open.pop()
             return

@@ -27,7 +27,6 @@ from hdfsd.image.repairs import Repairs
 from hdfsd.image.sections import ImageHeader, ImageReader, Records
 from hdfsd.image.string_table import read_strings
 from hdfsd.namespace.state import inode_records, usage
-from hdfsd.namespace.state.inode import BATCH_ROWS, COLUMNS_FROM
 from hdfsd.namespace.state.retained import EcPolicyRecord, layout_of_schema, schema_in
 from hdfsd.namespace.state.tree import Namespace
 from hdfsd.wire.integers import int32, int64
@@ -36,8 +35,6 @@ from hdfsd.wire.messages import fsimage as pb
 
 REQUIRED_SECTIONS = (sections.NS_INFO, sections.STRING_TABLE, sections.INODE, sections.INODE_DIR)
 
-STEP_INODES = BATCH_ROWS
-STEP_DIRECTORIES = 1_000
 
 Field = Literal["file", "directory", "symlink"]
 T = TypeVar("T")
@@ -80,9 +77,11 @@ def load_in_steps(
     inodes = _InodeLoader(reader, namespace, strings, repairs)
     yield from inodes.run()
     snapshots = SnapshotLoader(reader, namespace, inodes.unpacker, repairs)
-    snapshots.references(as_columns=inodes.count >= COLUMNS_FROM)
+    snapshots.references(as_columns=inodes.count >= namespace.sizes.columns_from)
     snapshots.snapshots()
-    yield from _load_directories(reader, snapshots, inodes.count)
+    yield from _load_directories(
+        reader, snapshots, inodes.count, namespace.sizes.loaded_directories_step
+    )
     snapshots.diffs()
     _load_files_under_construction(reader, namespace, repairs)
     _load_secrets(reader, namespace)
@@ -246,9 +245,9 @@ class _InodeLoader:
         head = records.take(pb.INodeSection)
         self._last_id = head.lastInodeId
         self.count = head.numInodes
-        for start in range(0, self.count, STEP_INODES):
+        for start in range(0, self.count, size := self._namespace.sizes.batch_rows):
             yield start, self.count
-            self._restore_next(min(STEP_INODES, self.count - start))
+            self._restore_next(min(size, self.count - start))
             if not records and not self._repairs.is_strict:
                 break
         # Hadoop reads to the end of the section, whatever its head says.
@@ -263,7 +262,7 @@ class _InodeLoader:
         self._namespace.snapshots.last_inode_id = self._last_id
 
     def _restore_next(self, count: int) -> None:
-        if self.count < COLUMNS_FROM:
+        if self.count < self._namespace.sizes.columns_from:
             for _ in range(count):
                 self._next()
             return
@@ -326,10 +325,10 @@ a cycle that keeps the whole image in memory."""
 
 
 def _load_directories(
-    reader: ImageReader, snapshots: SnapshotLoader, inodes: int
+    reader: ImageReader, snapshots: SnapshotLoader, inodes: int, step: int
 ) -> Generator[tuple[int, int], None, None]:
     records = reader.records(sections.INODE_DIR)
     while records:
-        snapshots.directories(records, STEP_DIRECTORIES)
+        snapshots.directories(records, step)
         if records:
             yield inodes, inodes

@@ -23,7 +23,6 @@ from hdfsd.image.restore_snapshots import (
     SnapshotRestorer,
 )
 from hdfsd.image.sections import ImageReader, Records
-from hdfsd.namespace.state.inode import BATCH_ROWS
 from hdfsd.namespace.state.tree import Namespace
 from hdfsd.wire.integers import int32
 from hdfsd.wire.messages import fsimage as pb
@@ -32,8 +31,6 @@ if TYPE_CHECKING:
     from hdfsd.image.columns.load_tree import TreeLoader
 
 _Entry = pb.SnapshotDiffSection.DiffEntry
-_BATCH_BYTES = 1 << 17
-"""The size from which no more lists of children are added to a batch."""
 
 
 class _WaitingFiles:
@@ -121,7 +118,7 @@ class SnapshotLoader:
         """Loads at least one of the next entries of INODE_DIR."""
         first, kind = records.next, pb.INodeDirectorySection.DirEntry
         starts, ends = records.skip(count_max)
-        count = max(1, bisect_left(starts, first + _BATCH_BYTES))
+        count = max(1, bisect_left(starts, first + self._namespace.sizes.decoded_children_bytes))
         if self._columns is not None and starts:
             moved = self._columns.children(records.data, starts[:count], ends[:count])
             if moved is not None:
@@ -163,7 +160,7 @@ class SnapshotLoader:
                     self._restorer.add_directory(entry.inodeId, found)
             elif not (self._columns and waiting.add(records, entry.inodeId, entry.numOfDiff)):
                 self._add_file(records, entry.inodeId, entry.numOfDiff)
-            elif len(waiting.spans[0]) >= BATCH_ROWS:
+            elif len(waiting.spans[0]) >= self._namespace.sizes.batch_rows:
                 self._add_files(records, waiting)
                 waiting = _WaitingFiles()
         self._add_files(records, waiting)

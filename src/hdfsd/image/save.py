@@ -14,7 +14,7 @@ from hdfsd.image.sections import NO_CODEC, ImageHeader, delimited
 from hdfsd.image.string_table import string_records
 from hdfsd.namespace.checks.cache_pools import sorted_names
 from hdfsd.namespace.state import inode_records
-from hdfsd.namespace.state.inode import COLUMNS_FROM, FileRow
+from hdfsd.namespace.state.inode import FileRow
 from hdfsd.namespace.state.pending_recovery import machine_in_image
 from hdfsd.namespace.state.tree import Namespace
 from hdfsd.wire.integers import uint32, uint64
@@ -41,7 +41,7 @@ def _sections(namespace: Namespace, header: ImageHeader) -> Iterator[tuple[str, 
     strings = StringNumbers()
     packer = InodePacker(namespace, strings)
     columns = None
-    if namespace.inode_count >= COLUMNS_FROM:
+    if namespace.inode_count >= namespace.sizes.columns_from:
         from hdfsd.image.columns.save_inodes import ColumnSaver
 
         columns = ColumnSaver(namespace, packer)

@@ -293,6 +293,7 @@ class NameNodeServer:
             self._journal_maker(info) or (lambda: LocalReader(ports.disk, storage)),
             settings.inotify_events_max,
             lambda: lifecycle.durable_txid,
+            settings.sizes,
         )
         services = self._services(context, lifecycle, monitors, principals, subordinates)
         await lifecycle.start()

@@ -7,15 +7,9 @@ from typing import NamedTuple
 
 from hdfsd.base.errors import CorruptData, NotBuilt
 from hdfsd.base.ids import NAMENODE_LAYOUT_VERSION, TxId
+from hdfsd.config.sizes import ORDINARY, Sizes
 from hdfsd.editlog import codec
 from hdfsd.editlog.ops import EditOp
-
-STEP_TXNS = 500
-"""The number of transactions per step. They take a few milliseconds, so that health checks in
-between are not delayed."""
-RUN_PAUSE_TXNS_MAX = 64
-"""The native extension applies runs of ordinary edits at once (`ApplyRun`). Each time that it
-declines, twice as many edits are applied in Python before it is tried again, up to this number."""
 
 Apply = Callable[[EditOp, TxId], bool | None]
 """A function that applies one op. It returns True to end the step, if the caller has something to
@@ -46,6 +40,7 @@ def replay(
     apply_run: ApplyRun | None = None,
     offset: int = 0,
     last_txid: TxId | None = None,
+    sizes: Sizes = ORDINARY,
 ) -> Iterator[None]:
     """Applies the ops of `data`, which begin at `offset`, from `next_txid` on, in steps.
 
@@ -61,7 +56,8 @@ def replay(
     if layout_version != NAMENODE_LAYOUT_VERSION:
         apply_run = None
     txid: int | None = None  # The txid of the last op that was read.
-    step_end, run_txid, pause = next_txid + STEP_TXNS, next_txid, 1
+    step = sizes.replayed_txns_step
+    step_end, run_txid, pause = next_txid + step, next_txid, 1
     while (txid is None or txid != last_txid) and not codec.at_clean_end(data, offset):
         ends_step: bool | None = False
         if apply_run is not None and next_txid >= run_txid and txid in (None, next_txid - 1):
@@ -71,7 +67,7 @@ def replay(
             if count:
                 txid, pause = next_txid - 1, 1
             if next_txid != end_txid or not count:
-                run_txid, pause = next_txid + pause, min(2 * pause, RUN_PAUSE_TXNS_MAX)
+                run_txid, pause = next_txid + pause, min(2 * pause, sizes.declined_txns)
         else:
             op, txid, offset = codec.next_op(data, offset, layout_version, where, txid)
             if txid < next_txid:
@@ -81,5 +77,5 @@ def replay(
             ends_step = apply(op, TxId(txid))
             next_txid += 1
         if ends_step or next_txid == step_end:
-            step_end = next_txid + STEP_TXNS
+            step_end = next_txid + step
             yield

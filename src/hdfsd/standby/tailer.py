@@ -10,6 +10,7 @@ from hdfsd.base.errors import LinkError, QuorumLost, RemoteFault
 from hdfsd.base.ids import TxId
 from hdfsd.base.log_backoff import Absence
 from hdfsd.config.settings.namenode import TailSettings
+from hdfsd.config.sizes import ORDINARY, Sizes
 from hdfsd.editlog.ops import EditOp
 from hdfsd.ports.clock import Clock
 from hdfsd.ports.journal import JournalReader
@@ -40,6 +41,7 @@ class Tailer:
         prepare: Callable[[], Awaitable[None]],
         between_steps: Callable[[], Awaitable[None]] | None = None,
         apply_run: ApplyRun | None = None,
+        sizes: Sizes = ORDINARY,
     ) -> None:
         """Stores the callbacks. `on_caught_up` is called whenever the journal has nothing more.
         `prepare` is called before the journal is read, and its errors are treated like those of the
@@ -48,6 +50,7 @@ class Tailer:
         self._apply = apply
         self._step_end_ms = 0
         self._apply_run = apply_run
+        self._sizes = sizes
         self._applied_txid = applied_txid
         self._clock = clock
         self._settings = settings
@@ -114,6 +117,7 @@ class Tailer:
                 where=where,
                 apply=self._apply_in_time,
                 apply_run=self._apply_run,
+                sizes=self._sizes,
             ):
                 await asyncio.sleep(0)
                 if self._between_steps is not None:

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from hdfsd.fsck import corrupt_files
 from hdfsd.fsck.corrupt_files import Page, first_corrupt_blocks, list_corrupt_blocks
 from tests.support.fakes.checked_files import CheckedFiles
+from tests.support.sizes import SetSizes
 
 
 def page(files: CheckedFiles, path: str = "/", cookie: str | None = None) -> Page:
@@ -21,8 +21,8 @@ def page(files: CheckedFiles, path: str = "/", cookie: str | None = None) -> Pag
 
 
 @pytest.fixture
-def files(monkeypatch: pytest.MonkeyPatch) -> CheckedFiles:
-    monkeypatch.setattr(corrupt_files, "BLOCKS_PER_STEP", 1)
+def files(set_sizes: SetSizes) -> CheckedFiles:
+    set_sizes(checked_blocks_step=1)
     made = CheckedFiles("a", dfs__namenode__max_corrupt_file_blocks_returned="2")
     for path in ("/d/1", "/d/2", "/dd", "/d/3"):
         (block,) = made.add(path, 10, on=("a",))

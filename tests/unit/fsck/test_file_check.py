@@ -11,6 +11,7 @@ from hdfsd.blocks.host_lists import HostEntry, HostLists
 from hdfsd.config.replicas.placement import PlacementPolicy
 from hdfsd.fsck import file_check
 from tests.support.fakes.checked_files import SUPERUSER, CheckedFiles
+from tests.support.sizes import SetSizes
 
 POOL = "BP-1-127.0.0.1-1"
 
@@ -137,9 +138,9 @@ def test_storage_policies(files: CheckedFiles) -> None:
 
 
 def test_files_with_many_blocks_are_checked_in_steps(
-    files: CheckedFiles, monkeypatch: pytest.MonkeyPatch
+    files: CheckedFiles, set_sizes: SetSizes
 ) -> None:
-    monkeypatch.setattr(file_check, "STEP_WORK", 2 * file_check.BLOCK_WORK)
+    set_sizes(fsck_step=2 * file_check.BLOCK_WORK)
     blocks: list[Block] = files.add("/f", *[10] * 5)
     check = files.report(files=True, blocks=True)
     steps = check.body(SUPERUSER, "")

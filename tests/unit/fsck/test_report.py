@@ -10,6 +10,7 @@ from hdfsd.base.errors import AccessControl
 from hdfsd.fsck import report
 from hdfsd.namespace.checks.permission import Principal
 from tests.support.fakes.checked_files import STARTED, SUPERUSER, CheckedFiles
+from tests.support.sizes import SetSizes
 
 SUMMARY = """
 Status: HEALTHY
@@ -148,8 +149,8 @@ def test_pages_of_corrupt_blocks(files: CheckedFiles) -> None:
     assert "has no more CORRUPT files" in text
 
 
-def test_progress_and_pauses(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(report, "STEP_WORK", 3 * report.FILE_WORK)
+def test_progress_and_pauses(set_sizes: SetSizes) -> None:
+    set_sizes(fsck_step=3 * report.FILE_WORK)
     files = CheckedFiles("a", "b")
     for number in range(210):
         files.add(f"/d/f{number:03}")

@@ -7,11 +7,11 @@ from collections.abc import Callable
 import pytest
 
 from hdfsd.base.errors import AccessControl
-from hdfsd.fsck import tree_walk
 from hdfsd.fsck.tree_walk import ENTERED, TreeWalk
 from hdfsd.namespace.checks.permission import Principal
 from hdfsd.namespace.state.inode import DIRECTORY
 from tests.support.fakes.checked_files import SUPERUSER, CheckedFiles, c
+from tests.support.sizes import SetSizes
 
 
 def visited(
@@ -43,15 +43,13 @@ def files() -> CheckedFiles:
     return made
 
 
-def test_the_order_is_that_of_listings(
-    files: CheckedFiles, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_the_order_is_that_of_listings(files: CheckedFiles, set_sizes: SetSizes) -> None:
     everything = ["//", "/a", "/d/", "/d/b", "/d/e/", "/d/e/f", "/d/z", "/x"]
     assert visited(files) == everything
     assert visited(files, "/d/e") == ["/d/e/", "/d/e/f"]
     assert visited(files, "/d/z") == ["/d/z"]
     assert visited(files, "/none") == []
-    monkeypatch.setattr(tree_walk, "CHILDREN_AT_ONCE", 1)
+    set_sizes(fsck_children=1)
     assert visited(files) == everything
 
 

@@ -25,6 +25,7 @@ from tests.support.contradictions import (
     saved,
     view_of,
 )
+from tests.support.sizes import SetSizes
 from tests.support.snapshot_tree import FIRST, Tree
 
 A, B, MOVED, GONE, FILE, OLD, NEW = range(FIRST, FIRST + 7)
@@ -140,9 +141,9 @@ def test_all_inodes_are_read_whatever_their_count_says(count: int) -> None:
 
 @pytest.mark.parametrize("columns_from", [1, 1000])
 def test_blocks_that_hadoop_has_deleted_get_a_possible_length(
-    columns_from: int, monkeypatch: pytest.MonkeyPatch
+    columns_from: int, set_sizes: SetSizes
 ) -> None:
-    monkeypatch.setattr("hdfsd.image.load.COLUMNS_FROM", columns_from)
+    set_sizes(columns_from=columns_from)
     image, repairs = records(), []
     for inode_id in OLD, NEW:
         image.inodes[inode_id].file.blocks[0].numBytes = 2**63 - 1

@@ -8,9 +8,10 @@ from hypothesis import strategies as st
 
 from hdfsd.base.errors import CorruptData
 from hdfsd.base.ids import NAMENODE_LAYOUT_VERSION, TxId
+from hdfsd.config.sizes import ORDINARY
 from hdfsd.editlog import codec
 from hdfsd.editlog.ops import DeleteOp, EditOp
-from hdfsd.standby.replay import STEP_TXNS, replay
+from hdfsd.standby.replay import replay
 
 
 def op(txid: int) -> DeleteOp:
@@ -57,14 +58,14 @@ def test_a_missing_transaction_is_named() -> None:
 
 
 def test_replay_pauses_after_a_fixed_number_of_transactions() -> None:
-    applied, steps = run(frames(1, 2 * STEP_TXNS + 1), 1)
-    assert (len(applied), steps) == (2 * STEP_TXNS + 1, 2)
+    applied, steps = run(frames(1, 2 * ORDINARY.replayed_txns_step + 1), 1)
+    assert (len(applied), steps) == (2 * ORDINARY.replayed_txns_step + 1, 2)
 
 
 def test_edits_are_applied_lazily() -> None:
     applied: list[int] = []
     steps = replay(
-        frames(1, STEP_TXNS + 1),
+        frames(1, ORDINARY.replayed_txns_step + 1),
         NAMENODE_LAYOUT_VERSION,
         next_txid=1,
         where="",
@@ -72,7 +73,7 @@ def test_edits_are_applied_lazily() -> None:
     )
     assert applied == []
     next(steps)
-    assert len(applied) == STEP_TXNS
+    assert len(applied) == ORDINARY.replayed_txns_step
 
 
 def test_data_may_begin_behind_a_header_and_end_before_a_torn_tail() -> None:

@@ -5,12 +5,10 @@ from __future__ import annotations
 from array import array
 from itertools import compress
 
-_NUMPY_FROM = 64
-"""The number of rows from which numpy is faster than a loop."""
 
-
-def values_at(column: array[int], rows: array[int]) -> array[int]:
-    if len(rows) < _NUMPY_FROM:
+def values_at(column: array[int], rows: array[int], numpy_from: int = 0) -> array[int]:
+    """Returns the values of these rows. It uses numpy for at least `numpy_from` rows."""
+    if len(rows) < numpy_from:
         return array(column.typecode, [column[row] for row in rows])
     import numpy as np
 
@@ -21,14 +19,16 @@ def are_alike(values: array[int]) -> bool:
     return values[1:] == values[:-1]
 
 
-def divided(column: array[int], rows: array[int], value: int) -> tuple[array[int], array[int]]:
+def divided(
+    column: array[int], rows: array[int], value: int, numpy_from: int = 0
+) -> tuple[array[int], array[int]]:
     """Returns the rows that have this value in a column of single bytes, and the other rows."""
-    values = values_at(column, rows).tobytes()
+    values = values_at(column, rows, numpy_from).tobytes()
     if not (count := values.count(value)):
         return rows[:0], rows
     if count == len(rows):
         return rows, rows[:0]
-    if len(rows) < _NUMPY_FROM:
+    if len(rows) < numpy_from:
         found = compress(rows, [one == value for one in values])
         others = compress(rows, [one != value for one in values])
         return array(rows.typecode, found), array(rows.typecode, others)

@@ -10,6 +10,7 @@ from hdfsd.config.replicas.outliers import OutlierSettings
 from hdfsd.config.replicas.placement import PlacementPolicy
 from hdfsd.config.second_replica import MIN_REPLICATION_KEY, requires_second_replica
 from hdfsd.config.silence import SUSPECT_KEY, suspect_after_ms, suspects_early
+from hdfsd.config.sizes import ORDINARY, Sizes
 
 REPAIR_LIMITS = ("streams_max", "streams_hard_max", "work_multiplier", "decommission_interval_ms")
 """The settings whose defaults do not bind the repairs between two rounds (blocks.pacing)."""
@@ -72,6 +73,7 @@ class BlockSettings:
     """Whether the site's Java clients continue when they get no replacement for a DataNode."""
     column_rows_min: int = field(default=24, kw_only=True)
     """The number of blocks from which it is faster to judge them at once (blocks.columns)."""
+    sizes: Sizes = field(default=ORDINARY, kw_only=True)
     requires_second_replica: bool = field(default=False, kw_only=True)
     avoid_suspects_for_read: bool = setting("dfs.namenode.avoid.read.stale.datanode", unset=True)
     avoid_suspects_for_write: bool = setting("dfs.namenode.avoid.write.stale.datanode", unset=True)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import math
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from hdfsd.base.errors import NotBuilt
 from hdfsd.base.ids import Address
@@ -43,6 +43,7 @@ from hdfsd.config.settings.bookkeeper import BookKeeperSettings
 from hdfsd.config.settings.locks import takeover_silence_ms
 from hdfsd.config.settings.metadata_scan import MetadataScanSettings
 from hdfsd.config.settings.namespace import Limits
+from hdfsd.config.sizes import Sizes
 from hdfsd.config.web_addresses import bound_to, web_addresses
 
 IN_PROGRESS_TAIL_PERIOD_MS = 250
@@ -388,6 +389,14 @@ class NameNodeSettings:
     @property
     def ha(self) -> bool:
         return bool(self.peers)
+
+    @property
+    def sizes(self) -> Sizes:
+        return self.limits.sizes
+
+    def with_sizes(self, sizes: Sizes) -> NameNodeSettings:
+        limits, blocks = replace(self.limits, sizes=sizes), replace(self.blocks, sizes=sizes)
+        return replace(self, limits=limits, blocks=blocks)
 
     @classmethod
     def from_configuration(cls, conf: Configuration, is_local: LocalHost) -> NameNodeSettings:

@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.fields import default_of, keyed_values, protected_directories, setting
 from hdfsd.config.replicas.storage_policies import PolicySettings
+from hdfsd.config.sizes import ORDINARY, Sizes
 
 EC_POLICY_KEY = "dfs.namenode.ec.system.default.policy"
 LEASE_SOFT_LIMIT_MS = 60_000
@@ -80,6 +81,7 @@ class Limits:
     user_ec_policies_allowed: bool = setting(
         "dfs.namenode.ec.userdefined.policy.allowed", optional=True
     )
+    sizes: Sizes = ORDINARY
 
     @classmethod
     def from_configuration(cls, conf: Configuration) -> Limits:

@@ -13,13 +13,13 @@ import numpy as np
 from numpy.typing import NDArray
 
 from hdfsd.image.saved_snapshots import all_rows
-from hdfsd.namespace.state.inode import BATCH_ROWS, DIRECTORY
+from hdfsd.namespace.state.inode import DIRECTORY
 from hdfsd.namespace.state.tree import Namespace
 
 
 def saved_rows(ns: Namespace) -> Iterator[NDArray[np.int64]]:
     rows = all_rows(ns)
-    while (batch := np.fromiter(islice(rows, BATCH_ROWS), np.int64)).size:
+    while (batch := np.fromiter(islice(rows, ns.sizes.batch_rows), np.int64)).size:
         yield batch
 
 

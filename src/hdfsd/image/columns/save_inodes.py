@@ -34,7 +34,7 @@ from hdfsd.image.columns.encode import (
     text,
 )
 from hdfsd.image.inodes import InodePacker
-from hdfsd.namespace.state.inode import BATCH_ROWS, DIRECTORY, FILE
+from hdfsd.namespace.state.inode import DIRECTORY, FILE
 from hdfsd.namespace.state.inode_columns import (
     Flags,
     Integers,
@@ -50,7 +50,6 @@ from hdfsd.namespace.state.tree import Namespace
 
 Encode = Callable[[int], bytes]
 """A function that returns the records of a single row, for the rows that are not ordinary."""
-_BATCH_WEIGHT = 4 * BATCH_ROWS
 
 
 def _saved_rows(ns: Namespace) -> Integers:
@@ -129,10 +128,10 @@ class ColumnSaver:
 
     def _batches(self, rows: Integers) -> Iterator[Integers]:
         """Divides rows into batches, which are shorter if their files are long."""
-        for start in range(0, len(rows), BATCH_ROWS):
-            batch = rows[start : start + BATCH_ROWS]
+        for start in range(0, len(rows), size := self._ns.sizes.batch_rows):
+            batch = rows[start : start + size]
             counts = block_counts(self._ns, self._files.states[batch].astype(np.int64))
-            yield from (batch[part] for part in _parts(counts))
+            yield from (batch[part] for part in _parts(self._ns, counts))
 
     def inodes(self, encode: Encode) -> Iterator[bytes]:
         """Yields the records of INODE after its head."""
@@ -202,7 +201,7 @@ class ColumnSaver:
         directories = self._rows[is_listed[self._rows]]
         all_lists = list(map(ns.children.rows.get, directories.tolist(), repeat(array("i"))))
         all_counts = np.fromiter(map(len, all_lists), np.int64)
-        for part in _parts(all_counts + 1):
+        for part in _parts(self._ns, all_counts + 1):
             rows, counts = directories[part], all_counts[part]
             children = np.frombuffer(b"".join(all_lists[part]), np.int32)
             alone = is_deleted[rows] | (sums(is_renamed[children], counts) > 0)
@@ -249,7 +248,8 @@ class ColumnSaver:
             yield joined([*spread(ordinary, parts), attributes.others]).data
 
 
-def _parts(weights: Integers) -> Iterator[slice]:
+def _parts(ns: Namespace, weights: Integers) -> Iterator[slice]:
     """Divides items into runs of a similar weight, which bounds the memory for encoding them."""
-    starts = np.flatnonzero(np.diff(np.cumsum(weights) // _BATCH_WEIGHT, prepend=-1)).tolist()
+    runs = np.cumsum(weights) // (4 * ns.sizes.batch_rows)
+    starts = np.flatnonzero(np.diff(runs, prepend=-1)).tolist()
     return map(slice, starts, [*starts[1:], None])

@@ -27,7 +27,6 @@ from hdfsd.wire.storage_policies import RAM_DISK
 
 log = logging.getLogger(__name__)
 
-BLOCKS_PER_STEP = 100
 SCRUBBER = Principal("lazy persist scrubber", is_superuser=True)
 
 
@@ -51,7 +50,7 @@ def scrub(state: NameNodeState, clock: Clock) -> Generator[None, None, None]:
             return
         if (path := _lost_file(state, block_id)) is not None:
             _delete(state, clock, path)
-        if number % BLOCKS_PER_STEP == 0:
+        if number % ns.sizes.scrubbed_blocks_step == 0:
             yield
 
 

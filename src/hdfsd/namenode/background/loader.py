@@ -179,6 +179,7 @@ async def replay_local(
             apply_run=lambda edits: replay_run(state, edits, now_ms),
             offset=offset,
             last_txid=last_txid,
+            sizes=state.namespace.sizes,
         )
         for _ in steps:
             state.startup.follow(state.blocks.safe_mode, state.applied_txid)

@@ -21,9 +21,6 @@ from hdfsd.ports.key_provider import EncryptedKey, KmsUnreachable
 
 log = logging.getLogger(__name__)
 
-INODES_PER_STEP = 200
-FILES_PER_STEP = 50
-"""The number of keys that are stored without yielding to the event loop."""
 POLL_S = 0.5
 T = TypeVar("T")
 
@@ -99,7 +96,7 @@ class Reencrypter:
         while (room := self._settings.batch_files - len(old)) and not walk.is_at_end:
             if not self._may_continue(walk):
                 return None
-            old += walk.advance(min(room, INODES_PER_STEP))
+            old += walk.advance(min(room, self._state.namespace.sizes.reencrypted_inodes_step))
             yield
         return old
 
@@ -119,10 +116,11 @@ class Reencrypter:
         self, walk: Walk, old: Sequence[OldKey], new: Sequence[EncryptedKey] | None
     ) -> Generator[None, None, bool]:
         """Returns whether the whole batch was stored."""
-        for first in range(0, len(old), FILES_PER_STEP):
+        step = self._state.namespace.sizes.reencrypted_files_step
+        for first in range(0, len(old), step):
             if not self._may_continue(walk):
                 return False
-            part = slice(first, first + FILES_PER_STEP)
+            part = slice(first, first + step)
             ops = walk.replace(old[part], None if new is None else new[part])
             self._state.commit(ops, self._clock.now_ms())
             yield

@@ -33,9 +33,6 @@ from hdfsd.ports.journal import JournalReader
 
 log = logging.getLogger(__name__)
 
-FIRST_TXNS = 5_000
-"""The number of transactions in the first read. The range is then doubled until its first edits are
-old enough."""
 PROBED_TXNS, FIRST_SEGMENTS = 256, 8
 """If the last PROBED_TXNS transactions fill more than FIRST_SEGMENTS segments, the first read takes
 only that many, because each segment costs a request."""
@@ -105,7 +102,11 @@ async def load_recent_calls(
     """
     if last_txid is None:
         last_txid = state.applied_txid
-    next_txid, count, undated = TxId(last_txid + 1), await _first_count(reader, last_txid), 0
+    next_txid, count, undated = (
+        TxId(last_txid + 1),
+        await _first_count(reader, last_txid, state.namespace.sizes.recalled_txns),
+        0,
+    )
     gone_txid = 0  # The newest transaction known to be missing; bisection finds the others.
     is_asked_again = may_return = False
     while next_txid > gone_txid + 1 and last_txid - next_txid < RETRY_ENTRIES_MAX:
@@ -135,7 +136,7 @@ async def load_recent_calls(
     return last_txid + 1 - next_txid
 
 
-async def _first_count(reader: JournalReader, last_txid: TxId) -> int:
+async def _first_count(reader: JournalReader, last_txid: TxId, usual: int) -> int:
     """Returns the number of transactions for the first read."""
     if last_txid > PROBED_TXNS:
         with suppress(CorruptData, LinkError, QuorumLost, RemoteFault):  # The read will tell.
@@ -143,7 +144,7 @@ async def _first_count(reader: JournalReader, last_txid: TxId) -> int:
             firsts = [one.first_txid for one in found if one.first_txid <= last_txid]
             if len(firsts) > FIRST_SEGMENTS:
                 return last_txid + 1 - firsts[-FIRST_SEGMENTS]
-    return FIRST_TXNS
+    return usual
 
 
 async def _restore_chunk(

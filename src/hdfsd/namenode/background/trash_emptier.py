@@ -22,7 +22,6 @@ from hdfsd.rpc.policy import Work
 
 log = logging.getLogger(__name__)
 
-NAMES_PER_STEP = 500
 SAFE_MODE_POLL_S = 1
 EMPTIER = Principal("trash emptier", is_superuser=True)
 Change = Callable[[RequestInfo], Sequence[EditOp] | Work | None]
@@ -107,13 +106,14 @@ class TrashEmptier:
     async def _names_in(self, directory: str) -> AsyncIterator[list[str]]:
         """Lists a directory in steps; it may change in between."""
         ns, after = self._state.namespace, b""
+        step = ns.sizes.trash_names_step
         while True:
             row = ns.lookup(directory)
             first = ns.children.index_after(row, after) if after else 0
-            rows = ns.children.rows.get(row, ())[first : first + NAMES_PER_STEP]
+            rows = ns.children.rows.get(row, ())[first : first + step]
             names = [ns.names[child].decode() for child in rows]
             yield names
-            if len(names) < NAMES_PER_STEP:
+            if len(names) < step:
                 return
             after = names[-1].encode()
             await next_turn(self._state, Priority.HOUSEKEEPING)

@@ -25,7 +25,6 @@ from hdfsd.security.tokens.encoding import HDFS_KIND, parse_identifier
 log = logging.getLogger(__name__)
 
 CHECK_INTERVAL_MS = 5_000
-REMOVALS_PER_STEP = 200
 
 
 class DelegationTokens:
@@ -122,19 +121,22 @@ class DelegationTokens:
     def remove_expired(self) -> Generator[None, None, None]:
         """Cancels the expired tokens in steps."""
         context, now_ms = self._context, self._context.clock.wall_ms()
-        expired = self._rules.expired(now_ms)
+        expired, step = (
+            self._rules.expired(now_ms),
+            context.state.namespace.sizes.expired_tokens_step,
+        )
         if expired:
             log.info("removing %d expired delegation tokens", len(expired))
         while expired and context.state.is_serving:
             context.commit(
                 [
                     ops.CancelDelegationTokenOp(token)
-                    for token in expired[:REMOVALS_PER_STEP]
+                    for token in expired[:step]
                     # A token may have been renewed or cancelled since the first step.
                     if (self._rules.state.expiry_of(token) or now_ms) < now_ms
                 ]
             )
-            del expired[:REMOVALS_PER_STEP]  # Freeing all tokens at the end would take long.
+            del expired[:step]  # Freeing all tokens at the end would take long.
             yield
 
     def _roll_key(self) -> None:

@@ -31,6 +31,7 @@ from hdfsd.base.errors import (
 )
 from hdfsd.base.ids import Block, BlockId, GenStamp, InodeId
 from hdfsd.config.protection.token_signing import SHA1
+from hdfsd.config.sizes import OFF
 from hdfsd.editlog.ops import XAttr
 from hdfsd.namenode.calls.handler_context import HandlerContext
 from hdfsd.namenode.state import native_changes
@@ -63,8 +64,6 @@ _SUCCESSES = {
     "rename": packed(client_namenode.RenameResponseProto(result=True)),
     "rename2": packed(client_namenode.Rename2ResponseProto()),
 }
-_SUMMARY_STEP_MAX = 100_000
-"""The most inodes that the summaries of one run count, whatever the configured step is (P7)."""
 Who = tuple[Principal, Callable[[Caller], Principal]]
 """The principal of a run's first caller, and the function that returns those of the others."""
 _TakeKey = Callable[[str], EncryptedKey | None]
@@ -140,7 +139,7 @@ def _get_content_summary(context: HandlerContext, run: Run) -> Answered:
     limits = context.state.namespace.limits
     if limits.summary_checks_first:
         return NONE_ANSWERED
-    step = min(limits.summary_step or _SUMMARY_STEP_MAX, _SUMMARY_STEP_MAX)
+    step = min(limits.summary_step or OFF, limits.sizes.native_summary_step)
     return native.extension.get_content_summary(run, _reading(context, run), step)
 
 

@@ -12,6 +12,7 @@ from typing import Protocol
 
 from hdfsd.base.errors import CorruptData, QuorumLost
 from hdfsd.base.ids import TxId
+from hdfsd.config.sizes import ORDINARY, Sizes
 from hdfsd.editlog import codec
 from hdfsd.editlog.frames import offset_of
 from hdfsd.namespace.query.inotify_events import events_of
@@ -19,9 +20,6 @@ from hdfsd.ports.journal import EditsChunk, SegmentInfo
 from hdfsd.ports.journal_content import EditsGone
 from hdfsd.wire.messages import inotify
 
-READ_TXNS = 5000
-STEP_TXNS = 500
-"""The number of transactions that are translated without yielding to the event loop."""
 READS_MAX = 100
 """The number of reads after which an answer ends, because each old segment needs its own read. An
 answer without events goes on: Hadoop's client doubles its pause after every empty one."""
@@ -51,11 +49,13 @@ class EventReader:
         open_source: Callable[[], EditsSource],
         events_max: int,
         durable_txid: Callable[[], TxId],
+        sizes: Sizes = ORDINARY,
     ) -> None:
         """An answer ends with the transaction that brings it to `events_max` events."""
         self._open_source = open_source
         self._durable_txid = durable_txid
         self._events_max = events_max
+        self._sizes = sizes
         self._source: EditsSource | None = None
         self._chunk: EditsChunk | None = None
         """The chunk that was read last: clients that follow the edits request the same
@@ -112,7 +112,7 @@ class EventReader:
                 next_txid = TxId(txid + 1)
                 if events >= self._events_max:
                     return
-                if txid % STEP_TXNS == 0:
+                if txid % self._sizes.inotify_txns_step == 0:
                     await asyncio.sleep(0)
 
     async def _chunk_with(self, txid: TxId, durable_txid: TxId) -> EditsChunk | None:
@@ -132,7 +132,7 @@ class EventReader:
         """Skips deleted transactions, also those that a running purge deletes meanwhile."""
         while True:
             try:
-                return await source.edits(txid, READ_TXNS)
+                return await source.edits(txid, self._sizes.inotify_read_txns)
             except (CorruptData, QuorumLost) as error:
                 known = error.next_txid if isinstance(error, EditsGone) else None
                 first_txid = known or await self._first_left(source, txid, durable_txid)

@@ -731,6 +731,7 @@ class Lifecycle:
             on_caught_up=self._on_caught_up,
             prepare=self._restore_calls,
             between_steps=between_steps,
+            sizes=self._settings.sizes,
         )
 
     def _replay(self, op: EditOp, txid: TxId) -> bool:

@@ -27,8 +27,6 @@ CHECKSUM_TYPES = {
 FS_ACTION_BITS = 7
 """The mask of a requested access. FsActionProto uses the rwx bits: READ 4, WRITE 2, EXECUTE 1."""
 LONG_MAX = (1 << 63) - 1
-BLOCKS_PER_STEP = 1000
-"""The number of blocks that are located without yielding to the event loop."""
 _IS_FILE = hdfs.HdfsFileStatusProto.IS_FILE
 HA_STATES = {
     HAState.INITIALIZING: ha_service.INITIALIZING,
@@ -45,6 +43,10 @@ class ClientReads:
     def __init__(self, context: HandlerContext, defaults: ServerDefaults) -> None:
         self._context = context
         self._defaults = defaults
+
+    @property
+    def _step(self) -> int:
+        return self._context.state.namespace.sizes.located_blocks_step
 
     # --- files and directories ---
 
@@ -150,7 +152,7 @@ class ClientReads:
                 budget -= status.block_replication
                 continue
             file = query.located_row(namespace, row, in_snapshot=listing.in_snapshot)
-            if len(file.blocks) > BLOCKS_PER_STEP:
+            if len(file.blocks) > self._step:
                 small_files = None  # Storages may change during the pauses.
             yield from self._add_locations(status, file, path, call)
             each = file.ec_policy.layout.units if file.ec_policy else status.block_replication
@@ -246,7 +248,7 @@ class ClientReads:
                 raise IllegalArgument(f"Negative {name} is not supported. File: {request.src}")
         who = context.who(call.caller)
         found = query.located_file(context.state.namespace, who, request.src, now_ms)
-        if len(found.blocks) > BLOCKS_PER_STEP:
+        if len(found.blocks) > self._step:
             return begin(self._answer_in_steps(request, found, call), context.state)
         response = client_namenode.GetBlockLocationsResponseProto()
         located = response.locations
@@ -275,10 +277,10 @@ class ClientReads:
         no permission to read the files."""
         if (access := self._context.block_access) is not None:
             blocks = _all_blocks(located)
-            for first in range(0, len(blocks), BLOCKS_PER_STEP):
+            for first in range(0, len(blocks), self._step):
                 if first:
                     yield
-                access.allow_reading(blocks[first : first + BLOCKS_PER_STEP], call.caller.user)
+                access.allow_reading(blocks[first : first + self._step], call.caller.user)
 
     def _check_locations(
         self,
@@ -317,7 +319,7 @@ class ClientReads:
     ) -> Generator[None, None, None]:
         """Adds the located blocks of a file to its status. `path` is the path in the request."""
         located = status.locations
-        if len(file.blocks) <= BLOCKS_PER_STEP:
+        if len(file.blocks) <= self._step:
             try:
                 self._fill_located(located, file, 0, LONG_MAX, call)
             except KeyError:
@@ -332,13 +334,13 @@ class ClientReads:
     def _locate(
         self, found: query.LocatedFile, path: str, wanted: tuple[int, int], call: Call
     ) -> Generator[None, None, hdfs.LocatedBlocksProto]:
-        """Locates the blocks of a range (offset, length), BLOCKS_PER_STEP at a time."""
+        """Locates the blocks of a range (offset, length), in steps."""
         offset, length = wanted
         answer: hdfs.LocatedBlocksProto | None = None
         start = 0
-        for first in range(0, len(found.blocks), BLOCKS_PER_STEP):
-            stop = start + sum(b.num_bytes for b in found.blocks[first : first + BLOCKS_PER_STEP])
-            is_last = first + BLOCKS_PER_STEP >= len(found.blocks) or stop >= offset + length
+        for first in range(0, len(found.blocks), self._step):
+            stop = start + sum(b.num_bytes for b in found.blocks[first : first + self._step])
+            is_last = first + self._step >= len(found.blocks) or stop >= offset + length
             if offset < stop or is_last:
                 try:
                     part = self._located(found, offset, length if is_last else stop - offset, call)

@@ -21,11 +21,6 @@ from hdfsd.namespace.state.former_paths import cost_of
 from hdfsd.namespace.state.inode import DIRECTORY, FILE
 from hdfsd.namespace.state.tree import Namespace
 
-DIRECTIVES_PER_STEP = 1_000
-"""The number of directives in one step. Each of their files counts as one more, and so does each
-part of a long path."""
-FILES_PER_STEP = 1_000
-
 
 @dataclass(frozen=True, slots=True)
 class ScanResult:
@@ -44,7 +39,7 @@ def scan(
     cost = 0
     for number, directive in sorted(ns.retained.cache_directives.items()):
         cost += cost_of(directive.path or "/")
-        if cost >= DIRECTIVES_PER_STEP:
+        if cost >= ns.sizes.cache_directives_step:
             cost = 0
             yield
         use = result.use[number] = CacheUse()
@@ -100,10 +95,10 @@ def _files(ns: Namespace, path: str) -> Iterator[int | None]:
     while (row := ns.row_of(directory_id)) >= 0:
         children = ns.children.rows.get(row, ())
         start = ns.children.index_after(row, last_name) if last_name else 0
-        part = list(children[start : start + FILES_PER_STEP])
+        part = list(children[start : start + ns.sizes.cached_files_step])
         last_name = ns.names[part[-1]] if part else b""
         yield from [child for child in part if ns.kinds[child] == FILE]
-        if len(part) < FILES_PER_STEP:
+        if len(part) < ns.sizes.cached_files_step:
             return
         yield None
 

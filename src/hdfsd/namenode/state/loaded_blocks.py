@@ -11,7 +11,7 @@ from hdfsd.blocks import block_columns
 from hdfsd.blocks.block_columns import BlockColumns
 from hdfsd.blocks.blockmap import NO_ROW, SEQUENTIAL_END
 from hdfsd.blocks.manager import BlockManager
-from hdfsd.namespace.state.inode import BATCH_ROWS, FILE
+from hdfsd.namespace.state.inode import FILE
 from hdfsd.namespace.state.inode_columns import Integers, blocks_of, indexed_rows, sums
 from hdfsd.namespace.state.settled_files import SettledFiles
 from hdfsd.namespace.state.tree import Namespace
@@ -42,8 +42,8 @@ class LoadedBlocks:
         versions are left."""
         files = self._files
         deleted = np.flatnonzero(files.is_deleted & files.is_settled)
-        for start in range(0, len(deleted), BATCH_ROWS):
-            rows = deleted[start : start + BATCH_ROWS]
+        for start in range(0, len(deleted), size := self._ns.sizes.batch_rows):
+            rows = deleted[start : start + size]
             ids = blocks_of(self._ns, files.states[rows].astype(np.int64))[1][:, 0].tolist()
             # In an image from Hadoop, a deleted file may share blocks with another file.
             if len(set(ids)) == len(ids) and set(map(self._manager.blocks.row, ids)) <= {NO_ROW}:

@@ -14,13 +14,11 @@ from __future__ import annotations
 from collections import deque
 from typing import Generic, NamedTuple, TypeVar
 
+from hdfsd.config.sizes import ORDINARY, Sizes
 from hdfsd.rpc.repeats import CLIENT_ID_BYTES
 
 EXPIRY_INTERVAL_MS = 1_000
 """How often `add` looks for expired entries."""
-EXPIRED_MAX = 1_000
-"""The number of entries that one call of `add` removes: after a quiet time there may be hundreds of
-thousands."""
 CALL_ID_BYTES = 4
 T = TypeVar("T")
 
@@ -33,7 +31,8 @@ class KnownCall(NamedTuple, Generic[T]):
 
 
 class RetryCache(Generic[T]):
-    def __init__(self, *, life_ms: int, entries_max: int) -> None:
+    def __init__(self, *, life_ms: int, entries_max: int, sizes: Sizes = ORDINARY) -> None:
+        self._step = sizes.expired_calls_step
         self._life_ms = life_ms
         self._entries_max = entries_max
         self._entries: dict[bytes, tuple[T | None, int]] = {}
@@ -77,7 +76,7 @@ class RetryCache(Generic[T]):
 
     def expire(self, now_ms: int) -> bool:
         """Removes some of the expired entries; returns True if none is left."""
-        for _ in range(EXPIRED_MAX):
+        for _ in range(self._step):
             if not self._order or self._entries[self._order[0]][1] > now_ms:
                 self._next_expiry_ms = now_ms + EXPIRY_INTERVAL_MS
                 return True

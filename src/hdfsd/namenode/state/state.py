@@ -17,9 +17,9 @@ from hdfsd.base.priorities import Scheduler
 from hdfsd.blocks import events
 from hdfsd.blocks.blockmap import NO_ROW
 from hdfsd.blocks.manager import BlockManager
-from hdfsd.blocks.manager_parts.edits import REMOVAL_STEP
 from hdfsd.config.replicas.caching import CachingSettings
 from hdfsd.config.settings.namenode import NameNodeSettings
+from hdfsd.config.sizes import Sizes
 from hdfsd.editlog import codec
 from hdfsd.editlog.limits import check_loadable
 from hdfsd.editlog.ops import NO_CALL_ID, NO_CLIENT_ID, CloseOp, EditOp, SetXAttrOp
@@ -53,15 +53,13 @@ from hdfsd.namespace.state.effects import (
     ReplicationChanged,
     SnapshotsChanged,
 )
-from hdfsd.namespace.state.inode import COLUMNS_FROM, FILE, Permission
+from hdfsd.namespace.state.inode import FILE, Permission
 from hdfsd.namespace.state.tree import Namespace
 from hdfsd.wire.messages import Message
 
 RETRY_ENTRIES_MAX = 300_000
 NATIVE_RETRY_ENTRIES_MAX = 1_000_000
 """The limit with the extension, whose entries are smaller and arrive faster."""
-LOADED_INODES = 10_000
-"""The number of inodes whose blocks are loaded in one step."""
 
 
 class Log(Protocol):
@@ -76,11 +74,11 @@ class Log(Protocol):
 
 
 def _new_retry_cache(
-    life_ms: int,
+    life_ms: int, sizes: Sizes
 ) -> RetryCache[Remembered] | native.extension.RetryCache[KnownCall[Remembered]]:
     if native.AVAILABLE:
         return native.extension.RetryCache(life_ms, NATIVE_RETRY_ENTRIES_MAX, KnownCall, Created)
-    return RetryCache(life_ms=life_ms, entries_max=RETRY_ENTRIES_MAX)
+    return RetryCache(life_ms=life_ms, entries_max=RETRY_ENTRIES_MAX, sizes=sizes)
 
 
 class NameNodeState:
@@ -106,7 +104,7 @@ class NameNodeState:
         self.caching = Caching(namespace, blocks, info.block_pool_id, caching)
         self.applied_txid = applied_txid
         """The last transaction in memory: first that of the image, then of each edit."""
-        self.retry = _new_retry_cache(retry_life_ms)
+        self.retry = _new_retry_cache(retry_life_ms, namespace.sizes)
         self.ha_state = HAState.INITIALIZING
         self.in_transition = False
         self.unfit: str | None = None
@@ -148,13 +146,13 @@ class NameNodeState:
         yield 0
         rows: Iterable[int] = namespace.rows_by_id()
         columns = None
-        if namespace.inode_count >= COLUMNS_FROM:
+        if namespace.inode_count >= namespace.sizes.columns_from:
             from hdfsd.namenode.state.loaded_blocks import LoadedBlocks
 
             columns = LoadedBlocks(namespace, blocks)
             rows = yield from columns.add_current()
         for number, row in enumerate(rows, start=1):
-            if number % LOADED_INODES == 0:
+            if number % namespace.sizes.loaded_inodes_step == 0:
                 yield namespace.inode_count if columns else number
             if namespace.kinds[row] != FILE:
                 continue
@@ -270,8 +268,8 @@ class NameNodeState:
     def _free_next(self) -> None:
         """Frees some inodes, or removes the blocks that earlier steps have collected. Blocks are
         cheaper to remove in large batches."""
-        edits = self.blocks.edits
-        if len(edits.unowned) >= REMOVAL_STEP or not removal.is_waiting(self.namespace):
+        edits, step = self.blocks.edits, self.namespace.sizes.removed_blocks_step
+        if len(edits.unowned) >= step or not removal.is_waiting(self.namespace):
             edits.remove_unowned()
             return
         for effect in free_next(self.namespace):

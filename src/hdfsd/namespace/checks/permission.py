@@ -34,7 +34,6 @@ ACTION_NAMES = (
     "ALL",
 )
 """The names of Hadoop's FsAction, indexed by access bits."""
-_TRAVERSALS_MAX = 20_000
 _FILES_PER_COST = 32
 """The number of files that can be skipped in the time that the check of a directory takes."""
 
@@ -166,7 +165,7 @@ def check_traverse(ns: Namespace, who: Principal, directory: int) -> None:
         row = ns.parents[row]
     if refused != NO_ROW:
         raise deny(ns, who, refused, EXECUTE)
-    if len(passed) >= _TRAVERSALS_MAX:
+    if len(passed) >= ns.sizes.cached_traversals:
         passed.clear()
     passed[who, directory] = changes
 
@@ -289,7 +288,9 @@ def check_subtree_in_steps(
                         # Only a sticky directory needs its files checked. If the bit is set during
                         # a pause, the children are queued again.
                         count += len(children) // _FILES_PER_COST
-                        children, _ = divided(ns.kinds, children, DIRECTORY)
+                        children, _ = divided(
+                            ns.kinds, children, DIRECTORY, ns.sizes.gathering_from
+                        )
                     to_see.extend(children)
             count += 1
             if count >= ns.limits.summary_step > 0:
@@ -329,7 +330,7 @@ def unlike_directories(ns: Namespace, top: int, budget: int) -> list[int]:
         for row, acl in zip(level, ns.acls.slots_of(level)):
             found.setdefault((perms[row], id(acl)), row)
         if level := ns.children.of_all(level):
-            level, _ = divided(ns.kinds, level, DIRECTORY)
+            level, _ = divided(ns.kinds, level, DIRECTORY, ns.sizes.gathering_from)
     return list(found.values())
 
 
@@ -357,7 +358,7 @@ def check_snapshot_subtree(
             if children := ns.children.rows.get(state):
                 if not ns.permissions[ns.perms[state]].mode & STICKY:
                     count += len(children) // _FILES_PER_COST
-                    children, _ = divided(ns.kinds, children, DIRECTORY)
+                    children, _ = divided(ns.kinds, children, DIRECTORY, ns.sizes.gathering_from)
                 stack.append((state, iter(children[:])))
         count += 1
         if count >= ns.limits.summary_step > 0:

@@ -22,8 +22,6 @@ from hdfsd.namespace.state.tree import Namespace
 
 Names = tuple[bytes, ...]
 """A path, relative to the directory of the report."""
-_PART_MAX = 500
-"""The number of children that are compared at once."""
 _PART_COST = 5
 """The minimum cost of a part, counted in inodes, even in an empty directory."""
 LEVELS_PER_INODE = 8
@@ -244,7 +242,7 @@ class Search:
         """Yields the children of both states, for one range of names after another. Each range is
         looked up anew, because the present state may change in a pause."""
         ns, children = self._ns, self._ns.children
-        size = min(_PART_MAX, self._step)
+        size = min(ns.sizes.compared_children, self._step)
         old: Sequence[int] = children.rows.get(pair.before, ())
         new: Sequence[int] = children.rows.get(pair.after, ())
         if not name and (count := max(len(old), len(new))) <= size:

@@ -83,7 +83,6 @@ _SNAPSHOT_SUFFIX = f"/{paths.SNAPSHOT_DIRECTORY}"
 _DOT_INODES_ID, _RAW_ID = 16387, 16388
 _REPLICATED_POLICY_NAME = "Replicated"
 _BLOCK_TEST_COST = 5
-_OPEN_FILES_STEP = 1000
 
 
 class LocatedFile(NamedTuple):
@@ -640,7 +639,7 @@ def open_files(
             is_listed = False
             for block in reversed(namespace.blocks_of(inode_id)):
                 cost += _BLOCK_TEST_COST
-                if cost >= _OPEN_FILES_STEP:
+                if cost >= namespace.sizes.open_files_step:
                     cost = 0
                     yield
                 if with_block(block.block_id):
@@ -662,7 +661,7 @@ def open_files(
             if len(found) == count_max:
                 break
         cost += 1
-        if cost >= _OPEN_FILES_STEP:
+        if cost >= namespace.sizes.open_files_step:
             cost = 0
             yield
     return found

@@ -15,6 +15,7 @@ from pyroaring import BitMap, BitMap64
 
 from hdfsd.base.containers.column_values import are_alike, divided, values_at
 from hdfsd.base.errors import FileNotFound
+from hdfsd.config.sizes import OFF
 from hdfsd.namespace.checks import permission
 from hdfsd.namespace.checks.permission import EXECUTE, READ, Principal
 from hdfsd.namespace.checks.resolve import Resolved
@@ -27,10 +28,6 @@ from hdfsd.namespace.state.storage_policy import STORAGE_TYPE_COUNT, STRIPING_PO
 from hdfsd.namespace.state.tree import Namespace
 from hdfsd.namespace.state.usage_by_type import charged_types
 
-_BATCH_MAX = 5000
-"""The greatest cost of the inodes that are counted at once."""
-_BATCHES_PER_STEP = 200
-"""Files that fill less than this part of a batch are not worth the fixed cost of numpy."""
 _BLOCKS_PER_COST = 4
 _SINGLE_COST = 5
 """The cost of an inode that is counted by itself, where an ordinary file costs 1."""
@@ -159,7 +156,7 @@ def _contents(ns: Namespace, level: array[int]) -> tuple[list[int], array[int]]:
     directories: list[int] = []
     others = array("i")
     while level:
-        found, rest = divided(ns.kinds, level, DIRECTORY)
+        found, rest = divided(ns.kinds, level, DIRECTORY, ns.sizes.gathering_from)
         directories += found
         others += rest
         level = ns.children.of_all(found)
@@ -194,11 +191,11 @@ def _inherited_policies(
 
 
 def _batch_size(ns: Namespace) -> int:
-    return min(_BATCH_MAX, ns.limits.summary_step or _BATCH_MAX)
+    return min(ns.sizes.counting_batch, ns.limits.summary_step or OFF)
 
 
 def _are_few(ns: Namespace, files: Sized) -> bool:
-    return len(files) <= _batch_size(ns) // _BATCHES_PER_STEP
+    return len(files) < ns.sizes.counting_batch_from
 
 
 def _count_alike(
@@ -207,7 +204,8 @@ def _count_alike(
     """Counts a batch of replicated files that have one layout, one inherited policy, and at most
     one block each. Links, open files and files with earlier states are returned uncounted. Returns
     None, and counts nothing, if the batch is of another kind, or has many or only such inodes."""
-    layouts, snapshots = values_at(ns.layout_of, files), ns.snapshots
+    numpy_from, snapshots = ns.sizes.gathering_from, ns.snapshots
+    layouts = values_at(ns.layout_of, files, numpy_from)
     if not are_alike(layouts) or policies.count(policies[0]) < len(policies):
         return None
     rows = BitMap(array("I", files.tobytes()))
@@ -220,7 +218,8 @@ def _count_alike(
             return None
         files = array("i", (rows - others).to_array().tobytes())
     replication, _, own_policy, is_striped = ns.layouts[layouts[0]]
-    block_ids, lengths = values_at(ns.blocks.ids, files), values_at(ns.blocks.lengths, files)
+    block_ids = values_at(ns.blocks.ids, files, numpy_from)
+    lengths = values_at(ns.blocks.lengths, files, numpy_from)
     if is_striped or (lowest_id := min(block_ids)) < NO_BLOCK:
         return None
     length = sum(compress(lengths, block_ids) if lowest_id == NO_BLOCK else lengths)

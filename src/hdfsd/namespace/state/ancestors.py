@@ -9,16 +9,15 @@ from __future__ import annotations
 from array import array
 from collections.abc import Container
 
+from hdfsd.config.sizes import ORDINARY, Sizes
 from hdfsd.namespace.state.inode import DIRECTORY, NO_ROW
-
-_SHORT_SEARCH = 16
-"""The number of levels up to which a search is not worth remembering."""
 
 
 class Shape:
     """The nesting of the directories of a namespace."""
 
-    def __init__(self, parents: array[int], kinds: array[int]) -> None:
+    def __init__(self, parents: array[int], kinds: array[int], sizes: Sizes = ORDINARY) -> None:
+        self.short_search_levels = sizes.short_search_levels
         self.parents = parents
         self.kinds = kinds
         self.changes = 0
@@ -53,7 +52,7 @@ class AncestorSearch:
                 break
             passed.append(row)
             row = parents[row]
-        if len(passed) > _SHORT_SEARCH:
+        if len(passed) > shape.short_search_levels:
             for below in passed:
                 if shape.kinds[below] == DIRECTORY:
                     known[below] = row

@@ -15,12 +15,6 @@ from hdfsd.namespace.state.inode import DIRECTORY, NO_ROW
 from hdfsd.namespace.state.snapshot import CURRENT, NO_SNAPSHOT, Snapshot, Span, Spans
 from hdfsd.namespace.state.tree import Namespace
 
-_FEW_ROWS = 4
-_LEVELS_MAX = 16
-"""The number of ancestors that `newest_of_all` visits before it turns to the cache."""
-_NEIGHBOURS = 64
-"""The number of children on each side that are remembered when a child has been searched for."""
-
 
 def newest_snapshot(ns: Namespace, row: int, below: int = CURRENT) -> int:
     """Returns the id of the newest snapshot older than `below` that contains the row, or
@@ -66,10 +60,10 @@ def newest_of_all(ns: Namespace, rows: Sequence[int], below: int = CURRENT) -> l
     so the rows of one tree share nearly all of the work."""
     if not ns.snapshots.count:
         return [NO_SNAPSHOT] * len(rows)
-    if len(rows) <= _FEW_ROWS:
+    if len(rows) < ns.sizes.shared_search_from:
         return [newest_snapshot(ns, row, below) for row in rows]
-    search = _NewestSearch(ns, below)
-    return [search.newest(row) for row in rows]
+    search, levels = _NewestSearch(ns, below), ns.sizes.shared_search_levels
+    return [search.newest(row, levels) for row in rows]
 
 
 class _NewestSearch:
@@ -89,15 +83,15 @@ class _NewestSearch:
         found = self._above[parent] = newest_id, state, set()
         return found
 
-    def newest(self, row: int, levels: int = _LEVELS_MAX) -> int:
+    def newest(self, row: int, levels: int) -> int:
         ns = self._ns
         parent = ns.parents[row]
         newest_id, state, shown = self._above.get(parent) or self._learn(parent, row, levels)
         if newest_id != NO_SNAPSHOT and row not in shown:
             children: Sequence[int] = ns.children.rows.get(state, ())
-            if len(children) > _NEIGHBOURS:
+            if len(children) > (near := ns.sizes.shared_search_neighbours):
                 at = ns.children.index_from(state, ns.names[row])
-                children = children[max(0, at - _NEIGHBOURS) : at + _NEIGHBOURS]
+                children = children[max(0, at - near) : at + near]
             shown.update(children)
             if row not in shown:
                 return newest_snapshot(ns, row, self._below)

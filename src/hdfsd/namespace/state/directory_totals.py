@@ -8,12 +8,9 @@ from collections import Counter
 from collections.abc import Sequence
 
 from hdfsd.base.errors import CorruptData
+from hdfsd.config.sizes import ORDINARY, Sizes
 from hdfsd.namespace.state.inode import NO_ROW
 from hdfsd.namespace.state.usage_by_type import Decided, add_decided, decide
-
-_PENDING_MAX = 1000
-"""The limit for the number of directories with pending changes. Twice the greatest depth among them
-is allowed in addition."""
 
 
 def long(value: int) -> int:
@@ -53,11 +50,13 @@ class DirectoryTotals:
         size: array[int],
         space: array[int],
         policies: dict[int, int],
+        sizes: Sizes = ORDINARY,
     ) -> None:
         """Uses the given columns for the totals: `size` for the bytes of one replica, and `space`
         for those of all replicas. `policies` holds the storage policies of directories, by row."""
         self._parents = parents
         self._policies = policies
+        self._pending_max = sizes.pending_totals
         self.inodes = inodes
         self.size = size
         self.space = space
@@ -93,7 +92,7 @@ class DirectoryTotals:
     def _begin(self, row: int) -> _Change:
         """Gives a directory and its ancestors a pending change."""
         pending = self.pending
-        if len(pending) >= _PENDING_MAX + 2 * self._depth_max:
+        if len(pending) >= self._pending_max + 2 * self._depth_max:
             self.update()
         missing: list[int] = []
         while row != NO_ROW and row not in pending:

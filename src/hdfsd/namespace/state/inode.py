@@ -19,11 +19,6 @@ SYMLINK: Final = 3
 """Kinds of rows: INodeSection.INode.Type of the image, and 0 for a free row."""
 
 KEY_XATTR: Final = "hdfs.crypto.file.encryption.info"
-BATCH_ROWS: Final = 1 << 13
-"""The number of rows that numpy handles at once. Larger batches miss the processor's cache and need
-new pages."""
-COLUMNS_FROM: Final = 10_000
-"""The number of inodes from which importing numpy pays off for work on all of them."""
 
 QUOTA_DONT_SET = 2**63 - 1
 """The value that leaves a quota as it is (HdfsConstants.QUOTA_DONT_SET, Long.MAX_VALUE). It is also

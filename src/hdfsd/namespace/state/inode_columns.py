@@ -16,7 +16,7 @@ from hdfsd.editlog.ops import AclEntry, XAttr
 from hdfsd.namespace.state.attributes import set_xattrs
 from hdfsd.namespace.state.directory_totals import long
 from hdfsd.namespace.state.file_blocks import EXACT_CAPACITY_MAX, MANY_BLOCKS, NO_BLOCK
-from hdfsd.namespace.state.inode import BATCH_ROWS, FREE, KEY_XATTR, NO_ROW
+from hdfsd.namespace.state.inode import FREE, KEY_XATTR, NO_ROW
 from hdfsd.namespace.state.inode_index import PAGE_BITS
 from hdfsd.namespace.state.stored_names import XATTR, names_in_acl
 from hdfsd.namespace.state.tree import Namespace
@@ -75,7 +75,7 @@ def indexed_rows(ns: Namespace) -> Iterator[NDArray[np.int64]]:
     for run in ns.index.runs():
         rows = np.frombuffer(run, np.int32)
         waiting = np.concatenate((waiting, rows[rows != NO_ROW]))
-        if len(waiting) >= BATCH_ROWS:
+        if len(waiting) >= ns.sizes.batch_rows:
             yield waiting
             waiting = waiting[:0]
     if len(waiting):

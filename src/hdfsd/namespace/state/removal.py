@@ -25,8 +25,6 @@ _ROWS_PER_SNAPSHOT_INODE = 8
 """The cost of an inode that is compared with snapshots by itself, where a block costs 1."""
 _LEVELS_PER_ROW = 16
 """The number of ancestors whose totals can be updated for the cost of one directory."""
-_BATCHES_PER_STEP = 40
-"""Inodes that fill less than this part of a step are not worth the fixed cost of numpy."""
 
 
 def remove(ns: Namespace, row: int, freed: Freed) -> None:
@@ -80,7 +78,7 @@ def step(ns: Namespace, freed: Freed, rows_max: int = 0) -> None:
             left -= _release_some(ns, freed, left)
         elif ns.snapshots.unused_rows:
             history.free_unused(ns, next(reversed(ns.snapshots.unused_rows)))
-            left -= share * history.UNUSED_AT_ONCE
+            left -= share * ns.sizes.unused_directories_step
         else:
             left -= share * _place_one(ns)
         left -= share * ((ns.totals.levels_climbed - climbed) // _LEVELS_PER_ROW)
@@ -88,10 +86,6 @@ def step(ns: Namespace, freed: Freed, rows_max: int = 0) -> None:
 
 def _share(ns: Namespace) -> int:
     return _ROWS_PER_SNAPSHOT_INODE if ns.snapshots.versions else 1
-
-
-def _is_batch(ns: Namespace, inodes: int) -> bool:
-    return inodes > ns.limits.deletion_step // _BATCHES_PER_STEP
 
 
 def _free_below(ns: Namespace, freed: Freed, cost_max: int) -> int:
@@ -104,7 +98,7 @@ def _free_below(ns: Namespace, freed: Freed, cost_max: int) -> int:
     rows, cost = _last_trees(ns, top, cost_max)
     if not rows:
         return cost
-    if _is_batch(ns, len(rows)):
+    if len(rows) >= ns.sizes.freeing_batch_from:
         from hdfsd.namespace.state.batch_freeing import Deletion
 
         batch = Deletion(ns, rows, cost_max, share)
@@ -198,7 +192,7 @@ def _release_some(ns: Namespace, freed: Freed, cost_max: int) -> int:
         return 0
     # Children mostly have higher rows than their directory, which can then be freed with them.
     rows = [*waiting.iter_equal_or_larger(waiting[max(0, len(waiting) - cost_max)])][::-1]
-    if _is_batch(ns, len(rows)):
+    if len(rows) >= ns.sizes.freeing_batch_from:
         from hdfsd.namespace.state.batch_freeing import Release
 
         batch = Release(ns, rows, cost_max, _ROWS_PER_SNAPSHOT_INODE)

@@ -16,7 +16,7 @@ from numpy.typing import NDArray
 
 from hdfsd.base.containers.row_pair_columns import last_values, pair_counts, pairs_of
 from hdfsd.namespace.state.file_blocks import MANY_BLOCKS, NO_BLOCK
-from hdfsd.namespace.state.inode import BATCH_ROWS, DIRECTORY, FILE, FREE, NO_ROW, FileLayout
+from hdfsd.namespace.state.inode import DIRECTORY, FILE, FREE, NO_ROW, FileLayout
 from hdfsd.namespace.state.inode_columns import (
     Flags,
     Integers,
@@ -29,9 +29,6 @@ from hdfsd.namespace.state.inode_columns import (
 )
 from hdfsd.namespace.state.tree import Namespace
 
-BLOCKS_MAX = 128
-"""A file with more blocks than this in all its states would make a batch take too long."""
-WIDE_LEVEL = 32
 _LOW_BITS = (1 << 14) - 1
 
 
@@ -75,7 +72,7 @@ class Comparison(NamedTuple):
 
 
 def compare(
-    ns: Namespace, rows: Integers, states: Integers, blocks_max: float = BLOCKS_MAX
+    ns: Namespace, rows: Integers, states: Integers, blocks_max: float | None = None
 ) -> Comparison:
     """Compares the last states of files with their versions, also with those of earlier places."""
     snapshots, places, owners = ns.snapshots, rows, np.arange(len(rows))
@@ -85,7 +82,7 @@ def compare(
         owners = np.append(owners, renamed.repeat([*map(len, earlier)]))
     counts = pair_counts(snapshots.versions, places)
     sizes = np.maximum(block_counts(ns, states), 1) * (np.bincount(owners, counts) + 1)
-    is_settled = (sizes <= blocks_max) & ~among(rows, ns.open_files)
+    is_settled = (sizes <= (blocks_max or ns.sizes.batch_file_blocks)) & ~among(rows, ns.open_files)
     is_uniform, replications = is_settled.copy(), np.zeros(len(rows), np.int64)
     if len(chosen := np.flatnonzero(is_settled[owners] & (counts > 0))):
         owners, copies = owners[chosen].repeat(counts[chosen]), versions_of(ns, places[chosen])[2]
@@ -161,7 +158,7 @@ def sum_up_wide_levels(ns: Namespace, directories: Sequence[int]) -> list[int]:
     waiting = np.zeros(len(parents) + 1, np.int32)
     np.add.at(waiting, parents[rows], np.int32(1))
     level = rows[waiting[rows] == 0]
-    while len(level := level[parents[level] != NO_ROW]) >= WIDE_LEVEL:
+    while len(level := level[parents[level] != NO_ROW]) >= ns.sizes.wide_level_from:
         above = parents[level].astype(np.int64)
         for row in level[among(level, own.decided, ns.directory_policies)].tolist():
             decided = own.seen_above(row, own.size[row], own.space[row], own.decided.get(row, ()))
@@ -192,8 +189,8 @@ class SettledFiles:
         self.replications[self.is_deleted] = 0
         self.versioned = np.array(snapshots.versions.rows.to_array(), np.int64)
         """The rows that have versions."""
-        for start in range(0, len(self.versioned), BATCH_ROWS):
-            self._compare_versions(self.versioned[start : start + BATCH_ROWS])
+        for start in range(0, len(self.versioned), size := ns.sizes.batch_rows):
+            self._compare_versions(self.versioned[start : start + size])
         self.is_settled &= ~self.is_copy
 
     def _compare_versions(self, rows: Integers) -> None:
@@ -230,8 +227,8 @@ class SettledFiles:
         ns = self._ns
         has_policy = (self._layouts.storage_policies | self._layouts.ec_policies) != 0
         counted = self.is_settled & (np.asarray(ns.parents) != NO_ROW)
-        for start in range(0, len(counted), BATCH_ROWS):
-            rows = start + np.flatnonzero(counted[start : start + BATCH_ROWS])
+        for start in range(0, len(counted), size := ns.sizes.batch_rows):
+            rows = start + np.flatnonzero(counted[start : start + size])
             parents = np.asarray(ns.parents)[rows].astype(np.int64)
             layouts = np.asarray(ns.layout_of)[self.states[rows]]
             held, own = self._held(rows), has_policy[layouts]

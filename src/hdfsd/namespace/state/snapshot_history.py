@@ -22,11 +22,6 @@ from hdfsd.namespace.state.inode import DIRECTORY, FILE, NO_ROW
 from hdfsd.namespace.state.snapshot import NO_SNAPSHOT, Snapshot, SnapshottableDirectory
 from hdfsd.namespace.state.tree import Namespace
 
-_FEW_ROWS = 8
-"""The number of rows up to which a search from each is quicker than finding a tree's size."""
-UNUSED_AT_ONCE = 16
-"""The number of nested deleted directories that are freed together."""
-
 
 class Freed:
     """Collects effects for the block map while inodes, or snapshot states of them, are freed."""
@@ -88,7 +83,7 @@ def _at_or_below(ns: Namespace, directory: int, rows: Collection[int]) -> list[i
     tree if that is smaller than `rows`."""
     if directory not in ns.children.rows:
         return [directory] if directory in rows and ns.is_current(directory) else []
-    if len(rows) > _FEW_ROWS and usage.below(ns, directory).inodes < len(rows):
+    if len(rows) > ns.sizes.few_searched_rows and usage.below(ns, directory).inodes < len(rows):
         found = filter(rows.__contains__, ns.subtree(directory))
     else:
         found = filter(ns.is_current, filter(ns.search_for((directory,)).covers, rows))
@@ -375,7 +370,7 @@ def place_or_free(ns: Namespace, row: int) -> None:
 def free_unused(ns: Namespace, row: int) -> None:
     """Frees a deleted row if nothing refers to it, then its directory under the same condition, and
     so on. The rest of a long chain waits in `SnapshotManager.unused_rows`."""
-    snapshots, left = ns.snapshots, UNUSED_AT_ONCE
+    snapshots, left = ns.snapshots, ns.sizes.unused_directories_step
     snapshots.unused_rows.pop(row, None)
     while (
         row not in snapshots.versions

@@ -32,6 +32,7 @@ from hdfsd.base.containers.shrinking import shrink
 from hdfsd.base.errors import ensure
 from hdfsd.base.ids import FIRST_BLOCK_ID, ROOT_INODE_ID, Block, BlockId, GenStamp, InodeId
 from hdfsd.config.settings.namespace import Limits
+from hdfsd.config.sizes import Sizes
 from hdfsd.editlog.ops import AclEntry
 from hdfsd.namespace.state.ancestors import AncestorSearch, Shape
 from hdfsd.namespace.state.children import Children
@@ -59,12 +60,6 @@ from hdfsd.namespace.state.snapshot import SnapshotManager, SnapshottableDirecto
 from hdfsd.namespace.state.stored_names import GROUP, USER, StoredNames
 from hdfsd.wire.messages import hdfs
 
-_CACHED_DIRECTORIES_MAX = 1 << 16
-_CACHED_PATH_CHARS_MAX = 1000
-"""The longest path that is cached. The paths of all ancestors of a longer path would take too much
-memory."""
-_FORGOTTEN_CHILDREN_MAX = 32
-"""If a moved or deleted tree has more inodes than this, the whole cache of paths is cleared."""
 _FIRST_GEN_STAMP = GenStamp(1000)
 """The generation stamp with which a new namespace starts (GenerationStamp.LAST_RESERVED_STAMP)."""
 
@@ -161,9 +156,14 @@ class Namespace:
         # A directory has its totals in the columns in which a file has its block.
         blocks = self.blocks
         self.totals = DirectoryTotals(
-            self.parents, blocks.ids, blocks.lengths, blocks.stamps, self.directory_policies
+            self.parents,
+            blocks.ids,
+            blocks.lengths,
+            blocks.stamps,
+            self.directory_policies,
+            limits.sizes,
         )
-        self.shape = Shape(self.parents, self.kinds)
+        self.shape = Shape(self.parents, self.kinds, limits.sizes)
         self.policy_search = AncestorSearch(self.shape, self.directory_policies)
         self.kept_policy_search = AncestorSearch(
             self.shape,
@@ -189,6 +189,10 @@ class Namespace:
         self.quotas[ROOT] = NO_QUOTAS._replace(namespace=QUOTA_DONT_SET)
         self.snapshots.directories[ROOT] = SnapshottableDirectory(quota=0)
         self._directories[""] = ROOT
+
+    @property
+    def sizes(self) -> Sizes:
+        return self.limits.sizes
 
     @property
     def inode_count(self) -> int:
@@ -387,7 +391,7 @@ class Namespace:
         return row if row is not None else self._find_directory(path)
 
     def _find_directory(self, path: str) -> int:
-        if len(self._directories) > _CACHED_DIRECTORIES_MAX:
+        if len(self._directories) > self.sizes.cached_directories:
             self.forget_directories()
         known, row = self._nearest_known(path)
         end = len(known)
@@ -398,9 +402,9 @@ class Namespace:
             row = self.children.find(row, path[start:end].encode())
             if row < 0 or self.kinds[row] != DIRECTORY:
                 return NO_ROW
-            if end <= _CACHED_PATH_CHARS_MAX:
+            if end <= self.sizes.cached_path_chars:
                 self._directories[path[:end]] = row
-        if end > _CACHED_PATH_CHARS_MAX:
+        if end > self.sizes.cached_path_chars:
             self._long_directory = (path, row)
         return row
 
@@ -411,7 +415,7 @@ class Namespace:
         known, row = self._long_directory
         if known and path.startswith(known) and path[len(known) : len(known) + 1] in ("", "/"):
             return known, row
-        known = path[: path.rfind("/", 0, _CACHED_PATH_CHARS_MAX + 1)]
+        known = path[: path.rfind("/", 0, self.sizes.cached_path_chars + 1)]
         while (row := self._directories.get(known, NO_ROW)) == NO_ROW:
             known = known.rpartition("/")[0]
         return known, row
@@ -419,7 +423,7 @@ class Namespace:
     def forget_directory(self, path: str, row: int) -> None:
         """Removes a path and all below it from the cache, before a rename or deletion."""
         self._long_directory = ("", ROOT)
-        waiting, left = [(path, row)], _FORGOTTEN_CHILDREN_MAX
+        waiting, left = [(path, row)], self.sizes.forgotten_children
         for place, directory in waiting:
             if self._directories.pop(place, None) is None:
                 continue

@@ -18,7 +18,7 @@ from typing import NamedTuple
 
 from hdfsd.namespace.state import attributes
 from hdfsd.namespace.state.containing_snapshots import newest_snapshot
-from hdfsd.namespace.state.inode import COLUMNS_FROM, DIRECTORY, FILE, FREE, NO_ROW, ROOT
+from hdfsd.namespace.state.inode import DIRECTORY, FILE, FREE, NO_ROW, ROOT
 from hdfsd.namespace.state.snapshot import NO_SNAPSHOT
 from hdfsd.namespace.state.tree import Namespace
 from hdfsd.namespace.state.usage_by_type import (
@@ -221,7 +221,8 @@ def count_all(ns: Namespace) -> None:
     totals.update()
     totals.decided.clear()
     totals.repeated_space = sum(of_inode(ns, row).space for row in ns.snapshots.renamed_to)
-    totals.sum_up(_count_rows(ns) if len(ns.kinds) < COLUMNS_FROM else _count_columns(ns))
+    is_large = len(ns.kinds) >= ns.sizes.columns_from
+    totals.sum_up(_count_columns(ns) if is_large else _count_rows(ns))
 
 
 def _count_rows(ns: Namespace) -> list[int]:

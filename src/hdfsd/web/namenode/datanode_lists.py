@@ -15,16 +15,18 @@ from hdfsd.base.java.formats import percent_text, percentage
 from hdfsd.blocks.datanodes import DataNode
 from hdfsd.blocks.decommission import Leaving
 from hdfsd.blocks.located import node_info
+from hdfsd.config.sizes import ORDINARY
 from hdfsd.web.server.jackson_text import LongText, encoded_part
 from hdfsd.wire.admin_states import ADMIN_STATES
 from hdfsd.wire.messages import hdfs
 
-STEP_NODES = 50
 _States = hdfs.DatanodeInfoProto
 Row = dict[str, Any]
 
 
-def json_of_nodes(rows: Iterable[tuple[str, Row]]) -> Generator[None, None, str]:
+def json_of_nodes(
+    rows: Iterable[tuple[str, Row]], step: int = ORDINARY.listed_nodes_step
+) -> Generator[None, None, str]:
     """Encodes the rows as a JSON object, in steps. Each row comes with its node's `host:port`."""
     parts, encoded = ["{"], ["{"]
     for number, (name, row) in enumerate(rows):
@@ -32,7 +34,7 @@ def json_of_nodes(rows: Iterable[tuple[str, Row]]) -> Generator[None, None, str]
         part = f"{comma}{json.dumps(name)}:{json.dumps(row, separators=(',', ':'))}"
         parts.append(part)
         encoded.append(encoded_part(part))
-        if number % STEP_NODES == STEP_NODES - 1:
+        if number % step == step - 1:
             yield
     return LongText.of([*parts, "}"], [*encoded, "}"])
 

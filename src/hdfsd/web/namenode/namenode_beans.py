@@ -186,9 +186,9 @@ class NameNodeBeans:
                 for n, why in in_state(_States.ENTERING_MAINTENANCE)
             ),
         }
-        found = {}
+        found, step = {}, self._state.namespace.sizes.listed_nodes_step
         for attribute, rows in shown.items():
-            found[attribute] = yield from lists.json_of_nodes(rows)
+            found[attribute] = yield from lists.json_of_nodes(rows, step)
         return found
 
     def _name_directories(self) -> str:

@@ -7,8 +7,6 @@ from typing import Any
 from hdfsd.namespace.state.tree import Namespace
 from hdfsd.web.metrics.beans import Work
 
-STEP_ROWS = 200
-
 
 def attributes(ns: Namespace) -> Work:
     """Collects the attributes in steps, because there may be thousands of snapshots. Whatever is
@@ -42,9 +40,9 @@ def attributes(ns: Namespace) -> Work:
                     "status": "ACTIVE",
                 }
             )
-            if len(snapshots) % STEP_ROWS == 0:
+            if len(snapshots) % ns.sizes.listed_snapshots_step == 0:
                 yield
-        if len(directories) % STEP_ROWS == 0:
+        if len(directories) % ns.sizes.listed_snapshots_step == 0:
             yield
     return {
         "modelerType": "org.apache.hadoop.hdfs.server.namenode.snapshot.SnapshotManager",

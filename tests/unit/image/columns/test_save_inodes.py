@@ -10,32 +10,31 @@ import pytest
 from hdfsd.base.ids import TxId
 from hdfsd.config.settings.namespace import Limits
 from hdfsd.editlog.ops import ACL_GROUP, ACL_USER, AclEntry
-from hdfsd.image import load as load_module
-from hdfsd.image import save as save_module
 from hdfsd.image.load import load
 from hdfsd.image.save import save
 from hdfsd.image.sections import ImageHeader
 from hdfsd.namespace.state.inode import Permission
 from hdfsd.namespace.state.tree import Namespace
 from tests.support.random_snapshots import Walk
+from tests.support.sizes import SetSizes
 
 IMAGES = Path(__file__).parents[3] / "golden/data"
 
 
-def both(monkeypatch: pytest.MonkeyPatch, namespace: Namespace) -> tuple[bytes, bytes]:
+def both(set_sizes: SetSizes, namespace: Namespace) -> tuple[bytes, bytes]:
     images = []
     for limit in (0, 1 << 60):
-        monkeypatch.setattr(save_module, "COLUMNS_FROM", limit)
+        set_sizes(columns_from=limit)
         images.append(b"".join(save(namespace, ImageHeader(7, TxId(55)))))
     return images[0], images[1]
 
 
 @pytest.mark.parametrize("seed", range(8))
-def test_random_trees_with_snapshots(seed: int, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_random_trees_with_snapshots(seed: int, set_sizes: SetSizes) -> None:
     walk = Walk(seed)
     for _ in range(80):
         walk.step()
-    columns, single = both(monkeypatch, walk.ns)
+    columns, single = both(set_sizes, walk.ns)
     assert columns == single
 
 
@@ -47,7 +46,7 @@ def random_acl(chance: Random) -> tuple[AclEntry, ...]:
 
 
 @pytest.mark.parametrize("seed", range(8))
-def test_random_acls_are_saved_and_loaded(seed: int, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_random_acls_are_saved_and_loaded(seed: int, set_sizes: SetSizes) -> None:
     walk, chance = Walk(seed), Random(seed)
     for _ in range(80):
         walk.step()
@@ -55,11 +54,11 @@ def test_random_acls_are_saved_and_loaded(seed: int, monkeypatch: pytest.MonkeyP
     for row in walk.ns.rows_by_id():
         if entries := chance.choice([(), random_acl(chance), *shared]):
             walk.ns.acls[row] = entries
-    columns, single = both(monkeypatch, walk.ns)
+    columns, single = both(set_sizes, walk.ns)
     assert columns == single
     loaded = []
     for limit in (0, 1 << 60):
-        monkeypatch.setattr(load_module, "COLUMNS_FROM", limit)
+        set_sizes(columns_from=limit)
         ns = Namespace(Limits(), Permission("nobody", "nogroup", 0), 0)
         load(single, ns, "image")
         loaded.append({ns.ids[row]: ns.acls.get(row) for row in ns.rows_by_id()})
@@ -68,8 +67,8 @@ def test_random_acls_are_saved_and_loaded(seed: int, monkeypatch: pytest.MonkeyP
 
 
 @pytest.mark.parametrize("name", ["fsimage_plain", "fsimage_compressed"])
-def test_owners_and_attributes_of_a_real_image(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_owners_and_attributes_of_a_real_image(name: str, set_sizes: SetSizes) -> None:
     namespace = Namespace(Limits(), Permission("nobody", "nogroup", 0), 0)
     load((IMAGES / name).read_bytes(), namespace, name)
-    columns, single = both(monkeypatch, namespace)
+    columns, single = both(set_sizes, namespace)
     assert columns == single

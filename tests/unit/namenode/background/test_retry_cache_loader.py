@@ -12,11 +12,11 @@ from hdfsd.base.errors import CorruptData, InvariantBroken, QuorumLost
 from hdfsd.base.ids import NAMENODE_LAYOUT_VERSION, TxId
 from hdfsd.editlog import codec
 from hdfsd.editlog.ops import DeleteOp, EditOp, StartLogSegmentOp, TimesOp
-from hdfsd.namenode.background import retry_cache_loader
 from hdfsd.namenode.background.retry_cache_loader import RecentCalls, load_recent_calls
 from hdfsd.namenode.state.state import NameNodeState
 from hdfsd.ports.journal import EditsChunk, SegmentInfo
 from tests.support.fakes.small_namenode import CLIENT, new_state, settings
+from tests.support.sizes import SetSizes
 
 LAST = 100
 
@@ -58,9 +58,9 @@ class Reader:
 
 
 def look_back(
-    monkeypatch: pytest.MonkeyPatch, reader: Any, since_s: int, last: int = LAST
+    set_sizes: SetSizes, reader: Any, since_s: int, last: int = LAST
 ) -> tuple[NameNodeState, int]:
-    monkeypatch.setattr(retry_cache_loader, "FIRST_TXNS", 10)
+    set_sizes(recalled_txns=10)
     state = new_state(settings(ha=True))
     state.applied_txid = TxId(last)
     work = load_recent_calls(state, reader, since_wall_ms=since_s * 1000, now_ms=5)
@@ -79,36 +79,36 @@ def calls_from(first: int) -> list[int]:
     ("since_s", "first"), [(99, 91), (93, 91), (92, 81), (81, 61), (60, 21), (5, 1), (0, 1)]
 )
 def test_it_reads_back_until_what_it_finds_is_old_enough(
-    monkeypatch: pytest.MonkeyPatch, since_s: int, first: int
+    set_sizes: SetSizes, since_s: int, first: int
 ) -> None:
-    state, count = look_back(monkeypatch, Reader(), since_s)
+    state, count = look_back(set_sizes, Reader(), since_s)
     assert count == LAST + 1 - first
     assert known(state) == calls_from(first)
 
 
 @pytest.mark.parametrize("purged", [1, 2, 50, 75, 89, 90, 91, 98, 99, 100])
 def test_what_is_purged_is_passed_over_and_nothing_else(
-    monkeypatch: pytest.MonkeyPatch, purged: int
+    set_sizes: SetSizes, purged: int
 ) -> None:
-    state, count = look_back(monkeypatch, Reader(purged=purged), 0)
+    state, count = look_back(set_sizes, Reader(purged=purged), 0)
     assert count == LAST - purged
     assert known(state) == calls_from(purged + 1)
 
 
-def test_missing_transactions_are_skipped(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_missing_transactions_are_skipped(set_sizes: SetSizes) -> None:
     reader = Reader()
     reader.error = QuorumLost("edits", {})
-    state, count = look_back(monkeypatch, reader, 0)
+    state, count = look_back(set_sizes, reader, 0)
     assert (count, known(state)) == (0, [])
 
 
-def test_a_journal_that_failed_is_read_again(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_journal_that_failed_is_read_again(set_sizes: SetSizes) -> None:
     reader = Reader()
     reader.error, reader.errors_left = QuorumLost("edits", {}), 1
-    assert look_back(monkeypatch, reader, 0)[1] == LAST
+    assert look_back(set_sizes, reader, 0)[1] == LAST
     reader.error, reader.errors_left, reader.is_reachable = QuorumLost("edits", {}), 1, False
     with pytest.raises(QuorumLost):
-        look_back(monkeypatch, reader, 0)
+        look_back(set_sizes, reader, 0)
 
 
 @pytest.mark.parametrize(
@@ -136,16 +136,16 @@ def test_a_takeover_reads_only_what_was_unreadable_and_has_not_expired(
     assert known(state) == (calls_from(1) if is_read_again else [])
 
 
-def test_a_broken_promise_is_told(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_broken_promise_is_told(set_sizes: SetSizes) -> None:
     reader = Reader()
     reader.error = InvariantBroken("P3: no")
     with pytest.raises(InvariantBroken):
-        look_back(monkeypatch, reader, 0)
+        look_back(set_sizes, reader, 0)
 
 
-def test_there_may_be_nothing_before_the_image(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_there_may_be_nothing_before_the_image(set_sizes: SetSizes) -> None:
     reader = Reader()
-    assert look_back(monkeypatch, reader, 0, last=0)[1] == 0
+    assert look_back(set_sizes, reader, 0, last=0)[1] == 0
     assert reader.asked == []
 
 

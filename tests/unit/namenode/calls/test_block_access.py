@@ -12,7 +12,6 @@ import pytest
 from hdfsd.base.errors import AccessControl
 from hdfsd.base.ids import Block
 from hdfsd.namenode.calls.block_access import BlockAccess
-from hdfsd.namenode.services import client_reads
 from hdfsd.namenode.services.namenode import PeerService
 from hdfsd.security.tokens.block_keys import DataNodeKeys
 from hdfsd.security.tokens.block_tokens import AccessMode, BlockTokenIdentifier
@@ -21,6 +20,7 @@ from hdfsd.wire.messages import acl, datanode, erasure_coding, hdfs, namenode
 from hdfsd.wire.messages import client_namenode as c
 from tests.support.datanodes import registration
 from tests.support.fakes.small_namenode import POOL, HandlerRig, block_of, call, extended
+from tests.support.sizes import SetSizes
 
 ON = {
     "dfs__block__access__token__enable": "true",
@@ -183,10 +183,8 @@ def test_a_writer_goes_on_after_its_file_got_another_owner() -> None:
 
 
 @pytest.mark.parametrize("blocks_per_step", [1000, 2])
-def test_readers_get_a_token_for_each_block(
-    monkeypatch: pytest.MonkeyPatch, blocks_per_step: int
-) -> None:
-    monkeypatch.setattr(client_reads, "BLOCKS_PER_STEP", blocks_per_step)
+def test_readers_get_a_token_for_each_block(set_sizes: SetSizes, blocks_per_step: int) -> None:
+    set_sizes(located_blocks_step=blocks_per_step)
     rig = Rig()
     rig.write("/f", blocks=3)
     for handler, request in (

@@ -14,6 +14,7 @@ from hdfsd.ports.journal import EditsChunk, SegmentInfo
 from hdfsd.ports.journal_content import EditsGone
 from hdfsd.wire.messages import inotify
 from tests.support.fakes.memory_journal import JournalContent, MemoryJournal
+from tests.support.sizes import SetSizes
 
 
 class StrictJournal(MemoryJournal):
@@ -76,9 +77,9 @@ def test_an_answer_has_a_limited_number_of_events() -> None:
 
 @pytest.mark.parametrize(("quiet_txns", "last_txid"), [(0, READS_MAX), (150, 151)])
 def test_an_answer_with_an_event_does_not_read_all_small_segments(
-    quiet_txns: int, last_txid: int, monkeypatch: pytest.MonkeyPatch
+    quiet_txns: int, last_txid: int, set_sizes: SetSizes
 ) -> None:
-    monkeypatch.setattr("hdfsd.namenode.edits.inotify_reader.READ_TXNS", 1)
+    set_sizes(inotify_read_txns=1)
     content = filled(*[StartLogSegmentOp()] * quiet_txns, *DELETES * 50)
     assert asyncio.run(reader(content).read(TxId(1))).lastTxid == last_txid
 

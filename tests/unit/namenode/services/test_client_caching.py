@@ -10,10 +10,10 @@ import pytest
 
 from hdfsd.base.errors import AccessControl, HdfsdError, InvalidRequest, IOFault, SafeModeFault
 from hdfsd.base.ids import Block
-from hdfsd.namenode.state import cache_scan
 from hdfsd.namespace.checks.cache_pools import EXPIRY_MS_MAX, UNLIMITED
 from hdfsd.wire.messages import acl, client_namenode, datanode
 from tests.support.fakes.small_namenode import POOL, HandlerRig, block_of, call, extended
+from tests.support.sizes import SetSizes
 
 c = client_namenode
 Action = datanode.BlockIdCommandProto
@@ -345,11 +345,9 @@ def test_nothing_changes_in_safe_mode(rig: CachingRig) -> None:
         rig.add("/f")
 
 
-def test_a_large_directory_is_measured_in_steps(
-    rig: CachingRig, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_a_large_directory_is_measured_in_steps(rig: CachingRig, set_sizes: SetSizes) -> None:
     """The handler returns the work, and is called again with its result."""
-    monkeypatch.setattr(cache_scan, "FILES_PER_STEP", 1)
+    set_sizes(cached_files_step=1)
     rig.write("/d/a", 60, "d1")
     rig.add_pool("p", limit=10)
     rig.scan()

@@ -17,7 +17,6 @@ from hdfsd.base.errors import (
 )
 from hdfsd.base.ids import Block, TxId
 from hdfsd.editlog.ops import TimesOp
-from hdfsd.namenode.services import client_reads
 from hdfsd.namenode.state.allowed_calls import HAState
 from hdfsd.wire.messages import (
     acl,
@@ -30,6 +29,7 @@ from hdfsd.wire.messages import (
     xattr,
 )
 from tests.support.fakes.small_namenode import HandlerRig, block_of, extended
+from tests.support.sizes import SetSizes
 
 c = client_namenode
 MODE = acl.FsPermissionProto(perm=0o644)
@@ -119,12 +119,12 @@ def test_a_range_gets_the_blocks_that_overlap_it(
     ("offset", "length"), [(0, HUGE), (0, 900), (250, 10), (250, 300), (850, HUGE), (1000, 1)]
 )
 def test_locating_blocks_in_steps_gives_the_same_reply(
-    monkeypatch: pytest.MonkeyPatch, offset: int, length: int
+    set_sizes: SetSizes, offset: int, length: int
 ) -> None:
     rig = with_nodes()
     make_file(rig, "/f", *[100] * 8, 50)
     at_once = locations(rig, "/f", offset, length)
-    monkeypatch.setattr(client_reads, "BLOCKS_PER_STEP", 2)
+    set_sizes(located_blocks_step=2)
     request = c.GetBlockLocationsRequestProto(src="/f", offset=offset, length=length)
     answer = rig.ask("get_block_locations", request)
     if asyncio.iscoroutine(answer):
@@ -136,11 +136,11 @@ def test_locating_blocks_in_steps_gives_the_same_reply(
 
 
 def test_a_file_that_is_deleted_while_its_blocks_are_located(
-    monkeypatch: pytest.MonkeyPatch,
+    set_sizes: SetSizes,
 ) -> None:
     rig = with_nodes()
     make_file(rig, "/f", *[100] * 8)
-    monkeypatch.setattr(client_reads, "BLOCKS_PER_STEP", 2)
+    set_sizes(located_blocks_step=2)
     request = c.GetBlockLocationsRequestProto(src="/f", offset=0, length=HUGE)
     answer = rig.ask("get_block_locations", request)
     rig.ask("delete", c.DeleteRequestProto(src="/f", recursive=False))

@@ -9,10 +9,10 @@ from typing import TypeVar
 import pytest
 
 from hdfsd.editlog import ops
-from hdfsd.namenode.state import cache_scan
 from hdfsd.namenode.state.cache_scan import length_at, scan
 from hdfsd.namespace.apply import apply
 from hdfsd.wire.messages import client_namenode
+from tests.support.sizes import SetSizes
 from tests.unit.namenode.services.test_client_caching import CachingRig
 
 c = client_namenode
@@ -46,17 +46,13 @@ def test_a_directory_stands_for_the_files_in_it(rig: CachingRig, path: str, leng
     assert run(length_at(rig.state.namespace, path)) == (length, 0)
 
 
-def test_a_large_directory_is_read_in_steps(
-    rig: CachingRig, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr(cache_scan, "FILES_PER_STEP", 2)
+def test_a_large_directory_is_read_in_steps(rig: CachingRig, set_sizes: SetSizes) -> None:
+    set_sizes(cached_files_step=2)
     assert run(length_at(rig.state.namespace, "/d")) == (7, 2)
 
 
-def test_a_directory_may_disappear_between_the_steps(
-    rig: CachingRig, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr(cache_scan, "FILES_PER_STEP", 2)
+def test_a_directory_may_disappear_between_the_steps(rig: CachingRig, set_sizes: SetSizes) -> None:
+    set_sizes(cached_files_step=2)
     work = length_at(rig.state.namespace, "/d")
     next(work)
     rig.does("delete", c.DeleteRequestProto(src="/d", recursive=True))
@@ -84,9 +80,9 @@ def test_a_file_that_is_being_written_counts_without_its_last_block(rig: Caching
 
 
 def test_the_files_of_small_directories_count_in_a_step(
-    rig: CachingRig, monkeypatch: pytest.MonkeyPatch
+    rig: CachingRig, set_sizes: SetSizes
 ) -> None:
-    monkeypatch.setattr(cache_scan, "DIRECTIVES_PER_STEP", 5)
+    set_sizes(cache_directives_step=5)
     state = rig.state
     apply(state.namespace, ops.AddCachePoolOp(ops.CachePool("p", *[None] * 6)))
     for number in range(1, 4):

@@ -8,9 +8,10 @@ import pytest
 
 from hdfsd.base.errors import CorruptData, HdfsdError, InvariantBroken
 from hdfsd.base.ids import FIRST_BLOCK_ID, NAMENODE_LAYOUT_VERSION, Block
+from hdfsd.config.sizes import ORDINARY
 from hdfsd.editlog import codec, ops
 from hdfsd.namenode.state.native_replay import replay_run
-from hdfsd.standby.replay import STEP_TXNS, Edits, replay
+from hdfsd.standby.replay import Edits, replay
 from tests.support.fakes.served_namenode import ServedNameNode
 from tests.support.fakes.small_namenode import CLIENT
 from tests.support.fakes.zones import Tree
@@ -194,7 +195,10 @@ def test_steps_are_short_and_end_at_the_last_transaction() -> None:
         apply_run=lambda edits: replay_run(state, edits, 0),
         last_txid=1234,
     )
-    assert [state.applied_txid for _ in steps] == [STEP_TXNS, 2 * STEP_TXNS]
+    assert [state.applied_txid for _ in steps] == [
+        ORDINARY.replayed_txns_step,
+        2 * ORDINARY.replayed_txns_step,
+    ]
     assert state.applied_txid == 1234
 
 

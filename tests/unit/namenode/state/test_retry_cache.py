@@ -1,7 +1,8 @@
 import pytest
 
 from hdfsd.base import native
-from hdfsd.namenode.state.retry_cache import EXPIRED_MAX, KnownCall, RetryCache
+from hdfsd.config.sizes import ORDINARY
+from hdfsd.namenode.state.retry_cache import KnownCall, RetryCache
 from hdfsd.namenode.state.write_replies import Created
 
 pytestmark = pytest.mark.usefixtures("both_twins")
@@ -58,7 +59,7 @@ def test_expired_and_surplus_entries_are_forgotten() -> None:
 
 def test_much_that_expired_is_forgotten_bit_by_bit() -> None:
     retry = cache(entries_max=10_000)
-    for call_id in range(EXPIRED_MAX + 10):
+    for call_id in range(ORDINARY.expired_calls_step + 10):
         retry.add(CLIENT, call_id, "x", now_ms=0)
     for left in (10 + 1, 2):
         retry.add(CLIENT, 5000 + left, "x", now_ms=5000)
@@ -67,9 +68,9 @@ def test_much_that_expired_is_forgotten_bit_by_bit() -> None:
 
 def test_a_quiet_time_forgets_all_in_steps() -> None:
     retry = cache(entries_max=10_000)
-    for call_id in range(2 * EXPIRED_MAX + 1):
+    for call_id in range(2 * ORDINARY.expired_calls_step + 1):
         retry.add(CLIENT, call_id, "x", now_ms=0)
     assert retry.expire(999)
-    assert len(retry) == 2 * EXPIRED_MAX + 1
+    assert len(retry) == 2 * ORDINARY.expired_calls_step + 1
     assert [retry.expire(1000) for _ in range(3)] == [False, False, True]
     assert len(retry) == 0

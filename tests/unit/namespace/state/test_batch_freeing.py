@@ -6,6 +6,7 @@ import pytest
 
 from hdfsd.base.ids import TxId
 from hdfsd.config.settings.namespace import Limits
+from hdfsd.config.sizes import OFF
 from hdfsd.editlog import ops
 from hdfsd.image.save import ImageHeader, save
 from hdfsd.namespace.apply import apply, free_next
@@ -13,6 +14,7 @@ from hdfsd.namespace.state import removal, usage
 from hdfsd.namespace.state.inode import ROOT, Permission
 from hdfsd.namespace.state.tree import Namespace
 from tests.support.random_snapshots import apply_effects
+from tests.support.sizes import SetSizes
 from tests.support.usage_from_scratch import check_usage
 from tests.support.varied_files import VariedWalk
 
@@ -35,7 +37,7 @@ def states(edits: list[ops.EditOp], step: int) -> list[object]:
 
 
 @pytest.mark.parametrize("seed", range(12))
-def test_batches_free_like_single_files(seed: int, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_batches_free_like_single_files(seed: int, set_sizes: SetSizes) -> None:
     walk = VariedWalk(seed)
     for _ in range(150 if seed < 8 else 40):
         walk.step()
@@ -47,7 +49,7 @@ def test_batches_free_like_single_files(seed: int, monkeypatch: pytest.MonkeyPat
         walk.step_delete()
     while walk.snapshots:
         walk.step_delete_snapshot()
-    monkeypatch.setattr(removal, "_BATCHES_PER_STEP", 1)
+    set_sizes(freeing_batch_from=OFF)
     singly = states(walk.ops, 1000)
-    monkeypatch.setattr(removal, "_BATCHES_PER_STEP", 10**9)
+    set_sizes(freeing_batch_from=1)
     assert states(walk.ops, (15, 1000)[seed % 2]) == singly

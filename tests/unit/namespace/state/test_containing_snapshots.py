@@ -13,6 +13,7 @@ from hdfsd.namespace.state import containing_snapshots
 from hdfsd.namespace.state.containing_snapshots import is_in_snapshot, newest_snapshot
 from hdfsd.namespace.state.snapshot import NO_SNAPSHOT
 from tests.support.random_snapshots import Walk
+from tests.support.sizes import SetSizes
 from tests.support.snapshot_tree import Tree
 from tests.support.steps import finished
 
@@ -61,11 +62,9 @@ def test_a_refusal_names_a_directory_whose_later_parent_is_gone() -> None:
 
 
 @pytest.mark.parametrize("seed", range(4))
-def test_many_rows_get_the_answers_of_single_rows(
-    seed: int, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr(containing_snapshots, "_NEIGHBOURS", 1)
-    monkeypatch.setattr(containing_snapshots, "_LEVELS_MAX", seed)
+def test_many_rows_get_the_answers_of_single_rows(seed: int, set_sizes: SetSizes) -> None:
+    set_sizes(shared_search_neighbours=1)
+    set_sizes(shared_search_levels=seed)
     walk = Walk(seed)
     for _ in range(200):
         walk.step()

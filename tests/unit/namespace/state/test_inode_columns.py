@@ -6,9 +6,9 @@ import numpy as np
 
 from hdfsd.base.ids import Block, BlockId, GenStamp, InodeId
 from hdfsd.config.settings.namespace import Limits
+from hdfsd.config.sizes import ORDINARY
 from hdfsd.namespace.state import inode_records
 from hdfsd.namespace.state.inode import (
-    BATCH_ROWS,
     DIRECTORY,
     FILE,
     FREE,
@@ -69,7 +69,7 @@ def test_an_id_that_occurs_twice_changes_nothing() -> None:
 
 def test_batches_of_rows_are_in_the_order_of_ids() -> None:
     ns = fresh()
-    for row in range(1, 3 * BATCH_ROWS):
+    for row in range(1, 3 * ORDINARY.batch_rows):
         ns.index.add(1_000_000 - 3 * row, row)
     batches = list(indexed_rows(ns))
     assert len(batches) == 3

@@ -6,12 +6,14 @@ from typing import Any
 
 import pytest
 
+from hdfsd.config.sizes import OFF
 from hdfsd.namespace import mutate
 from hdfsd.namespace.checks.resolve import resolve
 from hdfsd.namespace.query import tree_counts
 from hdfsd.namespace.state import usage
 from hdfsd.namespace.state.settled_files import SettledFiles
 from tests.support.random_snapshots import Walk
+from tests.support.sizes import SetSizes
 from tests.support.steps import finished
 from tests.support.usage_from_scratch import check_usage
 from tests.support.varied_files import VariedWalk
@@ -27,30 +29,30 @@ def test_sums_by_directory(world: Any) -> None:
     assert [usage.below(world.ns, row)[:3] for row in rows] == [(2, 12, 36), (2, 1, 3)]
 
 
-def test_policies_have_their_share(world: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_policies_have_their_share(world: Any, set_sizes: SetSizes) -> None:
     for number, name in enumerate(("/x/y/1", "/x/y/2", "/x/3", "/z/4")):
         world.write(name, number + 1)
     world.do(mutate.set_storage_policy, "/x", "COLD")
     world.do(mutate.set_storage_policy, "/x/y/2", "ONE_SSD")
-    monkeypatch.setattr(usage, "COLUMNS_FROM", 0)
+    set_sizes(columns_from=0)
     world.check_counts()
 
 
 @pytest.mark.parametrize("seed", range(5))
-def test_snapshots_have_their_share(seed: int, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_snapshots_have_their_share(seed: int, set_sizes: SetSizes) -> None:
     walk = Walk(seed)
     for _ in range(60):
         walk.step()
-    monkeypatch.setattr(usage, "COLUMNS_FROM", 0)
+    set_sizes(columns_from=0)
     check_usage(walk.ns)
 
 
 @pytest.mark.parametrize("seed", range(12))
-def test_batches_count_like_single_files(seed: int, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_batches_count_like_single_files(seed: int, set_sizes: SetSizes) -> None:
     walk = VariedWalk(seed)
 
-    def summary(path: str, batches: int) -> list[object]:
-        monkeypatch.setattr(tree_counts, "_BATCHES_PER_STEP", batches)
+    def summary(path: str, batch_from: int) -> list[object]:
+        set_sizes(counting_batch_from=batch_from)
         at = resolve(walk.ns, None, path, reading=True)
         parts = finished(tree_counts.count(walk.ns, None, at))
         return [getattr(counts, name) for counts in parts for name in counts.__slots__]
@@ -59,4 +61,4 @@ def test_batches_count_like_single_files(seed: int, monkeypatch: pytest.MonkeyPa
         for _ in range(30):
             walk.step()
         for path in ("/", *(f"{root}/.snapshot/{name}" for root, name in walk.snapshots)):
-            assert summary(path, 10**9) == summary(path, 1)
+            assert summary(path, 1) == summary(path, OFF)

@@ -9,8 +9,8 @@ import pytest
 from hdfsd.base.errors import InvariantBroken
 from hdfsd.base.ids import ROOT_INODE_ID, InodeId
 from hdfsd.namespace import mutate
-from hdfsd.namespace.state import tree
 from hdfsd.namespace.state.inode import DIRECTORY, NO_ROW, ROOT
+from tests.support.sizes import SetSizes
 
 
 def test_reads_by_id(world: Any) -> None:
@@ -58,8 +58,8 @@ def test_the_directory_cache_forgets_renamed_and_deleted_trees(world: Any) -> No
     assert ns.directory_row("/a/x/c") != NO_ROW
 
 
-def test_the_directory_cache_is_bounded(world: Any, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(tree, "_CACHED_DIRECTORIES_MAX", 10)
+def test_the_directory_cache_is_bounded(world: Any, set_sizes: SetSizes) -> None:
+    set_sizes(cached_directories=10)
     for number in range(50):
         world.mkdir(f"/d/{number}/e")
         assert world.ns.directory_row(f"/d/{number}/e") != NO_ROW

@@ -8,6 +8,7 @@ from typing import Any
 from hdfsd.base.ids import BlockId
 from hdfsd.blocks.datanodes import DataNode, Storage
 from hdfsd.blocks.decommission import Leaving
+from hdfsd.config.sizes import ORDINARY
 from hdfsd.web.namenode import datanode_lists as lists
 from hdfsd.wire.messages import hdfs
 from tests.support.steps import counted, finished
@@ -80,6 +81,9 @@ def test_usage() -> None:
 
 
 def test_many_are_written_in_steps() -> None:
-    rows = [(f"dn{number}:9866", {"used": number}) for number in range(2 * lists.STEP_NODES + 1)]
+    rows = [
+        (f"dn{number}:9866", {"used": number})
+        for number in range(2 * ORDINARY.listed_nodes_step + 1)
+    ]
     text, steps = counted(lists.json_of_nodes(rows))
     assert (json.loads(text), steps) == (dict(rows), 2)

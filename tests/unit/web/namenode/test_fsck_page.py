@@ -7,7 +7,6 @@ from dataclasses import replace
 
 import pytest
 
-from hdfsd.fsck import report
 from hdfsd.fsck.options import FsckOptions
 from hdfsd.namenode.calls.direct_reads import DirectReads
 from hdfsd.namenode.state.allowed_calls import HAState, gate_for
@@ -18,6 +17,7 @@ from hdfsd.web.namenode.fsck_page import FsckPage, caller_of
 from tests.support.fakes.checked_files import CheckedFiles
 from tests.support.fakes.stages import set_stages
 from tests.support.http_requests import nothing
+from tests.support.sizes import SetSizes
 
 
 def request(**query: str) -> HttpRequest:
@@ -62,11 +62,11 @@ def test_who_asks() -> None:
     assert caller_of(request(ugi="hue", doas="ann")) == Caller("ann", "hue", "10.0.0.9")
 
 
-def test_a_report_comes_in_parts(files: CheckedFiles, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(report, "STEP_WORK", 1)
+def test_a_report_comes_in_parts(files: CheckedFiles, set_sizes: SetSizes) -> None:
+    set_sizes(fsck_step=1)
     chunks = asyncio.run(Page(files).chunks(ugi="hdfs", path="/d", files="1"))
     assert chunks[0].startswith("FSCK started by hdfs (auth:SIMPLE) from /10.0.0.9 for path /d at ")
-    assert len(chunks) == 5
+    assert len(chunks) == 6
     assert chunks[-1].endswith("\n\nThe filesystem under path '/d' is HEALTHY")
 
 

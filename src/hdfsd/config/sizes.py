@@ -1,0 +1,125 @@
+"""Data. The sizes with which a NameNode chooses a batch path or ends a step of long work.
+
+No size changes a result. The simulator and the random tests draw them (`sim.drawn_sizes`), so that
+a small namespace takes the paths of a large one. Every size must therefore work at 1 and at `OFF`.
+
+A name that ends in `_from` is the number of items from which a batch path is taken. One that ends
+in `_step` is the work between two pauses (P7). Others limit a batch or a cache.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, fields, replace
+
+OFF = 1 << 30
+"""A size that no namespace reaches: the batch path is never taken, or the work never pauses."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Sizes:
+    # ---- the tree
+
+    columns_from: int = 10_000
+    """The inodes from which importing numpy pays off for work on all of them."""
+    batch_rows: int = 1 << 13
+    """The rows that numpy handles at once. Larger batches miss the processor's cache."""
+    batch_file_blocks: int = 128
+    """A file with more blocks than this in all its states would make a batch take too long."""
+    wide_level_from: int = 32
+    """The directories of one level from which numpy sums up their totals."""
+    freeing_batch_from: int = 26
+    """The inodes from which a deletion is worth the fixed cost of numpy."""
+    unused_directories_step: int = 16
+    """The nested deleted directories that are freed together."""
+    pending_totals: int = 1000
+    """The directories whose totals may have pending changes. Twice the greatest depth among them
+    is allowed in addition."""
+    cached_directories: int = 1 << 16
+    cached_path_chars: int = 1000
+    """The longest cached path. All ancestors of a longer one would take too much memory."""
+    forgotten_children: int = 32
+    """If a moved or deleted tree has more inodes than this, the whole cache of paths is cleared."""
+    cached_traversals: int = 20_000
+    short_search_levels: int = 16
+    """The levels up to which a search among ancestors is not worth remembering."""
+    few_searched_rows: int = 8
+    """The rows up to which a search upwards from each is quicker than finding a tree's size."""
+    shared_search_from: int = 5
+    """The rows from which the search for their newest snapshots shares its work."""
+    shared_search_levels: int = 16
+    """The ancestors that the shared search visits before it turns to the cache."""
+    shared_search_neighbours: int = 64
+    """The children on each side that the shared search remembers when it has looked for one."""
+
+    # ---- queries
+
+    counting_batch: int = 5000
+    """The greatest cost of the inodes that a summary counts at once."""
+    counting_batch_from: int = 26
+    """The files from which a summary is worth the fixed cost of numpy."""
+    gathering_from: int = 64
+    """The rows from which numpy reads a column faster than a loop."""
+    native_summary_step: int = 100_000
+    """The most inodes that the summaries of one run count, whatever the configured step is."""
+    compared_children: int = 500
+    """The children that a report of snapshot differences compares at once."""
+    open_files_step: int = 1000
+    located_blocks_step: int = 1000
+    checked_blocks_step: int = 1000
+    """The blocks that the list of corrupt files examines in one step."""
+    fsck_step: int = 2000
+    """The work of one step of fsck, in units of roughly one microsecond."""
+    fsck_children: int = 1000
+    listed_snapshots_step: int = 200
+    listed_nodes_step: int = 50
+
+    # ---- images and edits
+
+    loaded_inodes_step: int = 10_000
+    """The inodes whose blocks are added to the block map in one step."""
+    loaded_directories_step: int = 1000
+    decoded_inodes: int = 1 << 14
+    """The records of an image that are decoded at once."""
+    decoded_file_blocks: int = 16
+    """Files with more blocks are left to the parser, because each block costs a pass over the
+    batch."""
+    decoded_children_bytes: int = 1 << 17
+    """The size from which no more lists of children are added to a batch."""
+    replayed_txns_step: int = 500
+    """These transactions take a few milliseconds, so health checks are not delayed."""
+    declined_txns: int = 64
+    """Each time that the extension declines a run of edits, twice as many are applied in Python
+    before it is asked again, up to this number."""
+    inotify_txns_step: int = 500
+    inotify_read_txns: int = 5000
+    recalled_txns: int = 5000
+    """The first range of edits that is read for the retry cache. The range is then doubled until
+    its first edits are old enough."""
+
+    # ---- periodic work on the namespace
+
+    cache_directives_step: int = 1000
+    """Each file of a directive counts as one more, and so does each part of a long path."""
+    cached_files_step: int = 1000
+    trash_names_step: int = 500
+    scrubbed_blocks_step: int = 100
+    reencrypted_inodes_step: int = 200
+    reencrypted_files_step: int = 50
+    expired_tokens_step: int = 200
+    expired_calls_step: int = 1000
+    """The entries that the retry cache drops at once. A quiet time may leave very many."""
+
+    # ---- blocks
+
+    block_columns_from: int = 24
+    """The blocks from which it is faster to judge them at once (blocks.columns)."""
+    removed_blocks_step: int = 6000
+    """A group counts once for each unit."""
+
+    def without_batches(self) -> Sizes:
+        """Returns sizes with which only the rules for single rows are used."""
+        starts = [item.name for item in fields(self) if item.name.endswith("_from")]
+        return replace(self, **dict.fromkeys(starts, OFF))
+
+
+ORDINARY = Sizes()
