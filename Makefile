@@ -33,6 +33,7 @@ CLUSTER_MEMBER_SEEDS ?= 500
 MACHINE_SEEDS ?= 1000
 BLOCK_SEEDS ?= 20000
 PIPELINE_SEEDS ?= 300
+CAMPAIGN_SEEDS ?= 2000
 HISTORIES ?= 1000
 FUZZ ?= 30
 FUZZ_SEED ?= 0
@@ -64,6 +65,7 @@ export HDFSD_BOOKKEEPER_LIB ?= $(abspath $(HADOOP)/bookkeeper)
 .PHONY: help setup lint lint-rust check test test-rest test-all test-packages \
   test-sim test-python test-python-cluster test-conda \
   test-soak test-soak-parts soak sim sim-part sim-blocks sim-pipelines sim-journal sim-quiet sim-members sim-machines sim-pairs sim-remember fuzz chaos histories interop interop-setup apps \
+  campaigns campaign-coverage \
   compiled test-compiled wheels deb bench bench-check bench-slopes bench-journal $(EXPERIMENTS) demo docs site \
   bench-outages bench-repairs bench-failover bench-lock-outages bench-checkpoint bench-journal-kinds \
   bench-observers bench-shell bench-soak lock clean
@@ -95,6 +97,9 @@ help:
 	@echo "make sim-machines MACHINE_SEEDS=$(MACHINE_SEEDS) seeds in which machines are lost, and as many with deposed NameNodes"
 	@echo "make sim-pairs    a fault at every call of a takeover and of a change of JournalNodes, then at every pair"
 	@echo "                  (PAIRS=kinds: without repeats on other journals)"
+	@echo "make campaigns    CAMPAIGN_SEEDS=$(CAMPAIGN_SEEDS) seeds of each campaign in tests/campaigns, from FIRST_SEED=$(FIRST_SEED) on"
+	@echo "make campaign-coverage  the branches and batch lines that random seeds alone reach; too few fail"
+	@echo "                  (a part: MEASURE='--parts images cluster --packages image --minutes 2')"
 	@echo "make histories HISTORIES=$(HISTORIES) random histories of each Hadoop release, from which hdfsd must start"
 	@echo "make fuzz     FUZZ=$(FUZZ) seconds each of coverage-guided fuzzing: edits, journals, credentials"
 	@echo "make chaos    CHAOS=$(CHAOS) seconds of faults in real clusters, chosen by SEED=$(SEED)"
@@ -253,6 +258,12 @@ sim-machines: $(READY)
 sim-pairs: $(READY)
 	$(BIN)/hdfsd sim --pairs $(PAIRS) --seed $(FIRST_SEED) $(SIM)
 	$(BIN)/hdfsd sim --world members --pairs $(PAIRS) --seed $(FIRST_SEED) $(SIM)
+
+campaigns: $(READY)
+	$(BIN)/python -m tests.campaigns.run --seed $(FIRST_SEED) --seeds $(CAMPAIGN_SEEDS) $(SIM)
+
+campaign-coverage: $(READY)
+	$(BIN)/python -m tests.campaigns.measure --seed $(FIRST_SEED) $(MEASURE)
 
 fuzz: $(READY)
 	$(BIN)/python -m tests.fuzz.run --seconds $(FUZZ) --seed $(FUZZ_SEED)

@@ -51,30 +51,37 @@ def _failures(campaign: str, seeds: range, jobs: int) -> Iterator[str]:
         yield from pool.imap(run, seeds)
 
 
-def main() -> int:
-    parser = argparse.ArgumentParser(description="Runs seeds of a random campaign.")
-    parser.add_argument("campaign", choices=CAMPAIGNS)
-    parser.add_argument("--seed", type=int, default=0, help="the first seed")
-    parser.add_argument("--seeds", type=int, default=1, help="the number of seeds")
-    parser.add_argument("--seconds", type=float, default=float("inf"), help="stop after this time")
-    parser.add_argument("--jobs", type=int, default=os.cpu_count(), help="the number of processes")
-    asked = parser.parse_args()
-    if asked.seeds == 1:
-        run_seed(asked.campaign, asked.seed)
-        return 0
-    end, ran, failed = time.monotonic() + asked.seconds, 0, 0
-    seeds = range(asked.seed, asked.seed + asked.seeds)
-    for failure in _failures(asked.campaign, seeds, asked.jobs):
+def _run_seeds(campaign: str, seeds: range, seconds: float, jobs: int) -> bool:
+    """Prints the seeds that fail, and returns whether all have passed."""
+    end, ran, failed = time.monotonic() + seconds, 0, 0
+    for failure in _failures(campaign, seeds, jobs):
         ran += 1
         if failure:
             failed += 1
             print(failure, flush=True)
         if time.monotonic() > end:
             break
-    print(f"{asked.campaign}: {ran} seeds from {asked.seed} on, {failed} failed")
+    print(f"{campaign}: {ran} seeds from {seeds.start} on, {failed} failed", flush=True)
     if failed:
-        print(f"To repeat one: python -m tests.campaigns.run {asked.campaign} --seed N")
-    return 1 if failed else 0
+        print(f"To repeat one: python -m tests.campaigns.run {campaign} --seed N")
+    return not failed
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description="Runs seeds of the random campaigns.")
+    parser.add_argument("campaign", nargs="?", choices=CAMPAIGNS, help="default: each in turn")
+    parser.add_argument("--seed", type=int, default=0, help="the first seed")
+    parser.add_argument("--seeds", type=int, default=1, help="the number of seeds")
+    parser.add_argument("--seconds", type=float, default=float("inf"), help="stop after this time")
+    parser.add_argument("--jobs", type=int, default=os.cpu_count(), help="the number of processes")
+    asked = parser.parse_args()
+    if asked.campaign and asked.seeds == 1:
+        run_seed(asked.campaign, asked.seed)
+        return 0
+    chosen = [asked.campaign] if asked.campaign else CAMPAIGNS
+    seeds = range(asked.seed, asked.seed + asked.seeds)
+    passed = [_run_seeds(one, seeds, asked.seconds / len(chosen), asked.jobs) for one in chosen]
+    return 0 if all(passed) else 1
 
 
 if __name__ == "__main__":

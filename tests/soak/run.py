@@ -21,7 +21,7 @@ SECONDS_MIN = 10
 """The time that a campaign gets even if the budget is used up."""
 ENOUGH_SEEDS = 1_000_000
 _COVERED = re.compile(
-    r"\d+ of \d+ seeds hold.*|.*\d+ faults and \d+ pairs: .*"
+    r"\d+ of \d+ seeds hold.*|\w+: \d+ seeds from .*|.*\d+ faults and \d+ pairs: .*"
     r"|\d+ (?:passed|failed|skipped).* in \S+s"
     rf"|^(?:{'|'.join(FUZZ_TARGETS)}): .*|(?<= covered: ).*"
 )
@@ -71,6 +71,7 @@ CAMPAIGNS = (
     Campaign("test-python", 4, test_budget),
     Campaign("histories", 3, seeds("HISTORIES", commands=2)),
     Campaign("fuzz", 1, fuzzing),
+    Campaign("campaigns", 4, seeds("CAMPAIGN_SEEDS")),
     Campaign("sim-blocks", 6, seeds("BLOCK_SEEDS")),
     Campaign("sim-pipelines", 2, seeds("PIPELINE_SEEDS")),
     Campaign("sim", 4, seeds("SEEDS")),
