@@ -85,6 +85,28 @@ class Sizes:
     batch."""
     decoded_children_bytes: int = 1 << 17
     """The size from which no more lists of children are added to a batch."""
+    image_chunk_bytes: int = 1 << 20
+    """The size of the chunks in which an image is written or decompressed."""
+    compressed_chunk_bytes: int = 1 << 16
+    """The input of one call of zlib, which copies the part that it has not used."""
+    usage_children: int = 1 << 18
+    """The children that `hdfsd usage` looks up at once."""
+    viewer_inodes: int = 4096
+    """The records that `oiv -p Delimited` decodes at once."""
+    viewer_lines: int = 500
+    """The lines that are joined at once. The long paths of a deep tree must not fill the memory."""
+    viewer_numbers: int = 1 << 16
+    """The numbers that wait in memory before they are added to a column, which may be a file."""
+    viewer_times: int = 1 << 16
+    """The formatted times that a viewer keeps."""
+    viewer_paths: int = 1 << 18
+    """The paths of directories that a viewer keeps."""
+    viewer_path_chars: int = 1 << 26
+    """The total length of these paths."""
+    viewer_ancestors: int = 64
+    """The approximate number of ancestors that one search keeps if their paths are long."""
+    parquet_group_bytes: int = 1 << 25
+    """The size of the rows that are written together, and of the paths that are built at once."""
     replayed_txns_step: int = 500
     """These transactions take a few milliseconds, so health checks are not delayed."""
     declined_txns: int = 64

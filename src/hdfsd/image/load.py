@@ -67,7 +67,7 @@ def load_in_steps(
     data: bytes, namespace: Namespace, where: str, repaired: Callable[[str], None] | None = None
 ) -> Generator[tuple[int, int], None, ImageHeader]:
     """Works like `load`, but pauses now and then. It yields (inodes loaded, total inodes)."""
-    reader, repairs = ImageReader(data, where), Repairs(repaired)
+    reader, repairs = ImageReader(data, where, sizes=namespace.sizes), Repairs(repaired)
     for name in REQUIRED_SECTIONS:
         if name not in reader.sections:
             raise CorruptData(where, None, f"the section {name} is missing")

@@ -34,7 +34,8 @@ def save(namespace: Namespace, header: ImageHeader, codec: str = NO_CODEC) -> It
 
     `codec` is a compression class of sections.ZLIB_WINDOW.
     """
-    yield from sections.write(_sections(namespace, header), header.layout_version, codec)
+    parts = _sections(namespace, header)
+    yield from sections.write(parts, header.layout_version, codec, namespace.sizes)
 
 
 def _sections(namespace: Namespace, header: ImageHeader) -> Iterator[tuple[str, Iterator[bytes]]]:

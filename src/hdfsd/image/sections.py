@@ -17,6 +17,7 @@ from typing import TypeVar
 
 from hdfsd.base.errors import CorruptData, NotBuilt
 from hdfsd.base.ids import NAMENODE_LAYOUT_VERSION, OLDEST_IMAGE_LAYOUT_VERSION, TxId
+from hdfsd.config.sizes import ORDINARY, Sizes
 from hdfsd.wire.integers import int32, uint32
 from hdfsd.wire.messages import DecodeError, Message, client_namenode
 from hdfsd.wire.messages import fsimage as pb
@@ -24,8 +25,6 @@ from hdfsd.wire.messages import fsimage as pb
 MAGIC = b"HDFSIMG1"
 ONDISK_VERSION = 1
 OLDEST_LAYOUT_VERSION = OLDEST_IMAGE_LAYOUT_VERSION
-CHUNK_BYTES = 1 << 20
-_COMPRESSED_CHUNK_BYTES = 1 << 16
 SECTION_BYTES_MAX = 1 << 36
 """Maximum size of a decompressed section: an absurd size must not exhaust the memory."""
 
@@ -189,11 +188,18 @@ class ImageReader:
     """The summary of an image and, by name, the records of its sections."""
 
     def __init__(
-        self, data: bytes, where: str, *, oldest_layout: int = OLDEST_LAYOUT_VERSION
+        self,
+        data: bytes,
+        where: str,
+        *,
+        oldest_layout: int = OLDEST_LAYOUT_VERSION,
+        sizes: Sizes = ORDINARY,
     ) -> None:
         """Reads the summary. Raises CorruptData for bytes that are not an image, and NotBuilt for
         unsupported images."""
         self.data = data
+        self.sizes = sizes
+        """The sizes of batches for everything that reads this image."""
         self._oldest_layout = oldest_layout
         self.where = where
         summary, self._sections_end = _read_summary(data, where)
@@ -262,9 +268,9 @@ class ImageReader:
         while at < end:
             inflater, stream_start = zlib.decompressobj(ZLIB_WINDOW[self.codec]), at
             while not inflater.eof:
-                given = self.data[at : min(at + _COMPRESSED_CHUNK_BYTES, end)]
+                given = self.data[at : min(at + self.sizes.compressed_chunk_bytes, end)]
                 try:
-                    chunk = inflater.decompress(given, CHUNK_BYTES)
+                    chunk = inflater.decompress(given, self.sizes.image_chunk_bytes)
                 except zlib.error as error:
                     cause = f"can't be decompressed: {error}"
                     raise CorruptData(where, stream_start, cause) from error
@@ -395,6 +401,7 @@ def write(
     sections: Iterable[tuple[str, Iterable[bytes]]],
     layout_version: int = NAMENODE_LAYOUT_VERSION,
     codec: str = NO_CODEC,
+    sizes: Sizes = ORDINARY,
 ) -> Iterator[bytes]:
     """Yields a whole image, in chunks, from (name, delimited records) in the order of
     WRITTEN_ORDER.
@@ -409,7 +416,7 @@ def write(
     offset = len(MAGIC)
     for name, records in sections:
         start = offset
-        for chunk in _compressed(_chunks(records), codec):
+        for chunk in _compressed(_chunks(records, sizes.image_chunk_bytes), codec):
             offset += len(chunk)
             yield chunk
         summary.sections.add(name=name, length=offset - start, offset=start)
@@ -420,13 +427,13 @@ def write(
     yield trailer + _SIZE.pack(len(trailer))
 
 
-def _chunks(records: Iterable[bytes]) -> Iterator[bytes]:
+def _chunks(records: Iterable[bytes], chunk_bytes: int) -> Iterator[bytes]:
     waiting: list[bytes] = []
     size = 0
     for record in records:
         waiting.append(record)
         size += len(record)
-        if size >= CHUNK_BYTES:
+        if size >= chunk_bytes:
             yield b"".join(waiting)
             waiting, size = [], 0
     yield b"".join(waiting)

@@ -13,6 +13,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from hdfsd.base.errors import CorruptData, NotBuilt
+from hdfsd.config.sizes import ORDINARY
 from hdfsd.image import sections
 from hdfsd.image.sections import (
     DEFAULT_CODEC,
@@ -63,7 +64,7 @@ def test_chunks_stay_small_however_long_a_section_is() -> None:
     record = delimited(ENTRY(id=1, str="x" * 1000))
     chunks = list(write([("INODE_DIR", (record for _ in range(3000)))]))
     assert len(chunks) > 3
-    assert max(map(len, chunks)) < sections.CHUNK_BYTES + len(record)
+    assert max(map(len, chunks)) < ORDINARY.image_chunk_bytes + len(record)
 
 
 def test_a_compressed_image_has_an_empty_stream_before_its_summary() -> None:

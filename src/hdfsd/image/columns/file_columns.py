@@ -12,9 +12,8 @@ from collections.abc import Sequence
 import numpy as np
 from numpy.typing import NDArray
 
-BLOCKS_MAX = 16
-"""Files with more blocks than this are left to the parser, because each block costs a pass over the
-batch."""
+from hdfsd.config.sizes import ORDINARY, Sizes
+
 _VARINT_BITS = 64
 
 Places = NDArray[np.int64]
@@ -132,7 +131,13 @@ class FileColumns(_InodeColumns):
     """The fields of the files in a batch of inodes. The values are valid only in rows that `fits`
     marks. Among those, `usual` marks the replicated files without ACL and extended attributes."""
 
-    def __init__(self, data: bytes, spans: Sequence[tuple[int, int]] | Places, base: int) -> None:
+    def __init__(
+        self,
+        data: bytes,
+        spans: Sequence[tuple[int, int]] | Places,
+        base: int,
+        sizes: Sizes = ORDINARY,
+    ) -> None:
         """Reads the messages at `spans`. `base` is the offset of `data` on the scale of those
         spans."""
         places = np.array(spans, dtype=np.int64).reshape(-1, 2) - base
@@ -148,7 +153,7 @@ class FileColumns(_InodeColumns):
         self.blocks: list[tuple[Places, Values]] = []
         """The rows that have a first block and its lengths, then the same for the second block, and
         so on."""
-        self._read_blocks(cursor, ends)
+        self._read_blocks(cursor, ends, sizes.decoded_file_blocks)
         self.has_acl = cursor.skip(0x42, ends)
         has_xattrs = cursor.skip(0x4A, ends)
         self.storage_policy = cursor.optional(0x50, ends)
@@ -157,8 +162,8 @@ class FileColumns(_InodeColumns):
         self.fits = cursor.good & (cursor.at == ends)
         self.usual = self.fits & ~self.has_acl & ~has_xattrs & (self.ec_policy == 0)
 
-    def _read_blocks(self, cursor: _Cursor, ends: Places) -> None:
-        for _ in range(BLOCKS_MAX):
+    def _read_blocks(self, cursor: _Cursor, ends: Places, count_max: int) -> None:
+        for _ in range(count_max):
             rows = np.flatnonzero(cursor.good & (cursor.peek() == 0x32) & (cursor.at < ends))
             if not len(rows):
                 return

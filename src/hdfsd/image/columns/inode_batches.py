@@ -26,7 +26,6 @@ from hdfsd.namespace.state.storage_policy import policy_of_xattrs
 from hdfsd.wire.integers import int64
 from hdfsd.wire.messages import fsimage as pb
 
-BATCH = 1 << 14
 _RECORD_BYTES_MIN = 5
 Inode: TypeAlias = pb.INodeSection.INode
 Column: TypeAlias = NDArray[Any]
@@ -70,6 +69,7 @@ class InodeBatches:
     """The section INODE of an image. All methods raise CorruptData."""
 
     def __init__(self, reader: ImageReader) -> None:
+        self.sizes = reader.sizes
         self.strings = read_strings(reader)
         self.layouts = _layouts(reader)
         """The erasure coding policies, by id."""
@@ -81,9 +81,9 @@ class InodeBatches:
     def __iter__(self) -> Iterator[InodeBatch]:
         """Yields the batches in the order of the image. This works only once."""
         records = self.records
-        for done in range(0, self.count, BATCH):
+        for done in range(0, self.count, size := self.sizes.decoded_inodes):
             first = records.pos = records.next
-            starts, ends = records.skip(wanted := min(BATCH, self.count - done))
+            starts, ends = records.skip(wanted := min(size, self.count - done))
             if len(starts) < wanted:
                 raise records.corrupt(f"only {done + len(starts)} of {self.count} inodes are there")
             with valid_values(records):
@@ -137,7 +137,7 @@ class InodeBatches:
         return batch
 
     def _files(self, data: bytes, places: Places) -> tuple[Column, Mapping[str, Column]]:
-        files = FileColumns(data, places, 0)
+        files = FileColumns(data, places, 0, self.sizes)
         for rows, lengths in files.blocks:
             files.fits[rows] &= lengths != DELETED_BLOCK_BYTES
         policies = np.where(files.fits, files.ec_policy, 0)

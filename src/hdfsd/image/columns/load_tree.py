@@ -74,7 +74,8 @@ class TreeLoader:
         self._is_referred = inode_columns.marked(ns, ns.index.find_all(referred))
 
     def _rows_of(self, ids: Integers) -> Integers:
-        at = np.searchsorted(self._ids, ids, "right") - 1
+        """Returns the row of each id, or NO_ROW."""
+        at = np.searchsorted(self._ids[:-1], ids)
         return np.where(self._ids[at] == ids, self._rows[at], NO_ROW).astype(np.int64)
 
     def children(self, data: bytes, starts: array[int], ends: array[int]) -> list[int] | None:
@@ -107,8 +108,10 @@ class TreeLoader:
     def _can_link(self, directories: Integers, rows: Integers) -> bool:
         ns = self._ns
         return bool(
-            ((directories != NO_ROW) & (np.asarray(ns.kinds)[directories] == DIRECTORY)).all()
-            and ((rows > ROOT) & (np.asarray(ns.parents)[rows] == NO_ROW)).all()
+            (directories != NO_ROW).all()
+            and (rows > ROOT).all()
+            and (np.asarray(ns.kinds)[directories] == DIRECTORY).all()
+            and (np.asarray(ns.parents)[rows] == NO_ROW).all()
             and not self._is_referred[rows].any()
             and np.diff(np.sort(directories)).all()
             and np.diff(np.sort(rows)).all()
@@ -126,6 +129,7 @@ class TreeLoader:
         the states of these files, and the indexes of the other files in `inode_ids`."""
         ns, counts = self._ns, np.array(diff_counts, np.int64)
         files = self._rows_of(np.array(inode_ids, np.uint64).view(np.int64))
+        files[files == NO_ROW] = ROOT  # The root is no file either, but it has a row.
         starts, ends = np.asarray(spans[0]), np.asarray(spans[1])
         snapshot_ids, sizes, found = decode_file_diffs(data, starts, ends)
         newer = np.roll(snapshot_ids, 1)
@@ -133,7 +137,7 @@ class TreeLoader:
         block_counts, blocks = blocks_of(ns, files)
         fits = (found.kinds == FILE) & (snapshot_ids < newer)
         fits &= sizes <= np.repeat(sums(blocks[:, 2], block_counts), counts)
-        chosen = (files != NO_ROW) & (np.asarray(ns.kinds)[files] == FILE)
+        chosen = np.asarray(ns.kinds)[files] == FILE
         chosen &= sums(fits, counts) == counts
         chosen &= sums(blocks[:, 2] >> VARINT_BITS, block_counts) == 0  # Sums must not overflow.
         if not chosen.any():

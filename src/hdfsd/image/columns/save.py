@@ -19,7 +19,8 @@ from hdfsd.namespace.state.tree import Namespace
 
 def saved_rows(ns: Namespace) -> Iterator[NDArray[np.int64]]:
     rows = all_rows(ns)
-    while (batch := np.fromiter(islice(rows, ns.sizes.batch_rows), np.int64)).size:
+    # The namespaces of those releases have no `sizes`.
+    while (batch := np.fromiter(islice(rows, 8192), np.int64)).size:
         yield batch
 
 

@@ -26,7 +26,6 @@ from hdfsd.wire.messages import fsimage as pb
 DAY_MS = 86_400_000
 AGE_DAYS = (1, 7, 30, 90, 365)
 """The ends of the ranges of ages. A further range has all older files."""
-_CHILDREN_AT_ONCE = 1 << 18
 Progress = Callable[[int, int], None]
 """A callback that receives the finished and the total amount of work."""
 
@@ -151,7 +150,7 @@ class InodeTable:
         listed = 0
         while records:
             parents, positions, counts, children = [], [], [], array("q")
-            while records and len(children) < _CHILDREN_AT_ONCE:
+            while records and len(children) < self.reader.sizes.usage_children:
                 entry = records.take(pb.INodeDirectorySection.DirEntry)
                 before = len(children)
                 children.fromlist(self._child_ids(entry))

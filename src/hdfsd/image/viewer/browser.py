@@ -37,7 +37,7 @@ class ImageBrowser:
         self._strings = read_strings(reader)
         self._referred = referred_ids(reader)
         self._inodes = inode_places(reader)
-        self._directories = Table(MemoryColumn)
+        self._directories = Table(MemoryColumn, reader.sizes)
         records = reader.records(sections.INODE_DIR)
         while records:
             entry = records.take(pb.INodeDirectorySection.DirEntry)

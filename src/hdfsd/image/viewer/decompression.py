@@ -11,4 +11,4 @@ from hdfsd.image.sections import ImageReader
 def plain(reader: ImageReader) -> Iterator[bytes]:
     """Yields the whole image without compression. Raises CorruptData."""
     parts = ((name, reader.decompressed(name)) for name in reader.sections)
-    return sections.write(parts, reader.layout_version)
+    return sections.write(parts, reader.layout_version, sizes=reader.sizes)

@@ -31,9 +31,6 @@ HEADER = (
     *("Path", "Replication", "ModificationTime", "AccessTime", "PreferredBlockSize"),
     *("BlocksCount", "FileSize", "NSQUOTA", "DSQUOTA", "Permission", "UserName", "GroupName"),
 )
-LINES_AT_ONCE = 500
-BATCH = 4096
-CACHED_TIMES = 1 << 16
 MINUTE_MS = 60_000
 EC_POLICY = "hdfs.erasurecoding.policy"
 _QUOTED = re.compile('[,"\r\n]')
@@ -89,6 +86,7 @@ class DelimitedText:
         """Prepares the output. `minute_text` formats a time in ms like `2026-11-22 01:12`, in the
         local time zone."""
         self._reader = reader
+        self._sizes = reader.sizes
         self._paths = paths
         self._columns = columns
         self._delimiter = columns.delimiter
@@ -112,9 +110,9 @@ class DelimitedText:
         start, stop = (count * number // parts for number in (part, part + 1))
         # The last part ends with the section, whatever the head says.
         spans = islice(records.spans(), start, None if part == parts - 1 else stop)
-        while batch := list(islice(spans, BATCH)):
+        while batch := list(islice(spans, self._sizes.viewer_inodes)):
             try:
-                yield from _joined(self._batch(records, batch))
+                yield from _joined(self._batch(records, batch), self._sizes.viewer_lines)
             except (KeyError, ValueError, IndexError) as error:
                 raise records.corrupt(
                     f"an inode has an invalid value ({type(error).__name__}: {error})"
@@ -123,7 +121,7 @@ class DelimitedText:
     def _batch(self, records: Records, spans: list[tuple[int, int]]) -> Iterator[str]:
         base = spans[0][0]
         data = records.data[base : spans[-1][1]]
-        files = FileColumns(data, spans, base)
+        files = FileColumns(data, spans, base, self._sizes)
         parsed = {
             int(row): records.parse(_INODE, *spans[row]) for row in np.flatnonzero(~files.usual)
         }
@@ -246,16 +244,14 @@ class DelimitedText:
     def _minute(self, minute: int) -> str:
         text = self._minutes.get(minute)
         if text is None:
-            if len(self._minutes) >= CACHED_TIMES:
+            if len(self._minutes) >= self._sizes.viewer_times:
                 self._minutes.clear()
             text = self._minutes[minute] = self._minute_text(int64(minute * MINUTE_MS))
         return text
 
 
-def _joined(lines: Iterator[str]) -> Iterator[str]:
-    """Joins a limited number of lines at a time, so that the long paths of a deep tree do not fill
-    the memory."""
-    while text := "".join(islice(lines, LINES_AT_ONCE)):
+def _joined(lines: Iterator[str], count: int) -> Iterator[str]:
+    while text := "".join(islice(lines, count)):
         yield text
 
 

@@ -13,8 +13,9 @@ from typing import Protocol, TypeAlias
 import numpy as np
 from numpy.typing import NDArray
 
+from hdfsd.config.sizes import ORDINARY, Sizes
+
 Numbers: TypeAlias = NDArray[np.uint64]
-PIECE = 1 << 16
 
 
 class Column(Protocol):
@@ -42,7 +43,8 @@ class MemoryColumn:
 class Table:
     """A sorted column of keys, with a value for each."""
 
-    def __init__(self, make: MakeColumn) -> None:
+    def __init__(self, make: MakeColumn, sizes: Sizes = ORDINARY) -> None:
+        self._waiting_max = sizes.viewer_numbers
         self._columns = make(), make()
         self._waiting = array("Q"), array("Q")
         self.keys: Numbers
@@ -52,14 +54,14 @@ class Table:
         keys, values = self._waiting
         keys.append(key)
         values.append(value)
-        if len(keys) >= PIECE:
+        if len(keys) >= self._waiting_max:
             self._flush()
 
     def add_all(self, keys: Sequence[int], value: int) -> None:
         """Adds the same value for several keys."""
         self._waiting[0].extend(keys)
         self._waiting[1].extend([value] * len(keys))
-        if len(self._waiting[0]) >= PIECE:
+        if len(self._waiting[0]) >= self._waiting_max:
             self._flush()
 
     def finish(self) -> None:

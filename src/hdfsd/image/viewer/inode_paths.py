@@ -15,13 +15,6 @@ from hdfsd.image.sections import ImageReader, Records
 from hdfsd.image.viewer.inode_numbers import MakeColumn, MemoryColumn, Numbers, Table
 from hdfsd.wire.messages import fsimage as pb
 
-PATHS_MAX = 1 << 18
-"""Number of paths that are kept."""
-PATH_CHARS_MAX = 1 << 26
-"""Total length of the paths that are kept."""
-_SHORT_PATH_CHARS = 1000
-_KEPT_ANCESTORS = 64
-"""The approximate number of ancestors with long paths that one search keeps."""
 _TYPE, _ID = 0x08, 0x10
 """How a serialised inode begins: its type, one byte, then its id."""
 _DIRECTORY = pb.INodeSection.INode.DIRECTORY
@@ -48,7 +41,7 @@ def all_inodes(records: Records) -> Iterator[tuple[int, int, bool]]:
 
 def inode_places(reader: ImageReader, make_column: MakeColumn = MemoryColumn) -> Table:
     """Returns the offset of each inode's record, by inode id. Raises CorruptData."""
-    places = Table(make_column)
+    places = Table(make_column, reader.sizes)
     records = reader.records(sections.INODE)
     records.take(pb.INodeSection)
     for inode_id, pos, _ in all_inodes(records):
@@ -80,8 +73,9 @@ class InodePaths:
 
     def __init__(self, reader: ImageReader, make_column: MakeColumn = MemoryColumn) -> None:
         self._inodes = reader.records(sections.INODE)
-        self._directories = Table(make_column)
-        self._parents = Table(make_column)
+        self._sizes = reader.sizes
+        self._directories = Table(make_column, reader.sizes)
+        self._parents = Table(make_column, reader.sizes)
         self._paths: dict[int, str] = {ROOT_INODE_ID: "/"}
         self._path_chars = 0
         self._outside: set[int] = set()
@@ -145,16 +139,17 @@ class InodePaths:
                 return None
             names[at] = name
             at = parent
-        if len(self._paths) + len(names) > PATHS_MAX or self._path_chars > PATH_CHARS_MAX:
+        count, sizes = len(self._paths) + len(names), self._sizes
+        if count > sizes.viewer_paths or self._path_chars > sizes.viewer_path_chars:
             self._paths, self._path_chars = {ROOT_INODE_ID: "/"}, 0
         return self._keep(above, list(reversed(names.items())))
 
     def _keep(self, path: str, below: list[tuple[int, str]]) -> str:
         """Returns the path of the last of nested directories, and keeps some of their paths.
         Keeping all of them would take quadratic memory."""
-        start = 0
+        start, stride = 0, len(below) // self._sizes.viewer_ancestors + 1
         while start < len(below):
-            count = 1 if len(path) < _SHORT_PATH_CHARS else len(below) // _KEPT_ANCESTORS + 1
+            count = 1 if len(path) < self._sizes.cached_path_chars else stride
             part = below[start : start + count]
             path = self._paths[part[-1][0]] = join(path, "/".join([name for _, name in part]))
             self._path_chars += len(path)

@@ -19,8 +19,6 @@ from hdfsd.namespace.state.attributes import ec_policy_name_of_xattrs
 from hdfsd.namespace.state.inode import DIRECTORY, FILE, SYMLINK
 from hdfsd.wire.storage_policies import POLICY_BY_ID
 
-ROW_GROUP_BYTES = 1 << 25
-"""The size of the rows that are written together, and of the paths that are built at once."""
 _TIME_MS_MAX = 253_402_300_799_999
 """The end of the year 9999. A later time would make the queries of some readers fail."""
 _TYPES = {FILE: "file", DIRECTORY: "directory", SYMLINK: "symlink"}
@@ -62,7 +60,7 @@ def write(batches: InodeBatches, paths: InodePaths, target: BinaryIO) -> None:
             with valid_values(batches.records):
                 for part in _parts(batches, batch, paths):
                     waiting.append(part)
-                    if sum(one.nbytes for one in waiting) >= ROW_GROUP_BYTES:
+                    if sum(one.nbytes for one in waiting) >= batches.sizes.parquet_group_bytes:
                         writer.write_table(pa.Table.from_batches(waiting))
                         waiting.clear()
         writer.write_table(pa.Table.from_batches(waiting, SCHEMA))
@@ -82,7 +80,7 @@ def _parts(batches: InodeBatches, batch: InodeBatch, paths: InodePaths) -> Itera
         above.append(directory := paths.path(parent) if parent else None)
         own.append("/" if inode_id == ROOT_INODE_ID else directory and join(directory, name))
         size += len(directory or "") + len(name)
-        if size >= ROW_GROUP_BYTES or end == len(ids):
+        if size >= batches.sizes.parquet_group_bytes or end == len(ids):
             part = {key: column[start:end] for key, column in columns.items()}
             yield pa.record_batch(part | {"path": own, "directory": above}, SCHEMA)
             own, above, start, size = [], [], end, 0

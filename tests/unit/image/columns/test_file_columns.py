@@ -5,11 +5,13 @@ from __future__ import annotations
 from hypothesis import given
 from hypothesis import strategies as st
 
-from hdfsd.image.columns.file_columns import BLOCKS_MAX, FileColumns
+from hdfsd.config.sizes import ORDINARY
+from hdfsd.image.columns.file_columns import FileColumns
 from hdfsd.wire.messages import fsimage as pb
 
 NUMBERS = st.integers(0, (1 << 64) - 1)
 SMALL = st.integers(0, (1 << 32) - 1)
+BLOCKS_MAX = ORDINARY.decoded_file_blocks
 BLOCKS = st.lists(st.tuples(NUMBERS, NUMBERS, st.integers(0, 1 << 50)), max_size=BLOCKS_MAX + 1)
 _INODE = pb.INodeSection.INode
 

@@ -8,9 +8,10 @@ import numpy as np
 import pytest
 
 from hdfsd.base.errors import CorruptData
-from hdfsd.image.columns import file_columns, inode_batches
+from hdfsd.image.columns import file_columns
 from hdfsd.image.columns.inode_batches import InodeBatches
 from hdfsd.image.sections import ImageReader
+from tests.support.sizes import SetSizes
 from tests.support.written_images import WrittenImage
 
 GOLDEN = Path(__file__).resolve().parents[3] / "golden/data"
@@ -29,11 +30,11 @@ def read(data: bytes) -> tuple[list[dict[str, object]], int]:
 
 
 @pytest.mark.parametrize("name", ["plain", "striped", "snapshots", "compressed"])
-def test_like_the_parser(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_like_the_parser(name: str, monkeypatch: pytest.MonkeyPatch, set_sizes: SetSizes) -> None:
     data = (GOLDEN / f"fsimage_{name}").read_bytes()
     rows, parsed = read(data)
     assert parsed < len(rows)
-    monkeypatch.setattr(inode_batches, "BATCH", 3)
+    set_sizes(decoded_inodes=3)
     assert read(data) == (rows, parsed)
     monkeypatch.setattr(file_columns, "_VARINT_BITS", 0)  # No id fits then.
     assert read(data) == (rows, len(rows))

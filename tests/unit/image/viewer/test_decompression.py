@@ -12,13 +12,14 @@ from hdfsd.image import sections
 from hdfsd.image.sections import DEFAULT_CODEC, ImageReader
 from hdfsd.image.viewer.decompression import plain
 from tests.support.image_records import records
+from tests.support.sizes import SetSizes
 
 GOLDEN = Path(__file__).resolve().parents[3] / "golden/data"
 
 
 @pytest.mark.parametrize("chunk", [1, 50, 1 << 20])
-def test_the_records_stay(chunk: int, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(sections, "CHUNK_BYTES", chunk)
+def test_the_records_stay(chunk: int, set_sizes: SetSizes) -> None:
+    set_sizes(image_chunk_bytes=chunk, compressed_chunk_bytes=chunk)
     compressed = (GOLDEN / "fsimage_compressed").read_bytes()
     made = b"".join(plain(ImageReader(compressed, "image")))
     assert ImageReader(made, "plain").codec == ""

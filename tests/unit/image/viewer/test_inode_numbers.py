@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
-import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from hdfsd.image.viewer import inode_numbers as columns
 from hdfsd.image.viewer.inode_numbers import MemoryColumn, Table
+from tests.support.sizes import SetSizes
 
 NUMBERS = st.integers(1, (1 << 64) - 1)
 
@@ -26,8 +25,8 @@ def test_like_a_dictionary(rows: list[tuple[int, int]], others: list[int]) -> No
     assert len(table) == len(rows)
 
 
-def test_more_rows_than_wait_at_once(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(columns, "PIECE", 3)
+def test_more_rows_than_wait_at_once(set_sizes: SetSizes) -> None:
+    set_sizes(viewer_numbers=3)
     table = Table(MemoryColumn)
     table.add_all([9, 8, 7, 6], 1)
     table.add_all([], 3)

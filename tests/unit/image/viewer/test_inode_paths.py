@@ -6,9 +6,9 @@ import pytest
 
 from hdfsd.base.errors import CorruptData
 from hdfsd.image import sections
-from hdfsd.image.viewer import inode_paths
 from hdfsd.image.viewer.inode_paths import InodePaths, all_inodes
 from hdfsd.wire.messages import fsimage as pb
+from tests.support.sizes import SetSizes
 from tests.support.written_images import ROOT, WrittenImage
 
 
@@ -31,8 +31,8 @@ def test_paths_and_parents(image: WrittenImage) -> None:
     assert paths.name(2) == "2"
 
 
-def test_few_paths_are_kept(image: WrittenImage, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(inode_paths, "PATHS_MAX", 2)
+def test_few_paths_are_kept(image: WrittenImage, set_sizes: SetSizes) -> None:
+    set_sizes(viewer_paths=2)
     paths = InodePaths(image.reader(TREE))
     assert [paths.path(i) for i in (1, 3, 2, 3)] == ["/1", "/1/2/3", "/1/2", "/1/2/3"]
 

@@ -87,9 +87,7 @@ def test_it_reads_back_until_what_it_finds_is_old_enough(
 
 
 @pytest.mark.parametrize("purged", [1, 2, 50, 75, 89, 90, 91, 98, 99, 100])
-def test_what_is_purged_is_passed_over_and_nothing_else(
-    set_sizes: SetSizes, purged: int
-) -> None:
+def test_what_is_purged_is_passed_over_and_nothing_else(set_sizes: SetSizes, purged: int) -> None:
     state, count = look_back(set_sizes, Reader(purged=purged), 0)
     assert count == LAST - purged
     assert known(state) == calls_from(purged + 1)
